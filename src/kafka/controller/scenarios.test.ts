@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { must } from "../../lib/assert.ts";
 import { leaderAndIsrRequest } from "../protocol/messages/leader-and-isr.ts";
 import { stopReplicaRequest } from "../protocol/messages/stop-replica.ts";
@@ -355,6 +355,25 @@ test("a deletion removes the topic from every broker, then its znodes", () => {
   cluster.settle();
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 2, leaderEpoch: 0 });
   expect(errors(cluster)).toEqual([]);
+});
+
+/** How often the controller waits for ZooKeeper while it deletes so many topics. */
+function roundTripsToDelete(count: number): number {
+  const cluster = clusterOf(1, 2);
+  const topics = Array.from({ length: count }, (_, index) => `topic-${index}`);
+  for (const topic of topics) cluster.createTopic(topic, [1, 2]);
+  cluster.settle();
+  const replies = vi.spyOn(cluster, "replies");
+  for (const topic of topics) cluster.deleteTopic(topic);
+  cluster.settle();
+  expect([cluster.zk.children(paths.topics), cluster.zk.children(paths.deleteTopics), errors(cluster)]).toEqual([[], [], []]);
+  return replies.mock.calls.length;
+}
+
+test("topics that are deleted together share their round trips to ZooKeeper", () => {
+  const ofOne = roundTripsToDelete(1);
+  expect(ofOne).toBeGreaterThan(0);
+  expect(roundTripsToDelete(50)).toBe(ofOne);
 });
 
 test("a deletion waits for an offline replica, also across a change of controller", () => {

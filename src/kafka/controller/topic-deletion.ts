@@ -7,7 +7,7 @@ import type { ControlExchange } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import { changeReplicaStates } from "./replica-states.ts";
 import type { ControllerState } from "./state.ts";
-import { fencedRemove, fencedRemoveTree } from "./zookeeper.ts";
+import { fencedRemove, fencedRemoveTrees } from "./zookeeper.ts";
 
 /**
  * Topic deletion: /admin/delete_topics/T queues a topic; all its replicas stop, then delete their logs; when every
@@ -100,28 +100,33 @@ export function* onStopReplicaResponse(state: ControllerState, broker: number, e
 /** Does for each queued topic what can be done now. */
 export function* resumeDeletions(state: ControllerState): Step<void> {
   const { context } = state;
+  const done: string[] = [];
   const retry: Replica[] = [];
   const eligible: string[] = [];
   for (const topic of context.deletionQueued) {
     const replicas = context.replicasOf(topic);
     if (replicas.every((replica) => isIn(replica, "deletionSuccessful"))) {
-      yield* complete(state, topic, replicas);
+      done.push(topic);
       continue;
     }
     if (replicas.some((replica) => isIn(replica, "deletionStarted"))) continue;
     retry.push(...replicas.filter((replica) => isIn(replica, "deletionIneligible")));
     if (!context.deletionIneligible.has(topic)) eligible.push(topic);
   }
+  yield* complete(state, done);
   yield* changeReplicaStates(state, retry, "offline");
   if (eligible.length > 0) yield* begin(state, eligible);
 }
 
-function* complete(state: ControllerState, topic: string, replicas: readonly Replica[]): Step<void> {
-  yield* changeReplicaStates(state, replicas, "nonExistent");
-  yield* fencedRemoveTree(state, paths.topic(topic));
-  yield* fencedRemove(state, [paths.config("topics", topic), paths.deleteTopic(topic)]);
-  state.context.removeTopic(topic);
-  state.log("info", "topic deleted", { topic });
+function* complete(state: ControllerState, topics: readonly string[]): Step<void> {
+  const { context } = state;
+  yield* changeReplicaStates(state, topics.flatMap((topic) => context.replicasOf(topic)), "nonExistent");
+  // Each topic's three in a row: its name is free as soon as the first has gone.
+  yield* fencedRemoveTrees(state, topics.flatMap((topic) => [paths.topic(topic), paths.config("topics", topic), paths.deleteTopic(topic)]));
+  for (const topic of topics) {
+    context.removeTopic(topic);
+    state.log("info", "topic deleted", { topic });
+  }
 }
 
 function* begin(state: ControllerState, topics: readonly string[]): Step<void> {

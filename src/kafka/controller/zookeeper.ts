@@ -29,11 +29,11 @@ export function* fencedRemove(state: ControllerState, znodes: readonly string[])
   for (const [index, reply] of replies.entries()) expectCode(must(removals[index], "removal"), reply, ZkCode.NO_NODE);
 }
 
-/** Removes a znode and all below it, children first; again where somebody adds one meanwhile. */
-export function* fencedRemoveTree(state: ControllerState, root: string): Step<void> {
+/** Removes all that is below these znodes, and then them, in their order; again where somebody adds one meanwhile. */
+export function* fencedRemoveTrees(state: ControllerState, roots: readonly string[]): Step<void> {
   for (;;) {
     const found: string[] = [];
-    for (let level = [root]; level.length > 0; ) {
+    for (let level = roots.toReversed(); level.length > 0; ) {
       const lists = level.map((path) => getChildren(path));
       const next: string[] = [];
       for (const [index, reply] of (yield* ask(lists)).entries()) {
