@@ -145,6 +145,7 @@ async function remade(s: Scenario, controller: number, [leader, follower]: reado
   expect(await s.write(leader, "t", ["first-topic"])).toBe(NONE);
   s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(follower)]);
   await s.world.settle(s.client.send(controller, deleteTopics, 5, { topics: [], topicNames: ["t"], timeoutMs: 500 }));
+  await s.until("replicas are told to delete, and the one that can hear has", () => s.replica(leader, "t") === undefined);
   expect(s.heard("topic deleted")).toEqual([]);
   strike();
   await s.until("another controller has deleted the topic", () => s.heard("topic deleted").some(({ broker }) => broker !== controller));
