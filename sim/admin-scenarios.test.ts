@@ -7,8 +7,10 @@ import { describeConfigs } from "../src/kafka/protocol/messages/describe-configs
 import { describeLogDirs } from "../src/kafka/protocol/messages/describe-log-dirs.ts";
 import { electLeaders } from "../src/kafka/protocol/messages/elect-leaders.ts";
 import { incrementalAlterConfigs } from "../src/kafka/protocol/messages/incremental-alter-configs.ts";
+import { metadata } from "../src/kafka/protocol/messages/metadata.ts";
 import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
 import { Scenario } from "./kafka/scenario.ts";
+import { removeTopic } from "./kafka/topic-churn.ts";
 
 const { NONE, NOT_CONTROLLER, NOT_ENOUGH_REPLICAS, MESSAGE_TOO_LARGE } = ErrorCode;
 const TOPIC = 2;
@@ -144,5 +146,31 @@ test("a partition without a leader gets one as soon as its topic allows unclean 
     expect(await elect(0, "t")).toBe(ErrorCode.ELECTION_NOT_NEEDED);
     const records = await s.finish();
     expect([records.get("t-0"), records.get("u-0")]).toEqual([["all"], ["all"]]);
+  });
+});
+
+test("a broker that a controller had yet to tell of deletions when it died forgets those topics, and the id and the partitions of one that was made anew", async () => {
+  await Scenario.play({ topics: ["kept", "remade"], remade: ["gone", "remade"] }, async (s) => {
+    const controller = await s.controller();
+    const [holder, deaf] = s.others(controller);
+    const toldBy = async (broker: number) => {
+      const { topics } = await s.world.settle(s.client.send(broker, metadata, 12, { topics: null, allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false }));
+      return new Map(topics.map(({ name, topicId, partitions }) => [name, { topicId, partitions: partitions.length }]));
+    };
+    await s.topic("kept", { assignments: [[controller]] });
+    for (const topic of ["gone", "remade"]) await s.topic(topic, { assignments: [[holder], [holder]] });
+    const before = await toldBy(deaf);
+    s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(deaf)]);
+    for (const topic of ["gone", "remade"]) await s.world.settle(removeTopic(s.client, topic));
+    await s.until("both are deleted", () => s.heard("topic deleted").length === 2);
+    await s.topic("remade", { assignments: [[holder]] });
+    expect(await toldBy(deaf)).toEqual(before);
+    s.kill(controller);
+    await s.run(10_000);
+    const after = await toldBy(deaf);
+    expect([...after.keys()]).toEqual(["kept", "remade"]);
+    expect(after).toEqual(await toldBy(holder));
+    expect(after.get("remade")?.topicId).not.toBe(before.get("remade")?.topicId);
+    await s.finish();
   });
 });

@@ -13,7 +13,7 @@ export interface Mutation {
 /** A test that must fail. */
 export interface Scenario {
   /** Under sim, without its ending. */
-  readonly file: "cluster-scenarios" | "ensemble-scenarios" | "kafka-incidents" | "zookeeper-incidents";
+  readonly file: "admin-scenarios" | "cluster-scenarios" | "ensemble-scenarios" | "kafka-incidents" | "zookeeper-incidents";
   /** The beginning of its title; no other has it. */
   readonly title: string;
 }
@@ -53,6 +53,9 @@ export const MUTATIONS: readonly Mutation[] = [
   { name: "the controller elects whoever lives", file: "kafka/controller/leader-election.js", find: "const inSync = online.find((replica) => current.isr.includes(replica));", replace: "const inSync = online[0];", by: "nodes" },
   { name: "who leaves in good order hands over to anybody", file: "kafka/controller/leader-election.js", find: "const leader = online.find((replica) => current.isr.includes(replica) && !context.shuttingDown.has(replica));", replace: "const leader = online.find((replica) => !context.shuttingDown.has(replica));", by: "nodes" },
   { name: "brokers obey a controller that was replaced", file: "kafka/replication/replica-manager.js", find: "if (epoch < this.#controllerEpoch)", replace: "if (false)", by: { file: "kafka-incidents", title: "what a replaced controller had to say to a broker is refused" } },
+  { name: "brokers delete for a controller that was replaced", file: "kafka/replication/replica-manager.js", find: "stopReplicas(request) {", replace: "stopReplicas(request) { request = { ...request, controllerEpoch: this.#controllerEpoch };", by: { file: "kafka-incidents", title: "what a replaced controller had to say to a broker is refused" } },
+  { name: "a broker does not look for deletions that it missed", file: "kafka/broker/missed-deletions.js", find: "if (known.length > 0)", replace: "if (false)", by: { file: "admin-scenarios", title: "a broker that a controller had yet to tell of deletions" } },
+  { name: "deleted topics stay in the metadata", file: "kafka/broker/metadata-cache.js", find: "if (partitions?.size === 0)", replace: "if (false)", by: "nodes" },
   { name: "the controller overlooks partitions that were added", file: "kafka/controller/topics.js", find: "if (added.length === 0)", replace: "if (true)", by: "nodes" },
   // Groups
   { name: "a commit is answered though its append failed", file: "kafka/coordinators/group/offset-commits.js", find: "const failed = error !== ErrorCode.NONE;", replace: "const failed = false;", by: "nodes" },

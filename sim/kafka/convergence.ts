@@ -81,9 +81,9 @@ export class Convergence {
     });
   }
 
-  /** Waits until these brokers answer, name one controller, and `complain` has nothing to say of what each says. */
-  async #allSay(rule: string, ids: readonly number[], complain: (answer: ClusterMetadata, id: number) => string | undefined): Promise<void> {
-    const { client, topics } = this.#options;
+  /** Waits until these brokers answer, name one controller, and `complain` has nothing to say of what each says of `topics` (null: of all). */
+  async #allSay(rule: string, ids: readonly number[], complain: (answer: ClusterMetadata, id: number) => string | undefined, topics: readonly string[] | null = this.#options.topics): Promise<void> {
+    const { client } = this.#options;
     let waitsFor = "an answer";
     const wait = async (): Promise<void> => {
       for (;;) {
@@ -101,6 +101,12 @@ export class Convergence {
 
   /** Nobody writes any more: all replicas have everything and know it, and of topics that are gone nothing is left. */
   async quiet(): Promise<void> {
+    const { cluster, topics } = this.#options;
+    const ghostOf = (answer: ClusterMetadata, id: number): string | undefined => {
+      const ghost = answer.topics.find(({ name }) => !topics.includes(name ?? ""));
+      return ghost && `broker ${id} still tells of ${ghost.name}`;
+    };
+    await this.#allSay("what is deleted is told of no more", cluster.brokerIds, ghostOf, null);
     await this.until("followers hear all, and what is deleted goes", () => this.#unrest());
   }
 

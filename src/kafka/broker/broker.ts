@@ -72,6 +72,7 @@ import { produceRoute } from "./handlers/produce.ts";
 import { syncGroupRoute } from "./handlers/sync-group.ts";
 import { MetadataCache } from "./metadata-cache.ts";
 import { brokerFamilies } from "./metrics.ts";
+import { MissedDeletions } from "./missed-deletions.ts";
 import { OffsetsTopic } from "./offsets-topic.ts";
 import { ProducerIds } from "./producer-ids.ts";
 import { refuseSharedEndpoints } from "./registration.ts";
@@ -318,6 +319,10 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
   });
   replicas = manager;
 
+  // Settings are kept: a replica of a new topic of that name may have read them just now.
+  const missedDeletions = new MissedDeletions({ metadata, topicIds, zookeeper, timers: host.timers, tasks: watching, onDeleted: (partitions) => groups.partitionsDeleted(partitions) });
+  stops.push(() => Promise.resolve(missedDeletions.close()));
+
   const conversions = new Conversions(host.timers);
   const isController = (): boolean => controller?.active === true;
   const routes: Route[] = [
@@ -327,6 +332,7 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
       replicas: manager,
       brokerEpoch: () => brokerEpoch,
       onRegistrationSeen: () => topicIds.forgetAll(),
+      onUpdatesResumed: () => missedDeletions.suspect(),
       onTopicGone: (topic) => {
         topicIds.forget(topic);
         topicConfigs.forget(topic);

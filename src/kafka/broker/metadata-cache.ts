@@ -58,7 +58,7 @@ export class MetadataCache {
     for (const topic of request.topicStates) {
       for (const state of topic.partitionStates) {
         if (Number(state.leader) === LEADER_DURING_DELETE) {
-          this.#remove(topic.topicName, state.partitionIndex);
+          this.remove(topic.topicName, state.partitionIndex);
           deleted.push({ topic: topic.topicName, partition: state.partitionIndex });
           continue;
         }
@@ -116,7 +116,7 @@ export class MetadataCache {
     return this.#topics.get(topic)?.get(partition);
   }
 
-  #remove(topic: string, partition: number): void {
+  remove(topic: string, partition: number): void {
     const partitions = this.#topics.get(topic);
     partitions?.delete(partition);
     if (partitions?.size === 0) this.#topics.delete(topic);

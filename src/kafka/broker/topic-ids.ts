@@ -69,6 +69,15 @@ export class TopicIds {
     await this.#zookeeper.run(askOne({ op: "sync", path: "/" }));
   }
 
+  /** Forgets the ids that ZooKeeper does not bear out any more. All are served meanwhile. */
+  async verify(): Promise<void> {
+    await Promise.all(
+      [...this.#ids].map(async ([topic, id]) => {
+        if ((await this.#ask(topic)) !== id) this.forget(topic);
+      }),
+    );
+  }
+
   /** Topics may have been deleted, and made again, without a word to this broker. */
   forgetAll(): void {
     this.#asked.clear();

@@ -198,6 +198,12 @@ export function* isAnyToldOf(topics: readonly string[]): Step<boolean> {
   return false;
 }
 
+/** Those that have no state znode by now: deleted, or still without a first leader. */
+export function* withoutState<P extends { readonly topic: string; readonly partition: number }>(partitions: readonly P[]): Step<P[]> {
+  const replies = yield* askCurrent(partitions.map(({ topic, partition }) => exists(paths.partitionState(topic, partition))));
+  return partitions.filter((_, index) => replies[index]?.code === ZkCode.NO_NODE);
+}
+
 /** Tells every broker to read an entity's configuration again. */
 export function* announceConfigChange(entity: ConfigEntity): Step<void> {
   const request = create(paths.newConfigChange, encodeConfigChange(entity), "persistentSequential");

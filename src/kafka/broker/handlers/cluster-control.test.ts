@@ -17,7 +17,7 @@ function led(topicName: string, leader: number, ...indexes: readonly number[]) {
 
 function stage(onGone: (what: unknown) => void = () => undefined, metadata = new MetadataCache(), onRegistrationSeen: () => void = () => undefined) {
   const replicas = { acceptsController: () => true, becomeLeaderOrFollower: () => Promise.resolve([]), stopReplicas: () => Promise.resolve([]) } as unknown as ReplicaManager;
-  const routes = clusterControlRoutes({ metadata, replicas, brokerEpoch: () => BROKER_EPOCH, onRegistrationSeen, onTopicGone: onGone, onPartitionsGone: onGone });
+  const routes = clusterControlRoutes({ metadata, replicas, brokerEpoch: () => BROKER_EPOCH, onRegistrationSeen, onUpdatesResumed: () => undefined, onTopicGone: onGone, onPartitionsGone: onGone });
   const routeOf = (key: number): Route => must(routes.find(({ api }) => api.key === key), "route");
   return (api: { readonly key: number }, controllerId: number, connectionNumber: number, listenerName = "INTERNAL", topicStates: unknown[] = [], brokerEpoch = -1): Promise<unknown> => {
     const context: RequestContext = { listenerName, clientHost: "", clientId: null, apiVersion: 4, connectionId: "", connectionNumber };

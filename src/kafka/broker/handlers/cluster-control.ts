@@ -11,6 +11,8 @@ export interface ClusterControlServices {
   readonly replicas: ReplicaManager;
   /** This broker has registered since a controller last told it of the cluster. */
   onRegistrationSeen(): void;
+  /** The controller or the registration is new: updates may have been lost. Called before the first one is applied. */
+  onUpdatesResumed(): void;
   /** No partition of the topic is left in the metadata. */
   onTopicGone(topic: string): void;
   /** Deleted, whether others of their topic are left or not. */
@@ -47,6 +49,7 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
   const { metadata, replicas } = services;
   const connections = new ControllerConnections();
   let seenEpoch = UNKNOWN_BROKER_EPOCH;
+  let seenControllerEpoch = 0;
   const isStale = (epoch: number): boolean => epoch !== UNKNOWN_BROKER_EPOCH && epoch < services.brokerEpoch();
 
   return [
@@ -78,6 +81,8 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
         if (connections.isLate(request.controllerId, context)) return closeConnection;
         if (isStale(request.brokerEpoch)) return { errorCode: ErrorCode.STALE_BROKER_EPOCH };
         if (!replicas.acceptsController(request.controllerEpoch)) return { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH };
+        if (request.brokerEpoch > seenEpoch || request.controllerEpoch > seenControllerEpoch) services.onUpdatesResumed();
+        seenControllerEpoch = request.controllerEpoch;
         if (request.brokerEpoch > seenEpoch) {
           seenEpoch = request.brokerEpoch;
           services.onRegistrationSeen();
