@@ -181,6 +181,8 @@ export class ClusterWorld {
     });
     await broker.stop();
     limit.cancel();
+    const files = node.resources.files.filter((path) => path.startsWith(LOG_DIRECTORY));
+    if (!isOver() && files.length > 0) throw new Violation("a stop leaves nothing open", `${node.name} has the files [${files.join()}]`);
   }
 
   /** The process ends by itself, and has cleaned up before. */

@@ -17,3 +17,13 @@ export async function replaceFile(disk: Disk, directory: string, name: string, c
 export function replaceTextFile(disk: Disk, directory: string, name: string, text: string): Promise<void> {
   return replaceFile(disk, directory, name, [Buffer.from(text)]);
 }
+
+/** Makes a file's content durable, not its name. One that is missing is created, empty. */
+export async function syncFile(disk: Disk, path: string): Promise<void> {
+  const file = await disk.open(path, "write");
+  try {
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}

@@ -1,5 +1,5 @@
 import { syncAncestor } from "../../host/durable-directory.ts";
-import { replaceTextFile } from "../../host/durable-file.ts";
+import { replaceTextFile, syncFile } from "../../host/durable-file.ts";
 import { OperationalError, errorCode } from "../../lib/error.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
 import type { Disk, FileLock } from "../../host/disk.ts";
@@ -136,9 +136,7 @@ export class LogDirectory {
 
   /** The last thing that is written: all logs are closed, all checkpoints saved. */
   async markCleanStop(): Promise<void> {
-    const file = await this.#disk.open(`${this.path}/${CLEAN_SHUTDOWN_FILE}`, "truncate");
-    await file.sync();
-    await file.close();
+    await syncFile(this.#disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     await this.#disk.syncDirectory(this.path);
   }
 }

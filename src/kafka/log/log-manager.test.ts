@@ -279,6 +279,18 @@ describe("logs come and go", () => {
 });
 
 describe("a directory that fails", () => {
+  test("from whichever operation of a stop on the disk fails, no file stays open", async () => {
+    for (let sound = 0, operations = Infinity; sound <= operations; sound++) {
+      const machine = new Machine({ config: { segmentBytes: 1024 } });
+      const manager = await machine.open();
+      append(await machine.create(manager, "t"), 40);
+      operations = 0;
+      machine.node.disk.inject = () => (operations++ < sound ? undefined : "EIO");
+      await machine.settle(manager.close());
+      expect(machine.node.resources.files, `after ${sound} operations`).toEqual([]);
+    }
+  });
+
   test("takes its logs along; the others go on, and no log that may lie there is created elsewhere", async () => {
     const machine = new Machine();
     const manager = await machine.open({ directories: ["/d", "/e"] });

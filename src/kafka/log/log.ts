@@ -1,6 +1,7 @@
 import { assert, AssertionFailure } from "../../lib/assert.ts";
+import { closeAll } from "../../lib/close-all.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
-import type { Disk } from "../../host/disk.ts";
+import { syncFile } from "../../host/durable-file.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { NO_PRODUCER_ID, NO_TIMESTAMP, batchBaseOffset, batchProducerId, setBatchPlace, setBatchTimestamp } from "../records/batch.ts";
 import { checkReplicated, refused, type Refusal } from "../records/validate.ts";
@@ -599,8 +600,7 @@ export class PartitionLog {
   async #closeFiles(): Promise<void> {
     const { tail, segments } = this.#end;
     tail.truncateTo(0);
-    await this.#bin.close();
-    for (const segment of segments.all) await segment.close();
+    await closeAll([this.#bin, ...segments.all]);
   }
 
   // ---- failures
@@ -634,14 +634,5 @@ export class PartitionLog {
     this.#state = "failed";
     this.#failure = error;
     this.#context.onIoError(this.logDirectory, error);
-  }
-}
-
-async function syncFile(disk: Disk, path: string): Promise<void> {
-  const file = await disk.open(path, "write");
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
   }
 }

@@ -1,4 +1,5 @@
 import type { Timer, Timers } from "../../host/clock.ts";
+import { closeAll } from "../../lib/close-all.ts";
 import type { Segment } from "./segment.ts";
 
 /** What a timer can wait for. */
@@ -18,9 +19,10 @@ export class SegmentBin {
   throwAway(segments: readonly Segment[], delayMs: number): void {
     for (const segment of segments) segment.markDeleted();
     const timer = this.#timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
-      this.#waiting.delete(timer);
       this.#background(async () => {
         for (const segment of segments) await segment.remove();
+        // Only now: where the disk fails, the rest is still to be closed.
+        this.#waiting.delete(timer);
       });
     });
     this.#waiting.set(timer, segments);
@@ -28,11 +30,9 @@ export class SegmentBin {
 
   /** The files that still wait are removed at the next start. */
   async close(): Promise<void> {
-    const waiting = [...this.#waiting];
+    const segments = [...this.#waiting.values()].flat();
+    for (const timer of this.#waiting.keys()) timer.cancel();
     this.#waiting.clear();
-    for (const [timer, segments] of waiting) {
-      timer.cancel();
-      for (const segment of segments) await segment.close();
-    }
+    await closeAll(segments);
   }
 }

@@ -1,4 +1,5 @@
 import { assert, AssertionFailure, must } from "../../lib/assert.ts";
+import { closeAll } from "../../lib/close-all.ts";
 import type { Disk, File } from "../../host/disk.ts";
 import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, NO_TIMESTAMP } from "../records/batch.ts";
 import { readEntries } from "./entry-table.ts";
@@ -441,18 +442,18 @@ export class Segment implements Cached {
         await this.#indexFiles?.times.dataSync();
       }
       await this.#txnFile?.dataSync();
-      if (!this.#active && !this.unsynced) await this.#closeIndexFiles();
+      if (!this.#active && !this.unsynced) await closeAll(this.#takeIndexFiles());
     } finally {
       this.#endUse();
     }
     if (!this.#active && this.stage !== "deleted") this.#options.cache.touch(this);
   }
 
-  async #closeIndexFiles(): Promise<void> {
+  #takeIndexFiles(): (File | undefined)[] {
     const open = [this.#indexFiles?.offsets, this.#indexFiles?.times, this.#txnFile];
     this.#indexFiles = undefined;
     this.#txnFile = undefined;
-    for (const file of open) await file?.close();
+    return open;
   }
 
   /** Lets go of files and memory; the next `use` opens them again. */
@@ -464,8 +465,7 @@ export class Segment implements Cached {
     const log = this.#log;
     this.#log = undefined;
     this.#indexes = undefined;
-    await this.#closeIndexFiles();
-    await log?.close();
+    await closeAll([...this.#takeIndexFiles(), log]);
   }
 
   /**

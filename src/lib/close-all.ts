@@ -1,0 +1,16 @@
+export interface Closable {
+  close(): Promise<void>;
+}
+
+/** Closes one after the other, each whatever became of those before it. Rejects with the first failure. */
+export async function closeAll(open: Iterable<Closable | undefined>): Promise<void> {
+  const failures: unknown[] = [];
+  for (const one of open) {
+    try {
+      await one?.close();
+    } catch (error) {
+      failures.push(error);
+    }
+  }
+  if (failures.length > 0) throw failures[0];
+}
