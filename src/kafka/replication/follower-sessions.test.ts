@@ -519,6 +519,18 @@ describe("what is answered", () => {
     expect(reads).toEqual([["u-0 [0 1] hw 0 from 0"], ["v-0 [0 1] hw 0 from 0"], ["t-0 [0 1] hw 0 from 0"], ["u-0 [0 1] hw 0 from 0"]]);
   });
 
+  test.each(["busy", "idle"])("a batch that comes only as the first of an answer has its turn, though %s partitions grow while files are read", async (growing) => {
+    const bench = new Bench({ tailBytesMax: 0 });
+    const [busy, idle, large] = [bench.led({ isr: [1, 2] }, "busy"), bench.led({ isr: [1, 2] }, "idle"), bench.led({ isr: [1, 2] }, "large")];
+    const session = await bench.session({ "busy-0": {}, "idle-0": {}, "large-0": { maxBytes: 1 } });
+    append(busy);
+    append(large);
+    const reading = session.start();
+    append(growing === "busy" ? busy : idle);
+    await bench.settle(reading);
+    expect(await session.fetch()).toMatchObject({ "large-0": "[0] hw 0 from 0" });
+  });
+
   test("the first batch comes whole, however large; a limit of its own binds each partition", async () => {
     const bench = new Bench();
     const [t, u] = [bench.led(), bench.led({}, "u")];

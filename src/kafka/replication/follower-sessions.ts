@@ -378,10 +378,7 @@ function availableIn({ asked, found, isStranger }: Entry): number {
   return availableTo(found, asked, FROM_LEADER);
 }
 
-/**
- * Reads what the session must look at, in its order. Whatever has more to tell stays dirty, those that gave data behind
- * the others, so that each has its turn in a response that is full. Undefined: the session is gone.
- */
+/** Reads what the session must look at, in its order. Whatever has more to tell stays dirty. Undefined: the session is gone. */
 async function readDirty(session: Session, maxBytes: number): Promise<Map<Entry, Fetched> | undefined> {
   const results = new Map<Entry, Fetched>();
   let room = maxBytes;
@@ -398,9 +395,21 @@ async function readDirty(session: Session, maxBytes: number): Promise<Map<Entry,
     room = Math.max(0, room - fetched.bytes);
     results.set(entry, fetched);
   }
-  for (const [entry, fetched] of results) if (fetched.bytes === 0 && mustLookAgain(session, entry, fetched)) session.dirty.add(entry);
-  for (const [entry, fetched] of results) if (fetched.bytes > 0) session.dirty.add(entry);
+  requeue(session, results);
   return results;
+}
+
+/**
+ * Those that got nothing come first next time, then what changed during the read, then those that gave data: so each has
+ * its turn in a response that is full, and as the first, where alone a batch may be larger than its limit (KIP-74).
+ */
+function requeue(session: Session, results: ReadonlyMap<Entry, Fetched>): void {
+  const { dirty } = session;
+  const changed = [...dirty];
+  dirty.clear();
+  for (const [entry, fetched] of results) if (fetched.bytes === 0 && mustLookAgain(session, entry, fetched)) dirty.add(entry);
+  for (const entry of changed) if ((results.get(entry)?.bytes ?? 0) === 0) dirty.add(entry);
+  for (const [entry, fetched] of results) if (fetched.bytes > 0) dirty.add(entry);
 }
 
 /** There is more to read, or the follower's next fetch, though nothing has changed, may bring it into the ISR. */
