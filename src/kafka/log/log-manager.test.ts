@@ -253,6 +253,26 @@ describe("logs come and go", () => {
     expect(machine.node.resources.files.filter((path) => path.includes("-delete"))).toEqual([]);
   });
 
+  test.each([
+    ["a read", (log: PartitionLog) => log.read({ offset: 3, maxBytes: 1000, maxOffset: 40, minOneMessage: true })],
+    ["a truncation", (log: PartitionLog) => log.truncateTo(20)],
+  ])("%s that is under way when its log is given up leaves neither a file nor a timer", async (_, begin) => {
+    for (let before = 0, isOver = false; !isOver; before++) {
+      const machine = new Machine({ config: { segmentBytes: 1024 } });
+      const manager = await machine.open({ tailBytesMax: 0, openSegmentBytesMax: 0 });
+      const log = await machine.create(manager, "t");
+      append(log, 40);
+      await machine.settle(log.flush());
+      let operations = 0;
+      machine.node.disk.inject = () => void operations++;
+      const work = begin(log).finally(() => (isOver = operations <= before));
+      await machine.world.run({ until: () => isOver || operations > before, withinMs: 1000 });
+      await machine.settle(Promise.all([log.abandon(), work]));
+      expect(machine.node.resources.files, `after ${before} operations`).toEqual([]);
+      await expect(machine.world.run({ until: () => false, withinMs: 1000 })).rejects.toMatchObject({ code: "EDEADLK" });
+    }
+  });
+
   test.each([1, 2, 3, 4, 5, 6])("seed %i: a log that was said to be deleted does not come back with a loss of power", async (seed) => {
     const machine = new Machine({ seed });
     const manager = await machine.open();

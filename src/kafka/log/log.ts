@@ -587,6 +587,7 @@ export class PartitionLog {
   /** The log is to be deleted, or its disk has failed: stops without writing, and reports no errors any more. */
   async abandon(): Promise<void> {
     if (this.#state === "open") this.#state = "retired";
+    while (this.#busy !== undefined) await this.#busy;
     await this.#end.queue.settled();
     // A file that cannot even be closed makes no difference any more.
     await this.#closeFiles().catch(() => undefined);

@@ -43,7 +43,7 @@ interface Indexes {
   readonly times: TimeIndex;
 }
 
-/** The segment was deleted while it was read: look at the log anew. */
+/** The segment was deleted, or closed with its log, while it was read: look at the log anew. */
 export class SegmentGone extends Error {
   override readonly name = "SegmentGone";
 }
@@ -70,6 +70,7 @@ export class Segment implements Cached {
   readonly #options: SegmentOptions;
   #createdMs: number;
   #active = false;
+  #closed = false;
   #log: File | undefined;
   #indexes: Indexes | undefined;
   #indexFiles: { readonly offsets: File; readonly times: File } | undefined;
@@ -148,6 +149,7 @@ export class Segment implements Cached {
 
   /** Runs `task` with the file and the indexes open; they stay so until it ends. */
   async use<T>(task: (file: File) => Promise<T>): Promise<T> {
+    if (this.#closed) throw new SegmentGone();
     this.#users++;
     try {
       await this.#load();
@@ -491,10 +493,11 @@ export class Segment implements Cached {
     for (const kind of ["log", "index", "timeindex", "txnindex"] as const) await this.#options.disk.remove(this.#path(kind));
   }
 
-  /** Closes the files, once nobody reads them, without writing anything. */
+  /** Closes the files for good, once nobody reads them, without writing anything. */
   async close(): Promise<void> {
-    this.#options.cache.forget(this);
     while (this.#users > 0) await new Promise<void>((resolve) => this.#whenUnused.push(resolve));
+    this.#options.cache.forget(this);
+    this.#closed = true;
     this.#active = false;
     this.unsynced = false;
     await this.#closeFiles();
