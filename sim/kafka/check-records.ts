@@ -10,6 +10,8 @@ export interface FinalLog {
   readonly startOffset: number;
   readonly endOffset: number;
   readonly records: ReadonlyMap<number, string>;
+  /** By leader epoch: the offset behind what has stayed of it; Infinity for one that has not ended. */
+  readonly epochEnds: ReadonlyMap<number, number>;
 }
 
 export interface Promises {
@@ -42,7 +44,20 @@ export function checkWritten(log: FinalLog, producers: readonly (IdempotentProdu
     const once = indexes.filter((index) => counts(index));
     const late = once.findIndex((index, at) => at > 0 && index <= (once[at - 1] ?? -1));
     if (late >= 0 && !unclean) throw new Violation("records keep their order", `${log.name} holds ${name}:${once[late]} after ${name}:${once[late - 1]}`);
-    if (producer instanceof IdempotentProducer && !unclean) checkComplete(log, producer, indexes, places, retained);
+    if (!(producer instanceof IdempotentProducer)) checkLosses(log, producer, places);
+    else if (!unclean) checkComplete(log, producer, indexes, places, retained);
+  }
+}
+
+/** What was acknowledged with acks=1 stands where it was told, or has gone with the end of its leader's epoch. */
+function checkLosses(log: FinalLog, producer: PlainProducer, places: ReadonlyMap<string, number>): void {
+  for (const [index, told] of producer.acknowledged) {
+    const value = `${producer.options.name}:${index}`;
+    const place = places.get(value);
+    if (place !== undefined && place !== told) throw new Violation("an acknowledgement tells the offset", `${value} was acknowledged at ${told}, and ${log.name} holds it at ${place}`);
+    const epoch = producer.epochs.get(index);
+    if (place !== undefined || epoch === undefined || told < log.startOffset || told >= (log.epochEnds.get(epoch) ?? 0)) continue;
+    throw new Violation("acks=1 loses only the end of an epoch", `${value} was acknowledged at ${told} in leader epoch ${epoch}, which goes on behind it, and ${log.name} does not hold it`);
   }
 }
 

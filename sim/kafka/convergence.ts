@@ -4,10 +4,11 @@ import { CLEAN_SHUTDOWN_FILE, partitionName } from "../../src/kafka/log/names.ts
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { filesOfNode } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";
+import { checkIndexes } from "./check-indexes.ts";
 import type { FinalLog } from "./check-records.ts";
 import { orUndefined, type ClusterClient, type ClusterMetadata } from "./client.ts";
 import { LOG_DIRECTORY, type ClusterWorld } from "./cluster-world.ts";
-import { checkEqual, endOf, exchangeUnderWay, isCompacted, partitionDirectories, recordsOf, storedLogs } from "./stored-logs.ts";
+import { checkEqual, endOf, epochEndsOf, exchangeUnderWay, isCompacted, partitionDirectories, recordsOf, storedLogs } from "./stored-logs.ts";
 import { readZnodes, type ZnodeHistory } from "./znode-history.ts";
 
 /** All that has to be over once nothing is wrong any more is over by then. */
@@ -157,8 +158,9 @@ export class Convergence {
       for (const [partition, replicas] of partitions) {
         const name = partitionName(topic, partition);
         if (isCompacted(name)) continue;
-        const leader = znodes.states.get(name)?.leader;
-        if (leader === undefined) throw new Violation("every partition gets a leader", `ZooKeeper has no state of ${name}`);
+        const state = znodes.states.get(name);
+        if (state === undefined) throw new Violation("every partition gets a leader", `ZooKeeper has no state of ${name}`);
+        const { leader, leaderEpoch } = state;
         const logOf = (id: number) => must(stored[id - 1]?.get(name), `${name} on broker ${id}`);
         // Retention begins 30 s after a broker's start: it may come between the look at the start and the look at the disk.
         const startOf = (id: number): number => Math.max(must(starts.get(`${id} ${name}`), `start of ${name} on broker ${id}`), logOf(id).baseOffset);
@@ -166,18 +168,20 @@ export class Convergence {
         const startOffset = startOf(leader);
         const records = recordsOf(logOf(leader));
         for (const offset of records.keys()) if (offset < startOffset) records.delete(offset);
-        finals.push({ topic, partition, name, startOffset, endOffset: Math.max(startOffset, endOf(logOf(leader))), records });
+        const epochEnds = epochEndsOf(logOf(leader)).set(leaderEpoch, Infinity);
+        finals.push({ topic, partition, name, startOffset, endOffset: Math.max(startOffset, endOf(logOf(leader))), records, epochEnds });
       }
     }
     return finals;
   }
 
-  /** All brokers stop at the same time, and leave the marks of a clean stop. */
+  /** All brokers stop at the same time, and leave the marks of a clean stop and indexes that are true. */
   async stopAll(): Promise<void> {
     const { cluster } = this.#options;
     await cluster.stopBrokers(CONVERGE_MS_MAX);
     for (const node of cluster.brokers) {
       if (node.disk.peek(`${LOG_DIRECTORY}/${CLEAN_SHUTDOWN_FILE}`) === undefined) throw new Violation("a stop is clean", `${node.name} has no ${CLEAN_SHUTDOWN_FILE}`);
+      checkIndexes(filesOfNode(node));
     }
   }
 }

@@ -233,6 +233,16 @@ export class IdempotentProducer extends PartitionProducer {
 
 /** Acks=1, and nothing is ever sent twice. */
 export class PlainProducer extends PartitionProducer {
+  /** By record: the leader epoch in which it was acknowledged, where that is certain. */
+  readonly epochs = new Map<number, number>();
+  readonly #epochOf: (broker: number) => number | undefined;
+
+  /** `epochOf`: in which epoch a broker has the partition at this moment, for who can look into brokers. */
+  constructor(client: ClusterClient, options: ProducerOptions, epochOf: (broker: number) => number | undefined = () => undefined) {
+    super(client, options);
+    this.#epochOf = epochOf;
+  }
+
   protected async run(): Promise<void> {
     const { draws } = this.client;
     while (!this.over) {
@@ -242,9 +252,12 @@ export class PlainProducer extends PartitionProducer {
         continue;
       }
       const batch = this.makeBatch();
+      const epoch = this.#epochOf(leader);
       const outcome = await this.attempt(leader, buildBatch(batch.records), 1);
-      if (outcome?.error === ErrorCode.NONE) this.note(batch, outcome.offset);
-      else if (outcome !== undefined && !TRANSIENT.has(outcome.error)) this.refuse(outcome.error, batch);
+      if (outcome?.error === ErrorCode.NONE) {
+        this.note(batch, outcome.offset);
+        if (epoch !== undefined && epoch === this.#epochOf(leader)) for (const index of batch.records.keys()) this.epochs.set(batch.first + index, epoch);
+      } else if (outcome !== undefined && !TRANSIENT.has(outcome.error)) this.refuse(outcome.error, batch);
       else await this.client.pause(RETRY_MS);
       await this.client.pause(draws.below(this.options.pauseMsMax * 1000 + 1) / 1000);
     }

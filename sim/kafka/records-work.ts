@@ -81,7 +81,8 @@ export class RecordsWork {
         const isFirst = topic === SAFE && partition === 0;
         const options = (name: string): ProducerOptions => ({ ...producers, ...(!isFirst && background), ...(lossy && retained && { largeBytes: 0, valueBytesMax: 700 }), name: `${partitionName(topic, partition)}/${name}`, topic, partition });
         if (!lossy || (!unclean && partition === 0)) add(new IdempotentProducer(stage.client(stage.clientNode(0)), options("all")));
-        if (lossy) add(new PlainProducer(stage.client(stage.clientNode(0)), options("one")));
+        const epochOf = (broker: number): number | undefined => stage.cluster.running(broker)?.partitions.find((one) => one.topic === topic && one.partition === partition)?.leaderEpoch;
+        if (lossy) add(new PlainProducer(stage.client(stage.clientNode(0)), options("one"), epochOf));
         const reader = new PartitionReader(stage.client(stage.clientNode(1)), { ...readers, ...(isFirst && { mayBeRotten }), topic, partition, retained: lossy && retained, mayGo: this.#mayGo(topic) });
         this.#readers.push(reader);
         reader.start();

@@ -1,7 +1,7 @@
 import { must } from "../../src/lib/assert.ts";
 import { parseLeaderEpochs } from "../../src/kafka/log/checkpoint.ts";
 import type { LeaderEpochStart } from "../../src/kafka/log/leader-epochs.ts";
-import { LEADER_EPOCH_FILE, parsePartitionDirectory, parseSegmentFile, partitionName } from "../../src/kafka/log/names.ts";
+import { LEADER_EPOCH_FILE, parsePartitionDirectory, parseSegmentFile, partitionName, segmentFileName } from "../../src/kafka/log/names.ts";
 import { GROUP_METADATA_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import { batchBaseOffset, batchChecksumHolds, batchLastOffset, batchLeaderEpoch, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import { RecordCursor } from "../../src/kafka/records/record-cursor.ts";
@@ -56,14 +56,16 @@ export function storedLogs(files: StoredFiles, isWanted: (name: string) => boole
   return logs;
 }
 
+/** The base offsets of the segments in a partition's directory, rising. */
+export function segmentsIn(files: StoredFiles, name: string): number[] {
+  const found = files.list(`${LOG_DIRECTORY}/${name}`).flatMap((file) => parseSegmentFile(file.name) ?? []);
+  return found.flatMap(({ kind, stage, offset }) => (kind === "log" && stage === "live" ? [offset] : [])).toSorted((a, b) => a - b);
+}
+
 function readLog(files: StoredFiles, name: string): StoredLog {
   const path = `${LOG_DIRECTORY}/${name}`;
-  const segments = files
-    .list(path)
-    .map(({ name: file }) => ({ file, segment: parseSegmentFile(file) }))
-    .filter(({ segment }) => segment?.kind === "log" && segment.stage === "live")
-    .toSorted((a, b) => (a.segment?.offset ?? 0) - (b.segment?.offset ?? 0));
-  const bytes = Buffer.concat(segments.map(({ file }) => must(files.read(`${path}/${file}`), file)));
+  const segments = segmentsIn(files, name);
+  const bytes = Buffer.concat(segments.map((baseOffset) => must(files.read(`${path}/${segmentFileName(baseOffset, "log")}`), `segment ${baseOffset}`)));
   const batches: StoredBatch[] = [];
   let at = 0;
   for (let size = wholeBatchSize(bytes, at, bytes.length); size > 0; at += size, size = wholeBatchSize(bytes, at, bytes.length)) {
@@ -78,12 +80,17 @@ function readLog(files: StoredFiles, name: string): StoredLog {
   }
   if (at !== bytes.length) throw new Violation("logs are whole", `${files.name} has ${bytes.length - at} bytes behind the last batch of ${name}`);
   const epochs = parseLeaderEpochs(files.read(`${path}/${LEADER_EPOCH_FILE}`)?.toString() ?? "", path);
-  return { name, broker: files.name, baseOffset: segments[0]?.segment?.offset ?? 0, bytes, batches, epochs };
+  return { name, broker: files.name, baseOffset: segments[0] ?? 0, bytes, batches, epochs };
 }
 
 export function endOf(log: StoredLog): number {
   const last = log.batches.at(-1);
   return last === undefined ? 0 : last.lastOffset + 1;
+}
+
+/** By leader epoch: the offset behind its last record. */
+export function epochEndsOf(log: StoredLog): Map<number, number> {
+  return new Map(log.batches.map(({ leaderEpoch, lastOffset }) => [leaderEpoch, lastOffset + 1]));
 }
 
 /** Each record's identity, by offset. */

@@ -2,12 +2,13 @@ import type { Host } from "../../src/host/host.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { partitionName } from "../../src/kafka/log/names.ts";
+import { checkIndexes } from "../../sim/kafka/check-indexes.ts";
 import { checkRead, checkWritten, type FinalLog } from "../../sim/kafka/check-records.ts";
 import { ClusterClient, orUndefined } from "../../sim/kafka/client.ts";
 import { complaintOf } from "../../sim/kafka/convergence.ts";
 import { IdempotentProducer, PlainProducer, type ProducerOptions } from "../../sim/kafka/producers.ts";
 import { PartitionReader } from "../../sim/kafka/reader.ts";
-import { checkEqual, endOf, recordsOf, storedLogs } from "../../sim/kafka/stored-logs.ts";
+import { checkEqual, endOf, epochEndsOf, recordsOf, storedLogs } from "../../sim/kafka/stored-logs.ts";
 import { makeTopic } from "../../sim/kafka/topic-churn.ts";
 import { eventually } from "../support/processes.ts";
 import type { ServerCluster } from "./server-cluster.ts";
@@ -125,6 +126,7 @@ export class RecordsWork {
 
   /** Once all brokers have stopped: replicas are equal, and hold what was told to those who wrote and read. */
   check(): void {
+    for (const server of this.#cluster.servers) checkIndexes(this.#cluster.files(server));
     const stored = this.#cluster.servers.map((server) => storedLogs(this.#cluster.files(server)));
     for (const producer of this.#producers) {
       const { topic, partition } = producer.options;
@@ -132,7 +134,7 @@ export class RecordsWork {
       const replicas = stored.map((logs) => must(logs.get(name), name));
       checkEqual(replicas.map((log) => [log, 0]));
       const [log] = replicas;
-      const final: FinalLog = { topic, partition, name, startOffset: 0, endOffset: endOf(must(log, name)), records: recordsOf(must(log, name)) };
+      const final: FinalLog = { topic, partition, name, startOffset: 0, endOffset: endOf(must(log, name)), records: recordsOf(must(log, name)), epochEnds: epochEndsOf(must(log, name)) };
       checkWritten(final, [producer], { unclean: false, retained: false });
       checkRead(final, must(this.#readers.find(({ options }) => options.topic === topic && options.partition === partition), `reader of ${name}`), { mayGo: false });
     }

@@ -1,0 +1,60 @@
+import { must } from "../../src/lib/assert.ts";
+import { segmentFileName } from "../../src/kafka/log/names.ts";
+import { batchLastOffset, batchMaxTimestamp, NO_TIMESTAMP, wholeBatchSize } from "../../src/kafka/records/batch.ts";
+import type { StoredFiles } from "../stored-files.ts";
+import { Violation } from "../zookeeper/violation.ts";
+import { LOG_DIRECTORY } from "./cluster-world.ts";
+import { partitionDirectories, segmentsIn } from "./stored-logs.ts";
+
+const RULE = "indexes tell of their segments";
+const OFFSET_ENTRY_BYTES = 8;
+const TIME_ENTRY_BYTES = 12;
+
+/**
+ * Of a broker that has stopped cleanly: each entry of each index is one that could be built anew from the batches, and
+ * a time index ends with its segment's greatest timestamp. Which batches have entries is left open. Source: DumpLogSegments.
+ */
+export function checkIndexes(files: StoredFiles): void {
+  for (const name of partitionDirectories(files).filter((one) => !one.endsWith("-delete"))) {
+    for (const baseOffset of segmentsIn(files, name)) {
+      const pathOf = (kind: "log" | "index" | "timeindex"): string => `${LOG_DIRECTORY}/${name}/${segmentFileName(baseOffset, kind)}`;
+      const check = (kind: "index" | "timeindex", entryBytes: number, possible: readonly string[], last?: string): void => {
+        const complaint = complaintOf(files.read(pathOf(kind)), entryBytes, possible, last);
+        if (complaint !== undefined) throw new Violation(RULE, `${pathOf(kind)} of ${files.name} ${complaint}`);
+      };
+      const { offsets, times } = possibleEntries(must(files.read(pathOf("log")), "segment"), baseOffset);
+      check("index", OFFSET_ENTRY_BYTES, offsets);
+      check("timeindex", TIME_ENTRY_BYTES, times, times.at(-1));
+    }
+  }
+}
+
+/** As hex, in their order. */
+function possibleEntries(log: Buffer, baseOffset: number): { readonly offsets: readonly string[]; readonly times: readonly string[] } {
+  const offsets: string[] = [];
+  const times: string[] = [];
+  let greatest = NO_TIMESTAMP;
+  for (let at = 0, size = wholeBatchSize(log, at, log.length); size > 0; at += size, size = wholeBatchSize(log, at, log.length)) {
+    const offset = hex(batchLastOffset(log, at) - baseOffset, 4);
+    if (at > 0) offsets.push(offset + hex(at, 4));
+    if (batchMaxTimestamp(log, at) <= greatest) continue;
+    greatest = batchMaxTimestamp(log, at);
+    times.push(hex(greatest, 8) + offset);
+  }
+  return { offsets, times };
+}
+
+function complaintOf(index: Buffer | undefined, entryBytes: number, possible: readonly string[], last: string | undefined): string | undefined {
+  if (index === undefined) return "is missing";
+  let passed = -1;
+  for (let at = 0; at < index.length; at += entryBytes) {
+    const entry = index.toString("hex", at, at + entryBytes);
+    passed = possible.indexOf(entry, passed + 1);
+    if (passed < 0) return `has ${entry} at byte ${at}, which tells of no batch behind the entry before it`;
+  }
+  return last === undefined || possible[passed] === last ? undefined : `does not end with ${last}`;
+}
+
+function hex(value: number, bytes: number): string {
+  return value.toString(16).padStart(2 * bytes, "0");
+}
