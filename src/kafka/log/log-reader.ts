@@ -46,6 +46,7 @@ export class LogReader {
   readonly #buffers: BufferPool;
   /** Where the batch that holds an offset begins. */
   readonly #places = new Map<number, { readonly segment: Segment; readonly position: number }>();
+  #truncations = 0;
 
   constructor(segments: SegmentList, tail: TailCache, buffers: BufferPool) {
     this.#segments = segments;
@@ -80,12 +81,15 @@ export class LogReader {
 
   /** Undefined where no batch of the segment reaches the offset. */
   async #file(segment: Segment, limits: ReadLimits): Promise<LogRead | undefined> {
+    const truncations = this.#truncations;
     const known = this.#places.get(limits.offset);
     const place: Partial<BatchPlace> | undefined = known?.segment === segment ? known : await segment.locate(limits.offset);
     const position = place?.position;
     // A remembered place may be the segment's end, with a gap behind it.
     if (position === undefined || position >= segment.writtenBytes) return undefined;
     const bytes = await this.#bytes(segment, position, limits, place?.sizeBytes ?? 0);
+    // Other batches may stand there by now.
+    if (truncations !== this.#truncations) throw new SegmentGone();
     const range = batchRange(bytes, limits);
     if (range.nextOffset > limits.offset) this.#remember(range.nextOffset, segment, position + range.end);
     return { kind: "read", chunks: range.end > range.start ? [bytes.subarray(range.start, range.end)] : [], bytes: range.end - range.start, nextOffset: range.nextOffset };
@@ -114,8 +118,8 @@ export class LogReader {
     }
   }
 
-  /** The log was truncated. */
-  forgetPlaces(): void {
+  truncated(): void {
+    this.#truncations++;
     this.#places.clear();
   }
 

@@ -450,7 +450,7 @@ export class PartitionLog {
   #moveEnd(startOffset: number, endOffset: number, producers: ProducerState): void {
     this.#startOffset = startOffset;
     this.#end.moveBack(endOffset, producers);
-    this.#reader.forgetPlaces();
+    this.#reader.truncated();
     this.setHighWatermark(Math.min(this.#highWatermark, endOffset));
   }
 

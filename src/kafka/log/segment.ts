@@ -43,7 +43,7 @@ interface Indexes {
   readonly times: TimeIndex;
 }
 
-/** The segment was deleted, or closed with its log, while it was read: look at the log anew. */
+/** The segment was deleted, cut or closed while it was read: look at the log anew. */
 export class SegmentGone extends Error {
   override readonly name = "SegmentGone";
 }
