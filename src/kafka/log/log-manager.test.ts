@@ -257,7 +257,7 @@ describe("logs come and go", () => {
     ["a read", (log: PartitionLog) => log.read({ offset: 3, maxBytes: 1000, maxOffset: 40, minOneMessage: true })],
     ["a truncation", (log: PartitionLog) => log.truncateTo(20)],
   ])("%s that is under way when its log is given up leaves neither a file nor a timer", async (_, begin) => {
-    for (let before = 0, isOver = false; !isOver; before++) {
+    for (let before = 0; ; before++) {
       const machine = new Machine({ config: { segmentBytes: 1024 } });
       const manager = await machine.open({ tailBytesMax: 0, openSegmentBytesMax: 0 });
       const log = await machine.create(manager, "t");
@@ -265,8 +265,10 @@ describe("logs come and go", () => {
       await machine.settle(log.flush());
       let operations = 0;
       machine.node.disk.inject = () => void operations++;
-      const work = begin(log).finally(() => (isOver = operations <= before));
+      let isOver = false;
+      const work = begin(log).finally(() => (isOver = true));
       await machine.world.run({ until: () => isOver || operations > before, withinMs: 1000 });
+      if (operations <= before) break;
       await machine.settle(Promise.all([log.abandon(), work]));
       expect(machine.node.resources.files, `after ${before} operations`).toEqual([]);
       await expect(machine.world.run({ until: () => false, withinMs: 1000 })).rejects.toMatchObject({ code: "EDEADLK" });

@@ -451,14 +451,16 @@ describe("truncation", () => {
   });
 
   test("is not undone by a read that is under way: where that one ends, other batches will stand", async () => {
-    for (let before = 0, isOver = false; !isOver; before++) {
+    for (let before = 0; ; before++) {
       const bench = new LogBench({}, { tailBytesMax: 0 });
       for (let index = 0; index < 4; index++) bench.append({ producerId: 7, producerEpoch: 0, baseSequence: index });
       await bench.read(0, { maxOffset: 1 });
       let operations = 0;
       bench.node.disk.inject = () => void operations++;
-      const truncation = bench.log.truncateTo(2).finally(() => (isOver = operations <= before));
+      let isOver = false;
+      const truncation = bench.log.truncateTo(2).finally(() => (isOver = true));
       await bench.world.run({ until: () => isOver || operations > before, withinMs: 1000 });
+      if (operations <= before) break;
       await bench.read(1);
       await bench.settle(truncation);
       for (let index = 0; index < 3; index++) bench.append({ bytes: 50 });
