@@ -57,3 +57,10 @@ test("a session moves by a connect request whose answer nobody heard", async () 
     { kind: "fork", atMs: 7073, forMs: 2419, target: "leader", dice: [4055851633, 2731882357, 3054374239, 3550992482, 1056301367, 99328282] },
   ]);
 });
+
+test("segments that a cleaning was to replace are closed, though the disk fails in the midst of a stop", async () => {
+  await replay("nodes", "102277", [
+    { kind: "badDisk", atMs: 0, forMs: 821, target: "coordinator", dice: [3756336176, 1171944304, 2533487848, 2711594958, 4273921106, 491664759] },
+    { kind: "rolling", atMs: 135, forMs: 5043, target: "coordinator", dice: [287029698, 2712821842, 3264215973, 2258059441, 549902681, 3856805814] },
+  ]);
+});

@@ -378,6 +378,24 @@ describe("a directory that fails", () => {
     }
   });
 
+  test.each(["a clean stop", "a kill"])("in whichever operation of a start after %s the disk fails, no file stays open", async (end) => {
+    for (let at = 1; ; at++) {
+      const machine = new Machine({ config: { segmentBytes: 500 } });
+      await machine.make("/e/x");
+      const before = await machine.open();
+      for (const partition of [0, 1]) append(await machine.create(before, "t", partition), 10);
+      if (end === "a kill") machine.kill();
+      else await machine.settle(before.close());
+      const { calls } = machine.node.disk;
+      machine.node.disk.inject = ({ index, path }) => (index === calls + at && path.startsWith("/d") ? "EIO" : undefined);
+      const manager = await machine.open({ directories: ["/d", "/e"] });
+      const isPast = machine.node.disk.calls < calls + at;
+      await machine.settle(manager.close());
+      expect(machine.node.resources.files, `operation ${at}`).toEqual([]);
+      if (isPast) break;
+    }
+  });
+
   test("in whichever operation of a run the disk fails, it is an offline directory, never a broken invariant", async () => {
     for (let at = 1; ; at++) {
       const machine = new Machine({ config: { segmentBytes: 500 } });
@@ -399,6 +417,7 @@ describe("a directory that fails", () => {
       await machine.settle(manager.checkpointRecoveryPoints());
       await machine.settle(manager.delete("t", 0));
       await machine.settle(manager.close());
+      expect(machine.node.resources.files, `${failed} ${at}`).toEqual([]);
       // A file that is read no more may fail to be closed.
       if (failed !== undefined && failed !== "stat") expect([at, manager.directories[0]?.failure]).toEqual([at, expect.any(Error)]);
       if (machine.node.disk.calls < at) break;
@@ -586,9 +605,8 @@ describe("compaction", () => {
       expect([at, second.sizeBytes < size, first.logDirectory]).toEqual([at, true, "/d"]);
       if (failed !== undefined && failed !== "stat") expect([at, machine.failed]).toEqual([at, [{ directory: "/d", partitions: ["__x-0"] }]]);
       await machine.settle(manager.close());
-      if (machine.node.disk.calls >= calls + at) continue;
-      expect(machine.node.resources.files).toEqual([]);
-      break;
+      expect(machine.node.resources.files, `${failed} ${at}`).toEqual([]);
+      if (machine.node.disk.calls < calls + at) break;
     }
   });
 

@@ -410,7 +410,8 @@ export class LogManager {
         this.#add(found.kind === "future" ? this.#futureLogs : this.#logs, log);
       }
     };
-    await Promise.all(Array.from({ length: Math.max(LOGS_AT_ONCE, this.#options.recoveriesPerDirectory) }, loadNext));
+    await Promise.all(Array.from({ length: Math.max(LOGS_AT_ONCE, this.#options.recoveriesPerDirectory) }, () => this.#onDisk(directory.path, loadNext)));
+    if (directory.failure !== undefined) return;
     const logs = new Map([...this.#logsIn(directory.path)].map((log) => [log.name, log]));
     await directory.checkCleanerPoints(logs);
     // Where a deletion was cut short: a log that is made anew must not be taken to begin where the old one did.

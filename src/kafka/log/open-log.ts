@@ -1,4 +1,5 @@
 import { replaceTextFile } from "../../host/durable-file.ts";
+import { closeAll } from "../../lib/close-all.ts";
 import { OperationalError, errorCode } from "../../lib/error.ts";
 import {
   NO_PRODUCER_ID,
@@ -85,10 +86,18 @@ function exists(context: LogContext, path: string): boolean {
  * point on is read and checked, and the log ends in front of the first that is damaged. Source: Log.loadSegments.
  */
 export async function openLog(context: LogContext, options: OpenLogOptions): Promise<PartitionLog> {
-  return new LogOpening(context, options).open();
+  const opening = new LogOpening(context, options);
+  try {
+    return await opening.open();
+  } catch (error) {
+    await closeAll(opening.segmentsSeen).catch(() => undefined);
+    throw error;
+  }
 }
 
 class LogOpening {
+  /** Every segment that may have files open. */
+  readonly segmentsSeen: Segment[] = [];
   readonly #context: LogContext;
   readonly #options: OpenLogOptions;
   readonly #directory: LogPath;
@@ -120,7 +129,10 @@ class LogOpening {
     }
     if (recoverFrom !== undefined) await this.#recover(recoverFrom, rebuild);
     await this.#dropWhatEndsBelow(checkpointedStart, segments);
-    if (segments.all.length === 0) segments.add(Segment.create(segmentOptions(this.#context, this.#directory, config, checkpointedStart)));
+    if (segments.all.length === 0) {
+      segments.add(Segment.create(segmentOptions(this.#context, this.#directory, config, checkpointedStart)));
+      this.segmentsSeen.push(segments.active);
+    }
 
     const { active } = segments;
     const endOffset = await active.nextOffset();
@@ -193,10 +205,13 @@ class LogOpening {
     const { disk } = this.#context;
     let endOffset = swap.offset;
     const file = await disk.open(this.#path(swap, ".swap"), "read");
-    await scanBatches(file, 0, file.sizeSync(), { bodies: "none", windowBytes: WINDOW_BYTES }, (buffer, at) => {
-      endOffset = batchLastOffset(buffer, at) + 1;
-    });
-    await file.close();
+    try {
+      await scanBatches(file, 0, file.sizeSync(), { bodies: "none", windowBytes: WINDOW_BYTES }, (buffer, at) => {
+        endOffset = batchLastOffset(buffer, at) + 1;
+      });
+    } finally {
+      await file.close();
+    }
     this.#context.log.info("compaction completed at start", { log: this.#directory.path, baseOffset: swap.offset });
     for (const old of await this.#list()) {
       const replaced = old.offset === swap.offset || (old.offset > swap.offset && old.offset < endOffset);
@@ -210,7 +225,6 @@ class LogOpening {
     const { disk } = this.#context;
     const kindsOf = new Map<number, Set<string>>();
     for (const { offset, kind } of files) kindsOf.set(offset, (kindsOf.get(offset) ?? new Set()).add(kind));
-    const segments: Segment[] = [];
     const damaged: Segment[] = [];
     for (const [baseOffset, kinds] of kindsOf) {
       if (!kinds.has("log")) {
@@ -219,7 +233,7 @@ class LogOpening {
       }
       const sizeBytes = (await disk.stat(this.#path({ offset: baseOffset, kind: "log" })))?.size ?? 0;
       const segment = new Segment(segmentOptions(this.#context, this.#directory, this.#options.config, baseOffset, sizeBytes));
-      segments.push(segment);
+      this.segmentsSeen.push(segment);
       if (kinds.has("txnindex")) await segment.loadTxns();
       if (!kinds.has("timeindex")) await (await disk.open(this.#path({ offset: baseOffset, kind: "timeindex" }), "write")).close();
       const problem = kinds.has("index") ? segment.txns.problem(baseOffset) : "there is no offset index";
@@ -227,7 +241,7 @@ class LogOpening {
       damaged.push(segment);
       this.#context.log.warn("a segment's indexes are built anew", { log: this.#directory.path, baseOffset, problem });
     }
-    return { segments: new SegmentList(segments), damaged };
+    return { segments: new SegmentList(this.segmentsSeen), damaged };
   }
 
   async #readEpochs(): Promise<LeaderEpochs> {

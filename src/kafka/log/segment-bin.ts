@@ -17,7 +17,6 @@ export class SegmentBin {
   }
 
   throwAway(segments: readonly Segment[], delayMs: number): void {
-    for (const segment of segments) segment.markDeleted();
     const timer = this.#timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
       this.#background(async () => {
         for (const segment of segments) await segment.remove();
@@ -25,7 +24,9 @@ export class SegmentBin {
         this.#waiting.delete(timer);
       });
     });
+    // Before anything can fail: nobody else would close them.
     this.#waiting.set(timer, segments);
+    for (const segment of segments) segment.markDeleted();
   }
 
   /** The files that still wait are removed at the next start. */

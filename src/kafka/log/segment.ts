@@ -1,6 +1,6 @@
 import { assert, AssertionFailure, must } from "../../lib/assert.ts";
 import { closeAll } from "../../lib/close-all.ts";
-import type { Disk, File } from "../../host/disk.ts";
+import type { Disk, File, OpenMode } from "../../host/disk.ts";
 import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, NO_TIMESTAMP } from "../records/batch.ts";
 import { readEntries } from "./entry-table.ts";
 import type { LogConfig } from "./log-config.ts";
@@ -43,6 +43,11 @@ interface Indexes {
   readonly times: TimeIndex;
 }
 
+interface IndexFiles {
+  readonly offsets: File;
+  readonly times: File;
+}
+
 /** The segment was deleted, cut or closed while it was read: look at the log anew. */
 export class SegmentGone extends Error {
   override readonly name = "SegmentGone";
@@ -73,7 +78,7 @@ export class Segment implements Cached {
   #closed = false;
   #log: File | undefined;
   #indexes: Indexes | undefined;
-  #indexFiles: { readonly offsets: File; readonly times: File } | undefined;
+  #indexFiles: IndexFiles | undefined;
   /** The index files differ from what was synced. */
   #indexesChanged = false;
   #txnFile: File | undefined;
@@ -98,19 +103,28 @@ export class Segment implements Cached {
   /** A new, empty, active segment; files that lie in its place are emptied. `cleaned`: one that is to replace others. */
   static create(options: SegmentOptions, stage: "live" | "cleaned" = "live"): Segment {
     const segment = new Segment(options);
-    const { disk, config } = options;
     segment.stage = stage;
-    segment.#log = disk.openSync(segment.#path("log"), "truncate");
-    if (config.preallocate && stage === "live") {
-      segment.#log.truncateSync(config.segmentBytes);
-      segment.#preallocated = true;
+    try {
+      segment.#createFiles();
+    } catch (error) {
+      for (const file of [...segment.#takeIndexFiles(), segment.#log]) file?.closeSync();
+      throw error;
     }
-    disk.removeSync(segment.#path("txnindex"));
-    segment.#startIndexes();
-    segment.#maxTimestamp = NO_TIMESTAMP;
-    segment.#offsetOfMaxTimestamp = options.baseOffset;
-    segment.activate();
     return segment;
+  }
+
+  #createFiles(): void {
+    const { disk, config } = this.#options;
+    this.#log = disk.openSync(this.#path("log"), "truncate");
+    if (config.preallocate && this.stage === "live") {
+      this.#log.truncateSync(config.segmentBytes);
+      this.#preallocated = true;
+    }
+    disk.removeSync(this.#path("txnindex"));
+    this.#startIndexes();
+    this.#maxTimestamp = NO_TIMESTAMP;
+    this.#offsetOfMaxTimestamp = this.baseOffset;
+    this.activate();
   }
 
   get active(): boolean {
@@ -281,10 +295,7 @@ export class Segment implements Cached {
     this.#active = true;
     this.#bytesSinceEntry = 0;
     this.#log ??= disk.openSync(this.#path("log"), "write");
-    this.#indexFiles ??= {
-      offsets: disk.openSync(this.#path("index"), "write"),
-      times: disk.openSync(this.#path("timeindex"), "write"),
-    };
+    this.#indexFiles ??= this.#openIndexFiles("write");
     this.#writeIndexes();
     // Down and up again: what lies behind the entries must be zeros.
     this.#indexFiles.offsets.truncateSync(this.offsetIndex.table.sizeBytes);
@@ -378,12 +389,23 @@ export class Segment implements Cached {
   }
 
   #startIndexes(): void {
-    const { disk, config } = this.#options;
+    const { config } = this.#options;
     this.#indexes = {
       offsets: new OffsetIndex(this.baseOffset, config.segmentIndexBytes, Buffer.alloc(0)),
       times: new TimeIndex(this.baseOffset, config.segmentIndexBytes, Buffer.alloc(0)),
     };
-    this.#indexFiles ??= { offsets: disk.openSync(this.#path("index"), "truncate"), times: disk.openSync(this.#path("timeindex"), "truncate") };
+    this.#indexFiles ??= this.#openIndexFiles("truncate");
+  }
+
+  #openIndexFiles(mode: OpenMode): IndexFiles {
+    const { disk } = this.#options;
+    const offsets = disk.openSync(this.#path("index"), mode);
+    try {
+      return { offsets, times: disk.openSync(this.#path("timeindex"), mode) };
+    } catch (error) {
+      offsets.closeSync();
+      throw error;
+    }
   }
 
   /** After a recovery of `foundBytes`: cuts `.log` behind the last good batch and makes everything of the segment durable. */
