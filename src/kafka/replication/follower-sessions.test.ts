@@ -264,6 +264,22 @@ describe("what a fetch costs", () => {
 });
 
 describe("an acknowledgement", () => {
+  test("that came before its epoch is made up for, though the epoch begins before the read and nothing is ever written", async () => {
+    const bench = new Bench();
+    bench.led({}, "before");
+    const t = bench.led({ isr: [1, 2] });
+    const reading = bench.start({ "before-0": {}, "t-0": { currentLeaderEpoch: 1 } }, { sessionEpoch: 0 });
+    t.become({ leader: 1, leaderEpoch: 1, isr: [1, 2], replicas: [1, 2, 3], zkVersion: 1 });
+    const first = Bench.read(await bench.settle(reading));
+    expect(first.told["t-0"]).toBe("[] hw 0 from 0");
+    const session = new FollowerSession(bench, first.id, {});
+    await session.fetch();
+    await bench.run(2 * LAG_MS);
+    await session.fetch();
+    t.maybeShrink();
+    expect(bench.proposed.get(t)).toBeUndefined();
+  });
+
   test("comes in the turn of the fetch, though the answer waits for a file", async () => {
     const bench = new Bench({ tailBytesMax: 0 });
     const t = bench.led({ isr: [1, 2] });

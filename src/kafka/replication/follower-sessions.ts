@@ -60,6 +60,8 @@ interface Entry {
   unwatch: () => void;
   /** The broker has no replica of it: it reads nothing. */
   isStranger: boolean;
+  /** Its partition has been told how far the follower is. A read may succeed without: it comes in a later turn. */
+  isAcknowledged: boolean;
   /** What the follower has been told; -1: nothing yet, or an error last. */
   sentHighWatermark: number;
   sentLogStart: number;
@@ -250,7 +252,8 @@ export class FollowerSessions {
       if (typeof entry.found === "number" || !entry.found.isRunning) this.#resolve(session, entry);
       const { asked, found } = entry;
       if (typeof found === "number") continue;
-      if (isSound(found, asked)) entry.isStranger = !found.fetchedBy(replicaId, { fetchOffset: asked.fetchOffset, logStartOffset: asked.logStartOffset, clock });
+      entry.isAcknowledged = isSound(found, asked);
+      if (entry.isAcknowledged) entry.isStranger = !found.fetchedBy(replicaId, { fetchOffset: asked.fetchOffset, logStartOffset: asked.logStartOffset, clock });
       else found.fetchEnded(replicaId, clock);
     }
     clock.ms = this.#options.clock.monotonicMs();
@@ -338,7 +341,7 @@ function update(session: Session, { partitions, forgotten }: FollowerFetch): voi
   for (const asked of partitions) {
     const name = partitionName(asked.topic, asked.partition);
     let entry = session.entries.get(name);
-    if (entry === undefined) session.entries.set(name, (entry = { asked, found: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, unwatch: nothing, isStranger: false, sentHighWatermark: -1, sentLogStart: -1 }));
+    if (entry === undefined) session.entries.set(name, (entry = { asked, found: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, unwatch: nothing, isStranger: false, isAcknowledged: false, sentHighWatermark: -1, sentLogStart: -1 }));
     entry.asked = asked;
     session.dirty.add(entry);
   }
@@ -412,9 +415,9 @@ function requeue(session: Session, results: ReadonlyMap<Entry, Fetched>): void {
   for (const [entry, fetched] of results) if (fetched.bytes > 0) dirty.add(entry);
 }
 
-/** There is more to read, or the follower's next fetch, though nothing has changed, may bring it into the ISR. */
-function mustLookAgain({ replicaId }: Session, { asked, found }: Entry, fetched: Fetched): boolean {
-  return isUrgent(fetched) || (typeof found !== "number" && (asked.fetchOffset < found.log.endOffset || found.mayJoin(replicaId)));
+/** There is more to read, or the follower's next fetch, though nothing has changed, may keep it in the ISR or bring it there. */
+function mustLookAgain({ replicaId }: Session, { asked, found, isAcknowledged }: Entry, fetched: Fetched): boolean {
+  return isUrgent(fetched) || !isAcknowledged || (typeof found !== "number" && (asked.fetchOffset < found.log.endOffset || found.mayJoin(replicaId)));
 }
 
 /** Which of what was read the follower is told, noted as told. */
