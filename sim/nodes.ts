@@ -111,16 +111,23 @@ class Run {
     await this.#groups.leave();
   }
 
-  /** As whoever runs a cluster does it: the new machine comes when the others have gone on without the old one. Faults may find it with nothing yet. */
+  /**
+   * As whoever runs a cluster does it: the new machine comes when the others have gone on without the old one. Faults may
+   * find it with nothing yet. No cluster survives the loss of a last in-sync replica: that one comes back with its disk.
+   */
   async #replace(id: number): Promise<void> {
     const { world, cluster, convergence } = this.#stage;
     await convergence.agreed({ preferred: false });
     await world.run({ forMs: CALM_MS });
     const node = cluster.node(id);
-    node.replace();
-    await convergence.goesOnWithout(id);
+    world.net.isolate(node);
+    node.kill();
+    if (await convergence.goesOnWithout(id)) {
+      node.replace();
+      this.#happened.set("replace", 1);
+    }
+    world.net.heal();
     cluster.restart(node);
-    this.#happened.set("replace", 1);
   }
 
   /** Faults; then all heals, comes together, and goes on with its work. */

@@ -64,3 +64,7 @@ test("segments that a cleaning was to replace are closed, though the disk fails 
     { kind: "rolling", atMs: 135, forMs: 5043, target: "coordinator", dice: [287029698, 2712821842, 3264215973, 2258059441, 549902681, 3856805814] },
   ]);
 });
+
+test("a server that goes as the last in-sync replica of a partition is not replaced by an empty one", async () => {
+  await replay("nodes", "110668", []);
+});

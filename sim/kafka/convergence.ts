@@ -69,17 +69,23 @@ export class Convergence {
     await this.#allSay("the cluster comes together", cluster.brokerIds, (answer, id) => complaintOf(answer, id, cluster.brokers.length, preferred));
   }
 
-  /** Of a broker that is down nothing is expected any more: its session is over, and every partition is led by another, without it in the ISR. */
-  async goesOnWithout(broker: number): Promise<void> {
+  /**
+   * Of a broker that is down nothing is expected any more: its session is over, and every partition is led by another,
+   * without it in the ISR. False: but for those of which it is the last in-sync replica.
+   */
+  async goesOnWithout(broker: number): Promise<boolean> {
     const { cluster, topics } = this.#options;
-    const rule = "the cluster goes on without a broker that is lost";
-    await this.#allSay(rule, cluster.brokerIds.filter((id) => id !== broker), ({ brokers }, id) => (brokers.some(({ nodeId }) => nodeId === broker) ? `broker ${id} still knows broker ${broker}` : undefined));
-    await this.until(rule, () => {
+    let waitForIt: readonly string[] = [];
+    const complain = (answer: ClusterMetadata, id: number): string | undefined => {
+      if (answer.brokers.some(({ nodeId }) => nodeId === broker)) return `broker ${id} still knows broker ${broker}`;
+      waitForIt = answer.topics.flatMap(({ name, partitions }) => partitions.filter(({ isrNodes }) => isrNodes.join() === String(broker)).map(({ partitionIndex }) => partitionName(name ?? "", partitionIndex)));
       // A topic that is being deleted waits for the lost one to come back, and has no leaders.
       const partitions = this.running.flatMap((one) => one.partitions).filter(({ topic }) => topics.includes(topic));
       const without = new Set(partitions.filter(({ isLeader, inSync }) => isLeader && !inSync.includes(broker)).map(({ topic, partition }) => partitionName(topic, partition)));
-      return partitions.map(({ topic, partition }) => partitionName(topic, partition)).find((name) => !without.has(name));
-    });
+      return partitions.map(({ topic, partition }) => partitionName(topic, partition)).find((name) => !without.has(name) && !waitForIt.includes(name));
+    };
+    await this.#allSay("the cluster goes on without a broker that is lost", cluster.brokerIds.filter((id) => id !== broker), complain);
+    return waitForIt.length === 0;
   }
 
   /** Waits until these brokers answer, name one controller, and `complain` has nothing to say of what each says of `topics` (null: of all). */
