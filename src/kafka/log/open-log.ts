@@ -264,8 +264,9 @@ class LogOpening {
     for (const segment of log.segments.from(from)) {
       producers.endOffset = Math.max(producers.endOffset, segment.baseOffset);
       log.snapshots.take(producers);
-      const cut = await this.#rebuild(segment, producers, log.epochs);
       const next = log.segments.after(segment);
+      const durableTo = next !== undefined && next.baseOffset <= this.#options.recoveryPoint ? next.baseOffset : 0;
+      const cut = await this.#rebuild(segment, producers, log.epochs, durableTo);
       if (next === undefined || this.#follows(next, producers.endOffset, cut)) continue;
       const gone = log.segments.all.filter((one) => one.baseOffset > segment.baseOffset);
       log.segments.remove(gone);
@@ -293,13 +294,16 @@ class LogOpening {
     return state;
   }
 
-  /** Reads the segment's batches, builds its indexes from them and cuts it behind the last good one. True: it was cut. */
-  #rebuild(segment: Segment, producers: ProducerState, epochs: LeaderEpochs | undefined): Promise<boolean> {
-    const rebuild = (): Promise<boolean> => this.#rebuildNow(segment, producers, epochs);
+  /**
+   * Reads the segment's batches, builds its indexes from them and cuts it behind the last good one. True: it was cut.
+   * Below `durableTo` a wrong checksum is no torn write, and no reason to give up what was committed behind it.
+   */
+  #rebuild(segment: Segment, producers: ProducerState, epochs: LeaderEpochs | undefined, durableTo = 0): Promise<boolean> {
+    const rebuild = (): Promise<boolean> => this.#rebuildNow(segment, producers, epochs, durableTo);
     return segment.sizeBytes === 0 ? rebuild() : this.#options.recoveries.run(rebuild);
   }
 
-  async #rebuildNow(segment: Segment, producers: ProducerState, epochs: LeaderEpochs | undefined): Promise<boolean> {
+  async #rebuildNow(segment: Segment, producers: ProducerState, epochs: LeaderEpochs | undefined, durableTo: number): Promise<boolean> {
     const sizeBytes = segment.sizeBytes;
     let lastOffset = segment.baseOffset - 1;
     let problem: string | undefined;
@@ -307,9 +311,11 @@ class LogOpening {
     await segment.use(async (file) => {
       const scan = await scanBatches(file, 0, sizeBytes, { bodies: "all", windowBytes: WINDOW_BYTES }, (buffer, at, size) => {
         const next = batchLastOffset(buffer, at);
-        if (!batchChecksumHolds(buffer, at, size)) problem = "its checksum does not hold";
+        const isWhole = batchChecksumHolds(buffer, at, size);
+        if (!isWhole && next >= durableTo) problem = "its checksum does not hold";
         else if (next <= lastOffset || next < batchBaseOffset(buffer, at)) problem = `its offset ${next} follows ${lastOffset}`;
         if (problem !== undefined) return true;
+        if (!isWhole) this.#context.log.error("a batch that was durable is damaged, and readers will refuse it: make this replica anew from a whole one", { log: this.#directory.path, lastOffset: next });
         if (!fitsSegment(segment.baseOffset, next)) throw this.#overflow(segment.baseOffset, next);
         lastOffset = next;
         segment.note(buffer, at, size);

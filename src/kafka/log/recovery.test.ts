@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../lib/prng.ts";
+import { BATCH_HEADER_BYTES } from "../records/batch.ts";
 import { buildEndTxnMarker } from "../records/control.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { PartitionLog } from "./log.ts";
@@ -117,6 +118,21 @@ describe("a log that was not closed", () => {
     expect(older.filter((path) => read.has(path))).toEqual([]);
     bench.node.disk.inject = undefined;
     expect(await meaning(bench)).toEqual(before);
+  });
+
+  test("is not cut at a bit that has rotted before the recovery point, where that segment's indexes have to be completed", async () => {
+    const bench = filled();
+    await bench.settle(bench.log.flush());
+    const [previous = 0, recoveryPoint = 0] = bench.log.segments.slice(-2).map((segment) => segment.baseOffset);
+    const { endOffset } = bench.log;
+    const times = bench.content(name(previous, "timeindex"));
+    bench.node.kill();
+    bench.node.start();
+    bench.write(name(previous, "timeindex"), Buffer.alloc(0));
+    bench.node.disk.rot(`${bench.directory}/${name(previous, "log")}`, BATCH_HEADER_BYTES);
+    await bench.reopen({ clean: false, recoveryPoint });
+    expect([bench.log.endOffset, bench.content(name(previous, "timeindex"))]).toEqual([endOffset, times]);
+    expect(bench.node.log.lines().join()).toContain("a batch that was durable is damaged");
   });
 
   test("has the zeros of preallocation cut off", async () => {
