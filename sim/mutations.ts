@@ -50,7 +50,7 @@ export const MUTATIONS: readonly Mutation[] = [
   { name: "a time index is not cut with its log", file: "kafka/log/segment.js", find: "this.timeIndex.truncateTo(offset);", replace: "", by: "nodes" },
   { name: "a time index is not closed with the greatest timestamp", file: "kafka/log/segment.js", find: "this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp, true);", replace: "", by: "nodes" },
   { name: "an offset index names a batch by its first offset", file: "kafka/log/segment.js", find: "this.offsetIndex.append(lastOffset, position);", replace: "this.offsetIndex.append(batchBaseOffset(buffer, at), position);", by: "nodes" },
-  { name: "leader epochs are not cut with their log", file: "kafka/log/leader-epochs.js", find: "this.#dropFromEnd((entry) => entry.startOffset >= endOffset);", replace: "", by: "nodes" },
+  { name: "leader epochs are not cut with their log", file: "kafka/log/leader-epochs.js", find: "this.#dropFromEnd((entry) => entry.startOffset >= endOffset);", replace: "", by: { file: "cluster-scenarios", title: "after an unclean election back to the longer log" } },
   { name: "what is left of a cut entry is hidden by the entries before it", file: "kafka/log/tail-cache.js", find: "cut ||= batchLastOffset(newest.bytes, 0) < offset;", replace: "", by: { file: "cluster-scenarios", title: "a follower that drops the end of what one answer gave it" } },
   { name: "a new controller does not see who has restarted", file: "kafka/controller/failover.js", find: "yield* recognizeRestarts(state, restarted);", replace: "", by: { file: "cluster-scenarios", title: "a controller that is back before anybody has seen it go" } },
   // Controller
