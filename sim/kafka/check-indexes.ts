@@ -12,7 +12,7 @@ const TIME_ENTRY_BYTES = 12;
 
 /**
  * Of a broker that has stopped cleanly: each entry of each index is one that could be built anew from the batches, and
- * a time index ends with its segment's greatest timestamp. Which batches have entries is left open. Source: DumpLogSegments.
+ * a time index ends with its segment's greatest timestamp. Which batches have entries is left open.
  */
 export function checkIndexes(files: StoredFiles): void {
   for (const name of partitionDirectories(files).filter((one) => !one.endsWith("-delete"))) {
