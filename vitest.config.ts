@@ -10,7 +10,13 @@ const computing = { ...shared, maxWorkers: availableParallelism() };
 export default defineConfig({
   test: {
     projects: [
-      { test: { ...computing, name: "unit", include: ["src/**/*.test.ts", "test/{house,golden}/**/*.test.ts", "bench/**/*.test.ts"] } },
+      {
+        test: {
+          ...computing,
+          name: "unit",
+          include: ["src/**/*.test.ts", "test/{house,golden}/**/*.test.ts", "bench/**/*.test.ts"],
+        },
+      },
       // Real sockets, child processes from dist/, clients that npm alone can install.
       { test: { ...shared, name: "e2e", include: ["test/e2e/**/*.test.ts"], fileParallelism: false } },
       // Peers from outside npm: Debian packages, Maven Central, PyPI. Two files at a time: half of it is waiting for sessions to end.

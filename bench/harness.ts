@@ -65,12 +65,20 @@ export async function runCase(what: Case, sides: Sides, options: RunOptions): Pr
   const outcome = await runRounds(what, sides, options);
   const all: readonly Contestant[] = Object.values(sides);
   for (const side of all) {
-    await what.clean?.(side).catch((error: unknown) => options.say(`  ${side.name} could not be cleaned, which the next cases may feel: ${String(error)}`));
+    await what
+      .clean?.(side)
+      .catch((error: unknown) =>
+        options.say(`  ${side.name} could not be cleaned, which the next cases may feel: ${String(error)}`),
+      );
   }
   return outcome;
 }
 
-async function runRounds(what: Case, sides: Sides, { rounds = what.rounds, warmups = what.warmups, profile, say }: RunOptions): Promise<readonly Row[] | Failed> {
+async function runRounds(
+  what: Case,
+  sides: Sides,
+  { rounds = what.rounds, warmups = what.warmups, profile, say }: RunOptions,
+): Promise<readonly Row[] | Failed> {
   const all: readonly Contestant[] = Object.values(sides);
   const measured: Round[] = [];
   const profiles: Profiles = {};
@@ -116,7 +124,17 @@ async function runRounds(what: Case, sides: Sides, { rounds = what.rounds, warmu
       }
       for (const [name, mark] of Object.entries(what.marks ?? {})) references[name] = mark(references);
       measured.push({ odradek, apache, ...(kraft === undefined ? {} : { kraft }), references });
-      say(`  round ${round}: ${what.figures.filter(({ against }) => against === undefined).map(({ key, unit }) => `${key} ${short(odradek[key])} : ${short(apache[key])}${kraft === undefined ? "" : ` : ${short(kraft[key])}`} ${unit}`).join(", ")}${Object.entries(references).map(([name, value]) => `, ${name} ${short(value)}`).join("")}`);
+      say(
+        `  round ${round}: ${what.figures
+          .filter(({ against }) => against === undefined)
+          .map(
+            ({ key, unit }) =>
+              `${key} ${short(odradek[key])} : ${short(apache[key])}${kraft === undefined ? "" : ` : ${short(kraft[key])}`} ${unit}`,
+          )
+          .join(", ")}${Object.entries(references)
+          .map(([name, value]) => `, ${name} ${short(value)}`)
+          .join("")}`,
+      );
     }
     return rowsOf(what, measured).map((row, index) => (index === 0 ? { ...row, profiles } : row));
   } catch (error) {
@@ -128,8 +146,23 @@ async function runRounds(what: Case, sides: Sides, { rounds = what.rounds, warmu
 export function rowsOf(what: Case, rounds: readonly Round[]): Row[] {
   const kraft = rounds.flatMap((round) => (round.kraft === undefined ? [] : [round.kraft]));
   return what.figures.map((figure) => {
-    const ours = valuesOf(what, figure.key, rounds.map(({ odradek }) => odradek));
-    const theirs = figure.against === undefined ? valuesOf(what, figure.key, rounds.map(({ apache }) => apache)) : valuesOf(what, figure.against, rounds.map(({ references }) => references));
+    const ours = valuesOf(
+      what,
+      figure.key,
+      rounds.map(({ odradek }) => odradek),
+    );
+    const theirs =
+      figure.against === undefined
+        ? valuesOf(
+            what,
+            figure.key,
+            rounds.map(({ apache }) => apache),
+          )
+        : valuesOf(
+            what,
+            figure.against,
+            rounds.map(({ references }) => references),
+          );
     const ratio = quartiles(ratios(ours, theirs));
     return {
       case: `${what.id}/${figure.key}${figure.against === undefined ? "" : `/${figure.against}`}`,
@@ -166,7 +199,10 @@ function meterOf(what: Case, side: Contestant, profiles: Profiles | undefined): 
   return async (driven, cluster = side) => {
     await touchMemory(what.fillsGigabytes);
     if (profiles === undefined) return withCosts(what, cluster, driven);
-    const [measured, profile] = await profiled(() => cluster.roots, () => withCosts(what, cluster, driven));
+    const [measured, profile] = await profiled(
+      () => cluster.roots,
+      () => withCosts(what, cluster, driven),
+    );
     profiles[side.name] = profile;
     return measured;
   };
@@ -185,7 +221,11 @@ async function withCosts(what: Case, cluster: Contestant, driven: () => Promise<
   }
   const cpuSeconds = cpuSecondsBetween(before, cpuTimes(cluster.roots));
   const { bytes } = measured;
-  return { ...measured, ...(memory === undefined ? {} : { memory }), ...(bytes === undefined ? {} : { cpu: cpuSeconds / (bytes / 1e9) }) };
+  return {
+    ...measured,
+    ...(memory === undefined ? {} : { memory }),
+    ...(bytes === undefined ? {} : { cpu: cpuSeconds / (bytes / 1e9) }),
+  };
 }
 
 function short(value: number | undefined): string {

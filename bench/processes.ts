@@ -21,7 +21,11 @@ function stat(pid: number): Stat | undefined {
 /** proc(5): pid (comm) state ppid … utime stime, the 14th and the 15th; comm may hold blanks and brackets. */
 export function parseStat(line: string): Stat {
   const fields = line.slice(line.lastIndexOf(")") + 2).split(" ");
-  return { state: fields[0] ?? "", parent: Number(fields[1]), cpuSeconds: (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND };
+  return {
+    state: fields[0] ?? "",
+    parent: Number(fields[1]),
+    cpuSeconds: (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND,
+  };
 }
 
 /** These processes and all that descend from them. */
@@ -77,7 +81,9 @@ function pss(pid: number): number {
 }
 
 function smapsKilobytes(pid: number, field: "Pss" | "Rss"): number {
-  return Number(new RegExp(`^${field}:\\s+(\\d+) kB`, "m").exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1] ?? 0);
+  return Number(
+    new RegExp(`^${field}:\\s+(\\d+) kB`, "m").exec(readFileSync(`/proc/${pid}/smaps_rollup`, "utf8"))?.[1] ?? 0,
+  );
 }
 
 /** Of one process that runs, in MB of 2^20 bytes; throws where it has ended. */

@@ -17,9 +17,21 @@ const SCRIPT = `
 const profile = profileOf(SCRIPT, { isServer: (pid) => pid === 10, isClient: (pid) => pid >= 30 });
 
 test("each sample belongs to one part, and a worker that the kernel has just started is no client", () => {
-  expect(profile.parts).toEqual({ kernel: 20, compiled: 10, compiling: 10, runtime: 20, clients: 10, rest: 20, idle: 10 });
+  expect(profile.parts).toEqual({
+    kernel: 20,
+    compiled: 10,
+    compiling: 10,
+    runtime: 20,
+    clients: 10,
+    rest: 20,
+    idle: 10,
+  });
 });
 
 test("the costliest functions are the servers' alone, and one without a name goes by its file", () => {
-  expect(profile.costliest).toEqual([["rep_movs_alternative", 20], ["crc32.node", 10], ["non-virtual thunk to Generator::block_do(Block*)", 10]]);
+  expect(profile.costliest).toEqual([
+    ["rep_movs_alternative", 20],
+    ["crc32.node", 10],
+    ["non-virtual thunk to Generator::block_do(Block*)", 10],
+  ]);
 });

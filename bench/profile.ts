@@ -22,7 +22,15 @@ export interface Profile {
 }
 
 /** Without stacks, and at a rate that no timer of the servers' keeps step with. */
-const RECORD = ["record", "--all-cpus", "--event=cpu-clock", "--freq=499", "--no-buildid", "--no-buildid-cache", "--no-bpf-event"];
+const RECORD = [
+  "record",
+  "--all-cpus",
+  "--event=cpu-clock",
+  "--freq=499",
+  "--no-buildid",
+  "--no-buildid-cache",
+  "--no-bpf-event",
+];
 const COSTLIEST = 4;
 
 /** Whether perf(1) is there, and may watch the whole machine. */
@@ -32,21 +40,36 @@ export async function canProfile(): Promise<boolean> {
 }
 
 /** Samples the whole machine while `task` runs; `roots` are the servers' first processes. */
-export async function profiled<T>(roots: () => readonly number[], task: () => Promise<T>): Promise<readonly [T, Profile]> {
+export async function profiled<T>(
+  roots: () => readonly number[],
+  task: () => Promise<T>,
+): Promise<readonly [T, Profile]> {
   const directory = mkdtempSync(join(tmpdir(), "bench-profile-"));
   const file = join(directory, "perf.data");
   const earlier = new Set(processTree([0]));
   const servers = processTree(roots());
   // perf samples for as long as its command runs, which tells its process id and ends well when it is told to.
-  const perf = startProgram("perf", [...RECORD, `--output=${file}`, "sh", "-c", `sleep 290 & echo "{\\"pid\\":$!}"; wait`], { name: "perf" });
+  const perf = startProgram(
+    "perf",
+    [...RECORD, `--output=${file}`, "sh", "-c", `sleep 290 & echo "{\\"pid\\":$!}"; wait`],
+    { name: "perf" },
+  );
   try {
     const pid = Number((await perf.told)["pid"]);
     const outcome = await task().finally(() => isRunning(pid) && process.kill(pid));
     await perf.result;
     servers.push(...processTree(roots()));
-    const { code, stdout, stderr } = await run("perf", ["script", `--input=${file}`, "--fields=comm,pid,ip,sym,dso"], { timeoutMs: 120_000 });
+    const { code, stdout, stderr } = await run("perf", ["script", `--input=${file}`, "--fields=comm,pid,ip,sym,dso"], {
+      timeoutMs: 120_000,
+    });
     if (code !== 0) throw new Error(`perf script ended with ${code}: ${stderr}`);
-    return [outcome, profileOf(stdout, { isServer: (id) => servers.includes(id), isClient: (id) => id === process.pid || !earlier.has(id) })];
+    return [
+      outcome,
+      profileOf(stdout, {
+        isServer: (id) => servers.includes(id),
+        isClient: (id) => id === process.pid || !earlier.has(id),
+      }),
+    ];
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

@@ -28,13 +28,26 @@ const rounds = [
 
 test("a case gives a row a figure, compared with Apache or with what the figure names", () => {
   const [beside, reference, delay] = rowsOf(example, rounds);
-  expect(beside).toMatchObject({ case: "example/speed", ours: { median: 200, min: 100, max: 300 }, theirs: { median: 100 }, ratio: { lower: 1.5, median: 2, upper: 2.5 }, holds: true });
-  expect(reference).toMatchObject({ case: "example/speed/nothing", against: "nothing", ratio: { median: 0.2 }, holds: false });
+  expect(beside).toMatchObject({
+    case: "example/speed",
+    ours: { median: 200, min: 100, max: 300 },
+    theirs: { median: 100 },
+    ratio: { lower: 1.5, median: 2, upper: 2.5 },
+    holds: true,
+  });
+  expect(reference).toMatchObject({
+    case: "example/speed/nothing",
+    against: "nothing",
+    ratio: { median: 0.2 },
+    holds: false,
+  });
   expect(delay).toMatchObject({ ratio: { median: 0.5 }, reach: undefined, holds: undefined });
 });
 
 test("a round without a figure is none, never a zero", () => {
-  expect(() => rowsOf(example, [...rounds, { odradek: { speed: 1 }, apache: { speed: 1, delay: 1 }, references: { nothing: 1 } }])).toThrow("example gives no delay");
+  expect(() =>
+    rowsOf(example, [...rounds, { odradek: { speed: 1 }, apache: { speed: 1, delay: 1 }, references: { nothing: 1 } }]),
+  ).toThrow("example gives no delay");
 });
 
 test("a line of history has run, case, unit, both sides, ratio, reach and holds", () => {
@@ -55,11 +68,18 @@ test("a line of history has run, case, unit, both sides, ratio, reach and holds"
 test("a failed case stays in the table and in the history, without a figure", () => {
   const failed = { case: "example", title: "an example", failed: "round 2 of apache: record | lost\nmore" };
   expect(table([failed])).toContain("| an example | | | | | | **failed**: round 2 of apache: record \\| lost more | |");
-  expect(JSON.parse(historyLine(run, failed))).toEqual({ run: { time: run.time, commit: "abc1234", full: false }, case: "example", failed: "round 2 of apache: record | lost" });
+  expect(JSON.parse(historyLine(run, failed))).toEqual({
+    run: { time: run.time, commit: "abc1234", full: false },
+    case: "example",
+    failed: "round 2 of apache: record | lost",
+  });
 });
 
 test("the newest Kafka stands beside, and no mark is made of it", () => {
-  const [row] = rowsOf(example, rounds.map((round) => ({ ...round, kraft: { speed: 150, delay: 3 } }))) as [Row];
+  const [row] = rowsOf(
+    example,
+    rounds.map((round) => ({ ...round, kraft: { speed: 150, delay: 3 } })),
+  ) as [Row];
   expect(row).toMatchObject({ kraft: { median: 150 }, ratio: { median: 2 } });
   expect(table([row])).toMatch(/\| 150 \(150 to 150\) \|\n$/);
   expect(JSON.parse(historyLine(run, row))).toMatchObject({ apache: { median: 100 }, kraft: { median: 150 } });
@@ -73,8 +93,13 @@ test("lost rows are marked, with how far their worse quartile is from the mark",
 
 test("a side that was profiled has a line, and a run without profiles no such table", () => {
   const [row] = rowsOf(example, rounds) as [Row];
-  const odradek = { parts: { kernel: 40.2, compiled: 5, compiling: 3, runtime: 12, clients: 30, rest: 2, idle: 7.8 }, costliest: [["memmove", 6.5]] } as const;
-  expect(profileTable([{ ...row, profiles: { odradek } }])).toContain("| example | odradek | 40 | 5 | 3 | 12 | 30 | 2 | 8 | `memmove` 6.5 |");
+  const odradek = {
+    parts: { kernel: 40.2, compiled: 5, compiling: 3, runtime: 12, clients: 30, rest: 2, idle: 7.8 },
+    costliest: [["memmove", 6.5]],
+  } as const;
+  expect(profileTable([{ ...row, profiles: { odradek } }])).toContain(
+    "| example | odradek | 40 | 5 | 3 | 12 | 30 | 2 | 8 | `memmove` 6.5 |",
+  );
   expect(profileTable([row])).toBe("");
 });
 
@@ -83,7 +108,11 @@ test("figures have three digits, and all of those before the point", () => {
 });
 
 test("the document names the settings, and keeps what people wrote", () => {
-  const text = document({ core: { run, minutes: 26.2, rows: rowsOf(example, rounds) }, full: undefined, notes: "Lost since …\n" });
+  const text = document({
+    core: { run, minutes: 26.2, rows: rowsOf(example, rounds) },
+    full: undefined,
+    notes: "Lost since …\n",
+  });
   expect(text).toContain("min.insync.replicas=2");
   expect(text).toContain("commit abc1234, 2 cores; it took 26 minutes");
   expect(text.endsWith("## Notes\nLost since …\n")).toBe(true);

@@ -17,7 +17,17 @@ export function historyLine(run: Run, row: Row | Failed): string {
   const head = { run: { time: run.time, commit: run.commit, full: run.full }, case: row.case };
   if ("failed" in row) return JSON.stringify({ ...head, failed: row.failed.split("\n")[0] });
   const { unit, ours, theirs, kraft, against, ratio, reach, holds, rounds } = row;
-  return JSON.stringify({ ...head, unit, ours: rounded(ours), ...(against === undefined ? { apache: rounded(theirs) } : { [against]: rounded(theirs) }), ...(kraft === undefined ? {} : { kraft: rounded(kraft) }), ratio: roundedQuartiles(ratio), reach, holds, rounds });
+  return JSON.stringify({
+    ...head,
+    unit,
+    ours: rounded(ours),
+    ...(against === undefined ? { apache: rounded(theirs) } : { [against]: rounded(theirs) }),
+    ...(kraft === undefined ? {} : { kraft: rounded(kraft) }),
+    ratio: roundedQuartiles(ratio),
+    reach,
+    holds,
+    rounds,
+  });
 }
 
 function rounded({ median, min, max }: Spread): Spread {
@@ -42,7 +52,12 @@ function line(row: Row | Failed): string {
   if ("failed" in row) return `| ${row.title} | | | | | | **failed**: ${cell(row.failed)} | |\n`;
   const { title, unit, ours, theirs, kraft, against, ratio, reach, better, holds } = row;
   const mark = reach === undefined ? "" : `${better === "more" ? "≥" : "≤"} ${reach}`;
-  const verdict = reach === undefined ? "" : holds === true ? "holds" : `**lost** by ${Math.round(100 * shortfall(ratio, reach, better))} %`;
+  const verdict =
+    reach === undefined
+      ? ""
+      : holds === true
+        ? "holds"
+        : `**lost** by ${Math.round(100 * shortfall(ratio, reach, better))} %`;
   return `| ${title} | ${unit} | ${spreadText(ours)} | ${spreadText(theirs)}${against === undefined ? "" : ` (${against})`} | ${digits(ratio.median)} (${digits(ratio.lower)} to ${digits(ratio.upper)}) | ${mark} | ${verdict} | ${kraft === undefined ? "" : spreadText(kraft)} |\n`;
 }
 
@@ -85,7 +100,15 @@ export function digits(value: number): string {
 }
 
 /** docs/benchmarks.md: written anew by each run; what is said about its rows stands in `notes`, which is kept. */
-export function document({ core, full, notes }: { readonly core: Section | undefined; readonly full: Section | undefined; readonly notes: string }): string {
+export function document({
+  core,
+  full,
+  notes,
+}: {
+  readonly core: Section | undefined;
+  readonly full: Section | undefined;
+  readonly notes: string;
+}): string {
   return [
     "# Beside Apache's own\n",
     "Written by `npm run bench` and `npm run bench:full`; each figure is the median (lowest to highest) of its rounds, a ratio is ours ÷ theirs of one round. A mark holds when the ratio's quartile on the bad side is at or beyond it, with 5 % of tolerance; a row that is lost says how far that quartile is from the mark, and [the notes](#notes) why. bench/README.md says what each case does.\n",

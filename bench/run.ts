@@ -32,7 +32,16 @@ const RESULTS = join(packageRoot, "bench/results");
 const CODE = [".", ":!docs", ":!*.md", ":!bench/results", ":!bench/history.jsonl"];
 
 const { values } = parseArgs({
-  options: { full: { type: "boolean", default: false }, only: { type: "string" }, rounds: { type: "string" }, warmups: { type: "string" }, scale: { type: "string" }, continue: { type: "boolean", default: false }, list: { type: "boolean", default: false }, help: { type: "boolean", default: false } },
+  options: {
+    full: { type: "boolean", default: false },
+    only: { type: "string" },
+    rounds: { type: "string" },
+    warmups: { type: "string" },
+    scale: { type: "string" },
+    continue: { type: "boolean", default: false },
+    list: { type: "boolean", default: false },
+    help: { type: "boolean", default: false },
+  },
 });
 
 /** JVMs get faster for some rounds. */
@@ -44,10 +53,13 @@ async function main(): Promise<number> {
   if (values.help) return say(USAGE);
   const only = new RegExp(values.only ?? "");
   const cases = allCases.filter(({ id, core }) => (values.full || core || values.only !== undefined) && only.test(id));
-  if (values.list) return say(cases.map(({ id, title, core }) => `${id.padEnd(28)} ${core ? "core" : "full"}  ${title}`).join("\n"));
+  if (values.list)
+    return say(cases.map(({ id, title, core }) => `${id.padEnd(28)} ${core ? "core" : "full"}  ${title}`).join("\n"));
   const missing = whatIsMissing();
   if (missing !== undefined) {
-    console.error(`\n*** The benchmark can't run: this machine lacks what its clients and Apache's servers need. ***\n\n    ${missing}\n`);
+    console.error(
+      `\n*** The benchmark can't run: this machine lacks what its clients and Apache's servers need. ***\n\n    ${missing}\n`,
+    );
     return 1;
   }
   const left = leftBehind();
@@ -70,7 +82,8 @@ async function main(): Promise<number> {
     if (values.full) writeDocument(soFar());
   };
   const profile = await canProfile();
-  if (!profile) say("No profiles: they want perf (apt-get install -y linux-perf), and root or kernel.perf_event_paranoid=-1.");
+  if (!profile)
+    say("No profiles: they want perf (apt-get install -y linux-perf), and root or kernel.perf_event_paranoid=-1.");
   await runAll(rest, { rounds: numberOf(values.rounds), warmups: numberOf(values.warmups), profile, say }, keep);
   say(`\n${table(rows)}${profileTable(rows)}`);
   if (writes) writeDocument(soFar());
@@ -103,10 +116,19 @@ function withKraft({ kraft }: Case): boolean {
   return kraft ?? values.full;
 }
 
-async function runThere(cases: readonly Case[], { topology, kraft }: { readonly topology: Topology | undefined; readonly kraft: boolean }, options: RunOptions, keep: Keep): Promise<void> {
+async function runThere(
+  cases: readonly Case[],
+  { topology, kraft }: { readonly topology: Topology | undefined; readonly kraft: boolean },
+  options: RunOptions,
+  keep: Keep,
+): Promise<void> {
   // A case that starts its own asks these for their names only.
   const planned = (name: ContestantName): Promise<Contestant> => plan(name, topology ?? "three");
-  const sides: { -readonly [Name in keyof Sides]: Sides[Name] } = { odradek: await planned("odradek"), apache: await planned("apache"), ...(kraft ? { kraft: await planned("kraft") } : {}) };
+  const sides: { -readonly [Name in keyof Sides]: Sides[Name] } = {
+    odradek: await planned("odradek"),
+    apache: await planned("apache"),
+    ...(kraft ? { kraft: await planned("kraft") } : {}),
+  };
   const all: readonly Contestant[] = Object.values(sides);
   const end = async (): Promise<void> => {
     // Nothing of theirs is kept, and a stop in good order would first write it all to the disk.
@@ -135,18 +157,31 @@ async function runThere(cases: readonly Case[], { topology, kraft }: { readonly 
           options.say(`  FAILED: ${String(error)}`);
           await each.stop();
           if (each.name === "kraft") delete sides.kraft;
-          else return keep(cases.map(({ id, title }) => ({ case: id, title, failed: `${each.name} (${topology}) does not start: ${String(error)}` })));
+          else
+            return keep(
+              cases.map(({ id, title }) => ({
+                case: id,
+                title,
+                failed: `${each.name} (${topology}) does not start: ${String(error)}`,
+              })),
+            );
         }
       }
     }
     for (const each of cases) {
       const began = performance.now();
       options.say(`${each.id}: ${each.title}`);
-      const outcome = await runCase(each, withKraft(each) ? sides : { odradek: sides.odradek, apache: sides.apache }, options);
+      const outcome = await runCase(
+        each,
+        withKraft(each) ? sides : { odradek: sides.odradek, apache: sides.apache },
+        options,
+      );
       // Who is interrupted has failed at nothing.
       if (stopping) return;
       if ("failed" in outcome) {
-        options.say(`  FAILED: ${outcome.failed}\n${topology === undefined ? "" : all.map((side) => `${side.name} said last:\n${side.lastWords()}`).join("\n")}`);
+        options.say(
+          `  FAILED: ${outcome.failed}\n${topology === undefined ? "" : all.map((side) => `${side.name} said last:\n${side.lastWords()}`).join("\n")}`,
+        );
       }
       keep("failed" in outcome ? [outcome] : outcome);
       options.say(`  ${((performance.now() - began) / 1000).toFixed(0)} s`);
@@ -160,27 +195,47 @@ async function runThere(cases: readonly Case[], { topology, kraft }: { readonly 
 /** The first of each topology with more warm-ups, for its servers are new. An ensemble's memory is looked at after all its load: its cases belong together. */
 function whatIsLeft(cases: readonly Case[], rows: readonly (Row | Failed)[]): readonly Case[] {
   const missing = cases.filter(({ id }) => !rows.some((row) => caseOf(row) === id));
-  const left = cases.filter((each) => missing.includes(each) || (each.topology === "ensemble" && missing.some(({ topology }) => topology === "ensemble")));
-  const isFirst = (each: Case): boolean => each.topology !== "none" && each === left.find(({ topology }) => topology === each.topology);
+  const left = cases.filter(
+    (each) =>
+      missing.includes(each) ||
+      (each.topology === "ensemble" && missing.some(({ topology }) => topology === "ensemble")),
+  );
+  const isFirst = (each: Case): boolean =>
+    each.topology !== "none" && each === left.find(({ topology }) => topology === each.topology);
   return left.map((each) => (isFirst(each) ? { ...each, warmups: Math.max(WARMUPS_WHEN_NEW, each.warmups) } : each));
 }
 
 /** What the last full run has measured. Throws where the code, or the machine, is not the same any more. */
 async function readCutOff(): Promise<Section> {
   const section = readResults("full");
-  if (!values.full || section === undefined) throw new Error("--continue: there is no full run that was cut off (bench/results/full.json); begin one with npm run bench:full");
+  if (!values.full || section === undefined)
+    throw new Error(
+      "--continue: there is no full run that was cut off (bench/results/full.json); begin one with npm run bench:full",
+    );
   const { commit, machine } = section.run;
-  if (machine !== thisMachine()) throw new Error(`--continue: the last full run was on a machine with ${machine}, and this one has ${thisMachine()}; begin another with npm run bench:full`);
+  if (machine !== thisMachine())
+    throw new Error(
+      `--continue: the last full run was on a machine with ${machine}, and this one has ${thisMachine()}; begin another with npm run bench:full`,
+    );
   const diff = await runCommand("git", ["-C", packageRoot, "diff", "--quiet", commit, "--", ...CODE]);
-  if (diff.code !== 0) throw new Error(`--continue: the last full run was of ${commit}, and the code has changed since; begin another with npm run bench:full`);
+  if (diff.code !== 0)
+    throw new Error(
+      `--continue: the last full run was of ${commit}, and the code has changed since; begin another with npm run bench:full`,
+    );
   return { ...section, rows: section.rows.filter((row) => !("failed" in row)) };
 }
 
 async function aboutThisRun(): Promise<Run> {
-  const git = async (...args: readonly string[]): Promise<string> => (await runCommand("git", ["-C", packageRoot, ...args])).stdout.trim();
+  const git = async (...args: readonly string[]): Promise<string> =>
+    (await runCommand("git", ["-C", packageRoot, ...args])).stdout.trim();
   const commit = (await git("rev-parse", "--short", "HEAD")) || "unknown";
   const changed = (await git("status", "--porcelain", "--untracked-files=no", "--", ...CODE)) !== "";
-  return { time: new Date().toISOString(), commit: changed ? `${commit} with changes` : commit, full: values.full, machine: thisMachine() };
+  return {
+    time: new Date().toISOString(),
+    commit: changed ? `${commit} with changes` : commit,
+    full: values.full,
+    machine: thisMachine(),
+  };
 }
 
 function thisMachine(): string {

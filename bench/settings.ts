@@ -43,16 +43,24 @@ export const sessionSettings: Settings = {
 
 /** Lines of every member's zoo.cfg. fsync is on, as it is by default. */
 export const memberSettings: Settings = {
-  "tickTime": 2000,
-  "initLimit": 10,
-  "syncLimit": 5,
-  "maxClientCnxns": 0,
+  tickTime: 2000,
+  initLimit: 10,
+  syncLimit: 5,
+  maxClientCnxns: 0,
   "admin.enableServer": false,
   "4lw.commands.whitelist": "*",
 };
 
 /** As Kafka's own kafka-run-class.sh, kafka-server-start.sh and zookeeper-server-start.sh give them. */
-const JVM_PERFORMANCE = ["-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15", "-Djava.awt.headless=true"];
+const JVM_PERFORMANCE = [
+  "-server",
+  "-XX:+UseG1GC",
+  "-XX:MaxGCPauseMillis=20",
+  "-XX:InitiatingHeapOccupancyPercent=35",
+  "-XX:+ExplicitGCInvokesConcurrent",
+  "-XX:MaxInlineLevel=15",
+  "-Djava.awt.headless=true",
+];
 
 export const jvmOptions = {
   broker: ["-Xmx1G", "-Xms1G", ...JVM_PERFORMANCE],

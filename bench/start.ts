@@ -74,7 +74,11 @@ class Up {
   readonly tookMs: number;
   readonly dir: string;
 
-  private constructor(child: ChildProcess, ready: Ready, at: { readonly dir: string; readonly startedMs: number; readonly tookMs: number }) {
+  private constructor(
+    child: ChildProcess,
+    ready: Ready,
+    at: { readonly dir: string; readonly startedMs: number; readonly tookMs: number },
+  ) {
     this.child = child;
     this.ready = ready;
     this.dir = at.dir;
@@ -97,10 +101,19 @@ class Up {
   static async #startOnce(dir: string): Promise<Up> {
     const firstPort = portsOf(dir);
     const { NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env;
-    const ports = ["--kafka-port", "--zookeeper-port", "--quorum-port", "--election-port"].flatMap((flag, at) => [flag, String(firstPort + NODES.length * at)]);
+    const ports = ["--kafka-port", "--zookeeper-port", "--quorum-port", "--election-port"].flatMap((flag, at) => [
+      flag,
+      String(firstPort + NODES.length * at),
+    ]);
     const [startedMs, from] = [Date.now(), performance.now()];
-    const child = spawn(process.execPath, [odradek, "up", "--json", "--dir", dir, ...ports], { env, stdio: ["ignore", "pipe", "inherit"] });
-    const [line] = (await Promise.race([once(must(child.stdout, "a pipe"), "data"), once(child, "exit").then(() => Promise.reject(new Error("odradek up ended")))])) as [Buffer];
+    const child = spawn(process.execPath, [odradek, "up", "--json", "--dir", dir, ...ports], {
+      env,
+      stdio: ["ignore", "pipe", "inherit"],
+    });
+    const [line] = (await Promise.race([
+      once(must(child.stdout, "a pipe"), "data"),
+      once(child, "exit").then(() => Promise.reject(new Error("odradek up ended"))),
+    ])) as [Buffer];
     return new Up(child, JSON.parse(line.toString()) as Ready, { dir, startedMs, tookMs: performance.now() - from });
   }
 
@@ -115,8 +128,13 @@ class Up {
   /** When the first and the last node had come so far, in ms since the command; undefined: none has. */
   phase(pattern: RegExp): { readonly first: number; readonly last: number } | undefined {
     const times = NODES.flatMap((id) => {
-      const lines = fs.readFileSync(join(this.dir, `node-${id}/node.log`), "utf8").trimEnd().split("\n");
-      const said = lines.map((line) => JSON.parse(line) as { time: number; msg: string }).find(({ time, msg }) => time >= this.startedMs && pattern.test(msg));
+      const lines = fs
+        .readFileSync(join(this.dir, `node-${id}/node.log`), "utf8")
+        .trimEnd()
+        .split("\n");
+      const said = lines
+        .map((line) => JSON.parse(line) as { time: number; msg: string })
+        .find(({ time, msg }) => time >= this.startedMs && pattern.test(msg));
       return said === undefined ? [] : [said.time - this.startedMs];
     });
     return times.length === 0 ? undefined : { first: Math.min(...times), last: Math.max(...times) };
@@ -140,7 +158,9 @@ async function starts(): Promise<void> {
     const took: number[] = [];
     const cpu: number[] = [];
     const phases = new Map<string, { first: number[]; last: number[] }>();
-    const dirs = Array.from({ length: ROUNDS }, (_, round) => join(work, kind === "fresh" ? `fresh-${round}` : "existing"));
+    const dirs = Array.from({ length: ROUNDS }, (_, round) =>
+      join(work, kind === "fresh" ? `fresh-${round}` : "existing"),
+    );
     if (kind === "existing") await (await Up.start(join(work, "existing"))).stop();
     for (const dir of dirs) {
       const up = await Up.start(dir);
@@ -158,9 +178,19 @@ async function starts(): Promise<void> {
       await up.stop();
     }
     const { median, min, max } = spread(took);
-    figure(`ready, ${kind} directory`, `${ms(median)} (${ms(min)} to ${ms(max)})`, `${TARGET.readyMs} ms`, median <= TARGET.readyMs);
-    figure("  processor time of all four processes", `${ms(spread(cpu).median)} (${ms(spread(cpu).min)} to ${ms(spread(cpu).max)})`);
-    for (const [name, { first, last }] of phases) if (first.length > 0) figure(`  ${name}, first to last node`, `${ms(spread(first).median)} to ${ms(spread(last).median)}`);
+    figure(
+      `ready, ${kind} directory`,
+      `${ms(median)} (${ms(min)} to ${ms(max)})`,
+      `${TARGET.readyMs} ms`,
+      median <= TARGET.readyMs,
+    );
+    figure(
+      "  processor time of all four processes",
+      `${ms(spread(cpu).median)} (${ms(spread(cpu).min)} to ${ms(spread(cpu).max)})`,
+    );
+    for (const [name, { first, last }] of phases)
+      if (first.length > 0)
+        figure(`  ${name}, first to last node`, `${ms(spread(first).median)} to ${ms(spread(last).median)}`);
   }
 }
 
@@ -170,8 +200,18 @@ async function idle(up: Up): Promise<void> {
   await sleep(IDLE_SECONDS * 1000);
   const percent = up.pids.map((pid, at) => (cpuMs(pid) - (before[at] ?? 0)) / (IDLE_SECONDS * 10));
   const memory = up.pids.map(memoryMb);
-  figure("idle, of a core", percent.map((each) => `${each.toFixed(2)} %`).join(", "), `${TARGET.idlePercent} % a node`, percent.every((each) => each <= TARGET.idlePercent));
-  figure("resident (Rss)", memory.map(({ rss }) => `${rss.toFixed(0)} MB`).join(", "), `${TARGET.nodeMb} MB a node`, memory.every(({ rss }) => rss <= TARGET.nodeMb));
+  figure(
+    "idle, of a core",
+    percent.map((each) => `${each.toFixed(2)} %`).join(", "),
+    `${TARGET.idlePercent} % a node`,
+    percent.every((each) => each <= TARGET.idlePercent),
+  );
+  figure(
+    "resident (Rss)",
+    memory.map(({ rss }) => `${rss.toFixed(0)} MB`).join(", "),
+    `${TARGET.nodeMb} MB a node`,
+    memory.every(({ rss }) => rss <= TARGET.nodeMb),
+  );
   figure("  its own share (Pss)", memory.map(({ pss }) => `${pss.toFixed(0)} MB`).join(", "));
 }
 
@@ -198,7 +238,10 @@ async function untilMetadata(client: KafkaClient, isWanted: (answer: ClusterMeta
 
 function inSync(answer: ClusterMetadata): boolean {
   const partitions = partitionsOf(answer);
-  return partitions.length === PARTITIONS && partitions.every(({ leaderId, isrNodes }) => leaderId >= 0 && isrNodes.length === NODES.length);
+  return (
+    partitions.length === PARTITIONS &&
+    partitions.every(({ leaderId, isrNodes }) => leaderId >= 0 && isrNodes.length === NODES.length)
+  );
 }
 
 /** Every partition led by a node of its own choice again. */
@@ -208,13 +251,19 @@ function balanced(answer: ClusterMetadata): boolean {
 
 async function makeTopic(bootstrap: readonly Endpoint[]): Promise<void> {
   await asking(bootstrap, async (client) => {
-    await new ClusterAdmin(client).createTopic({ name: TOPIC, partitions: PARTITIONS, replicationFactor: NODES.length });
+    await new ClusterAdmin(client).createTopic({
+      name: TOPIC,
+      partitions: PARTITIONS,
+      replicationFactor: NODES.length,
+    });
     await untilMetadata(client, balanced);
   });
 }
 
 async function ledBy(client: KafkaClient, node: number): Promise<readonly number[]> {
-  return partitionsOf(await client.metadata([TOPIC])).flatMap(({ partitionIndex, leaderId }) => (leaderId === node ? [partitionIndex] : []));
+  return partitionsOf(await client.metadata([TOPIC])).flatMap(({ partitionIndex, leaderId }) =>
+    leaderId === node ? [partitionIndex] : [],
+  );
 }
 
 function producer(client: KafkaClient, acks: 1 | -1): Producer {
@@ -236,48 +285,77 @@ function producer(client: KafkaClient, acks: 1 | -1): Producer {
 
 /** From the death of `node` until every partition that it led takes a record. A controller that begins meanwhile leaves them to it, as Apache's does. */
 async function leadersAgain(bootstrap: readonly Endpoint[], node: number, kill: () => Promise<void>): Promise<number> {
-  return asking(bootstrap.filter((_, at) => at !== node - 1), async (client) => {
-    const led = await ledBy(client, node);
-    const sender = producer(client, 1);
-    await kill();
-    const from = performance.now();
-    await Promise.all(led.map((partition) => sender.send({ topic: TOPIC, partition, key: null, value: Buffer.from("again") })));
-    const took = performance.now() - from;
-    await sender.close();
-    return took;
-  });
+  return asking(
+    bootstrap.filter((_, at) => at !== node - 1),
+    async (client) => {
+      const led = await ledBy(client, node);
+      const sender = producer(client, 1);
+      await kill();
+      const from = performance.now();
+      await Promise.all(
+        led.map((partition) => sender.send({ topic: TOPIC, partition, key: null, value: Buffer.from("again") })),
+      );
+      const took = performance.now() - from;
+      await sender.close();
+      return took;
+    },
+  );
 }
 
 /** From the request to leave until nothing is led by `node` any more. */
 async function leadersMoved(bootstrap: readonly Endpoint[], node: number, ask: () => void): Promise<number> {
-  return asking(bootstrap.filter((_, at) => at !== node - 1), async (client) => {
-    const led = new Set(await ledBy(client, node));
-    const from = performance.now();
-    ask();
-    await untilMetadata(client, (answer) => partitionsOf(answer).every(({ partitionIndex, leaderId }) => !led.has(partitionIndex) || (leaderId >= 0 && leaderId !== node)));
-    return performance.now() - from;
-  });
+  return asking(
+    bootstrap.filter((_, at) => at !== node - 1),
+    async (client) => {
+      const led = new Set(await ledBy(client, node));
+      const from = performance.now();
+      ask();
+      await untilMetadata(client, (answer) =>
+        partitionsOf(answer).every(
+          ({ partitionIndex, leaderId }) => !led.has(partitionIndex) || (leaderId >= 0 && leaderId !== node),
+        ),
+      );
+      return performance.now() - from;
+    },
+  );
 }
 
 async function ensembleLeader(nodes: readonly ReachableNode[]): Promise<number> {
   const { nodes: states } = await clusterStatus(host, nodes, {});
-  return must(states.find(({ member }) => member === "leader"), "a leader of the ensemble").id;
+  return must(
+    states.find(({ member }) => member === "leader"),
+    "a leader of the ensemble",
+  ).id;
 }
 
 /** Records to all partitions, one every few milliseconds, until `signal`. Resolves with how many were not acknowledged, and the longest wait for one. */
-async function produceUntil(bootstrap: readonly Endpoint[], signal: AbortSignal): Promise<{ readonly sent: number; readonly failed: number; readonly slowestMs: number }> {
+async function produceUntil(
+  bootstrap: readonly Endpoint[],
+  signal: AbortSignal,
+): Promise<{ readonly sent: number; readonly failed: number; readonly slowestMs: number }> {
   return asking(bootstrap, async (client) => {
     const sender = producer(client, -1);
     const waits: Promise<number | undefined>[] = [];
     for (let number = 0; !signal.aborted; number++) {
       const from = performance.now();
-      waits.push(sender.send({ topic: TOPIC, partition: number % PARTITIONS, key: null, value: Buffer.from(String(number)) }).then(() => performance.now() - from, () => undefined));
+      waits.push(
+        sender
+          .send({ topic: TOPIC, partition: number % PARTITIONS, key: null, value: Buffer.from(String(number)) })
+          .then(
+            () => performance.now() - from,
+            () => undefined,
+          ),
+      );
       await sleep(5);
     }
     await sender.flush();
     const told = await Promise.all(waits);
     await sender.close();
-    return { sent: told.length, failed: told.filter((each) => each === undefined).length, slowestMs: Math.max(...told.map((each) => each ?? 0)) };
+    return {
+      sent: told.length,
+      failed: told.filter((each) => each === undefined).length,
+      slowestMs: Math.max(...told.map((each) => each ?? 0)),
+    };
   });
 }
 
@@ -286,17 +364,27 @@ async function losses(): Promise<void> {
   const cluster = await startCluster();
   try {
     const bootstrap = cluster.bootstrapServers.split(",").map(endpoint);
-    const nodes = cluster.zookeeperConnect.split(",").map((at, index) => ({ id: index + 1, kafka: must(bootstrap[index], "a broker"), zookeeper: endpoint(at) }));
+    const nodes = cluster.zookeeperConnect
+      .split(",")
+      .map((at, index) => ({ id: index + 1, kafka: must(bootstrap[index], "a broker"), zookeeper: endpoint(at) }));
     await makeTopic(bootstrap);
     const leader = await ensembleLeader(nodes);
-    const other = must(NODES.find((id) => id !== leader), "another node");
+    const other = must(
+      NODES.find((id) => id !== leader),
+      "another node",
+    );
     const follower = await leadersAgain(bootstrap, other, () => cluster.kill(other));
     figure("kill -9, not restarted: new leaders", ms(follower), `${TARGET.killedMs} ms`, follower <= TARGET.killedMs);
     await cluster.start(other);
     await asking(bootstrap, (client) => rebalanced(client));
     const led = await ensembleLeader(nodes);
     const leading = await leadersAgain(bootstrap, led, () => cluster.kill(led));
-    figure("  of the one that led the ensemble", ms(leading), `${TARGET.killedLeaderMs} ms`, leading <= TARGET.killedLeaderMs);
+    figure(
+      "  of the one that led the ensemble",
+      ms(leading),
+      `${TARGET.killedLeaderMs} ms`,
+      leading <= TARGET.killedLeaderMs,
+    );
   } finally {
     await cluster.close();
   }
@@ -305,7 +393,11 @@ async function losses(): Promise<void> {
 /** Whoever is in the replicas' first place leads again. */
 async function rebalanced(client: KafkaClient): Promise<void> {
   await untilMetadata(client, inSync);
-  await client.send("controller", electLeaders, () => ({ electionType: PREFERRED, topicPartitions: null, timeoutMs: 5000 }));
+  await client.send("controller", electLeaders, () => ({
+    electionType: PREFERRED,
+    topicPartitions: null,
+    timeoutMs: 5000,
+  }));
   await untilMetadata(client, balanced);
 }
 
@@ -320,7 +412,12 @@ async function returns(up: Up): Promise<void> {
   await makeTopic(up.endpoints);
   for (const [at, pid] of up.pids.entries()) {
     const took = await leadersAgain(up.endpoints, at + 1, () => killed(pid));
-    figure(`kill -9 of node ${at + 1}, restarted by up: leaders`, ms(took), `${TARGET.restartedMs} ms`, took <= TARGET.restartedMs);
+    figure(
+      `kill -9 of node ${at + 1}, restarted by up: leaders`,
+      ms(took),
+      `${TARGET.restartedMs} ms`,
+      took <= TARGET.restartedMs,
+    );
     await asking(up.endpoints, rebalanced);
   }
 }
@@ -332,7 +429,9 @@ async function shutdown(up: Up): Promise<void> {
   const producing = produceUntil(up.endpoints, ending.signal);
   await sleep(1000);
   const node = 2;
-  const took = await leadersMoved(up.endpoints, node, () => process.kill(must(up.pids[node - 1], "a process"), "SIGTERM"));
+  const took = await leadersMoved(up.endpoints, node, () =>
+    process.kill(must(up.pids[node - 1], "a process"), "SIGTERM"),
+  );
   await sleep(1000);
   ending.abort();
   const { sent, failed, slowestMs } = await producing;
@@ -350,8 +449,12 @@ function ms(value: number): string {
 }
 
 function numbers<K extends string>(defaults: Readonly<Record<K, number>>): Readonly<Record<K, number>> {
-  const { values } = parseArgs({ options: Object.fromEntries(Object.keys(defaults).map((name) => [name, { type: "string" as const }])) });
-  return Object.fromEntries(Object.entries<number>(defaults).map(([name, value]) => [name, Number(values[name] ?? value)])) as Record<K, number>;
+  const { values } = parseArgs({
+    options: Object.fromEntries(Object.keys(defaults).map((name) => [name, { type: "string" as const }])),
+  });
+  return Object.fromEntries(
+    Object.entries<number>(defaults).map(([name, value]) => [name, Number(values[name] ?? value)]),
+  ) as Record<K, number>;
 }
 
 async function withUp(name: string, use: (up: Up) => Promise<void>): Promise<void> {
@@ -370,9 +473,17 @@ try {
   await losses();
   await withUp("returns", returns);
   await withUp("shutdown", shutdown);
-  console.log(`Node ${process.version}, ${cpus().length} cores, load before ${load}, after ${loadAverage()}; medians of ${ROUNDS} starts each`);
+  console.log(
+    `Node ${process.version}, ${cpus().length} cores, load before ${load}, after ${loadAverage()}; medians of ${ROUNDS} starts each`,
+  );
   const widths = [0, 1, 2, 3].map((column) => Math.max(...rows.map((row) => row[column]?.length ?? 0)));
-  for (const row of rows) console.log(row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join("  ").trimEnd());
+  for (const row of rows)
+    console.log(
+      row
+        .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+        .join("  ")
+        .trimEnd(),
+    );
   if (rows.some((row) => row[3] === "MISSED")) process.exitCode = 1;
 } finally {
   fs.rmSync(work, { recursive: true, force: true });

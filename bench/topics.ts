@@ -17,7 +17,12 @@ const METADATA_VERSION = 9;
 const host = realHost({ logLevel: "silent" });
 
 async function requestTopic(contestant: Contestant, name: string, partitions: number): Promise<void> {
-  const { code, message } = await contestant.admin.createTopic({ name, partitions, replicationFactor: replicasOf(contestant.topology), configs: new Map([["file.delete.delay.ms", "1000"]]) });
+  const { code, message } = await contestant.admin.createTopic({
+    name,
+    partitions,
+    replicationFactor: replicasOf(contestant.topology),
+    configs: new Map([["file.delete.delay.ms", "1000"]]),
+  });
   if (code !== 0) throw new Error(`${contestant.name} refuses topic ${name}: error ${code} ${message ?? ""}`);
 }
 
@@ -25,23 +30,52 @@ async function requestTopic(contestant: Contestant, name: string, partitions: nu
 export async function createTopic(contestant: Contestant, name: string, partitions: number): Promise<void> {
   const replicationFactor = replicasOf(contestant.topology);
   await createPartitionsEverywhere(contestant, name, partitions);
-  await eventually(`${contestant.name}: every replica of ${name} is in sync`, async () => {
-    const topic = (await contestant.admin.topics({ internal: false })).find((each) => each.name === name);
-    return topic?.partitions.length === partitions && topic.partitions.every(({ leader, isr }) => leader >= 0 && isr.length === replicationFactor);
-  }, TOPIC_MS_MAX);
+  await eventually(
+    `${contestant.name}: every replica of ${name} is in sync`,
+    async () => {
+      const topic = (await contestant.admin.topics({ internal: false })).find((each) => each.name === name);
+      return (
+        topic?.partitions.length === partitions &&
+        topic.partitions.every(({ leader, isr }) => leader >= 0 && isr.length === replicationFactor)
+      );
+    },
+    TOPIC_MS_MAX,
+  );
 }
 
 /** Resolves when each broker, asked alone, knows a leader of every partition. */
-export async function createPartitionsEverywhere(contestant: Contestant, name: string, partitions: number): Promise<void> {
-  const brokers = await Promise.all(contestant.bootstrap.split(",").map((broker) => BrokerConnection.connect(host, { ...endpoint(broker), clientId: "bench", connectTimeoutMs: 5000, requestTimeoutMs: REQUEST_MS_MAX })));
+export async function createPartitionsEverywhere(
+  contestant: Contestant,
+  name: string,
+  partitions: number,
+): Promise<void> {
+  const brokers = await Promise.all(
+    contestant.bootstrap.split(",").map((broker) =>
+      BrokerConnection.connect(host, {
+        ...endpoint(broker),
+        clientId: "bench",
+        connectTimeoutMs: 5000,
+        requestTimeoutMs: REQUEST_MS_MAX,
+      }),
+    ),
+  );
   try {
     await requestTopic(contestant, name, partitions);
     const knows = async (broker: BrokerConnection): Promise<boolean> => {
-      const answer = await broker.send(metadata, METADATA_VERSION, { topics: [{ name }], allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false });
+      const answer = await broker.send(metadata, METADATA_VERSION, {
+        topics: [{ name }],
+        allowAutoTopicCreation: false,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      });
       const known = answer.topics[0]?.partitions ?? [];
       return known.length === partitions && known.every(({ leaderId }) => leaderId >= 0);
     };
-    await Promise.all(brokers.map((broker) => eventually(`every broker of ${contestant.name} has every leader of ${name}`, () => knows(broker), TOPIC_MS_MAX)));
+    await Promise.all(
+      brokers.map((broker) =>
+        eventually(`every broker of ${contestant.name} has every leader of ${name}`, () => knows(broker), TOPIC_MS_MAX),
+      ),
+    );
   } finally {
     for (const broker of brokers) broker.close();
   }
@@ -59,16 +93,27 @@ export async function deleteTopic(contestant: Contestant, name: string): Promise
   if (outcome?.code !== 0) throw new Error(`${contestant.name} does not delete topic ${name}: error ${outcome?.code}`);
   await eventually(
     `${contestant.name}: the files of ${name} are gone`,
-    () => contestant.logDirs.every((directory) => !readdirSync(directory).some((entry) => entry.startsWith(`${name}-`) || entry.startsWith(`${name}.`))),
+    () =>
+      contestant.logDirs.every(
+        (directory) =>
+          !readdirSync(directory).some((entry) => entry.startsWith(`${name}-`) || entry.startsWith(`${name}.`)),
+      ),
     TOPIC_MS_MAX,
   );
   // The controller forgets it last, when the brokers have told it so.
-  const free = async (): Promise<boolean> => (await contestant.admin.createTopic({ name, partitions: 1, replicationFactor: 1 }, { validateOnly: true })).code === 0;
+  const free = async (): Promise<boolean> =>
+    (await contestant.admin.createTopic({ name, partitions: 1, replicationFactor: 1 }, { validateOnly: true })).code ===
+    0;
   await eventually(`${contestant.name} has forgotten ${name}`, free, TOPIC_MS_MAX);
 }
 
 /** A topic for one run, whose replicas are all in sync. */
-export function withTopic<T>(contestant: Contestant, name: string, partitions: number, use: () => Promise<T>): Promise<T> {
+export function withTopic<T>(
+  contestant: Contestant,
+  name: string,
+  partitions: number,
+  use: () => Promise<T>,
+): Promise<T> {
   return withoutTopicAfter(contestant, name, async () => {
     await createTopic(contestant, name, partitions);
     return use();

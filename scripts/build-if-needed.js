@@ -8,7 +8,10 @@ const base = join(import.meta.dirname, "..");
 const built = join(base, "dist/bundle/odradek.js");
 
 function newest(directory) {
-  return readdirSync(directory, { recursive: true, encoding: "utf8" }).reduce((latest, name) => Math.max(latest, statSync(join(directory, name)).mtimeMs), 0);
+  return readdirSync(directory, { recursive: true, encoding: "utf8" }).reduce(
+    (latest, name) => Math.max(latest, statSync(join(directory, name)).mtimeMs),
+    0,
+  );
 }
 
 if (!existsSync(built) || statSync(built).mtimeMs < newest(join(base, "src"))) {

@@ -10,7 +10,9 @@ const base = join(import.meta.dirname, "..");
 const outdir = join(base, "dist/bundle");
 
 /** Started as a process by bin/, or as a process or a thread by the cluster. */
-const commands = readdirSync(join(base, "dist/src/cli")).filter((name) => /^(odradek|kafka-.*|zookeeper-.*)\.js$/.test(name));
+const commands = readdirSync(join(base, "dist/src/cli")).filter((name) =>
+  /^(odradek|kafka-.*|zookeeper-.*)\.js$/.test(name),
+);
 const entries = [...commands.map((name) => `cli/${name}`), "cluster/node-process.js", "cluster/member-worker.js"];
 
 const { metafile } = await build({
@@ -44,7 +46,8 @@ for (const [path, { entryPoint }] of Object.entries(metafile.outputs)) {
 }
 for (const name of readdirSync(outdir)) if (!kept.has(name)) rmSync(join(outdir, name));
 
-if (!(await keepCompiled())) console.warn("no cluster could be started on this machine during the build: the first start will be slower");
+if (!(await keepCompiled()))
+  console.warn("no cluster could be started on this machine during the build: the first start will be slower");
 
 /** Runs a cluster once and ends it in good order; each of its processes and threads leaves its compiled code. */
 async function keepCompiled() {
@@ -60,9 +63,15 @@ async function keepCompiled() {
 function runOnce(dir) {
   // Whoever has one of them: other ports the next time.
   const first = 10_000 + Math.floor(Math.random() * 20_000);
-  const ports = ["--kafka-port", "--zookeeper-port", "--quorum-port", "--election-port"].flatMap((flag, at) => [flag, String(first + 3 * at)]);
+  const ports = ["--kafka-port", "--zookeeper-port", "--quorum-port", "--election-port"].flatMap((flag, at) => [
+    flag,
+    String(first + 3 * at),
+  ]);
   const { NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env;
-  const up = spawn(process.execPath, [join(outdir, "odradek.js"), "up", "--json", "--dir", dir, ...ports], { env: { ...env, ODRADEK_KEEP_COMPILED: "yes" }, stdio: ["ignore", "pipe", "ignore"] });
+  const up = spawn(process.execPath, [join(outdir, "odradek.js"), "up", "--json", "--dir", dir, ...ports], {
+    env: { ...env, ODRADEK_KEEP_COMPILED: "yes" },
+    stdio: ["ignore", "pipe", "ignore"],
+  });
   const timer = setTimeout(() => up.kill("SIGKILL"), 60_000);
   up.stdout.once("data", () => up.kill("SIGTERM"));
   return new Promise((done) => {

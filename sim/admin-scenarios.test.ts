@@ -17,9 +17,24 @@ const TOPIC = 2;
 const BROKER = 4;
 
 /** Settings of a topic, a broker or all brokers (no name), one after the other. */
-async function change(s: Scenario, broker: number, resourceType: number, resourceName: string, settings: Readonly<Record<string, string | null>>): Promise<void> {
-  const configs = Object.entries(settings).map(([name, value]) => ({ name, value, configOperation: value === null ? 1 : 0 }));
-  const { responses } = await s.world.settle(s.client.send(broker, incrementalAlterConfigs, 1, { resources: [{ resourceType, resourceName, configs }], validateOnly: false }));
+async function change(
+  s: Scenario,
+  broker: number,
+  resourceType: number,
+  resourceName: string,
+  settings: Readonly<Record<string, string | null>>,
+): Promise<void> {
+  const configs = Object.entries(settings).map(([name, value]) => ({
+    name,
+    value,
+    configOperation: value === null ? 1 : 0,
+  }));
+  const { responses } = await s.world.settle(
+    s.client.send(broker, incrementalAlterConfigs, 1, {
+      resources: [{ resourceType, resourceName, configs }],
+      validateOnly: false,
+    }),
+  );
   expect(responses).toEqual([{ errorCode: NONE, errorMessage: null, resourceType, resourceName }]);
 }
 
@@ -29,12 +44,23 @@ test("partitions that are added to a topic are led, replicated and written to; a
     expect(await s.write(1, "t", ["old"])).toBe(NONE);
     const controller = await s.controller();
     const [other] = s.others(controller);
-    const grow = (broker: number, count: number) => s.client.send(broker, createPartitions, 3, { topics: [{ name: "t", count, assignments: null }], timeoutMs: 3000, validateOnly: false });
-    expect((await s.world.settle(grow(other, 3))).results).toEqual([{ name: "t", errorCode: NOT_CONTROLLER, errorMessage: null }]);
-    expect((await s.world.settle(grow(controller, 3))).results).toEqual([{ name: "t", errorCode: NONE, errorMessage: null }]);
+    const grow = (broker: number, count: number) =>
+      s.client.send(broker, createPartitions, 3, {
+        topics: [{ name: "t", count, assignments: null }],
+        timeoutMs: 3000,
+        validateOnly: false,
+      });
+    expect((await s.world.settle(grow(other, 3))).results).toEqual([
+      { name: "t", errorCode: NOT_CONTROLLER, errorMessage: null },
+    ]);
+    expect((await s.world.settle(grow(controller, 3))).results).toEqual([
+      { name: "t", errorCode: NONE, errorMessage: null },
+    ]);
     for (const partition of [1, 2]) {
       expect(s.isr("t", partition)).toEqual([1, 2, 3]);
-      expect(await s.write(must(s.leader("t", partition), "leader"), "t", [`new${partition}`], { partition })).toBe(NONE);
+      expect(await s.write(must(s.leader("t", partition), "leader"), "t", [`new${partition}`], { partition })).toBe(
+        NONE,
+      );
     }
     // Asked, and killed in the midst of it.
     const asked = grow(controller, 5).catch(() => undefined);
@@ -55,9 +81,14 @@ test("records that are deleted are gone from every replica when the answer comes
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await s.topic("t", { settings: { "segment.bytes": "1000" } });
     expect(await s.write(1, "t", ["a", "b", "c", "d", "e"])).toBe(NONE);
-    const remove = (broker: number, offset: number, timeoutMs = 3000) => s.client.send(broker, deleteRecords, 2, { topics: [{ name: "t", partitions: [{ partitionIndex: 0, offset }] }], timeoutMs });
+    const remove = (broker: number, offset: number, timeoutMs = 3000) =>
+      s.client.send(broker, deleteRecords, 2, {
+        topics: [{ name: "t", partitions: [{ partitionIndex: 0, offset }] }],
+        timeoutMs,
+      });
     const starts = (): (number | undefined)[] => s.cluster.brokerIds.map((id) => s.replica(id, "t")?.log.startOffset);
-    const outcome = async (broker: number, offset: number, timeoutMs?: number) => (await s.world.settle(remove(broker, offset, timeoutMs))).topics[0]?.partitions[0];
+    const outcome = async (broker: number, offset: number, timeoutMs?: number) =>
+      (await s.world.settle(remove(broker, offset, timeoutMs))).topics[0]?.partitions[0];
     expect(await outcome(2, 2)).toMatchObject({ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER, lowWatermark: -1 });
     expect(await outcome(1, 2)).toMatchObject({ errorCode: NONE, lowWatermark: 2 });
     expect(starts()).toEqual([2, 2, 2]);
@@ -75,7 +106,12 @@ test("records that are deleted are gone from every replica when the answer comes
     await s.until("it is back", () => s.isr("t").join() === "1,2,3");
     expect(starts()).toEqual([5, 5, 5]);
     const { results } = await s.world.settle(s.client.send(1, describeLogDirs, 4, { topics: null }));
-    expect(results).toMatchObject([{ errorCode: NONE, topics: [{ name: "t", partitions: [{ partitionIndex: 0, offsetLag: 0, isFutureKey: false }] }] }]);
+    expect(results).toMatchObject([
+      {
+        errorCode: NONE,
+        topics: [{ name: "t", partitions: [{ partitionIndex: 0, offsetLag: 0, isFutureKey: false }] }],
+      },
+    ]);
     expect((await s.finish()).get("t-0")).toEqual(["f"]);
   });
 });
@@ -100,16 +136,31 @@ test("settings that change while brokers run act at once, on all of them, and ho
     s.start(3);
     await s.until("broker 3 is back", () => s.isr("t").join() === "1,2,3");
     const described = async (broker: number) => {
-      const { results } = await s.world.settle(s.client.send(broker, describeConfigs, 4, { resources: [{ resourceType: BROKER, resourceName: String(broker), configurationKeys: ["message.max.bytes"] }], includeSynonyms: false, includeDocumentation: false }));
+      const { results } = await s.world.settle(
+        s.client.send(broker, describeConfigs, 4, {
+          resources: [{ resourceType: BROKER, resourceName: String(broker), configurationKeys: ["message.max.bytes"] }],
+          includeSynonyms: false,
+          includeDocumentation: false,
+        }),
+      );
       return results[0]?.configs[0];
     };
     expect(await described(1)).toMatchObject({ value: "1000", configSource: 2 });
     expect(await described(3)).toMatchObject({ value: "200", configSource: 3 });
     expect(s.cluster.brokerIds.map((id) => s.replica(id, "t")?.log.config.maxMessageBytes)).toEqual([1000, 200, 200]);
     // AlterConfigs replaces: what is not named is the default again.
-    const { responses } = await s.world.settle(s.client.send(3, alterConfigs, 2, { resources: [{ resourceType: TOPIC, resourceName: "t", configs: [{ name: "max.message.bytes", value: "5000" }] }], validateOnly: false }));
+    const { responses } = await s.world.settle(
+      s.client.send(3, alterConfigs, 2, {
+        resources: [
+          { resourceType: TOPIC, resourceName: "t", configs: [{ name: "max.message.bytes", value: "5000" }] },
+        ],
+        validateOnly: false,
+      }),
+    );
     expect(responses[0]?.errorCode).toBe(NONE);
-    await s.until("all have heard", () => s.cluster.brokerIds.every((id) => s.replica(id, "t")?.log.config.maxMessageBytes === 5000));
+    await s.until("all have heard", () =>
+      s.cluster.brokerIds.every((id) => s.replica(id, "t")?.log.config.maxMessageBytes === 5000),
+    );
     expect(await s.write(1, "t", ["third"])).toBe(NONE);
     expect((await s.finish()).get("t-0")).toEqual(["first", "second", "third"]);
   });
@@ -134,7 +185,13 @@ test("a partition without a leader gets one as soon as its topic allows unclean 
     expect(s.leader("u")).toBeUndefined();
     const elect = async (electionType: number, topic: string) => {
       await s.world.settle(s.client.describe(1, []));
-      const answer = await s.world.settle(s.client.send(s.client.controllerId, electLeaders, 2, { electionType, topicPartitions: [{ topic, partitions: [0] }], timeoutMs: 3000 }));
+      const answer = await s.world.settle(
+        s.client.send(s.client.controllerId, electLeaders, 2, {
+          electionType,
+          topicPartitions: [{ topic, partitions: [0] }],
+          timeoutMs: 3000,
+        }),
+      );
       return answer.replicaElectionResults[0]?.partitionResult[0]?.errorCode;
     };
     expect(await elect(1, "u")).toBe(NONE);
@@ -154,7 +211,14 @@ test("a broker that a controller had yet to tell of deletions when it died forge
     const controller = await s.controller();
     const [holder, deaf] = s.others(controller);
     const toldBy = async (broker: number) => {
-      const { topics } = await s.world.settle(s.client.send(broker, metadata, 12, { topics: null, allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false }));
+      const { topics } = await s.world.settle(
+        s.client.send(broker, metadata, 12, {
+          topics: null,
+          allowAutoTopicCreation: false,
+          includeClusterAuthorizedOperations: false,
+          includeTopicAuthorizedOperations: false,
+        }),
+      );
       return new Map(topics.map(({ name, topicId, partitions }) => [name, { topicId, partitions: partitions.length }]));
     };
     await s.topic("kept", { assignments: [[controller]] });

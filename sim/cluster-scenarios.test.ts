@@ -143,7 +143,13 @@ test("a follower that was away while the leader's log start passed its end start
     expect(await s.write(1, "t", ["first"])).toBe(NONE);
     s.kill(3);
     const filling = (index: number): string => `v${index}.`.padEnd(200, "x");
-    expect(await s.write(1, "t", Array.from({ length: 60 }, (_, index) => filling(index)))).toBe(NONE);
+    expect(
+      await s.write(
+        1,
+        "t",
+        Array.from({ length: 60 }, (_, index) => filling(index)),
+      ),
+    ).toBe(NONE);
     await s.until("old segments are gone", () => (s.replica(1, "t")?.log.startOffset ?? 0) > 10);
     s.start(3);
     await s.until("all are in sync", () => s.isr("t").join() === "1,2,3");
@@ -171,7 +177,14 @@ test("a follower that drops the end of what one answer gave it hides nothing of 
     expect(await s.write(next, "t", ["new"])).toBe(NONE);
     s.kill(next);
     await s.until("the late one leads", () => s.leader("t") === late);
-    const reader = new PartitionReader(s.newClient(), { topic: "t", partition: 0, retained: false, mayGo: false, maxWaitMs: 100, maxBytes: 1_000_000 });
+    const reader = new PartitionReader(s.newClient(), {
+      topic: "t",
+      partition: 0,
+      retained: false,
+      mayGo: false,
+      maxWaitMs: 100,
+      maxBytes: 1_000_000,
+    });
     reader.start();
     await s.until("all is read", () => reader.position === 4);
     await s.world.settle(reader.rest());
@@ -232,7 +245,19 @@ test("an ISR goes down to one and comes back; with fewer than min.insync.replica
 test("brokers that are stopped and started one after the other hand over: produces are told who does not lead, or cut off, and go on at once", async () => {
   await Scenario.play({ topics: ["t"], members: 3 }, async (s) => {
     await s.topic("t", { partitions: 6, settings: SAFE });
-    const producers = Array.from({ length: 6 }, (_, partition) => new IdempotentProducer(s.newClient(), { name: `p${partition}`, topic: "t", partition, window: 1, pauseMsMax: 40, valueBytesMax: 250, largeBytes: 0 }));
+    const producers = Array.from(
+      { length: 6 },
+      (_, partition) =>
+        new IdempotentProducer(s.newClient(), {
+          name: `p${partition}`,
+          topic: "t",
+          partition,
+          window: 1,
+          pauseMsMax: 40,
+          valueBytesMax: 250,
+          largeBytes: 0,
+        }),
+    );
     for (const producer of producers) producer.start();
     for (const broker of s.cluster.brokerIds) {
       await s.run(1000);
@@ -244,12 +269,19 @@ test("brokers that are stopped and started one after the other hand over: produc
     for (const producer of producers) {
       await s.world.settle(producer.rest());
       expect(producer.created).toBeGreaterThan(100);
-      expect([...producer.answers.keys()].filter((code) => code !== undefined && code !== NONE && code !== NOT_LEADER_OR_FOLLOWER)).toEqual([]);
+      expect(
+        [...producer.answers.keys()].filter(
+          (code) => code !== undefined && code !== NONE && code !== NOT_LEADER_OR_FOLLOWER,
+        ),
+      ).toEqual([]);
       expect(producer.longestGapMs).toBeLessThan(1000);
     }
     expect(s.heard("controlled shutdown succeeded").length).toBe(3);
     const logs = await s.finish();
-    for (const [partition, { created }] of producers.entries()) expect(logs.get(`t-${partition}`)).toEqual(Array.from({ length: created }, (_, index) => `p${partition}:${index}`));
+    for (const [partition, { created }] of producers.entries())
+      expect(logs.get(`t-${partition}`)).toEqual(
+        Array.from({ length: created }, (_, index) => `p${partition}:${index}`),
+      );
   });
 });
 
@@ -258,8 +290,19 @@ for (const part of ["leader", "follower", "controller"] as const) {
     await Scenario.play({ topics: ["t"] }, async (s) => {
       const controller = await s.controller();
       const [first, second] = s.others(controller);
-      await s.topic("t", { assignments: [part === "controller" ? [first, controller, second] : [first, second, controller]], settings: SAFE });
-      const producer = new IdempotentProducer(s.newClient(), { name: "p", topic: "t", partition: 0, window: 1, pauseMsMax: 20, valueBytesMax: 250, largeBytes: 0 });
+      await s.topic("t", {
+        assignments: [part === "controller" ? [first, controller, second] : [first, second, controller]],
+        settings: SAFE,
+      });
+      const producer = new IdempotentProducer(s.newClient(), {
+        name: "p",
+        topic: "t",
+        partition: 0,
+        window: 1,
+        pauseMsMax: 20,
+        valueBytesMax: 250,
+        largeBytes: 0,
+      });
       producer.start();
       const struck = { leader: first, follower: second, controller }[part];
       for (const ms of [1, 30, 99]) {
@@ -272,7 +315,9 @@ for (const part of ["leader", "follower", "controller"] as const) {
         await s.until("all are in sync", () => s.isr("t").length === 3);
       }
       await s.world.settle(producer.rest());
-      expect((await s.finish()).get("t-0")).toEqual(Array.from({ length: producer.created }, (_, index) => `p:${index}`));
+      expect((await s.finish()).get("t-0")).toEqual(
+        Array.from({ length: producer.created }, (_, index) => `p:${index}`),
+      );
     });
   });
 }
@@ -280,7 +325,15 @@ for (const part of ["leader", "follower", "controller"] as const) {
 test("a broker that lost its power and its session comes back to what the two others have kept", async () => {
   await Scenario.play({ topics: ["t"], settings: ["log.segment.bytes=4096"] }, async (s) => {
     await s.topic("t", { settings: SAFE });
-    const producer = new IdempotentProducer(s.newClient(), { name: "p", topic: "t", partition: 0, window: 1, pauseMsMax: 10, valueBytesMax: 250, largeBytes: 0 });
+    const producer = new IdempotentProducer(s.newClient(), {
+      name: "p",
+      topic: "t",
+      partition: 0,
+      window: 1,
+      pauseMsMax: 10,
+      valueBytesMax: 250,
+      largeBytes: 0,
+    });
     producer.start();
     for (const broker of [1, 2, 1]) {
       await s.run(1500);
@@ -296,22 +349,35 @@ test("a broker that lost its power and its session comes back to what the two ot
 });
 
 test("servers that are lost for good are replaced by new ones of the same name and id, one after the other, until nothing of the first three is left: no record is lost", async () => {
-  await Scenario.play({ topics: ["t"], members: 3, settings: ["log.segment.bytes=4096", "replica.lag.time.max.ms=60000"] }, async (s) => {
-    await s.topic("t", { settings: SAFE });
-    const producer = new IdempotentProducer(s.newClient(), { name: "p", topic: "t", partition: 0, window: 1, pauseMsMax: 10, valueBytesMax: 250, largeBytes: 0 });
-    producer.start();
-    for (const id of s.cluster.brokerIds) {
-      await s.run(1000);
-      const server = [s.cluster.node(id), must(s.cluster.members[id - 1], "member")];
-      for (const node of server) node.replace();
-      // Only the end of its session removes it, and only then may another one have its id.
-      await s.until("it is missed", () => s.isr("t").length === 2 && !s.isr("t").includes(id));
-      for (const node of server) s.cluster.restart(node);
-      await s.until("all are in sync", () => s.isr("t").length === 3);
-    }
-    await s.world.settle(producer.rest());
-    expect((await s.finish()).get("t-0")).toEqual(Array.from({ length: producer.created }, (_, index) => `p:${index}`));
-  });
+  await Scenario.play(
+    { topics: ["t"], members: 3, settings: ["log.segment.bytes=4096", "replica.lag.time.max.ms=60000"] },
+    async (s) => {
+      await s.topic("t", { settings: SAFE });
+      const producer = new IdempotentProducer(s.newClient(), {
+        name: "p",
+        topic: "t",
+        partition: 0,
+        window: 1,
+        pauseMsMax: 10,
+        valueBytesMax: 250,
+        largeBytes: 0,
+      });
+      producer.start();
+      for (const id of s.cluster.brokerIds) {
+        await s.run(1000);
+        const server = [s.cluster.node(id), must(s.cluster.members[id - 1], "member")];
+        for (const node of server) node.replace();
+        // Only the end of its session removes it, and only then may another one have its id.
+        await s.until("it is missed", () => s.isr("t").length === 2 && !s.isr("t").includes(id));
+        for (const node of server) s.cluster.restart(node);
+        await s.until("all are in sync", () => s.isr("t").length === 3);
+      }
+      await s.world.settle(producer.rest());
+      expect((await s.finish()).get("t-0")).toEqual(
+        Array.from({ length: producer.created }, (_, index) => `p:${index}`),
+      );
+    },
+  );
 });
 
 /** It led, and was the controller: when it is back, with its dead session taken over, nobody has seen it go, and a new controller finds all as it was. */
@@ -328,8 +394,14 @@ test("a controller that is back before anybody has seen it go does not lead on, 
     node.disk.options.latencyMs = [2000, 2000];
     const kept = "kept".repeat(25_000);
     const written = s.writing(leader, "t", [kept], { acks: 1 });
-    await world.run({ until: () => others.every((broker) => s.replica(broker, "t")?.log.endOffset === 2), withinMs: 1000 });
-    world.net.partition(others.map((broker) => cluster.node(broker)), cluster.members);
+    await world.run({
+      until: () => others.every((broker) => s.replica(broker, "t")?.log.endOffset === 2),
+      withinMs: 1000,
+    });
+    world.net.partition(
+      others.map((broker) => cluster.node(broker)),
+      cluster.members,
+    );
     s.kill(leader);
     node.disk.options.latencyMs = [0.02, 0.2];
     s.start(leader);
@@ -347,22 +419,32 @@ test("a controller that is back before anybody has seen it go does not lead on, 
 
 /** By reading: it stayed in the ISR, was the preferred leader, and the others would have truncated to its end. */
 test("a leader that lost power, and is back before anybody has seen it go, leads only when it has again what was acknowledged", async () => {
-  await Scenario.play({ topics: ["t"], unsynced: true, settings: ["replica.lag.time.max.ms=60000", "replica.fetch.max.bytes=1", "replica.fetch.response.max.bytes=1"] }, async (s) => {
-    const leader = await s.controller();
-    const node = s.cluster.node(leader);
-    await s.topic("t", { assignments: [[leader, ...s.others(leader)]], settings: SAFE });
-    const values = Array.from({ length: 400 }, (_, index) => `value-${index}`);
-    expect(await s.write(leader, "t", values)).toBe(NONE);
-    node.powerLoss();
-    s.start(leader);
-    await s.until("another one leads", () => ![undefined, leader].includes(s.leader("t")) && (s.replica(leader, "t")?.leaderEpoch ?? -1) > 0);
-    expect(must(s.replica(leader, "t"), "replica").log.endOffset).toBeLessThan(values.length);
-    await s.run(30);
-    const second = must(s.leader("t"), "leader");
-    s.kill(second);
-    await s.until("the next one leads", () => ![undefined, second].includes(s.leader("t")));
-    expect((await s.finish()).get("t-0")).toEqual(values);
-  });
+  await Scenario.play(
+    {
+      topics: ["t"],
+      unsynced: true,
+      settings: ["replica.lag.time.max.ms=60000", "replica.fetch.max.bytes=1", "replica.fetch.response.max.bytes=1"],
+    },
+    async (s) => {
+      const leader = await s.controller();
+      const node = s.cluster.node(leader);
+      await s.topic("t", { assignments: [[leader, ...s.others(leader)]], settings: SAFE });
+      const values = Array.from({ length: 400 }, (_, index) => `value-${index}`);
+      expect(await s.write(leader, "t", values)).toBe(NONE);
+      node.powerLoss();
+      s.start(leader);
+      await s.until(
+        "another one leads",
+        () => ![undefined, leader].includes(s.leader("t")) && (s.replica(leader, "t")?.leaderEpoch ?? -1) > 0,
+      );
+      expect(must(s.replica(leader, "t"), "replica").log.endOffset).toBeLessThan(values.length);
+      await s.run(30);
+      const second = must(s.leader("t"), "leader");
+      s.kill(second);
+      await s.until("the next one leads", () => ![undefined, second].includes(s.leader("t")));
+      expect((await s.finish()).get("t-0")).toEqual(values);
+    },
+  );
 });
 
 test("of three brokers that all died two come back: they lead and take records, though the third, which stays away, is registered for a while yet", async () => {
@@ -375,7 +457,11 @@ test("of three brokers that all died two come back: they lead and take records, 
     s.start(first);
     await s.until("one is the controller", () => s.heard("ready as the controller", first).length > 1);
     s.start(second);
-    await s.until("a leader that lives", () => [first, second].some((broker) => s.replica(broker, "t")?.isLeader === true), 10_000);
+    await s.until(
+      "a leader that lives",
+      () => [first, second].some((broker) => s.replica(broker, "t")?.isLeader === true),
+      10_000,
+    );
     expect(await s.write(must(s.leader("t"), "leader"), "t", ["after"])).toBe(NONE);
     expect((await s.finish()).get("t-0")).toEqual(["before", "after"]);
   });
@@ -388,7 +474,9 @@ test("a bit that has rotted in the leader's closed segment goes to no other repl
     const values = Array.from({ length: 60 }, (_, index) => `value-${index}`);
     await s.topic("t", { assignments: [[rotten, whole, late]] });
     expect(await s.write(rotten, "t", values)).toBe(NONE);
-    await s.until("all have all", () => [rotten, whole, late].every((broker) => s.replica(broker, "t")?.log.endOffset === values.length));
+    await s.until("all have all", () =>
+      [rotten, whole, late].every((broker) => s.replica(broker, "t")?.log.endOffset === values.length),
+    );
     s.kill(late);
     await s.until("two are in sync", () => s.isr("t").length === 2);
     emptyReplica(s, late);
@@ -417,11 +505,15 @@ test("a topic of 300 partitions on every broker is made within 30 s, and gone wi
     for (const { disk } of s.cluster.brokers) disk.options.syncMs = [1, 10];
     const begunMs = s.world.nowMs;
     await s.topic("large", { partitions: 300 });
-    await s.until("all are in sync", () => Array.from({ length: 300 }, (_, partition) => s.isr("large", partition).length).every((count) => count === 3));
+    await s.until("all are in sync", () =>
+      Array.from({ length: 300 }, (_, partition) => s.isr("large", partition).length).every((count) => count === 3),
+    );
     expect(s.world.nowMs - begunMs).toBeLessThan(30_000);
     const madeMs = s.world.nowMs;
     await s.world.settle(removeTopic(s.client, "large"));
-    await s.until("no replica is left", () => s.convergence.running.every(({ partitions }) => [...partitions].length === 0));
+    await s.until("no replica is left", () =>
+      s.convergence.running.every(({ partitions }) => [...partitions].length === 0),
+    );
     expect(s.world.nowMs - madeMs).toBeLessThan(30_000);
     expect([...(await s.finish()).keys()]).toEqual([]);
   });

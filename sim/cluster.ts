@@ -32,7 +32,14 @@ export function runCluster(seed: string, options: RunOptions<FaultKind> = {}): P
 async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcome> {
   const drawn = draw(seed);
   const plan = partOf(drawn.plan, options);
-  const stage = new Stage({ seed, ...drawn, topics: RECORD_TOPICS, mayBeUnclean: (topic) => mayBeUnclean(drawn, topic), print: options.print, onEvent: options.onEvent });
+  const stage = new Stage({
+    seed,
+    ...drawn,
+    topics: RECORD_TOPICS,
+    mayBeUnclean: (topic) => mayBeUnclean(drawn, topic),
+    print: options.print,
+    onEvent: options.onEvent,
+  });
   const { world, convergence, invariants } = stage;
   const work = new RecordsWork(stage, drawn);
 

@@ -16,7 +16,10 @@ test.each([
       const client = s.client([other]);
       await s.connected(client);
       // More than the leader's window of what it has committed last.
-      for (let round = 0; round < rounds; round++) await s.world.settle(Promise.all(Array.from({ length: 100 }, (_, value) => client.setData("/value", Buffer.from(String(value))))));
+      for (let round = 0; round < rounds; round++)
+        await s.world.settle(
+          Promise.all(Array.from({ length: 100 }, (_, value) => client.setData("/value", Buffer.from(String(value))))),
+        );
       await s.world.settle(client.close());
       leader.disk.options.latencyMs = [30, 30];
       s.syncs.length = 0;
@@ -39,7 +42,13 @@ test("an ensemble of three grows to five, one member at a time, while a client w
       const write = async (): Promise<void> => {
         for (; !load.over; load.written += 1) {
           // Lost with its connection: written again, with the same value.
-          while (!(await client.setData("/value", Buffer.from(String(load.written))).then(() => true, () => false))) await s.world.settle(client.whenConnected());
+          while (
+            !(await client.setData("/value", Buffer.from(String(load.written))).then(
+              () => true,
+              () => false,
+            ))
+          )
+            await s.world.settle(client.whenConnected());
         }
       };
       const writing = write();
@@ -74,7 +83,9 @@ test("a follower that loses its leader for a moment, with a proposal that is not
       s.world.net.resetConnections(leader, one);
       await s.world.settle(last);
       expect(await s.read("/value", [one])).toBe("last");
-      expect(s.syncs.map(({ learner, kind, zxid }) => [learner, kind, epochOf(zxid)])).toEqual([[s.idOf(one), "snap", 1]]);
+      expect(s.syncs.map(({ learner, kind, zxid }) => [learner, kind, epochOf(zxid)])).toEqual([
+        [s.idOf(one), "snap", 1],
+      ]);
       await s.world.settle(client.close());
       expect(await s.finish()).toBe("last");
     },
@@ -113,7 +124,9 @@ test("a member that has promised a much later epoch than the leader's is let in:
     files.write(files.file(`${epochs}/acceptedEpoch`), [Buffer.from("9")], 0);
     s.syncs.length = 0;
     s.restart(one);
-    await s.until("it is brought up to date", () => s.syncs.some(({ learner, leader }) => [learner, leader].includes(s.idOf(one))));
+    await s.until("it is brought up to date", () =>
+      s.syncs.some(({ learner, leader }) => [learner, leader].includes(s.idOf(one))),
+    );
     expect(await s.finish()).toBe("first");
     expect([1, 2, 3].map((id) => String(s.member(id).disk.peek(`${epochs}/currentEpoch`)))).toEqual(["10", "10", "10"]);
   });

@@ -12,7 +12,8 @@ test("an ensemble under kills, power loss, partitions, pauses and slow disks kee
   }
   expect(new Set(outcomes.map(({ hash }) => hash)).size).toBe(SEEDS.length);
   const least = (what: (outcome: Outcome) => number): number => Math.min(...outcomes.map(what));
-  const sum = (what: (outcome: Outcome) => number): number => outcomes.reduce((total, outcome) => total + what(outcome), 0);
+  const sum = (what: (outcome: Outcome) => number): number =>
+    outcomes.reduce((total, outcome) => total + what(outcome), 0);
   // A run that harms nothing, or in which nothing is done, proves nothing.
   expect(least(({ faults }) => Object.values(faults).reduce((total, count) => total + count, 0))).toBeGreaterThan(2);
   expect(least(({ acknowledged }) => acknowledged)).toBeGreaterThan(100);
@@ -21,6 +22,8 @@ test("an ensemble under kills, power loss, partitions, pauses and slow disks kee
   expect(least(({ watchEvents }) => watchEvents)).toBeGreaterThan(10);
   expect(least(({ sessionsExpired }) => sessionsExpired)).toBeGreaterThan(0);
   expect(sum(({ epochs }) => epochs)).toBeGreaterThan(SEEDS.length * 3);
-  const kinds = (["diff", "trunc", "snap"] as const).filter((kind) => sum(({ synchronizations }) => synchronizations[kind]) > 0);
+  const kinds = (["diff", "trunc", "snap"] as const).filter(
+    (kind) => sum(({ synchronizations }) => synchronizations[kind]) > 0,
+  );
   expect(kinds).toEqual(["diff", "trunc", "snap"]);
 });

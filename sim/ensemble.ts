@@ -61,7 +61,13 @@ class Run {
     const { print, onEvent } = options;
     this.#draw = drawn;
     this.#plan = partOf(drawn.plan, options);
-    this.#world = new World({ seed, ...drawn.world, onEvent, ...(print && { print }), expected: ({ node, reason }) => this.#isSick(node, reason) });
+    this.#world = new World({
+      seed,
+      ...drawn.world,
+      onEvent,
+      ...(print && { print }),
+      expected: ({ node, reason }) => this.#isSick(node, reason),
+    });
     this.#members = Array.from({ length: drawn.voters + drawn.observers }, (_, index) => ({
       id: index + 1,
       node: this.#world.addNode(`z${index + 1}`),
@@ -69,8 +75,22 @@ class Run {
     }));
     this.#invariants = new MemberInvariants(drawn.voters);
     const logs = `${drawn.separateLogs ? "/logs" : DATA_DIR}/version-2`;
-    this.#histories = new Histories(this.#members.map(({ id, node }): MemberDisk => ({ id, files: filesOfNode(node), logs, snapshots: `${DATA_DIR}/version-2` })));
-    this.#work = new ZnodesWork({ world: this.#world, tap: new ClientTap(this.#world), histories: this.#histories, members: this.#members, judge: this.#world.addNode("judge"), draw: drawn });
+    this.#histories = new Histories(
+      this.#members.map(({ id, node }): MemberDisk => ({
+        id,
+        files: filesOfNode(node),
+        logs,
+        snapshots: `${DATA_DIR}/version-2`,
+      })),
+    );
+    this.#work = new ZnodesWork({
+      world: this.#world,
+      tap: new ClientTap(this.#world),
+      histories: this.#histories,
+      members: this.#members,
+      judge: this.#world.addNode("judge"),
+      draw: drawn,
+    });
   }
 
   all(): Promise<Outcome> {
@@ -91,34 +111,60 @@ class Run {
     await this.#work.converge();
     const convergedWithinMs = world.nowMs - healedMs;
     await this.#work.calm();
-    const seen = await this.#work.lastLook({ restart: () => this.#restartAll(), staleMsMax: staleMsMax(this.#draw, this.#plan) });
-    return { ...seen, hash: world.hash, events: world.events, endedMs: world.nowMs, faults: Object.fromEntries(trouble.happened), synchronizations: this.#synchronizations, convergedWithinMs };
+    const seen = await this.#work.lastLook({
+      restart: () => this.#restartAll(),
+      staleMsMax: staleMsMax(this.#draw, this.#plan),
+    });
+    return {
+      ...seen,
+      hash: world.hash,
+      events: world.events,
+      endedMs: world.nowMs,
+      faults: Object.fromEntries(trouble.happened),
+      synchronizations: this.#synchronizations,
+      convergedWithinMs,
+    };
   }
 
   /** Whether a member may stop like this: its disk has told it that something can't be read or written. */
   #isSick(name: string, reason: Error): boolean {
     const node = this.#members.find((member) => member.node.name === name)?.node;
-    return node !== undefined && node.disk.options.syncErrorsPerMillion > 0 && [reason, reason.cause].some((error) => errorCode(error) === "EIO");
+    return (
+      node !== undefined &&
+      node.disk.options.syncErrorsPerMillion > 0 &&
+      [reason, reason.cause].some((error) => errorCode(error) === "EIO")
+    );
   }
 
   #startMember({ id, node, isVoter }: Member): void {
     const { host } = node;
-    const tapped = tapQuorum(host, { id, quorumPort: QUORUM_PORT }, {
-      epoch: (leader) => (this.#leader = leader),
-      sync: (begin) => {
-        this.#synchronizations[begin.kind] += 1;
-        if (begin.kind === "snap") this.#histories.snapshotSent(begin.leader, begin.learner, begin.zxid);
-        for (const hear of this.#onSync.splice(0)) hear(begin);
+    const tapped = tapQuorum(
+      host,
+      { id, quorumPort: QUORUM_PORT },
+      {
+        epoch: (leader) => (this.#leader = leader),
+        sync: (begin) => {
+          this.#synchronizations[begin.kind] += 1;
+          if (begin.kind === "snap") this.#histories.snapshotSent(begin.leader, begin.learner, begin.zxid);
+          for (const hear of this.#onSync.splice(0)) hear(begin);
+        },
       },
-    });
+    );
     const lines = [
       ...this.#draw.settings,
       `dataDir=${DATA_DIR}`,
       ...(this.#draw.separateLogs ? ["dataLogDir=/logs"] : []),
       `clientPort=${CLIENT_PORT}`,
-      ...this.#members.map((member) => `server.${member.id}=${member.node.name}:${QUORUM_PORT}:3888${member.isVoter ? "" : ":observer"}`),
+      ...this.#members.map(
+        (member) => `server.${member.id}=${member.node.name}:${QUORUM_PORT}:3888${member.isVoter ? "" : ":observer"}`,
+      ),
     ];
-    const files = { main: parseProperties(lines.join("\n"), "zoo.cfg"), origin: "zoo.cfg", myId: String(id), dynamic: undefined };
+    const files = {
+      main: parseProperties(lines.join("\n"), "zoo.cfg"),
+      origin: "zoo.cfg",
+      myId: String(id),
+      dynamic: undefined,
+    };
     // A life that ends while it starts never settles; one that can't start says so by failing.
     QuorumMember.start(tapped, readMemberConfig(files).config)
       .then((member) => this.#invariants.watch(node, member, isVoter))
@@ -126,7 +172,11 @@ class Run {
   }
 
   #scene(): Scene {
-    const member = (id: number): Member => must(this.#members.find((one) => one.id === id), `member ${id}`);
+    const member = (id: number): Member =>
+      must(
+        this.#members.find((one) => one.id === id),
+        `member ${id}`,
+      );
     return {
       world: this.#world,
       members: this.#members.map(({ node }) => node),

@@ -51,18 +51,30 @@ class Groups {
 
   static play(options: Partial<ScenarioOptions>, script: (g: Groups) => Promise<void>): Promise<void> {
     const { topics = ["t"], settings = [], ...rest } = options;
-    return Scenario.play({ ...rest, topics: [GROUP_METADATA_TOPIC, ...topics], settings: [...SETTINGS, ...settings] }, async (s) => {
-      const g = new Groups(s);
-      if (topics.includes("t")) await s.topic("t", { partitions: 3 });
-      await s.world.settle(g.client.retry({ again: () => false, retryTimeoutMs: 30_000 }, () => g.client.coordinatorOf("g")));
-      await s.until("the offsets topic is in sync", () => s.isr(GROUP_METADATA_TOPIC).length === 3);
-      await script(g);
-    });
+    return Scenario.play(
+      { ...rest, topics: [GROUP_METADATA_TOPIC, ...topics], settings: [...SETTINGS, ...settings] },
+      async (s) => {
+        const g = new Groups(s);
+        if (topics.includes("t")) await s.topic("t", { partitions: 3 });
+        await s.world.settle(
+          g.client.retry({ again: () => false, retryTimeoutMs: 30_000 }, () => g.client.coordinatorOf("g")),
+        );
+        await s.until("the offsets topic is in sync", () => s.isr(GROUP_METADATA_TOPIC).length === 3);
+        await script(g);
+      },
+    );
   }
 
   open(clientId: string): KafkaClient {
     const bootstrap = this.s.cluster.brokers.map(({ name }) => ({ host: name, port: BROKER_PORT }));
-    const client = new KafkaClient({ host: this.node.host, bootstrap, clientId, requestTimeoutMs: 2500, retryTimeoutMs: 30_000, random: this.s.world.prng(`client/${clientId}`) });
+    const client = new KafkaClient({
+      host: this.node.host,
+      bootstrap,
+      clientId,
+      requestTimeoutMs: 2500,
+      retryTimeoutMs: 30_000,
+      random: this.s.world.prng(`client/${clientId}`),
+    });
     this.#clients.push(client);
     return client;
   }
@@ -76,7 +88,12 @@ class Groups {
   }
 
   commit(offset: number, group = "g"): Promise<number[]> {
-    return this.settle(commitOffsets(this.client, group, [{ ...T0, offset, metadata: String(offset) }], { memberId: "", generation: -1 }));
+    return this.settle(
+      commitOffsets(this.client, group, [{ ...T0, offset, metadata: String(offset) }], {
+        memberId: "",
+        generation: -1,
+      }),
+    );
   }
 
   async committed(group = "g"): Promise<number | undefined> {
@@ -89,20 +106,40 @@ class Groups {
 
   consumer(ledger: Ledger, instanceId?: string): Consumer {
     const name = `consumer-${this.#clients.length}`;
-    const consumer = new Consumer(this.open(name), this.s.world.prng(name), { ledger, topics: ["t"], instanceId, sessionTimeoutMs: 3000, rebalanceTimeoutMs: 2000, commitEveryMs: 200, joinVersions: undefined, prefersRoundRobin: false });
+    const consumer = new Consumer(this.open(name), this.s.world.prng(name), {
+      ledger,
+      topics: ["t"],
+      instanceId,
+      sessionTimeoutMs: 3000,
+      rebalanceTimeoutMs: 2000,
+      commitEveryMs: 200,
+      joinVersions: undefined,
+      prefersRoundRobin: false,
+    });
     consumer.start();
     return consumer;
   }
 
   async stable(consumers: readonly Consumer[]): Promise<number> {
-    await this.s.until("the group is stable", () => new Set(consumers.map(({ assignment }) => assignment?.generation ?? NaN)).size === 1 && consumers.every(({ assignment }) => assignment !== undefined) && consumers.flatMap(({ assignment }) => assignment?.partitions ?? []).length === 3, 60_000);
+    await this.s.until(
+      "the group is stable",
+      () =>
+        new Set(consumers.map(({ assignment }) => assignment?.generation ?? NaN)).size === 1 &&
+        consumers.every(({ assignment }) => assignment !== undefined) &&
+        consumers.flatMap(({ assignment }) => assignment?.partitions ?? []).length === 3,
+      60_000,
+    );
     return must(consumers[0]?.assignment, "assignment").generation;
   }
 
   /** Another coordinator than the one given, once it has loaded its groups. */
   async nextAfter(broker: number): Promise<number> {
     const next = (): number | undefined => this.s.leader(GROUP_METADATA_TOPIC);
-    await this.s.until("another broker coordinates", () => next() !== broker && this.s.cluster.running(next() ?? broker)?.groups.core.ownedPartitions.length === 1, 60_000);
+    await this.s.until(
+      "another broker coordinates",
+      () => next() !== broker && this.s.cluster.running(next() ?? broker)?.groups.core.ownedPartitions.length === 1,
+      60_000,
+    );
     return this.coordinator;
   }
 
@@ -119,12 +156,24 @@ class Groups {
     const admin = this.open("the end");
     const groups = await this.settle(new GroupAdmin(admin).list());
     // Sessions end, and groups without offsets go, so that nothing is appended while brokers stop.
-    await s.until("groups are empty", () => [...must(s.cluster.running(this.coordinator), "coordinator").groups.core.groups()].every(({ state, offsets }) => state === "Empty" && !offsets.isEmpty), 60_000);
+    await s.until(
+      "groups are empty",
+      () =>
+        [...must(s.cluster.running(this.coordinator), "coordinator").groups.core.groups()].every(
+          ({ state, offsets }) => state === "Empty" && !offsets.isEmpty,
+        ),
+      60_000,
+    );
     await this.settle(admin.close());
     await s.convergence.quiet();
     const logs = s.cluster.brokers.map((node) => storedLogs(filesOfNode(node)));
     checkReplicas(logs);
-    const compared = checkCoordinators(s.cluster.brokerIds.map((id) => ({ broker: must(s.cluster.running(id), `broker ${id}`), logs: must(logs[id - 1], "logs") })));
+    const compared = checkCoordinators(
+      s.cluster.brokerIds.map((id) => ({
+        broker: must(s.cluster.running(id), `broker ${id}`),
+        logs: must(logs[id - 1], "logs"),
+      })),
+    );
     expect(compared).toBe(1);
     expect(groups.length).toBeGreaterThanOrEqual(0);
     await s.finish();
@@ -133,15 +182,44 @@ class Groups {
 }
 
 /** JoinGroup and SyncGroup of one lone member, to the broker that is named, whether it coordinates or not. */
-async function joinAt(g: Groups, broker: number, memberId = ""): Promise<{ readonly code: number | undefined; readonly memberId: string; readonly generation: number }> {
+async function joinAt(
+  g: Groups,
+  broker: number,
+  memberId = "",
+): Promise<{ readonly code: number | undefined; readonly memberId: string; readonly generation: number }> {
   const metadata = encodeSubscription({ topics: ["t"] }, 0);
-  const answer = await orUndefined(g.s.client.send(broker, joinGroup, 3, { groupId: "g", sessionTimeoutMs: 3000, rebalanceTimeoutMs: 2000, memberId, protocolType: "consumer", protocols: [{ name: "range", metadata }] }, 20_000));
+  const answer = await orUndefined(
+    g.s.client.send(
+      broker,
+      joinGroup,
+      3,
+      {
+        groupId: "g",
+        sessionTimeoutMs: 3000,
+        rebalanceTimeoutMs: 2000,
+        memberId,
+        protocolType: "consumer",
+        protocols: [{ name: "range", metadata }],
+      },
+      20_000,
+    ),
+  );
   return { code: answer?.errorCode, memberId: answer?.memberId ?? "", generation: answer?.generationId ?? -1 };
 }
 
 async function syncAt(g: Groups, broker: number, memberId: string, generationId: number): Promise<number | undefined> {
   const assignment = encodeAssignment({ assignedPartitions: [{ topic: "t", partitions: [0, 1, 2] }] }, 0);
-  return (await orUndefined(g.s.client.send(broker, syncGroup, 2, { groupId: "g", generationId, memberId, assignments: [{ memberId, assignment }] }, 20_000)))?.errorCode;
+  return (
+    await orUndefined(
+      g.s.client.send(
+        broker,
+        syncGroup,
+        2,
+        { groupId: "g", generationId, memberId, assignments: [{ memberId, assignment }] },
+        20_000,
+      ),
+    )
+  )?.errorCode;
 }
 
 test("a commit whose answer is lost with its coordinator is there with the next one, and comes to the same when it is repeated", async () => {
@@ -152,8 +230,14 @@ test("a commit whose answer is lost with its coordinator is there with the next 
     const [, follower] = [before, must(s.others(before)[0], "follower")];
     const endBefore = must(s.replica(before, GROUP_METADATA_TOPIC), "replica").log.endOffset;
     s.world.net.clog(s.cluster.node(before), g.node, 60_000);
-    const committing = commitOffsets(g.client, "g", [{ ...T0, offset: 2, metadata: "2" }], { memberId: "", generation: -1 });
-    await s.until("a follower has it", () => (s.replica(follower, GROUP_METADATA_TOPIC)?.log.writtenOffset ?? 0) > endBefore);
+    const committing = commitOffsets(g.client, "g", [{ ...T0, offset: 2, metadata: "2" }], {
+      memberId: "",
+      generation: -1,
+    });
+    await s.until(
+      "a follower has it",
+      () => (s.replica(follower, GROUP_METADATA_TOPIC)?.log.writtenOffset ?? 0) > endBefore,
+    );
     await s.run(200);
     s.kill(before);
     await g.nextAfter(before);
@@ -174,7 +258,14 @@ test("a generation whose assignments can't be stored is nobody's: its sync is no
     await g.nextAfter(before);
     expect(await g.settle(syncing)).not.toBe(NONE);
     s.kill(before);
-    const known = await g.settle(s.client.send(g.coordinator, heartbeat, 3, { groupId: "g", generationId: 1, memberId: joined.memberId, groupInstanceId: null }));
+    const known = await g.settle(
+      s.client.send(g.coordinator, heartbeat, 3, {
+        groupId: "g",
+        generationId: 1,
+        memberId: joined.memberId,
+        groupInstanceId: null,
+      }),
+    );
     expect(known.errorCode).toBe(ErrorCode.UNKNOWN_MEMBER_ID);
     await g.finish();
   });
@@ -213,7 +304,8 @@ test("a coordinator that was paused beyond its session answers what had come mea
     expect(await g.commit(5)).toEqual([NONE]);
     s.cluster.node(before).resume();
     const joined = await g.settle(joining);
-    if (joined.code === NONE) expect(await g.settle(syncAt(g, before, joined.memberId, joined.generation))).not.toBe(NONE);
+    if (joined.code === NONE)
+      expect(await g.settle(syncAt(g, before, joined.memberId, joined.generation))).not.toBe(NONE);
     await s.until("the old coordinator follows", () => s.replica(before, GROUP_METADATA_TOPIC)?.isLeader === false);
     expect(await g.committed()).toBe(5);
     await g.finish();
@@ -229,7 +321,9 @@ test("a coordinator is killed while a group is being shared out anew: all join a
     expect(await s.write(must(s.leader("t"), "leader"), "t", ["a", "b"])).toBe(NONE);
     const before = g.coordinator;
     consumers.push(g.consumer(ledger));
-    await s.until("the group rebalances", () => s.heard("group rebalances", before).some(({ fields }) => fields["state"] === "Stable"));
+    await s.until("the group rebalances", () =>
+      s.heard("group rebalances", before).some(({ fields }) => fields["state"] === "Stable"),
+    );
     s.kill(before);
     await g.nextAfter(before);
     expect(await g.stable(consumers)).toBeGreaterThan(first);
@@ -271,7 +365,9 @@ test("a static member that stood still while the group was shared out anew commi
     // Once the rebalance timeout is over it goes on without the one that does not come.
     const second = await g.settle(other.join());
     expect(second.generation).toBeGreaterThan(first.generation);
-    expect(await g.settle(still.commit([{ ...T0, offset: 9, metadata: "9" }]).catch((error: unknown) => errorCode(error)))).toBe("ILLEGAL_GENERATION");
+    expect(
+      await g.settle(still.commit([{ ...T0, offset: 9, metadata: "9" }]).catch((error: unknown) => errorCode(error))),
+    ).toBe("ILLEGAL_GENERATION");
     expect(await g.committed()).toBe(1);
     expect(await g.settle(new GroupAdmin(g.client).removeMembers("g", ["still", "other"]))).toEqual([NONE, NONE]);
     await g.finish();
@@ -288,7 +384,9 @@ test("with fewer than min.insync.replicas commits are refused, and go on when th
     s.kill(one);
     s.kill(other);
     await s.until("the coordinator is alone", () => s.isr(GROUP_METADATA_TOPIC).length === 1);
-    const codes = await g.settle(commitOffsets(g.client, "g", [{ ...T0, offset: 2 }], { memberId: "", generation: -1 }, { retryTimeoutMs: 1000 }));
+    const codes = await g.settle(
+      commitOffsets(g.client, "g", [{ ...T0, offset: 2 }], { memberId: "", generation: -1 }, { retryTimeoutMs: 1000 }),
+    );
     expect(codes).toEqual([COORDINATOR_NOT_AVAILABLE]);
     expect(await g.committed()).toBe(1);
     s.start(one);
@@ -309,9 +407,26 @@ test("a group that is larger than a new group.max.size shares itself out anew wh
     for (const id of s.cluster.brokerIds) s.kill(id);
     await s.run(500);
     for (const id of s.cluster.brokerIds) s.start(id);
-    await s.until("a group is loaded", () => s.heard("groups loaded").some(({ fields }) => fields["members"] === 3), 60_000);
-    await s.until("two are left", () => consumers.filter(({ assignment }) => assignment !== undefined).length === 2 && consumers.flatMap(({ assignment }) => assignment?.partitions ?? []).length === 3, 60_000);
-    expect(await g.settle(g.member().join().catch((error: unknown) => errorCode(error)))).toBe("GROUP_MAX_SIZE_REACHED");
+    await s.until(
+      "a group is loaded",
+      () => s.heard("groups loaded").some(({ fields }) => fields["members"] === 3),
+      60_000,
+    );
+    await s.until(
+      "two are left",
+      () =>
+        consumers.filter(({ assignment }) => assignment !== undefined).length === 2 &&
+        consumers.flatMap(({ assignment }) => assignment?.partitions ?? []).length === 3,
+      60_000,
+    );
+    expect(
+      await g.settle(
+        g
+          .member()
+          .join()
+          .catch((error: unknown) => errorCode(error)),
+      ),
+    ).toBe("GROUP_MAX_SIZE_REACHED");
     expect((await g.settle(joinAt(g, g.coordinator))).code).toBe(GROUP_MAX_SIZE_REACHED);
     for (const consumer of consumers) await g.settle(consumer.leave());
     await g.finish();
@@ -322,7 +437,11 @@ test("offsets of a topic that is deleted go with it, and the next topic of that 
   await Groups.play({ topics: [] }, async (g) => {
     const { s } = g;
     // The same leaders, so that an epoch stands for one of them.
-    const assignments = [[1, 2, 3], [2, 3, 1], [3, 1, 2]];
+    const assignments = [
+      [1, 2, 3],
+      [2, 3, 1],
+      [3, 1, 2],
+    ];
     await s.topic("t", { assignments });
     expect(await g.commit(7)).toEqual([NONE]);
     expect(await g.commit(8, "other")).toEqual([NONE]);
@@ -347,7 +466,11 @@ test("all brokers are killed at once: what was committed is there, and the group
     for (const id of s.cluster.brokerIds) s.kill(id);
     await s.run(300);
     for (const id of s.cluster.brokerIds) s.start(id);
-    await s.until("the group is loaded", () => s.heard("groups loaded").some(({ fields }) => fields["members"] === 1), 60_000);
+    await s.until(
+      "the group is loaded",
+      () => s.heard("groups loaded").some(({ fields }) => fields["members"] === 1),
+      60_000,
+    );
     expect(await g.settle(member.heartbeat())).toBe("ok");
     expect(member.generation).toBe(generation);
     expect(await g.committed()).toBe(4);
@@ -357,50 +480,79 @@ test("all brokers are killed at once: what was committed is there, and the group
 });
 
 test("replicas of the offsets topic are compacted while their leader changes to and fro, and say the same in the end", async () => {
-  await Groups.play({ settings: ["offsets.topic.segment.bytes=2048", "log.cleaner.backoff.ms=100", "log.cleaner.min.cleanable.ratio=0.1", "log.cleaner.delete.retention.ms=0", "log.flush.offset.checkpoint.interval.ms=200"] }, async (g) => {
-    const { s } = g;
-    let offset = 0;
-    for (const move of [1, 2, 3, 4]) {
-      for (let times = 0; times < 40; times++) expect(await g.commit(++offset, `g${times % 5}`)).toEqual([NONE]);
-      const before = g.coordinator;
-      if (move % 2 === 0) await s.stop(before);
-      else s.kill(before);
-      await g.nextAfter(before);
-      expect(await g.commit(++offset, "g0")).toEqual([NONE]);
-      s.start(before);
-      await s.until("all are in sync", () => s.isr(GROUP_METADATA_TOPIC).length === 3, 60_000);
-    }
-    await s.until("every replica is compacted", () => s.cluster.brokerIds.every((id) => s.heard("log cleaned", id).some(({ fields }) => fields["shrunk"] === true)));
-    expect(await g.committed("g0")).toBe(offset);
-    await g.finish();
-    for (const node of s.cluster.brokers) expect(must(storedLogs(filesOfNode(node)).get(`${GROUP_METADATA_TOPIC}-0`), "log").bytes.length).toBeLessThan(8 * 2048);
-  });
+  await Groups.play(
+    {
+      settings: [
+        "offsets.topic.segment.bytes=2048",
+        "log.cleaner.backoff.ms=100",
+        "log.cleaner.min.cleanable.ratio=0.1",
+        "log.cleaner.delete.retention.ms=0",
+        "log.flush.offset.checkpoint.interval.ms=200",
+      ],
+    },
+    async (g) => {
+      const { s } = g;
+      let offset = 0;
+      for (const move of [1, 2, 3, 4]) {
+        for (let times = 0; times < 40; times++) expect(await g.commit(++offset, `g${times % 5}`)).toEqual([NONE]);
+        const before = g.coordinator;
+        if (move % 2 === 0) await s.stop(before);
+        else s.kill(before);
+        await g.nextAfter(before);
+        expect(await g.commit(++offset, "g0")).toEqual([NONE]);
+        s.start(before);
+        await s.until("all are in sync", () => s.isr(GROUP_METADATA_TOPIC).length === 3, 60_000);
+      }
+      await s.until("every replica is compacted", () =>
+        s.cluster.brokerIds.every((id) => s.heard("log cleaned", id).some(({ fields }) => fields["shrunk"] === true)),
+      );
+      expect(await g.committed("g0")).toBe(offset);
+      await g.finish();
+      for (const node of s.cluster.brokers)
+        expect(must(storedLogs(filesOfNode(node)).get(`${GROUP_METADATA_TOPIC}-0`), "log").bytes.length).toBeLessThan(
+          8 * 2048,
+        );
+    },
+  );
 });
 
 test("a broker that is killed while it puts a cleaned segment in its place completes that when it starts, and has lost nothing", async () => {
-  await Groups.play({ settings: ["offsets.topic.segment.bytes=2048", "log.cleaner.backoff.ms=100", "log.cleaner.min.cleanable.ratio=0.1"] }, async (g) => {
-    const { s } = g;
-    const [victim] = s.others(g.coordinator);
-    const { disk } = s.cluster.node(victim);
-    disk.options.syncMs = [60, 120];
-    const directory = `${LOG_DIRECTORY}/${GROUP_METADATA_TOPIC}-0`;
-    const swaps = (): boolean => {
-      const found = disk.files.find(directory);
-      return found?.kind === "directory" && [...found.entries.keys()].some((name) => name.endsWith(".log.swap"));
-    };
-    for (let offset = 1; s.heard("compaction completed at start", victim).length === 0; ) {
-      expect(offset).toBeLessThan(2000);
-      const committing = (async () => {
-        for (let times = 0; times < 40; times++) await commitOffsets(g.client, `g${times % 5}`, [{ ...T0, offset: offset++, metadata: "" }], { memberId: "", generation: -1 });
-      })();
-      await s.until("segments are exchanged", swaps, 60_000);
-      s.kill(victim);
-      await g.settle(committing);
-      s.start(victim);
-      await s.until("all are in sync", () => s.isr(GROUP_METADATA_TOPIC).length === 3, 60_000);
-    }
-    await g.finish();
-  });
+  await Groups.play(
+    {
+      settings: [
+        "offsets.topic.segment.bytes=2048",
+        "log.cleaner.backoff.ms=100",
+        "log.cleaner.min.cleanable.ratio=0.1",
+      ],
+    },
+    async (g) => {
+      const { s } = g;
+      const [victim] = s.others(g.coordinator);
+      const { disk } = s.cluster.node(victim);
+      disk.options.syncMs = [60, 120];
+      const directory = `${LOG_DIRECTORY}/${GROUP_METADATA_TOPIC}-0`;
+      const swaps = (): boolean => {
+        const found = disk.files.find(directory);
+        return found?.kind === "directory" && [...found.entries.keys()].some((name) => name.endsWith(".log.swap"));
+      };
+      for (let offset = 1; s.heard("compaction completed at start", victim).length === 0;) {
+        expect(offset).toBeLessThan(2000);
+        const committing = (async () => {
+          for (let times = 0; times < 40; times++)
+            await commitOffsets(g.client, `g${times % 5}`, [{ ...T0, offset: offset++, metadata: "" }], {
+              memberId: "",
+              generation: -1,
+            });
+        })();
+        await s.until("segments are exchanged", swaps, 60_000);
+        s.kill(victim);
+        await g.settle(committing);
+        s.start(victim);
+        await s.until("all are in sync", () => s.isr(GROUP_METADATA_TOPIC).length === 3, 60_000);
+      }
+      await g.finish();
+    },
+  );
 });
 
 test("five thousand groups of one partition are loaded within five seconds", async () => {
@@ -408,7 +560,12 @@ test("five thousand groups of one partition are loaded within five seconds", asy
     const { s } = g;
     const groups = Array.from({ length: 5000 }, (_, index) => `group-${index}`);
     for (let at = 0; at < groups.length; at += 250) {
-      const commits = groups.slice(at, at + 250).map((group, index) => commitOffsets(g.client, group, [{ ...T0, offset: at + index, metadata: "" }], { memberId: "", generation: -1 }));
+      const commits = groups.slice(at, at + 250).map((group, index) =>
+        commitOffsets(g.client, group, [{ ...T0, offset: at + index, metadata: "" }], {
+          memberId: "",
+          generation: -1,
+        }),
+      );
       expect((await g.settle(Promise.all(commits))).flat().every((code) => code === NONE)).toBe(true);
     }
     const before = g.coordinator;

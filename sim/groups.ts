@@ -28,14 +28,23 @@ export function runGroups(seed: string, options: RunOptions<FaultKind> = {}): Pr
 async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcome> {
   const drawn = drawGroups(seed);
   const plan = partOf(drawn.plan, options);
-  const stage = new Stage({ seed, ...drawn, topics: GROUP_TOPICS, mayBeUnclean: () => false, print: options.print, onEvent: options.onEvent });
+  const stage = new Stage({
+    seed,
+    ...drawn,
+    topics: GROUP_TOPICS,
+    mayBeUnclean: () => false,
+    print: options.print,
+    onEvent: options.onEvent,
+  });
   const { world, convergence } = stage;
   const work = new GroupsWork(stage, drawn);
 
   await work.prepare();
   work.start();
   await world.run({ untilMs: Math.max(world.nowMs, FAULTS_FROM_MS) });
-  const trouble = new BrokerTrouble(stage.scene({ leader: () => work.leader, coordinator: () => work.coordinator, ambushes: GROUP_AMBUSHES }));
+  const trouble = new BrokerTrouble(
+    stage.scene({ leader: () => work.leader, coordinator: () => work.coordinator, ambushes: GROUP_AMBUSHES }),
+  );
   trouble.begin(plan);
   await world.run({ untilMs: Math.max(world.nowMs, planEndMs(plan)) });
   stage.endAmbushes();
@@ -53,5 +62,11 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   await world.settle(stage.judgeClient.close());
   await convergence.stopAll();
   convergence.checkLogs(znodes, starts);
-  return { ...work.check(), hash: world.hash, events: world.events, endedMs: world.nowMs, faults: Object.fromEntries(trouble.happened) };
+  return {
+    ...work.check(),
+    hash: world.hash,
+    events: world.events,
+    endedMs: world.nowMs,
+    faults: Object.fromEntries(trouble.happened),
+  };
 }

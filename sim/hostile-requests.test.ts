@@ -24,7 +24,13 @@ const FROM_CONTROLLERS = new Set([4, 5, 6]);
 const ANSWER_MS = 100;
 
 const batches = [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd].map((codec) =>
-  buildBatch([{ key: Buffer.from("k"), value: Buffer.from("v"), timestamp: 1 }, { key: null, value: null, timestamp: 2 }], { codec }),
+  buildBatch(
+    [
+      { key: Buffer.from("k"), value: Buffer.from("v"), timestamp: 1 },
+      { key: null, value: null, timestamp: 2 },
+    ],
+    { codec },
+  ),
 );
 
 function draw(messages: MessageDraw): Buffer {
@@ -33,8 +39,18 @@ function draw(messages: MessageDraw): Buffer {
   const served = Object.values(apis) as Api[];
   const api = must(served[prng.below(served.length)], "an API");
   const version = prng.between(api.request.versions.first, api.request.versions.last);
-  const header = { requestApiKey: api.key, requestApiVersion: prng.chance(1, 30) ? prng.between(-1, 30) : version, correlationId: 1, clientId: prng.chance(1, 4) ? null : "hostile" };
-  const bytes = Buffer.concat(encodeFrame({ schema: requestHeader, version: requestHeaderVersion(api, version), value: header }, { schema: api.request, version, value: messages.message(api.request, version) })).subarray(4);
+  const header = {
+    requestApiKey: api.key,
+    requestApiVersion: prng.chance(1, 30) ? prng.between(-1, 30) : version,
+    correlationId: 1,
+    clientId: prng.chance(1, 4) ? null : "hostile",
+  };
+  const bytes = Buffer.concat(
+    encodeFrame(
+      { schema: requestHeader, version: requestHeaderVersion(api, version), value: header },
+      { schema: api.request, version, value: messages.message(api.request, version) },
+    ),
+  ).subarray(4);
   if (FROM_CONTROLLERS.has(api.key)) return framed(bytes.subarray(0, prng.below(bytes.length - 1)));
   return framed(prng.chance(1, 3) ? messages.damage(bytes) : bytes);
 }
@@ -48,15 +64,29 @@ function framed(bytes: Buffer): Buffer {
 
 test.each([1, 2, 3])("a broker outlives hostile requests and serves others as before, seed %i", async (seed) => {
   await withTripwires(async () => {
-    const brokers = await SimulatedBrokers.start(1, ["auto.create.topics.enable=false", "delete.topic.enable=true"], seed);
+    const brokers = await SimulatedBrokers.start(
+      1,
+      ["auto.create.topics.enable=false", "delete.topic.enable=true"],
+      seed,
+    );
     const { world, clientNode } = brokers;
     const client = brokers.client();
-    const create = client.send("controller", createTopics, () => ({ topics: ["one", "two"].map((name) => ({ name, numPartitions: 2, replicationFactor: 1, assignments: [], configs: [] })), timeoutMs: 5000, validateOnly: false }));
+    const create = client.send("controller", createTopics, () => ({
+      topics: ["one", "two"].map((name) => ({
+        name,
+        numPartitions: 2,
+        replicationFactor: 1,
+        assignments: [],
+        configs: [],
+      })),
+      timeoutMs: 5000,
+      validateOnly: false,
+    }));
     await world.run({ until: settled(create), withinMs: 10_000 });
     const messages = new MessageDraw(seed, ["one", "two", "group", "member", "kafka1", "1"], batches);
     let answers = 0;
     let closes = 0;
-    for (let sent = 0; sent < REQUESTS; ) {
+    for (let sent = 0; sent < REQUESTS;) {
       const connecting = clientNode.host.net.connect({ host: "kafka1", port: 9092, timeoutMs: 1000 });
       await world.run({ until: settled(connecting), withinMs: 2000 });
       const connection = await connecting;

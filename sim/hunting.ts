@@ -92,9 +92,14 @@ export class Hunter<Kind extends string> {
     const { twice, verbose, log } = this.#hunt;
     const print = log ? (line: string) => console.log(line) : undefined;
     const trace: TraceEntry[] = [];
-    const result = await this.#attempt(seed, { ...this.#options, print, onEvent: twice ? (entry) => trace.push(entry) : undefined });
+    const result = await this.#attempt(seed, {
+      ...this.#options,
+      print,
+      onEvent: twice ? (entry) => trace.push(entry) : undefined,
+    });
     if (result instanceof Error) {
-      const told = print === undefined ? await this.#attempt(seed, { ...this.#options, print: () => undefined }) : result;
+      const told =
+        print === undefined ? await this.#attempt(seed, { ...this.#options, print: () => undefined }) : result;
       if (!(told instanceof Error)) {
         console.log(`seed ${seed} FAILED ${result.message}, and holds when it is run again`);
         return new Violation("a seed gives one run", seed);
@@ -116,8 +121,12 @@ export class Hunter<Kind extends string> {
   /** Where a second run parts from the first, or reaches for something real; undefined where it does neither. */
   async #again(seed: string, first: readonly TraceEntry[]): Promise<string | undefined> {
     const second: TraceEntry[] = [];
-    const result = await withoutRealWork(() => this.#quarry.run(seed, { ...this.#options, onEvent: (entry) => second.push(entry) })).catch(toError);
-    const at = (first.length > second.length ? first : second).findIndex((_, index) => !isDeepStrictEqual(first[index], second[index]));
+    const result = await withoutRealWork(() =>
+      this.#quarry.run(seed, { ...this.#options, onEvent: (entry) => second.push(entry) }),
+    ).catch(toError);
+    const at = (first.length > second.length ? first : second).findIndex(
+      (_, index) => !isDeepStrictEqual(first[index], second[index]),
+    );
     if (at >= 0) return `step ${at} is ${JSON.stringify(second[at])}, and was ${JSON.stringify(first[at])}`;
     return result instanceof Error ? (result.stack ?? result.message) : undefined;
   }
@@ -128,7 +137,7 @@ export class Hunter<Kind extends string> {
     const { only, without = [] } = this.#options;
     let kept = only ?? plan.flatMap(({ kind }, index) => (without.includes(kind) ? [] : [index]));
     for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-      for (let from = 0; from < kept.length; ) {
+      for (let from = 0; from < kept.length;) {
         const fewer = kept.filter((_, index) => index < from || index >= from + size);
         const result = await this.#attempt(seed, { ...this.#options, only: fewer });
         if (result instanceof Error && kindOf(result) === kindOf(failure)) kept = fewer;
@@ -148,15 +157,31 @@ export class Hunter<Kind extends string> {
     Error.stackTraceLimit = stackTraceLimit;
     if (result instanceof Error) return result;
     const { user, system } = process.cpuUsage(begun);
-    this.tally.add({ simulatedMs: result.endedMs, shortestMs: result.endedMs, processorMs: (user + system) / 1000, operations: ((result.operationsPerSecond ?? 0) * result.endedMs) / 1000 });
+    this.tally.add({
+      simulatedMs: result.endedMs,
+      shortestMs: result.endedMs,
+      processorMs: (user + system) / 1000,
+      operations: ((result.operationsPerSecond ?? 0) * result.endedMs) / 1000,
+    });
     return result;
   }
 }
 
 /** The text of a test that lets these faults fall on the cluster of this seed. */
 function scenarioOf({ world, minutes }: HuntOptions, seed: string, rule: string, plan: readonly Fault[]): string {
-  const faults = plan.map((fault) => `    ${inspect(fault, { breakLength: Infinity }).replaceAll("'", '"').replace(/\[ (.*) \]/, "[$1]")},`);
-  return [`test(${JSON.stringify(rule)}, async () => {`, `  await replay("${world}", "${seed}", [`, ...faults, `  ]${minutes > 0 ? `, ${minutes}` : ""});`, "});"].join("\n");
+  const faults = plan.map(
+    (fault) =>
+      `    ${inspect(fault, { breakLength: Infinity })
+        .replaceAll("'", '"')
+        .replace(/\[ (.*) \]/, "[$1]")},`,
+  );
+  return [
+    `test(${JSON.stringify(rule)}, async () => {`,
+    `  await replay("${world}", "${seed}", [`,
+    ...faults,
+    `  ]${minutes > 0 ? `, ${minutes}` : ""});`,
+    "});",
+  ].join("\n");
 }
 
 /** What a failure has in common with others of its kind. */

@@ -23,7 +23,10 @@ afterEach(() => {
 /** A client of ZooKeeper's, beside the one of the brokers. */
 function zooKeeper(s: Scenario): ZooKeeperClient {
   if (visitor !== undefined) return visitor;
-  visitor = new ZooKeeperClient(s.client.host, { connect: `${member(s).name}:${CLIENT_PORT}`, sessionTimeoutMs: 10_000 });
+  visitor = new ZooKeeperClient(s.client.host, {
+    connect: `${member(s).name}:${CLIENT_PORT}`,
+    sessionTimeoutMs: 10_000,
+  });
   visitor.start();
   return visitor;
 }
@@ -127,7 +130,11 @@ test("a follower comes into the ISR only with all that an earlier leader committ
     await s.until("the second record is committed", () => highWatermark(s, leader) === 2);
     expect([end(s, next), highWatermark(s, next), end(s, lagging)]).toEqual([2, 1, 1]);
     const expanded = s.heard("ISR expands", next).length;
-    const elected = s.client.send(next, electLeaders, 2, { electionType: PREFERRED, topicPartitions: [{ topic: "t", partitions: [0] }], timeoutMs: 3000 });
+    const elected = s.client.send(next, electLeaders, 2, {
+      electionType: PREFERRED,
+      topicPartitions: [{ topic: "t", partitions: [0] }],
+      timeoutMs: 3000,
+    });
     await moment(s, () => s.heard("ISR expands", next).length > expanded);
     expect(s.isr("t")).toEqual([next, leader]);
     expect(end(s, lagging)).toBe(2);
@@ -140,19 +147,34 @@ test("a follower comes into the ISR only with all that an earlier leader committ
  * A topic is deleted, of which a broker can't hear; then the controller is struck, and another one deletes the topic and
  * makes it anew. Returns that one's id.
  */
-async function remade(s: Scenario, controller: number, [leader, follower]: readonly [number, number], strike: () => void): Promise<number> {
+async function remade(
+  s: Scenario,
+  controller: number,
+  [leader, follower]: readonly [number, number],
+  strike: () => void,
+): Promise<number> {
   await s.topic("t", { assignments: [[leader, follower]] });
   expect(await s.write(leader, "t", ["first-topic"])).toBe(NONE);
   s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(follower)]);
   await s.world.settle(s.client.send(controller, deleteTopics, 5, { topics: [], topicNames: ["t"], timeoutMs: 500 }));
-  await s.until("replicas are told to delete, and the one that can hear has", () => s.replica(leader, "t") === undefined);
+  await s.until(
+    "replicas are told to delete, and the one that can hear has",
+    () => s.replica(leader, "t") === undefined,
+  );
   expect(s.heard("topic deleted")).toEqual([]);
   strike();
-  await s.until("another controller has deleted the topic", () => s.heard("topic deleted").some(({ broker }) => broker !== controller));
+  await s.until("another controller has deleted the topic", () =>
+    s.heard("topic deleted").some(({ broker }) => broker !== controller),
+  );
   const next = must(s.heard("ready as the controller").at(-1), "controller").broker;
   expect(next).not.toBe(controller);
   const assignments = [{ partitionIndex: 0, brokerIds: [leader, follower].map(toBrokerId) }];
-  const made = await s.world.settle(s.client.send(next, createTopics, 4, { topics: [{ name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }], timeoutMs: 3000 }));
+  const made = await s.world.settle(
+    s.client.send(next, createTopics, 4, {
+      topics: [{ name: "t", numPartitions: -1, replicationFactor: -1, assignments, configs: [] }],
+      timeoutMs: 3000,
+    }),
+  );
   expect(made.topics[0]?.errorCode).toBe(NONE);
   await s.until("it is led", () => s.replica(leader, "t")?.isLeader === true);
   // Until brokers have heard of it too, produces are told that there is no such topic.
@@ -242,7 +264,13 @@ test("a leader that was replaced without hearing of it shrinks no ISR and acknow
     s.start(preferred);
     await s.until("all are in sync", () => s.isr("t").length === 3);
     s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(stale)], { oneWay: true });
-    const elected = await s.world.settle(s.client.send(controller, electLeaders, 2, { electionType: PREFERRED, topicPartitions: [{ topic: "t", partitions: [0] }], timeoutMs: 3000 }));
+    const elected = await s.world.settle(
+      s.client.send(controller, electLeaders, 2, {
+        electionType: PREFERRED,
+        topicPartitions: [{ topic: "t", partitions: [0] }],
+        timeoutMs: 3000,
+      }),
+    );
     expect(elected.replicaElectionResults[0]?.partitionResult[0]?.errorCode).toBe(NONE);
     await s.until("the preferred one leads", () => s.leader("t") === preferred);
     const life = s.cluster.node(stale).lives;
@@ -253,7 +281,10 @@ test("a leader that was replaced without hearing of it shrinks no ISR and acknow
     expect(await s.world.settle(late)).not.toBe(NONE);
     expect(s.replica(stale, "t")?.inSync).toHaveLength(3);
     s.world.net.heal();
-    await s.until("all are in sync", () => s.leader("t") === preferred && s.isr("t").length === 3 && s.replica(stale, "t")?.isLeader === false);
+    await s.until(
+      "all are in sync",
+      () => s.leader("t") === preferred && s.isr("t").length === 3 && s.replica(stale, "t")?.isLeader === false,
+    );
     expect(s.cluster.node(stale).lives).toBe(life);
     expect((await s.finish()).get("t-0")).toEqual(["first", "kept"]);
   });

@@ -43,13 +43,35 @@ async function main(): Promise<number> {
   const [count, jobs, minutes] = [Number(values.sweep), Number(values.jobs), Number(values.minutes)];
   const without = values.without?.split(",");
   const unknown = world === undefined ? values.world : without?.find((kind) => !world.kinds.includes(kind));
-  if (values.help || world === undefined || unknown !== undefined || first === "" || !(count >= 1) || !(jobs >= 1) || !(minutes >= 0)) {
+  if (
+    values.help ||
+    world === undefined ||
+    unknown !== undefined ||
+    first === "" ||
+    !(count >= 1) ||
+    !(jobs >= 1) ||
+    !(minutes >= 0)
+  ) {
     console.error(unknown === undefined ? USAGE : `there is no ${unknown}\n\n${USAGE}`);
     return 2;
   }
   const { twice, shrink, stop, log, verbose } = values;
-  const hunt = { world: values.world, minutes, only: values.only?.split(",").filter(Boolean).map(Number), ...(without && { without }), twice, shrink, log, verbose };
-  const { failed, tally } = await sweep(hunt, { first: BigInt(first), last: last === undefined ? BigInt(first) + BigInt(count) - 1n : BigInt(last), jobs, stop });
+  const hunt = {
+    world: values.world,
+    minutes,
+    only: values.only?.split(",").filter(Boolean).map(Number),
+    ...(without && { without }),
+    twice,
+    shrink,
+    log,
+    verbose,
+  };
+  const { failed, tally } = await sweep(hunt, {
+    first: BigInt(first),
+    last: last === undefined ? BigInt(first) + BigInt(count) - 1n : BigInt(last),
+    jobs,
+    stop,
+  });
   // On its own stream: a run that holds ends with the line of its seed.
   console.error(`${failed.length} failed${failed.length === 0 ? "" : ` (${failed.join()})`}${rateOf(tally)}`);
   return failed.length === 0 ? 0 : 1;
@@ -57,7 +79,8 @@ async function main(): Promise<number> {
 
 function rateOf({ simulatedMs, shortestMs, processorMs, operations }: Tally): string {
   if (processorMs === 0) return "";
-  const served = operations === 0 ? "" : ` at ${Math.round((operations / simulatedMs) * 1000)} client operations a simulated second`;
+  const served =
+    operations === 0 ? "" : ` at ${Math.round((operations / simulatedMs) * 1000)} client operations a simulated second`;
   return `, ${Math.round((simulatedMs / processorMs) * 60)} simulated seconds a minute of one processor${served}; the shortest seed had ${Math.floor(shortestMs / 1000)} s`;
 }
 

@@ -33,8 +33,12 @@ function main(): number {
 function run({ name, file, find, replace, by }: Mutation): readonly [where: string, caught: string | undefined] {
   const target = path.join(MUTANT, "src", file);
   const text = fs.readFileSync(target, "utf8");
-  if (text.split(find).length !== 2) throw new Error(`"${name}" does not fit ${file} any more: what it replaces is not there once`);
-  fs.writeFileSync(target, text.replace(find, () => replace));
+  if (text.split(find).length !== 2)
+    throw new Error(`"${name}" does not fit ${file} any more: what it replaces is not there once`);
+  fs.writeFileSync(
+    target,
+    text.replace(find, () => replace),
+  );
   try {
     return typeof by === "string" ? [by, caughtBySeed(by)] : [by.file, caughtByScenario(by)];
   } finally {
@@ -43,7 +47,11 @@ function run({ name, file, find, replace, by }: Mutation): readonly [where: stri
 }
 
 function caughtBySeed(world: string): string | undefined {
-  const { stdout } = spawnSync(process.execPath, [path.join(MUTANT, "sim/main.js"), "--world", world, "--sweep", String(SEEDS_MAX), "--stop"], { encoding: "utf8", maxBuffer: 1e9, timeout: CHILD_MS_MAX });
+  const { stdout } = spawnSync(
+    process.execPath,
+    [path.join(MUTANT, "sim/main.js"), "--world", world, "--sweep", String(SEEDS_MAX), "--stop"],
+    { encoding: "utf8", maxBuffer: 1e9, timeout: CHILD_MS_MAX },
+  );
   const [, seed, what] = /^seed (\d+) FAILED (.*)$/m.exec(stdout) ?? [];
   return seed === undefined ? undefined : `${ruleOf(what ?? "")} | ${seed}`;
 }
@@ -54,9 +62,25 @@ function caughtByScenario({ file, title }: Scenario): string | undefined {
   const vitest = path.resolve(MUTANT, "../../node_modules/vitest/vitest.mjs");
   const report = path.join(MUTANT, "report.json");
   fs.rmSync(report, { force: true });
-  spawnSync(process.execPath, [vitest, "run", "--root", MUTANT, `sim/${file}.test.js`, "-t", title.replace(/[^\w ]/g, "\\$&"), "--reporter=json", `--outputFile=${report}`], { timeout: CHILD_MS_MAX });
+  spawnSync(
+    process.execPath,
+    [
+      vitest,
+      "run",
+      "--root",
+      MUTANT,
+      `sim/${file}.test.js`,
+      "-t",
+      title.replace(/[^\w ]/g, "\\$&"),
+      "--reporter=json",
+      `--outputFile=${report}`,
+    ],
+    { timeout: CHILD_MS_MAX },
+  );
   const { testResults } = JSON.parse(fs.readFileSync(report, "utf8")) as Report;
-  const ran = testResults.flatMap(({ assertionResults }) => assertionResults).filter(({ status }) => status === "passed" || status === "failed");
+  const ran = testResults
+    .flatMap(({ assertionResults }) => assertionResults)
+    .filter(({ status }) => status === "passed" || status === "failed");
   if (ran.length !== 1) throw new Error(`"${title}" is the beginning of ${ran.length} titles in ${file}`);
   const failure = ran[0]?.failureMessages[0];
   return failure === undefined ? undefined : `${title}: ${ruleOf(failure.split("\n")[0] ?? "")} |`;
@@ -64,12 +88,16 @@ function caughtByScenario({ file, title }: Scenario): string | undefined {
 
 /** What is read of Vitest's report. */
 interface Report {
-  readonly testResults: readonly { readonly assertionResults: readonly { readonly status: string; readonly failureMessages: readonly string[] }[] }[];
+  readonly testResults: readonly {
+    readonly assertionResults: readonly { readonly status: string; readonly failureMessages: readonly string[] }[];
+  }[];
 }
 
 /** A violation names its rule first; whatever else stops a run says what it is. */
 function ruleOf(what: string): string {
-  return /(?:^Violation: |stopped itself in life \d+: )([^:]*)/.exec(what)?.[1] ?? what.slice(0, 120).replaceAll("|", "/");
+  return (
+    /(?:^Violation: |stopped itself in life \d+: )([^:]*)/.exec(what)?.[1] ?? what.slice(0, 120).replaceAll("|", "/")
+  );
 }
 
 process.exitCode = main();

@@ -45,15 +45,24 @@ export function drawNodes(seed: string): NodesDraw {
   const brokers = draws.pick([3, 3, 4, 5]);
   // All works go on at once. One of them is busy, and the others go on beside it, so that more seeds can be run.
   const busy = draws.pick(["records", "groups", "znodes", "topics"] as const);
-  const clients = members.clients.slice(0, 3).map((client) => ({ ...client, depth: 1, pauseMsMax: draws.pick(busy === "znodes" ? [150, 300] : [1000, 2000]) }));
-  const world = { ...records.world, eventsMax: Infinity, lentBytesMin: draws.pick([64, 4096, 4096, 4096]), disk: { ...records.world.disk, ...members.world.disk } };
+  const clients = members.clients
+    .slice(0, 3)
+    .map((client) => ({ ...client, depth: 1, pauseMsMax: draws.pick(busy === "znodes" ? [150, 300] : [1000, 2000]) }));
+  const world = {
+    ...records.world,
+    eventsMax: Infinity,
+    lentBytesMin: draws.pick([64, 4096, 4096, 4096]),
+    disk: { ...records.world.disk, ...members.world.disk },
+  };
   const crews = busy === "groups" ? groups.crews.slice(0, 2) : [draws.pick(groups.crews)];
   return {
     shape: {
       ...groups.shape,
       whole: true,
       // The sizes of what is written enter the hash, which must not depend on a compressor's version.
-      brokerSettings: groups.shape.brokerSettings.filter((line) => !line.startsWith("offsets.topic.compression.codec=")),
+      brokerSettings: groups.shape.brokerSettings.filter(
+        (line) => !line.startsWith("offsets.topic.compression.codec="),
+      ),
       brokers,
       members: brokers,
       memberSettings: [...members.settings, "maxSessionTimeout=20000"],
@@ -85,12 +94,30 @@ export function drawRounds(seed: string, minutes: number): readonly (readonly No
   const unevenClocks = (world.clockDriftPpmMax ?? 0) > 0;
   return Array.from({ length: Math.max(1, Math.ceil((minutes * 60_000) / ROUND_MS_MIN)) }, (_, round) => {
     const draws = root.fork(`round/${round}`);
-    const may = (kind: FaultKind): boolean => draws.chance(3, 5) && (synced || !broker.SYNCED_KINDS.has(kind)) && (unevenClocks || kind !== "clock");
+    const may = (kind: FaultKind): boolean =>
+      draws.chance(3, 5) && (synced || !broker.SYNCED_KINDS.has(kind)) && (unevenClocks || kind !== "clock");
     const untilMs = draws.pick([5000, 8000, 12_000]);
     const kinds = broker.FAULT_KINDS.filter((kind) => may(kind) || kind === "kill");
     const memberKinds = MEMBER_KINDS.filter((kind) => may(kind));
-    const plan: NodesFault[] = drawPlan(draws, { kinds, lengths: broker.LENGTHS, targets: [...broker.TARGETS, ...GROUP_TARGETS], fromMs: 0, untilMs, pauseMsMax: draws.pick([600, 1500, 4000]) });
-    if (memberKinds.length > 0) plan.push(...drawPlan(draws, { kinds: memberKinds, lengths: member.LENGTHS, targets: member.TARGETS, fromMs: draws.below(1000), untilMs, pauseMsMax: draws.pick([2000, 5000]) }));
+    const plan: NodesFault[] = drawPlan(draws, {
+      kinds,
+      lengths: broker.LENGTHS,
+      targets: [...broker.TARGETS, ...GROUP_TARGETS],
+      fromMs: 0,
+      untilMs,
+      pauseMsMax: draws.pick([600, 1500, 4000]),
+    });
+    if (memberKinds.length > 0)
+      plan.push(
+        ...drawPlan(draws, {
+          kinds: memberKinds,
+          lengths: member.LENGTHS,
+          targets: member.TARGETS,
+          fromMs: draws.below(1000),
+          untilMs,
+          pauseMsMax: draws.pick([2000, 5000]),
+        }),
+      );
     return plan.toSorted((a, b) => a.atMs - b.atMs).map((fault) => (round === 0 ? fault : { ...fault, round }));
   });
 }

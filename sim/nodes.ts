@@ -79,7 +79,15 @@ class Run {
     };
     this.#records = new RecordsWork(this.#stage, drawn.records);
     this.#groups = new GroupsWork(this.#stage, drawn.groups);
-    this.#znodes = new ZnodesWork({ world, tap: must(tap, "tap"), histories: cluster.histories, members: cluster.members.map((node) => ({ node, isVoter: true })), judge, othersSessionMs: BROKER_SESSION_MS_MAX, draw: drawn.znodes });
+    this.#znodes = new ZnodesWork({
+      world,
+      tap: must(tap, "tap"),
+      histories: cluster.histories,
+      members: cluster.members.map((node) => ({ node, isVoter: true })),
+      judge,
+      othersSessionMs: BROKER_SESSION_MS_MAX,
+      draw: drawn.znodes,
+    });
   }
 
   async all(): Promise<Outcome> {
@@ -134,16 +142,30 @@ class Run {
   async #round(plan: readonly NodesFault[]): Promise<void> {
     const { world, cluster, convergence } = this.#stage;
     const startMs = world.nowMs;
-    const brokers = new BrokerTrouble(this.#stage.scene({ leader: () => this.#records.leader, coordinator: () => this.#groups.coordinator, ambushes: GROUP_AMBUSHES, rots: SAFE }));
+    const brokers = new BrokerTrouble(
+      this.#stage.scene({
+        leader: () => this.#records.leader,
+        coordinator: () => this.#groups.coordinator,
+        ambushes: GROUP_AMBUSHES,
+        rots: SAFE,
+      }),
+    );
     const members = new MemberTrouble(this.#memberScene());
-    brokers.begin(plan.filter((fault): fault is BrokerFault => !isMemberFault(fault)), startMs);
-    members.begin(plan.filter((fault) => isMemberFault(fault)), startMs);
+    brokers.begin(
+      plan.filter((fault): fault is BrokerFault => !isMemberFault(fault)),
+      startMs,
+    );
+    members.begin(
+      plan.filter((fault) => isMemberFault(fault)),
+      startMs,
+    );
     await world.run({ untilMs: startMs + planEndMs(plan) });
     this.#stage.endAmbushes();
     this.#onSync.length = 0;
     members.heal();
     brokers.heal();
-    for (const [kind, count] of [...brokers.happened, ...members.happened]) this.#happened.set(kind, (this.#happened.get(kind) ?? 0) + count);
+    for (const [kind, count] of [...brokers.happened, ...members.happened])
+      this.#happened.set(kind, (this.#happened.get(kind) ?? 0) + count);
     await convergence.until("stops end", () => (cluster.stopping ? "a node that stops" : undefined));
     await convergence.agreed({ preferred: true });
     await this.#znodes.alive(this.#znodes.converge());
@@ -181,7 +203,12 @@ class Run {
     convergence.checkLogs(znodes, starts);
     convergence.znodes();
     const groups = this.#groups.check();
-    const members = await this.#znodes.alive(this.#znodes.lastLook({ restart: () => undefined, staleMsMax: staleMsMax(this.#draw.znodes, this.#rounds.flat()) }));
+    const members = await this.#znodes.alive(
+      this.#znodes.lastLook({
+        restart: () => undefined,
+        staleMsMax: staleMsMax(this.#draw.znodes, this.#rounds.flat()),
+      }),
+    );
     const records = this.#records.outcome;
     const operations = records.acknowledged + records.read + groups.commits + groups.read + members.operations;
     return {

@@ -56,7 +56,9 @@ export function runOneNode(seed: string): Promise<Outcome> {
     const harm = (): void => {
       if (world.nowMs >= FAULTS_MS) return;
       faults += 1;
-      const [victim, start] = draws.chance(1, 2) ? ([zookeeper, startMember] as const) : ([kafka, startBroker] as const);
+      const [victim, start] = draws.chance(1, 2)
+        ? ([zookeeper, startMember] as const)
+        : ([kafka, startBroker] as const);
       switch (draws.below(5)) {
         case 0:
         case 1:
@@ -100,14 +102,22 @@ export function runOneNode(seed: string): Promise<Outcome> {
 /** What is read is 0, 1, 2, …: every acknowledged record, and after those at most one whose answer was lost. */
 function check(values: readonly number[], acknowledged: number): void {
   for (const [index, value] of values.entries()) {
-    if (value !== index) throw new Error(`record ${index} of the partition is ${value}: ${value < index ? "doubled" : "lost or out of order"}`);
+    if (value !== index)
+      throw new Error(
+        `record ${index} of the partition is ${value}: ${value < index ? "doubled" : "lost or out of order"}`,
+      );
   }
-  if (values.length < acknowledged) throw new Error(`${acknowledged} records were acknowledged, ${values.length} are there`);
+  if (values.length < acknowledged)
+    throw new Error(`${acknowledged} records were acknowledged, ${values.length} are there`);
 }
 
 function startMember(host: Host): Promise<StandaloneMember> {
   const text = "dataDir=/zookeeper\nclientPort=2181\ntickTime=500\nsnapCount=40\npreAllocSize=64\n";
-  return StandaloneMember.start(host, readMemberConfig({ main: parseProperties(text, "zoo.cfg"), origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config);
+  return StandaloneMember.start(
+    host,
+    readMemberConfig({ main: parseProperties(text, "zoo.cfg"), origin: "zoo.cfg", myId: undefined, dynamic: undefined })
+      .config,
+  );
 }
 
 function startBroker(host: Host): Promise<Broker> {
@@ -126,11 +136,22 @@ function startBroker(host: Host): Promise<Broker> {
   ].join("\n");
   const properties = parseProperties(text, "server.properties");
   const { config } = readBrokerConfig(properties, "server.properties");
-  return Broker.start({ host, config, layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() }, tailBytesMax: 5000 });
+  return Broker.start({
+    host,
+    config,
+    layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
+    tailBytesMax: 5000,
+  });
 }
 
 function connect(host: Host): Promise<BrokerConnection> {
-  return BrokerConnection.connect(host, { host: "kafka", port: 9092, clientId: "history", connectTimeoutMs: 1000, requestTimeoutMs: 5000 });
+  return BrokerConnection.connect(host, {
+    host: "kafka",
+    port: 9092,
+    clientId: "history",
+    connectTimeoutMs: 1000,
+    requestTimeoutMs: 5000,
+  });
 }
 
 /** Writes 0, 1, 2, … one at a time; a record whose answer is an error, or lost, is sent again with its sequence number. */
@@ -162,7 +183,11 @@ class Producer {
   async #attempt(): Promise<boolean> {
     if (this.#connection === undefined) {
       this.#connection = await connect(this.#host);
-      const known = await this.#connection.send(metadata, 9, { topics: [{ name: TOPIC }], includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false });
+      const known = await this.#connection.send(metadata, 9, {
+        topics: [{ name: TOPIC }],
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      });
       if (known.topics[0]?.partitions[0]?.errorCode !== ErrorCode.NONE) {
         this.#connection.close();
         this.#connection = undefined;
@@ -170,16 +195,29 @@ class Producer {
       }
     }
     if (this.#producerId < 0) {
-      const given = await this.#connection.send(initProducerId, 4, { transactionalId: null, transactionTimeoutMs: 60_000 });
+      const given = await this.#connection.send(initProducerId, 4, {
+        transactionalId: null,
+        transactionTimeoutMs: 60_000,
+      });
       if (given.errorCode !== ErrorCode.NONE) return false;
       this.#producerId = given.producerId;
     }
     const value = this.acknowledged;
-    const record = { key: null, value: Buffer.from(String(value).padEnd(20 + (value % 100))), timestamp: this.#host.clock.wallMs() };
+    const record = {
+      key: null,
+      value: Buffer.from(String(value).padEnd(20 + (value % 100))),
+      timestamp: this.#host.clock.wallMs(),
+    };
     const batch = buildBatch([record], { producerId: this.#producerId, producerEpoch: 0, baseSequence: value });
-    const answer = await this.#connection.send(produce, 8, { transactionalId: null, acks: -1, timeoutMs: 2000, topicData: [{ name: TOPIC, partitionData: [{ index: 0, records: [batch] }] }] });
+    const answer = await this.#connection.send(produce, 8, {
+      transactionalId: null,
+      acks: -1,
+      timeoutMs: 2000,
+      topicData: [{ name: TOPIC, partitionData: [{ index: 0, records: [batch] }] }],
+    });
     const outcome = answer.responses[0]?.partitionResponses[0];
-    if (outcome?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) throw new Error(`record ${value} is out of order: acknowledged ones are gone`);
+    if (outcome?.errorCode === ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER)
+      throw new Error(`record ${value} is out of order: acknowledged ones are gone`);
     return outcome?.errorCode === ErrorCode.NONE;
   }
 
@@ -194,14 +232,24 @@ async function readAll(host: Host): Promise<number[]> {
   const connection = await connect(host);
   const values: number[] = [];
   const cursor = new RecordCursor();
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const partitions = [{ partition: 0, fetchOffset: offset, partitionMaxBytes: 10_000 }];
-    const answer = await connection.send(fetch, 11, { maxWaitMs: 0, minBytes: 0, topics: [{ topic: TOPIC, partitions }], forgottenTopicsData: [] });
+    const answer = await connection.send(fetch, 11, {
+      maxWaitMs: 0,
+      minBytes: 0,
+      topics: [{ topic: TOPIC, partitions }],
+      forgottenTopicsData: [],
+    });
     const result = answer.responses[0]?.partitions[0];
-    if (result === undefined || result.errorCode !== ErrorCode.NONE) throw new Error(`reading at ${offset} answers ${result?.errorCode ?? answer.errorCode}`);
+    if (result === undefined || result.errorCode !== ErrorCode.NONE)
+      throw new Error(`reading at ${offset} answers ${result?.errorCode ?? answer.errorCode}`);
     const records = result.records?.[0] ?? Buffer.alloc(0);
     const from = offset;
-    for (let at = 0, size = wholeBatchSize(records, at, records.length); size > 0; at += size, size = wholeBatchSize(records, at, records.length)) {
+    for (
+      let at = 0, size = wholeBatchSize(records, at, records.length);
+      size > 0;
+      at += size, size = wholeBatchSize(records, at, records.length)
+    ) {
       cursor.open(records, at, size);
       while (cursor.next()) {
         if (batchBaseOffset(records, at) + cursor.offsetDelta < from) continue;

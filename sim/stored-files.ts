@@ -22,7 +22,9 @@ export function filesOfNode(node: SimNode): StoredFiles {
     name: node.name,
     list: (path) => {
       const directory = node.disk.files.find(path);
-      return directory?.kind === "directory" ? [...directory.entries].map(([name, { kind }]) => ({ name, isDirectory: kind === "directory" })) : [];
+      return directory?.kind === "directory"
+        ? [...directory.entries].map(([name, { kind }]) => ({ name, isDirectory: kind === "directory" }))
+        : [];
     },
     read: (path) => node.disk.peek(path),
   };
@@ -32,7 +34,13 @@ export function filesOfNode(node: SimNode): StoredFiles {
 export function filesOfDirectory(name: string, root: string): StoredFiles {
   return {
     name,
-    list: (path) => orNothing(() => readdirSync(join(root, path), { withFileTypes: true }).map((entry) => ({ name: entry.name, isDirectory: entry.isDirectory() }))) ?? [],
+    list: (path) =>
+      orNothing(() =>
+        readdirSync(join(root, path), { withFileTypes: true }).map((entry) => ({
+          name: entry.name,
+          isDirectory: entry.isDirectory(),
+        })),
+      ) ?? [],
     read: (path) => orNothing(() => readFileSync(join(root, path))),
   };
 }

@@ -23,7 +23,15 @@ export interface Swept {
  * Runs seeds from `first` to `last`, in this process or in `jobs` others, each of which takes the next seed when it is
  * done with one. With `stop` nothing is begun any more once a seed has failed. Lines come as seeds end.
  */
-export async function sweep(hunt: HuntOptions, { first, last, jobs, stop }: { readonly first: bigint; readonly last: bigint; readonly jobs: number; readonly stop: boolean }): Promise<Swept> {
+export async function sweep(
+  hunt: HuntOptions,
+  {
+    first,
+    last,
+    jobs,
+    stop,
+  }: { readonly first: bigint; readonly last: bigint; readonly jobs: number; readonly stop: boolean },
+): Promise<Swept> {
   const failed: string[] = [];
   let upNext = first;
   const next = (): string | undefined => (upNext > last || (stop && failed.length > 0) ? undefined : String(upNext++));
@@ -61,7 +69,12 @@ function inAnother(hunt: HuntOptions): Runner {
   return {
     hunt: async (seed) => {
       child.send(seed);
-      const [told] = (await Promise.race([once(child, "message"), exited.then(([code, signal]) => Promise.reject(new Error(`the process that ran seed ${seed} ended with ${code ?? signal}`)))])) as [Told];
+      const [told] = (await Promise.race([
+        once(child, "message"),
+        exited.then(([code, signal]) =>
+          Promise.reject(new Error(`the process that ran seed ${seed} ended with ${code ?? signal}`)),
+        ),
+      ])) as [Told];
       return told;
     },
     end: () => child.disconnect(),

@@ -27,12 +27,21 @@ export interface PlanOptions<Kind extends string, Target extends string> {
 
 const DICE = 6;
 
-export function drawPlan<Kind extends string, Target extends string>(draws: Prng, { kinds, lengths, targets, fromMs, untilMs, pauseMsMax }: PlanOptions<Kind, Target>): Fault<Kind, Target>[] {
+export function drawPlan<Kind extends string, Target extends string>(
+  draws: Prng,
+  { kinds, lengths, targets, fromMs, untilMs, pauseMsMax }: PlanOptions<Kind, Target>,
+): Fault<Kind, Target>[] {
   const plan: Fault<Kind, Target>[] = [];
   for (let atMs = fromMs; atMs < untilMs; atMs += draws.between(20, pauseMsMax)) {
     const kind = draws.pick(kinds);
     const [least, most] = lengths[kind];
-    plan.push({ kind, atMs, forMs: draws.between(least, most), target: draws.pick(targets), dice: Array.from({ length: DICE }, () => draws.next()) });
+    plan.push({
+      kind,
+      atMs,
+      forMs: draws.between(least, most),
+      target: draws.pick(targets),
+      dice: Array.from({ length: DICE }, () => draws.next()),
+    });
   }
   return plan;
 }
@@ -46,8 +55,13 @@ export interface PlanPart<Kind extends string = string> {
   readonly without?: readonly Kind[];
 }
 
-export function partOf<F extends Fault>(drawn: readonly F[], { plan = drawn, only, without = [] }: PlanPart<F["kind"]>): F[] {
-  return (plan as readonly F[]).filter(({ kind }, index) => !without.includes(kind) && (only === undefined || only.includes(index)));
+export function partOf<F extends Fault>(
+  drawn: readonly F[],
+  { plan = drawn, only, without = [] }: PlanPart<F["kind"]>,
+): F[] {
+  return (plan as readonly F[]).filter(
+    ({ kind }, index) => !without.includes(kind) && (only === undefined || only.includes(index)),
+  );
 }
 
 /** All that begins is over by then. */

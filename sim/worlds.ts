@@ -19,5 +19,9 @@ export const WORLDS: ReadonlyMap<string, Quarry> = new Map([
 ]);
 
 function quarry<Kind extends string>(of: Quarry<Kind>): Quarry {
-  return { ...of, run: (seed, { without, ...options }) => of.run(seed, { ...options, ...(without && { without: of.kinds.filter((kind) => without.includes(kind)) }) }) };
+  return {
+    ...of,
+    run: (seed, { without, ...options }) =>
+      of.run(seed, { ...options, ...(without && { without: of.kinds.filter((kind) => without.includes(kind)) }) }),
+  };
 }

@@ -7,8 +7,19 @@ import { CreateFlag, ErrorCode } from "../src/zookeeper/client/vocabulary.ts";
 import { juteLimits } from "../src/zookeeper/jute/limits.ts";
 import { makeZxid } from "../src/zookeeper/protocol/ids.ts";
 import { Connections } from "../src/zookeeper/quorum/election/connections.ts";
-import { decodeNotification, encodeNotification, type PeerState, type Vote } from "../src/zookeeper/quorum/election/notification.ts";
-import { encodeLeaderPacket, encodeLearnerPacket, PacketStream, type LeaderPacket, type LearnerPacket } from "../src/zookeeper/quorum/zab/packets.ts";
+import {
+  decodeNotification,
+  encodeNotification,
+  type PeerState,
+  type Vote,
+} from "../src/zookeeper/quorum/election/notification.ts";
+import {
+  encodeLeaderPacket,
+  encodeLearnerPacket,
+  PacketStream,
+  type LeaderPacket,
+  type LearnerPacket,
+} from "../src/zookeeper/quorum/zab/packets.ts";
 import { EnsembleScenario } from "./zookeeper/scenario.ts";
 
 /** Published incidents of Apache's members, each named with what it was reported as; docs/simulation.md has the list. */
@@ -38,7 +49,11 @@ for (const written of [true, false]) {
       const [leader, one, other] = s.roles;
       await alone(s);
       await s.until("another leads", () => s.roles[0] !== leader);
-      await s.until("it has a quorum", () => s.syncs.some(({ leader: by, learner }) => [s.idOf(one), s.idOf(other)].includes(by) && learner !== s.idOf(leader)));
+      await s.until("it has a quorum", () =>
+        s.syncs.some(
+          ({ leader: by, learner }) => [s.idOf(one), s.idOf(other)].includes(by) && learner !== s.idOf(leader),
+        ),
+      );
       if (written) {
         const client = s.client([one, other]);
         expect((await s.world.settle(client.setData("/value", NEW))).ok).toBe(true);
@@ -46,7 +61,9 @@ for (const written of [true, false]) {
       } else await s.world.run({ forMs: 500 });
       s.syncs.length = 0;
       s.world.net.heal();
-      await s.until("it is brought to the new history", () => s.syncs.some(({ learner }) => learner === s.idOf(leader)));
+      await s.until("it is brought to the new history", () =>
+        s.syncs.some(({ learner }) => learner === s.idOf(leader)),
+      );
       // Cut, or replaced whole where the next leader's memory does not go back so far.
       expect(s.syncs.filter(({ learner, kind }) => learner === s.idOf(leader) && kind === "diff")).toEqual([]);
       expect(await s.finish()).toBe(written ? "new" : "first");
@@ -135,7 +152,13 @@ test("a leader does not count itself for what its own disk does not have: one fo
 });
 
 /** In a member's place: it says what the script says. */
-function elector(host: Host, node: SimNode, id: number, s: EnsembleScenario, answer: (asked: Vote) => readonly [PeerState, Vote]): Connections {
+function elector(
+  host: Host,
+  node: SimNode,
+  id: number,
+  s: EnsembleScenario,
+  answer: (asked: Vote) => readonly [PeerState, Vote],
+): Connections {
   const connections: Connections = new Connections({
     host,
     id,
@@ -154,7 +177,12 @@ function elector(host: Host, node: SimNode, id: number, s: EnsembleScenario, ans
 }
 
 /** What comes on a quorum connection. */
-function converse<P extends LeaderPacket | LearnerPacket>(connection: Connection, packets: PacketStream<P>, heard: (packet: P) => void, closed: () => void = () => undefined): void {
+function converse<P extends LeaderPacket | LearnerPacket>(
+  connection: Connection,
+  packets: PacketStream<P>,
+  heard: (packet: P) => void,
+  closed: () => void = () => undefined,
+): void {
   connection.start({
     data: (chunk) => {
       packets.push(Buffer.from(chunk));
@@ -198,7 +226,10 @@ test("a member that has accepted a later epoch does not follow a leader of an ea
         );
       }),
     );
-    for (const [id, state] of [[2, "following"], [3, "leading"]] as const) {
+    for (const [id, state] of [
+      [2, "following"],
+      [3, "leading"],
+    ] as const) {
       const vote = (asked: Vote): Vote => ({ ...asked, leader: 3, peerEpoch: 6, round: 1 });
       await s.world.settle(elector(s.member(id).host, s.member(id), id, s, (asked) => [state, vote(asked)]).listen());
     }
@@ -227,7 +258,9 @@ test("a leader that meets a longer history than its own takes over nobody's foll
     const heard: string[] = [];
     const visit = async (): Promise<void> => {
       for (;;) {
-        const connection = await host.net.connect({ host: s.member(3).name, port: 2888, timeoutMs: 1000 }).catch(() => undefined);
+        const connection = await host.net
+          .connect({ host: s.member(3).name, port: 2888, timeoutMs: 1000 })
+          .catch(() => undefined);
         if (connection === undefined) {
           await new Promise<void>((resolve) => void host.timers.after(50, resolve));
           continue;

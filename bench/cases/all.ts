@@ -12,4 +12,16 @@ import { startCase } from "./start.ts";
 import { zookeeperCases } from "./zookeeper.ts";
 
 /** In the order in which they run: a topology's cases together. */
-export const allCases: readonly Case[] = [startCase, ...loopCases, ...produceCases, ...consumeCases, ...latencyCases, ...groupCases, partitionsCase, ...javaCases, ...growthCases, failoverCase, ...zookeeperCases];
+export const allCases: readonly Case[] = [
+  startCase,
+  ...loopCases,
+  ...produceCases,
+  ...consumeCases,
+  ...latencyCases,
+  ...groupCases,
+  partitionsCase,
+  ...javaCases,
+  ...growthCases,
+  failoverCase,
+  ...zookeeperCases,
+];

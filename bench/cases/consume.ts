@@ -15,7 +15,11 @@ const SIZE = 1024;
 const RECORDS_IN_A_ROW = 1000;
 
 /** As much as librdkafka takes at a time, so that the brokers are what is measured. */
-const FETCH = { "set.fetch.message.max.bytes": 1_048_576, "set.queued.max.messages.kbytes": 262_144, "set.queued.min.messages": 1_000_000 };
+const FETCH = {
+  "set.fetch.message.max.bytes": 1_048_576,
+  "set.queued.max.messages.kbytes": 262_144,
+  "set.queued.min.messages": 1_000_000,
+};
 
 const figures: readonly Figure[] = [
   { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach: 1 },
@@ -25,7 +29,13 @@ const figures: readonly Figure[] = [
 /** 1 GB, as much in each partition, and so on each side: what one broker has more of than others comes last, and alone. */
 export async function createFilledTopic(contestant: Contestant, topic: string): Promise<void> {
   await createTopic(contestant, topic, PARTITIONS);
-  await drive("produce", { bootstrap: contestant.bootstrap, topic, records: scaled(RECORDS), size: SIZE, spread: RECORDS_IN_A_ROW });
+  await drive("produce", {
+    bootstrap: contestant.bootstrap,
+    topic,
+    records: scaled(RECORDS),
+    size: SIZE,
+    spread: RECORDS_IN_A_ROW,
+  });
 }
 
 /** Into the page cache, from which a system may take what nobody has wanted for a minute (DAMON). */
@@ -35,7 +45,11 @@ export async function readThrough(contestant: Contestant, topic: string): Promis
       .filter((name) => name.startsWith(`${topic}-`))
       .flatMap((partition) => readdirSync(join(directory, partition)).map((name) => join(directory, partition, name))),
   );
-  const { code, stderr } = await run("sh", ["-c", 'cat "$@" > /dev/null', "cat", ...segments.filter((path) => path.endsWith(".log"))], { timeoutMs: 600_000 });
+  const { code, stderr } = await run(
+    "sh",
+    ["-c", 'cat "$@" > /dev/null', "cat", ...segments.filter((path) => path.endsWith(".log"))],
+    { timeoutMs: 600_000 },
+  );
   if (code !== 0) throw new Error(`the segments of ${topic} can't be read: ${stderr}`);
 }
 
@@ -52,12 +66,28 @@ function cold(consumers: number, core: boolean): Case {
     // JVMs get faster for some rounds.
     warmups: core ? 3 : 1,
     fillsGigabytes: 0.5,
-    figures: [...figures, ...(one ? [{ key: "megabytesPerSecond", title: "throughput beside raw socket writes", unit: "MB/s", better: "more" as const, reach: 0.5, against: "socket" }] : [])],
+    figures: [
+      ...figures,
+      ...(one
+        ? [
+            {
+              key: "megabytesPerSecond",
+              title: "throughput beside raw socket writes",
+              unit: "MB/s",
+              better: "more" as const,
+              reach: 0.5,
+              against: "socket",
+            },
+          ]
+        : []),
+    ],
     prepare: (contestant) => createFilledTopic(contestant, topic),
     clean: (contestant) => deleteTopic(contestant, topic),
     run: async (contestant, meter) => {
       await readThrough(contestant, topic);
-      return meter(() => drive("consume", { bootstrap: contestant.bootstrap, topic, records: scaled(RECORDS), consumers, ...FETCH }));
+      return meter(() =>
+        drive("consume", { bootstrap: contestant.bootstrap, topic, records: scaled(RECORDS), consumers, ...FETCH }),
+      );
     },
     ...(one ? { references: { socket: () => rawSocket(scaled(RECORDS) * SIZE) } } : {}),
   };
@@ -76,11 +106,23 @@ function tail(consumers: number, core: boolean): Case {
     figures,
     run: (contestant, meter) =>
       withTopic(contestant, "tail", PARTITIONS, async () => {
-        const consumer = await startDriver("consume", { bootstrap: contestant.bootstrap, topic: "tail", records: scaled(RECORDS / 2), from: "end", consumers, ...FETCH });
+        const consumer = await startDriver("consume", {
+          bootstrap: contestant.bootstrap,
+          topic: "tail",
+          records: scaled(RECORDS / 2),
+          from: "end",
+          consumers,
+          ...FETCH,
+        });
         try {
           await consumer.ready;
           return await meter(async () => {
-            const produced = drive("produce", { bootstrap: contestant.bootstrap, topic: "tail", records: scaled(RECORDS / 2), size: SIZE });
+            const produced = drive("produce", {
+              bootstrap: contestant.bootstrap,
+              topic: "tail",
+              records: scaled(RECORDS / 2),
+              size: SIZE,
+            });
             const [consumed] = await Promise.all([consumer.result, produced]);
             return consumed;
           });

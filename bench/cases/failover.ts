@@ -24,7 +24,13 @@ export const failoverCase: Case = {
   rounds: 3,
   warmups: 1,
   figures: [
-    { key: "failover", title: "from the end of its session until every partition has a leader", unit: "s", better: "less", reach: 0.5 },
+    {
+      key: "failover",
+      title: "from the end of its session until every partition has a leader",
+      unit: "s",
+      better: "less",
+      reach: 0.5,
+    },
     { key: "fromKill", title: "from the kill until then, 6 s of session included", unit: "s", better: "less" },
     { key: "restart", title: "from its start until all replicas are in sync", unit: "s", better: "less", reach: 0.5 },
   ],
@@ -41,9 +47,14 @@ export const failoverCase: Case = {
     try {
       const killed = performance.now();
       await contestant.killNode(process);
-      await until(`the registration of broker ${controllerId} is gone`, async () => !(await zookeeper.exists(`/brokers/ids/${controllerId}`)).ok);
+      await until(
+        `the registration of broker ${controllerId} is gone`,
+        async () => !(await zookeeper.exists(`/brokers/ids/${controllerId}`)).ok,
+      );
       const expired = performance.now();
-      await until("every partition has a leader that runs", () => all(contestant, ({ leader }) => leader >= 1 && leader !== controllerId));
+      await until("every partition has a leader that runs", () =>
+        all(contestant, ({ leader }) => leader >= 1 && leader !== controllerId),
+      );
       failover = (performance.now() - expired) / 1000;
       fromKill = (performance.now() - killed) / 1000;
     } finally {
@@ -52,13 +63,22 @@ export const failoverCase: Case = {
     return meter(async () => {
       const began = performance.now();
       contestant.startNode(process);
-      await until("all replicas are in sync", () => all(contestant, ({ isr, replicas }) => isr.length === replicas.length));
+      await until("all replicas are in sync", () =>
+        all(contestant, ({ isr, replicas }) => isr.length === replicas.length),
+      );
       return { failover, fromKill, restart: (performance.now() - began) / 1000 };
     });
   },
 };
 
-async function all(contestant: Contestant, holds: (partition: { readonly leader: number; readonly isr: readonly number[]; readonly replicas: readonly number[] }) => boolean): Promise<boolean> {
+async function all(
+  contestant: Contestant,
+  holds: (partition: {
+    readonly leader: number;
+    readonly isr: readonly number[];
+    readonly replicas: readonly number[];
+  }) => boolean,
+): Promise<boolean> {
   // Whom the client asks may be the one that is down: then it is asked again.
   const topics = await contestant.admin.topics({ internal: false }).catch(() => []);
   return topics.find(({ name }) => name === TOPIC)?.partitions.every(holds) ?? false;

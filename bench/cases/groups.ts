@@ -22,7 +22,17 @@ const rebalance: Case = {
     { key: "leaveMs", title: "one leaves: until the rest has its share again", unit: "ms", better: "less", reach: 0.5 },
   ],
   run: (contestant, meter) =>
-    withTopic(contestant, "group", 3 * MEMBERS, () => meter(() => driveOurs("rebalance", { bootstrap: contestant.bootstrap, topic: "group", group: `bench-${++groups}`, members: MEMBERS, partitions: 3 * MEMBERS }))),
+    withTopic(contestant, "group", 3 * MEMBERS, () =>
+      meter(() =>
+        driveOurs("rebalance", {
+          bootstrap: contestant.bootstrap,
+          topic: "group",
+          group: `bench-${++groups}`,
+          members: MEMBERS,
+          partitions: 3 * MEMBERS,
+        }),
+      ),
+    ),
 };
 
 const commits: Case = {
@@ -32,7 +42,18 @@ const commits: Case = {
   core: false,
   rounds: 3,
   figures: [{ key: "commitSeconds", title: "time", unit: "s", better: "less", reach: 0.5 }],
-  run: (contestant, meter) => withTopic(contestant, "group", MEMBERS * 3, () => meter(() => drive("group", { bootstrap: contestant.bootstrap, topic: "group", group: `bench-${++groups}`, members: MEMBERS, commits: scaled(10_000) }))),
+  run: (contestant, meter) =>
+    withTopic(contestant, "group", MEMBERS * 3, () =>
+      meter(() =>
+        drive("group", {
+          bootstrap: contestant.bootstrap,
+          topic: "group",
+          group: `bench-${++groups}`,
+          members: MEMBERS,
+          commits: scaled(10_000),
+        }),
+      ),
+    ),
 };
 
 export const groupCases: readonly Case[] = [rebalance, commits];

@@ -17,7 +17,19 @@ const SIZE = 1024;
 /** A step of a curve, by its id, what there is of what grows, and how the load is put on it. */
 function step(id: string, what: string, run: Case["run"], more: Partial<Case> = {}): Case {
   // The JVMs are warm: these come after the other cases of their topology.
-  return { id: `growth-${id}`, title: `cost as it grows: produce, 1 KB, ${what}`, topology: "three", core: false, kraft: false, rounds: 3, warmups: 0, fillsGigabytes: BURST_FILLS_GIGABYTES, figures: load, run, ...more };
+  return {
+    id: `growth-${id}`,
+    title: `cost as it grows: produce, 1 KB, ${what}`,
+    topology: "three",
+    core: false,
+    kraft: false,
+    rounds: 3,
+    warmups: 0,
+    fillsGigabytes: BURST_FILLS_GIGABYTES,
+    figures: load,
+    run,
+    ...more,
+  };
 }
 
 function counted(count: number, one: string, many: string): string {
@@ -25,7 +37,9 @@ function counted(count: number, one: string, many: string): string {
 }
 
 const partitions = [1, 300, 3000].map((count) =>
-  step(`partitions-${count}`, `acks=all, ${counted(count, "partition", "partitions")}`, (contestant, meter) => withTopic(contestant, "growth", count, () => meter(() => burst(contestant, "growth", SIZE)))),
+  step(`partitions-${count}`, `acks=all, ${counted(count, "partition", "partitions")}`, (contestant, meter) =>
+    withTopic(contestant, "growth", count, () => meter(() => burst(contestant, "growth", SIZE))),
+  ),
 );
 
 /** Beside the producer's, dealt out to the brokers; each asks for ApiVersions once a second. */
@@ -47,15 +61,36 @@ const connections = [1, 100, 2000].map((count) =>
 /** One broker, one partition: its segments are of 1 GB, as by default. */
 const retained = [1, 4, 8].map((gigabytes) => {
   const topic = `retained-${gigabytes}`;
-  return step(`retained-${gigabytes}`, `acks=1, one broker, ${gigabytes} GB retained`, (contestant, meter) => meter(() => drive("produce", { bootstrap: contestant.bootstrap, topic, records: scaled(300_000), size: SIZE, acks: "1", linger: 5 })), {
-    topology: "one",
-    fillsGigabytes: 0.4,
-    prepare: async (contestant) => {
-      await createTopic(contestant, topic, 1);
-      await drive("produce", { bootstrap: contestant.bootstrap, topic, records: scaled(gigabytes * 1_000_000), size: SIZE, acks: "1" });
+  return step(
+    `retained-${gigabytes}`,
+    `acks=1, one broker, ${gigabytes} GB retained`,
+    (contestant, meter) =>
+      meter(() =>
+        drive("produce", {
+          bootstrap: contestant.bootstrap,
+          topic,
+          records: scaled(300_000),
+          size: SIZE,
+          acks: "1",
+          linger: 5,
+        }),
+      ),
+    {
+      topology: "one",
+      fillsGigabytes: 0.4,
+      prepare: async (contestant) => {
+        await createTopic(contestant, topic, 1);
+        await drive("produce", {
+          bootstrap: contestant.bootstrap,
+          topic,
+          records: scaled(gigabytes * 1_000_000),
+          size: SIZE,
+          acks: "1",
+        });
+      },
+      clean: (contestant) => deleteTopic(contestant, topic),
     },
-    clean: (contestant) => deleteTopic(contestant, topic),
-  });
+  );
 });
 
 const topologies: readonly (readonly [brokers: number, topology: Topology])[] = [
@@ -66,7 +101,12 @@ const topologies: readonly (readonly [brokers: number, topology: Topology])[] = 
 
 /** Each with a member; three replicas where there are as many brokers. */
 const brokers = topologies.map(([count, topology]) =>
-  step(`brokers-${count}`, `acks=all, ${counted(count, "broker", "brokers")}`, (contestant, meter) => withTopic(contestant, "growth", 12, () => meter(() => burst(contestant, "growth", SIZE))), { topology, warmups: count === 5 ? 3 : 0 }),
+  step(
+    `brokers-${count}`,
+    `acks=all, ${counted(count, "broker", "brokers")}`,
+    (contestant, meter) => withTopic(contestant, "growth", 12, () => meter(() => burst(contestant, "growth", SIZE))),
+    { topology, warmups: count === 5 ? 3 : 0 },
+  ),
 );
 
 export const growthCases: readonly Case[] = [...partitions, ...connections, ...retained, ...brokers];

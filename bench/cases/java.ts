@@ -21,7 +21,12 @@ export const javaCases: readonly Case[] = [
       { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach: 1 },
       { key: "cpu", title: "CPU of all brokers for each GB", unit: "s/GB", better: "less", reach: 1 },
     ],
-    run: (contestant, meter) => withTopic(contestant, "java", 12, () => meter(() => javaProduce({ bootstrap: contestant.bootstrap, topic: "java", records: scaled(RECORDS), size: SIZE }))),
+    run: (contestant, meter) =>
+      withTopic(contestant, "java", 12, () =>
+        meter(() =>
+          javaProduce({ bootstrap: contestant.bootstrap, topic: "java", records: scaled(RECORDS), size: SIZE }),
+        ),
+      ),
   },
   {
     id: "java-consume-cold-1",

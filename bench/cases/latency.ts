@@ -17,7 +17,19 @@ function latency(rate: number, core: boolean): Case {
       { key: "p99Ms", title: "p99", unit: "ms", better: "less", reach: 0.5 },
       { key: "p999Ms", title: "p99.9", unit: "ms", better: "less", reach: 0.5 },
     ],
-    run: (contestant, meter) => withTopic(contestant, "latency", 12, () => meter(() => drive("latency", { bootstrap: contestant.bootstrap, topic: "latency", rate, seconds: scaled(10), warmup: 2, size: 1024 }))),
+    run: (contestant, meter) =>
+      withTopic(contestant, "latency", 12, () =>
+        meter(() =>
+          drive("latency", {
+            bootstrap: contestant.bootstrap,
+            topic: "latency",
+            rate,
+            seconds: scaled(10),
+            warmup: 2,
+            size: 1024,
+          }),
+        ),
+      ),
   };
 }
 

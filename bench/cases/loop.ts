@@ -41,7 +41,11 @@ function loop(topology: "one" | "three", title: string): Case {
             const produced = await burst(cluster, "loop", SIZE, more);
             const after = await Promise.all(ports.map(callbacksOf));
             const said = after.map((each, index) => timesBetween(must(before[index], "an earlier look"), each));
-            return { ...produced, p999Ms: Math.max(...said.map(({ p999Ms }) => p999Ms)), maxMs: Math.max(...said.map(({ maxMs }) => maxMs)) };
+            return {
+              ...produced,
+              p999Ms: Math.max(...said.map(({ p999Ms }) => p999Ms)),
+              maxMs: Math.max(...said.map(({ maxMs }) => maxMs)),
+            };
           }, cluster),
         );
       try {
@@ -77,7 +81,10 @@ async function callbacksOf(port: number): Promise<Callbacks> {
 
 /** The longest may be of before: no longer than the bound of the last bucket that has got more since. */
 export function timesBetween(before: Callbacks, after: Callbacks): { readonly p999Ms: number; readonly maxMs: number } {
-  const buckets = after.buckets.map(({ boundSeconds, count }, index) => ({ boundSeconds, count: count - (before.buckets[index]?.count ?? 0) }));
+  const buckets = after.buckets.map(({ boundSeconds, count }, index) => ({
+    boundSeconds,
+    count: count - (before.buckets[index]?.count ?? 0),
+  }));
   const bound = buckets.find(({ count }) => count === buckets.at(-1)?.count)?.boundSeconds ?? Number.NaN;
   return { p999Ms: 1000 * quantileOf(buckets, 0.999), maxMs: Math.min(after.maxMs, 1000 * bound) };
 }
@@ -93,7 +100,10 @@ export function quantileOf(buckets: readonly Bucket[], share: number): number {
   const rank = share * (buckets.at(-1)?.count ?? Number.NaN);
   let [below, boundBelow] = [0, 0];
   for (const { boundSeconds, count } of buckets) {
-    if (count >= rank) return boundSeconds === Infinity ? boundBelow : boundBelow + ((boundSeconds - boundBelow) * (rank - below)) / (count - below);
+    if (count >= rank)
+      return boundSeconds === Infinity
+        ? boundBelow
+        : boundBelow + ((boundSeconds - boundBelow) * (rank - below)) / (count - below);
     [below, boundBelow] = [count, boundSeconds];
   }
   return Number.NaN;

@@ -12,7 +12,16 @@ export const BURST_FILLS_GIGABYTES = 2;
 
 /** 0.6 GB with acks=all, as fast as it goes, or as much of that as 8 s allow. */
 export function burst({ bootstrap }: Contestant, topic: string, size: number, more: Arguments = {}): Promise<Printed> {
-  return drive("produce", { bootstrap, topic, records: scaled(0.6e9 / size), seconds: scaled(8), size, acks: "all", linger: 5, ...more });
+  return drive("produce", {
+    bootstrap,
+    topic,
+    records: scaled(0.6e9 / size),
+    seconds: scaled(8),
+    size,
+    acks: "all",
+    linger: 5,
+    ...more,
+  });
 }
 
 interface Variant {
@@ -37,7 +46,9 @@ function toCase({ size, codec, partitions, reach, core }: Variant): Case {
   const plain = size === 1024 && codec === "none" && partitions === 12;
   const derived: Figure[] = [
     { key: "cpu", title: "CPU of all brokers for each GB", unit: "s/GB", better: "less", reach: 1 },
-    ...(plain ? [{ key: "memory", title: "memory of the cluster under load", unit: "MB", better: "less" as const, reach: 0.4 }] : []),
+    ...(plain
+      ? [{ key: "memory", title: "memory of the cluster under load", unit: "MB", better: "less" as const, reach: 0.4 }]
+      : []),
   ];
   return {
     id: `produce-all-${size}-${codec}-${partitions}`,
@@ -53,7 +64,8 @@ function toCase({ size, codec, partitions, reach, core }: Variant): Case {
       { key: "ackP99Ms", title: "acknowledged after, p99, at full rate", unit: "ms", better: "less" },
       ...derived,
     ],
-    run: (contestant, meter) => withTopic(contestant, "produce", partitions, () => meter(() => burst(contestant, "produce", size, { codec }))),
+    run: (contestant, meter) =>
+      withTopic(contestant, "produce", partitions, () => meter(() => burst(contestant, "produce", size, { codec }))),
   };
 }
 
@@ -70,13 +82,36 @@ const oneBroker: Case = {
     { key: "megabytesPerSecond", title: "throughput beside Apache", unit: "MB/s", better: "more" },
     { key: "cpu", title: "CPU of the broker for each GB", unit: "s/GB", better: "less", reach: 1 },
   ],
-  run: (contestant, meter) => withTopic(contestant, "produce", 12, () => meter(() => drive("produce", { bootstrap: contestant.bootstrap, topic: "produce", records: scaled(RECORDS_OF_1_GB), size: 1024, acks: "1", linger: 5 }))),
+  run: (contestant, meter) =>
+    withTopic(contestant, "produce", 12, () =>
+      meter(() =>
+        drive("produce", {
+          bootstrap: contestant.bootstrap,
+          topic: "produce",
+          records: scaled(RECORDS_OF_1_GB),
+          size: 1024,
+          acks: "1",
+          linger: 5,
+        }),
+      ),
+    ),
   references: {
     mock: async () => {
       const mock = await startDriver("mock", { topic: "produce", partitions: 12 });
       try {
         const bootstrap = String((await mock.told)["bootstrap"]);
-        return (await drive("produce", { bootstrap, topic: "produce", records: scaled(RECORDS_OF_1_GB), size: 1024, acks: "1", linger: 5 }))["megabytesPerSecond"] ?? Number.NaN;
+        return (
+          (
+            await drive("produce", {
+              bootstrap,
+              topic: "produce",
+              records: scaled(RECORDS_OF_1_GB),
+              size: 1024,
+              acks: "1",
+              linger: 5,
+            })
+          )["megabytesPerSecond"] ?? Number.NaN
+        );
       } finally {
         await mock.stop();
       }

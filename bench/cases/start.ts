@@ -55,4 +55,3 @@ export const startCase: Case = {
 function nowUs(): number {
   return Number(process.hrtime.bigint() / 1000n);
 }
-

@@ -28,9 +28,21 @@ function inFlight(op: "create" | "set" | "get", reach: number): Case {
     figures: [
       { key: "operationsPerSecond", title: "rate", unit: "/s", better: "more", reach },
       { key: "p99Ms", title: "p99", unit: "ms", better: "less" },
-      ...(op === "create" ? [{ key: "memory", title: "memory of the ensemble under the load", unit: "MB", better: "less" as const }] : []),
+      ...(op === "create"
+        ? [{ key: "memory", title: "memory of the ensemble under the load", unit: "MB", better: "less" as const }]
+        : []),
     ],
-    run: (contestant, meter) => meter(() => drive("zookeeper", { connect: contestant.members.join(","), op, root: root(), inflight: 300, connections: 3, count: scaled(OPERATIONS) })),
+    run: (contestant, meter) =>
+      meter(() =>
+        drive("zookeeper", {
+          connect: contestant.members.join(","),
+          op,
+          root: root(),
+          inflight: 300,
+          connections: 3,
+          count: scaled(OPERATIONS),
+        }),
+      ),
   };
 }
 
@@ -48,7 +60,16 @@ const serial: Case = {
   ],
   run: async (contestant, meter) => {
     const leader = contestant.members[await leaderOf(contestant)] ?? "";
-    const measured = await meter(() => drive("zookeeper", { connect: leader, op: "create", root: root(), inflight: 1, connections: 1, count: scaled(SERIAL) }));
+    const measured = await meter(() =>
+      drive("zookeeper", {
+        connect: leader,
+        op: "create",
+        root: root(),
+        inflight: 1,
+        connections: 1,
+        count: scaled(SERIAL),
+      }),
+    );
     return { ...measured, after: memoryMegabytes(contestant.roots) };
   },
 };
@@ -64,7 +85,12 @@ const failover: Case = {
   run: async (contestant): Promise<Measured> => {
     const leader = await leaderOf(contestant);
     const followers = contestant.members.filter((_, index) => index !== leader);
-    const driver = await startDriver("zookeeper", { connect: followers.join(","), op: "gap", root: root(), seconds: GAP_SECONDS });
+    const driver = await startDriver("zookeeper", {
+      connect: followers.join(","),
+      op: "gap",
+      root: root(),
+      seconds: GAP_SECONDS,
+    });
     try {
       await driver.ready;
       await new Promise((resolve) => setTimeout(resolve, KILL_AFTER_MS));
@@ -84,4 +110,10 @@ async function leaderOf(contestant: Contestant): Promise<number> {
   return leader;
 }
 
-export const zookeeperCases: readonly Case[] = [inFlight("create", 2), inFlight("set", 2), inFlight("get", 3), serial, failover];
+export const zookeeperCases: readonly Case[] = [
+  inFlight("create", 2),
+  inFlight("set", 2),
+  inFlight("get", 3),
+  serial,
+  failover,
+];

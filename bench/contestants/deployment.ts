@@ -8,7 +8,16 @@ import { eventually, freePort, run, ServerProcess } from "../../test/support/pro
 import { packageRoot } from "../../test/support/package-root.ts";
 import { modes } from "../members.ts";
 import { isRunning, processTree } from "../processes.ts";
-import { brokerSettings, jvmOptions, memberSettings, nodesOf, properties, sessionSettings, type Settings, type Topology } from "../settings.ts";
+import {
+  brokerSettings,
+  jvmOptions,
+  memberSettings,
+  nodesOf,
+  properties,
+  sessionSettings,
+  type Settings,
+  type Topology,
+} from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
 
 /** Of what a cluster writes; on the disk that it is to be measured on. */
@@ -32,7 +41,9 @@ export async function stopAll(): Promise<void> {
 /** What an earlier run that was killed has left, and how to be rid of it; undefined where there is nothing. */
 export function leftBehind(): string | undefined {
   const directories = readdirSync(WORKPLACE).filter((name) => /^bench-(odradek|apache|kraft)-/.test(name));
-  return directories.length === 0 ? undefined : `an earlier benchmark was killed, or another one runs: ${directories.join(", ")} in ${WORKPLACE}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft)-'; rm -r ${WORKPLACE}/bench-{odradek,apache,kraft}-*`;
+  return directories.length === 0
+    ? undefined
+    : `an earlier benchmark was killed, or another one runs: ${directories.join(", ")} in ${WORKPLACE}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft)-'; rm -r ${WORKPLACE}/bench-{odradek,apache,kraft}-*`;
 }
 
 interface Command {
@@ -59,11 +70,20 @@ interface NodePorts {
 const host = realHost({ logLevel: "silent" });
 
 /** Ours: `odradek up` for brokers, Kafka's script for members alone. `settings` are more lines of a broker's server.properties. */
-export async function planOdradek(topology: Topology, settings: (index: number) => Settings = () => ({})): Promise<Contestant> {
+export async function planOdradek(
+  topology: Topology,
+  settings: (index: number) => Settings = () => ({}),
+): Promise<Contestant> {
   const { directory, ports } = await layOut("odradek", topology, settings);
   writeFileSync(join(directory, "odradek.json"), `${JSON.stringify({ version: 1, nodes: ports.length })}\n`);
-  const members = ports.map((_, index) => ({ program: join(packageRoot, "bin/zookeeper-server-start.sh"), args: [memberFile(directory, index)] }));
-  const brokers = ports.map((_, index) => ({ program: join(packageRoot, "bin/kafka-server-start.sh"), args: [brokerFile(directory, index)] }));
+  const members = ports.map((_, index) => ({
+    program: join(packageRoot, "bin/zookeeper-server-start.sh"),
+    args: [memberFile(directory, index)],
+  }));
+  const brokers = ports.map((_, index) => ({
+    program: join(packageRoot, "bin/kafka-server-start.sh"),
+    args: [brokerFile(directory, index)],
+  }));
   const up = { program: join(packageRoot, "bin/odradek"), args: ["up", "--json", "--dir", directory] };
   const commands = { three: [up], one: [up], five: [up], ensemble: members, apart: [...members, ...brokers] };
   return new Deployment({ name: "odradek", topology, directory, ports, commands: commands[topology] });
@@ -72,10 +92,21 @@ export async function planOdradek(topology: Topology, settings: (index: number) 
 /** Apache's: a JVM for each member, one for each broker. */
 export async function planApache(topology: Topology, classPath: string): Promise<Contestant> {
   const { directory, ports } = await layOut("apache", topology);
-  const jvm = (kind: keyof typeof jvmOptions, main: string, file: string): Command => ({ program: "java", args: [...jvmOptions[kind], "-Dzookeeper.jmx.log4j.disable=true", "-cp", classPath, main, file] });
-  const members = ports.map((_, index) => jvm("member", "org.apache.zookeeper.server.quorum.QuorumPeerMain", memberFile(directory, index)));
+  const jvm = (kind: keyof typeof jvmOptions, main: string, file: string): Command => ({
+    program: "java",
+    args: [...jvmOptions[kind], "-Dzookeeper.jmx.log4j.disable=true", "-cp", classPath, main, file],
+  });
+  const members = ports.map((_, index) =>
+    jvm("member", "org.apache.zookeeper.server.quorum.QuorumPeerMain", memberFile(directory, index)),
+  );
   const brokers = ports.map((_, index) => jvm("broker", "kafka.Kafka", brokerFile(directory, index)));
-  return new Deployment({ name: "apache", topology, directory, ports, commands: topology === "ensemble" ? members : [...members, ...brokers] });
+  return new Deployment({
+    name: "apache",
+    topology,
+    directory,
+    ports,
+    commands: topology === "ensemble" ? members : [...members, ...brokers],
+  });
 }
 
 /** The newest Kafka's: a JVM for each node, which is broker and controller. Its directories are formatted, as it wants them. */
@@ -89,17 +120,24 @@ export async function planKraft(topology: Topology, classPath: string): Promise<
       properties({
         "process.roles": "broker,controller",
         "node.id": index + 1,
-        "listeners": `PLAINTEXT://127.0.0.1:${kafka},CONTROLLER://127.0.0.1:${quorum}`,
+        listeners: `PLAINTEXT://127.0.0.1:${kafka},CONTROLLER://127.0.0.1:${quorum}`,
         "controller.listener.names": "CONTROLLER",
         "controller.quorum.voters": voters,
         "log.dirs": join(nodeDirectory(directory, index), "logs"),
         ...brokerSettings(topology),
       }),
     );
-    const { code, stdout, stderr } = await run("java", ["-Xmx256m", "-cp", classPath, "kafka.tools.StorageTool", "format", "-t", KRAFT_CLUSTER_ID, "-c", file], { timeoutMs: 60_000 });
+    const { code, stdout, stderr } = await run(
+      "java",
+      ["-Xmx256m", "-cp", classPath, "kafka.tools.StorageTool", "format", "-t", KRAFT_CLUSTER_ID, "-c", file],
+      { timeoutMs: 60_000 },
+    );
     if (code !== 0) throw new Error(`kafka-storage format failed:\n${stdout}${stderr}`);
   }
-  const commands = ports.map((_, index) => ({ program: "java", args: [...jvmOptions.broker, "-cp", classPath, "kafka.Kafka", brokerFile(directory, index)] }));
+  const commands = ports.map((_, index) => ({
+    program: "java",
+    args: [...jvmOptions.broker, "-cp", classPath, "kafka.Kafka", brokerFile(directory, index)],
+  }));
   return new Deployment({ name: "kraft", topology, directory, ports, commands });
 }
 
@@ -119,20 +157,53 @@ function brokerFile(directory: string, index: number): string {
 }
 
 /** The same directories and files for every contestant. */
-async function layOut(name: ContestantName, topology: Topology, settings: (index: number) => Settings = () => ({})): Promise<{ directory: string; ports: NodePorts[] }> {
+async function layOut(
+  name: ContestantName,
+  topology: Topology,
+  settings: (index: number) => Settings = () => ({}),
+): Promise<{ directory: string; ports: NodePorts[] }> {
   const directory = mkdtempSync(join(WORKPLACE, `bench-${name}-${topology}-`));
   const ports: NodePorts[] = [];
-  for (let index = 0; index < nodesOf(topology); index++) ports.push({ kafka: await freePort(), zookeeper: await freePort(), quorum: await freePort(), election: await freePort() });
-  const ensemble = ports.length === 1 ? {} : Object.fromEntries(ports.map(({ quorum, election }, index) => [`server.${index + 1}`, `127.0.0.1:${quorum}:${election}`]));
+  for (let index = 0; index < nodesOf(topology); index++)
+    ports.push({
+      kafka: await freePort(),
+      zookeeper: await freePort(),
+      quorum: await freePort(),
+      election: await freePort(),
+    });
+  const ensemble =
+    ports.length === 1
+      ? {}
+      : Object.fromEntries(
+          ports.map(({ quorum, election }, index) => [`server.${index + 1}`, `127.0.0.1:${quorum}:${election}`]),
+        );
   for (const [index, { kafka, zookeeper }] of ports.entries()) {
     const node = nodeDirectory(directory, index);
     for (const part of ["config", ...DATA]) mkdirSync(join(node, part), { recursive: true });
     writeFileSync(join(node, "zookeeper/myid"), `${index + 1}\n`);
-    writeFileSync(memberFile(directory, index), properties({ dataDir: join(node, "zookeeper"), dataLogDir: join(node, "log/zookeeper"), clientPort: zookeeper, clientPortAddress: "127.0.0.1", ...memberSettings, ...ensemble }));
+    writeFileSync(
+      memberFile(directory, index),
+      properties({
+        dataDir: join(node, "zookeeper"),
+        dataLogDir: join(node, "log/zookeeper"),
+        clientPort: zookeeper,
+        clientPortAddress: "127.0.0.1",
+        ...memberSettings,
+        ...ensemble,
+      }),
+    );
     const connect = ports.map((each) => `127.0.0.1:${each.zookeeper}`).join(",");
     writeFileSync(
       brokerFile(directory, index),
-      properties({ "broker.id": index + 1, "listeners": `PLAINTEXT://127.0.0.1:${kafka}`, "log.dirs": join(node, "logs"), "zookeeper.connect": connect, ...sessionSettings, ...brokerSettings(topology), ...settings(index) }),
+      properties({
+        "broker.id": index + 1,
+        listeners: `PLAINTEXT://127.0.0.1:${kafka}`,
+        "log.dirs": join(node, "logs"),
+        "zookeeper.connect": connect,
+        ...sessionSettings,
+        ...brokerSettings(topology),
+        ...settings(index),
+      }),
     );
   }
   return { directory, ports };
@@ -167,7 +238,9 @@ class Deployment implements Contestant {
   }
 
   get roots(): readonly number[] {
-    return this.#processes.flatMap((each) => (each?.running === true && each.child.pid !== undefined ? [each.child.pid] : []));
+    return this.#processes.flatMap((each) =>
+      each?.running === true && each.child.pid !== undefined ? [each.child.pid] : [],
+    );
   }
 
   get running(): boolean {
@@ -179,7 +252,13 @@ class Deployment implements Contestant {
   }
 
   get #kafka(): KafkaClient {
-    this.#client ??= new KafkaClient({ host, bootstrap: this.#plan.ports.map(({ kafka }) => ({ host: "127.0.0.1", port: kafka })), clientId: "bench", requestTimeoutMs: TOPIC_MS_MAX + 10_000, random: host.random });
+    this.#client ??= new KafkaClient({
+      host,
+      bootstrap: this.#plan.ports.map(({ kafka }) => ({ host: "127.0.0.1", port: kafka })),
+      clientId: "bench",
+      requestTimeoutMs: TOPIC_MS_MAX + 10_000,
+      random: host.random,
+    });
     return this.#client;
   }
 
@@ -200,7 +279,8 @@ class Deployment implements Contestant {
       `${this.name} (${this.topology}) serves`,
       async () => {
         const ended = this.#processes.find((each) => each?.running === false);
-        if (ended !== undefined) throw new Error(`${this.name} (${this.topology}): a process has ended:\n${ended.output.slice(-4000)}`);
+        if (ended !== undefined)
+          throw new Error(`${this.name} (${this.topology}): a process has ended:\n${ended.output.slice(-4000)}`);
         if (this.topology === "ensemble") return oneLeads(await modes(this.members));
         const metadata = await this.#kafka.metadata([]).catch(() => undefined);
         return metadata !== undefined && metadata.brokers.length === brokers && metadata.controllerId >= 0;
@@ -213,7 +293,10 @@ class Deployment implements Contestant {
   async stop(): Promise<void> {
     await this.#disconnect();
     const nodes = this.#plan.ports.length;
-    const groups = this.#plan.commands.length === 2 * nodes ? [this.#processes.slice(nodes), this.#processes.slice(0, nodes)] : [this.#processes];
+    const groups =
+      this.#plan.commands.length === 2 * nodes
+        ? [this.#processes.slice(nodes), this.#processes.slice(0, nodes)]
+        : [this.#processes];
     for (const group of groups) await Promise.all(group.map((each) => stopWithin(each, STOP_MS_MAX[this.name])));
     this.#processes = [];
     launched.delete(this);
@@ -231,7 +314,8 @@ class Deployment implements Contestant {
 
   brokerProcess(id: number): number {
     const { ports, commands } = this.#plan;
-    if (commands.length !== 2 * ports.length || id < 1 || id > ports.length) throw new RangeError(`${this.name} (${this.topology}) has no process for broker ${id} alone`);
+    if (commands.length !== 2 * ports.length || id < 1 || id > ports.length)
+      throw new RangeError(`${this.name} (${this.topology}) has no process for broker ${id} alone`);
     return ports.length + id - 1;
   }
 

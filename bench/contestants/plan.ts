@@ -8,6 +8,9 @@ export async function plan(name: ContestantName, topology: Topology): Promise<Co
   if (name === "odradek") return planOdradek(topology);
   const version = versions[name];
   const classPath = await apacheKafkaClassPath(version);
-  if (classPath === undefined) throw new Error(`Apache Kafka ${version} can't be had: apt-get install -y default-jre-headless maven, and a way to Maven Central`);
+  if (classPath === undefined)
+    throw new Error(
+      `Apache Kafka ${version} can't be had: apt-get install -y default-jre-headless maven, and a way to Maven Central`,
+    );
   return name === "apache" ? planApache(topology, classPath) : planKraft(topology, classPath);
 }

@@ -4,7 +4,16 @@ import process from "node:process";
 import { packageRoot } from "../../test/support/package-root.ts";
 import { run } from "../../test/support/processes.ts";
 
-export type Driver = "produce" | "consume" | "latency" | "group" | "usable" | "mock" | "connections" | "zookeeper" | "touch";
+export type Driver =
+  | "produce"
+  | "consume"
+  | "latency"
+  | "group"
+  | "usable"
+  | "mock"
+  | "connections"
+  | "zookeeper"
+  | "touch";
 
 const SOURCES = join(packageRoot, "bench/drivers");
 const BUILT = join(packageRoot, ".cache/bench-drivers");
@@ -20,7 +29,12 @@ const NEEDED: readonly (readonly [path: string, aptPackage: string])[] = [
 
 /** The line that brings what this machine lacks; undefined where it lacks nothing. */
 export function whatIsMissing(): string | undefined {
-  const onPath = (path: string): boolean => existsSync(path) || (path.startsWith("/usr/bin/") && (process.env["PATH"] ?? "").split(":").some((directory) => existsSync(join(directory, path.slice("/usr/bin/".length)))));
+  const onPath = (path: string): boolean =>
+    existsSync(path) ||
+    (path.startsWith("/usr/bin/") &&
+      (process.env["PATH"] ?? "")
+        .split(":")
+        .some((directory) => existsSync(join(directory, path.slice("/usr/bin/".length)))));
   const packages = NEEDED.filter(([path]) => !onPath(path)).map(([, aptPackage]) => aptPackage);
   return packages.length === 0 ? undefined : `apt-get install -y ${packages.join(" ")}`;
 }
@@ -33,7 +47,11 @@ export async function built(driver: Driver): Promise<string> {
   if (existsSync(program) && statSync(program).mtimeMs > newest) return program;
   mkdirSync(BUILT, { recursive: true });
   const library = driver === "zookeeper" ? "-lzookeeper_st" : "-lrdkafka";
-  const { code, stderr } = await run("gcc", ["-O2", "-Wall", "-Wextra", "-o", program, join(SOURCES, `${driver}.c`), library, "-lpthread"], { timeoutMs: 120_000 });
+  const { code, stderr } = await run(
+    "gcc",
+    ["-O2", "-Wall", "-Wextra", "-o", program, join(SOURCES, `${driver}.c`), library, "-lpthread"],
+    { timeoutMs: 120_000 },
+  );
   if (code !== 0) throw new Error(`gcc can't build ${driver}.c:\n${stderr}`);
   return program;
 }

@@ -15,11 +15,18 @@ const WARM_UPS = 5;
 const GROUPS = 9;
 const LIMIT_MS = 60_000;
 
-const given = new Map(process.argv.slice(2).map((argument) => [argument.slice(0, argument.indexOf("=")), argument.slice(argument.indexOf("=") + 1)]));
+const given = new Map(
+  process.argv
+    .slice(2)
+    .map((argument) => [argument.slice(0, argument.indexOf("=")), argument.slice(argument.indexOf("=") + 1)]),
+);
 const [bootstrap, topic, group] = [given.get("bootstrap") ?? "", given.get("topic") ?? "", given.get("group") ?? ""];
 const [count, partitions] = [Number(given.get("members")), Number(given.get("partitions"))];
 const host = realHost({ logLevel: "silent" });
-const brokers = bootstrap.split(",").map((address) => ({ host: address.slice(0, address.lastIndexOf(":")), port: Number(address.slice(address.lastIndexOf(":") + 1)) }));
+const brokers = bootstrap.split(",").map((address) => ({
+  host: address.slice(0, address.lastIndexOf(":")),
+  port: Number(address.slice(address.lastIndexOf(":") + 1)),
+}));
 
 class Member {
   readonly #client: KafkaClient;
@@ -30,8 +37,19 @@ class Member {
   #wake: () => void = () => undefined;
 
   constructor(index: number, groupId: string) {
-    this.#client = new KafkaClient({ host, bootstrap: brokers, clientId: `bench-${index}`, requestTimeoutMs: LIMIT_MS, random: host.random });
-    this.#member = new GroupMember(this.#client, { groupId, topics: [topic], sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000 });
+    this.#client = new KafkaClient({
+      host,
+      bootstrap: brokers,
+      clientId: `bench-${index}`,
+      requestTimeoutMs: LIMIT_MS,
+      random: host.random,
+    });
+    this.#member = new GroupMember(this.#client, {
+      groupId,
+      topics: [topic],
+      sessionTimeoutMs: 10_000,
+      rebalanceTimeoutMs: 10_000,
+    });
   }
 
   get assignment(): Assignment | undefined {
@@ -87,8 +105,16 @@ async function settled(members: readonly Member[], beganMs: number): Promise<num
     const assignments = members.flatMap(({ assignment }) => (assignment === undefined ? [] : [assignment]));
     const shared = assignments.reduce((sum, { partitions: own }) => sum + own.length, 0);
     const nowMs = performance.now();
-    if (assignments.length === members.length && new Set(assignments.map(({ generation }) => generation)).size === 1 && shared === partitions) return nowMs - beganMs;
-    if (nowMs - beganMs > LIMIT_MS) throw new Error(`after ${LIMIT_MS} ms ${assignments.length} of ${members.length} members have ${shared} of ${partitions} partitions`);
+    if (
+      assignments.length === members.length &&
+      new Set(assignments.map(({ generation }) => generation)).size === 1 &&
+      shared === partitions
+    )
+      return nowMs - beganMs;
+    if (nowMs - beganMs > LIMIT_MS)
+      throw new Error(
+        `after ${LIMIT_MS} ms ${assignments.length} of ${members.length} members have ${shared} of ${partitions} partitions`,
+      );
     await new Promise((resolve) => setTimeout(resolve, 1));
   }
 }
@@ -111,5 +137,10 @@ async function once(groupId: string): Promise<{ readonly joinMs: number; readonl
 for (let each = 0; each < WARM_UPS; each++) await once(`${group}-warm-up-${each}`);
 const all: { readonly joinMs: number; readonly leaveMs: number }[] = [];
 for (let each = 0; each < GROUPS; each++) all.push(await once(`${group}-${each}`));
-console.log(JSON.stringify({ joinMs: spread(all.map((each) => each.joinMs)).median, leaveMs: spread(all.map((each) => each.leaveMs)).median }));
+console.log(
+  JSON.stringify({
+    joinMs: spread(all.map((each) => each.joinMs)).median,
+    leaveMs: spread(all.map((each) => each.leaveMs)).median,
+  }),
+);
 process.exit(0);

@@ -25,7 +25,11 @@ const DRIVER_MS_MAX = 300_000;
 
 export async function startDriver(driver: Driver, given: Arguments): Promise<Running> {
   const program = await built(driver);
-  return startProgram(program, Object.entries(given).map(([key, value]) => `${key}=${value}`), { name: driver });
+  return startProgram(
+    program,
+    Object.entries(given).map(([key, value]) => `${key}=${value}`),
+    { name: driver },
+  );
 }
 
 export async function drive(driver: Driver, given: Arguments): Promise<Printed> {
@@ -35,7 +39,9 @@ export async function drive(driver: Driver, given: Arguments): Promise<Printed> 
 /** Of our own, in a process of its own: where other people's clients would wait by themselves. */
 export async function driveOurs(program: "rebalance", given: Arguments): Promise<Printed> {
   const args = Object.entries(given).map(([key, value]) => `${key}=${value}`);
-  return startProgram(process.execPath, [join(packageRoot, `dist/bench/drivers/${program}.js`), ...args], { name: program }).result;
+  return startProgram(process.execPath, [join(packageRoot, `dist/bench/drivers/${program}.js`), ...args], {
+    name: program,
+  }).result;
 }
 
 /** A program that ends with 0 and has printed a line of JSON by then. */
@@ -54,10 +60,21 @@ export function startProgram(command: string, args: readonly string[], { name }:
   const timer = setTimeout(() => server.child.kill("SIGKILL"), DRIVER_MS_MAX);
   const result = server.ended().then((code) => {
     clearTimeout(timer);
-    if (code !== 0 || printed === undefined) throw new Error(`${name} ${args.join(" ")} ended with ${code ?? "a signal"}: ${server.output.split("\n").filter((line) => line !== "ready").slice(-6).join("\n")}`);
+    if (code !== 0 || printed === undefined)
+      throw new Error(
+        `${name} ${args.join(" ")} ended with ${code ?? "a signal"}: ${server.output
+          .split("\n")
+          .filter((line) => line !== "ready")
+          .slice(-6)
+          .join("\n")}`,
+      );
     return printed;
   });
-  const running = { ready: Promise.race([ready, result.then(() => undefined)]), told: Promise.race([told, result]), result };
+  const running = {
+    ready: Promise.race([ready, result.then(() => undefined)]),
+    told: Promise.race([told, result]),
+    result,
+  };
   // Whoever waits for one of these hears of a failure there; whoever waits for none has stopped it.
   for (const promise of Object.values(running)) promise.catch(() => undefined);
   return { ...running, stop: async () => void (await server.stop("SIGKILL")) };

@@ -28,24 +28,78 @@ const KB = 1024;
 const LOG_BYTES_MAX = 512 * KB * KB;
 
 function batchOf(records: number, bytes: number): Buffer {
-  return buildBatch(Array.from({ length: records }, () => ({ key: null, value: Buffer.alloc(bytes, "x"), timestamp: 1 })));
+  return buildBatch(
+    Array.from({ length: records }, () => ({ key: null, value: Buffer.alloc(bytes, "x"), timestamp: 1 })),
+  );
 }
 
 function addMessages(bench: Bench): void {
   const records = [batchOf(16, KB)];
   const partitions = Array.from({ length: PARTITIONS }, (_, index) => index);
-  const produced = produce.request.encode({ transactionalId: null, acks: -1, timeoutMs: 30_000, topicData: [{ name: "topic", partitionData: partitions.map((index) => ({ index, records })) }] }, PRODUCE_VERSION);
-  const acknowledged = { responses: [{ name: "topic", partitionResponses: partitions.map((index) => ({ index, errorCode: 0, baseOffset: 1_000_000, logStartOffset: 0 })) }] };
+  const produced = produce.request.encode(
+    {
+      transactionalId: null,
+      acks: -1,
+      timeoutMs: 30_000,
+      topicData: [{ name: "topic", partitionData: partitions.map((index) => ({ index, records })) }],
+    },
+    PRODUCE_VERSION,
+  );
+  const acknowledged = {
+    responses: [
+      {
+        name: "topic",
+        partitionResponses: partitions.map((index) => ({
+          index,
+          errorCode: 0,
+          baseOffset: 1_000_000,
+          logStartOffset: 0,
+        })),
+      },
+    ],
+  };
   const asked = fetch.request.encode(
-    { maxWaitMs: 500, minBytes: 1, topics: [{ topic: "topic", partitions: partitions.map((partition) => ({ partition, fetchOffset: 1_000_000, partitionMaxBytes: KB * KB })) }], forgottenTopicsData: [] },
+    {
+      maxWaitMs: 500,
+      minBytes: 1,
+      topics: [
+        {
+          topic: "topic",
+          partitions: partitions.map((partition) => ({
+            partition,
+            fetchOffset: 1_000_000,
+            partitionMaxBytes: KB * KB,
+          })),
+        },
+      ],
+      forgottenTopicsData: [],
+    },
     FETCH_VERSION,
   );
-  const answer = { responses: [{ topic: "topic", partitions: partitions.map((partitionIndex) => ({ partitionIndex, errorCode: 0, highWatermark: 1_000_000, records })) }] };
+  const answer = {
+    responses: [
+      {
+        topic: "topic",
+        partitions: partitions.map((partitionIndex) => ({
+          partitionIndex,
+          errorCode: 0,
+          highWatermark: 1_000_000,
+          records,
+        })),
+      },
+    ],
+  };
   bench
-    .add(`decode a produce request, ${PARTITIONS} partitions of 16 KB`, () => void produce.request.decode(produced, PRODUCE_VERSION))
+    .add(
+      `decode a produce request, ${PARTITIONS} partitions of 16 KB`,
+      () => void produce.request.decode(produced, PRODUCE_VERSION),
+    )
     .add(`encode its response`, () => void produce.response.encode(acknowledged, PRODUCE_VERSION))
     .add(`decode a fetch request, ${PARTITIONS} partitions`, () => void fetch.request.decode(asked, FETCH_VERSION))
-    .add(`encode its response, 16 KB each, copied to one buffer`, () => void fetch.response.encode(answer, FETCH_VERSION));
+    .add(
+      `encode its response, 16 KB each, copied to one buffer`,
+      () => void fetch.response.encode(answer, FETCH_VERSION),
+    );
 }
 
 function addChecksums(bench: Bench): void {
@@ -88,7 +142,14 @@ function addAppends(bench: Bench): { end(): void } {
     onIoError: (_logDirectory: string, error: Error) => host.fail(error),
   };
   let logs = 0;
-  const newLog = (): ReturnType<typeof createLog> => createLog(context, { topic: "t", partition: logs, logDirectory: directory, name: `t-${logs++}`, config: defaultLogConfig });
+  const newLog = (): ReturnType<typeof createLog> =>
+    createLog(context, {
+      topic: "t",
+      partition: logs,
+      logDirectory: directory,
+      name: `t-${logs++}`,
+      config: defaultLogConfig,
+    });
   for (const bytes of [KB, 16 * KB]) {
     const batch = batchOf(1, bytes);
     let log = newLog();

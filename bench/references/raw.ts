@@ -5,7 +5,11 @@ import { startProgram } from "../drivers/run.ts";
 
 /** What Node alone does with the same bytes, in processes of its own. MB/s. */
 async function raw(what: "append" | "socket", bytes: number): Promise<number> {
-  const { result } = startProgram(process.execPath, [join(packageRoot, "dist/bench/references/raw-process.js"), what, String(bytes)], { name: `raw ${what}` });
+  const { result } = startProgram(
+    process.execPath,
+    [join(packageRoot, "dist/bench/references/raw-process.js"), what, String(bytes)],
+    { name: `raw ${what}` },
+  );
   return (await result)["megabytesPerSecond"] ?? Number.NaN;
 }
 

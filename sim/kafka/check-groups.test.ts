@@ -13,7 +13,16 @@ class History {
 
   #asked(code: number | undefined, owned = true) {
     const begun = this.#place++;
-    return { group: "g", version: 9, broker: 1, begun, ended: code === undefined ? Infinity : this.#place++, owned, epoch: 1, code };
+    return {
+      group: "g",
+      version: 9,
+      broker: 1,
+      begun,
+      ended: code === undefined ? Infinity : this.#place++,
+      owned,
+      epoch: 1,
+      code,
+    };
   }
 
   #add<S extends Seen>(seen: S): S {
@@ -22,16 +31,48 @@ class History {
   }
 
   join(memberId: string, generation: number, leader: string, more: Partial<JoinSeen> = {}): JoinSeen {
-    return this.#add({ kind: "join", ...this.#asked(more.code ?? NONE), memberId: "", instanceId: null, given: { memberId, generation, leader, protocol: "range" }, ...more });
+    return this.#add({
+      kind: "join",
+      ...this.#asked(more.code ?? NONE),
+      memberId: "",
+      instanceId: null,
+      given: { memberId, generation, leader, protocol: "range" },
+      ...more,
+    });
   }
 
-  sync(memberId: string, generation: number, assigned: readonly string[], shared?: Readonly<Record<string, readonly string[]>>, more: Partial<SyncSeen> = {}): SyncSeen {
+  sync(
+    memberId: string,
+    generation: number,
+    assigned: readonly string[],
+    shared?: Readonly<Record<string, readonly string[]>>,
+    more: Partial<SyncSeen> = {},
+  ): SyncSeen {
     const code = "code" in more ? more.code : NONE;
-    return this.#add({ kind: "sync", ...this.#asked(code), memberId, instanceId: null, generation, shared: shared && new Map(Object.entries(shared)), assigned, ...more, code });
+    return this.#add({
+      kind: "sync",
+      ...this.#asked(code),
+      memberId,
+      instanceId: null,
+      generation,
+      shared: shared && new Map(Object.entries(shared)),
+      assigned,
+      ...more,
+      code,
+    });
   }
 
   commit(memberId: string, generation: number, codes: readonly number[], more: Partial<CommitSeen> = {}): CommitSeen {
-    return this.#add({ kind: "commit", ...this.#asked(codes[0]), memberId, instanceId: null, generation, offsets: [], codes, ...more });
+    return this.#add({
+      kind: "commit",
+      ...this.#asked(codes[0]),
+      memberId,
+      instanceId: null,
+      generation,
+      offsets: [],
+      codes,
+      ...more,
+    });
   }
 
   heartbeat(memberId: string, generation: number, code: number, more: Partial<HeartbeatSeen> = {}): HeartbeatSeen {
@@ -83,12 +124,14 @@ describe("a generation", () => {
   });
 
   test("with two leaders, or two protocols, among those who have an assignment", () => {
-    const tell = (leader: string, protocol: string) => (h: History): void => {
-      h.join("a", 1, "a");
-      h.join("b", 1, "a", { given: { memberId: "b", generation: 1, leader, protocol } });
-      h.sync("a", 1, [], { a: [], b: [] });
-      h.sync("b", 1, []);
-    };
+    const tell =
+      (leader: string, protocol: string) =>
+      (h: History): void => {
+        h.join("a", 1, "a");
+        h.join("b", 1, "a", { given: { memberId: "b", generation: 1, leader, protocol } });
+        h.sync("a", 1, [], { a: [], b: [] });
+        h.sync("b", 1, []);
+      };
     expect(rule(tell("b", "range"))).toBe("members of a generation agree on its protocol and leader");
     expect(rule(tell("a", "roundrobin"))).toBe("members of a generation agree on its protocol and leader");
     expect(rule(tell("a", "range"))).toBeUndefined();
@@ -176,11 +219,13 @@ describe("an earlier generation", () => {
   });
 
   test("is greeted by its coordinator; one of before may still do so", () => {
-    const tell = (owned: boolean) => (h: History): void => {
-      twoMembers(h);
-      h.sync("b", 2, [], { b: [] });
-      h.heartbeat("a", 1, NONE, { owned });
-    };
+    const tell =
+      (owned: boolean) =>
+      (h: History): void => {
+        twoMembers(h);
+        h.sync("b", 2, [], { b: [] });
+        h.heartbeat("a", 1, NONE, { owned });
+      };
     expect(rule(tell(true))).toBe("a member of an earlier generation is told to join");
     expect(rule(tell(false))).toBeUndefined();
   });
@@ -191,19 +236,27 @@ describe("ids", () => {
     const required = { code: MEMBER_ID_REQUIRED };
     const told = (more: Partial<JoinSeen>) => rule((h) => h.join("a", -1, "", { ...required, ...more }));
     expect(told({})).toBeUndefined();
-    for (const wrong of [{ instanceId: "i" }, { version: 3 }, { memberId: "a" }, { given: { memberId: "", generation: -1, leader: "", protocol: "" } }]) expect(told(wrong), `told to ${JSON.stringify(wrong)}`).toBe("who is told to come back with an id");
+    for (const wrong of [
+      { instanceId: "i" },
+      { version: 3 },
+      { memberId: "a" },
+      { given: { memberId: "", generation: -1, leader: "", protocol: "" } },
+    ])
+      expect(told(wrong), `told to ${JSON.stringify(wrong)}`).toBe("who is told to come back with an id");
   });
 
   test("a static member that was replaced and is taken for what it was", () => {
     const instance = { instanceId: "i" };
-    const tell = (after: (h: History) => void) => (h: History): void => {
-      h.join("one", 1, "one", instance);
-      h.sync("one", 1, [], { one: [] }, instance);
-      h.heartbeat("one", 1, NONE, instance);
-      h.join("two", 1, "one", instance);
-      h.sync("two", 1, [], undefined, instance);
-      after(h);
-    };
+    const tell =
+      (after: (h: History) => void) =>
+      (h: History): void => {
+        h.join("one", 1, "one", instance);
+        h.sync("one", 1, [], { one: [] }, instance);
+        h.heartbeat("one", 1, NONE, instance);
+        h.join("two", 1, "one", instance);
+        h.sync("two", 1, [], undefined, instance);
+        after(h);
+      };
     const rule2 = (after: (h: History) => void) => rule(tell(after), false);
     expect(rule2((h) => h.heartbeat("one", 1, FENCED_INSTANCE_ID, instance))).toBeUndefined();
     expect(rule2((h) => h.heartbeat("two", 1, NONE, instance))).toBeUndefined();

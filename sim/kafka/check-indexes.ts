@@ -17,8 +17,14 @@ const TIME_ENTRY_BYTES = 12;
 export function checkIndexes(files: StoredFiles): void {
   for (const name of partitionDirectories(files).filter((one) => !one.endsWith("-delete"))) {
     for (const baseOffset of segmentsIn(files, name)) {
-      const pathOf = (kind: "log" | "index" | "timeindex"): string => `${LOG_DIRECTORY}/${name}/${segmentFileName(baseOffset, kind)}`;
-      const check = (kind: "index" | "timeindex", entryBytes: number, possible: readonly string[], last?: string): void => {
+      const pathOf = (kind: "log" | "index" | "timeindex"): string =>
+        `${LOG_DIRECTORY}/${name}/${segmentFileName(baseOffset, kind)}`;
+      const check = (
+        kind: "index" | "timeindex",
+        entryBytes: number,
+        possible: readonly string[],
+        last?: string,
+      ): void => {
         const complaint = complaintOf(files.read(pathOf(kind)), entryBytes, possible, last);
         if (complaint !== undefined) throw new Violation(RULE, `${pathOf(kind)} of ${files.name} ${complaint}`);
       };
@@ -30,11 +36,18 @@ export function checkIndexes(files: StoredFiles): void {
 }
 
 /** As hex, in their order. */
-function possibleEntries(log: Buffer, baseOffset: number): { readonly offsets: readonly string[]; readonly times: readonly string[] } {
+function possibleEntries(
+  log: Buffer,
+  baseOffset: number,
+): { readonly offsets: readonly string[]; readonly times: readonly string[] } {
   const offsets: string[] = [];
   const times: string[] = [];
   let greatest = NO_TIMESTAMP;
-  for (let at = 0, size = wholeBatchSize(log, at, log.length); size > 0; at += size, size = wholeBatchSize(log, at, log.length)) {
+  for (
+    let at = 0, size = wholeBatchSize(log, at, log.length);
+    size > 0;
+    at += size, size = wholeBatchSize(log, at, log.length)
+  ) {
     const offset = hex(batchLastOffset(log, at) - baseOffset, 4);
     if (at > 0) offsets.push(offset + hex(at, 4));
     if (batchMaxTimestamp(log, at) <= greatest) continue;
@@ -44,7 +57,12 @@ function possibleEntries(log: Buffer, baseOffset: number): { readonly offsets: r
   return { offsets, times };
 }
 
-function complaintOf(index: Buffer | undefined, entryBytes: number, possible: readonly string[], last: string | undefined): string | undefined {
+function complaintOf(
+  index: Buffer | undefined,
+  entryBytes: number,
+  possible: readonly string[],
+  last: string | undefined,
+): string | undefined {
   if (index === undefined) return "is missing";
   let passed = -1;
   for (let at = 0; at < index.length; at += entryBytes) {

@@ -12,18 +12,44 @@ class History {
 
   #asked(answer: number | "none") {
     const begun = this.#place++;
-    return { group: "g", version: 9, broker: 1, begun, ended: answer === "none" ? Infinity : this.#place++, owned: true, epoch: 1, code: answer === "none" ? undefined : answer };
+    return {
+      group: "g",
+      version: 9,
+      broker: 1,
+      begun,
+      ended: answer === "none" ? Infinity : this.#place++,
+      owned: true,
+      epoch: 1,
+      code: answer === "none" ? undefined : answer,
+    };
   }
 
   commit(number: number, answer: number | "none" = NONE, offset = number * 10): CommitSeen {
-    const one: CommitSeen = { kind: "commit", ...this.#asked(answer), memberId: "", instanceId: null, generation: -1, offsets: [{ name: "t-0", offset, number }], codes: answer === "none" ? [] : [answer] };
+    const one: CommitSeen = {
+      kind: "commit",
+      ...this.#asked(answer),
+      memberId: "",
+      instanceId: null,
+      generation: -1,
+      offsets: [{ name: "t-0", offset, number }],
+      codes: answer === "none" ? [] : [answer],
+    };
     this.seen.push(one);
     return one;
   }
 
   /** Undefined: nothing is committed. */
-  fetch(number: number | undefined, more: Partial<OffsetsSeen> = {}, offset = number === undefined ? -1 : number * 10): OffsetsSeen {
-    const one: OffsetsSeen = { kind: "offsets", ...this.#asked(NONE), found: [{ name: "t-0", offset, number: number ?? -1 }], ...more };
+  fetch(
+    number: number | undefined,
+    more: Partial<OffsetsSeen> = {},
+    offset = number === undefined ? -1 : number * 10,
+  ): OffsetsSeen {
+    const one: OffsetsSeen = {
+      kind: "offsets",
+      ...this.#asked(NONE),
+      found: [{ name: "t-0", offset, number: number ?? -1 }],
+      ...more,
+    };
     this.seen.push(one);
     return one;
   }
@@ -86,11 +112,13 @@ test("an older one, or none, is a loss", () => {
 });
 
 test("what was shown once stays as long as the coordinator's epoch, though it was never acknowledged", () => {
-  const tell = (owned: boolean, epoch: number) => (h: History): void => {
-    h.commit(1, "none");
-    h.fetch(1, { owned });
-    h.fetch(undefined, { epoch });
-  };
+  const tell =
+    (owned: boolean, epoch: number) =>
+    (h: History): void => {
+      h.commit(1, "none");
+      h.fetch(1, { owned });
+      h.fetch(undefined, { epoch });
+    };
   expect(rule(tell(true, 1))).toBe("what is committed stays");
   expect(rule(tell(true, 2))).toBeUndefined();
   expect(rule(tell(false, 1))).toBeUndefined();
@@ -131,7 +159,11 @@ test("what a broker says that coordinates no more is counted, not judged; but no
 });
 
 test("what was deleted may be gone: by name, with the whole group, or perhaps, where no answer came", () => {
-  for (const [names, code] of [[["t-0"], NONE], [null, NONE], [["t-0"], "none"]] as const) {
+  for (const [names, code] of [
+    [["t-0"], NONE],
+    [null, NONE],
+    [["t-0"], "none"],
+  ] as const) {
     expect(
       rule((h) => {
         h.commit(1);
@@ -140,7 +172,10 @@ test("what was deleted may be gone: by name, with the whole group, or perhaps, w
       }),
     ).toBeUndefined();
   }
-  for (const [names, code] of [[["t-1"], NONE], [["t-0"], ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC]] as const) {
+  for (const [names, code] of [
+    [["t-1"], NONE],
+    [["t-0"], ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC],
+  ] as const) {
     expect(
       rule((h) => {
         h.commit(1);
@@ -163,12 +198,17 @@ test("what is committed after a deletion stays", () => {
 });
 
 test("offsets that may expire, or whose topic may go, may be none, but not older ones", () => {
-  for (const rules of [{ ...STRICT, mayExpire: () => true }, { ...STRICT, mayGo: () => true }]) {
-    const tell = (found: number | undefined) => (h: History): void => {
-      h.commit(1);
-      h.commit(2);
-      h.fetch(found);
-    };
+  for (const rules of [
+    { ...STRICT, mayExpire: () => true },
+    { ...STRICT, mayGo: () => true },
+  ]) {
+    const tell =
+      (found: number | undefined) =>
+      (h: History): void => {
+        h.commit(1);
+        h.commit(2);
+        h.fetch(found);
+      };
     expect(rule(tell(undefined), rules)).toBeUndefined();
     expect(rule(tell(1), rules)).toBe("what is committed stays");
   }

@@ -34,13 +34,20 @@ interface Known {
  * loads and shows all that its log has; what is not committed there may be lost with the next election. A commit that was
  * never answered may take effect late, as what waits behind a partition of the network arrives when that is healed. Answers of brokers that coordinate the group no more are counted, not judged.
  */
-export function checkOffsets(seen: readonly Seen[], { mayExpire, mayGo }: OffsetRules): { readonly judged: number; readonly outdated: number } {
+export function checkOffsets(
+  seen: readonly Seen[],
+  { mayExpire, mayGo }: OffsetRules,
+): { readonly judged: number; readonly outdated: number } {
   const groups = new Map<string, Map<string, Known>>();
   const deletions = new Map<string, DeletionSeen[]>();
   const knownOf = (group: string, name: string): Known => {
     const partitions = groups.get(group) ?? new Map<string, Known>();
     groups.set(group, partitions);
-    const known = partitions.get(name) ?? { sent: new Map<number, number>(), unanswered: new Set<number>(), floors: [] };
+    const known = partitions.get(name) ?? {
+      sent: new Map<number, number>(),
+      unanswered: new Set<number>(),
+      floors: [],
+    };
     partitions.set(name, known);
     return known;
   };
@@ -58,7 +65,9 @@ export function checkOffsets(seen: readonly Seen[], { mayExpire, mayGo }: Offset
       before.push(one);
     }
   }
-  const fetches = seen.filter((one): one is OffsetsSeen => one.kind === "offsets" && one.code === ErrorCode.NONE).toSorted((a, b) => a.ended - b.ended);
+  const fetches = seen
+    .filter((one): one is OffsetsSeen => one.kind === "offsets" && one.code === ErrorCode.NONE)
+    .toSorted((a, b) => a.ended - b.ended);
   const counts = { judged: 0, outdated: 0 };
   for (const fetch of fetches) {
     for (const found of fetch.found) {
@@ -71,9 +80,14 @@ export function checkOffsets(seen: readonly Seen[], { mayExpire, mayGo }: Offset
       counts.judged += 1;
       const lost = floorOf(known, fetch, found, deletions.get(fetch.group) ?? []);
       const excused = found.offset < 0 && (mayExpire(fetch.group) || mayGo(found.name));
-      if (lost !== undefined && !excused) throw new Violation("what is committed stays", `${fetch.group} has ${found.name} at ${found.offset} by commit ${found.number}, where ${lost.number} was known at ${lost.since}: ${JSON.stringify({ ...fetch, found: undefined })}`);
+      if (lost !== undefined && !excused)
+        throw new Violation(
+          "what is committed stays",
+          `${fetch.group} has ${found.name} at ${found.offset} by commit ${found.number}, where ${lost.number} was known at ${lost.since}: ${JSON.stringify({ ...fetch, found: undefined })}`,
+        );
       // Whoever asks the same one after this sees no older one.
-      if (found.offset >= 0) known.floors.push({ number: found.number, since: fetch.ended, begun: fetch.begun, epoch: fetch.epoch });
+      if (found.offset >= 0)
+        known.floors.push({ number: found.number, since: fetch.ended, begun: fetch.begun, epoch: fetch.epoch });
     }
   }
   return counts;
@@ -82,15 +96,34 @@ export function checkOffsets(seen: readonly Seen[], { mayExpire, mayGo }: Offset
 function checkSent({ group }: OffsetsSeen, { name, offset, number }: NumberedOffset, { sent }: Known): void {
   if (offset < 0) return;
   const was = sent.get(number);
-  if (was !== offset) throw new Violation("only what was committed is there", `${group} has ${name} at ${offset} by commit ${number}, which ${was === undefined ? "nobody sent" : `was ${was}`}`);
+  if (was !== offset)
+    throw new Violation(
+      "only what was committed is there",
+      `${group} has ${name} at ${offset} by commit ${number}, which ${was === undefined ? "nobody sent" : `was ${was}`}`,
+    );
 }
 
 /** The latest that the answer is older than, if there is one that nobody has deleted. */
-function floorOf({ floors, unanswered }: Known, fetch: OffsetsSeen, found: NumberedOffset, deletions: readonly DeletionSeen[]): Floor | undefined {
+function floorOf(
+  { floors, unanswered }: Known,
+  fetch: OffsetsSeen,
+  found: NumberedOffset,
+  deletions: readonly DeletionSeen[],
+): Floor | undefined {
   if (found.offset >= 0 && unanswered.has(found.number)) return undefined;
   const number = found.offset < 0 ? -Infinity : found.number;
   return floors.find((floor) => {
-    if (floor.since >= fetch.begun || floor.number <= number || (floor.epoch !== undefined && floor.epoch !== fetch.epoch)) return false;
-    return !deletions.some((deletion) => (deletion.names === null || deletion.names.includes(found.name)) && deletion.begun < fetch.ended && deletion.ended > floor.begun);
+    if (
+      floor.since >= fetch.begun ||
+      floor.number <= number ||
+      (floor.epoch !== undefined && floor.epoch !== fetch.epoch)
+    )
+      return false;
+    return !deletions.some(
+      (deletion) =>
+        (deletion.names === null || deletion.names.includes(found.name)) &&
+        deletion.begun < fetch.ended &&
+        deletion.ended > floor.begun,
+    );
   });
 }

@@ -61,7 +61,13 @@ export class ClusterClient {
   }
 
   /** Rejects with an operational error where the broker can't be reached or does not answer in time. */
-  async send<A extends Api>(broker: number, api: A, version: number, request: Input<A["request"]>, timeoutMs = this.#options.timeoutMs): Promise<Decoded<A["response"]>> {
+  async send<A extends Api>(
+    broker: number,
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+    timeoutMs = this.#options.timeoutMs,
+  ): Promise<Decoded<A["response"]>> {
     const connection = await this.#connect(broker);
     return connection.send(api, version, request, timeoutMs);
   }
@@ -81,7 +87,8 @@ export class ClusterClient {
   /** Asks a drawn broker. Where it does not answer, everything stays as it was known. */
   async refresh(topic: string): Promise<void> {
     const answer = await orUndefined(this.describe(this.anyBroker(), [topic]));
-    for (const { partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes } of answer?.topics[0]?.partitions ?? []) {
+    for (const { partitionIndex, leaderId, leaderEpoch, replicaNodes, isrNodes } of answer?.topics[0]?.partitions ??
+      []) {
       const name = partitionName(topic, partitionIndex);
       const known = this.#partitions.get(name);
       if (known !== undefined && known.leaderEpoch > leaderEpoch) continue;
@@ -112,7 +119,13 @@ export class ClusterClient {
     }
     const host = brokers[broker - 1];
     if (host === undefined) throw new OperationalError("ENOTFOUND", `there is no broker ${broker}`);
-    const connecting = BrokerConnection.connect(this.host, { host, port: BROKER_PORT, clientId: name, connectTimeoutMs: 1000, requestTimeoutMs: timeoutMs });
+    const connecting = BrokerConnection.connect(this.host, {
+      host,
+      port: BROKER_PORT,
+      clientId: name,
+      connectTimeoutMs: 1000,
+      requestTimeoutMs: timeoutMs,
+    });
     this.#connections.set(broker, connecting);
     return connecting;
   }

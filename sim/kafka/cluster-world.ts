@@ -89,13 +89,21 @@ export class ClusterWorld {
     this.#tap = tap;
     this.ensembleSize = shape.founders ?? shape.members;
     this.#memberInvariants = new MemberInvariants(this.ensembleSize);
-    const nodes = (prefix: string, count: number): SimNode[] => Array.from({ length: count }, (_, index) => world.addNode(`${prefix}${index + 1}`));
+    const nodes = (prefix: string, count: number): SimNode[] =>
+      Array.from({ length: count }, (_, index) => world.addNode(`${prefix}${index + 1}`));
     const machines = shape.whole === true ? nodes("node", shape.brokers) : undefined;
     this.members = machines ?? nodes("z", shape.members);
     this.brokers = machines ?? nodes("kafka", shape.brokers);
     this.clients = nodes("client", shape.clients);
     const logs = `${MEMBER_DATA}/version-2`;
-    this.histories = new Histories(this.members.map((node, index): MemberDisk => ({ id: index + 1, files: filesOfNode(node), logs, snapshots: logs })));
+    this.histories = new Histories(
+      this.members.map((node, index): MemberDisk => ({
+        id: index + 1,
+        files: filesOfNode(node),
+        logs,
+        snapshots: logs,
+      })),
+    );
     for (const node of this.members.slice(this.ensembleSize)) node.kill();
     for (const node of this.machines) if (node.up) this.#begin(node);
   }
@@ -157,7 +165,8 @@ export class ClusterWorld {
     await this.#stop(node, broker);
     await this.#memberOf.get(node)?.close();
     // The process may end meanwhile.
-    if (node.up && node.lives === life) this.#exit(node, () => this.#stopping.get(node)?.startsAgain === true && this.restart(node));
+    if (node.up && node.lives === life)
+      this.#exit(node, () => this.#stopping.get(node)?.startsAgain === true && this.restart(node));
   }
 
   /** All brokers stop at the same time; members that share their processes go on. */
@@ -182,7 +191,8 @@ export class ClusterWorld {
     await broker.stop();
     limit.cancel();
     const files = node.resources.files.filter((path) => path.startsWith(LOG_DIRECTORY));
-    if (!isOver() && files.length > 0) throw new Violation("a stop leaves nothing open", `${node.name} has the files [${files.join()}]`);
+    if (!isOver() && files.length > 0)
+      throw new Violation("a stop leaves nothing open", `${node.name} has the files [${files.join()}]`);
   }
 
   /** The process ends by itself, and has cleaned up before. */
@@ -190,10 +200,15 @@ export class ClusterWorld {
     const life = node.lives;
     const { files, listeners } = node.resources;
     // Connections of clients have been ended, and go when those answer, or with the process.
-    const left = [...this.world.net.ends].filter(({ machine, localPort }) => machine.name === node.name && localPort !== BROKER_PORT);
+    const left = [...this.world.net.ends].filter(
+      ({ machine, localPort }) => machine.name === node.name && localPort !== BROKER_PORT,
+    );
     // A member in the same process goes with it.
     if (!this.members.includes(node) && files.length + listeners + left.length > 0) {
-      throw new Violation("a stop leaves nothing open", `${node.name} has the files [${files.join()}], ${listeners} listeners and connections to [${left.map(({ peerMachine, remotePort }) => `${peerMachine.name}:${remotePort}`).join()}]`);
+      throw new Violation(
+        "a stop leaves nothing open",
+        `${node.name} has the files [${files.join()}], ${listeners} listeners and connections to [${left.map(({ peerMachine, remotePort }) => `${peerMachine.name}:${remotePort}`).join()}]`,
+      );
     }
     // In a turn of the world's own: the node must not end in its own midst.
     this.world.after(0, () => {
@@ -262,17 +277,31 @@ export class ClusterWorld {
     const { host } = node;
     const { shape, histories } = this;
     const id = this.members.indexOf(node) + 1;
-    const ensemble = shape.members === 1 ? [] : this.members.slice(0, this.ensembleSize).map((member, index) => `server.${index + 1}=${member.name}:${QUORUM_PORT}:3888`);
+    const ensemble =
+      shape.members === 1
+        ? []
+        : this.members
+            .slice(0, this.ensembleSize)
+            .map((member, index) => `server.${index + 1}=${member.name}:${QUORUM_PORT}:3888`);
     const lines = [...shape.memberSettings, `dataDir=${MEMBER_DATA}`, `clientPort=${CLIENT_PORT}`, ...ensemble];
-    const files = { main: parseProperties(lines.join("\n"), "zoo.cfg"), origin: "zoo.cfg", myId: shape.members === 1 ? undefined : String(id), dynamic: undefined };
+    const files = {
+      main: parseProperties(lines.join("\n"), "zoo.cfg"),
+      origin: "zoo.cfg",
+      myId: shape.members === 1 ? undefined : String(id),
+      dynamic: undefined,
+    };
     const { config } = readMemberConfig(files);
-    const tapped = tapQuorum(host, { id, quorumPort: QUORUM_PORT }, {
-      epoch: () => (this.quorumLeader = node),
-      sync: (begin) => {
-        this.onSync(begin);
-        if (begin.kind === "snap") histories.snapshotSent(begin.leader, begin.learner, begin.zxid);
+    const tapped = tapQuorum(
+      host,
+      { id, quorumPort: QUORUM_PORT },
+      {
+        epoch: () => (this.quorumLeader = node),
+        sync: (begin) => {
+          this.onSync(begin);
+          if (begin.kind === "snap") histories.snapshotSent(begin.leader, begin.learner, begin.zxid);
+        },
       },
-    });
+    );
     // A life that ends while it starts never settles; one that can't start says so by failing.
     const started = shape.members === 1 ? StandaloneMember.start(host, config) : QuorumMember.start(tapped, config);
     const keep = (member: QuorumMember | StandaloneMember): void => {
@@ -301,7 +330,12 @@ export class ClusterWorld {
     const log = overheard(host.log, (message, fields) => this.onLine({ broker: id, message, fields: fields ?? {} }));
     const tapped = this.#tap?.wrap(host, `${node.name}/${life}`) ?? host;
     const heard: Host = { ...tapped, log };
-    Broker.start({ host: heard, config, layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() }, tailBytesMax: TAILS_BYTES_MAX[id % TAILS_BYTES_MAX.length] })
+    Broker.start({
+      host: heard,
+      config,
+      layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
+      tailBytesMax: TAILS_BYTES_MAX[id % TAILS_BYTES_MAX.length],
+    })
       .then(
         (broker) => this.#running.set(node, { life, broker }),
         (error: unknown) => this.#startFailed(node, error),
@@ -314,7 +348,9 @@ export class ClusterWorld {
 function isDiskError(error: unknown): boolean {
   const code = errorCode(error);
   if (code === "EIO" || code === "ENOSPC" || code === "ERR_NO_LOG_DIRECTORY") return true;
-  return error instanceof AggregateError ? error.errors.every(isDiskError) : error instanceof Error && error.cause !== undefined && isDiskError(error.cause);
+  return error instanceof AggregateError
+    ? error.errors.every(isDiskError)
+    : error instanceof Error && error.cause !== undefined && isDiskError(error.cause);
 }
 
 function overheard(log: Logger, hear: (message: string, fields: LogFields | undefined) => void): Logger {
@@ -324,5 +360,11 @@ function overheard(log: Logger, hear: (message: string, fields: LogFields | unde
       hear(message, fields);
       log[level](message, fields);
     };
-  return { debug: (message, fields) => log.debug(message, fields), info: at("info"), warn: at("warn"), error: at("error"), child: (component) => overheard(log.child(component), hear) };
+  return {
+    debug: (message, fields) => log.debug(message, fields),
+    info: at("info"),
+    warn: at("warn"),
+    error: at("error"),
+    child: (component) => overheard(log.child(component), hear),
+  };
 }

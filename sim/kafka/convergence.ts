@@ -8,7 +8,16 @@ import { checkIndexes } from "./check-indexes.ts";
 import type { FinalLog } from "./check-records.ts";
 import { orUndefined, type ClusterClient, type ClusterMetadata } from "./client.ts";
 import { LOG_DIRECTORY, type ClusterWorld } from "./cluster-world.ts";
-import { checkEqual, endOf, epochEndsOf, exchangeUnderWay, isCompacted, partitionDirectories, recordsOf, storedLogs } from "./stored-logs.ts";
+import {
+  checkEqual,
+  endOf,
+  epochEndsOf,
+  exchangeUnderWay,
+  isCompacted,
+  partitionDirectories,
+  recordsOf,
+  storedLogs,
+} from "./stored-logs.ts";
 import { readZnodes, type ZnodeHistory } from "./znode-history.ts";
 
 /** All that has to be over once nothing is wrong any more is over by then. */
@@ -45,11 +54,17 @@ export class Convergence {
   }
 
   /** Waits, where it has to say in the end what it waited for. */
-  async within(rule: string, promise: Promise<unknown>, waitsFor: () => string, withinMs = CONVERGE_MS_MAX): Promise<void> {
+  async within(
+    rule: string,
+    promise: Promise<unknown>,
+    waitsFor: () => string,
+    withinMs = CONVERGE_MS_MAX,
+  ): Promise<void> {
     try {
       await this.#options.cluster.world.settle(promise, withinMs);
     } catch (error) {
-      if (errorCode(error) === "ETIMEDOUT") throw new Violation(rule, `not within ${withinMs} ms: ${waitsFor()}\n${(error as Error).message}`);
+      if (errorCode(error) === "ETIMEDOUT")
+        throw new Violation(rule, `not within ${withinMs} ms: ${waitsFor()}\n${(error as Error).message}`);
       throw error;
     }
   }
@@ -66,7 +81,9 @@ export class Convergence {
   /** Every broker says the same: all replicas are in sync, the preferred ones lead. */
   async agreed({ preferred }: { readonly preferred: boolean }): Promise<void> {
     const { cluster } = this.#options;
-    await this.#allSay("the cluster comes together", cluster.brokerIds, (answer, id) => complaintOf(answer, id, cluster.brokers.length, preferred));
+    await this.#allSay("the cluster comes together", cluster.brokerIds, (answer, id) =>
+      complaintOf(answer, id, cluster.brokers.length, preferred),
+    );
   }
 
   /**
@@ -78,26 +95,51 @@ export class Convergence {
     let waitForIt: readonly string[] = [];
     const complain = (answer: ClusterMetadata, id: number): string | undefined => {
       if (answer.brokers.some(({ nodeId }) => nodeId === broker)) return `broker ${id} still knows broker ${broker}`;
-      waitForIt = answer.topics.flatMap(({ name, partitions }) => partitions.filter(({ isrNodes }) => isrNodes.join() === String(broker)).map(({ partitionIndex }) => partitionName(name ?? "", partitionIndex)));
+      waitForIt = answer.topics.flatMap(({ name, partitions }) =>
+        partitions
+          .filter(({ isrNodes }) => isrNodes.join() === String(broker))
+          .map(({ partitionIndex }) => partitionName(name ?? "", partitionIndex)),
+      );
       // A topic that is being deleted waits for the lost one to come back, and has no leaders.
       const partitions = this.running.flatMap((one) => one.partitions).filter(({ topic }) => topics.includes(topic));
-      const without = new Set(partitions.filter(({ isLeader, inSync }) => isLeader && !inSync.includes(broker)).map(({ topic, partition }) => partitionName(topic, partition)));
-      return partitions.map(({ topic, partition }) => partitionName(topic, partition)).find((name) => !without.has(name) && !waitForIt.includes(name));
+      const without = new Set(
+        partitions
+          .filter(({ isLeader, inSync }) => isLeader && !inSync.includes(broker))
+          .map(({ topic, partition }) => partitionName(topic, partition)),
+      );
+      return partitions
+        .map(({ topic, partition }) => partitionName(topic, partition))
+        .find((name) => !without.has(name) && !waitForIt.includes(name));
     };
-    await this.#allSay("the cluster goes on without a broker that is lost", cluster.brokerIds.filter((id) => id !== broker), complain);
+    await this.#allSay(
+      "the cluster goes on without a broker that is lost",
+      cluster.brokerIds.filter((id) => id !== broker),
+      complain,
+    );
     return waitForIt.length === 0;
   }
 
   /** Waits until these brokers answer, name one controller, and `complain` has nothing to say of what each says of `topics` (null: of all). */
-  async #allSay(rule: string, ids: readonly number[], complain: (answer: ClusterMetadata, id: number) => string | undefined, topics: readonly string[] | null = this.#options.topics): Promise<void> {
+  async #allSay(
+    rule: string,
+    ids: readonly number[],
+    complain: (answer: ClusterMetadata, id: number) => string | undefined,
+    topics: readonly string[] | null = this.#options.topics,
+  ): Promise<void> {
     const { client } = this.#options;
     let waitsFor = "an answer";
     const wait = async (): Promise<void> => {
       for (;;) {
-        const answers = await Promise.all(ids.map(async (id) => ({ id, answer: await orUndefined(client.describe(id, topics)) })));
-        const complaints = answers.map(({ id, answer }) => (answer === undefined ? `broker ${id} does not answer` : complain(answer, id)));
+        const answers = await Promise.all(
+          ids.map(async (id) => ({ id, answer: await orUndefined(client.describe(id, topics)) })),
+        );
+        const complaints = answers.map(({ id, answer }) =>
+          answer === undefined ? `broker ${id} does not answer` : complain(answer, id),
+        );
         const controllers = new Set(answers.map(({ answer }) => answer?.controllerId));
-        const complaint = complaints.find((one) => one !== undefined) ?? (controllers.size === 1 ? undefined : `the controller is ${[...controllers].join(" or ")}`);
+        const complaint =
+          complaints.find((one) => one !== undefined) ??
+          (controllers.size === 1 ? undefined : `the controller is ${[...controllers].join(" or ")}`);
         if (complaint === undefined) return;
         waitsFor = complaint;
         await client.pause(250);
@@ -130,11 +172,16 @@ export class Convergence {
       for (const { topic, partition, log } of partitions) {
         if (!topics.includes(topic)) return `broker ${id} still has ${partitionName(topic, partition)}`;
         const leader = this.leaderOf(topic, partition).log;
-        const [ours, theirs] = [log, leader].map(({ endOffset, highWatermark, writtenOffset }) => `${endOffset} ${highWatermark} ${writtenOffset}`);
-        if (ours !== theirs || log.highWatermark !== log.endOffset) return `broker ${id} has ${partitionName(topic, partition)} at ${ours}, and its leader at ${theirs}`;
+        const [ours, theirs] = [log, leader].map(
+          ({ endOffset, highWatermark, writtenOffset }) => `${endOffset} ${highWatermark} ${writtenOffset}`,
+        );
+        if (ours !== theirs || log.highWatermark !== log.endOffset)
+          return `broker ${id} has ${partitionName(topic, partition)} at ${ours}, and its leader at ${theirs}`;
       }
       const files = filesOfNode(cluster.node(id));
-      const passing = partitionDirectories(files).find((name) => name.endsWith("-delete") || !topics.some((topic) => name.startsWith(`${topic}-`)));
+      const passing = partitionDirectories(files).find(
+        (name) => name.endsWith("-delete") || !topics.some((topic) => name.startsWith(`${topic}-`)),
+      );
       if (passing !== undefined) return `broker ${id} still has the directory ${passing}`;
       const exchanged = exchangeUnderWay(files);
       if (exchanged !== undefined) return `broker ${id} exchanges segments of ${exchanged}`;
@@ -145,14 +192,24 @@ export class Convergence {
   /** All that ZooKeeper was ever told of the topics, checked. */
   znodes(): ZnodeHistory {
     const { cluster, topics, mayBeUnclean } = this.#options;
-    const znodes = readZnodes(must(cluster.histories.all().get(1), "history"), { chroot: cluster.shape.chroot, mayBeUnclean });
-    for (const topic of znodes.topics.keys()) if (!topics.includes(topic)) throw new Violation("what is deleted goes", `ZooKeeper still has ${topic}`);
+    const znodes = readZnodes(must(cluster.histories.all().get(1), "history"), {
+      chroot: cluster.shape.chroot,
+      mayBeUnclean,
+    });
+    for (const topic of znodes.topics.keys())
+      if (!topics.includes(topic)) throw new Violation("what is deleted goes", `ZooKeeper still has ${topic}`);
     return znodes;
   }
 
   /** Where each replica's log starts, by broker and partition. */
   starts(): ReadonlyMap<string, number> {
-    return new Map(this.running.flatMap(({ id, partitions }) => partitions.map(({ topic, partition, log }) => [`${id} ${partitionName(topic, partition)}`, log.startOffset] as const)));
+    return new Map(
+      this.running.flatMap(({ id, partitions }) =>
+        partitions.map(
+          ({ topic, partition, log }) => [`${id} ${partitionName(topic, partition)}`, log.startOffset] as const,
+        ),
+      ),
+    );
   }
 
   /** Holds all replicas' bytes against each other, but those of compacted topics; what each partition holds, as its leader has it. */
@@ -165,17 +222,27 @@ export class Convergence {
         const name = partitionName(topic, partition);
         if (isCompacted(name)) continue;
         const state = znodes.states.get(name);
-        if (state === undefined) throw new Violation("every partition gets a leader", `ZooKeeper has no state of ${name}`);
+        if (state === undefined)
+          throw new Violation("every partition gets a leader", `ZooKeeper has no state of ${name}`);
         const { leader, leaderEpoch } = state;
         const logOf = (id: number) => must(stored[id - 1]?.get(name), `${name} on broker ${id}`);
         // Retention begins 30 s after a broker's start: it may come between the look at the start and the look at the disk.
-        const startOf = (id: number): number => Math.max(must(starts.get(`${id} ${name}`), `start of ${name} on broker ${id}`), logOf(id).baseOffset);
+        const startOf = (id: number): number =>
+          Math.max(must(starts.get(`${id} ${name}`), `start of ${name} on broker ${id}`), logOf(id).baseOffset);
         checkEqual([leader, ...replicas.filter((id) => id !== leader)].map((id) => [logOf(id), startOf(id)]));
         const startOffset = startOf(leader);
         const records = recordsOf(logOf(leader));
         for (const offset of records.keys()) if (offset < startOffset) records.delete(offset);
         const epochEnds = epochEndsOf(logOf(leader)).set(leaderEpoch, Infinity);
-        finals.push({ topic, partition, name, startOffset, endOffset: Math.max(startOffset, endOf(logOf(leader))), records, epochEnds });
+        finals.push({
+          topic,
+          partition,
+          name,
+          startOffset,
+          endOffset: Math.max(startOffset, endOf(logOf(leader))),
+          records,
+          epochEnds,
+        });
       }
     }
     return finals;
@@ -186,20 +253,28 @@ export class Convergence {
     const { cluster } = this.#options;
     await cluster.stopBrokers(CONVERGE_MS_MAX);
     for (const node of cluster.brokers) {
-      if (node.disk.peek(`${LOG_DIRECTORY}/${CLEAN_SHUTDOWN_FILE}`) === undefined) throw new Violation("a stop is clean", `${node.name} has no ${CLEAN_SHUTDOWN_FILE}`);
+      if (node.disk.peek(`${LOG_DIRECTORY}/${CLEAN_SHUTDOWN_FILE}`) === undefined)
+        throw new Violation("a stop is clean", `${node.name} has no ${CLEAN_SHUTDOWN_FILE}`);
       checkIndexes(filesOfNode(node));
     }
   }
 }
 
 /** What is not as it is to be in the end. */
-export function complaintOf({ topics, brokers }: ClusterMetadata, id: number, count: number, preferred: boolean): string | undefined {
+export function complaintOf(
+  { topics, brokers }: ClusterMetadata,
+  id: number,
+  count: number,
+  preferred: boolean,
+): string | undefined {
   if (brokers.length !== count) return `broker ${id} knows ${brokers.length} brokers`;
   for (const { name, errorCode: error, partitions } of topics) {
     if (error !== 0) return `broker ${id} says ${error} of ${name}`;
     for (const { partitionIndex, leaderId, replicaNodes, isrNodes } of partitions) {
-      if (leaderId < 0 || (preferred && leaderId !== replicaNodes[0])) return `broker ${id} says that ${leaderId} leads ${name}-${partitionIndex} on ${replicaNodes.join()}`;
-      if (isrNodes.length !== replicaNodes.length) return `broker ${id} says that ${isrNodes.join()} of ${replicaNodes.join()} are in sync for ${name}-${partitionIndex}`;
+      if (leaderId < 0 || (preferred && leaderId !== replicaNodes[0]))
+        return `broker ${id} says that ${leaderId} leads ${name}-${partitionIndex} on ${replicaNodes.join()}`;
+      if (isrNodes.length !== replicaNodes.length)
+        return `broker ${id} says that ${isrNodes.join()} of ${replicaNodes.join()} are in sync for ${name}-${partitionIndex}`;
     }
   }
   return undefined;

@@ -13,7 +13,12 @@ export interface Draw {
   readonly retained: boolean;
   /** Brokers sync what they append before they acknowledge it, and lose power too. */
   readonly synced: boolean;
-  readonly producers: { readonly window: number; readonly pauseMsMax: number; readonly valueBytesMax: number; readonly largeBytes: number };
+  readonly producers: {
+    readonly window: number;
+    readonly pauseMsMax: number;
+    readonly valueBytesMax: number;
+    readonly largeBytes: number;
+  };
   readonly readers: { readonly maxWaitMs: number; readonly maxBytes: number };
   readonly churnPauseMsMax: number;
   readonly kinds: readonly FaultKind[];
@@ -31,7 +36,11 @@ export function draw(seed: string): Draw {
   const unclean = shape.chance(1, 2);
   const retained = shape.chance(1, 3);
   const synced = shape.chance(1, 4);
-  const racks = shape.pick([[undefined, undefined, undefined], ["a", "b", "c"], ["a", "a", "b"]] as const);
+  const racks = shape.pick([
+    [undefined, undefined, undefined],
+    ["a", "b", "c"],
+    ["a", "a", "b"],
+  ] as const);
   const brokerSettings = [
     `zookeeper.session.timeout.ms=${shape.pick([2000, 4000, 6000, BROKER_SESSION_MS_MAX])}`,
     `replica.lag.time.max.ms=${shape.pick([1500, 1500, 2500, 4000, 10_000])}`,
@@ -61,7 +70,9 @@ export function draw(seed: string): Draw {
   const unevenClocks = machines.chance(1, 3);
   const slowDisks = machines.chance(1, 4);
   const trouble = root.fork("trouble");
-  const kinds = FAULT_KINDS.filter((kind) => trouble.chance(3, 5) || kind === "kill").filter((kind) => (unevenClocks || kind !== "clock") && (synced || !SYNCED_KINDS.has(kind)));
+  const kinds = FAULT_KINDS.filter((kind) => trouble.chance(3, 5) || kind === "kill").filter(
+    (kind) => (unevenClocks || kind !== "clock") && (synced || !SYNCED_KINDS.has(kind)),
+  );
   const untilMs = trouble.pick([13_000, 17_000, 21_000]);
   return {
     shape: {
@@ -69,7 +80,15 @@ export function draw(seed: string): Draw {
       brokers: 3,
       clients: 2,
       chroot: shape.pick(["", "/kafka"]),
-      memberSettings: [`tickTime=${tickMs}`, "maxSessionTimeout=20000", "initLimit=20", "syncLimit=4", "snapCount=200", "preAllocSize=64", "maxClientCnxns=0"],
+      memberSettings: [
+        `tickTime=${tickMs}`,
+        "maxSessionTimeout=20000",
+        "initLimit=20",
+        "syncLimit=4",
+        "snapCount=200",
+        "preAllocSize=64",
+        "maxClientCnxns=0",
+      ],
       brokerSettings,
       racks,
     },
@@ -78,16 +97,41 @@ export function draw(seed: string): Draw {
       clockSkewMsMax: unevenClocks ? 3_600_000 : 0,
       clockDriftPpmMax: unevenClocks ? 500 : 0,
       timerLateMsMax: machines.pick([0, 0, 20]),
-      net: { latencyMs: machines.pick([[0.1, 1], [0.1, 1], [0.5, 10]] as const), resetsPerMillion: machines.pick([0, 0, 100]) },
-      disk: { latencyMs: slowDisks ? [0.5, 15] : [0.02, 0.2], syncMs: machines.pick([[0.1, 2], [1, 15]] as const) },
+      net: {
+        latencyMs: machines.pick([
+          [0.1, 1],
+          [0.1, 1],
+          [0.5, 10],
+        ] as const),
+        resetsPerMillion: machines.pick([0, 0, 100]),
+      },
+      disk: {
+        latencyMs: slowDisks ? [0.5, 15] : [0.02, 0.2],
+        syncMs: machines.pick([
+          [0.1, 2],
+          [1, 15],
+        ] as const),
+      },
     },
     unclean,
     retained,
     synced,
-    producers: { window: shape.pick([1, 3, 5]), pauseMsMax: shape.pick([40, 120, 300]), valueBytesMax: 250, largeBytes: segmentBytes > 100_000 ? shape.pick([0, 70_000, 100_000]) : 0 },
+    producers: {
+      window: shape.pick([1, 3, 5]),
+      pauseMsMax: shape.pick([40, 120, 300]),
+      valueBytesMax: 250,
+      largeBytes: segmentBytes > 100_000 ? shape.pick([0, 70_000, 100_000]) : 0,
+    },
     readers: { maxWaitMs: shape.pick([100, 500, 500, 500]), maxBytes: shape.pick([300, 10_000, 200_000]) },
     churnPauseMsMax: shape.pick([200, 2000]),
     kinds,
-    plan: drawPlan(root.fork("plan"), { kinds, lengths: LENGTHS, targets: TARGETS, fromMs: FAULTS_FROM_MS, untilMs, pauseMsMax: trouble.pick([600, 1500, 4000]) }),
+    plan: drawPlan(root.fork("plan"), {
+      kinds,
+      lengths: LENGTHS,
+      targets: TARGETS,
+      fromMs: FAULTS_FROM_MS,
+      untilMs,
+      pauseMsMax: trouble.pick([600, 1500, 4000]),
+    }),
   };
 }

@@ -8,7 +8,30 @@ import { rotClosedSegment } from "./rot.ts";
 /** Which brokers a fault falls on; drawn numbers choose among them when its time comes. */
 export type Target = "any" | "controller" | "leader" | "coordinator" | "two" | "all";
 
-export const FAULT_KINDS = ["kill", "power", "bounce", "stop", "rolling", "ambush", "member", "pause", "isolate", "pair", "zookeeper", "clients", "clog", "reset", "halfOpen", "slowDisk", "fullDisk", "badDisk", "failedSync", "rot", "slowNet", "clock"] as const;
+export const FAULT_KINDS = [
+  "kill",
+  "power",
+  "bounce",
+  "stop",
+  "rolling",
+  "ambush",
+  "member",
+  "pause",
+  "isolate",
+  "pair",
+  "zookeeper",
+  "clients",
+  "clog",
+  "reset",
+  "halfOpen",
+  "slowDisk",
+  "fullDisk",
+  "badDisk",
+  "failedSync",
+  "rot",
+  "slowNet",
+  "clock",
+] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
 /** Those that need brokers that sync before they acknowledge. */
@@ -46,9 +69,32 @@ export const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
 };
 
 /** At what a broker may be killed in the midst of: what it says when it begins, or has just done. */
-const AMBUSHES = ["truncated", "ISR shrinks", "ISR expands", "ISRs altered", "broker shuts down", "elected as the controller", "ready as the controller", "topic deletion starts", "new partitions", "segments deleted", "stopping", "fenced by its leader"] as const;
+const AMBUSHES = [
+  "truncated",
+  "ISR shrinks",
+  "ISR expands",
+  "ISRs altered",
+  "broker shuts down",
+  "elected as the controller",
+  "ready as the controller",
+  "topic deletion starts",
+  "new partitions",
+  "segments deleted",
+  "stopping",
+  "fenced by its leader",
+] as const;
 
-export const TARGETS: readonly Target[] = ["any", "any", "any", "controller", "controller", "leader", "leader", "two", "all"];
+export const TARGETS: readonly Target[] = [
+  "any",
+  "any",
+  "any",
+  "controller",
+  "controller",
+  "leader",
+  "leader",
+  "two",
+  "all",
+];
 
 export interface Scene {
   readonly cluster: ClusterWorld;
@@ -222,7 +268,10 @@ export class BrokerTrouble extends Trouble {
         return world.net.resetConnections(victim, must(nodes[die(0, nodes.length)], "node")) > 0;
       }
       case "halfOpen": {
-        const [one, other] = [victim, must([...brokers, ...members, ...clients][die(0, brokers.length + members.length + clients.length)], "node")];
+        const [one, other] = [
+          victim,
+          must([...brokers, ...members, ...clients][die(0, brokers.length + members.length + clients.length)], "node"),
+        ];
         return (die(1, 2) === 0 ? world.net.halfOpen(one, other) : world.net.halfOpen(other, one)) > 0;
       }
       case "slowDisk":
@@ -244,7 +293,10 @@ export class BrokerTrouble extends Trouble {
         }
         return true;
       case "rot": {
-        const restore = scene.rots === undefined || this.#restorers.has(victim) ? undefined : rotClosedSegment(victim, scene.rots, die(0, 1_000_000));
+        const restore =
+          scene.rots === undefined || this.#restorers.has(victim)
+            ? undefined
+            : rotClosedSegment(victim, scene.rots, die(0, 1_000_000));
         if (restore === undefined) return false;
         cluster.rotten.add(victim);
         this.#restorers.set(victim, restore);

@@ -24,7 +24,15 @@ const TOMBSTONES_STAY_MS = 86_400_000;
 export const SHARED_TOPIC = "shared";
 export const PASSING_TOPIC = "passing";
 
-export const GROUP_TARGETS: readonly Target[] = ["any", "controller", "coordinator", "coordinator", "coordinator", "two", "all"];
+export const GROUP_TARGETS: readonly Target[] = [
+  "any",
+  "controller",
+  "coordinator",
+  "coordinator",
+  "coordinator",
+  "two",
+  "all",
+];
 
 export function drawGroups(seed: string): GroupDraw {
   const base = draw(seed);
@@ -72,7 +80,14 @@ export function drawGroups(seed: string): GroupDraw {
     producers: { window: 1, pauseMsMax: 400, valueBytesMax: 60, largeBytes: 0 },
     synced: base.synced,
     kinds,
-    plan: drawPlan(root.fork("groups' plan"), { kinds, lengths: LENGTHS, fromMs: FAULTS_FROM_MS, untilMs, pauseMsMax: trouble.pick([800, 1300, 2000]), targets: GROUP_TARGETS }),
+    plan: drawPlan(root.fork("groups' plan"), {
+      kinds,
+      lengths: LENGTHS,
+      fromMs: FAULTS_FROM_MS,
+      untilMs,
+      pauseMsMax: trouble.pick([800, 1300, 2000]),
+      targets: GROUP_TARGETS,
+    }),
     offsetsPartitions,
     segmentBytes,
     crews,

@@ -40,7 +40,9 @@ interface AskedByMember extends Asked {
 
 export interface JoinSeen extends AskedByMember {
   readonly kind: "join";
-  given: { readonly memberId: string; readonly generation: number; readonly protocol: string; readonly leader: string } | undefined;
+  given:
+    | { readonly memberId: string; readonly generation: number; readonly protocol: string; readonly leader: string }
+    | undefined;
 }
 
 export interface SyncSeen extends AskedByMember {
@@ -123,7 +125,8 @@ export class GroupHistory {
       seen.code = code;
       seen.ended = this.#place++;
       seen.epoch = now?.epoch;
-      seen.owned = owner?.loaded === true && now?.epoch === owner.epoch && owner.broker === broker && now.broker === broker;
+      seen.owned =
+        owner?.loaded === true && now?.epoch === owner.epoch && owner.broker === broker && now.broker === broker;
       const name = `${seen.kind} ${code}`;
       this.answers.set(name, (this.answers.get(name) ?? 0) + 1);
     };
@@ -131,74 +134,196 @@ export class GroupHistory {
 
   /** Whether nobody was told that this commit of a group and partition, by their names, was stored. */
   isUnknown(groupAndPartition: string, number: number): boolean {
-    return this.seen.some((one) => one.kind === "commit" && one.offsets.some((offset, index) => offset.number === number && `${one.group} ${offset.name}` === groupAndPartition && one.codes[index] !== ErrorCode.NONE));
+    return this.seen.some(
+      (one) =>
+        one.kind === "commit" &&
+        one.offsets.some(
+          (offset, index) =>
+            offset.number === number &&
+            `${one.group} ${offset.name}` === groupAndPartition &&
+            one.codes[index] !== ErrorCode.NONE,
+        ),
+    );
   }
 
   /** The question, and what reads the answer into it and gives the worst error code. */
-  #describe(api: Api, version: number, asked: unknown, broker: number): readonly [Seen, (answer: unknown) => number] | undefined {
-    const common = (group: string): Asked => ({ group, version, broker, begun: this.#place++, ended: Infinity, owned: false, epoch: undefined, code: undefined });
+  #describe(
+    api: Api,
+    version: number,
+    asked: unknown,
+    broker: number,
+  ): readonly [Seen, (answer: unknown) => number] | undefined {
+    const common = (group: string): Asked => ({
+      group,
+      version,
+      broker,
+      begun: this.#place++,
+      ended: Infinity,
+      owned: false,
+      epoch: undefined,
+      code: undefined,
+    });
     switch (api.key) {
       case joinGroup.key: {
         const { groupId, memberId, groupInstanceId } = asked as Input<typeof joinGroup.request>;
-        const seen: JoinSeen = { kind: "join", ...common(groupId), memberId, instanceId: groupInstanceId ?? null, given: undefined };
-        return [seen, (answer) => {
-          const { errorCode, memberId: given, generationId: generation, protocolName, leader } = answer as Decoded<typeof joinGroup.response>;
-          seen.given = { memberId: given, generation, protocol: protocolName ?? "", leader };
-          return errorCode;
-        }];
+        const seen: JoinSeen = {
+          kind: "join",
+          ...common(groupId),
+          memberId,
+          instanceId: groupInstanceId ?? null,
+          given: undefined,
+        };
+        return [
+          seen,
+          (answer) => {
+            const {
+              errorCode,
+              memberId: given,
+              generationId: generation,
+              protocolName,
+              leader,
+            } = answer as Decoded<typeof joinGroup.response>;
+            seen.given = { memberId: given, generation, protocol: protocolName ?? "", leader };
+            return errorCode;
+          },
+        ];
       }
       case syncGroup.key: {
-        const { groupId, memberId, groupInstanceId, generationId: generation, assignments } = asked as Input<typeof syncGroup.request>;
-        const shared = assignments.length === 0 ? undefined : new Map(assignments.map(({ memberId: to, assignment }) => [to, partitionsIn(assignment)]));
-        const seen: SyncSeen = { kind: "sync", ...common(groupId), memberId, instanceId: groupInstanceId ?? null, generation, shared, assigned: undefined };
-        return [seen, (answer) => {
-          const { errorCode, assignment } = answer as Decoded<typeof syncGroup.response>;
-          seen.assigned = partitionsIn(assignment);
-          return errorCode;
-        }];
+        const {
+          groupId,
+          memberId,
+          groupInstanceId,
+          generationId: generation,
+          assignments,
+        } = asked as Input<typeof syncGroup.request>;
+        const shared =
+          assignments.length === 0
+            ? undefined
+            : new Map(assignments.map(({ memberId: to, assignment }) => [to, partitionsIn(assignment)]));
+        const seen: SyncSeen = {
+          kind: "sync",
+          ...common(groupId),
+          memberId,
+          instanceId: groupInstanceId ?? null,
+          generation,
+          shared,
+          assigned: undefined,
+        };
+        return [
+          seen,
+          (answer) => {
+            const { errorCode, assignment } = answer as Decoded<typeof syncGroup.response>;
+            seen.assigned = partitionsIn(assignment);
+            return errorCode;
+          },
+        ];
       }
       case heartbeat.key: {
-        const { groupId, memberId, groupInstanceId, generationId: generation } = asked as Input<typeof heartbeat.request>;
-        return [{ kind: "heartbeat", ...common(groupId), memberId, instanceId: groupInstanceId ?? null, generation }, (answer) => (answer as Decoded<typeof heartbeat.response>).errorCode];
+        const {
+          groupId,
+          memberId,
+          groupInstanceId,
+          generationId: generation,
+        } = asked as Input<typeof heartbeat.request>;
+        return [
+          { kind: "heartbeat", ...common(groupId), memberId, instanceId: groupInstanceId ?? null, generation },
+          (answer) => (answer as Decoded<typeof heartbeat.response>).errorCode,
+        ];
       }
       case leaveGroup.key: {
         const { groupId } = asked as Input<typeof leaveGroup.request>;
-        return [{ kind: "leave", ...common(groupId) }, (answer) => {
-          const { errorCode, members } = answer as Decoded<typeof leaveGroup.response>;
-          return worst([errorCode, ...members.map((member) => member.errorCode)]);
-        }];
+        return [
+          { kind: "leave", ...common(groupId) },
+          (answer) => {
+            const { errorCode, members } = answer as Decoded<typeof leaveGroup.response>;
+            return worst([errorCode, ...members.map((member) => member.errorCode)]);
+          },
+        ];
       }
       case offsetCommit.key: {
-        const { groupId, memberId = "", groupInstanceId = null, generationIdOrMemberEpoch: generation = -1, topics } = asked as Input<typeof offsetCommit.request>;
-        const offsets = topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, committedOffset: offset, committedMetadata }) => ({ name: partitionName(name, partitionIndex), offset, number: numberIn(committedMetadata) })));
-        const seen: CommitSeen = { kind: "commit", ...common(groupId), memberId, instanceId: groupInstanceId, generation, offsets, codes: [] };
-        return [seen, (answer) => {
-          const told = new Map((answer as Decoded<typeof offsetCommit.response>).topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, errorCode }) => [partitionName(name, partitionIndex), errorCode] as const)));
-          seen.codes = offsets.map(({ name }) => told.get(name) ?? ErrorCode.UNKNOWN_SERVER_ERROR);
-          return worst(seen.codes);
-        }];
+        const {
+          groupId,
+          memberId = "",
+          groupInstanceId = null,
+          generationIdOrMemberEpoch: generation = -1,
+          topics,
+        } = asked as Input<typeof offsetCommit.request>;
+        const offsets = topics.flatMap(({ name, partitions }) =>
+          partitions.map(({ partitionIndex, committedOffset: offset, committedMetadata }) => ({
+            name: partitionName(name, partitionIndex),
+            offset,
+            number: numberIn(committedMetadata),
+          })),
+        );
+        const seen: CommitSeen = {
+          kind: "commit",
+          ...common(groupId),
+          memberId,
+          instanceId: groupInstanceId,
+          generation,
+          offsets,
+          codes: [],
+        };
+        return [
+          seen,
+          (answer) => {
+            const told = new Map(
+              (answer as Decoded<typeof offsetCommit.response>).topics.flatMap(({ name, partitions }) =>
+                partitions.map(
+                  ({ partitionIndex, errorCode }) => [partitionName(name, partitionIndex), errorCode] as const,
+                ),
+              ),
+            );
+            seen.codes = offsets.map(({ name }) => told.get(name) ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+            return worst(seen.codes);
+          },
+        ];
       }
       case offsetFetch.key: {
         const { groupId, groups } = asked as Input<typeof offsetFetch.request>;
         const seen: OffsetsSeen = { kind: "offsets", ...common(groups[0]?.groupId ?? groupId), found: [] };
-        return [seen, (answer) => {
-          const response = answer as Decoded<typeof offsetFetch.response>;
-          const told = response.groups[0] ?? response;
-          seen.found = told.topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, committedOffset: offset, metadata }) => ({ name: partitionName(name, partitionIndex), offset, number: numberIn(metadata) })));
-          return worst([told.errorCode, ...told.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode))]);
-        }];
+        return [
+          seen,
+          (answer) => {
+            const response = answer as Decoded<typeof offsetFetch.response>;
+            const told = response.groups[0] ?? response;
+            seen.found = told.topics.flatMap(({ name, partitions }) =>
+              partitions.map(({ partitionIndex, committedOffset: offset, metadata }) => ({
+                name: partitionName(name, partitionIndex),
+                offset,
+                number: numberIn(metadata),
+              })),
+            );
+            return worst([
+              told.errorCode,
+              ...told.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)),
+            ]);
+          },
+        ];
       }
       case deleteGroups.key: {
         const { groupsNames } = asked as Input<typeof deleteGroups.request>;
-        return [{ kind: "deletion", ...common(groupsNames[0] ?? ""), names: null }, (answer) => worst((answer as Decoded<typeof deleteGroups.response>).results.map(({ errorCode }) => errorCode))];
+        return [
+          { kind: "deletion", ...common(groupsNames[0] ?? ""), names: null },
+          (answer) =>
+            worst((answer as Decoded<typeof deleteGroups.response>).results.map(({ errorCode }) => errorCode)),
+        ];
       }
       case offsetDelete.key: {
         const { groupId, topics } = asked as Input<typeof offsetDelete.request>;
-        const names = topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex }) => partitionName(name, partitionIndex)));
-        return [{ kind: "deletion", ...common(groupId), names }, (answer) => {
-          const { errorCode, topics: told } = answer as Decoded<typeof offsetDelete.response>;
-          return worst([errorCode, ...told.flatMap(({ partitions }) => partitions.map((partition) => partition.errorCode))]);
-        }];
+        const names = topics.flatMap(({ name, partitions }) =>
+          partitions.map(({ partitionIndex }) => partitionName(name, partitionIndex)),
+        );
+        return [
+          { kind: "deletion", ...common(groupId), names },
+          (answer) => {
+            const { errorCode, topics: told } = answer as Decoded<typeof offsetDelete.response>;
+            return worst([
+              errorCode,
+              ...told.flatMap(({ partitions }) => partitions.map((partition) => partition.errorCode)),
+            ]);
+          },
+        ];
       }
       default:
         return undefined;
@@ -215,7 +340,12 @@ export class TappedClient extends KafkaClient {
     this.#history = history;
   }
 
-  override async send<A extends Api>(to: number | "any" | "controller", api: A, request: (version: number) => Input<A["request"]>, options?: SendOptions): Promise<Answer<A>> {
+  override async send<A extends Api>(
+    to: number | "any" | "controller",
+    api: A,
+    request: (version: number) => Input<A["request"]>,
+    options?: SendOptions,
+  ): Promise<Answer<A>> {
     if (typeof to !== "number") return super.send(to, api, request, options);
     let answered: ((response: unknown) => void) | undefined;
     const tapped = (version: number): Input<A["request"]> => {
@@ -231,7 +361,9 @@ export class TappedClient extends KafkaClient {
 
 function partitionsIn(assignment: Buffer): string[] {
   const decoded = assignment.length === 0 ? undefined : decodeAssignment(assignment);
-  return (decoded?.assignedPartitions ?? []).flatMap(({ topic, partitions }) => partitions.map((partition) => partitionName(topic, partition))).toSorted();
+  return (decoded?.assignedPartitions ?? [])
+    .flatMap(({ topic, partitions }) => partitions.map((partition) => partitionName(topic, partition)))
+    .toSorted();
 }
 
 function numberIn(metadata: string | null): number {

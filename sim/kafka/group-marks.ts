@@ -33,7 +33,8 @@ export class GroupMarks {
     this.#count(message);
     if (message === "groups loaded" && Number(fields["members"]) > 0) this.#count("groups loaded with members");
     if (message === "log cleaned" && fields["shrunk"] === true) this.#count("log cleaned and made smaller");
-    if (message === "groups unloaded" && Number(fields["waiting"]) > 0) this.#count("groups unloaded with members that wait");
+    if (message === "groups unloaded" && Number(fields["waiting"]) > 0)
+      this.#count("groups unloaded with members that wait");
   }
 
   /** Those that were come by. */

@@ -53,7 +53,16 @@ export class SimpleCommitter extends Visitor {
   #offset = 0;
 
   /** `retentionMs`: as old clients could ask for. */
-  constructor(client: KafkaClient, draws: Prng, options: { readonly group: string; readonly partitions: readonly TopicPartition[]; readonly pauseMsMax: number; readonly retentionMs?: number | undefined }) {
+  constructor(
+    client: KafkaClient,
+    draws: Prng,
+    options: {
+      readonly group: string;
+      readonly partitions: readonly TopicPartition[];
+      readonly pauseMsMax: number;
+      readonly retentionMs?: number | undefined;
+    },
+  ) {
     super(client, draws, options.pauseMsMax);
     this.#ledger = new Ledger(options.group, () => false);
     this.#partitions = options.partitions;
@@ -73,14 +82,22 @@ export class SimpleCommitter extends Visitor {
 
   #commit(): Promise<number[]> {
     const wanted = this.#partitions.filter(() => this.draws.chance(2, 3));
-    const offsets = (wanted.length === 0 ? this.#partitions : wanted).map((at) => ({ ...at, offset: this.#offset, metadata: this.#number(at) }));
+    const offsets = (wanted.length === 0 ? this.#partitions : wanted).map((at) => ({
+      ...at,
+      offset: this.#offset,
+      metadata: this.#number(at),
+    }));
     return commitOffsets(this.client, this.#ledger.group, offsets, { memberId: "", generation: -1 });
   }
 
   async #commitFor(retentionTimeMs: number): Promise<number> {
     const { group: groupId } = this.#ledger;
     const at = this.draws.pick(this.#partitions);
-    const partition = { partitionIndex: at.partition, committedOffset: this.#offset, committedMetadata: this.#number(at) };
+    const partition = {
+      partitionIndex: at.partition,
+      committedOffset: this.#offset,
+      committedMetadata: this.#number(at),
+    };
     const { response } = await this.client.sendToCoordinator(
       groupId,
       offsetCommit,
@@ -98,7 +115,16 @@ export class SimpleCommitter extends Visitor {
 
 const STATES = new Set(["Empty", "PreparingRebalance", "CompletingRebalance", "Stable"]);
 /** What an administrator may be refused with while things move. */
-const MOVING = new Set<number>([ErrorCode.NONE, ErrorCode.NON_EMPTY_GROUP, ErrorCode.GROUP_ID_NOT_FOUND, ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS]);
+const MOVING = new Set<number>([
+  ErrorCode.NONE,
+  ErrorCode.NON_EMPTY_GROUP,
+  ErrorCode.GROUP_ID_NOT_FOUND,
+  ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.COORDINATOR_NOT_AVAILABLE,
+  ErrorCode.NOT_COORDINATOR,
+  ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+]);
 
 /** Lists and describes, and deletes groups and offsets that may go. */
 export class GroupVisitor extends Visitor {
@@ -109,7 +135,16 @@ export class GroupVisitor extends Visitor {
   readonly #offsetsThatMayGo: readonly TopicPartition[];
 
   /** `mayGo`: groups that may be deleted, and those of which single offsets may. */
-  constructor(client: KafkaClient, draws: Prng, options: { readonly groups: readonly string[]; readonly mayGo: readonly string[]; readonly offsetsThatMayGo: readonly TopicPartition[]; readonly pauseMsMax: number }) {
+  constructor(
+    client: KafkaClient,
+    draws: Prng,
+    options: {
+      readonly groups: readonly string[];
+      readonly mayGo: readonly string[];
+      readonly offsetsThatMayGo: readonly TopicPartition[];
+      readonly pauseMsMax: number;
+    },
+  ) {
     super(client, draws, options.pauseMsMax);
     this.#admin = new GroupAdmin(client);
     this.#groups = options.groups;
@@ -121,11 +156,17 @@ export class GroupVisitor extends Visitor {
     const { draws } = this;
     switch (draws.below(4)) {
       case 0:
-        for (const { groupId, state } of await this.#admin.list()) if (!STATES.has(state)) throw new Violation("groups are listed", `${groupId} is ${state}`);
+        for (const { groupId, state } of await this.#admin.list())
+          if (!STATES.has(state)) throw new Violation("groups are listed", `${groupId} is ${state}`);
         return;
       case 1: {
         const [described] = await this.#admin.describe([draws.pick(this.#groups)]);
-        if (described?.errorCode === ErrorCode.NONE && described.groupState === "Stable" && described.members.length === 0) throw new Violation("a stable group has members", described.groupId);
+        if (
+          described?.errorCode === ErrorCode.NONE &&
+          described.groupState === "Stable" &&
+          described.members.length === 0
+        )
+          throw new Violation("a stable group has members", described.groupId);
         return;
       }
       case 2: {
@@ -141,7 +182,10 @@ export class GroupVisitor extends Visitor {
 
   async #deleteOffset(): Promise<void> {
     try {
-      for (const code of await this.#admin.deleteOffsets(this.draws.pick(this.#mayGo), [this.draws.pick(this.#offsetsThatMayGo)])) this.#check("OffsetDelete", code);
+      for (const code of await this.#admin.deleteOffsets(this.draws.pick(this.#mayGo), [
+        this.draws.pick(this.#offsetsThatMayGo),
+      ]))
+        this.#check("OffsetDelete", code);
     } catch (error) {
       const refused = [...MOVING].some((code) => errorName(code) === errorCode(error));
       if (!refused) throw error;

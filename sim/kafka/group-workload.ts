@@ -40,7 +40,11 @@ export class Ledger {
     const values = this.read.get(name) ?? new Map<number, string>();
     this.read.set(name, values);
     const before = values.get(offset);
-    if (before !== undefined && before !== value) throw new Violation("an offset has one value", `${this.group} read ${value} at ${offset} of ${name}, where ${before} was before`);
+    if (before !== undefined && before !== value)
+      throw new Violation(
+        "an offset has one value",
+        `${this.group} read ${value} at ${offset} of ${name}, where ${before} was before`,
+      );
     values.set(offset, value);
   }
 
@@ -49,7 +53,11 @@ export class Ledger {
     if (!this.#lasting(topic)) return;
     const values = this.read.get(partitionName(topic, partition));
     for (let offset = 0; offset < committed; offset++) {
-      if (values?.has(offset) !== true) throw new Violation("nothing is skipped between two generations", `${this.group} goes on at ${committed} of ${partitionName(topic, partition)}, and nobody has read ${offset}`);
+      if (values?.has(offset) !== true)
+        throw new Violation(
+          "nothing is skipped between two generations",
+          `${this.group} goes on at ${committed} of ${partitionName(topic, partition)}, and nobody has read ${offset}`,
+        );
     }
   }
 }
@@ -93,9 +101,18 @@ export class Consumer {
     this.client = client;
     this.options = options;
     this.#draws = draws;
-    const { ledger, topics, instanceId, sessionTimeoutMs, rebalanceTimeoutMs, joinVersions, prefersRoundRobin } = options;
+    const { ledger, topics, instanceId, sessionTimeoutMs, rebalanceTimeoutMs, joinVersions, prefersRoundRobin } =
+      options;
     const assignors = prefersRoundRobin ? [roundRobinAssignor, rangeAssignor] : [rangeAssignor, roundRobinAssignor];
-    this.#member = new GroupMember(client, { groupId: ledger.group, topics, instanceId, sessionTimeoutMs, rebalanceTimeoutMs, assignors, ...(joinVersions !== undefined && { joinVersions }) });
+    this.#member = new GroupMember(client, {
+      groupId: ledger.group,
+      topics,
+      instanceId,
+      sessionTimeoutMs,
+      rebalanceTimeoutMs,
+      assignors,
+      ...(joinVersions !== undefined && { joinVersions }),
+    });
   }
 
   start(): void {
@@ -192,7 +209,10 @@ export class Consumer {
     }
   }
 
-  async #work(assignment: Assignment, positions: ReadonlyMap<string, { readonly at: TopicPartition; position: number }>): Promise<void> {
+  async #work(
+    assignment: Assignment,
+    positions: ReadonlyMap<string, { readonly at: TopicPartition; position: number }>,
+  ): Promise<void> {
     const { clock } = this.client.host;
     let commitMs = clock.monotonicMs() + this.options.commitEveryMs;
     while (this.#isIn(assignment)) {
@@ -224,10 +244,24 @@ export class Consumer {
       maxWaitMs: 0,
       minBytes: 0,
       maxBytes: FETCH_BYTES,
-      topics: [{ topic, partitions: [{ partition, currentLeaderEpoch, fetchOffset: position, partitionMaxBytes: FETCH_BYTES }] }],
+      topics: [
+        {
+          topic,
+          partitions: [{ partition, currentLeaderEpoch, fetchOffset: position, partitionMaxBytes: FETCH_BYTES }],
+        },
+      ],
       forgottenTopicsData: [],
     });
-    const answer = await passing(this.client, this.client.sendToLeader(at, fetch, asked, ({ responses }) => responses[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, { versions: { last: LAST_BY_NAME }, timeoutMs: 600, retryTimeoutMs: 300 }));
+    const answer = await passing(
+      this.client,
+      this.client.sendToLeader(
+        at,
+        fetch,
+        asked,
+        ({ responses }) => responses[0]?.partitions[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        { versions: { last: LAST_BY_NAME }, timeoutMs: 600, retryTimeoutMs: 300 },
+      ),
+    );
     const told = answer?.response.responses[0]?.partitions[0];
     // The topic is another one by now.
     if (told?.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) return 0;
@@ -236,12 +270,20 @@ export class Consumer {
 
   #take(at: TopicPartition, from: number, bytes: Buffer): number {
     let position = from;
-    for (let start = 0, size = wholeBatchSize(bytes, start, bytes.length); size > 0; start += size, size = wholeBatchSize(bytes, start, bytes.length)) {
+    for (
+      let start = 0, size = wholeBatchSize(bytes, start, bytes.length);
+      size > 0;
+      start += size, size = wholeBatchSize(bytes, start, bytes.length)
+    ) {
       this.#cursor.open(bytes, start, size);
       while (this.#cursor.next()) {
         const offset = batchBaseOffset(bytes, start) + this.#cursor.offsetDelta;
         if (offset < position) continue;
-        if (offset !== position) throw new Violation("no offset is left out", `${this.options.ledger.group} got ${offset} of ${partitionName(at.topic, at.partition)} where ${position} comes next`);
+        if (offset !== position)
+          throw new Violation(
+            "no offset is left out",
+            `${this.options.ledger.group} got ${offset} of ${partitionName(at.topic, at.partition)} where ${position} comes next`,
+          );
         this.options.ledger.note(at, offset, identityOf(must(this.#cursor.value(), "value")));
         position = offset + 1;
       }
@@ -249,9 +291,15 @@ export class Consumer {
     return position;
   }
 
-  async #commit(positions: readonly (readonly [name: string, { readonly at: TopicPartition; readonly position: number }])[]): Promise<void> {
+  async #commit(
+    positions: readonly (readonly [name: string, { readonly at: TopicPartition; readonly position: number }])[],
+  ): Promise<void> {
     if (positions.length === 0) return;
-    const offsets = positions.map(([name, { at, position }]) => ({ ...at, offset: position, metadata: String(this.options.ledger.nextNumber(name)) }));
+    const offsets = positions.map(([name, { at, position }]) => ({
+      ...at,
+      offset: position,
+      metadata: String(this.options.ledger.nextNumber(name)),
+    }));
     try {
       await this.#member.commit(offsets);
       this.commits += 1;
@@ -381,8 +429,19 @@ export class Crew {
   #make(place: number): Consumer {
     const draws = this.#draws;
     const { isStatic, topics, sessionTimeoutMs, rebalanceTimeoutMs, commitEveryMs } = this.options;
-    const joinVersions = isStatic ? draws.pick([undefined, { first: 5, last: 8 }, { first: 5, last: 5 }]) : draws.pick([undefined, undefined, { last: 0 }, { last: 3 }, { last: 4 }, { last: 8 }]);
-    const consumer = new Consumer(this.#open(), draws, { ledger: this.ledger, topics, instanceId: this.instanceIds[place], sessionTimeoutMs, rebalanceTimeoutMs, commitEveryMs, joinVersions, prefersRoundRobin: draws.chance(1, 4) });
+    const joinVersions = isStatic
+      ? draws.pick([undefined, { first: 5, last: 8 }, { first: 5, last: 5 }])
+      : draws.pick([undefined, undefined, { last: 0 }, { last: 3 }, { last: 4 }, { last: 8 }]);
+    const consumer = new Consumer(this.#open(), draws, {
+      ledger: this.ledger,
+      topics,
+      instanceId: this.instanceIds[place],
+      sessionTimeoutMs,
+      rebalanceTimeoutMs,
+      commitEveryMs,
+      joinVersions,
+      prefersRoundRobin: draws.chance(1, 4),
+    });
     consumer.start();
     return consumer;
   }

@@ -49,7 +49,17 @@ const SIMPLE = "simple";
 const BRIEF = "brief";
 export const GROUP_TOPICS: readonly string[] = [SHARED_TOPIC, GROUP_METADATA_TOPIC];
 /** At what a coordinator may be killed in the midst of. */
-export const GROUP_AMBUSHES: readonly string[] = ["group rebalances", "group has a new generation", "groups loaded", "groups unloaded", "static member replaced", "member failed", "group is empty", "group deleted", "log cleaned"];
+export const GROUP_AMBUSHES: readonly string[] = [
+  "group rebalances",
+  "group has a new generation",
+  "groups loaded",
+  "groups unloaded",
+  "static member replaced",
+  "member failed",
+  "group is empty",
+  "group deleted",
+  "log cleaned",
+];
 
 /** Groups of consumers that come and go, commit and are looked at, on a topic of their own that producers write. */
 export class GroupsWork {
@@ -77,33 +87,60 @@ export class GroupsWork {
     this.#history = new GroupHistory((group) => this.#ownerOf(group));
     this.#crews = [...drawn.crews, drawn.passingCrew].map((options, index) => {
       const node = stage.clientNode(index);
-      return new Crew(node.host, world.prng(`crew/${options.group}`), () => this.#tapped(node), { ...options, lasting: (topic) => topic === SHARED_TOPIC });
+      return new Crew(node.host, world.prng(`crew/${options.group}`), () => this.#tapped(node), {
+        ...options,
+        lasting: (topic) => topic === SHARED_TOPIC,
+      });
     });
     const committer = (group: string, retentionMs?: number): SimpleCommitter => {
-      const partitions = Array.from({ length: SHARED_PARTITIONS }, (_, partition) => ({ topic: SHARED_TOPIC, partition }));
-      return new SimpleCommitter(this.#tapped(stage.clientNode(0)), world.prng(`committer/${group}`), { group, partitions, pauseMsMax: drawn.visitorPauseMsMax, retentionMs });
+      const partitions = Array.from({ length: SHARED_PARTITIONS }, (_, partition) => ({
+        topic: SHARED_TOPIC,
+        partition,
+      }));
+      return new SimpleCommitter(this.#tapped(stage.clientNode(0)), world.prng(`committer/${group}`), {
+        group,
+        partitions,
+        pauseMsMax: drawn.visitorPauseMsMax,
+        retentionMs,
+      });
     };
     this.#committers = [committer(SIMPLE), committer(BRIEF, drawn.retentionMs)];
     const { group } = drawn.passingCrew;
     this.#visitor = new GroupVisitor(this.#tapped(stage.clientNode(1)), world.prng("visitor"), {
       groups: [...drawn.crews.map((crew) => crew.group), group, SIMPLE, "nobody's"],
       mayGo: [group, BRIEF],
-      offsetsThatMayGo: [{ topic: SHARED_TOPIC, partition: 0 }, { topic: PASSING_TOPIC, partition: 0 }],
+      offsetsThatMayGo: [
+        { topic: SHARED_TOPIC, partition: 0 },
+        { topic: PASSING_TOPIC, partition: 0 },
+      ],
       pauseMsMax: drawn.visitorPauseMsMax * 2,
     });
   }
 
   async prepare(): Promise<void> {
     const { world, judge, judgeClient } = this.#stage;
-    await world.settle(makeTopic(judgeClient, { name: SHARED_TOPIC, partitions: SHARED_PARTITIONS, replicas: 3, settings: { "min.insync.replicas": "2" } }));
+    await world.settle(
+      makeTopic(judgeClient, {
+        name: SHARED_TOPIC,
+        partitions: SHARED_PARTITIONS,
+        replicas: 3,
+        settings: { "min.insync.replicas": "2" },
+      }),
+    );
     const client = this.#tapped(judge);
-    for (const { options, ledger } of this.#crews.slice(0, -1)) await world.settle(this.#found(client, options.group, ledger));
+    for (const { options, ledger } of this.#crews.slice(0, -1))
+      await world.settle(this.#found(client, options.group, ledger));
     await world.settle(client.close());
   }
 
   /** A group that is empty and has no offset goes by itself, and counts its generations anew when it comes again. */
   async #found(client: TappedClient, group: string, ledger: Ledger): Promise<void> {
-    const offset = { topic: SHARED_TOPIC, partition: 0, offset: 0, metadata: String(ledger.nextNumber(partitionName(SHARED_TOPIC, 0))) };
+    const offset = {
+      topic: SHARED_TOPIC,
+      partition: 0,
+      offset: 0,
+      metadata: String(ledger.nextNumber(partitionName(SHARED_TOPIC, 0))),
+    };
     for (;;) {
       const codes = await passing(client, commitOffsets(client, group, [offset], { memberId: "", generation: -1 }));
       if (codes?.every((code) => code === ErrorCode.NONE) === true) return;
@@ -122,7 +159,12 @@ export class GroupsWork {
 
   start(): void {
     for (let partition = 0; partition < SHARED_PARTITIONS; partition++) {
-      const producer = new IdempotentProducer(this.#stage.client(this.#stage.clientNode(2)), { ...this.#draw.producers, name: `${partitionName(SHARED_TOPIC, partition)}/all`, topic: SHARED_TOPIC, partition });
+      const producer = new IdempotentProducer(this.#stage.client(this.#stage.clientNode(2)), {
+        ...this.#draw.producers,
+        name: `${partitionName(SHARED_TOPIC, partition)}/all`,
+        topic: SHARED_TOPIC,
+        partition,
+      });
       this.#producers.push(producer);
       producer.start();
     }
@@ -134,29 +176,63 @@ export class GroupsWork {
   /** Nobody comes or goes any more, once what is under way is over. */
   windDown(): void {
     this.#churning = false;
-    const calm = Promise.all(this.#crews.map((crew) => crew.calm())).then(() => must(this.#crews.at(-1), "passing crew").leave());
-    this.#woundDown = Promise.all([this.#churned, calm, ...[...this.#committers, this.#visitor].map((one) => one.rest())]);
+    const calm = Promise.all(this.#crews.map((crew) => crew.calm())).then(() =>
+      must(this.#crews.at(-1), "passing crew").leave(),
+    );
+    this.#woundDown = Promise.all([
+      this.#churned,
+      calm,
+      ...[...this.#committers, this.#visitor].map((one) => one.rest()),
+    ]);
   }
 
   /** After `windDown`: groups become stable, stay so, and read everything. */
   async comeTogether(): Promise<void> {
     const { convergence } = this.#stage;
     const lasting = this.#crews.slice(0, -1);
-    await convergence.within("who comes and goes comes to rest", must(this.#woundDown, "winding down"), () => "a crew, a visitor or the passing topic");
-    await convergence.within("topics can be deleted", removeTopic(this.#stage.judgeClient, PASSING_TOPIC), () => PASSING_TOPIC);
-    await convergence.until("groups become stable", () => lasting.map((crew) => this.#unrest(crew)).find((one) => one !== undefined), STABLE_MS_MAX);
+    await convergence.within(
+      "who comes and goes comes to rest",
+      must(this.#woundDown, "winding down"),
+      () => "a crew, a visitor or the passing topic",
+    );
+    await convergence.within(
+      "topics can be deleted",
+      removeTopic(this.#stage.judgeClient, PASSING_TOPIC),
+      () => PASSING_TOPIC,
+    );
+    await convergence.until(
+      "groups become stable",
+      () => lasting.map((crew) => this.#unrest(crew)).find((one) => one !== undefined),
+      STABLE_MS_MAX,
+    );
     const generations = lasting.map((crew) => crew.consumers.map(({ assignment }) => assignment?.generation).join());
-    await convergence.within("producers come to rest", Promise.all(this.#producers.map((one) => one.rest())), () => "a producer");
+    await convergence.within(
+      "producers come to rest",
+      Promise.all(this.#producers.map((one) => one.rest())),
+      () => "a producer",
+    );
     // Whatever timer was forgotten has fired by then.
-    await this.#stage.world.run({ forMs: Math.max(...lasting.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs])) + RETRY_MS });
+    await this.#stage.world.run({
+      forMs:
+        Math.max(...lasting.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs])) +
+        RETRY_MS,
+    });
     for (const [index, crew] of lasting.entries()) {
       const now = crew.consumers.map(({ assignment }) => assignment?.generation).join();
-      if (now !== generations[index]) throw new Violation("a group that is let alone stays as it is", `${crew.options.group} went from ${generations[index]} to ${now}`);
+      if (now !== generations[index])
+        throw new Violation(
+          "a group that is let alone stays as it is",
+          `${crew.options.group} went from ${generations[index]} to ${now}`,
+        );
     }
-    await convergence.until("each group reads everything", () => lasting.map((crew) => this.#unread(crew)).find((one) => one !== undefined));
+    await convergence.until("each group reads everything", () =>
+      lasting.map((crew) => this.#unread(crew)).find((one) => one !== undefined),
+    );
     // Its log learns who has left only when the rebalance is over, which waits for those that died.
     const { group } = this.#draw.passingCrew;
-    await convergence.until("a group that all have left becomes empty", () => (["Empty", "Dead"].includes(this.#describe(group)?.state ?? "") ? undefined : group));
+    await convergence.until("a group that all have left becomes empty", () =>
+      ["Empty", "Dead"].includes(this.#describe(group)?.state ?? "") ? undefined : group,
+    );
     for (const crew of lasting) crew.silence();
     await this.#agree(lasting);
   }
@@ -165,26 +241,55 @@ export class GroupsWork {
   async leave(): Promise<void> {
     const { convergence, cluster } = this.#stage;
     const { brokers, brokerIds } = cluster;
-    this.#comparisons = checkCoordinators(brokerIds.map((id) => ({ broker: must(cluster.running(id), `broker ${id}`), logs: offsetsLogs(cluster.node(id)) })), (key, number) => this.#history.isUnknown(key, number));
-    checkReplicas(brokers.map((node) => offsetsLogs(node)), { deletionsMayBeMissed: this.#draw.tombstonesGoSoon });
-    await convergence.until("offsets logs are compacted", () => uncompacted(brokers.map((node) => offsetsLogs(node)), this.#draw.segmentBytes));
-    await convergence.within("groups can be left", Promise.all(this.#crews.slice(0, -1).map((crew) => crew.leave())), () => "a group");
+    this.#comparisons = checkCoordinators(
+      brokerIds.map((id) => ({
+        broker: must(cluster.running(id), `broker ${id}`),
+        logs: offsetsLogs(cluster.node(id)),
+      })),
+      (key, number) => this.#history.isUnknown(key, number),
+    );
+    checkReplicas(
+      brokers.map((node) => offsetsLogs(node)),
+      { deletionsMayBeMissed: this.#draw.tombstonesGoSoon },
+    );
+    await convergence.until("offsets logs are compacted", () =>
+      uncompacted(
+        brokers.map((node) => offsetsLogs(node)),
+        this.#draw.segmentBytes,
+      ),
+    );
+    await convergence.within(
+      "groups can be left",
+      Promise.all(this.#crews.slice(0, -1).map((crew) => crew.leave())),
+      () => "a group",
+    );
     await this.#clear();
   }
 
   /** Once all brokers have stopped. */
   check(): GroupsOutcome {
     const { world, cluster } = this.#stage;
-    checkReplicas(cluster.brokers.map((node) => offsetsLogs(node)), { deletionsMayBeMissed: this.#draw.tombstonesGoSoon });
+    checkReplicas(
+      cluster.brokers.map((node) => offsetsLogs(node)),
+      { deletionsMayBeMissed: this.#draw.tombstonesGoSoon },
+    );
     const lasting = new Set([...this.#draw.crews.map(({ group }) => group), SIMPLE]);
     checkGroups(this.#history.seen, (group) => lasting.has(group));
-    const offsets = checkOffsets(this.#history.seen, { mayExpire: (group) => group === BRIEF, mayGo: (name) => name.startsWith(PASSING_TOPIC) });
-    const commits = this.#crews.reduce((sum, crew) => sum + crew.commits, 0) + this.#committers.reduce((sum, committer) => sum + committer.commits, 0);
+    const offsets = checkOffsets(this.#history.seen, {
+      mayExpire: (group) => group === BRIEF,
+      mayGo: (name) => name.startsWith(PASSING_TOPIC),
+    });
+    const commits =
+      this.#crews.reduce((sum, crew) => sum + crew.commits, 0) +
+      this.#committers.reduce((sum, committer) => sum + committer.commits, 0);
     world.mark(commits);
     return {
       incidents: this.#crews.reduce((sum, { incidents }) => sum + incidents, 0),
       commits,
-      read: this.#crews.reduce((sum, { ledger }) => sum + [...ledger.read.values()].reduce((total, values) => total + values.size, 0), 0),
+      read: this.#crews.reduce(
+        (sum, { ledger }) => sum + [...ledger.read.values()].reduce((total, values) => total + values.size, 0),
+        0,
+      ),
       groupsDeleted: this.#visitor.deleted,
       offsets,
       comparisons: this.#comparisons,
@@ -209,12 +314,17 @@ export class GroupsWork {
   #unrest({ options: { group, members }, consumers }: Crew): string | undefined {
     if (consumers.length !== members) return `${group} has ${consumers.length} of ${members} processes`;
     const generations = new Set(consumers.map(({ assignment }) => assignment?.generation));
-    if (generations.size > 1 || generations.has(undefined)) return `members of ${group} are in the generations ${[...generations].join()}`;
+    if (generations.size > 1 || generations.has(undefined))
+      return `members of ${group} are in the generations ${[...generations].join()}`;
     if (consumers.some(({ rejoins }) => rejoins)) return `a member of ${group} is about to join again`;
-    const owned = consumers.flatMap(({ assignment }) => assignment?.partitions ?? []).filter(({ topic }) => topic === SHARED_TOPIC);
+    const owned = consumers
+      .flatMap(({ assignment }) => assignment?.partitions ?? [])
+      .filter(({ topic }) => topic === SHARED_TOPIC);
     if (owned.length !== SHARED_PARTITIONS) return `members of ${group} own ${owned.length} partitions`;
     const described = this.#describe(group);
-    return described?.state === "Stable" && described.members.length === members ? undefined : `${group} is ${described?.state} with ${described?.members.length} of ${members} members`;
+    return described?.state === "Stable" && described.members.length === members
+      ? undefined
+      : `${group} is ${described?.state} with ${described?.members.length} of ${members} members`;
   }
 
   /** As its coordinator has it. */
@@ -231,7 +341,11 @@ export class GroupsWork {
         if (offset < 0) continue;
         const value = values?.get(offset);
         if (value === undefined) return `${ledger.group} has not read ${options.name}:${index} at ${offset} of ${name}`;
-        if (value !== `${options.name}:${index}`) throw new Violation("a group reads what was written", `${ledger.group} read ${value} at ${offset} of ${name}, where ${options.name}:${index} was acknowledged`);
+        if (value !== `${options.name}:${index}`)
+          throw new Violation(
+            "a group reads what was written",
+            `${ledger.group} read ${value} at ${offset} of ${name}, where ${options.name}:${index} was acknowledged`,
+          );
       }
     }
     return undefined;
@@ -245,13 +359,23 @@ export class GroupsWork {
     const described = await this.#stage.world.settle(admin.describe(listed.map(({ groupId }) => groupId)));
     for (const [index, { groupId, state, coordinator, protocolType }] of listed.entries()) {
       const same = must(described[index], groupId);
-      if (same.groupState !== state || same.protocolType !== protocolType) throw new Violation("what is listed is described", `${groupId} is listed as ${state} ${protocolType}, and described as ${same.groupState} ${same.protocolType}`);
+      if (same.groupState !== state || same.protocolType !== protocolType)
+        throw new Violation(
+          "what is listed is described",
+          `${groupId} is listed as ${state} ${protocolType}, and described as ${same.groupState} ${same.protocolType}`,
+        );
       const owner = this.#ownerOf(groupId)?.broker;
-      if (owner !== coordinator) throw new Violation("a coordinator lists its groups", `${groupId} is listed by broker ${coordinator}, and coordinated by ${owner}`);
+      if (owner !== coordinator)
+        throw new Violation(
+          "a coordinator lists its groups",
+          `${groupId} is listed by broker ${coordinator}, and coordinated by ${owner}`,
+        );
     }
     const names = listed.map(({ groupId }) => groupId);
     if (new Set(names).size !== names.length) throw new Violation("a group has one coordinator", names.join());
-    for (const { options } of crews) if (!names.includes(options.group)) throw new Violation("every group is listed", `${options.group} is not among ${names.join()}`);
+    for (const { options } of crews)
+      if (!names.includes(options.group))
+        throw new Violation("every group is listed", `${options.group} is not among ${names.join()}`);
     for (const group of [...names, SIMPLE, BRIEF]) await this.#stage.world.settle(fetchOffsets(client, group, null));
     await this.#stage.world.settle(client.close());
   }
@@ -267,7 +391,8 @@ export class GroupsWork {
     await this.#stage.world.settle(client.close());
     await this.#stage.convergence.until("groups become empty", () => {
       for (const { id } of this.#stage.convergence.running) {
-        for (const { id: group, state, offsets } of this.#stage.cluster.running(id)?.groups.core.groups() ?? []) if (state !== "Empty" || offsets.isEmpty) return `${group} is ${state}`;
+        for (const { id: group, state, offsets } of this.#stage.cluster.running(id)?.groups.core.groups() ?? [])
+          if (state !== "Empty" || offsets.isEmpty) return `${group} is ${state}`;
       }
       return undefined;
     });
@@ -277,7 +402,16 @@ export class GroupsWork {
     this.#clients += 1;
     const name = `${node.name}-${this.#clients}`;
     const bootstrap = this.#stage.cluster.brokers.map((broker) => ({ host: broker.name, port: BROKER_PORT }));
-    return new TappedClient({ host: node.host, bootstrap, clientId: name, requestTimeoutMs: TIMEOUT_MS, random: this.#stage.world.prng(`client/${name}`) }, this.#history);
+    return new TappedClient(
+      {
+        host: node.host,
+        bootstrap,
+        clientId: name,
+        requestTimeoutMs: TIMEOUT_MS,
+        random: this.#stage.world.prng(`client/${name}`),
+      },
+      this.#history,
+    );
   }
 
   #partitionOf(group: string): number {
@@ -290,7 +424,12 @@ export class GroupsWork {
     let owner: Owner | undefined;
     for (const { id, partitions } of this.#stage.convergence.running) {
       for (const { topic, partition, isLeader, leaderEpoch } of partitions) {
-        if (topic === GROUP_METADATA_TOPIC && partition === wanted && isLeader && leaderEpoch > (owner?.epoch ?? -1)) owner = { broker: id, epoch: leaderEpoch, loaded: must(this.#stage.cluster.running(id), "broker").groups.core.ownedPartitions.includes(wanted) };
+        if (topic === GROUP_METADATA_TOPIC && partition === wanted && isLeader && leaderEpoch > (owner?.epoch ?? -1))
+          owner = {
+            broker: id,
+            epoch: leaderEpoch,
+            loaded: must(this.#stage.cluster.running(id), "broker").groups.core.ownedPartitions.includes(wanted),
+          };
       }
     }
     const latest = Math.max(owner?.epoch ?? -1, this.#epochs.get(wanted) ?? -1);

@@ -53,7 +53,14 @@ class Replica {
     const { startOffset, highWatermark, writtenOffset, endOffset } = log;
     const inSync = isLeader ? this.partition.inSync : this.inSync;
     const sameRole = isLeader === this.isLeader && leaderEpoch === this.leaderEpoch && inSync === this.inSync;
-    if (sameRole && startOffset === this.startOffset && highWatermark === this.highWatermark && writtenOffset === this.writtenOffset && endOffset === this.endOffset) return false;
+    if (
+      sameRole &&
+      startOffset === this.startOffset &&
+      highWatermark === this.highWatermark &&
+      writtenOffset === this.writtenOffset &&
+      endOffset === this.endOffset
+    )
+      return false;
     this.isLeader = isLeader;
     this.leaderEpoch = leaderEpoch;
     this.inSync = inSync;
@@ -87,22 +94,43 @@ export class Invariants {
       const broker = this.#cluster.running(id);
       if (broker === undefined) return;
       const { partitions } = broker;
-      if (partitions.length !== replicas.length || replicas.some(({ partition }, index) => partition !== partitions[index])) replicas = this.#enlist(id, broker, replicas);
-      for (const replica of replicas) if (replica.past !== undefined && replica.refresh()) this.#check(replica.past, replica);
+      if (
+        partitions.length !== replicas.length ||
+        replicas.some(({ partition }, index) => partition !== partitions[index])
+      )
+        replicas = this.#enlist(id, broker, replicas);
+      for (const replica of replicas)
+        if (replica.past !== undefined && replica.refresh()) this.#check(replica.past, replica);
     });
   }
 
   /** The broker's replicas take the place of those that it had before. */
   #enlist(id: number, broker: Broker, before: readonly Replica[]): Replica[] {
-    const replicas = broker.partitions.map((partition) => before.find((known) => known.partition === partition) ?? new Replica(id, broker, partition, this.#pastOf(partition)));
-    for (const past of this.#pasts.values()) past.replicas = [...past.replicas.filter((replica) => replica.id !== id), ...replicas.filter((replica) => replica.past === past)];
+    const replicas = broker.partitions.map(
+      (partition) =>
+        before.find((known) => known.partition === partition) ??
+        new Replica(id, broker, partition, this.#pastOf(partition)),
+    );
+    for (const past of this.#pasts.values())
+      past.replicas = [
+        ...past.replicas.filter((replica) => replica.id !== id),
+        ...replicas.filter((replica) => replica.past === past),
+      ];
     return replicas;
   }
 
   #pastOf({ topic, partition }: Partition): Past | undefined {
     if (!this.#options.lasting(topic)) return undefined;
     const name = partitionName(topic, partition);
-    if (!this.#pasts.has(name)) this.#pasts.set(name, { name, keeps: this.#options.keeps(topic), replicas: [], leaders: new Map(), committed: 0, committedEpoch: 0 });
+    if (!this.#pasts.has(name))
+      this.#pasts.set(name, {
+        name,
+        keeps: this.#options.keeps(topic),
+        replicas: [],
+        leaders: new Map(),
+        committed: 0,
+        committedEpoch: 0,
+      });
     return this.#pasts.get(name);
   }
 
@@ -112,7 +140,8 @@ export class Invariants {
     else if (changed.writtenOffset < changed.endOffset) this.asynchronousAppends += 1;
     const running = past.replicas.filter(({ id, broker }) => this.#cluster.running(id) === broker);
     let leader: Replica | undefined;
-    for (const replica of running) if (replica.isLeader && replica.leaderEpoch > (leader?.leaderEpoch ?? -1)) leader = replica;
+    for (const replica of running)
+      if (replica.isLeader && replica.leaderEpoch > (leader?.leaderEpoch ?? -1)) leader = replica;
     if (leader === undefined || this.#options.unsynced === true) return;
     // Who does not know yet that it leads no more has nothing to say.
     if (past.keeps && leader.leaderEpoch >= past.committedEpoch) {
@@ -129,28 +158,56 @@ export class Invariants {
 
 function checkOffsets({ name }: Past, { id, startOffset, highWatermark, writtenOffset, endOffset }: Replica): void {
   if (startOffset <= highWatermark && highWatermark <= endOffset && writtenOffset <= endOffset) return;
-  throw new Violation("offsets are in order", `broker ${id} has ${name} from ${startOffset} to ${endOffset}, written to ${writtenOffset}, with the high watermark ${highWatermark}`);
+  throw new Violation(
+    "offsets are in order",
+    `broker ${id} has ${name} from ${startOffset} to ${endOffset}, written to ${writtenOffset}, with the high watermark ${highWatermark}`,
+  );
 }
 
 /** One leader an epoch; its high watermark never falls while it leads, and it counts itself in. */
 function checkLeader({ name, leaders }: Past, replica: Replica): void {
   const { id, leaderEpoch, inSync, highWatermark, writtenOffset } = replica;
   const known = leaders.get(leaderEpoch);
-  if (known !== undefined && known.replica.id !== id) throw new Violation("one leader an epoch", `brokers ${known.replica.id} and ${id} led ${name} in epoch ${leaderEpoch}`);
+  if (known !== undefined && known.replica.id !== id)
+    throw new Violation(
+      "one leader an epoch",
+      `brokers ${known.replica.id} and ${id} led ${name} in epoch ${leaderEpoch}`,
+    );
   if (known?.replica === replica && known.highWatermark > highWatermark) {
-    throw new Violation("a leader's high watermark only rises", `broker ${id} had ${known.highWatermark} for ${name} in epoch ${leaderEpoch}, and now ${highWatermark}`);
+    throw new Violation(
+      "a leader's high watermark only rises",
+      `broker ${id} had ${known.highWatermark} for ${name} in epoch ${leaderEpoch}, and now ${highWatermark}`,
+    );
   }
-  if (!inSync.includes(id)) throw new Violation("a leader is in sync", `broker ${id} leads ${name} in epoch ${leaderEpoch} with the ISR ${inSync.join()}`);
-  if (highWatermark > writtenOffset) throw new Violation("a leader counts what is written", `broker ${id} has ${writtenOffset} of ${name} written and the high watermark ${highWatermark}`);
+  if (!inSync.includes(id))
+    throw new Violation(
+      "a leader is in sync",
+      `broker ${id} leads ${name} in epoch ${leaderEpoch} with the ISR ${inSync.join()}`,
+    );
+  if (highWatermark > writtenOffset)
+    throw new Violation(
+      "a leader counts what is written",
+      `broker ${id} has ${writtenOffset} of ${name} written and the high watermark ${highWatermark}`,
+    );
   leaders.set(leaderEpoch, { replica, highWatermark });
 }
 
 /** Who is in sync has written what its leader has committed, and has what any leader before has. */
-function checkInSync({ name, committed, committedEpoch }: Past, leader: Replica, { id, leaderEpoch, writtenOffset, endOffset }: Replica): void {
+function checkInSync(
+  { name, committed, committedEpoch }: Past,
+  leader: Replica,
+  { id, leaderEpoch, writtenOffset, endOffset }: Replica,
+): void {
   if (writtenOffset < leader.highWatermark) {
-    throw new Violation("what is committed is on all in sync", `broker ${leader.id} has the high watermark ${leader.highWatermark} of ${name} in epoch ${leaderEpoch} and the ISR ${leader.inSync.join()}, and broker ${id} has ${writtenOffset}`);
+    throw new Violation(
+      "what is committed is on all in sync",
+      `broker ${leader.id} has the high watermark ${leader.highWatermark} of ${name} in epoch ${leaderEpoch} and the ISR ${leader.inSync.join()}, and broker ${id} has ${writtenOffset}`,
+    );
   }
   if (leaderEpoch >= committedEpoch && endOffset < committed) {
-    throw new Violation("who is in sync has all that was ever committed", `broker ${id} has ${name} up to ${endOffset} in epoch ${leaderEpoch}, led by ${leader.id}, and ${committed} was committed`);
+    throw new Violation(
+      "who is in sync has all that was ever committed",
+      `broker ${id} has ${name} up to ${endOffset} in epoch ${leaderEpoch}, led by ${leader.id}, and ${committed} was committed`,
+    );
   }
 }

@@ -94,7 +94,11 @@ abstract class PartitionProducer {
     const count = large ? 1 : draws.pick([1, 1, 2, 5, 16]);
     // A batch has to fit the smallest segment.
     const bytesMax = count > 5 ? Math.min(valueBytesMax, 150) : valueBytesMax;
-    const records = Array.from({ length: count }, (_, index) => ({ key: null, value: valueOf(name, first + index, large ? largeBytes : draws.between(12, bytesMax)), timestamp: host.clock.wallMs() }));
+    const records = Array.from({ length: count }, (_, index) => ({
+      key: null,
+      value: valueOf(name, first + index, large ? largeBytes : draws.between(12, bytesMax)),
+      timestamp: host.clock.wallMs(),
+    }));
     this.created += count;
     return { first, records };
   }
@@ -109,14 +113,24 @@ abstract class PartitionProducer {
   }
 
   /** What became of a batch; undefined where nobody knows. */
-  protected async attempt(leader: number, batch: Buffer, acks: 1 | -1): Promise<{ readonly error: number; readonly offset: number } | undefined> {
+  protected async attempt(
+    leader: number,
+    batch: Buffer,
+    acks: 1 | -1,
+  ): Promise<{ readonly error: number; readonly offset: number } | undefined> {
     const { topic, partition } = this.options;
-    const request = { transactionalId: null, acks, timeoutMs: PRODUCE_TIMEOUT_MS, topicData: [{ name: topic, partitionData: [{ index: partition, records: [batch] }] }] };
+    const request = {
+      transactionalId: null,
+      acks,
+      timeoutMs: PRODUCE_TIMEOUT_MS,
+      topicData: [{ name: topic, partitionData: [{ index: partition, records: [batch] }] }],
+    };
     let outcome: { error: number; offset: number } | undefined;
     try {
       const answer = await this.client.send(leader, produce, 8, request);
       const told = answer.responses[0]?.partitionResponses[0];
-      if (told === undefined) throw new Violation("produce", `broker ${leader} answers nothing for ${topic}-${partition}`);
+      if (told === undefined)
+        throw new Violation("produce", `broker ${leader} answers nothing for ${topic}-${partition}`);
       outcome = { error: told.errorCode, offset: told.baseOffset };
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
@@ -130,7 +144,8 @@ abstract class PartitionProducer {
     const nowMs = this.client.host.clock.monotonicMs();
     this.longestGapMs = Math.max(this.longestGapMs, nowMs - (this.#acknowledgedMs ?? nowMs));
     this.#acknowledgedMs = nowMs;
-    for (const index of batch.records.keys()) this.acknowledged.set(batch.first + index, offset < 0 ? -1 : offset + index);
+    for (const index of batch.records.keys())
+      this.acknowledged.set(batch.first + index, offset < 0 ? -1 : offset + index);
   }
 
   protected refuse(error: number, batch: Batch): never {
@@ -167,7 +182,10 @@ export class IdempotentProducer extends PartitionProducer {
   async #identified(): Promise<boolean> {
     if (this.#producerId >= 0) return true;
     try {
-      const given = await this.client.send(this.client.anyBroker(), initProducerId, 4, { transactionalId: null, transactionTimeoutMs: 60_000 });
+      const given = await this.client.send(this.client.anyBroker(), initProducerId, 4, {
+        transactionalId: null,
+        transactionTimeoutMs: 60_000,
+      });
       if (given.errorCode === ErrorCode.NONE) this.#producerId = given.producerId;
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
@@ -220,8 +238,13 @@ export class IdempotentProducer extends PartitionProducer {
   async #afterFailure(): Promise<void> {
     const [oldest] = this.#pending;
     if (this.#outOfOrder > OUT_OF_ORDER_TIMES_MAX && oldest !== undefined) {
-      if (this.options.window === 1) throw new Violation("what is acknowledged stays", `${this.options.name}:${oldest.first} comes next, and is out of order`);
-      for (const batch of this.#pending) for (const index of batch.records.keys()) this.repeated.add(batch.first + index);
+      if (this.options.window === 1)
+        throw new Violation(
+          "what is acknowledged stays",
+          `${this.options.name}:${oldest.first} comes next, and is out of order`,
+        );
+      for (const batch of this.#pending)
+        for (const index of batch.records.keys()) this.repeated.add(batch.first + index);
       this.#producerId = -1;
       this.#firstOfId = oldest.first;
       this.#isKnown = false;
@@ -238,7 +261,11 @@ export class PlainProducer extends PartitionProducer {
   readonly #epochOf: (broker: number) => number | undefined;
 
   /** `epochOf`: in which epoch a broker has the partition at this moment, for who can look into brokers. */
-  constructor(client: ClusterClient, options: ProducerOptions, epochOf: (broker: number) => number | undefined = () => undefined) {
+  constructor(
+    client: ClusterClient,
+    options: ProducerOptions,
+    epochOf: (broker: number) => number | undefined = () => undefined,
+  ) {
     super(client, options);
     this.#epochOf = epochOf;
   }
@@ -256,7 +283,8 @@ export class PlainProducer extends PartitionProducer {
       const outcome = await this.attempt(leader, buildBatch(batch.records), 1);
       if (outcome?.error === ErrorCode.NONE) {
         this.note(batch, outcome.offset);
-        if (epoch !== undefined && epoch === this.#epochOf(leader)) for (const index of batch.records.keys()) this.epochs.set(batch.first + index, epoch);
+        if (epoch !== undefined && epoch === this.#epochOf(leader))
+          for (const index of batch.records.keys()) this.epochs.set(batch.first + index, epoch);
       } else if (outcome !== undefined && !TRANSIENT.has(outcome.error)) this.refuse(outcome.error, batch);
       else await this.client.pause(RETRY_MS);
       await this.client.pause(draws.below(this.options.pauseMsMax * 1000 + 1) / 1000);

@@ -95,15 +95,29 @@ export class PartitionReader {
       maxWaitMs,
       minBytes: 1,
       maxBytes,
-      topics: [{ topic, partitions: [{ partition, currentLeaderEpoch: known.leaderEpoch, fetchOffset: this.position, partitionMaxBytes: maxBytes }] }],
+      topics: [
+        {
+          topic,
+          partitions: [
+            {
+              partition,
+              currentLeaderEpoch: known.leaderEpoch,
+              fetchOffset: this.position,
+              partitionMaxBytes: maxBytes,
+            },
+          ],
+        },
+      ],
       forgottenTopicsData: [],
     });
     const told = answer.responses[0]?.partitions[0];
-    if (told === undefined) throw new Violation("fetch", `broker ${broker} answers ${answer.errorCode}, and nothing for ${this.#name}`);
+    if (told === undefined)
+      throw new Violation("fetch", `broker ${broker} answers ${answer.errorCode}, and nothing for ${this.#name}`);
     const { errorCode: error, records, highWatermark } = told;
     if (error === ErrorCode.OFFSET_OUT_OF_RANGE) return broker !== known.leader || this.#outOfRange(known);
     if (TRANSIENT.has(error)) return broker !== known.leader;
-    if (error !== ErrorCode.NONE) throw new Violation("fetch", `broker ${broker} answers ${error} for ${this.#name} at ${this.position}`);
+    if (error !== ErrorCode.NONE)
+      throw new Violation("fetch", `broker ${broker} answers ${error} for ${this.#name} at ${this.position}`);
     if (broker !== known.leader) this.fromFollowers += 1;
     return this.#take(Buffer.concat(records ?? []), highWatermark, broker);
   }
@@ -111,7 +125,11 @@ export class PartitionReader {
   /** False where it has met a rotten batch. */
   #take(bytes: Buffer, highWatermark: number, broker: number): boolean {
     const from = this.position;
-    for (let at = 0, size = wholeBatchSize(bytes, at, bytes.length); size > 0; at += size, size = wholeBatchSize(bytes, at, bytes.length)) {
+    for (
+      let at = 0, size = wholeBatchSize(bytes, at, bytes.length);
+      size > 0;
+      at += size, size = wholeBatchSize(bytes, at, bytes.length)
+    ) {
       if (!batchChecksumHolds(bytes, at, size)) {
         if (this.options.mayBeRotten?.(broker) === true) return false;
         throw new Violation("fetch", `broker ${broker} sent a damaged batch of ${this.#name} for ${from}`);
@@ -120,9 +138,23 @@ export class PartitionReader {
       while (this.#cursor.next()) {
         const offset = batchBaseOffset(bytes, at) + this.#cursor.offsetDelta;
         if (offset < from) continue;
-        if (offset >= highWatermark) throw new Violation("only what is committed is read", `broker ${broker} showed offset ${offset} of ${this.#name}, and the high watermark ${highWatermark}`);
-        if (offset !== this.position && !this.options.mayGo) throw new Violation("no offset is left out", `broker ${broker} showed ${offset} of ${this.#name} where ${this.position} comes next`);
-        this.#put(offset, identityOf(this.#cursor.buffer.subarray(this.#cursor.valueAt, this.#cursor.valueAt + this.#cursor.valueLength)), broker);
+        if (offset >= highWatermark)
+          throw new Violation(
+            "only what is committed is read",
+            `broker ${broker} showed offset ${offset} of ${this.#name}, and the high watermark ${highWatermark}`,
+          );
+        if (offset !== this.position && !this.options.mayGo)
+          throw new Violation(
+            "no offset is left out",
+            `broker ${broker} showed ${offset} of ${this.#name} where ${this.position} comes next`,
+          );
+        this.#put(
+          offset,
+          identityOf(
+            this.#cursor.buffer.subarray(this.#cursor.valueAt, this.#cursor.valueAt + this.#cursor.valueLength),
+          ),
+          broker,
+        );
         this.position = offset + 1;
       }
     }
@@ -131,29 +163,46 @@ export class PartitionReader {
 
   #put(offset: number, value: string, broker: number): void {
     const before = this.seen.get(offset);
-    if (before !== undefined && before !== value && !this.options.mayGo) throw new Violation("an offset has one value", `broker ${broker} showed ${value} at ${offset} of ${this.#name}, where ${before} was before`);
+    if (before !== undefined && before !== value && !this.options.mayGo)
+      throw new Violation(
+        "an offset has one value",
+        `broker ${broker} showed ${value} at ${offset} of ${this.#name}, where ${before} was before`,
+      );
     this.seen.set(offset, value);
   }
 
   /** The leader, in the epoch that it was asked in, does not have what comes next. */
   async #outOfRange({ leader, leaderEpoch }: KnownPartition): Promise<boolean> {
     const { retained, mayGo } = this.options;
-    const [earliest, latest] = await Promise.all([this.#offset(leader, leaderEpoch, EARLIEST), this.#offset(leader, leaderEpoch, LATEST)]);
+    const [earliest, latest] = await Promise.all([
+      this.#offset(leader, leaderEpoch, EARLIEST),
+      this.#offset(leader, leaderEpoch, LATEST),
+    ]);
     if (earliest === undefined || latest === undefined) return false;
     if (retained && this.position < earliest) this.position = earliest;
     else if (mayGo && this.position > latest) this.position = latest;
     // Between the two questions a record may have come.
     else if (!mayGo && this.position > latest) {
-      throw new Violation("what was read stays", `broker ${leader}, leader in epoch ${leaderEpoch}, has nothing at ${this.position} of ${this.#name}, but ${earliest} to ${latest}`);
+      throw new Violation(
+        "what was read stays",
+        `broker ${leader}, leader in epoch ${leaderEpoch}, has nothing at ${this.position} of ${this.#name}, but ${earliest} to ${latest}`,
+      );
     } else if (!retained && this.position < earliest) {
-      throw new Violation("what was read stays", `broker ${leader}, leader in epoch ${leaderEpoch}, has ${this.#name} from ${earliest} on only`);
+      throw new Violation(
+        "what was read stays",
+        `broker ${leader}, leader in epoch ${leaderEpoch}, has ${this.#name} from ${earliest} on only`,
+      );
     }
     return true;
   }
 
   async #offset(leader: number, currentLeaderEpoch: number, timestamp: number): Promise<number | undefined> {
     const { topic, partition } = this.options;
-    const answer = await this.#client.send(leader, listOffsets, 5, { replicaId: -1, isolationLevel: 0, topics: [{ name: topic, partitions: [{ partitionIndex: partition, currentLeaderEpoch, timestamp }] }] });
+    const answer = await this.#client.send(leader, listOffsets, 5, {
+      replicaId: -1,
+      isolationLevel: 0,
+      topics: [{ name: topic, partitions: [{ partitionIndex: partition, currentLeaderEpoch, timestamp }] }],
+    });
     const told = answer.topics[0]?.partitions[0];
     return told?.errorCode === ErrorCode.NONE ? told.offset : undefined;
   }

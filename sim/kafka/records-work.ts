@@ -10,7 +10,10 @@ import { PartitionReader } from "./reader.ts";
 import { known, type Stage } from "./stage.ts";
 import { makeTopic, removeTopic, TopicChurn, type TopicToMake } from "./topic-churn.ts";
 
-export interface RecordsDraw extends Pick<Draw, "unclean" | "retained" | "synced" | "producers" | "readers" | "churnPauseMsMax"> {
+export interface RecordsDraw extends Pick<
+  Draw,
+  "unclean" | "retained" | "synced" | "producers" | "readers" | "churnPauseMsMax"
+> {
   /** What differs for producers of other partitions than the first, at whose leader faults aim. */
   readonly background?: Partial<Draw["producers"]>;
 }
@@ -54,12 +57,25 @@ export class RecordsWork {
     this.#draw = draw;
     const { brokers } = stage.cluster.shape;
     const replicas = Math.min(brokers, REPLICAS_MAX);
-    const loose = { "min.insync.replicas": "1", "unclean.leader.election.enable": String(draw.unclean), ...(draw.retained && { "retention.bytes": "12000", "segment.bytes": "4096" }) };
+    const loose = {
+      "min.insync.replicas": "1",
+      "unclean.leader.election.enable": String(draw.unclean),
+      ...(draw.retained && { "retention.bytes": "12000", "segment.bytes": "4096" }),
+    };
     this.#topics = [
-      { name: SAFE, partitions: SAFE_PARTITIONS, replicas, settings: { "min.insync.replicas": String(Math.min(2, replicas)) } },
+      {
+        name: SAFE,
+        partitions: SAFE_PARTITIONS,
+        replicas,
+        settings: { "min.insync.replicas": String(Math.min(2, replicas)) },
+      },
       { name: LOOSE, partitions: 2, replicas, settings: loose },
     ];
-    this.#churn = new TopicChurn(stage.client(stage.clientNode(0)), { brokers, pauseMsMax: draw.churnPauseMsMax, lasting: must(this.#topics[0], SAFE) });
+    this.#churn = new TopicChurn(stage.client(stage.clientNode(0)), {
+      brokers,
+      pauseMsMax: draw.churnPauseMsMax,
+      lasting: must(this.#topics[0], SAFE),
+    });
     stage.hearers.push((line) => this.#hear(line));
   }
 
@@ -79,11 +95,28 @@ export class RecordsWork {
       const lossy = topic !== SAFE;
       for (let partition = 0; partition < partitions; partition++) {
         const isFirst = topic === SAFE && partition === 0;
-        const options = (name: string): ProducerOptions => ({ ...producers, ...(!isFirst && background), ...(lossy && retained && { largeBytes: 0, valueBytesMax: 700 }), name: `${partitionName(topic, partition)}/${name}`, topic, partition });
-        if (!lossy || (!unclean && partition === 0)) add(new IdempotentProducer(stage.client(stage.clientNode(0)), options("all")));
-        const epochOf = (broker: number): number | undefined => stage.cluster.running(broker)?.partitions.find((one) => one.topic === topic && one.partition === partition)?.leaderEpoch;
+        const options = (name: string): ProducerOptions => ({
+          ...producers,
+          ...(!isFirst && background),
+          ...(lossy && retained && { largeBytes: 0, valueBytesMax: 700 }),
+          name: `${partitionName(topic, partition)}/${name}`,
+          topic,
+          partition,
+        });
+        if (!lossy || (!unclean && partition === 0))
+          add(new IdempotentProducer(stage.client(stage.clientNode(0)), options("all")));
+        const epochOf = (broker: number): number | undefined =>
+          stage.cluster.running(broker)?.partitions.find((one) => one.topic === topic && one.partition === partition)
+            ?.leaderEpoch;
         if (lossy) add(new PlainProducer(stage.client(stage.clientNode(0)), options("one"), epochOf));
-        const reader = new PartitionReader(stage.client(stage.clientNode(1)), { ...readers, ...(isFirst && { mayBeRotten }), topic, partition, retained: lossy && retained, mayGo: this.#mayGo(topic) });
+        const reader = new PartitionReader(stage.client(stage.clientNode(1)), {
+          ...readers,
+          ...(isFirst && { mayBeRotten }),
+          topic,
+          partition,
+          retained: lossy && retained,
+          mayGo: this.#mayGo(topic),
+        });
         this.#readers.push(reader);
         reader.start();
       }
@@ -109,34 +142,64 @@ export class RecordsWork {
   /** All come to rest, and everything is read. */
   async rest(): Promise<void> {
     const { convergence, judgeClient } = this.#stage;
-    await convergence.within("clients come to rest", Promise.all([...this.#producers, this.#churn].map((one) => one.rest())), () => "a producer");
-    for (const name of this.#churn.names) await convergence.within("topics can be deleted", removeTopic(judgeClient, name), () => name);
+    await convergence.within(
+      "clients come to rest",
+      Promise.all([...this.#producers, this.#churn].map((one) => one.rest())),
+      () => "a producer",
+    );
+    for (const name of this.#churn.names)
+      await convergence.within("topics can be deleted", removeTopic(judgeClient, name), () => name);
     // The latest partition may be younger than the last agreement.
     await convergence.agreed({ preferred: true });
     await convergence.until("everything can be read", () => {
-      const late = this.#readers.find(({ options, position }) => position < convergence.leaderOf(options.topic, options.partition).log.endOffset);
+      const late = this.#readers.find(
+        ({ options, position }) => position < convergence.leaderOf(options.topic, options.partition).log.endOffset,
+      );
       return late && `${partitionName(late.options.topic, late.options.partition)} is read up to ${late.position}`;
     });
-    await convergence.within("readers come to rest", Promise.all(this.#readers.map((reader) => reader.rest())), () => "a reader");
+    await convergence.within(
+      "readers come to rest",
+      Promise.all(this.#readers.map((reader) => reader.rest())),
+      () => "a reader",
+    );
   }
 
   /** Holds what there is in the end against those who wrote and read. */
   check(finals: readonly FinalLog[]): void {
     const { unclean, retained } = this.#draw;
     const added = finals.filter(({ topic, partition }) => topic === SAFE && partition >= SAFE_PARTITIONS);
-    if (added.length < this.#churn.grown) throw new Violation("partitions that were added stay", `${SAFE} has gained ${added.length} of ${this.#churn.grown}`);
+    if (added.length < this.#churn.grown)
+      throw new Violation(
+        "partitions that were added stay",
+        `${SAFE} has gained ${added.length} of ${this.#churn.grown}`,
+      );
     for (const final of finals.filter(({ topic }) => RECORD_TOPICS.includes(topic))) {
       const promises = { unclean: final.topic !== SAFE && unclean, retained: final.topic !== SAFE && retained };
-      const here = (options: { readonly topic: string; readonly partition: number }): boolean => options.topic === final.topic && options.partition === final.partition;
-      checkWritten(final, this.#producers.filter((producer) => here(producer.options)), promises);
-      if (!added.includes(final)) checkRead(final, must(this.#readers.find((reader) => here(reader.options)), "reader"), { mayGo: this.#mayGo(final.topic) });
+      const here = (options: { readonly topic: string; readonly partition: number }): boolean =>
+        options.topic === final.topic && options.partition === final.partition;
+      checkWritten(
+        final,
+        this.#producers.filter((producer) => here(producer.options)),
+        promises,
+      );
+      if (!added.includes(final))
+        checkRead(
+          final,
+          must(
+            this.#readers.find((reader) => here(reader.options)),
+            "reader",
+          ),
+          { mayGo: this.#mayGo(final.topic) },
+        );
       this.#stage.world.mark(final.endOffset);
     }
   }
 
   get outcome(): RecordsOutcome {
     const answers: Record<string, number> = {};
-    for (const producer of this.#producers) for (const [code, count] of producer.answers) answers[String(code ?? "none")] = (answers[String(code ?? "none")] ?? 0) + count;
+    for (const producer of this.#producers)
+      for (const [code, count] of producer.answers)
+        answers[String(code ?? "none")] = (answers[String(code ?? "none")] ?? 0) + count;
     return {
       acknowledged: this.#producers.reduce((sum, producer) => sum + producer.acknowledged.size, 0),
       read: this.#readers.reduce((sum, reader) => sum + reader.seen.size, 0),
@@ -152,8 +215,15 @@ export class RecordsWork {
   #hear(line: HeardLine): void {
     this.#marks.hear(line);
     const partition = String(line.fields["partition"]);
-    if (line.message !== "truncates below the high watermark" || !RECORD_TOPICS.some((topic) => partition.startsWith(`${topic}-`)) || this.#mayGo(partition)) return;
-    this.#stage.fail(new Violation("what is committed stays", `broker ${line.broker} truncates ${JSON.stringify(line.fields)}`));
+    if (
+      line.message !== "truncates below the high watermark" ||
+      !RECORD_TOPICS.some((topic) => partition.startsWith(`${topic}-`)) ||
+      this.#mayGo(partition)
+    )
+      return;
+    this.#stage.fail(
+      new Violation("what is committed stays", `broker ${line.broker} truncates ${JSON.stringify(line.fields)}`),
+    );
   }
 
   /**

@@ -18,7 +18,9 @@ export function rotClosedSegment(node: SimNode, topic: string, dice: number): ((
   const recoveryPoint = Number(new RegExp(`^${topic} 0 (\\d+)$`, "m").exec(checkpoint)?.[1] ?? 0);
   const begun = files.list(directory).flatMap(({ name }) => {
     const segment = parseSegmentFile(name);
-    return segment?.kind === "log" && segment.stage === "live" && segment.offset <= recoveryPoint ? [`${directory}/${name}`] : [];
+    return segment?.kind === "log" && segment.stage === "live" && segment.offset <= recoveryPoint
+      ? [`${directory}/${name}`]
+      : [];
   });
   const path = begun.toSorted().at(-2);
   if (path === undefined) return undefined;
@@ -29,6 +31,7 @@ export function rotClosedSegment(node: SimNode, topic: string, dice: number): ((
   const rotten = must(files.read(path), path).subarray(0, batchBytes);
   return () => {
     // The batch may have been truncated away meanwhile.
-    if (files.read(path)?.subarray(0, batchBytes).equals(rotten) === true) node.disk.files.file(path).content.write(whole.subarray(0, batchBytes), 0);
+    if (files.read(path)?.subarray(0, batchBytes).equals(rotten) === true)
+      node.disk.files.file(path).content.write(whole.subarray(0, batchBytes), 0);
   };
 }

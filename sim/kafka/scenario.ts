@@ -52,20 +52,47 @@ export class Scenario {
   readonly #heard: HeardLine[] = [];
   #clients = 0;
 
-  private constructor({ members = 1, settings = [], unclean = [], unsynced = false, remade = [], topics, seed = "1", print }: ScenarioOptions) {
+  private constructor({
+    members = 1,
+    settings = [],
+    unclean = [],
+    unsynced = false,
+    remade = [],
+    topics,
+    seed = "1",
+    print,
+  }: ScenarioOptions) {
     this.world = new World({ seed, eventsMax: 4_000_000, ...(print && { print }), expected: () => false });
-    this.cluster = new ClusterWorld(this.world, { members, brokers: 3, clients: 1, chroot: "", memberSettings: ["tickTime=500", "initLimit=20", "syncLimit=4", "maxClientCnxns=0"], brokerSettings: [...USUAL, ...settings] });
+    this.cluster = new ClusterWorld(this.world, {
+      members,
+      brokers: 3,
+      clients: 1,
+      chroot: "",
+      memberSettings: ["tickTime=500", "initLimit=20", "syncLimit=4", "maxClientCnxns=0"],
+      brokerSettings: [...USUAL, ...settings],
+    });
     this.cluster.onLine = (line) => this.#heard.push(line);
     this.client = this.newClient();
-    this.convergence = new Convergence({ cluster: this.cluster, client: this.client, topics, mayBeUnclean: (topic) => unclean.includes(topic) });
-    this.invariants = new Invariants(this.cluster, { lasting: (topic) => !remade.includes(topic), keeps: (topic) => !unclean.includes(topic), unsynced });
+    this.convergence = new Convergence({
+      cluster: this.cluster,
+      client: this.client,
+      topics,
+      mayBeUnclean: (topic) => unclean.includes(topic),
+    });
+    this.invariants = new Invariants(this.cluster, {
+      lasting: (topic) => !remade.includes(topic),
+      keeps: (topic) => !unclean.includes(topic),
+      unsynced,
+    });
   }
 
   /** Brokers serve when `script` begins. In the end all is healed and started, comes together, is compared byte by byte, and stops. */
   static play(options: ScenarioOptions, script: (scenario: Scenario) => Promise<void>): Promise<void> {
     return withTripwires(async () => {
       const scenario = new Scenario(options);
-      await scenario.convergence.until("brokers serve", () => (scenario.convergence.running.length === 3 ? undefined : "brokers"));
+      await scenario.convergence.until("brokers serve", () =>
+        scenario.convergence.running.length === 3 ? undefined : "brokers",
+      );
       await script(scenario);
     });
   }
@@ -73,7 +100,13 @@ export class Scenario {
   /** Another client, on the node of the first. */
   newClient(): ClusterClient {
     this.#clients += 1;
-    return new ClusterClient({ host: must(this.cluster.clients[0], "client").host, name: `scenario-${this.#clients}`, brokers: this.cluster.brokers.map(({ name }) => name), draws: this.world.prng(`client-${this.#clients}`), timeoutMs: 4000 });
+    return new ClusterClient({
+      host: must(this.cluster.clients[0], "client").host,
+      name: `scenario-${this.#clients}`,
+      brokers: this.cluster.brokers.map(({ name }) => name),
+      draws: this.world.prng(`client-${this.#clients}`),
+      timeoutMs: 4000,
+    });
   }
 
   /** The controller's id, as soon as anybody knows it. */
@@ -90,24 +123,60 @@ export class Scenario {
 
   /** One partition on all brokers, broker 1 first, unless said otherwise. */
   async topic(name: string, topic: Partial<Omit<TopicToMake, "name">> = {}): Promise<void> {
-    const { partitions = 1, replicas = 3, assignments = topic.partitions === undefined ? [[1, 2, 3]] : undefined, settings } = topic;
-    await this.world.settle(makeTopic(this.client, { name, partitions, replicas, assignments, ...(settings && { settings }) }));
-    await this.convergence.until("a topic is made", () => (this.replica(1, name)?.leaderEpoch === -1 ? name : undefined));
+    const {
+      partitions = 1,
+      replicas = 3,
+      assignments = topic.partitions === undefined ? [[1, 2, 3]] : undefined,
+      settings,
+    } = topic;
+    await this.world.settle(
+      makeTopic(this.client, { name, partitions, replicas, assignments, ...(settings && { settings }) }),
+    );
+    await this.convergence.until("a topic is made", () =>
+      this.replica(1, name)?.leaderEpoch === -1 ? name : undefined,
+    );
     await this.run(500);
   }
 
   /** Writes a batch a value to a broker, whether it leads or not. The last error code; undefined where no answer came. */
-  async write(broker: number, topic: string, values: readonly string[], options: { readonly acks?: 1 | -1; readonly timeoutMs?: number; readonly partition?: number } = {}): Promise<number | undefined> {
+  async write(
+    broker: number,
+    topic: string,
+    values: readonly string[],
+    options: { readonly acks?: 1 | -1; readonly timeoutMs?: number; readonly partition?: number } = {},
+  ): Promise<number | undefined> {
     return this.world.settle(this.writing(broker, topic, values, options));
   }
 
   /** The same, without letting time pass. */
-  async writing(broker: number, topic: string, values: readonly string[], { acks = -1, timeoutMs = 1500, partition = 0 }: { readonly acks?: 1 | -1; readonly timeoutMs?: number; readonly partition?: number } = {}): Promise<number | undefined> {
+  async writing(
+    broker: number,
+    topic: string,
+    values: readonly string[],
+    {
+      acks = -1,
+      timeoutMs = 1500,
+      partition = 0,
+    }: { readonly acks?: 1 | -1; readonly timeoutMs?: number; readonly partition?: number } = {},
+  ): Promise<number | undefined> {
     let code: number | undefined;
     for (const value of values) {
-      const batch = buildBatch([{ key: null, value: Buffer.from(`${value} `), timestamp: this.client.host.clock.wallMs() }]);
+      const batch = buildBatch([
+        { key: null, value: Buffer.from(`${value} `), timestamp: this.client.host.clock.wallMs() },
+      ]);
       try {
-        const answer = await this.client.send(broker, produce, 8, { transactionalId: null, acks, timeoutMs, topicData: [{ name: topic, partitionData: [{ index: partition, records: [batch] }] }] }, timeoutMs + 3000);
+        const answer = await this.client.send(
+          broker,
+          produce,
+          8,
+          {
+            transactionalId: null,
+            acks,
+            timeoutMs,
+            topicData: [{ name: topic, partitionData: [{ index: partition, records: [batch] }] }],
+          },
+          timeoutMs + 3000,
+        );
         code = answer.responses[0]?.partitionResponses[0]?.errorCode;
       } catch (error) {
         if (errorCode(error) === undefined) throw error;
@@ -118,14 +187,18 @@ export class Scenario {
   }
 
   replica(broker: number, topic: string, partition = 0): Partition | undefined {
-    for (const one of this.cluster.running(broker)?.partitions ?? []) if (one.topic === topic && one.partition === partition) return one;
+    for (const one of this.cluster.running(broker)?.partitions ?? [])
+      if (one.topic === topic && one.partition === partition) return one;
     return undefined;
   }
 
   /** Among brokers that run and think that they lead: who has the latest epoch. */
   leader(topic: string, partition = 0): number | undefined {
     const leaders = this.cluster.brokerIds.filter((id) => this.replica(id, topic, partition)?.isLeader === true);
-    return leaders.toSorted((a, b) => (this.replica(b, topic, partition)?.leaderEpoch ?? 0) - (this.replica(a, topic, partition)?.leaderEpoch ?? 0))[0];
+    return leaders.toSorted(
+      (a, b) =>
+        (this.replica(b, topic, partition)?.leaderEpoch ?? 0) - (this.replica(a, topic, partition)?.leaderEpoch ?? 0),
+    )[0];
   }
 
   /** As the leader has it. */
@@ -183,6 +256,8 @@ export class Scenario {
     await this.world.settle(this.client.close());
     await convergence.stopAll();
     convergence.checkLogs(znodes, starts);
-    return new Map(finals.map(({ name, records }) => [name, [...records].toSorted(([a], [b]) => a - b).map(([, value]) => value)]));
+    return new Map(
+      finals.map(({ name, records }) => [name, [...records].toSorted(([a], [b]) => a - b).map(([, value]) => value)]),
+    );
   }
 }

@@ -43,21 +43,36 @@ export class Stage {
   #clients = 0;
 
   constructor({ seed, world, shape, topics, mayBeUnclean, synced, print, onEvent, tap }: StageOptions) {
-    this.world = new World({ seed, ...world, onEvent, ...(print && { print }), expected: (failure) => this.cluster.isSick(failure) });
+    this.world = new World({
+      seed,
+      ...world,
+      onEvent,
+      ...(print && { print }),
+      expected: (failure) => this.cluster.isSick(failure),
+    });
     this.tap = tap?.(this.world);
     this.cluster = new ClusterWorld(this.world, shape, this.tap);
     this.cluster.onLine = (line) => this.#hear(line);
     this.judge = this.world.addNode("judge");
     this.judgeClient = this.client(this.judge);
     this.convergence = new Convergence({ cluster: this.cluster, client: this.judgeClient, topics, mayBeUnclean });
-    this.invariants = new Invariants(this.cluster, { lasting: (topic) => topics.includes(topic), keeps: (topic) => !synced && !mayBeUnclean(topic) });
+    this.invariants = new Invariants(this.cluster, {
+      lasting: (topic) => topics.includes(topic),
+      keeps: (topic) => !synced && !mayBeUnclean(topic),
+    });
     this.#synced = synced;
   }
 
   client(node: SimNode): ClusterClient {
     this.#clients += 1;
     const name = `${node.name}-${this.#clients}`;
-    return new ClusterClient({ host: node.host, name, brokers: this.cluster.brokers.map((broker) => broker.name), draws: this.world.prng(`workload/${name}`), timeoutMs: TIMEOUT_MS });
+    return new ClusterClient({
+      host: node.host,
+      name,
+      brokers: this.cluster.brokers.map((broker) => broker.name),
+      draws: this.world.prng(`workload/${name}`),
+      timeoutMs: TIMEOUT_MS,
+    });
   }
 
   clientNode(index: number): SimNode {

@@ -1,9 +1,21 @@
 import { must } from "../../src/lib/assert.ts";
 import { parseLeaderEpochs } from "../../src/kafka/log/checkpoint.ts";
 import type { LeaderEpochStart } from "../../src/kafka/log/leader-epochs.ts";
-import { LEADER_EPOCH_FILE, parsePartitionDirectory, parseSegmentFile, partitionName, segmentFileName } from "../../src/kafka/log/names.ts";
+import {
+  LEADER_EPOCH_FILE,
+  parsePartitionDirectory,
+  parseSegmentFile,
+  partitionName,
+  segmentFileName,
+} from "../../src/kafka/log/names.ts";
 import { GROUP_METADATA_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
-import { batchBaseOffset, batchChecksumHolds, batchLastOffset, batchLeaderEpoch, wholeBatchSize } from "../../src/kafka/records/batch.ts";
+import {
+  batchBaseOffset,
+  batchChecksumHolds,
+  batchLastOffset,
+  batchLeaderEpoch,
+  wholeBatchSize,
+} from "../../src/kafka/records/batch.ts";
 import { RecordCursor } from "../../src/kafka/records/record-cursor.ts";
 import type { StoredFiles } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";
@@ -33,7 +45,10 @@ export interface StoredLog {
 
 /** Directories of partitions by name, `…-delete` among them. */
 export function partitionDirectories(files: StoredFiles): string[] {
-  return files.list(LOG_DIRECTORY).filter(({ isDirectory }) => isDirectory).map(({ name }) => name);
+  return files
+    .list(LOG_DIRECTORY)
+    .filter(({ isDirectory }) => isDirectory)
+    .map(({ name }) => name);
 }
 
 /** Each replica compacts such a log by itself, at times of its own. */
@@ -43,11 +58,16 @@ export function isCompacted(name: string): boolean {
 
 /** A partition in which cleaned segments are about to take the place of others, so that its files alone do not tell what it holds. */
 export function exchangeUnderWay(files: StoredFiles): string | undefined {
-  return partitionDirectories(files).find((name) => isCompacted(name) && files.list(`${LOG_DIRECTORY}/${name}`).some((file) => file.name.endsWith(".swap")));
+  return partitionDirectories(files).find(
+    (name) => isCompacted(name) && files.list(`${LOG_DIRECTORY}/${name}`).some((file) => file.name.endsWith(".swap")),
+  );
 }
 
 /** By partition, without those that are being deleted. */
-export function storedLogs(files: StoredFiles, isWanted: (name: string) => boolean = () => true): Map<string, StoredLog> {
+export function storedLogs(
+  files: StoredFiles,
+  isWanted: (name: string) => boolean = () => true,
+): Map<string, StoredLog> {
   const logs = new Map<string, StoredLog>();
   for (const name of partitionDirectories(files)) {
     const { topic, partition, kind } = parsePartitionDirectory(name, LOG_DIRECTORY);
@@ -59,26 +79,52 @@ export function storedLogs(files: StoredFiles, isWanted: (name: string) => boole
 /** The base offsets of the segments in a partition's directory, rising. */
 export function segmentsIn(files: StoredFiles, name: string): number[] {
   const found = files.list(`${LOG_DIRECTORY}/${name}`).flatMap((file) => parseSegmentFile(file.name) ?? []);
-  return found.flatMap(({ kind, stage, offset }) => (kind === "log" && stage === "live" ? [offset] : [])).toSorted((a, b) => a - b);
+  return found
+    .flatMap(({ kind, stage, offset }) => (kind === "log" && stage === "live" ? [offset] : []))
+    .toSorted((a, b) => a - b);
 }
 
 function readLog(files: StoredFiles, name: string): StoredLog {
   const path = `${LOG_DIRECTORY}/${name}`;
   const segments = segmentsIn(files, name);
-  const bytes = Buffer.concat(segments.map((baseOffset) => must(files.read(`${path}/${segmentFileName(baseOffset, "log")}`), `segment ${baseOffset}`)));
+  const bytes = Buffer.concat(
+    segments.map((baseOffset) =>
+      must(files.read(`${path}/${segmentFileName(baseOffset, "log")}`), `segment ${baseOffset}`),
+    ),
+  );
   const batches: StoredBatch[] = [];
   let at = 0;
-  for (let size = wholeBatchSize(bytes, at, bytes.length); size > 0; at += size, size = wholeBatchSize(bytes, at, bytes.length)) {
-    const batch = { firstOffset: batchBaseOffset(bytes, at), lastOffset: batchLastOffset(bytes, at), leaderEpoch: batchLeaderEpoch(bytes, at), at, size };
+  for (
+    let size = wholeBatchSize(bytes, at, bytes.length);
+    size > 0;
+    at += size, size = wholeBatchSize(bytes, at, bytes.length)
+  ) {
+    const batch = {
+      firstOffset: batchBaseOffset(bytes, at),
+      lastOffset: batchLastOffset(bytes, at),
+      leaderEpoch: batchLeaderEpoch(bytes, at),
+      at,
+      size,
+    };
     const before = batches.at(-1);
-    if (!batchChecksumHolds(bytes, at, size)) throw new Violation("logs are whole", `${files.name} has a damaged batch at ${batch.firstOffset} of ${name}`);
-    const follows = before === undefined || (isCompacted(name) ? batch.firstOffset > before.lastOffset : batch.firstOffset === before.lastOffset + 1);
+    if (!batchChecksumHolds(bytes, at, size))
+      throw new Violation("logs are whole", `${files.name} has a damaged batch at ${batch.firstOffset} of ${name}`);
+    const follows =
+      before === undefined ||
+      (isCompacted(name) ? batch.firstOffset > before.lastOffset : batch.firstOffset === before.lastOffset + 1);
     if (!follows || batch.leaderEpoch < (before?.leaderEpoch ?? -1)) {
-      throw new Violation("logs are whole", `${files.name} has ${name} at ${batch.firstOffset} in epoch ${batch.leaderEpoch} after ${before?.lastOffset} in epoch ${before?.leaderEpoch}`);
+      throw new Violation(
+        "logs are whole",
+        `${files.name} has ${name} at ${batch.firstOffset} in epoch ${batch.leaderEpoch} after ${before?.lastOffset} in epoch ${before?.leaderEpoch}`,
+      );
     }
     batches.push(batch);
   }
-  if (at !== bytes.length) throw new Violation("logs are whole", `${files.name} has ${bytes.length - at} bytes behind the last batch of ${name}`);
+  if (at !== bytes.length)
+    throw new Violation(
+      "logs are whole",
+      `${files.name} has ${bytes.length - at} bytes behind the last batch of ${name}`,
+    );
   const epochs = parseLeaderEpochs(files.read(`${path}/${LEADER_EPOCH_FILE}`)?.toString() ?? "", path);
   return { name, broker: files.name, baseOffset: segments[0] ?? 0, bytes, batches, epochs };
 }
@@ -99,7 +145,11 @@ export function recordsOf(log: StoredLog): Map<number, string> {
   const cursor = new RecordCursor();
   for (const { at, size, firstOffset } of log.batches) {
     cursor.open(log.bytes, at, size);
-    while (cursor.next()) records.set(firstOffset + cursor.offsetDelta, identityOf(cursor.buffer.subarray(cursor.valueAt, cursor.valueAt + cursor.valueLength)));
+    while (cursor.next())
+      records.set(
+        firstOffset + cursor.offsetDelta,
+        identityOf(cursor.buffer.subarray(cursor.valueAt, cursor.valueAt + cursor.valueLength)),
+      );
   }
   return records;
 }
@@ -114,10 +164,17 @@ export function checkEqual(logs: readonly (readonly [log: StoredLog, startOffset
     const [ours, theirs] = [partAfter(model, from), partAfter(log, from)];
     if (!ours.equals(theirs)) {
       const at = ours.findIndex((byte, index) => byte !== theirs[index]);
-      throw new Violation("replicas are equal", `${log.name} from ${from} on: ${describe(model, from)}; ${describe(log, from)}; first difference at byte ${at}`);
+      throw new Violation(
+        "replicas are equal",
+        `${log.name} from ${from} on: ${describe(model, from)}; ${describe(log, from)}; first difference at byte ${at}`,
+      );
     }
     const [known, others2] = [epochsFrom(model, from), epochsFrom(log, from)];
-    if (known !== others2) throw new Violation("replicas know the same epochs", `${log.name} from ${from} on: ${model.broker} has ${known}; ${log.broker} has ${others2}`);
+    if (known !== others2)
+      throw new Violation(
+        "replicas know the same epochs",
+        `${log.name} from ${from} on: ${model.broker} has ${known}; ${log.broker} has ${others2}`,
+      );
   }
   for (const [log] of logs) checkEpochs(log, from);
 }
@@ -129,7 +186,8 @@ function partAfter(log: StoredLog, offset: number): Buffer {
 
 function describe(log: StoredLog, from: number): string {
   const runs: string[] = [];
-  for (const { firstOffset, lastOffset, leaderEpoch } of log.batches) if (lastOffset >= from) runs.push(`${firstOffset}-${lastOffset}@${leaderEpoch}`);
+  for (const { firstOffset, lastOffset, leaderEpoch } of log.batches)
+    if (lastOffset >= from) runs.push(`${firstOffset}-${lastOffset}@${leaderEpoch}`);
   return `${log.broker} has ${runs.length > 12 ? `… ${runs.slice(-12).join(" ")}` : runs.join(" ")}`;
 }
 
@@ -152,5 +210,9 @@ function checkEpochs(log: StoredLog, from: number): void {
     fromBatches.push(`${epoch}@${Math.max(batch.firstOffset, from)}`);
   }
   const known = epochsFrom(log, from);
-  if (known !== fromBatches.join(" ")) throw new Violation("epochs are those of the batches", `${log.broker} has ${log.name} in ${fromBatches.join(" ")}, and its file says ${known}`);
+  if (known !== fromBatches.join(" "))
+    throw new Violation(
+      "epochs are those of the batches",
+      `${log.broker} has ${log.name} in ${fromBatches.join(" ")}, and its file says ${known}`,
+    );
 }

@@ -23,17 +23,39 @@ const RETRY_MS = 100;
 const ADMIN_TIMEOUT_MS = 3000;
 
 /** What a controller may answer where it is busy, or new, or too few brokers live. */
-const TRANSIENT = new Set<number>([ErrorCode.NOT_CONTROLLER, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.INVALID_REPLICATION_FACTOR]);
+const TRANSIENT = new Set<number>([
+  ErrorCode.NOT_CONTROLLER,
+  ErrorCode.REQUEST_TIMED_OUT,
+  ErrorCode.INVALID_REPLICATION_FACTOR,
+]);
 
-const GROWN_OR_GONE = new Set<number>([ErrorCode.NONE, ErrorCode.INVALID_PARTITIONS, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.INVALID_TOPIC_EXCEPTION]);
+const GROWN_OR_GONE = new Set<number>([
+  ErrorCode.NONE,
+  ErrorCode.INVALID_PARTITIONS,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.INVALID_TOPIC_EXCEPTION,
+]);
 /** Partitions that the lasting topic gains in a run. */
 const GROWTH_MAX = 2;
 
 /** Asks whoever is the controller, until the topic is there. */
-export async function makeTopic(client: ClusterClient, topic: TopicToMake, isOver: () => boolean = () => false): Promise<boolean> {
+export async function makeTopic(
+  client: ClusterClient,
+  topic: TopicToMake,
+  isOver: () => boolean = () => false,
+): Promise<boolean> {
   const configs = Object.entries(topic.settings ?? {}).map(([name, value]) => ({ name, value }));
-  const assignments = topic.assignments?.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds: brokerIds.map(toBrokerId) }));
-  const asked = { name: topic.name, numPartitions: assignments ? -1 : topic.partitions, replicationFactor: assignments ? -1 : topic.replicas, assignments: assignments ?? [], configs };
+  const assignments = topic.assignments?.map((brokerIds, partitionIndex) => ({
+    partitionIndex,
+    brokerIds: brokerIds.map(toBrokerId),
+  }));
+  const asked = {
+    name: topic.name,
+    numPartitions: assignments ? -1 : topic.partitions,
+    replicationFactor: assignments ? -1 : topic.replicas,
+    assignments: assignments ?? [],
+    configs,
+  };
   return untilDone(client, isOver, async (controller) => {
     const answer = await client.send(controller, createTopics, 4, { topics: [asked], timeoutMs: ADMIN_TIMEOUT_MS });
     const code = answer.topics[0]?.errorCode ?? -1;
@@ -42,18 +64,32 @@ export async function makeTopic(client: ClusterClient, topic: TopicToMake, isOve
 }
 
 /** The same, until it is gone, as far as the controller knows. */
-export async function removeTopic(client: ClusterClient, name: string, isOver: () => boolean = () => false): Promise<boolean> {
+export async function removeTopic(
+  client: ClusterClient,
+  name: string,
+  isOver: () => boolean = () => false,
+): Promise<boolean> {
   return untilDone(client, isOver, async (controller) => {
-    const answer = await client.send(controller, deleteTopics, 5, { topics: [], topicNames: [name], timeoutMs: ADMIN_TIMEOUT_MS });
+    const answer = await client.send(controller, deleteTopics, 5, {
+      topics: [],
+      topicNames: [name],
+      timeoutMs: ADMIN_TIMEOUT_MS,
+    });
     const code = answer.responses[0]?.errorCode ?? -1;
-    return code === ErrorCode.NONE || code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION ? "done" : check("DeleteTopics", code);
+    return code === ErrorCode.NONE || code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+      ? "done"
+      : check("DeleteTopics", code);
   });
 }
 
 /** The same, until it has so many partitions, or is found to be gone. */
 async function growTopic(client: ClusterClient, name: string, count: number, isOver: () => boolean): Promise<boolean> {
   return untilDone(client, isOver, async (controller) => {
-    const answer = await client.send(controller, createPartitions, 2, { topics: [{ name, count, assignments: null }], timeoutMs: ADMIN_TIMEOUT_MS, validateOnly: false });
+    const answer = await client.send(controller, createPartitions, 2, {
+      topics: [{ name, count, assignments: null }],
+      timeoutMs: ADMIN_TIMEOUT_MS,
+      validateOnly: false,
+    });
     const code = answer.results[0]?.errorCode ?? -1;
     return GROWN_OR_GONE.has(code) ? "done" : check("CreatePartitions", code);
   });
@@ -64,7 +100,11 @@ function check(what: string, code: number): "again" {
   return "again";
 }
 
-async function untilDone(client: ClusterClient, isOver: () => boolean, ask: (controller: number) => Promise<"done" | "again">): Promise<boolean> {
+async function untilDone(
+  client: ClusterClient,
+  isOver: () => boolean,
+  ask: (controller: number) => Promise<"done" | "again">,
+): Promise<boolean> {
   while (!isOver()) {
     try {
       await client.describe(client.anyBroker(), []);
@@ -91,7 +131,10 @@ export class TopicChurn {
   #over = false;
   #running: Promise<void> | undefined;
 
-  constructor(client: ClusterClient, options: { readonly brokers: number; readonly pauseMsMax: number; readonly lasting: TopicToMake }) {
+  constructor(
+    client: ClusterClient,
+    options: { readonly brokers: number; readonly pauseMsMax: number; readonly lasting: TopicToMake },
+  ) {
     this.#lasting = options.lasting;
     this.#client = client;
     this.#brokers = options.brokers;
@@ -115,12 +158,21 @@ export class TopicChurn {
     const { draws } = client;
     const isOver = (): boolean => this.#over;
     while (!this.#over) {
-      const topic: TopicToMake = { name: draws.pick(this.names), partitions: draws.between(1, 4), replicas: draws.between(1, this.#brokers) };
+      const topic: TopicToMake = {
+        name: draws.pick(this.names),
+        partitions: draws.between(1, 4),
+        replicas: draws.between(1, this.#brokers),
+      };
       if (await makeTopic(client, topic, isOver)) this.made += 1;
       if (draws.chance(2, 3)) await this.#write(topic);
       await client.pause(draws.below(this.#pauseMsMax + 1));
       if (draws.chance(1, 4)) await growTopic(client, topic.name, topic.partitions + 1, isOver);
-      if (this.grown < GROWTH_MAX && draws.chance(1, 4) && (await growTopic(client, this.#lasting.name, this.#lasting.partitions + this.grown + 1, isOver))) this.grown += 1;
+      if (
+        this.grown < GROWTH_MAX &&
+        draws.chance(1, 4) &&
+        (await growTopic(client, this.#lasting.name, this.#lasting.partitions + this.grown + 1, isOver))
+      )
+        this.grown += 1;
       if (await removeTopic(client, topic.name, isOver)) this.deleted += 1;
       client.forget(topic.name);
     }
@@ -132,8 +184,21 @@ export class TopicChurn {
     for (let partition = 0; partition < partitions; partition++) {
       const leader = this.#client.partition(name, partition)?.leader ?? -1;
       if (leader < 0) continue;
-      const batch = buildBatch([{ key: null, value: valueOf(name, this.made, this.#client.draws.between(20, 3000)), timestamp: this.#client.host.clock.wallMs() }]);
-      await orUndefined(this.#client.send(leader, produce, 8, { transactionalId: null, acks: -1, timeoutMs: 500, topicData: [{ name, partitionData: [{ index: partition, records: [batch] }] }] }));
+      const batch = buildBatch([
+        {
+          key: null,
+          value: valueOf(name, this.made, this.#client.draws.between(20, 3000)),
+          timestamp: this.#client.host.clock.wallMs(),
+        },
+      ]);
+      await orUndefined(
+        this.#client.send(leader, produce, 8, {
+          transactionalId: null,
+          acks: -1,
+          timeoutMs: 500,
+          topicData: [{ name, partitionData: [{ index: partition, records: [batch] }] }],
+        }),
+      );
     }
   }
 }

@@ -27,7 +27,10 @@ const STATE = /^\/brokers\/topics\/([^/]+)\/partitions\/(\d+)\/state$/;
 const TOPIC = /^\/brokers\/topics\/([^/]+)$/;
 
 /** Reads every change of leadership there ever was, and holds each against the one before. */
-export function readZnodes(transactions: readonly Transaction[], options: { readonly chroot: string; readonly mayBeUnclean: (topic: string) => boolean }): ZnodeHistory {
+export function readZnodes(
+  transactions: readonly Transaction[],
+  options: { readonly chroot: string; readonly mayBeUnclean: (topic: string) => boolean },
+): ZnodeHistory {
   const reading = new Reading(options.mayBeUnclean);
   for (const { header, body } of transactions) {
     for (const single of body.type === OpCode.multi ? body.record.txns : [body]) {
@@ -93,17 +96,26 @@ class Reading implements ZnodeHistory {
   #topic(topic: string, { kind, data }: Change): void {
     const before = kind === "set" ? this.topics.get(topic) : undefined;
     if (kind === "delete") this.topics.delete(topic);
-    else this.topics.set(topic, new Map([...decodeTopic(topic, data).partitions].map(([partition, { replicas }]) => [partition, replicas])));
+    else
+      this.topics.set(
+        topic,
+        new Map([...decodeTopic(topic, data).partitions].map(([partition, { replicas }]) => [partition, replicas])),
+      );
     if (kind === "create") this.topicsMade += 1;
     for (const [partition, replicas] of before ?? []) {
       const now = this.topics.get(topic)?.get(partition);
-      if (now?.join() !== replicas.join()) throw new Violation("a partition keeps its replicas", `${partitionName(topic, partition)} was on ${replicas.join()}, and is on ${now?.join() ?? "none"}`);
+      if (now?.join() !== replicas.join())
+        throw new Violation(
+          "a partition keeps its replicas",
+          `${partitionName(topic, partition)} was on ${replicas.join()}, and is on ${now?.join() ?? "none"}`,
+        );
     }
   }
 
   #epoch({ kind, data }: Change): void {
     const epoch = Number(data?.toString());
-    if (kind !== "delete" && epoch !== this.#controllerEpoch + 1 && !(kind === "create" && epoch <= 1)) throw new Violation("controller epochs count up", `${epoch} comes after ${this.#controllerEpoch}`);
+    if (kind !== "delete" && epoch !== this.#controllerEpoch + 1 && !(kind === "create" && epoch <= 1))
+      throw new Violation("controller epochs count up", `${epoch} comes after ${this.#controllerEpoch}`);
     this.#controllerEpoch = epoch;
     this.controllers = epoch;
   }
@@ -121,15 +133,24 @@ class Reading implements ZnodeHistory {
       throw new Violation(rule, `${name} goes from ${JSON.stringify(before)} to ${JSON.stringify(next)}`);
     };
     const replicas = this.topics.get(topic)?.get(partition) ?? [];
-    if (next.isr.length === 0 || new Set(next.isr).size !== next.isr.length || next.isr.some((id) => !replicas.includes(id))) say("the ISR is a part of the replicas");
+    if (
+      next.isr.length === 0 ||
+      new Set(next.isr).size !== next.isr.length ||
+      next.isr.some((id) => !replicas.includes(id))
+    )
+      say("the ISR is a part of the replicas");
     if (next.leader !== -1 && !next.isr.includes(next.leader)) say("a leader is in sync");
     if (next.controllerEpoch > this.#controllerEpoch) say("only a controller writes states");
     if (before === undefined) return;
     if (next.zkVersion <= before.zkVersion) say("versions rise");
     if (next.controllerEpoch < before.controllerEpoch) say("an earlier controller writes nothing");
     if (next.leaderEpoch < before.leaderEpoch) say("leader epochs never go back");
-    if (next.leader !== before.leader && next.leaderEpoch === before.leaderEpoch) say("a leader has an epoch of its own");
-    const [gained, lost] = [next.isr.filter((id) => !before.isr.includes(id)), before.isr.filter((id) => !next.isr.includes(id))];
+    if (next.leader !== before.leader && next.leaderEpoch === before.leaderEpoch)
+      say("a leader has an epoch of its own");
+    const [gained, lost] = [
+      next.isr.filter((id) => !before.isr.includes(id)),
+      before.isr.filter((id) => !next.isr.includes(id)),
+    ];
     if (next.leaderEpoch === before.leaderEpoch) {
       if (gained.length > 0) this.expansions += 1;
       if (lost.length > 0) this.shrinks += 1;

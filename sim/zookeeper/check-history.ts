@@ -20,7 +20,14 @@ interface Expected {
 }
 
 const NO_BODY = Buffer.alloc(0);
-const WRITES: ReadonlySet<number> = new Set([OpCode.create, OpCode.delete, OpCode.setData, OpCode.setACL, OpCode.multi, OpCode.closeSession]);
+const WRITES: ReadonlySet<number> = new Set([
+  OpCode.create,
+  OpCode.delete,
+  OpCode.setData,
+  OpCode.setACL,
+  OpCode.multi,
+  OpCode.closeSession,
+]);
 /** The leader's word that the session may not speak, or not through this member: it changes nothing. */
 const SESSION_ERRORS: ReadonlySet<number> = new Set([ErrorCode.sessionExpired, ErrorCode.sessionMoved]);
 
@@ -38,7 +45,12 @@ export interface HistoryObserver {
  * With `strangers` there are sessions that nobody has listened to: what they did is taken as it is.
  * Returns the model as the last transaction leaves it.
  */
-export function checkHistory(history: readonly Transaction[], transcripts: readonly Transcript[], observer: HistoryObserver, { strangers = false } = {}): Model {
+export function checkHistory(
+  history: readonly Transaction[],
+  transcripts: readonly Transcript[],
+  observer: HistoryObserver,
+  { strangers = false } = {},
+): Model {
   const checker = new HistoryCheck(transcripts, strangers);
   checkNumbers(history);
   const replies = transcripts
@@ -47,14 +59,23 @@ export function checkHistory(history: readonly Transaction[], transcripts: reado
     .toSorted((a, b) => a.zxid - b.zxid || a.at - b.at);
   let next = 0;
   for (const transaction of history) {
-    for (let reply = replies[next]; reply !== undefined && reply.zxid < transaction.header.zxid; reply = replies[++next]) checker.read(reply, observer);
+    for (
+      let reply = replies[next];
+      reply !== undefined && reply.zxid < transaction.header.zxid;
+      reply = replies[++next]
+    )
+      checker.read(reply, observer);
     checker.apply(transaction);
     observer.transaction(transaction.header.zxid, checker.model);
   }
   const last = history.at(-1)?.header.zxid ?? 0;
   for (const reply of replies.slice(next)) {
     // A leader begins with the zero of its epoch.
-    if (reply.zxid > last && counterOf(reply.zxid) !== 0) throw new Violation("committed is kept", `${describe(reply.call)} was answered at zxid 0x${toHex(reply.zxid)}, and the history ends at 0x${toHex(last)}`);
+    if (reply.zxid > last && counterOf(reply.zxid) !== 0)
+      throw new Violation(
+        "committed is kept",
+        `${describe(reply.call)} was answered at zxid 0x${toHex(reply.zxid)}, and the history ends at 0x${toHex(last)}`,
+      );
     checker.read(reply, observer);
   }
   for (const reply of replies) checker.answered(reply);
@@ -113,16 +134,32 @@ class HistoryCheck {
       return;
     }
     const call = this.#calls.get(session)?.get(cxid);
-    if (call === undefined) throw new Violation("only what was asked", `transaction 0x${toHex(zxid)} of session 0x${toHex(session)} has xid ${cxid}, and the session sent no such write`);
-    if (this.#done.has(call)) throw new Violation("once", `${describe(call)} is transaction 0x${toHex(must(this.#done.get(call), "first").zxid)} and 0x${toHex(zxid)}`);
+    if (call === undefined)
+      throw new Violation(
+        "only what was asked",
+        `transaction 0x${toHex(zxid)} of session 0x${toHex(session)} has xid ${cxid}, and the session sent no such write`,
+      );
+    if (this.#done.has(call))
+      throw new Violation(
+        "once",
+        `${describe(call)} is transaction 0x${toHex(must(this.#done.get(call), "first").zxid)} and 0x${toHex(zxid)}`,
+      );
     const refused = this.#refused(call, zxid, body);
     if (refused === undefined) {
-      if (cxid <= (this.#lastXid.get(session) ?? 0)) throw new Violation("fifo", `${describe(call)} is transaction 0x${toHex(zxid)}, after a later request of its session`);
+      if (cxid <= (this.#lastXid.get(session) ?? 0))
+        throw new Violation(
+          "fifo",
+          `${describe(call)} is transaction 0x${toHex(zxid)}, after a later request of its session`,
+        );
       this.#lastXid.set(session, cxid);
     }
     const expected = refused ?? this.#evaluate(origin, call);
     const wanted = encodeTransaction({ clientId: session, cxid, zxid, time: wallMs }, expected.body);
-    if (!wanted.payload.equals(payload)) throw new Violation("order of effects", `${describe(call)} became transaction 0x${toHex(zxid)} ${JSON.stringify(body)}, expected ${JSON.stringify(expected.body)}`);
+    if (!wanted.payload.equals(payload))
+      throw new Violation(
+        "order of effects",
+        `${describe(call)} became transaction 0x${toHex(zxid)} ${JSON.stringify(body)}, expected ${JSON.stringify(expected.body)}`,
+      );
     this.#done.set(call, { zxid, expected });
   }
 
@@ -131,14 +168,18 @@ class HistoryCheck {
     const id = `0x${toHex(origin.session)}`;
     switch (body.type) {
       case OpCode.createSession:
-        if (this.model.sessions.has(origin.session)) throw new Violation("sessions", `${id} is opened a second time by transaction 0x${toHex(origin.zxid)}`);
+        if (this.model.sessions.has(origin.session))
+          throw new Violation("sessions", `${id} is opened a second time by transaction 0x${toHex(origin.zxid)}`);
         this.model.openSession(origin.session, body.record.timeOut);
         return;
       case OpCode.closeSession:
         this.model.closeSession(origin);
         return;
       default:
-        throw new Violation("only what was asked", `transaction 0x${toHex(origin.zxid)} of session ${id} has no xid: ${JSON.stringify(body)}`);
+        throw new Violation(
+          "only what was asked",
+          `transaction 0x${toHex(origin.zxid)} of session ${id} has no xid: ${JSON.stringify(body)}`,
+        );
     }
   }
 
@@ -154,13 +195,18 @@ class HistoryCheck {
         this.model.setAcl(body.record.path, body.record.acl ?? [], -1);
         return;
       case OpCode.multi:
-        if (body.record.txns.every(({ type }) => type !== OpCode.error)) for (const each of body.record.txns) this.#applyStrange(origin, each);
+        if (body.record.txns.every(({ type }) => type !== OpCode.error))
+          for (const each of body.record.txns) this.#applyStrange(origin, each);
         return;
       case OpCode.check:
         return;
       default: {
         const step = this.model.step(origin, operationOf(body));
-        if (typeof step === "number") throw new Violation("order of effects", `transaction 0x${toHex(origin.zxid)} ${JSON.stringify(body)} can't follow those before it: ${step}`);
+        if (typeof step === "number")
+          throw new Violation(
+            "order of effects",
+            `transaction 0x${toHex(origin.zxid)} ${JSON.stringify(body)} can't follow those before it: ${step}`,
+          );
       }
     }
   }
@@ -169,31 +215,54 @@ class HistoryCheck {
   #refused(call: Call, zxid: Zxid, body: TxnBody): Expected | undefined {
     const { session } = call.transcript;
     const state = this.model.sessions.get(session);
-    if (state === undefined) throw new Violation("sessions", `${describe(call)} became transaction 0x${toHex(zxid)}, and its session was never opened`);
+    if (state === undefined)
+      throw new Violation(
+        "sessions",
+        `${describe(call)} became transaction 0x${toHex(zxid)}, and its session was never opened`,
+      );
     const err = firstError(body);
     if (err === undefined || !SESSION_ERRORS.has(err)) {
-      if (state.closed !== undefined && call.type !== OpCode.closeSession) throw new Violation("sessions", `${describe(call)} became transaction 0x${toHex(zxid)}, after its session ended with 0x${toHex(state.closed)}`);
+      if (state.closed !== undefined && call.type !== OpCode.closeSession)
+        throw new Violation(
+          "sessions",
+          `${describe(call)} became transaction 0x${toHex(zxid)}, after its session ended with 0x${toHex(state.closed)}`,
+        );
       return undefined;
     }
-    const plausible = err === ErrorCode.sessionExpired ? state.closed !== undefined : (this.#connections.get(session) ?? 0) > 1;
-    if (!plausible) throw new Violation("sessions", `${describe(call)} was refused with ${err} by transaction 0x${toHex(zxid)}, without a reason`);
+    const plausible =
+      err === ErrorCode.sessionExpired ? state.closed !== undefined : (this.#connections.get(session) ?? 0) > 1;
+    if (!plausible)
+      throw new Violation(
+        "sessions",
+        `${describe(call)} was refused with ${err} by transaction 0x${toHex(zxid)}, without a reason`,
+      );
     if (body.type !== OpCode.multi) return { body, err, reply: NO_BODY };
     const writer = new Writer();
     writeMultiResults(
       writer,
-      body.record.txns.flatMap((sub) => (sub.type === OpCode.error ? [{ type: sub.type, record: { err: sub.record.err } }] : [])),
+      body.record.txns.flatMap((sub) =>
+        sub.type === OpCode.error ? [{ type: sub.type, record: { err: sub.record.err } }] : [],
+      ),
     );
     return { body, err: 0, reply: writer.finishBuffer() };
   }
 
   #evaluate(origin: Origin, { type, body }: Call): Expected {
-    const failed = (err: ErrorCode): Expected => ({ body: { type: OpCode.error, record: { err } }, err, reply: NO_BODY });
+    const failed = (err: ErrorCode): Expected => ({
+      body: { type: OpCode.error, record: { err } },
+      err,
+      reply: NO_BODY,
+    });
     const single = (operation: Parameters<Model["step"]>[1]): Expected => {
       const step = this.model.step(origin, operation);
       if (typeof step === "number") return failed(step);
       const { txn, result } = step;
       if (result.type === OpCode.create) return { body: txn, err: 0, reply: records.pathRecord.encode(result.record) };
-      return { body: txn, err: 0, reply: result.type === OpCode.setData ? records.statResponse.encode(result.record) : NO_BODY };
+      return {
+        body: txn,
+        err: 0,
+        reply: result.type === OpCode.setData ? records.statResponse.encode(result.record) : NO_BODY,
+      };
     };
     switch (type) {
       case OpCode.create:
@@ -205,7 +274,9 @@ class HistoryCheck {
       case OpCode.setACL: {
         const { path, acl, version } = must(records.setACLRequest.decode(body), "setACL");
         const done = this.model.setAcl(path, acl ?? [], version);
-        return typeof done === "number" ? failed(done) : { body: done.txn, err: 0, reply: records.statResponse.encode({ stat: done.stat }) };
+        return typeof done === "number"
+          ? failed(done)
+          : { body: done.txn, err: 0, reply: records.statResponse.encode({ stat: done.stat }) };
       }
       case OpCode.multi: {
         const { txn, results } = this.model.multi(origin, must(decodeMulti(body), "multi"));
@@ -228,11 +299,22 @@ class HistoryCheck {
     const done = this.#done.get(call);
     if (done === undefined) {
       if (SESSION_ERRORS.has(err)) return;
-      throw new Violation("acknowledged is kept", `${describe(call)} was answered with ${err} at zxid 0x${toHex(zxid)}, and is not in the history`);
+      throw new Violation(
+        "acknowledged is kept",
+        `${describe(call)} was answered with ${err} at zxid 0x${toHex(zxid)}, and is not in the history`,
+      );
     }
     const { expected } = done;
-    if (err !== expected.err || !body.equals(expected.reply)) throw new Violation("answers", `${describe(call)}, transaction 0x${toHex(done.zxid)}, was answered with ${err} ${show(call, body)}, expected ${expected.err} ${show(call, expected.reply)}`);
-    if (zxid < done.zxid) throw new Violation("answers", `${describe(call)}, transaction 0x${toHex(done.zxid)}, was answered at zxid 0x${toHex(zxid)}`);
+    if (err !== expected.err || !body.equals(expected.reply))
+      throw new Violation(
+        "answers",
+        `${describe(call)}, transaction 0x${toHex(done.zxid)}, was answered with ${err} ${show(call, body)}, expected ${expected.err} ${show(call, expected.reply)}`,
+      );
+    if (zxid < done.zxid)
+      throw new Violation(
+        "answers",
+        `${describe(call)}, transaction 0x${toHex(done.zxid)}, was answered at zxid 0x${toHex(zxid)}`,
+      );
   }
 
   /** What somebody had seen before a write was asked for comes before that write. */
@@ -247,7 +329,11 @@ class HistoryCheck {
         continue;
       }
       const { zxid } = must(this.#done.get(item), "transaction");
-      if (newest !== undefined && zxid <= newest.zxid) throw new Violation("real time", `${describe(item)} became transaction 0x${toHex(zxid)}, after ${describe(newest.call)} had been answered at 0x${toHex(newest.zxid)}`);
+      if (newest !== undefined && zxid <= newest.zxid)
+        throw new Violation(
+          "real time",
+          `${describe(item)} became transaction 0x${toHex(zxid)}, after ${describe(newest.call)} had been answered at 0x${toHex(newest.zxid)}`,
+        );
     }
   }
 
@@ -259,12 +345,16 @@ class HistoryCheck {
     if (expected === undefined) return;
     const got = call.type === OpCode.getChildren2 && err === 0 ? sortChildren(body) : body;
     if (err === expected.err && got.equals(expected.reply)) return;
-    throw new Violation("reads", `${describe(call)} was answered at zxid 0x${toHex(reply.zxid)} with ${err} ${show(call, got)}, expected ${expected.err} ${show(call, expected.reply)}`);
+    throw new Violation(
+      "reads",
+      `${describe(call)} was answered at zxid 0x${toHex(reply.zxid)} with ${err} ${show(call, got)}, expected ${expected.err} ${show(call, expected.reply)}`,
+    );
   }
 
   #expectedRead({ type, body }: Call): { readonly err: number; readonly reply: Buffer } | undefined {
     const { model } = this;
-    if (type !== OpCode.exists && type !== OpCode.getData && type !== OpCode.getChildren2 && type !== OpCode.getACL) return undefined;
+    if (type !== OpCode.exists && type !== OpCode.getData && type !== OpCode.getChildren2 && type !== OpCode.getACL)
+      return undefined;
     const { path } = must(records.pathRecord.decode(body), "path");
     const stat = model.statOf(path);
     if (stat === undefined) return { err: ErrorCode.noNode, reply: NO_BODY };
@@ -274,7 +364,10 @@ class HistoryCheck {
       case OpCode.getData:
         return { err: 0, reply: records.getDataResponse.encode({ data: model.dataOf(path), stat }) };
       case OpCode.getChildren2:
-        return { err: 0, reply: records.getChildren2Response.encode({ children: model.childrenOf(path).toSorted(), stat }) };
+        return {
+          err: 0,
+          reply: records.getChildren2Response.encode({ children: model.childrenOf(path).toSorted(), stat }),
+        };
       case OpCode.getACL:
         return { err: 0, reply: records.getACLResponse.encode({ acl: [...model.aclOf(path)], stat }) };
     }
@@ -285,7 +378,15 @@ class HistoryCheck {
 function operationOf(body: TxnBody): MultiOp {
   switch (body.type) {
     case OpCode.create:
-      return { type: body.type, record: { path: body.record.path, data: body.record.data, acl: body.record.acl ?? [], flags: body.record.ephemeral ? CreateFlag.ephemeral : CreateFlag.persistent } };
+      return {
+        type: body.type,
+        record: {
+          path: body.record.path,
+          data: body.record.data,
+          acl: body.record.acl ?? [],
+          flags: body.record.ephemeral ? CreateFlag.ephemeral : CreateFlag.persistent,
+        },
+      };
     case OpCode.delete:
       return { type: body.type, record: { path: body.record.path, version: -1 } };
     case OpCode.setData:
@@ -304,7 +405,9 @@ function firstError(body: TxnBody): number | undefined {
 
 function sortChildren(body: Buffer): Buffer {
   const response = records.getChildren2Response.decode(body);
-  return response === undefined ? body : records.getChildren2Response.encode({ children: response.children.toSorted(), stat: response.stat });
+  return response === undefined
+    ? body
+    : records.getChildren2Response.encode({ children: response.children.toSorted(), stat: response.stat });
 }
 
 /** A body as people read it. */
@@ -320,5 +423,7 @@ function show({ type }: Call, body: Buffer): string {
     [OpCode.getACL]: records.getACLResponse,
   };
   const decoded = type === OpCode.multi ? readMultiResults(new Reader(body)) : schemas[type]?.decode(body);
-  return JSON.stringify(decoded ?? body.toString("hex"), (_key, value: unknown) => (typeof value === "bigint" ? `0x${toHex(value)}` : value));
+  return JSON.stringify(decoded ?? body.toString("hex"), (_key, value: unknown) =>
+    typeof value === "bigint" ? `0x${toHex(value)}` : value,
+  );
 }

@@ -19,24 +19,48 @@ export function checkSessions(transcripts: readonly Transcript[], model: Model, 
   for (const [session, connections] of bySession) checkSession(session, connections, model, history);
 }
 
-function checkSession(session: SessionId, connections: readonly Transcript[], model: Model, history: readonly Transaction[]): void {
+function checkSession(
+  session: SessionId,
+  connections: readonly Transcript[],
+  model: Model,
+  history: readonly Transaction[],
+): void {
   const id = `0x${toHex(session)}`;
   const state = model.sessions.get(session);
-  if (state === undefined) throw new Violation("sessions", `${id} was given to ${connections[0]?.client}, and the history does not open it`);
+  if (state === undefined)
+    throw new Violation("sessions", `${id} was given to ${connections[0]?.client}, and the history does not open it`);
   let seen = 0 as Zxid;
   for (const connection of connections.toSorted((a, b) => a.openedAt - b.openedAt)) {
-    if (connection.expired && state.closed === undefined) throw new Violation("sessions", `${connection.server} told ${connection.client} that its session ${id} has expired, and the history does not end it`);
-    if (connection.session !== NO_SESSION && connection.asked !== NO_SESSION && connection.asked !== connection.session) {
-      throw new Violation("sessions", `${connection.client} came to ${connection.server} with session 0x${toHex(connection.asked)} and was given ${id}`);
+    if (connection.expired && state.closed === undefined)
+      throw new Violation(
+        "sessions",
+        `${connection.server} told ${connection.client} that its session ${id} has expired, and the history does not end it`,
+      );
+    if (
+      connection.session !== NO_SESSION &&
+      connection.asked !== NO_SESSION &&
+      connection.asked !== connection.session
+    ) {
+      throw new Violation(
+        "sessions",
+        `${connection.client} came to ${connection.server} with session 0x${toHex(connection.asked)} and was given ${id}`,
+      );
     }
     for (const heard of connection.heard) {
       if (heard.kind !== "reply") continue;
       const { zxid, call } = heard;
-      if (zxid < seen) throw new Violation("no way back", `${describe(call)} was answered at zxid 0x${toHex(zxid)}, after its session had seen 0x${toHex(seen)}`);
+      if (zxid < seen)
+        throw new Violation(
+          "no way back",
+          `${describe(call)} was answered at zxid 0x${toHex(zxid)}, after its session had seen 0x${toHex(seen)}`,
+        );
       // The zero of an epoch, which a snapshot may carry, names the same tree as the last transaction before it.
       seen = counterOf(zxid) > 0 ? zxid : (history.findLast(({ header }) => header.zxid < zxid)?.header.zxid ?? seen);
       if (state.closed !== undefined && zxid >= state.closed && call.type !== OpCode.closeSession) {
-        throw new Violation("sessions", `${describe(call)} was answered at zxid 0x${toHex(zxid)}, and its session ended at 0x${toHex(state.closed)}`);
+        throw new Violation(
+          "sessions",
+          `${describe(call)} was answered at zxid 0x${toHex(zxid)}, and its session ended at 0x${toHex(state.closed)}`,
+        );
       }
     }
   }
@@ -49,12 +73,15 @@ function checkSession(session: SessionId, connections: readonly Transcript[], mo
  */
 export function checkSyncs(transcripts: readonly Transcript[], staleMsMax: number | undefined): number {
   const replies = transcripts.flatMap((transcript) => transcript.heard).filter((heard) => heard.kind === "reply");
-  const syncs = replies.filter(({ call, err }) => call.type === OpCode.sync && err === 0).toSorted((a, b) => a.call.at - b.call.at);
+  const syncs = replies
+    .filter(({ call, err }) => call.type === OpCode.sync && err === 0)
+    .toSorted((a, b) => a.call.at - b.call.at);
   const seen: Seen = { byEpoch: new Map(), all: [] };
   const inOrder = replies.toSorted((a, b) => a.at - b.at);
   let next = 0;
   for (const sync of syncs) {
-    for (let reply = inOrder[next]; reply !== undefined && reply.at < sync.call.at; reply = inOrder[++next]) see(seen, reply);
+    for (let reply = inOrder[next]; reply !== undefined && reply.at < sync.call.at; reply = inOrder[++next])
+      see(seen, reply);
     checkSync(sync, sync.call, seen, staleMsMax);
   }
   return syncs.length;
@@ -73,10 +100,14 @@ function see({ byEpoch, all }: Seen, reply: Reply): void {
 }
 
 function checkSync(sync: Reply, call: Call, seen: Seen, staleMsMax: number | undefined): void {
-  const newest = staleMsMax === undefined ? undefined : seen.all.findLast((reply) => reply.atMs < call.atMs - staleMsMax);
+  const newest =
+    staleMsMax === undefined ? undefined : seen.all.findLast((reply) => reply.atMs < call.atMs - staleMsMax);
   for (const earlier of [...seen.byEpoch.values(), newest]) {
     if (earlier === undefined || earlier.zxid <= sync.zxid) continue;
     if (earlier !== newest && epochOf(earlier.zxid) > epochOf(sync.zxid)) continue;
-    throw new Violation("sync", `${describe(call)} was answered at zxid 0x${toHex(sync.zxid)}, after ${describe(earlier.call)} had been answered at 0x${toHex(earlier.zxid)} at ${earlier.atMs.toFixed(3)} ms`);
+    throw new Violation(
+      "sync",
+      `${describe(call)} was answered at zxid 0x${toHex(sync.zxid)}, after ${describe(earlier.call)} had been answered at 0x${toHex(earlier.zxid)} at ${earlier.atMs.toFixed(3)} ms`,
+    );
   }
 }

@@ -109,7 +109,12 @@ class Armed {
 
   fire(event: Event): void {
     const { type, path } = event;
-    const kinds = type === EventType.nodeDeleted ? (["data", "child"] as const) : type === EventType.nodeChildrenChanged ? (["child"] as const) : (["data"] as const);
+    const kinds =
+      type === EventType.nodeDeleted
+        ? (["data", "child"] as const)
+        : type === EventType.nodeChildrenChanged
+          ? (["child"] as const)
+          : (["data"] as const);
     let trigger: Trigger | undefined;
     for (const kind of kinds) {
       const due = this.#watches[kind].get(path);
@@ -117,17 +122,25 @@ class Armed {
       trigger = due;
       this.#watches[kind].delete(path);
     }
-    if (trigger === undefined) throw new Violation("watches", `${this.#who()} heard ${nameOf(event)}, which it did not wait for`);
+    if (trigger === undefined)
+      throw new Violation("watches", `${this.#who()} heard ${nameOf(event)}, which it did not wait for`);
     if (trigger.zxid > this.#heardOf) this.#heardOf = trigger.zxid;
   }
 
   /** An answer may show all up to its zxid, and not less than what events have told. */
   pass({ zxid, call }: Reply): void {
-    if (zxid < this.#heardOf) throw new Violation("watches", `${describe(call)} was answered at zxid 0x${toHex(zxid)}, after an event of 0x${toHex(this.#heardOf)}`);
+    if (zxid < this.#heardOf)
+      throw new Violation(
+        "watches",
+        `${describe(call)} was answered at zxid 0x${toHex(zxid)}, after an event of 0x${toHex(this.#heardOf)}`,
+      );
     for (const [kind, watches] of Object.entries(this.#watches)) {
       for (const [path, trigger] of watches) {
         if (trigger === undefined || trigger.zxid > zxid) continue;
-        throw new Violation("watches", `${describe(call)} was answered at zxid 0x${toHex(zxid)} before the event ${trigger.type} of 0x${toHex(trigger.zxid)} for the ${kind} watch on ${path}`);
+        throw new Violation(
+          "watches",
+          `${describe(call)} was answered at zxid 0x${toHex(zxid)} before the event ${trigger.type} of 0x${toHex(trigger.zxid)} for the ${kind} watch on ${path}`,
+        );
       }
     }
   }
@@ -137,7 +150,11 @@ class Armed {
     const rest = [...heard];
     for (const event of told) {
       const index = rest.findIndex(({ type, path }) => type === event.type && path === event.path);
-      if (index < 0) throw new Violation("watches", `${describe(reply.call)} was answered at zxid 0x${toHex(reply.zxid)} without ${nameOf(event)}, which ${this.#transcript.client} had missed`);
+      if (index < 0)
+        throw new Violation(
+          "watches",
+          `${describe(reply.call)} was answered at zxid 0x${toHex(reply.zxid)} without ${nameOf(event)}, which ${this.#transcript.client} had missed`,
+        );
       rest.splice(index, 1);
     }
     return rest;
@@ -158,7 +175,10 @@ export function checkRegistrations(registrations: readonly Registration[], model
     if (fired || model.sessions.get(session)?.closed !== undefined) continue;
     const trigger = firstTrigger(model, kind === "child" ? "child" : "data", path, zxid);
     if (trigger === undefined || (kind === "exist" && !model.has(path))) continue;
-    throw new Violation("watches", `${client} has not heard of event ${trigger.type} of 0x${toHex(trigger.zxid)} on ${path}, which it waits for since 0x${toHex(zxid)}`);
+    throw new Violation(
+      "watches",
+      `${client} has not heard of event ${trigger.type} of 0x${toHex(trigger.zxid)} on ${path}, which it waits for since 0x${toHex(zxid)}`,
+    );
   }
 }
 

@@ -82,7 +82,9 @@ export class ClientTap {
         listen: (options, onConnection) => net.listen(options, onConnection),
         connect: async (options: ConnectOptions) => {
           const connection = await net.connect(options);
-          return options.port === CLIENT_PORT ? new TappedConnection(connection, new Recorder(this, client, options.host)) : connection;
+          return options.port === CLIENT_PORT
+            ? new TappedConnection(connection, new Recorder(this, client, options.host))
+            : connection;
         },
       },
     };
@@ -152,7 +154,15 @@ class Recorder implements Listener {
         return;
       }
       const header = must(requestHeader.decode(frame), "request header");
-      const call: Call = { at, atMs: nowMs, xid: header.xid, type: header.type, body: frame.subarray(8), transcript: this.#transcript, reply: undefined };
+      const call: Call = {
+        at,
+        atMs: nowMs,
+        xid: header.xid,
+        type: header.type,
+        body: frame.subarray(8),
+        transcript: this.#transcript,
+        reply: undefined,
+      };
       this.#transcript.calls.push(call);
       this.#open.push(call);
     });
@@ -161,31 +171,53 @@ class Recorder implements Listener {
   received(bytes: Buffer): void {
     const transcript = must(this.#transcript, "a transcript before an answer");
     const readable = this.#received.push(bytes, (frame) => this.#frame(transcript, frame));
-    if (!readable) throw new Violation("framing", `${this.#server} sent a frame of ${this.#received.refusedLength} bytes to ${this.#client}`);
+    if (!readable)
+      throw new Violation(
+        "framing",
+        `${this.#server} sent a frame of ${this.#received.refusedLength} bytes to ${this.#client}`,
+      );
   }
 
   #frame(transcript: Transcript, frame: Buffer): void {
     if (!this.#answered) {
       this.#answered = true;
       const response = connectResponse.decode(frame);
-      if (response === undefined) throw new Violation("framing", `${this.#server} answered ${this.#client}'s connect request with ${frame.toString("hex")}`);
+      if (response === undefined)
+        throw new Violation(
+          "framing",
+          `${this.#server} answered ${this.#client}'s connect request with ${frame.toString("hex")}`,
+        );
       transcript.expired = response.timeOut <= 0;
       transcript.session = response.sessionId;
       transcript.timeoutMs = response.timeOut;
       return;
     }
     const header = replyHeader.decode(frame);
-    if (header === undefined) throw new Violation("framing", `${this.#server} sent ${frame.toString("hex")} to ${this.#client}`);
+    if (header === undefined)
+      throw new Violation("framing", `${this.#server} sent ${frame.toString("hex")} to ${this.#client}`);
     const body = frame.subarray(16);
     if (header.xid === Xid.notification) {
       const event = watcherEvent.decode(body);
-      if (event === undefined) throw new Violation("framing", `${this.#server} sent the event ${body.toString("hex")} to ${this.#client}`);
+      if (event === undefined)
+        throw new Violation("framing", `${this.#server} sent the event ${body.toString("hex")} to ${this.#client}`);
       transcript.heard.push({ kind: "event", type: event.type, path: event.path });
       return;
     }
     const call = this.#take(header.xid);
-    if (call === undefined) throw new Violation("fifo", `${this.#server} answered ${this.#client}'s request ${header.xid}, which is not the next one that it owes`);
-    const reply: Reply = { kind: "reply", at: this.#tap.next(), atMs: this.#tap.nowMs, zxid: header.zxid, err: header.err, body, call };
+    if (call === undefined)
+      throw new Violation(
+        "fifo",
+        `${this.#server} answered ${this.#client}'s request ${header.xid}, which is not the next one that it owes`,
+      );
+    const reply: Reply = {
+      kind: "reply",
+      at: this.#tap.next(),
+      atMs: this.#tap.nowMs,
+      zxid: header.zxid,
+      err: header.err,
+      body,
+      call,
+    };
     call.reply = reply;
     this.#tap.show(this.#client, header.zxid);
     transcript.heard.push(reply);

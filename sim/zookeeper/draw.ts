@@ -14,7 +14,11 @@ export interface Draw {
   readonly separateLogs: boolean;
   /** Large znodes. */
   readonly ballast: number;
-  readonly clients: readonly { readonly sessionTimeoutMs: number; readonly depth: number; readonly pauseMsMax: number }[];
+  readonly clients: readonly {
+    readonly sessionTimeoutMs: number;
+    readonly depth: number;
+    readonly pauseMsMax: number;
+  }[];
   readonly world: Omit<WorldOptions, "seed">;
   /** How the run ends, before the last look at everything. */
   readonly lastStart: "none" | "kill" | "power";
@@ -28,7 +32,13 @@ export const FAULTS_UNTIL_MS = 18_000;
 export function draw(seed: string): Draw {
   const root = new Prng(seed);
   const shape = root.fork("shape");
-  const [voters, observers] = shape.pick([[3, 0], [3, 0], [3, 0], [3, 1], [5, 0]] as const);
+  const [voters, observers] = shape.pick([
+    [3, 0],
+    [3, 0],
+    [3, 0],
+    [3, 1],
+    [5, 0],
+  ] as const);
   const tickMs = shape.pick([200, 300, 400, 500]);
   const syncLimit = shape.between(2, 5);
   const settings = [
@@ -56,11 +66,28 @@ export function draw(seed: string): Draw {
     clockSkewMsMax: unevenClocks ? 3_600_000 : 0,
     clockDriftPpmMax: unevenClocks ? 500 : 0,
     timerLateMsMax: machines.pick([0, 0, 20]),
-    net: { latencyMs: machines.pick([[0.1, 1], [0.1, 1], [0.5, 10]] as const), resetsPerMillion: machines.pick([0, 0, 30]) },
-    disk: { syncMs: machines.pick([[0.1, 2], [0.1, 2], [1, 15]] as const), tearing: machines.chance(1, 2), garbling: machines.chance(1, 2) },
+    net: {
+      latencyMs: machines.pick([
+        [0.1, 1],
+        [0.1, 1],
+        [0.5, 10],
+      ] as const),
+      resetsPerMillion: machines.pick([0, 0, 30]),
+    },
+    disk: {
+      syncMs: machines.pick([
+        [0.1, 2],
+        [0.1, 2],
+        [1, 15],
+      ] as const),
+      tearing: machines.chance(1, 2),
+      garbling: machines.chance(1, 2),
+    },
   };
   const trouble = root.fork("trouble");
-  const kinds = FAULT_KINDS.filter((kind) => trouble.chance(3, 5) || (kind === "kill" && !unevenClocks)).filter((kind) => unevenClocks || kind !== "clock");
+  const kinds = FAULT_KINDS.filter((kind) => trouble.chance(3, 5) || (kind === "kill" && !unevenClocks)).filter(
+    (kind) => unevenClocks || kind !== "clock",
+  );
   const pauseMsMax = trouble.pick([800, 2500, 5000]);
   return {
     voters,
@@ -74,12 +101,22 @@ export function draw(seed: string): Draw {
     world,
     lastStart: trouble.pick(["none", "kill", "power"] as const),
     kinds,
-    plan: drawPlan(root.fork("plan"), { kinds, lengths: LENGTHS, targets: TARGETS, fromMs: FAULTS_FROM_MS, untilMs: FAULTS_UNTIL_MS, pauseMsMax }),
+    plan: drawPlan(root.fork("plan"), {
+      kinds,
+      lengths: LENGTHS,
+      targets: TARGETS,
+      fromMs: FAULTS_FROM_MS,
+      untilMs: FAULTS_UNTIL_MS,
+      pauseMsMax,
+    }),
   };
 }
 
 /** How long a leader may go on as one after it was replaced; undefined where clocks and processes do not go on as they should. */
-export function staleMsMax({ tickMs, syncLimit, world }: Pick<Draw, "tickMs" | "syncLimit" | "world">, plan: readonly { readonly kind: string }[]): number | undefined {
+export function staleMsMax(
+  { tickMs, syncLimit, world }: Pick<Draw, "tickMs" | "syncLimit" | "world">,
+  plan: readonly { readonly kind: string }[],
+): number | undefined {
   const misled = plan.some(({ kind }) => kind === "pause" || kind === "clog" || kind === "slowNet");
   return misled || (world.clockDriftPpmMax ?? 0) > 0 ? undefined : (syncLimit + 3) * tickMs + 500;
 }

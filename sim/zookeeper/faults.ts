@@ -8,7 +8,26 @@ import type { SyncBegin } from "./quorum-tap.ts";
 /** Which members a fault falls on; drawn numbers choose among them when its time comes. */
 export type Target = "any" | "leader" | "majority" | "all";
 
-export const FAULT_KINDS = ["kill", "power", "storm", "absence", "ambush", "pause", "partition", "oneWay", "fork", "clients", "hop", "clog", "reset", "slowDisk", "sickDisk", "slowNet", "clock", "burst"] as const;
+export const FAULT_KINDS = [
+  "kill",
+  "power",
+  "storm",
+  "absence",
+  "ambush",
+  "pause",
+  "partition",
+  "oneWay",
+  "fork",
+  "clients",
+  "hop",
+  "clog",
+  "reset",
+  "slowDisk",
+  "sickDisk",
+  "slowNet",
+  "clock",
+  "burst",
+] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
 export type MemberFault = Fault<FaultKind, Target>;
@@ -69,7 +88,10 @@ export class MemberTrouble extends Trouble {
   constructor(scene: Scene) {
     super(scene.world);
     this.#scene = scene;
-    this.#usual = { latencyMs: scene.world.net.options.latencyMs, syncMs: must(scene.members[0], "member").disk.options.syncMs };
+    this.#usual = {
+      latencyMs: scene.world.net.options.latencyMs,
+      syncMs: must(scene.members[0], "member").disk.options.syncMs,
+    };
   }
 
   begin(plan: readonly MemberFault[], startMs = 0): void {
@@ -196,15 +218,20 @@ export class MemberTrouble extends Trouble {
       case "hop": {
         // Clients come to a member that hears late of what they have seen, or leave one of which others hear late.
         const comes = die(0, 2) === 0;
-        for (const other of members) if (other !== victim) world.net.clog(comes ? other : victim, comes ? victim : other, fault.forMs);
+        for (const other of members)
+          if (other !== victim) world.net.clog(comes ? other : victim, comes ? victim : other, fault.forMs);
         clients.forEach((_, index) => scene.burst(index, 3));
         after(5 + die(1, 50), () => {
-          for (const client of clients) for (const member of members) if ((member === victim) !== comes) world.net.resetConnections(client, member);
+          for (const client of clients)
+            for (const member of members) if ((member === victim) !== comes) world.net.resetConnections(client, member);
         });
         return true;
       }
       case "clog": {
-        const [from, to] = [must(members[die(0, members.length)], "member"), must(members[die(1, members.length)], "member")];
+        const [from, to] = [
+          must(members[die(0, members.length)], "member"),
+          must(members[die(1, members.length)], "member"),
+        ];
         world.net.clog(from, to, fault.forMs);
         if (die(2, 2) === 0) world.net.clog(to, from, fault.forMs);
         return from !== to;

@@ -52,7 +52,9 @@ export class Histories {
   snapshotsOnDisk(): void {
     const logged = this.#members.map((member) => ({ member, zxids: new Set(this.#readLogs(member)) }));
     const taken = logged.flatMap(({ member, zxids }) => {
-      const snapshots = numbersIn(member.files, member.snapshots, "snapshot").filter((zxid) => !zxids.has(zxid) && isComplete(member, zxid));
+      const snapshots = numbersIn(member.files, member.snapshots, "snapshot").filter(
+        (zxid) => !zxids.has(zxid) && isComplete(member, zxid),
+      );
       return snapshots.map((zxid) => ({ learner: member.id, zxid }));
     });
     for (const { learner, zxid } of taken.toSorted((a, b) => a.zxid - b.zxid)) {
@@ -63,7 +65,9 @@ export class Histories {
 
   /** By member, each in zxid order. */
   all(): Map<number, Transaction[]> {
-    return new Map([...this.#zxids()].map(([id, zxids]) => [id, zxids.map((zxid) => must(this.#known.get(zxid), "transaction"))]));
+    return new Map(
+      [...this.#zxids()].map(([id, zxids]) => [id, zxids.map((zxid) => must(this.#known.get(zxid), "transaction"))]),
+    );
   }
 
   /** By member, once all logs are read: what one lacks, others know. */
@@ -77,7 +81,11 @@ export class Histories {
     const inheritance = this.#inherited.get(member.id)?.findLast(({ zxid }) => isComplete(member, zxid));
     if (inheritance === undefined) return this.#withSnapshots(member, logged);
     const { zxid, history } = inheritance;
-    return this.#withSnapshots(member, [...history, ...this.#between(history.at(-1) ?? ZXID_ZERO, zxid), ...logged.filter((id) => id > zxid)]);
+    return this.#withSnapshots(member, [
+      ...history,
+      ...this.#between(history.at(-1) ?? ZXID_ZERO, zxid),
+      ...logged.filter((id) => id > zxid),
+    ]);
   }
 
   /** A member may apply what a quorum has committed, and take a snapshot with it, before its own log has it; the end of an epoch, too. */
@@ -86,8 +94,11 @@ export class Histories {
     for (const next of [...zxids, undefined]) {
       const last = whole.at(-1) ?? ZXID_ZERO;
       if (next !== last + 1) {
-        const snapshots = numbersIn(member.files, member.snapshots, "snapshot").filter((zxid) => zxid > last && (next === undefined || zxid < next));
-        for (const zxid of snapshots) if (isComplete(member, zxid)) whole.push(...this.#between(whole.at(-1) ?? ZXID_ZERO, zxid));
+        const snapshots = numbersIn(member.files, member.snapshots, "snapshot").filter(
+          (zxid) => zxid > last && (next === undefined || zxid < next),
+        );
+        for (const zxid of snapshots)
+          if (isComplete(member, zxid)) whole.push(...this.#between(whole.at(-1) ?? ZXID_ZERO, zxid));
       }
       if (next !== undefined) whole.push(next);
     }
@@ -96,7 +107,9 @@ export class Histories {
 
   /** What was committed in the epoch of `upTo`: whoever has that has taken all before it. */
   #between(after: Zxid, upTo: Zxid): Zxid[] {
-    const missing = [...this.#known.keys()].filter((zxid) => zxid > after && zxid <= upTo && epochOf(zxid) === epochOf(upTo));
+    const missing = [...this.#known.keys()].filter(
+      (zxid) => zxid > after && zxid <= upTo && epochOf(zxid) === epochOf(upTo),
+    );
     return missing.toSorted((a, b) => a - b);
   }
 
@@ -125,7 +138,11 @@ export class Histories {
     const { zxid } = transaction.header;
     const known = this.#known.get(zxid);
     if (known === undefined) this.#known.set(zxid, { ...transaction, payload: Buffer.from(transaction.payload) });
-    else if (!known.payload.equals(transaction.payload)) throw new Violation("one proposal a zxid", `${member.files.name} has another transaction 0x${toHex(zxid)} than others have, or had`);
+    else if (!known.payload.equals(transaction.payload))
+      throw new Violation(
+        "one proposal a zxid",
+        `${member.files.name} has another transaction 0x${toHex(zxid)} than others have, or had`,
+      );
   }
 }
 
@@ -146,12 +163,15 @@ function numbersIn(files: StoredFiles, path: string, kind: "log" | "snapshot"): 
 /** Up to the first entry that is not whole. */
 function readLog(bytes: Buffer): Transaction[] {
   const transactions: Transaction[] = [];
-  for (let at = LOG_HEADER_BYTES; at + ENTRY_HEAD_BYTES < bytes.length; ) {
+  for (let at = LOG_HEADER_BYTES; at + ENTRY_HEAD_BYTES < bytes.length;) {
     const length = bytes.readInt32BE(at + 8);
     const end = at + ENTRY_HEAD_BYTES + length;
     if (length <= 0 || end >= bytes.length) break;
     const payload = bytes.subarray(at + ENTRY_HEAD_BYTES, end);
-    const transaction = bytes.readUInt32BE(at) === 0 && bytes.readUInt32BE(at + 4) === adler32(payload) && bytes[end] === 0x42 ? decodeTransaction(payload) : undefined;
+    const transaction =
+      bytes.readUInt32BE(at) === 0 && bytes.readUInt32BE(at + 4) === adler32(payload) && bytes[end] === 0x42
+        ? decodeTransaction(payload)
+        : undefined;
     if (transaction === undefined) break;
     transactions.push(transaction);
     at = end + 1;
@@ -163,7 +183,10 @@ function isComplete(member: MemberDisk, zxid: Zxid): boolean {
   const bytes = member.files.read(`${member.snapshots}/snapshot.${toHex(zxid)}`);
   if (bytes === undefined || bytes.length < 29) return false;
   const sealAt = bytes.length - 13;
-  return bytes.readUInt32BE(sealAt + 4) === adler32(bytes.subarray(0, sealAt)) && bytes.subarray(-5).equals(Buffer.from("000000012f", "hex"));
+  return (
+    bytes.readUInt32BE(sealAt + 4) === adler32(bytes.subarray(0, sealAt)) &&
+    bytes.subarray(-5).equals(Buffer.from("000000012f", "hex"))
+  );
 }
 
 /** So many bytes add up to less than 2^32 in either sum. */

@@ -36,7 +36,14 @@ export class MemberInvariants {
       known.member = member;
       return;
     }
-    const past: Past = { name: node.name, disk: node.disks, life: node.lives, member, last: undefined, served: ZXID_ZERO };
+    const past: Past = {
+      name: node.name,
+      disk: node.disks,
+      life: node.lives,
+      member,
+      last: undefined,
+      served: ZXID_ZERO,
+    };
     this.#pasts.set(node, past);
     node.afterEvent.push(() => {
       if (past.life === node.lives) this.#check(past, isVoter);
@@ -47,10 +54,20 @@ export class MemberInvariants {
     const { name, last } = past;
     const now = past.member.standing;
     const { mode, acceptedEpoch, currentEpoch, applied, durable } = now;
-    if (last?.applied === applied && last.durable === durable && last.mode === mode && last.acceptedEpoch === acceptedEpoch && last.currentEpoch === currentEpoch) return;
+    if (
+      last?.applied === applied &&
+      last.durable === durable &&
+      last.mode === mode &&
+      last.acceptedEpoch === acceptedEpoch &&
+      last.currentEpoch === currentEpoch
+    )
+      return;
     past.last = now;
     if (last !== undefined && (acceptedEpoch < last.acceptedEpoch || currentEpoch < last.currentEpoch)) {
-      throw new Violation("epochs never go back", `${name} had accepted ${last.acceptedEpoch} and was in ${last.currentEpoch}, and now has accepted ${acceptedEpoch} and is in ${currentEpoch}`);
+      throw new Violation(
+        "epochs never go back",
+        `${name} had accepted ${last.acceptedEpoch} and was in ${last.currentEpoch}, and now has accepted ${acceptedEpoch} and is in ${currentEpoch}`,
+      );
     }
     if (isVoter) this.#noteDurable(name, durable);
     if (mode === undefined) {
@@ -58,7 +75,11 @@ export class MemberInvariants {
       if (isVoter) this.#noteDurable(name, applied);
       return;
     }
-    if (applied < past.served) throw new Violation("what is committed never goes back", `${name} has served with 0x${toHex(past.served)}, and now does with 0x${toHex(applied)}`);
+    if (applied < past.served)
+      throw new Violation(
+        "what is committed never goes back",
+        `${name} has served with 0x${toHex(past.served)}, and now does with 0x${toHex(applied)}`,
+      );
     if (counterOf(applied) > 0) past.served = applied;
     if (mode === "leader") this.#checkLeader(name, now);
   }
@@ -70,10 +91,15 @@ export class MemberInvariants {
 
   #checkLeader(name: string, { currentEpoch, applied }: Standing): void {
     const leader = this.#leaders.get(currentEpoch) ?? name;
-    if (leader !== name) throw new Violation("one leader an epoch", `${leader} and ${name} led the ensemble in epoch ${currentEpoch}`);
+    if (leader !== name)
+      throw new Violation("one leader an epoch", `${leader} and ${name} led the ensemble in epoch ${currentEpoch}`);
     this.#leaders.set(currentEpoch, name);
     if (epochOf(applied) !== currentEpoch || counterOf(applied) === 0) return;
     const holders = [...(this.#durable.get(currentEpoch)?.values() ?? [])].filter((zxid) => zxid >= applied).length;
-    if (holders < this.#quorum) throw new Violation("what is committed is on a quorum", `${name} has committed 0x${toHex(applied)}, which ${holders} voters have on their disks`);
+    if (holders < this.#quorum)
+      throw new Violation(
+        "what is committed is on a quorum",
+        `${name} has committed 0x${toHex(applied)}, which ${holders} voters have on their disks`,
+      );
   }
 }

@@ -113,7 +113,10 @@ export class Model {
   }
 
   /** All or nothing. */
-  multi(origin: Origin, operations: readonly MultiOp[]): { readonly txn: TxnBody<typeof OpCode.multi>; readonly results: readonly MultiResult[] } {
+  multi(
+    origin: Origin,
+    operations: readonly MultiOp[],
+  ): { readonly txn: TxnBody<typeof OpCode.multi>; readonly results: readonly MultiResult[] } {
     this.#undo = [];
     const done: Exclude<Step, ErrorCode>[] = [];
     let failure: ErrorCode | undefined;
@@ -128,8 +131,13 @@ export class Model {
     const { txns, results } = { txns: done.map((step) => step.txn), results: done.map((step) => step.result) };
     if (failure === undefined) return { txn: { type: OpCode.multi, record: { txns } }, results };
     for (const revert of undo.toReversed()) revert();
-    const errors = [failure, ...operations.slice(done.length + 1).map(() => ErrorCode.runtimeInconsistency)].map(errorResult);
-    return { txn: { type: OpCode.multi, record: { txns: [...txns, ...errors] } }, results: [...done.map(() => errorResult(ErrorCode.ok)), ...errors] };
+    const errors = [failure, ...operations.slice(done.length + 1).map(() => ErrorCode.runtimeInconsistency)].map(
+      errorResult,
+    );
+    return {
+      txn: { type: OpCode.multi, record: { txns: [...txns, ...errors] } },
+      results: [...done.map(() => errorResult(ErrorCode.ok)), ...errors],
+    };
   }
 
   step(origin: Origin, { type, record }: MultiOp): Step {
@@ -145,25 +153,38 @@ export class Model {
         this.#undo.push(() => Object.assign(node, { data, mzxid, mtime, version }));
         Object.assign(node, { data: record.data, mzxid: origin.zxid, mtime: origin.wallMs, version: version + 1 });
         this.#note(this.dataTriggers, record.path, origin.zxid, EventType.nodeDataChanged);
-        return { txn: { type, record: { path: record.path, data: record.data, version: node.version } }, result: { type, record: { stat: must(this.statOf(record.path), "stat") } } };
+        return {
+          txn: { type, record: { path: record.path, data: record.data, version: node.version } },
+          result: { type, record: { stat: must(this.statOf(record.path), "stat") } },
+        };
       }
       case OpCode.check: {
         const node = this.#expect(record.path, record.version);
         if (typeof node === "number") return node;
-        return { txn: { type, record: { path: record.path, version: node.version + 1 } }, result: { type, record: {} } };
+        return {
+          txn: { type, record: { path: record.path, version: node.version + 1 } },
+          result: { type, record: {} },
+        };
       }
       default:
         throw new Error(`the model knows no operation ${type}`);
     }
   }
 
-  setAcl(path: string, acl: readonly AclEntry[], aversion: number): { readonly txn: TxnBody<typeof OpCode.setACL>; readonly stat: Stat } | ErrorCode {
+  setAcl(
+    path: string,
+    acl: readonly AclEntry[],
+    aversion: number,
+  ): { readonly txn: TxnBody<typeof OpCode.setACL>; readonly stat: Stat } | ErrorCode {
     const node = this.#nodes.get(path);
     if (node === undefined) return ErrorCode.noNode;
     if (aversion !== -1 && aversion !== node.aversion) return ErrorCode.badVersion;
     node.aversion += 1;
     node.acl = acl;
-    return { txn: { type: OpCode.setACL, record: { path, acl: [...acl], version: node.aversion } }, stat: must(this.statOf(path), "stat") };
+    return {
+      txn: { type: OpCode.setACL, record: { path, acl: [...acl], version: node.aversion } },
+      stat: must(this.statOf(path), "stat"),
+    };
   }
 
   #create(origin: Origin, asked: string, data: Buffer | null, acl: readonly AclEntry[], flags: number): Step {
@@ -250,10 +271,26 @@ export class Model {
 }
 
 function newNode({ zxid, wallMs }: Origin, data: Buffer | null, acl: readonly AclEntry[], owner: bigint): Node {
-  return { data, acl, czxid: zxid, ctime: wallMs, owner, mzxid: zxid, mtime: wallMs, pzxid: zxid, version: 0, creations: 0, aversion: 0, children: new Set() };
+  return {
+    data,
+    acl,
+    czxid: zxid,
+    ctime: wallMs,
+    owner,
+    mzxid: zxid,
+    mtime: wallMs,
+    pzxid: zxid,
+    version: 0,
+    creations: 0,
+    aversion: 0,
+    children: new Set(),
+  };
 }
 
-function errorResult(err: ErrorCode): { readonly type: typeof OpCode.error; readonly record: { readonly err: ErrorCode } } {
+function errorResult(err: ErrorCode): {
+  readonly type: typeof OpCode.error;
+  readonly record: { readonly err: ErrorCode };
+} {
   return { type: OpCode.error, record: { err } };
 }
 

@@ -22,17 +22,31 @@ export interface QuorumEvents {
   sync(begin: SyncBegin): void;
 }
 
-const SYNC_KINDS: Readonly<Record<number, SyncKind>> = { [PacketType.diff]: "diff", [PacketType.trunc]: "trunc", [PacketType.snap]: "snap" };
+const SYNC_KINDS: Readonly<Record<number, SyncKind>> = {
+  [PacketType.diff]: "diff",
+  [PacketType.trunc]: "trunc",
+  [PacketType.snap]: "snap",
+};
 
 /** The host of a member, whose conversations with learners are listened to until it is clear how each is synchronized. */
-export function tapQuorum(host: Host, member: { readonly id: number; readonly quorumPort: number }, events: QuorumEvents): Host {
+export function tapQuorum(
+  host: Host,
+  member: { readonly id: number; readonly quorumPort: number },
+  events: QuorumEvents,
+): Host {
   const { net } = host;
   return {
     ...host,
     net: {
       connect: (options) => net.connect(options),
       listen: (options, onConnection) =>
-        net.listen(options, options.port === member.quorumPort ? (connection: Connection) => onConnection(new TappedConnection(connection, new Conversation(member.id, events))) : onConnection),
+        net.listen(
+          options,
+          options.port === member.quorumPort
+            ? (connection: Connection) =>
+                onConnection(new TappedConnection(connection, new Conversation(member.id, events)))
+            : onConnection,
+        ),
     },
   };
 }

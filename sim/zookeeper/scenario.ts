@@ -19,12 +19,27 @@ export class EnsembleScenario {
 
   private constructor(seed: string, settings: readonly string[], members: number) {
     this.world = new World({ seed, eventsMax: 1_000_000, expected: () => false });
-    this.#cluster = new ClusterWorld(this.world, { members, founders: 3, brokers: 0, clients: 1, chroot: "", memberSettings: [...SETTINGS, ...settings], brokerSettings: [] });
+    this.#cluster = new ClusterWorld(this.world, {
+      members,
+      founders: 3,
+      brokers: 0,
+      clients: 1,
+      chroot: "",
+      memberSettings: [...SETTINGS, ...settings],
+      brokerSettings: [],
+    });
     this.#cluster.onSync = (begin) => this.syncs.push(begin);
   }
 
   /** Every member serves when `script` begins, and /value is "first". `settings`: lines of zoo.cfg; members beyond three are off until `grow`. */
-  static play(script: (scenario: EnsembleScenario) => Promise<void>, { seed = "1", settings = [], members = 3 }: { readonly seed?: string; readonly settings?: readonly string[]; readonly members?: number } = {}): Promise<void> {
+  static play(
+    script: (scenario: EnsembleScenario) => Promise<void>,
+    {
+      seed = "1",
+      settings = [],
+      members = 3,
+    }: { readonly seed?: string; readonly settings?: readonly string[]; readonly members?: number } = {},
+  ): Promise<void> {
     return withTripwires(async () => {
       const scenario = new EnsembleScenario(seed, settings, members);
       const client = scenario.client();
@@ -56,10 +71,17 @@ export class EnsembleScenario {
   }
 
   /** Connects to any of these members; to all where none is named. */
-  client(members: readonly SimNode[] = this.#members, options: { readonly sessionTimeoutMs?: number; readonly session?: Session } = {}): ZooKeeperClient {
+  client(
+    members: readonly SimNode[] = this.#members,
+    options: { readonly sessionTimeoutMs?: number; readonly session?: Session } = {},
+  ): ZooKeeperClient {
     const connect = members.map(({ name }) => `${name}:${CLIENT_PORT}`).join(",");
     const { host } = must(this.#cluster.clients[0], "client");
-    const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: options.sessionTimeoutMs ?? 8000, session: options.session });
+    const client = new ZooKeeperClient(host, {
+      connect,
+      sessionTimeoutMs: options.sessionTimeoutMs ?? 8000,
+      session: options.session,
+    });
     client.start();
     return client;
   }
@@ -123,7 +145,12 @@ export class EnsembleScenario {
     await this.#allServe();
     const values: (string | undefined)[] = [];
     for (const member of members) values.push(await this.read("/value", [member]));
-    await this.until("one history", () => new Set([...histories.all().values()].map((history) => history.map(({ header }) => header.zxid).join())).size === 1);
+    await this.until(
+      "one history",
+      () =>
+        new Set([...histories.all().values()].map((history) => history.map(({ header }) => header.zxid).join()))
+          .size === 1,
+    );
     if (new Set(values).size !== 1) throw new Violation("equal trees", `/value is ${values.join(", ")}`);
     return values[0];
   }

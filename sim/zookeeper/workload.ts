@@ -124,7 +124,10 @@ export class Worker {
   }
 
   /** One time out of three. */
-  watcher(kind: Registration["kind"], path: string): { readonly watcher: (() => void) | undefined; readonly set: () => void } {
+  watcher(
+    kind: Registration["kind"],
+    path: string,
+  ): { readonly watcher: (() => void) | undefined; readonly set: () => void } {
     if (!this.draws.chance(1, 3)) return { watcher: undefined, set: () => undefined };
     let registration: Registration | undefined;
     let fired = false;
@@ -202,7 +205,9 @@ const syncAndGet: Action = async (worker) => {
 
 const grow: Action = async (worker) => {
   const path = worker.draws.pick(BRANCHES);
-  await worker.client.create(path, worker.value(), { flags: worker.draws.chance(1, 6) ? CreateFlag.ephemeral : CreateFlag.persistent });
+  await worker.client.create(path, worker.value(), {
+    flags: worker.draws.chance(1, 6) ? CreateFlag.ephemeral : CreateFlag.persistent,
+  });
   worker.learn(path, 0);
 };
 
@@ -221,8 +226,12 @@ const queue: Action = async (worker) => {
   const outcome = await worker.client.getChildren("/queue");
   if (!outcome.ok) return;
   const [first, ...others] = outcome.value.children.toSorted();
-  if (first !== undefined && others.length >= worker.draws.below(QUEUE_LENGTH_MAX)) await worker.client.delete(`/queue/${first}`);
-  else await worker.client.create("/queue/item-", worker.value(), { flags: worker.draws.pick([CreateFlag.persistentSequential, CreateFlag.ephemeralSequential]) });
+  if (first !== undefined && others.length >= worker.draws.below(QUEUE_LENGTH_MAX))
+    await worker.client.delete(`/queue/${first}`);
+  else
+    await worker.client.create("/queue/item-", worker.value(), {
+      flags: worker.draws.pick([CreateFlag.persistentSequential, CreateFlag.ephemeralSequential]),
+    });
 };
 
 const several: Action = async (worker) => {
@@ -248,7 +257,10 @@ const several: Action = async (worker) => {
 
 const acls: Action = async (worker) => {
   const path = worker.draws.pick(REGISTERS);
-  const outcomes: Promise<Outcome<unknown>>[] = [worker.client.setACL(path, OPEN_ACL, worker.draws.chance(1, 4) ? worker.draws.below(5) : -1), worker.client.getACL(path)];
+  const outcomes: Promise<Outcome<unknown>>[] = [
+    worker.client.setACL(path, OPEN_ACL, worker.draws.chance(1, 4) ? worker.draws.below(5) : -1),
+    worker.client.getACL(path),
+  ];
   await Promise.all(outcomes);
 };
 

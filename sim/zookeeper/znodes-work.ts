@@ -108,7 +108,10 @@ export class ZnodesWork {
     } catch (error) {
       if (errorCode(error) !== "ETIMEDOUT") throw error;
       const waiting = this.#options.tap.unanswered().map((call) => `  ${describe(call)}`);
-      throw new Violation("liveness", `these were sent last, and not answered:\n${waiting.join("\n")}\n${toError(error).message}`);
+      throw new Violation(
+        "liveness",
+        `these were sent last, and not answered:\n${waiting.join("\n")}\n${toError(error).message}`,
+      );
     }
   }
 
@@ -123,13 +126,17 @@ export class ZnodesWork {
     await world.settle(Promise.all(written), CONVERGE_MS_MAX);
     const modes = await world.settle(Promise.all(members.map(({ node }) => modeOf(judge.host, node.name))));
     const wrong = members.filter(({ isVoter }, index) => (modes[index] === "observer") === isVoter);
-    if (modes.filter((mode) => mode === "leader").length !== 1 || wrong.length > 0) throw new Violation("one leader", `the members are ${modes.join(", ")}`);
+    if (modes.filter((mode) => mode === "leader").length !== 1 || wrong.length > 0)
+      throw new Violation("one leader", `the members are ${modes.join(", ")}`);
     this.#convergedMs = world.nowMs;
   }
 
   #visitor(node: SimNode): ZooKeeperClient {
     this.#visitors += 1;
-    const visitor = new ZooKeeperClient(this.#options.tap.wrap(this.#options.judge.host, `judge#${this.#visitors}`), { connect: `${node.name}:${CLIENT_PORT}`, sessionTimeoutMs: this.#options.draw.tickMs * 20 });
+    const visitor = new ZooKeeperClient(this.#options.tap.wrap(this.#options.judge.host, `judge#${this.#visitors}`), {
+      connect: `${node.name}:${CLIENT_PORT}`,
+      sessionTimeoutMs: this.#options.draw.tickMs * 20,
+    });
     visitor.start();
     return visitor;
   }
@@ -139,16 +146,29 @@ export class ZnodesWork {
     const { world, draw } = this.#options;
     await world.run({ untilMs: this.#convergedMs + 2000 });
     const [left, ...kept] = this.clients;
-    const before = kept.map((node) => ({ worker: this.#worker(node), session: this.#worker(node).client.session?.id, expired: this.#worker(node).expired }));
+    const before = kept.map((node) => ({
+      worker: this.#worker(node),
+      session: this.#worker(node).client.session?.id,
+      expired: this.#worker(node).expired,
+    }));
     must(left, "client").kill();
     this.#workers.delete(must(left, "client"));
     await world.settle(Promise.all(kept.map((node) => this.#worker(node).rest())));
     // Sessions whose clients went away during the faults have the longest timeout to go, and a tick; the others ping.
-    const untilMs = Math.max(world.nowMs + Math.max(...draw.clients.map(({ sessionTimeoutMs }) => sessionTimeoutMs)), this.#convergedMs + (this.#options.othersSessionMs ?? 0)) + draw.tickMs * 4;
+    const untilMs =
+      Math.max(
+        world.nowMs + Math.max(...draw.clients.map(({ sessionTimeoutMs }) => sessionTimeoutMs)),
+        this.#convergedMs + (this.#options.othersSessionMs ?? 0),
+      ) +
+      draw.tickMs * 4;
     await meanwhile?.();
     await world.run({ untilMs });
     for (const { worker, session, expired } of before) {
-      if (worker.expired !== expired || worker.client.session?.id !== session) throw new Violation("sessions", `${worker.name} lost its session 0x${toHex(session ?? 0n)} while nothing was wrong`);
+      if (worker.expired !== expired || worker.client.session?.id !== session)
+        throw new Violation(
+          "sessions",
+          `${worker.name} lost its session 0x${toHex(session ?? 0n)} while nothing was wrong`,
+        );
     }
   }
 
@@ -157,15 +177,29 @@ export class ZnodesWork {
   }
 
   /** All clients leave, `restart` is done, and all that was seen is held against what there is now. */
-  async lastLook({ restart, staleMsMax }: { readonly restart: () => void; readonly staleMsMax: number | undefined }): Promise<ZnodesOutcome> {
+  async lastLook({
+    restart,
+    staleMsMax,
+  }: {
+    readonly restart: () => void;
+    readonly staleMsMax: number | undefined;
+  }): Promise<ZnodesOutcome> {
     const { world, members, tap } = this.#options;
     const quiet = must((await this.#agreedHistory()).at(-1), "transaction").header.zxid;
     const workers = [...this.#workers.values()];
     const alive = new Set(workers.map((worker) => must(worker.client.session, "session").id));
     await world.settle(Promise.all(workers.map((worker) => worker.client.close())));
     restart();
-    const dumps = await world.settle(Promise.all(members.map(({ node }) => dump(this.#visitor(node)))), CONVERGE_MS_MAX);
-    for (const [index, text] of dumps.entries()) if (text !== dumps[0]) throw new Violation("equal trees", `${members[index]?.node.name} has\n${text}\nand ${members[0]?.node.name}\n${dumps[0]}`);
+    const dumps = await world.settle(
+      Promise.all(members.map(({ node }) => dump(this.#visitor(node)))),
+      CONVERGE_MS_MAX,
+    );
+    for (const [index, text] of dumps.entries())
+      if (text !== dumps[0])
+        throw new Violation(
+          "equal trees",
+          `${members[index]?.node.name} has\n${text}\nand ${members[0]?.node.name}\n${dumps[0]}`,
+        );
 
     const history = await this.#agreedHistory();
     const { transcripts } = tap;
@@ -174,8 +208,13 @@ export class ZnodesWork {
       reply: (reply, state) => watches.reply(reply, state),
       transaction: (zxid, state) => {
         if (zxid !== quiet) return;
-        checkRegistrations(workers.flatMap((worker) => worker.registrations), state);
-        for (const [session, { closed }] of state.sessions) if (closed === undefined && !alive.has(session)) throw new Violation("sessions", `0x${toHex(session)} has not expired`);
+        checkRegistrations(
+          workers.flatMap((worker) => worker.registrations),
+          state,
+        );
+        for (const [session, { closed }] of state.sessions)
+          if (closed === undefined && !alive.has(session))
+            throw new Violation("sessions", `0x${toHex(session)} has not expired`);
       },
     });
     watches.check(transcripts, model);
@@ -186,14 +225,17 @@ export class ZnodesWork {
       world.mark(counterOf(zxid));
       world.mark(err);
     }
-    const count = (...types: readonly number[]): number => replies.filter(({ call, err }) => err === 0 && types.includes(call.type)).length;
+    const count = (...types: readonly number[]): number =>
+      replies.filter(({ call, err }) => err === 0 && types.includes(call.type)).length;
     return {
       epochs: new Set(history.map(({ header }) => epochOf(header.zxid))).size,
       transactions: history.length,
       acknowledged: count(OpCode.create, OpCode.delete, OpCode.setData, OpCode.multi, OpCode.setACL),
       reads: count(OpCode.exists, OpCode.getData, OpCode.getChildren2),
       syncs: count(OpCode.sync),
-      operations: replies.filter(({ call, err }) => err === 0 && call.xid > 0 && call.transcript.client.startsWith(CLIENT_NAME)).length,
+      operations: replies.filter(
+        ({ call, err }) => err === 0 && call.xid > 0 && call.transcript.client.startsWith(CLIENT_NAME),
+      ).length,
       watchEvents: watches.events,
       sessionsOpened: model.sessions.size,
       sessionsExpired: history.filter(({ header }) => header.type === OpCode.closeSession && header.cxid === 0).length,
@@ -206,13 +248,21 @@ export class ZnodesWork {
       await this.#options.world.run({ forMs: 1000 });
       const histories = [...this.#options.histories.all()];
       const [, first] = must(histories[0], "history");
-      const other = histories.find(([, history]) => history.length !== first.length || history.some(({ header }, index) => header.zxid !== first[index]?.header.zxid));
+      const other = histories.find(
+        ([, history]) =>
+          history.length !== first.length ||
+          history.some(({ header }, index) => header.zxid !== first[index]?.header.zxid),
+      );
       if (other === undefined) return first;
       if (round < 5) continue;
       const [id, history] = other;
       const at = history.findIndex(({ header }, index) => header.zxid !== first[index]?.header.zxid);
-      const here = (transactions: readonly Transaction[]): string => `0x${toHex(transactions[at < 0 ? Math.min(first.length, history.length) : at]?.header.zxid ?? 0)}`;
-      throw new Violation("equal histories", `z${id} has ${here(history)} (of ${history.length}) where z1 has ${here(first)} (of ${first.length})`);
+      const here = (transactions: readonly Transaction[]): string =>
+        `0x${toHex(transactions[at < 0 ? Math.min(first.length, history.length) : at]?.header.zxid ?? 0)}`;
+      throw new Violation(
+        "equal histories",
+        `z${id} has ${here(history)} (of ${history.length}) where z1 has ${here(first)} (of ${first.length})`,
+      );
     }
   }
 }
@@ -222,7 +272,10 @@ async function modeOf(host: Host, member: string): Promise<string> {
   const connection = await host.net.connect({ host: member, port: CLIENT_PORT, timeoutMs: 5000 });
   return new Promise((resolve) => {
     let text = "";
-    connection.start({ data: (chunk) => (text += chunk.toString()), close: () => resolve(/^Mode: (.*)$/m.exec(text)?.[1] ?? text) });
+    connection.start({
+      data: (chunk) => (text += chunk.toString()),
+      close: () => resolve(/^Mode: (.*)$/m.exec(text)?.[1] ?? text),
+    });
     connection.write(Buffer.from("srvr"));
   });
 }
@@ -236,7 +289,11 @@ async function dump(visitor: ZooKeeperClient): Promise<string> {
     if (!node.ok || !below.ok) throw new Violation("equal trees", `${path} can't be read`);
     const { data, stat } = node.value;
     lines.push(`${path} ${data === null ? "null" : data.toString()} ${Object.values(stat).map(String).join(" ")}`);
-    await Promise.all(below.value.children.filter((name) => name !== "zookeeper").map((name) => visit(path === "/" ? `/${name}` : `${path}/${name}`)));
+    await Promise.all(
+      below.value.children
+        .filter((name) => name !== "zookeeper")
+        .map((name) => visit(path === "/" ? `/${name}` : `${path}/${name}`)),
+    );
   };
   await visit("/");
   await visitor.close();

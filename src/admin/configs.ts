@@ -1,4 +1,11 @@
-import type { ClusterAdmin, ConfigAnswer, ConfigChange, ConfigResource, ConfigResourceType, DescribedConfig } from "../kafka/client/cluster-admin.ts";
+import type {
+  ClusterAdmin,
+  ConfigAnswer,
+  ConfigChange,
+  ConfigResource,
+  ConfigResourceType,
+  DescribedConfig,
+} from "../kafka/client/cluster-admin.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import { ensureDone } from "./admin.ts";
@@ -29,15 +36,28 @@ export interface ConfigEdit {
 }
 
 /** All of it, or nothing. Throws where something is to be unset that was not set for this resource, and what is refused. */
-export async function alterConfigs(admin: ClusterAdmin, resource: ConfigResource, { set, unset }: ConfigEdit): Promise<void> {
+export async function alterConfigs(
+  admin: ClusterAdmin,
+  resource: ConfigResource,
+  { set, unset }: ConfigEdit,
+): Promise<void> {
   const [told] = await admin.describeConfigs([resource], { synonyms: false });
   const answer = must(told, "the settings");
   ensureDone(answer);
   const loggers = resource.type === "broker-logger";
-  const present = new Set(answer.entries.filter(({ source }) => loggers || source === ownSource(resource)).map(({ name }) => name));
+  const present = new Set(
+    answer.entries.filter(({ source }) => loggers || source === ownSource(resource)).map(({ name }) => name),
+  );
   const missing = [...unset, ...(loggers ? set.keys() : [])].filter((name) => !present.has(name));
-  if (missing.length > 0) throw new OperationalError("INVALID_CONFIG", `Invalid ${loggers ? "broker logger" : "config"}(s): ${missing.join(",")}`);
-  const changes: ConfigChange[] = [...[...set].map(([name, value]) => ({ kind: "set" as const, name, value })), ...unset.map((name) => ({ kind: "delete" as const, name }))];
+  if (missing.length > 0)
+    throw new OperationalError(
+      "INVALID_CONFIG",
+      `Invalid ${loggers ? "broker logger" : "config"}(s): ${missing.join(",")}`,
+    );
+  const changes: ConfigChange[] = [
+    ...[...set].map(([name, value]) => ({ kind: "set" as const, name, value })),
+    ...unset.map((name) => ({ kind: "delete" as const, name })),
+  ];
   ensureDone(await admin.alterConfigs(resource, changes));
 }
 
@@ -54,7 +74,11 @@ export function parseConfigs(text: string, option: string): Map<string, string> 
   return new Map(
     pairs.map((pair) => {
       const [name = "", value, ...rest] = pair.split(new RegExp(`\\s*=\\s*${outside}`));
-      if (value === undefined || rest.length > 0) throw new OperationalError("ERR_USAGE", `${option}: "${pair}": expected name=value, with brackets around a value that has commas or equals signs in it`);
+      if (value === undefined || rest.length > 0)
+        throw new OperationalError(
+          "ERR_USAGE",
+          `${option}: "${pair}": expected name=value, with brackets around a value that has commas or equals signs in it`,
+        );
       return [name.trim(), value.replaceAll(/[[\]]/g, "").trim()];
     }),
   );

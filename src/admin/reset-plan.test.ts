@@ -33,12 +33,24 @@ test("without a commit: the end is current, and nothing can be shifted; without 
 });
 
 test("a warning tells what was asked for and what it became", () => {
-  expect(planReset({ kind: "to-offset", offset: 9 }, [facts]).warnings.map(warningText)).toEqual(["New offset (9) is higher than latest offset for topic partition t-0. Value will be set to 7"]);
-  expect(planReset({ kind: "to-offset", offset: 0 }, [facts]).warnings.map(warningText)).toEqual(["New offset (0) is lower than earliest offset for topic partition t-0. Value will be set to 3"]);
+  expect(planReset({ kind: "to-offset", offset: 9 }, [facts]).warnings.map(warningText)).toEqual([
+    "New offset (9) is higher than latest offset for topic partition t-0. Value will be set to 7",
+  ]);
+  expect(planReset({ kind: "to-offset", offset: 0 }, [facts]).warnings.map(warningText)).toEqual([
+    "New offset (0) is lower than earliest offset for topic partition t-0. Value will be set to 3",
+  ]);
 });
 
 test("a scenario asks for what it looks at", () => {
-  expect([needsOf({ kind: "to-earliest" }), needsOf({ kind: "to-latest" }), needsOf({ kind: "to-time", time: 1 }), needsOf({ kind: "shift-by", by: 1 })]).toEqual([
-    { start: true, end: false, time: false }, { start: false, end: true, time: false }, { start: false, end: true, time: true }, { start: true, end: true, time: false },
+  expect([
+    needsOf({ kind: "to-earliest" }),
+    needsOf({ kind: "to-latest" }),
+    needsOf({ kind: "to-time", time: 1 }),
+    needsOf({ kind: "shift-by", by: 1 }),
+  ]).toEqual([
+    { start: true, end: false, time: false },
+    { start: false, end: true, time: false },
+    { start: false, end: true, time: true },
+    { start: true, end: true, time: false },
   ]);
 });

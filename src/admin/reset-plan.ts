@@ -41,7 +41,11 @@ export interface ResetPlan {
 }
 
 /** Which facts a scenario looks at, beside the committed offsets. */
-export function needsOf({ kind }: ResetScenario): { readonly start: boolean; readonly end: boolean; readonly time: boolean } {
+export function needsOf({ kind }: ResetScenario): {
+  readonly start: boolean;
+  readonly end: boolean;
+  readonly time: boolean;
+} {
   const clamped = kind === "to-offset" || kind === "shift-by" || kind === "planned";
   return { start: clamped || kind === "to-earliest", end: kind !== "to-earliest", time: kind === "to-time" };
 }
@@ -59,15 +63,23 @@ export function planReset(scenario: ResetScenario, partitions: readonly ResetFac
     }
     if (wanted === undefined) continue;
     const { topic, partition, start, end } = facts;
-    const row = { topic, partition, offset: wanted.clamped ? Math.max(start, Math.min(end, wanted.offset)) : wanted.offset };
-    if (row.offset !== wanted.offset) warnings.push({ ...row, kind: wanted.offset > end ? "above the end" : "below the start", wanted: wanted.offset });
+    const row = {
+      topic,
+      partition,
+      offset: wanted.clamped ? Math.max(start, Math.min(end, wanted.offset)) : wanted.offset,
+    };
+    if (row.offset !== wanted.offset)
+      warnings.push({ ...row, kind: wanted.offset > end ? "above the end" : "below the start", wanted: wanted.offset });
     rows.push(row);
   }
   return { rows, warnings, uncommitted };
 }
 
 /** Undefined: not part of the plan. */
-function wantedOffset(scenario: ResetScenario, { topic, partition, start, end, committed, atTime }: ResetFacts): { readonly offset: number; readonly clamped: boolean } | "uncommitted" | undefined {
+function wantedOffset(
+  scenario: ResetScenario,
+  { topic, partition, start, end, committed, atTime }: ResetFacts,
+): { readonly offset: number; readonly clamped: boolean } | "uncommitted" | undefined {
   switch (scenario.kind) {
     case "to-offset":
       return { offset: scenario.offset, clamped: true };

@@ -1,4 +1,11 @@
-import type { ClusterAdmin, DescribedConfig, NewTopic, Outcome, PartitionDescription, TopicDescription } from "../kafka/client/cluster-admin.ts";
+import type {
+  ClusterAdmin,
+  DescribedConfig,
+  NewTopic,
+  Outcome,
+  PartitionDescription,
+  TopicDescription,
+} from "../kafka/client/cluster-admin.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../lib/error.ts";
 import { javaHashMapOrder } from "../lib/java-hash.ts";
@@ -15,7 +22,10 @@ export interface TopicSelection {
 }
 
 /** By name. */
-export async function selectTopics(admin: ClusterAdmin, { matches, internal }: TopicSelection): Promise<TopicDescription[]> {
+export async function selectTopics(
+  admin: ClusterAdmin,
+  { matches, internal }: TopicSelection,
+): Promise<TopicDescription[]> {
   return (await admin.topics({ internal })).filter(({ name }) => matches(name));
 }
 
@@ -24,7 +34,12 @@ export async function selectTopics(admin: ClusterAdmin, { matches, internal }: T
  * around it don't count. Throws ERR_USAGE. Source: core/…/utils/TopicFilter.scala.
  */
 export function topicPattern(text: string, option: string): RegExp {
-  const pattern = text.trim().replaceAll(",", "|").replaceAll(" ", "").replace(/^["']+/, "").replace(/["']+$/, "");
+  const pattern = text
+    .trim()
+    .replaceAll(",", "|")
+    .replaceAll(" ", "")
+    .replace(/^["']+/, "")
+    .replace(/["']+$/, "");
   return javaPattern(`^(?:${pattern})$`, option);
 }
 
@@ -38,9 +53,18 @@ export interface DescribedTopic {
 }
 
 /** In the order of Apache's tool, which is that of a hash map. Throws where the settings of one are refused. */
-export async function describeTopics(admin: ClusterAdmin, topics: readonly TopicDescription[]): Promise<DescribedTopic[]> {
+export async function describeTopics(
+  admin: ClusterAdmin,
+  topics: readonly TopicDescription[],
+): Promise<DescribedTopic[]> {
   if (topics.length === 0) return [];
-  const [answers, { brokers }] = await Promise.all([admin.describeConfigs(topics.map(({ name }) => ({ type: "topic", name })), { synonyms: false }), admin.cluster()]);
+  const [answers, { brokers }] = await Promise.all([
+    admin.describeConfigs(
+      topics.map(({ name }) => ({ type: "topic", name })),
+      { synonyms: false },
+    ),
+    admin.cluster(),
+  ]);
   const alive = new Set(brokers.map(({ id }) => id));
   const described = new Map<string, DescribedTopic>();
   for (const [index, topic] of topics.entries()) {
@@ -50,7 +74,12 @@ export async function describeTopics(admin: ClusterAdmin, topics: readonly Topic
     const inOrder = javaHashMapOrder([...byName.keys()]).map((name) => must(byName.get(name), name));
     const minIsr = byName.get("min.insync.replicas")?.value ?? undefined;
     described.set(topic.name, {
-      topic: { ...topic, partitions: topic.partitions.map((partition) => (alive.has(partition.leader) ? partition : { ...partition, leader: -1 })) },
+      topic: {
+        ...topic,
+        partitions: topic.partitions.map((partition) =>
+          alive.has(partition.leader) ? partition : { ...partition, leader: -1 },
+        ),
+      },
       configs: inOrder.filter(({ source }) => source !== "DEFAULT_CONFIG"),
       minIsr: minIsr === undefined ? undefined : Number(minIsr),
     });
@@ -62,7 +91,11 @@ export const PARTITION_TROUBLES = ["under-replicated", "unavailable", "under-min
 export type PartitionTrouble = (typeof PARTITION_TROUBLES)[number];
 
 /** Whether the partition is in that kind of trouble. */
-export function hasTrouble(trouble: PartitionTrouble, { leader, replicas, adding, isr }: PartitionDescription, minIsr: number | undefined): boolean {
+export function hasTrouble(
+  trouble: PartitionTrouble,
+  { leader, replicas, adding, isr }: PartitionDescription,
+  minIsr: number | undefined,
+): boolean {
   switch (trouble) {
     case "under-replicated":
       return replicas.filter((id) => !adding.includes(id)).length > isr.length;
@@ -78,10 +111,19 @@ export function hasTrouble(trouble: PartitionTrouble, { leader, replicas, adding
 const REPLICATION_FACTOR_MAX = 32_767;
 
 /** Whether it was made; false: it was there already, which `ifNotExists` allows. Throws what is refused. */
-export async function createTopic(admin: ClusterAdmin, topic: NewTopic, { ifNotExists }: { readonly ifNotExists: boolean }): Promise<boolean> {
+export async function createTopic(
+  admin: ClusterAdmin,
+  topic: NewTopic,
+  { ifNotExists }: { readonly ifNotExists: boolean },
+): Promise<boolean> {
   const { partitions, replicationFactor } = topic;
-  if (replicationFactor !== undefined && (replicationFactor < 1 || replicationFactor > REPLICATION_FACTOR_MAX)) throw new OperationalError("INVALID_REPLICATION_FACTOR", `a replication factor has to be between 1 and ${REPLICATION_FACTOR_MAX}, not ${replicationFactor}`);
-  if (partitions !== undefined && partitions < 1) throw new OperationalError("INVALID_PARTITIONS", `a topic has at least one partition, not ${partitions}`);
+  if (replicationFactor !== undefined && (replicationFactor < 1 || replicationFactor > REPLICATION_FACTOR_MAX))
+    throw new OperationalError(
+      "INVALID_REPLICATION_FACTOR",
+      `a replication factor has to be between 1 and ${REPLICATION_FACTOR_MAX}, not ${replicationFactor}`,
+    );
+  if (partitions !== undefined && partitions < 1)
+    throw new OperationalError("INVALID_PARTITIONS", `a topic has at least one partition, not ${partitions}`);
   const outcome = await admin.createTopic(topic);
   if (ifNotExists && outcome.code === ErrorCode.TOPIC_ALREADY_EXISTS) return false;
   ensureDone(outcome);
@@ -89,14 +131,27 @@ export async function createTopic(admin: ClusterAdmin, topic: NewTopic, { ifNotE
 }
 
 /** Outcomes by topic. `assignment` is of all partitions; what it says of those that exist does not count. */
-export async function addPartitions(admin: ClusterAdmin, topics: readonly TopicDescription[], { count, assignment }: { readonly count: number; readonly assignment?: readonly (readonly number[])[] | undefined }): Promise<ReadonlyMap<string, Outcome>> {
-  const outcomes = await Promise.all(topics.map(async ({ name, partitions }) => [name, await admin.createPartitions({ topic: name, count, assignment: assignment?.slice(partitions.length) })] as const));
+export async function addPartitions(
+  admin: ClusterAdmin,
+  topics: readonly TopicDescription[],
+  { count, assignment }: { readonly count: number; readonly assignment?: readonly (readonly number[])[] | undefined },
+): Promise<ReadonlyMap<string, Outcome>> {
+  const outcomes = await Promise.all(
+    topics.map(
+      async ({ name, partitions }) =>
+        [
+          name,
+          await admin.createPartitions({ topic: name, count, assignment: assignment?.slice(partitions.length) }),
+        ] as const,
+    ),
+  );
   return new Map(outcomes);
 }
 
 /** `0:1,1:2`: the brokers of partition 0, of partition 1, … Throws ERR_USAGE. */
 export function parseReplicaAssignment(text: string, option: string): number[][] {
-  const wrong = (problem: string): OperationalError => new OperationalError("ERR_USAGE", `${option} ${text}: ${problem}`);
+  const wrong = (problem: string): OperationalError =>
+    new OperationalError("ERR_USAGE", `${option} ${text}: ${problem}`);
   const partitions = text.split(",").map((replicas) =>
     replicas.split(":").map((id) => {
       if (!/^\s*\d+\s*$/.test(id)) throw wrong(`"${id}" is no broker's number`);
@@ -105,7 +160,8 @@ export function parseReplicaAssignment(text: string, option: string): number[][]
   );
   for (const [index, replicas] of partitions.entries()) {
     if (new Set(replicas).size < replicas.length) throw wrong(`partition ${index} has a broker twice`);
-    if (replicas.length !== partitions[0]?.length) throw wrong(`partition ${index} has ${replicas.length} replicas where partition 0 has ${partitions[0]?.length}`);
+    if (replicas.length !== partitions[0]?.length)
+      throw wrong(`partition ${index} has ${replicas.length} replicas where partition 0 has ${partitions[0]?.length}`);
   }
   return partitions;
 }
@@ -115,7 +171,8 @@ export function parseTopicConfigs(texts: readonly string[], option: string): Map
   return new Map(
     texts.map((text) => {
       const [name = "", value, ...rest] = text.split(/\s*=\s*/);
-      if (value === undefined || value === "" || rest.some((part) => part !== "")) throw new OperationalError("ERR_USAGE", `${option} ${text}: expected name=value`);
+      if (value === undefined || value === "" || rest.some((part) => part !== ""))
+        throw new OperationalError("ERR_USAGE", `${option} ${text}: expected name=value`);
       return [name.trim(), value.trim()];
     }),
   );

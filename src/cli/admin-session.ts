@@ -19,8 +19,19 @@ export interface SessionOptions {
 }
 
 /** Runs `work` once a broker has answered, and closes the connections after it. Rejects as reachCluster does, and as `work`. */
-export async function withAdmin<T>(io: AdminIo, { bootstrap, clientId, requestTimeoutMs, totalTimeoutMs }: SessionOptions, work: (admin: Admin) => Promise<T>): Promise<T> {
-  const client = new KafkaClient({ host: io.host, bootstrap, clientId, requestTimeoutMs, retryTimeoutMs: totalTimeoutMs, random: io.host.random });
+export async function withAdmin<T>(
+  io: AdminIo,
+  { bootstrap, clientId, requestTimeoutMs, totalTimeoutMs }: SessionOptions,
+  work: (admin: Admin) => Promise<T>,
+): Promise<T> {
+  const client = new KafkaClient({
+    host: io.host,
+    bootstrap,
+    clientId,
+    requestTimeoutMs,
+    retryTimeoutMs: totalTimeoutMs,
+    random: io.host.random,
+  });
   try {
     await reachCluster(client, bootstrap, totalTimeoutMs, io.err);
     return await work(adminOf(client, requestTimeoutMs));

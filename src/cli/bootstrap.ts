@@ -10,18 +10,32 @@ const PORT_MAX = 65_535;
  * `host:port,[::1]:port,...`; without `defaultPort` each needs its port, as with Kafka's scripts. Throws ERR_USAGE
  * naming the option.
  */
-export function parseBootstrap(text: string, option: string, { defaultPort }: { readonly defaultPort?: number } = {}): Endpoint[] {
+export function parseBootstrap(
+  text: string,
+  option: string,
+  { defaultPort }: { readonly defaultPort?: number } = {},
+): Endpoint[] {
   return text.split(",").map((part) => {
     const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d+))?$/.exec(part.trim()) ?? [];
     const host = bracketed ?? plain;
     const number = port === undefined ? defaultPort : Number(port);
-    if (host === undefined || number === undefined || number < 1 || number > PORT_MAX) throw new OperationalError("ERR_USAGE", `${option} ${text}: expected host:port, or several of them with commas between, not "${part}"`);
+    if (host === undefined || number === undefined || number < 1 || number > PORT_MAX)
+      throw new OperationalError(
+        "ERR_USAGE",
+        `${option} ${text}: expected host:port, or several of them with commas between, not "${part}"`,
+      );
     return { host, port: number };
   });
 }
 
 /** Brokers to ask first: those that `--bootstrap` names, or those of the cluster in `--dir`. */
-export async function bootstrapOf({ bootstrap, dir }: { readonly bootstrap?: string | undefined; readonly dir: string }): Promise<Endpoint[]> {
+export async function bootstrapOf({
+  bootstrap,
+  dir,
+}: {
+  readonly bootstrap?: string | undefined;
+  readonly dir: string;
+}): Promise<Endpoint[]> {
   if (bootstrap !== undefined) return parseBootstrap(bootstrap, "--bootstrap", { defaultPort: DEFAULT_PORT });
   // Kafka's scripts have no use for it, and would wait while it loads.
   const { existingCluster } = await import("../cluster/cluster-directory.ts");
@@ -53,7 +67,12 @@ const REACH_PAUSE_MS = 250;
  * Resolves when a broker has answered. What keeps them from it is told at once and while it goes on; rejects with it
  * (ERR_UNREACHABLE) after `forMs`, and where the client is closed meanwhile.
  */
-export async function reachCluster(client: KafkaClient, bootstrap: readonly Endpoint[], forMs: number, err: (line: string) => void): Promise<void> {
+export async function reachCluster(
+  client: KafkaClient,
+  bootstrap: readonly Endpoint[],
+  forMs: number,
+  err: (line: string) => void,
+): Promise<void> {
   const { clock } = client.host;
   const untilMs = clock.monotonicMs() + forMs;
   const tell = troubleTeller(client.host, err);
@@ -65,8 +84,18 @@ export async function reachCluster(client: KafkaClient, bootstrap: readonly Endp
     } catch (error) {
       if (!client.isPassing(error)) throw error;
       const { message } = toError(error);
-      if (clock.monotonicMs() + REACH_PAUSE_MS >= untilMs) throw new OperationalError("ERR_UNREACHABLE", `no broker answers at ${where} within ${forMs / 1000} s: ${message}`, { cause: error });
-      tell(new OperationalError("ERR_UNREACHABLE", `no broker answers at ${where} yet, trying for ${forMs / 1000} s: ${message}`));
+      if (clock.monotonicMs() + REACH_PAUSE_MS >= untilMs)
+        throw new OperationalError(
+          "ERR_UNREACHABLE",
+          `no broker answers at ${where} within ${forMs / 1000} s: ${message}`,
+          { cause: error },
+        );
+      tell(
+        new OperationalError(
+          "ERR_UNREACHABLE",
+          `no broker answers at ${where} yet, trying for ${forMs / 1000} s: ${message}`,
+        ),
+      );
       await client.pause(REACH_PAUSE_MS);
     }
   }

@@ -13,7 +13,12 @@ export interface PropertySources {
 /** `key=value` as Kafka's scripts split it: at the first equals sign; without one the value is empty. */
 export function parsePair(text: string, option: string): Property {
   const at = text.indexOf("=");
-  return { key: at < 0 ? text : text.slice(0, at), value: at < 0 ? "" : text.slice(at + 1), origin: option, line: undefined };
+  return {
+    key: at < 0 ? text : text.slice(0, at),
+    value: at < 0 ? "" : text.slice(at + 1),
+    origin: option,
+    line: undefined,
+  };
 }
 
 /** Throws ERR_USAGE where the file can't be read. */
@@ -26,13 +31,20 @@ export async function readProperties({ disk, file, pairs }: PropertySources): Pr
   return properties;
 }
 
-async function readFile(disk: Disk, { option, path }: { readonly option: string; readonly path: string }): Promise<Properties> {
+async function readFile(
+  disk: Disk,
+  { option, path }: { readonly option: string; readonly path: string },
+): Promise<Properties> {
   try {
     return parseProperties((await disk.readFile(path)).toString("latin1"), path);
   } catch (error) {
     const code = errorCode(error);
     if (code === undefined || code === "ERR_PROPERTIES") throw error;
-    throw new OperationalError("ERR_USAGE", `${option}: ${path} ${code === "ENOENT" ? "does not exist" : `can't be read (${code})`}`, { cause: error });
+    throw new OperationalError(
+      "ERR_USAGE",
+      `${option}: ${path} ${code === "ENOENT" ? "does not exist" : `can't be read (${code})`}`,
+      { cause: error },
+    );
   }
 }
 
@@ -53,7 +65,9 @@ export class ClientSettings {
     const security = properties.get("security.protocol");
     if (security !== undefined && security.value !== "PLAINTEXT") throw wrong(security, "only PLAINTEXT is supported");
     const known = new Set([...used, ...ALWAYS_KNOWN]);
-    this.notices = [...properties.values()].filter(({ key }) => !known.has(key)).map((property) => `${placeOf(property)}: ${property.key} has no effect here`);
+    this.notices = [...properties.values()]
+      .filter(({ key }) => !known.has(key))
+      .map((property) => `${placeOf(property)}: ${property.key} has no effect here`);
   }
 
   text(key: string): string | undefined {
@@ -65,7 +79,8 @@ export class ClientSettings {
     const property = this.#properties.get(key);
     if (property === undefined) return undefined;
     const value = Number(property.value.trim());
-    if (!/^[+-]?\d+$/.test(property.value.trim()) || !Number.isSafeInteger(value) || value < min) throw wrong(property, `expected a whole number not below ${min}`);
+    if (!/^[+-]?\d+$/.test(property.value.trim()) || !Number.isSafeInteger(value) || value < min)
+      throw wrong(property, `expected a whole number not below ${min}`);
     return value;
   }
 

@@ -32,14 +32,17 @@ function escaped(byte: number): string {
 
 function sized(what: string, size: number, text: (bytes: Buffer) => string): Show {
   return (bytes) => {
-    if (bytes.length !== size) throw new OperationalError("ERR_FORMAT", `${bytes.length} bytes are no ${what}, which has ${size}`);
+    if (bytes.length !== size)
+      throw new OperationalError("ERR_FORMAT", `${bytes.length} bytes are no ${what}, which has ${size}`);
     return Buffer.from(text(bytes));
   };
 }
 
 function uuid(bytes: Buffer): Buffer {
   const text = bytes.toString("utf8");
-  const parts = /^([0-9a-f]{1,8})-([0-9a-f]{1,4})-([0-9a-f]{1,4})-([0-9a-f]{1,4})-([0-9a-f]{1,12})$/i.exec(text)?.slice(1);
+  const parts = /^([0-9a-f]{1,8})-([0-9a-f]{1,4})-([0-9a-f]{1,4})-([0-9a-f]{1,4})-([0-9a-f]{1,12})$/i
+    .exec(text)
+    ?.slice(1);
   if (parts === undefined) throw new OperationalError("ERR_FORMAT", `"${text}" is no UUID`);
   return Buffer.from(parts.map((part, index) => part.toLowerCase().padStart(UUID_WIDTHS[index] ?? 0, "0")).join("-"));
 }
@@ -58,7 +61,8 @@ function javaNumber(value: number, single: boolean): string {
   if (size === 0) return `${sign}0.0`;
   const scientific = single ? shortestFloat(size) : size.toExponential();
   const [mantissa = "", exponent = ""] = scientific.split("e");
-  if (size < PLAIN_MIN || size >= PLAIN_MAX) return `${sign}${mantissa.includes(".") ? mantissa : `${mantissa}.0`}E${Number(exponent)}`;
+  if (size < PLAIN_MIN || size >= PLAIN_MAX)
+    return `${sign}${mantissa.includes(".") ? mantissa : `${mantissa}.0`}E${Number(exponent)}`;
   const plain = String(Number(scientific));
   return `${sign}${plain.includes(".") ? plain : `${plain}.0`}`;
 }

@@ -5,7 +5,8 @@ import { fail, runServer, serverArguments, usage, warnOfJavaSettings } from "./p
 
 /** kafka-server-start.sh server.properties [--override property=value]... */
 const [configPath, ...args] = serverArguments(process.argv);
-if (configPath === undefined) fail(usage("kafka-server-start.sh [-daemon] server.properties [--override property=value]..."));
+if (configPath === undefined)
+  fail(usage("kafka-server-start.sh [-daemon] server.properties [--override property=value]..."));
 warnOfJavaSettings();
 const host = realHost({ logLevel: "info" });
 void runServer(() => ObservedBroker.start(host, configPath, args));

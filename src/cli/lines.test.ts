@@ -23,10 +23,13 @@ test("\\r\\n that is cut in two is one end, and a line that ends with \\r is giv
   expect(await lines("a\r", "\nb", "\r", "", "\n", "\n")).toEqual(["a", "b", ""]);
   const given: string[] = [];
   const reading = (async () => {
-    for await (const line of splitLines((async function* () {
-      yield Buffer.from("a\r");
-      await new Promise(() => undefined);
-    })())) given.push(line);
+    for await (const line of splitLines(
+      (async function* () {
+        yield Buffer.from("a\r");
+        await new Promise(() => undefined);
+      })(),
+    ))
+      given.push(line);
   })();
   await Promise.race([reading, new Promise((done) => setImmediate(done))]);
   expect(given).toEqual(["a"]);
@@ -40,7 +43,9 @@ test("characters that are cut in two come whole, a byte order mark stays, what i
 });
 
 test("however the bytes are cut, the lines are the same", async () => {
-  const text = fc.array(fc.constantFrom("a", "€", "\n", "\r", "\r\n", "\u2028", "😀"), { maxLength: 30 }).map((parts) => Buffer.from(parts.join("")));
+  const text = fc
+    .array(fc.constantFrom("a", "€", "\n", "\r", "\r\n", "\u2028", "😀"), { maxLength: 30 })
+    .map((parts) => Buffer.from(parts.join("")));
   await fc.assert(
     fc.asyncProperty(text, fc.array(fc.nat(60), { maxLength: 10 }), async (bytes, cuts) => {
       const places = [0, ...cuts.map((cut) => Math.min(cut, bytes.length)), bytes.length].toSorted((a, b) => a - b);

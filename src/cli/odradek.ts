@@ -52,7 +52,17 @@ program
   .option("--advertise <host>", "how clients reach the brokers, where it is not --host")
   .option("-d, --detach", "leave it running in the background")
   .option("--json", "print one JSON object when it is ready")
-  .action((options: UpOptions) => ending(options.detach === true ? upDetached(options, process.argv.slice(1).filter((arg) => arg !== "--detach" && arg !== "-d"), io) : up(options, io)));
+  .action((options: UpOptions) =>
+    ending(
+      options.detach === true
+        ? upDetached(
+            options,
+            process.argv.slice(1).filter((arg) => arg !== "--detach" && arg !== "-d"),
+            io,
+          )
+        : up(options, io),
+    ),
+  );
 
 program
   .command("down")
@@ -87,7 +97,8 @@ addProduce(program, DEFAULT_DIRECTORY, streaming);
 addConsume(program, DEFAULT_DIRECTORY, streaming);
 
 /** The same for a command that asks a cluster. */
-const asking = (run: (adminIo: AdminIo) => Promise<number>): Promise<void> => ending(run({ ...io, host: realHost({ logLevel: "silent" }) }));
+const asking = (run: (adminIo: AdminIo) => Promise<number>): Promise<void> =>
+  ending(run({ ...io, host: realHost({ logLevel: "silent" }) }));
 addTopics(program, DEFAULT_DIRECTORY, asking);
 addGroups(program, DEFAULT_DIRECTORY, asking);
 

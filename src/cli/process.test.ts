@@ -50,12 +50,23 @@ describe("bin/run-class", () => {
   afterEach(() => place.remove());
 
   test("tells a server that nohup or -daemon has it outlive its terminal, and no other", async () => {
-    const [script, program, told] = [join(place.path, "bin/run-class"), join(place.path, "dist/bundle/server.js"), join(place.path, "told")];
+    const [script, program, told] = [
+      join(place.path, "bin/run-class"),
+      join(place.path, "dist/bundle/server.js"),
+      join(place.path, "told"),
+    ];
     for (const path of [script, program]) mkdirSync(dirname(path), { recursive: true });
     copyFileSync(resolve(import.meta.dirname, "../../bin/run-class"), script);
-    writeFileSync(program, `require("node:fs").appendFileSync(${JSON.stringify(told)}, process.argv.at(-1) + " " + process.env.ODRADEK_NOHUP + "\\n")`);
+    writeFileSync(
+      program,
+      `require("node:fs").appendFileSync(${JSON.stringify(told)}, process.argv.at(-1) + " " + process.env.ODRADEK_NOHUP + "\\n")`,
+    );
     const server = ["-mark", "kafka.Kafka", "server", "server"];
-    for (const command of [[script, ...server, "plain"], ["nohup", script, ...server, "nohup"], [script, ...server, "-daemon", "daemon"]]) {
+    for (const command of [
+      [script, ...server, "plain"],
+      ["nohup", script, ...server, "nohup"],
+      [script, ...server, "-daemon", "daemon"],
+    ]) {
       expect(await run("env", command)).toMatchObject({ code: 0, stdout: "" });
     }
     await vi.waitFor(() => expect(readFileSync(told, "utf8")).toBe("plain undefined\nnohup yes\ndaemon yes\n"), 10_000);

@@ -59,9 +59,18 @@ export function usage(line: string): OperationalError {
   return new OperationalError("ERR_USAGE", `USAGE: ${line}`);
 }
 
-const JAVA_SETTINGS = ["KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_OPTS", "KAFKA_LOG4J_OPTS", "JMX_PORT", "SERVER_JVMFLAGS"];
+const JAVA_SETTINGS = [
+  "KAFKA_HEAP_OPTS",
+  "KAFKA_JVM_PERFORMANCE_OPTS",
+  "KAFKA_OPTS",
+  "KAFKA_LOG4J_OPTS",
+  "JMX_PORT",
+  "SERVER_JVMFLAGS",
+];
 
 /** Settings of a JVM that units and scripts may carry over: harmless, but said. `read`: variables of which something was taken. */
 export function warnOfJavaSettings(read: ReadonlySet<string> = new Set()): void {
-  for (const name of JAVA_SETTINGS) if (process.env[name] !== undefined && !read.has(name)) console.error(`${name} is set and has no effect: there is no JVM here`);
+  for (const name of JAVA_SETTINGS)
+    if (process.env[name] !== undefined && !read.has(name))
+      console.error(`${name} is set and has no effect: there is no JVM here`);
 }

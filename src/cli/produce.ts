@@ -33,11 +33,23 @@ const PROMPT = Buffer.from(">");
  * A record for each line of the input, until it ends. Whatever ends it, all that was read before is sent. What goes
  * wrong is told on `err`; rejects (ERR_UNREACHABLE) where no broker answers.
  */
-export async function produce({ bootstrap, clientId, topic, rules, sync, producer: options }: ProduceRequest, io: ToolIo): Promise<ProduceOutcome> {
+export async function produce(
+  { bootstrap, clientId, topic, rules, sync, producer: options }: ProduceRequest,
+  io: ToolIo,
+): Promise<ProduceOutcome> {
   const { host, interrupt, err } = io;
-  const client = new KafkaClient({ host, bootstrap, clientId, requestTimeoutMs: options.requestTimeoutMs, random: host.random });
+  const client = new KafkaClient({
+    host,
+    bootstrap,
+    clientId,
+    requestTimeoutMs: options.requestTimeoutMs,
+    random: host.random,
+  });
   try {
-    const reached = await unlessAborted(reachCluster(client, bootstrap, options.metadataTimeoutMs, err).then(() => true), interrupt);
+    const reached = await unlessAborted(
+      reachCluster(client, bootstrap, options.metadataTimeoutMs, err).then(() => true),
+      interrupt,
+    );
     if (reached === undefined) return { ended: "interrupt", failed: 0 };
     const producer = new Producer(client, { ...options, onTrouble: troubleTeller(host, err) });
     let failed = 0;
@@ -63,7 +75,10 @@ export async function produce({ bootstrap, clientId, topic, rules, sync, produce
         break;
       }
       const toSend: RecordToSend = { topic, ...record };
-      const sent = producer.send(toSend).then(() => true, (error: unknown) => fail(record, error));
+      const sent = producer.send(toSend).then(
+        () => true,
+        (error: unknown) => fail(record, error),
+      );
       if (sync && (await sent) !== true) {
         ended = "failure";
         break;

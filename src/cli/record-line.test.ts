@@ -5,7 +5,11 @@ import { DEFAULT_LINE_RULES, parseLine, ruleConflict, type LineRules } from "./r
 function shown(line: string, rules: Partial<LineRules>): unknown {
   try {
     const { key, value, headers } = parseLine(line, 7, { ...DEFAULT_LINE_RULES, ...rules });
-    return [headers.map((header) => `${header.key}=${header.value === null ? "null" : String(header.value)}`).join("&"), key === null ? null : String(key), value === null ? null : String(value)];
+    return [
+      headers.map((header) => `${header.key}=${header.value === null ? "null" : String(header.value)}`).join("&"),
+      key === null ? null : String(key),
+      value === null ? null : String(value),
+    ];
   } catch (error) {
     return errorCode(error);
   }

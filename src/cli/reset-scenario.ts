@@ -3,10 +3,21 @@ import type { ResetScenario } from "../admin/reset-plan.ts";
 import { OperationalError } from "../lib/error.ts";
 
 /** The flags of which one says where a group is to go on, without dashes. */
-export const SCENARIO_FLAGS = ["to-offset", "shift-by", "to-datetime", "by-duration", "to-earliest", "to-latest", "to-current"] as const;
+export const SCENARIO_FLAGS = [
+  "to-offset",
+  "shift-by",
+  "to-datetime",
+  "by-duration",
+  "to-earliest",
+  "to-latest",
+  "to-current",
+] as const;
 
 /** `argument`: of a flag, "" where it has none; undefined: it is not given. Undefined: none of them is. Throws ERR_USAGE, ERR_DATE_TIME, ERR_DURATION. */
-export function resetScenario(argument: (flag: (typeof SCENARIO_FLAGS)[number]) => string | undefined, nowMs: number): ResetScenario | undefined {
+export function resetScenario(
+  argument: (flag: (typeof SCENARIO_FLAGS)[number]) => string | undefined,
+  nowMs: number,
+): ResetScenario | undefined {
   const flag = SCENARIO_FLAGS.find((one) => argument(one) !== undefined);
   const value = flag === undefined ? "" : (argument(flag) ?? "");
   switch (flag) {
@@ -29,6 +40,7 @@ export function resetScenario(argument: (flag: (typeof SCENARIO_FLAGS)[number]) 
 
 function wholeNumber(flag: string, text: string): number {
   const value = Number(text);
-  if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(value)) throw new OperationalError("ERR_USAGE", `--${flag}: "${text}" is no whole number that is exact here`);
+  if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(value))
+    throw new OperationalError("ERR_USAGE", `--${flag}: "${text}" is no whole number that is exact here`);
   return value;
 }

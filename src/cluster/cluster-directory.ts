@@ -13,7 +13,17 @@ import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import { parseProperties, placeOf, type Properties } from "../lib/properties.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import type { MemberConfig } from "../zookeeper/config/member-config.ts";
-import { nodeCountWarnings, nodeDirectories, nodeDirectory, nodeFiles, planListens, planNodes, portFlags, type ClusterPlan, type PortKind } from "./layout.ts";
+import {
+  nodeCountWarnings,
+  nodeDirectories,
+  nodeDirectory,
+  nodeFiles,
+  planListens,
+  planNodes,
+  portFlags,
+  type ClusterPlan,
+  type PortKind,
+} from "./layout.ts";
 
 /** The flags of `odradek up` that say what a cluster is; those that were not given are left out. */
 export type ClusterFlags = { readonly [K in Exclude<keyof ClusterPlan, "directory">]?: ClusterPlan[K] | undefined };
@@ -51,7 +61,15 @@ export interface Cluster {
   readonly warnings: readonly string[];
 }
 
-const defaults = { nodes: 3, kafkaPort: 9092, zookeeperPort: 2181, quorumPort: 2888, electionPort: 3888, metricsPort: undefined, host: "localhost" } as const;
+const defaults = {
+  nodes: 3,
+  kafkaPort: 9092,
+  zookeeperPort: 2181,
+  quorumPort: 2888,
+  electionPort: 3888,
+  metricsPort: undefined,
+  host: "localhost",
+} as const;
 
 /** What no node's file can say. */
 const clusterFile = z.strictObject({ version: z.literal(1), nodes: z.int().min(1).max(254) });
@@ -70,7 +88,10 @@ export async function openCluster(directory: string, flags: ClusterFlags): Promi
   const nodes = (await readClusterFile(path)) ?? (await makeCluster(planOf(path, flags)));
   const file = `${path}/${CLUSTER_FILE}`;
   if (flags.nodes !== undefined && flags.nodes !== nodes.count) {
-    throw new OperationalError("ERR_USAGE", `${file}${nodes.line === undefined ? "" : `:${nodes.line}`}: the cluster has ${nodes.count} ${nodes.count === 1 ? "node" : "nodes"}, which --nodes ${flags.nodes} contradicts: leave the flag out, or choose another --dir`);
+    throw new OperationalError(
+      "ERR_USAGE",
+      `${file}${nodes.line === undefined ? "" : `:${nodes.line}`}: the cluster has ${nodes.count} ${nodes.count === 1 ? "node" : "nodes"}, which --nodes ${flags.nodes} contradicts: leave the flag out, or choose another --dir`,
+    );
   }
   const read = await Promise.all(Array.from({ length: nodes.count }, (_, index) => readNode(path, index + 1)));
   checkFlags(read, flags);
@@ -97,12 +118,18 @@ export async function holdsCluster(directory: string): Promise<boolean> {
 /** The same, where nothing is to be made: throws ERR_CLUSTER_DIRECTORY where no cluster lies there. */
 export async function existingCluster(directory: string): Promise<Cluster> {
   const path = resolve(directory);
-  if (!(await holdsCluster(path))) throw new OperationalError("ERR_CLUSTER_DIRECTORY", `there is no cluster in ${path}: start one with odradek up --dir ${path}, or name another directory with --dir`);
+  if (!(await holdsCluster(path)))
+    throw new OperationalError(
+      "ERR_CLUSTER_DIRECTORY",
+      `there is no cluster in ${path}: start one with odradek up --dir ${path}, or name another directory with --dir`,
+    );
   return openCluster(path, {});
 }
 
 function planOf(directory: string, flags: ClusterFlags): ClusterPlan {
-  const given: Partial<ClusterPlan> = Object.fromEntries(Object.entries(flags).filter(([, value]) => value !== undefined));
+  const given: Partial<ClusterPlan> = Object.fromEntries(
+    Object.entries(flags).filter(([, value]) => value !== undefined),
+  );
   return { ...defaults, advertise: undefined, ...given, directory };
 }
 
@@ -117,7 +144,10 @@ async function readClusterFile(directory: string): Promise<NodeCount | undefined
   const text = await readText(path);
   if (text === undefined) return undefined;
   const fault = (problem: string): OperationalError =>
-    new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} can't be understood: ${problem}. Expected such as {"version": 1, "nodes": 3}`);
+    new OperationalError(
+      "ERR_CLUSTER_DIRECTORY",
+      `${path} can't be understood: ${problem}. Expected such as {"version": 1, "nodes": 3}`,
+    );
   let json: unknown;
   try {
     json = JSON.parse(text);
@@ -125,7 +155,8 @@ async function readClusterFile(directory: string): Promise<NodeCount | undefined
     throw fault(toError(error).message);
   }
   const parsed = clusterFile.safeParse(json);
-  if (!parsed.success) throw fault(parsed.error.issues.map((issue) => [...issue.path, issue.message].join(": ")).join("; "));
+  if (!parsed.success)
+    throw fault(parsed.error.issues.map((issue) => [...issue.path, issue.message].join(": ")).join("; "));
   const line = text.split("\n").findIndex((each) => each.includes('"nodes"')) + 1;
   return { count: parsed.data.nodes, line: line === 0 ? undefined : line };
 }
@@ -161,7 +192,10 @@ async function refuseStrangers(directory: string): Promise<void> {
     names = (await realDisk.readDirectory(directory)).map((entry) => entry.name);
   } catch (error) {
     if (errorCode(error) === "ENOENT") return;
-    if (errorCode(error) === "ENOTDIR") throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${directory} is a file: choose a directory with --dir`, { cause: error });
+    if (errorCode(error) === "ENOTDIR")
+      throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${directory} is a file: choose a directory with --dir`, {
+        cause: error,
+      });
     throw error;
   }
   const strangers = names.filter((name) => !/^(node-[0-9]+|odradek\..+|lost\+found)$/.test(name));
@@ -183,7 +217,9 @@ async function readText(path: string): Promise<string | undefined> {
     return (await realDisk.readFile(path)).toString("utf8");
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
-    throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} can't be read: ${toError(error).message}`, { cause: error });
+    throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} can't be read: ${toError(error).message}`, {
+      cause: error,
+    });
   }
 }
 
@@ -203,7 +239,15 @@ async function readNode(clusterDirectory: string, id: number): Promise<ReadNode>
   const brokerFile = `${directory}/config/server.properties`;
   const member = (await loadMemberConfig(realDisk, memberFile)).config;
   const memberProperties = parseProperties((await realDisk.readFile(memberFile)).toString("latin1"), memberFile);
-  return { id, directory, memberFile, member, memberProperties, brokerFile, broker: await loadBrokerConfig(realDisk, brokerFile, []) };
+  return {
+    id,
+    directory,
+    memberFile,
+    member,
+    memberProperties,
+    brokerFile,
+    broker: await loadBrokerConfig(realDisk, brokerFile, []),
+  };
 }
 
 /** `file:line: key=value`, or the file alone where no line sets any of the keys. */
@@ -224,28 +268,65 @@ function serverSetting(node: ReadNode): string {
 }
 
 function checkFlags(nodes: readonly ReadNode[], flags: ClusterFlags): void {
-  const expect = (found: string | number | undefined, flag: string, wanted: string | number | undefined, own: string | number | undefined, place: string): void => {
+  const expect = (
+    found: string | number | undefined,
+    flag: string,
+    wanted: string | number | undefined,
+    own: string | number | undefined,
+    place: string,
+  ): void => {
     if (wanted === undefined || found === undefined || found === own) return;
     const meant = own === wanted ? "" : `, by which this node would have ${own}`;
-    throw new OperationalError("ERR_USAGE", `${place} contradicts ${flag} ${wanted}${meant}: leave the flag out, or change the file`);
+    throw new OperationalError(
+      "ERR_USAGE",
+      `${place} contradicts ${flag} ${wanted}${meant}: leave the flag out, or change the file`,
+    );
   };
   for (const node of nodes) {
     const { member, broker } = node;
-    const at = (kind: PortKind): number | undefined => (flags[kind] === undefined ? undefined : flags[kind] + node.id - 1);
+    const at = (kind: PortKind): number | undefined =>
+      flags[kind] === undefined ? undefined : flags[kind] + node.id - 1;
     const [listener] = broker.config.listeners;
     const [advertised] = broker.config.advertisedListeners;
     const brokerSetting = settingOf(broker.static, listenerKeys, node.brokerFile);
     expect(listener?.port, portFlags.kafkaPort, flags.kafkaPort, at("kafkaPort"), brokerSetting);
-    expect(member.clientAddress?.port, portFlags.zookeeperPort, flags.zookeeperPort, at("zookeeperPort"), clientPortSetting(node));
+    expect(
+      member.clientAddress?.port,
+      portFlags.zookeeperPort,
+      flags.zookeeperPort,
+      at("zookeeperPort"),
+      clientPortSetting(node),
+    );
     expect(member.self?.quorumPort, portFlags.quorumPort, flags.quorumPort, at("quorumPort"), serverSetting(node));
-    expect(member.self?.electionPort, portFlags.electionPort, flags.electionPort, at("electionPort"), serverSetting(node));
+    expect(
+      member.self?.electionPort,
+      portFlags.electionPort,
+      flags.electionPort,
+      at("electionPort"),
+      serverSetting(node),
+    );
     const { metricsAddress } = broker.config;
     if (flags.metricsPort !== undefined && metricsAddress === undefined) {
-      throw new OperationalError("ERR_USAGE", `${node.brokerFile} sets no odradek.metrics.port, which --metrics-port ${flags.metricsPort} contradicts: leave the flag out, or add odradek.metrics.port=${at("metricsPort")} to the file`);
+      throw new OperationalError(
+        "ERR_USAGE",
+        `${node.brokerFile} sets no odradek.metrics.port, which --metrics-port ${flags.metricsPort} contradicts: leave the flag out, or add odradek.metrics.port=${at("metricsPort")} to the file`,
+      );
     }
-    expect(metricsAddress?.port, portFlags.metricsPort, flags.metricsPort, at("metricsPort"), settingOf(broker.static, ["odradek.metrics.port"], node.brokerFile));
+    expect(
+      metricsAddress?.port,
+      portFlags.metricsPort,
+      flags.metricsPort,
+      at("metricsPort"),
+      settingOf(broker.static, ["odradek.metrics.port"], node.brokerFile),
+    );
     expect(listener?.host, "--host", flags.host, flags.host, brokerSetting);
-    expect(advertised?.host, "--advertise", flags.advertise, flags.advertise, settingOf(broker.static, advertisedKeys, node.brokerFile));
+    expect(
+      advertised?.host,
+      "--advertise",
+      flags.advertise,
+      flags.advertise,
+      settingOf(broker.static, advertisedKeys, node.brokerFile),
+    );
   }
 }
 
@@ -254,19 +335,35 @@ function checkDistinct(nodes: readonly ReadNode[]): void {
   const seen = new Map<string, string>();
   const claim = (what: string, place: string): void => {
     const other = seen.get(what);
-    if (other !== undefined) throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${place}: ${other} says the same, and no two nodes may have one ${what}`);
+    if (other !== undefined)
+      throw new OperationalError(
+        "ERR_CLUSTER_DIRECTORY",
+        `${place}: ${other} says the same, and no two nodes may have one ${what}`,
+      );
     seen.set(what, place);
   };
   for (const node of nodes) {
     const { member, broker } = node;
-    if (broker.config.brokerId >= 0) claim(`broker.id ${broker.config.brokerId}`, settingOf(broker.static, ["broker.id"], node.brokerFile));
+    if (broker.config.brokerId >= 0)
+      claim(`broker.id ${broker.config.brokerId}`, settingOf(broker.static, ["broker.id"], node.brokerFile));
     if (member.myId !== undefined) claim(`myid ${member.myId}`, `${member.dataDir}/myid`);
-    for (const path of broker.config.logDirs) claim(`log directory ${path}`, settingOf(broker.static, ["log.dirs", "log.dir"], node.brokerFile));
-    for (const path of new Set([member.dataDir, member.dataLogDir])) claim(`data directory ${path}`, settingOf(node.memberProperties, [path === member.dataDir ? "dataDir" : "dataLogDir"], node.memberFile));
+    for (const path of broker.config.logDirs)
+      claim(`log directory ${path}`, settingOf(broker.static, ["log.dirs", "log.dir"], node.brokerFile));
+    for (const path of new Set([member.dataDir, member.dataLogDir]))
+      claim(
+        `data directory ${path}`,
+        settingOf(node.memberProperties, [path === member.dataDir ? "dataDir" : "dataLogDir"], node.memberFile),
+      );
     const { metricsAddress } = broker.config;
-    if (metricsAddress !== undefined) claim(`address ${metricsAddress.host ?? "0.0.0.0"}:${metricsAddress.port}`, settingOf(broker.static, ["odradek.metrics.port"], node.brokerFile));
-    for (const { listenerName, host, port } of broker.config.listeners) claim(`address ${host}:${port}`, settingOf(broker.static, listenerKeys, `${node.brokerFile}: ${listenerName}`));
-    if (member.clientAddress !== undefined) claim(`address ${member.clientAddress.host}:${member.clientAddress.port}`, clientPortSetting(node));
+    if (metricsAddress !== undefined)
+      claim(
+        `address ${metricsAddress.host ?? "0.0.0.0"}:${metricsAddress.port}`,
+        settingOf(broker.static, ["odradek.metrics.port"], node.brokerFile),
+      );
+    for (const { listenerName, host, port } of broker.config.listeners)
+      claim(`address ${host}:${port}`, settingOf(broker.static, listenerKeys, `${node.brokerFile}: ${listenerName}`));
+    if (member.clientAddress !== undefined)
+      claim(`address ${member.clientAddress.host}:${member.clientAddress.port}`, clientPortSetting(node));
     if (member.self !== undefined) {
       claim(`address ${member.self.host}:${member.self.quorumPort}`, serverSetting(node));
       claim(`address ${member.self.host}:${member.self.electionPort}`, serverSetting(node));
@@ -283,21 +380,36 @@ async function checkHome(node: ReadNode): Promise<void> {
     const name = nodeDirectories.find((each) => path.endsWith(`/node-${node.id}/${each}`));
     if (name === undefined || (await real(path)) === `${home}/${name}` || path === `${node.directory}/${name}`) return;
     const old = path.slice(0, -`/${name}`.length);
-    throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${place} lies in another cluster directory, from which this one was copied or moved: put ${node.directory} in the place of ${old} in the files of ${node.directory}/config`);
+    throw new OperationalError(
+      "ERR_CLUSTER_DIRECTORY",
+      `${place} lies in another cluster directory, from which this one was copied or moved: put ${node.directory} in the place of ${old} in the files of ${node.directory}/config`,
+    );
   };
-  for (const path of broker.config.logDirs) await check(path, settingOf(broker.static, ["log.dirs", "log.dir"], node.brokerFile));
-  for (const [key, path] of Object.entries({ dataDir: member.dataDir, dataLogDir: member.dataLogDir })) await check(path, settingOf(node.memberProperties, [key], node.memberFile));
+  for (const path of broker.config.logDirs)
+    await check(path, settingOf(broker.static, ["log.dirs", "log.dir"], node.brokerFile));
+  for (const [key, path] of Object.entries({ dataDir: member.dataDir, dataLogDir: member.dataLogDir }))
+    await check(path, settingOf(node.memberProperties, [key], node.memberFile));
 }
 
 function describeNode(node: ReadNode): ClusterNode {
   const { id, directory, member, broker } = node;
   const { listeners, advertisedListeners, interBrokerListenerName, metricsAddress } = broker.config;
-  const advertised = must(advertisedListeners.find((endpoint) => endpoint.listenerName === interBrokerListenerName), "the listener between brokers, which reading has checked");
+  const advertised = must(
+    advertisedListeners.find((endpoint) => endpoint.listenerName === interBrokerListenerName),
+    "the listener between brokers, which reading has checked",
+  );
   if (listeners.some((listener) => listener.port === 0) || advertised.port === 0) {
-    throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${settingOf(broker.static, listenerKeys, node.brokerFile)}: a port that the system chooses can't be told to clients; name one`);
+    throw new OperationalError(
+      "ERR_CLUSTER_DIRECTORY",
+      `${settingOf(broker.static, listenerKeys, node.brokerFile)}: a port that the system chooses can't be told to clients; name one`,
+    );
   }
   const { clientAddress, self } = member;
-  if (clientAddress === undefined) throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${node.memberFile}: clientPort is missing: the brokers need it`);
+  if (clientAddress === undefined)
+    throw new OperationalError(
+      "ERR_CLUSTER_DIRECTORY",
+      `${node.memberFile}: clientPort is missing: the brokers need it`,
+    );
   const kafka = { host: advertised.host === "" ? hostname() : advertised.host, port: advertised.port };
   const quorumHost = self === undefined || member.quorumListenOnAllIPs ? "::" : self.host;
   return {
@@ -311,7 +423,9 @@ function describeNode(node: ReadNode): ClusterNode {
     listens: [
       ...listeners.map(({ host, port }) => ({ flag: portFlags.kafkaPort, host: host === "" ? "::" : host, port })),
       { flag: portFlags.zookeeperPort, ...clientAddress },
-      ...(metricsAddress === undefined ? [] : [{ flag: portFlags.metricsPort, host: metricsAddress.host ?? "::", port: metricsAddress.port }]),
+      ...(metricsAddress === undefined
+        ? []
+        : [{ flag: portFlags.metricsPort, host: metricsAddress.host ?? "::", port: metricsAddress.port }]),
       ...(self === undefined
         ? []
         : [

@@ -28,8 +28,16 @@ test("whoever takes it is named there from the first moment on, and a second one
   fs.writeFileSync(path, STALE);
   const lock = await ClusterLock.take(realDisk, directory);
   expect(await runningCluster(directory)).toEqual({ pid: process.pid, nodes: {} });
-  await expect(ClusterLock.take(realDisk, directory)).rejects.toMatchObject({ code: "ERR_CLUSTER_RUNNING", message: expect.stringContaining(`process ${process.pid}`) as string });
-  lock.tell(new Map([[1, 10_000], [2, 10_001]]));
+  await expect(ClusterLock.take(realDisk, directory)).rejects.toMatchObject({
+    code: "ERR_CLUSTER_RUNNING",
+    message: expect.stringContaining(`process ${process.pid}`) as string,
+  });
+  lock.tell(
+    new Map([
+      [1, 10_000],
+      [2, 10_001],
+    ]),
+  );
   lock.tell(new Map([[2, 10_001]]));
   expect(await runningCluster(directory)).toEqual({ pid: process.pid, nodes: { 2: 10_001 } });
   await lock.release();

@@ -65,7 +65,10 @@ export class ClusterLock {
 }
 
 export function alreadyRunning(directory: string, { pid }: RunningCluster): OperationalError {
-  return new OperationalError("ERR_CLUSTER_RUNNING", `the cluster of ${directory} is running already (process ${pid}): stop it with odradek down --dir ${directory}, or choose another directory with --dir`);
+  return new OperationalError(
+    "ERR_CLUSTER_RUNNING",
+    `the cluster of ${directory} is running already (process ${pid}): stop it with odradek down --dir ${directory}, or choose another directory with --dir`,
+  );
 }
 
 const READ_TRIES = 100;
@@ -81,7 +84,10 @@ export async function runningCluster(directory: string): Promise<RunningCluster 
     // Being written: the holder has said it in a moment.
     await pause(READ_AGAIN_MS);
   }
-  throw new OperationalError("ERR_CLUSTER_RUNNING", `${path} is held by a process that does not say there who it is: fuser ${path} tells`);
+  throw new OperationalError(
+    "ERR_CLUSTER_RUNNING",
+    `${path} is held by a process that does not say there who it is: fuser ${path} tells`,
+  );
 }
 
 /** Looking does not keep others from looking. */
@@ -110,5 +116,12 @@ function read(path: string): RunningCluster | undefined {
 }
 
 function isRunning(parsed: unknown): parsed is RunningCluster {
-  return typeof parsed === "object" && parsed !== null && "pid" in parsed && typeof parsed.pid === "number" && "nodes" in parsed && typeof parsed.nodes === "object";
+  return (
+    typeof parsed === "object" &&
+    parsed !== null &&
+    "pid" in parsed &&
+    typeof parsed.pid === "number" &&
+    "nodes" in parsed &&
+    typeof parsed.nodes === "object"
+  );
 }

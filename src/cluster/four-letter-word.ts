@@ -2,7 +2,12 @@ import type { Host } from "../host/host.ts";
 import { OperationalError } from "../lib/error.ts";
 
 /** What a ZooKeeper member answers to a four-letter word: all that it sends until it closes the connection. */
-export async function fourLetterWord(host: Host, at: { readonly host: string; readonly port: number }, word: string, timeoutMs: number): Promise<string> {
+export async function fourLetterWord(
+  host: Host,
+  at: { readonly host: string; readonly port: number },
+  word: string,
+  timeoutMs: number,
+): Promise<string> {
   const connection = await host.net.connect({ ...at, timeoutMs });
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];

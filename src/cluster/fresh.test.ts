@@ -1,4 +1,15 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
@@ -11,8 +22,17 @@ const root = realpathSync(mkdtempSync(join(tmpdir(), "odradek-fresh-")));
 afterAll(() => rmSync(root, { recursive: true }));
 
 const written = [
-  "logs/.kafka_cleanshutdown", "logs/.lock", "logs/.zookeeper-session", "logs/a-0/00000000000000000000.log", "logs/meta.properties", "logs/recovery-point-offset-checkpoint",
-  "zookeeper/.lock", "zookeeper/version-2/currentEpoch", "zookeeper/version-2/snapshot.0", "log/zookeeper/version-2/log.1", "node.log",
+  "logs/.kafka_cleanshutdown",
+  "logs/.lock",
+  "logs/.zookeeper-session",
+  "logs/a-0/00000000000000000000.log",
+  "logs/meta.properties",
+  "logs/recovery-point-offset-checkpoint",
+  "zookeeper/.lock",
+  "zookeeper/version-2/currentEpoch",
+  "zookeeper/version-2/snapshot.0",
+  "log/zookeeper/version-2/log.1",
+  "node.log",
 ];
 
 let count = 0;
@@ -29,7 +49,10 @@ async function usedNode(): Promise<string> {
 }
 
 function filesBelow(directory: string): string[] {
-  return readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile()).map((entry) => join(entry.parentPath, entry.name).slice(directory.length + 1)).toSorted();
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name).slice(directory.length + 1))
+    .toSorted();
 }
 
 /** Without the locks, which are no data and which whoever looks may make. */
@@ -55,10 +78,20 @@ async function refusal(directory: string): Promise<string> {
 test("all that a node has written is removed and named, the owner's mark last; config, myid and node.log stay", async () => {
   const directory = await usedNode();
   const removed = await freshen(directory);
-  expect(dataBelow(directory)).toEqual(["config/server.properties", "config/zookeeper.properties", "node.log", "zookeeper/myid"]);
+  expect(dataBelow(directory)).toEqual([
+    "config/server.properties",
+    "config/zookeeper.properties",
+    "node.log",
+    "zookeeper/myid",
+  ]);
   expect(removed.map((path) => path.slice(directory.length + 1))).toEqual([
-    "zookeeper/version-2", "log/zookeeper/version-2",
-    "logs/.kafka_cleanshutdown", "logs/.zookeeper-session", "logs/a-0", "logs/recovery-point-offset-checkpoint", "logs/meta.properties",
+    "zookeeper/version-2",
+    "log/zookeeper/version-2",
+    "logs/.kafka_cleanshutdown",
+    "logs/.zookeeper-session",
+    "logs/a-0",
+    "logs/recovery-point-offset-checkpoint",
+    "logs/meta.properties",
   ]);
   expect(await freshen(directory)).toEqual([]);
 });
@@ -88,9 +121,13 @@ describe("refused, and nothing removed", () => {
     const copy = join(root, `copy${count}`);
     cpSync(original, copy, { recursive: true });
     const before = filesBelow(original);
-    expect(await refusal(copy)).toContain(`${copy}/config/zookeeper.properties:2: dataDir=${original}/zookeeper: ${original}/zookeeper lies outside of ${copy}`);
+    expect(await refusal(copy)).toContain(
+      `${copy}/config/zookeeper.properties:2: dataDir=${original}/zookeeper: ${original}/zookeeper lies outside of ${copy}`,
+    );
     edit(`${copy}/config/zookeeper.properties`, original, copy);
-    expect(await refusal(copy)).toContain(`${copy}/config/server.properties:3: log.dirs=${original}/logs: ${original}/logs lies outside of ${copy}`);
+    expect(await refusal(copy)).toContain(
+      `${copy}/config/server.properties:3: log.dirs=${original}/logs: ${original}/logs lies outside of ${copy}`,
+    );
     expect(filesBelow(original)).toEqual(before);
     edit(`${copy}/config/server.properties`, original, copy);
     expect(await freshen(copy)).toHaveLength(7);

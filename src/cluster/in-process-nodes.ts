@@ -33,7 +33,12 @@ export class InProcessNodes {
 
   startNode(id: number): Promise<void> {
     if (this.#running.has(id)) return Promise.resolve();
-    return this.#launch(must(this.#nodes.find((node) => node.id === id), `node ${id}`));
+    return this.#launch(
+      must(
+        this.#nodes.find((node) => node.id === id),
+        `node ${id}`,
+      ),
+    );
   }
 
   async killNode(id: number): Promise<void> {

@@ -4,12 +4,29 @@ import { errorCode, toError } from "../lib/error.ts";
 import { parseProperties } from "../lib/properties.ts";
 import { nodeCountWarnings, nodeFiles, planNodes, type ClusterPlan } from "./layout.ts";
 
-const plan: ClusterPlan = { directory: "/c", nodes: 3, kafkaPort: 9092, zookeeperPort: 2181, quorumPort: 2888, electionPort: 3888, metricsPort: undefined, host: "localhost", advertise: undefined };
+const plan: ClusterPlan = {
+  directory: "/c",
+  nodes: 3,
+  kafkaPort: 9092,
+  zookeeperPort: 2181,
+  quorumPort: 2888,
+  electionPort: 3888,
+  metricsPort: undefined,
+  host: "localhost",
+  advertise: undefined,
+};
 
-function filesOf(changed: Partial<ClusterPlan>, id: number): { path: string; values: Record<string, string>; text: string }[] {
+function filesOf(
+  changed: Partial<ClusterPlan>,
+  id: number,
+): { path: string; values: Record<string, string>; text: string }[] {
   const whole = { ...plan, ...changed };
   const node = must(planNodes(whole)[id - 1], "node");
-  return nodeFiles(whole, node).map(({ path, text }) => ({ path, text, values: Object.fromEntries([...parseProperties(text, path)].map(([key, { value }]) => [key, value])) }));
+  return nodeFiles(whole, node).map(({ path, text }) => ({
+    path,
+    text,
+    values: Object.fromEntries([...parseProperties(text, path)].map(([key, { value }]) => [key, value])),
+  }));
 }
 
 function refusal(changed: Partial<ClusterPlan>): string {
@@ -23,13 +40,25 @@ function refusal(changed: Partial<ClusterPlan>): string {
 }
 
 test("node i has the directory node-i, and of each kind the first port plus i - 1", () => {
-  expect(planNodes(plan)[2]).toEqual({ id: 3, directory: "/c/node-3", kafkaPort: 9094, zookeeperPort: 2183, quorumPort: 2890, electionPort: 3890, metricsPort: undefined });
+  expect(planNodes(plan)[2]).toEqual({
+    id: 3,
+    directory: "/c/node-3",
+    kafkaPort: 9094,
+    zookeeperPort: 2183,
+    quorumPort: 2890,
+    electionPort: 3890,
+    metricsPort: undefined,
+  });
 });
 
 describe("a node's files", () => {
   test("are the guide's, with what keeps three replicas safe", () => {
     const [zookeeper, server, myid] = filesOf({}, 2);
-    expect([zookeeper?.path, server?.path, myid?.path]).toEqual(["/c/node-2/config/zookeeper.properties", "/c/node-2/config/server.properties", "/c/node-2/zookeeper/myid"]);
+    expect([zookeeper?.path, server?.path, myid?.path]).toEqual([
+      "/c/node-2/config/zookeeper.properties",
+      "/c/node-2/config/server.properties",
+      "/c/node-2/zookeeper/myid",
+    ]);
     expect(zookeeper?.values).toEqual({
       dataDir: "/c/node-2/zookeeper",
       dataLogDir: "/c/node-2/log/zookeeper",
@@ -68,7 +97,12 @@ describe("a node's files", () => {
     [2, "2", "1"],
     [5, "3", "2"],
   ])("of %i nodes keep %s replicas, %s of them in sync", (nodes, replicas, inSync) => {
-    expect(filesOf({ nodes }, 1)[1]?.values).toMatchObject({ "default.replication.factor": replicas, "offsets.topic.replication.factor": replicas, "min.insync.replicas": inSync, "transaction.state.log.min.isr": inSync });
+    expect(filesOf({ nodes }, 1)[1]?.values).toMatchObject({
+      "default.replication.factor": replicas,
+      "offsets.topic.replication.factor": replicas,
+      "min.insync.replicas": inSync,
+      "transaction.state.log.min.isr": inSync,
+    });
   });
 
   test("of one node name no ensemble, which would only be warned about", () => {
@@ -77,13 +111,20 @@ describe("a node's files", () => {
 
   test("listen everywhere and tell clients the advertised address, while nodes meet on localhost", () => {
     const [zookeeper, server] = filesOf({ host: "0.0.0.0", advertise: "192.168.1.5" }, 1);
-    expect(server?.values).toMatchObject({ listeners: "PLAINTEXT://0.0.0.0:9092", "advertised.listeners": "PLAINTEXT://192.168.1.5:9092", "zookeeper.connect": "localhost:2181,localhost:2182,localhost:2183" });
+    expect(server?.values).toMatchObject({
+      listeners: "PLAINTEXT://0.0.0.0:9092",
+      "advertised.listeners": "PLAINTEXT://192.168.1.5:9092",
+      "zookeeper.connect": "localhost:2181,localhost:2182,localhost:2183",
+    });
     expect(zookeeper?.values).not.toHaveProperty("clientPortAddress");
   });
 
   test("put IPv6 addresses in brackets", () => {
     const [zookeeper, server] = filesOf({ host: "::1" }, 1);
-    expect(server?.values).toMatchObject({ listeners: "PLAINTEXT://[::1]:9092", "zookeeper.connect": "[::1]:2181,[::1]:2182,[::1]:2183" });
+    expect(server?.values).toMatchObject({
+      listeners: "PLAINTEXT://[::1]:9092",
+      "zookeeper.connect": "[::1]:2181,[::1]:2182,[::1]:2183",
+    });
     expect(zookeeper?.values["server.1"]).toBe("[::1]:2888:3888");
   });
 

@@ -65,8 +65,14 @@ export function planNodes(plan: ClusterPlan): NodePlan[] {
 export function planListens(plan: ClusterPlan): Listen[] {
   const ofMembers: readonly PortKind[] = plan.nodes === 1 ? [] : ["quorumPort", "electionPort"];
   return planNodes(plan).flatMap((node) => {
-    const listen = (kind: PortKind, host: string): Listen[] => (node[kind] === undefined ? [] : [{ flag: portFlags[kind], host, port: node[kind] }]);
-    return [...listen("kafkaPort", plan.host), ...listen("zookeeperPort", plan.host), ...ofMembers.flatMap((kind) => listen(kind, peerHost(plan))), ...listen("metricsPort", plan.host)];
+    const listen = (kind: PortKind, host: string): Listen[] =>
+      node[kind] === undefined ? [] : [{ flag: portFlags[kind], host, port: node[kind] }];
+    return [
+      ...listen("kafkaPort", plan.host),
+      ...listen("zookeeperPort", plan.host),
+      ...ofMembers.flatMap((kind) => listen(kind, peerHost(plan))),
+      ...listen("metricsPort", plan.host),
+    ];
   });
 }
 
@@ -77,8 +83,11 @@ export function nodeDirectory(directory: string, id: number): string {
 /** What one should know of a cluster of so many nodes, one sentence each. */
 export function nodeCountWarnings(nodes: number): string[] {
   if (nodes === 1) return [];
-  if (nodes === 2) return ["--nodes 2: with either node gone the ZooKeeper ensemble stands still; 3 nodes bear the loss of one"];
-  return nodes % 2 === 0 ? [`--nodes ${nodes}: an ensemble of ${nodes} bears the loss of no more nodes than one of ${nodes - 1}`] : [];
+  if (nodes === 2)
+    return ["--nodes 2: with either node gone the ZooKeeper ensemble stands still; 3 nodes bear the loss of one"];
+  return nodes % 2 === 0
+    ? [`--nodes ${nodes}: an ensemble of ${nodes} bears the loss of no more nodes than one of ${nodes - 1}`]
+    : [];
 }
 
 /** The directories that a node is laid out with, below its own; all else its member and its broker make. */
@@ -95,7 +104,9 @@ export function nodeFiles(plan: ClusterPlan, node: NodePlan): readonly PlannedFi
 }
 
 function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }: NodePlan): string {
-  const peers = planNodes(plan).map((peer) => setting(`server.${peer.id}`, `${bracketed(peerHost(plan))}:${peer.quorumPort}:${peer.electionPort}`));
+  const peers = planNodes(plan).map((peer) =>
+    setting(`server.${peer.id}`, `${bracketed(peerHost(plan))}:${peer.quorumPort}:${peer.electionPort}`),
+  );
   return lines(
     `# The ZooKeeper member of node ${id}. Its number stands in myid, in dataDir.`,
     setting("dataDir", `${directory}/zookeeper`),
@@ -145,7 +156,12 @@ function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metrics
     setting("group.initial.rebalance.delay.ms", "0"),
     ...(metricsPort === undefined
       ? []
-      : ["", "# Where the node, broker and member, serves /metrics and /ready.", setting("odradek.metrics.port", String(metricsPort)), ...(isEverywhere(plan.host) ? [] : [setting("odradek.metrics.host", plan.host)])]),
+      : [
+          "",
+          "# Where the node, broker and member, serves /metrics and /ready.",
+          setting("odradek.metrics.port", String(metricsPort)),
+          ...(isEverywhere(plan.host) ? [] : [setting("odradek.metrics.host", plan.host)]),
+        ]),
   );
 }
 
@@ -156,7 +172,9 @@ function peerHost(plan: ClusterPlan): string {
 
 /** As java.util.Properties reads it; colons and equals signs in a value stay as people write them. */
 function setting(key: string, value: string): string {
-  const escaped = value.replaceAll("\\", "\\\\").replace(/[^\x20-\x7e]/g, (char) => `\\u${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`);
+  const escaped = value
+    .replaceAll("\\", "\\\\")
+    .replace(/[^\x20-\x7e]/g, (char) => `\\u${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`);
   return `${key}=${escaped.replace(/^ /, "\\ ")}`;
 }
 
@@ -174,23 +192,44 @@ function checkPlan(plan: ClusterPlan): void {
     if (!holds) throw new OperationalError("ERR_USAGE", message);
   };
   // myid is at most 254 where extended types are on, and broker.id must stay below reserved.broker.max.id.
-  expect(Number.isInteger(nodes) && nodes >= 1 && nodes <= 254, `--nodes ${nodes}: expected a whole number from 1 to 254`);
-  expect(!directory.includes(","), `--dir ${directory}: a comma in the path would part it in log.dirs, which is a list`);
+  expect(
+    Number.isInteger(nodes) && nodes >= 1 && nodes <= 254,
+    `--nodes ${nodes}: expected a whole number from 1 to 254`,
+  );
+  expect(
+    !directory.includes(","),
+    `--dir ${directory}: a comma in the path would part it in log.dirs, which is a list`,
+  );
   const kinds = portKinds.filter((kind) => plan[kind] !== undefined);
   for (const kind of kinds) {
     const first = plan[kind] ?? 0;
-    expect(Number.isInteger(first) && first >= 1 && first <= PORT_MAX, `${portFlags[kind]} ${first}: expected a whole number from 1 to ${PORT_MAX}`);
-    expect(first + nodes - 1 <= PORT_MAX, `${portFlags[kind]} ${first}: node ${nodes} would have the port ${first + nodes - 1}, and the last is ${PORT_MAX}`);
+    expect(
+      Number.isInteger(first) && first >= 1 && first <= PORT_MAX,
+      `${portFlags[kind]} ${first}: expected a whole number from 1 to ${PORT_MAX}`,
+    );
+    expect(
+      first + nodes - 1 <= PORT_MAX,
+      `${portFlags[kind]} ${first}: node ${nodes} would have the port ${first + nodes - 1}, and the last is ${PORT_MAX}`,
+    );
   }
   for (const [index, kind] of kinds.entries()) {
     for (const other of kinds.slice(index + 1)) {
       const apart = Math.abs((plan[kind] ?? 0) - (plan[other] ?? 0)) >= nodes;
-      expect(apart, `${portFlags[kind]} ${plan[kind]} and ${portFlags[other]} ${plan[other]}: each node has the port after its neighbour's, so that with ${nodes} nodes the two overlap`);
+      expect(
+        apart,
+        `${portFlags[kind]} ${plan[kind]} and ${portFlags[other]} ${plan[other]}: each node has the port after its neighbour's, so that with ${nodes} nodes the two overlap`,
+      );
     }
   }
   const sound = /^[0-9a-zA-Z\-%._:]+$/;
   expect(sound.test(host), `--host ${host}: expected a name or an address`);
   expect(advertise === undefined || sound.test(advertise), `--advertise ${advertise}: expected a name or an address`);
-  expect(advertise === undefined || !isEverywhere(advertise), `--advertise ${advertise}: no address to connect to; name one that clients reach this machine by`);
-  expect(!isEverywhere(host) || advertise !== undefined, `--host ${host}: listens on all addresses, and none of them is known to be the clients'; name it, such as --advertise 192.168.1.5`);
+  expect(
+    advertise === undefined || !isEverywhere(advertise),
+    `--advertise ${advertise}: no address to connect to; name one that clients reach this machine by`,
+  );
+  expect(
+    !isEverywhere(host) || advertise !== undefined,
+    `--host ${host}: listens on all addresses, and none of them is known to be the clients'; name it, such as --advertise 192.168.1.5`,
+  );
 }

@@ -67,7 +67,10 @@ export async function startCluster(options: LocalClusterOptions = {}): Promise<L
     const lock = await ClusterLock.take(host.disk, directory);
     let died: (error: Error) => void;
     const dead = new Promise<never>((_, reject) => (died = reject));
-    const nodes = options.inProcess === true ? new InProcessNodes(cluster.nodes) : supervised(cluster.nodes, (error) => died(error));
+    const nodes =
+      options.inProcess === true
+        ? new InProcessNodes(cluster.nodes)
+        : supervised(cluster.nodes, (error) => died(error));
     const waiting = new AbortController();
     const ready = async (): Promise<void> => {
       await nodes.start();
@@ -108,7 +111,10 @@ function supervised(nodes: readonly ClusterNode[], onDeath: (error: Error) => vo
     nodes,
     restarts: false,
     onEvent: (event) => {
-      if (event.kind === "died") onDeath(new OperationalError("ERR_NODE", `node ${event.node} died (${event.how}) before the cluster was ready`));
+      if (event.kind === "died")
+        onDeath(
+          new OperationalError("ERR_NODE", `node ${event.node} died (${event.how}) before the cluster was ready`),
+        );
     },
   });
   return {
@@ -122,16 +128,30 @@ function supervised(nodes: readonly ClusterNode[], onDeath: (error: Error) => vo
 
 function known(cluster: Cluster, node: number): number {
   if (cluster.nodes.some(({ id }) => id === node)) return node;
-  throw new OperationalError("ERR_USAGE", `there is no node ${node}: the cluster has ${cluster.nodes.map(({ id }) => id).join(", ")}`);
+  throw new OperationalError(
+    "ERR_USAGE",
+    `there is no node ${node}: the cluster has ${cluster.nodes.map(({ id }) => id).join(", ")}`,
+  );
 }
 
 /** A directory that holds a cluster already keeps its ports. */
-async function openOnFreePorts(directory: string, { nodes: wanted, settings = {} }: LocalClusterOptions): Promise<Cluster> {
+async function openOnFreePorts(
+  directory: string,
+  { nodes: wanted, settings = {} }: LocalClusterOptions,
+): Promise<Cluster> {
   if (await holdsCluster(directory)) return openCluster(directory, { nodes: wanted });
   const nodes = wanted ?? DEFAULT_NODES;
   const first = await freePorts(nodes * KINDS_OF_PORTS);
-  const cluster = await openCluster(directory, { nodes, kafkaPort: first, zookeeperPort: first + nodes, quorumPort: first + 2 * nodes, electionPort: first + 3 * nodes });
-  const lines = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`).join("");
+  const cluster = await openCluster(directory, {
+    nodes,
+    kafkaPort: first,
+    zookeeperPort: first + nodes,
+    quorumPort: first + 2 * nodes,
+    electionPort: first + 3 * nodes,
+  });
+  const lines = Object.entries(settings)
+    .map(([key, value]) => `${key}=${value}\n`)
+    .join("");
   for (const { serverProperties } of cluster.nodes) await appendFile(serverProperties, lines);
   return cluster;
 }
@@ -142,6 +162,10 @@ async function freePorts(count: number): Promise<number> {
     const first = randomInt(PORT_MIN, PORT_MAX - count);
     const listens = Array.from({ length: count }, (_, at) => ({ flag: "", host: "localhost", port: first + at }));
     if ((await takenPorts(listens)).length === 0) return first;
-    if (attempt >= LOOKS_MAX) throw new OperationalError("EADDRINUSE", `no ${count} free ports in a row were found between ${PORT_MIN} and ${PORT_MAX}`);
+    if (attempt >= LOOKS_MAX)
+      throw new OperationalError(
+        "EADDRINUSE",
+        `no ${count} free ports in a row were found between ${PORT_MIN} and ${PORT_MAX}`,
+      );
   }
 }

@@ -26,5 +26,7 @@ test("why a member's thread ended is in the node's log, though the thread could 
   const member = await MemberThread.start(log, { zookeeperProperties: "" });
   await member.stop();
   expect(await member.ended).toBe(1);
-  expect(error).toHaveBeenCalledExactlyOnceWith("the ZooKeeper member has failed", { error: expect.objectContaining({ message: "out of luck" }) as Error });
+  expect(error).toHaveBeenCalledExactlyOnceWith("the ZooKeeper member has failed", {
+    error: expect.objectContaining({ message: "out of luck" }) as Error,
+  });
 });

@@ -61,15 +61,23 @@ export class MemberThread implements Observed {
     const thread = new MemberThread(worker);
     return new Promise((resolve, reject) => {
       worker.once("message", (report: MemberReport) => {
-        assert(report.kind === "listening" || report.kind === "failed", "a member starts before it stops, or is looked at");
+        assert(
+          report.kind === "listening" || report.kind === "failed",
+          "a member starts before it stops, or is looked at",
+        );
         if (report.kind === "listening") {
           // Out of heap, or what nobody foresaw: the thread can't say it itself any more.
           worker.off("error", reject).on("error", (error) => log.error("the ZooKeeper member has failed", { error }));
           resolve(thread);
-        } else reject(report.code === undefined ? new Error(report.message) : new OperationalError(report.code, report.message));
+        } else
+          reject(
+            report.code === undefined ? new Error(report.message) : new OperationalError(report.code, report.message),
+          );
       });
       worker.once("error", reject);
-      worker.once("exit", (code) => reject(new Error(`the thread of the ZooKeeper member ended with ${code} before it had begun`)));
+      worker.once("exit", (code) =>
+        reject(new Error(`the thread of the ZooKeeper member ended with ${code} before it had begun`)),
+      );
     });
   }
 

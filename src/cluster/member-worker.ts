@@ -29,7 +29,16 @@ async function start(): Promise<void> {
   let observer: Observed | undefined;
   const observe = async (): Promise<void> => {
     const { unready, families } = await (observer ??= observed(host, "member", () => member.member)).observe();
-    report({ kind: "observed", unready, families: families.map((family) => ({ name: family.name, type: family.type, help: family.help, lines: [...family.lines()] })) });
+    report({
+      kind: "observed",
+      unready,
+      families: families.map((family) => ({
+        name: family.name,
+        type: family.type,
+        help: family.help,
+        lines: [...family.lines()],
+      })),
+    });
   };
   const stop = async (): Promise<void> => {
     await member.close();

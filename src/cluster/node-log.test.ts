@@ -1,4 +1,13 @@
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
@@ -31,7 +40,13 @@ test("a large file is emptied in place, and what it held is kept five times", ()
     rotateNodeLog(path);
     expect(statSync(path).size).toBe(0);
   }
-  expect([1, 2, 3, 4, 5].map((number) => readFileSync(`${path}.${number}`).subarray(0, 6).toString())).toEqual(["turn 7", "turn 6", "turn 5", "turn 4", "turn 3"]);
+  expect([1, 2, 3, 4, 5].map((number) => readFileSync(`${path}.${number}`).subarray(0, 6).toString())).toEqual([
+    "turn 7",
+    "turn 6",
+    "turn 5",
+    "turn 4",
+    "turn 3",
+  ]);
   expect(statSync(`${path}.6`, { throwIfNoEntry: false })).toBeUndefined();
 });
 
@@ -51,8 +66,13 @@ test("following gives what is added, whole lines only, and begins again where th
   const seen: string[] = [];
   const ended = new AbortController();
   let heard: () => void = () => undefined;
-  const until = (line: string): Promise<void> => new Promise((resolve) => (heard = () => seen.includes(line) && resolve()));
-  const following = followNodeLog(path, (line) => (seen.push(line), heard()), { fromEnd: true, signal: ended.signal, pollMs: 1 });
+  const until = (line: string): Promise<void> =>
+    new Promise((resolve) => (heard = () => seen.includes(line) && resolve()));
+  const following = followNodeLog(path, (line) => (seen.push(line), heard()), {
+    fromEnd: true,
+    signal: ended.signal,
+    pollMs: 1,
+  });
   const first = until("half and whole");
   appendFileSync(path, "half ");
   appendFileSync(path, "and whole\n");
@@ -67,7 +87,9 @@ test("following gives what is added, whole lines only, and begins again where th
 });
 
 test("a line for people has time, level, component and message, and all else; what is no log line stays as it is", () => {
-  expect(readableLine('{"level":40,"time":0,"component":"broker","topic":"t","n":1,"msg":"hears"}')).toBe("1970-01-01T00:00:00.000Z WARN  broker: hears topic=t n=1");
+  expect(readableLine('{"level":40,"time":0,"component":"broker","topic":"t","n":1,"msg":"hears"}')).toBe(
+    "1970-01-01T00:00:00.000Z WARN  broker: hears topic=t n=1",
+  );
   expect(readableLine('{"level":30,"time":0,"msg":"plain"}')).toBe("1970-01-01T00:00:00.000Z INFO  plain");
   expect(readableLine("Segmentation fault")).toBe("Segmentation fault");
   expect(readableLine('{"a":1}')).toBe('{"a":1}');

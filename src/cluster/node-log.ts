@@ -25,7 +25,8 @@ export function rotateNodeLog(path: string): void {
     if (size < BYTES_MAX) return;
     // Copied, not renamed: processes hold the file open.
     fs.copyFileSync(path, copy);
-    for (let number = OLD_FILES - 1; number >= 1; number--) if (fs.existsSync(`${path}.${number}`)) fs.renameSync(`${path}.${number}`, `${path}.${number + 1}`);
+    for (let number = OLD_FILES - 1; number >= 1; number--)
+      if (fs.existsSync(`${path}.${number}`)) fs.renameSync(`${path}.${number}`, `${path}.${number + 1}`);
     fs.renameSync(copy, `${path}.1`);
     fs.truncateSync(path);
   } catch (error) {
@@ -55,7 +56,11 @@ function readFrom(path: string, from: number, to: number): Buffer {
 }
 
 /** Hands over what the file holds, and then what is added to it, whole lines only, until `signal` is aborted. */
-export async function followNodeLog(path: string, onLine: (line: string) => void, options: { readonly fromEnd: boolean; readonly signal: AbortSignal; readonly pollMs: number }): Promise<void> {
+export async function followNodeLog(
+  path: string,
+  onLine: (line: string) => void,
+  options: { readonly fromEnd: boolean; readonly signal: AbortSignal; readonly pollMs: number },
+): Promise<void> {
   let position = options.fromEnd ? (fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0) : 0;
   let rest = "";
   while (!options.signal.aborted) {
@@ -97,7 +102,9 @@ export function readableLine(line: string): string {
   const parsed = parse(line);
   if (parsed === undefined) return line;
   const { level, time, msg, component, ...rest } = parsed;
-  const fields = Object.entries(rest).map(([name, value]) => ` ${name}=${typeof value === "string" ? value : JSON.stringify(value)}`);
+  const fields = Object.entries(rest).map(
+    ([name, value]) => ` ${name}=${typeof value === "string" ? value : JSON.stringify(value)}`,
+  );
   return `${new Date(time).toISOString()} ${(LEVELS[level] ?? "INFO").padEnd(5)} ${component === undefined ? "" : `${component}: `}${msg}${fields.join("")}`;
 }
 
@@ -111,5 +118,11 @@ function parse(line: string): (LogLine & Record<string, unknown>) | undefined {
 }
 
 function isLogLine(parsed: unknown): parsed is LogLine & Record<string, unknown> {
-  return typeof parsed === "object" && parsed !== null && "msg" in parsed && "time" in parsed && typeof parsed.time === "number";
+  return (
+    typeof parsed === "object" &&
+    parsed !== null &&
+    "msg" in parsed &&
+    "time" in parsed &&
+    typeof parsed.time === "number"
+  );
 }

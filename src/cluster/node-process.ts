@@ -41,7 +41,9 @@ function stopMember(): Promise<void> {
 /** Ends the process, whatever order it was given before. */
 function stop(handOver: boolean): void {
   if (broker === undefined) process.exit(0);
-  stopBroker(handOver).then(stopMember).then(() => process.exit(0), fail);
+  stopBroker(handOver)
+    .then(stopMember)
+    .then(() => process.exit(0), fail);
 }
 
 function fail(thrown: unknown): void {
@@ -76,11 +78,16 @@ process.on("message", (order: NodeOrder) => {
   led = true;
   if (order.kind === "await orders") return;
   if (order.kind === "stop broker") stopBroker(order.handOver).then(() => report({ kind: "broker stopped" }), fail);
-  else stopBroker(false).then(stopMember).then(() => process.exit(0), fail);
+  else
+    stopBroker(false)
+      .then(stopMember)
+      .then(() => process.exit(0), fail);
 });
 
 async function start(): Promise<void> {
-  member = await MemberThread.start(host.log, { zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties") });
+  member = await MemberThread.start(host.log, {
+    zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties"),
+  });
   void endWith(member);
   if (brokerGone !== undefined) return;
   broker = await ObservedBroker.start(host, must(serverProperties, "the path of server.properties"), [], [member]);

@@ -36,26 +36,40 @@ test("free ports are found free, and are free afterwards", async () => {
   expect(await takenPorts([listen])).toEqual([]);
 });
 
-test.each(["127.0.0.1", "0.0.0.0"])("a port that a process has at %s is taken for localhost, and on Linux the process is named", async (address) => {
-  const { pid, port } = await hold(address);
-  const free = { flag: "--zookeeper-port", host: "localhost", port: await freePort() };
-  const taken = await takenPorts([free, { flag: "--kafka-port", host: "localhost", port }]);
-  expect(taken).toHaveLength(1);
-  const [only] = taken;
-  expect(only).toMatchObject({ flag: "--kafka-port", host: "localhost", port });
-  if (process.platform !== "linux") return;
-  expect(only?.holder?.pid).toBe(pid);
-  expect(describeTaken(must(only, "taken port"))).toMatch(new RegExp(`^port ${port} is taken by process ${pid} \\(.*node.*\\): free it, or choose another with --kafka-port$`));
-});
+test.each(["127.0.0.1", "0.0.0.0"])(
+  "a port that a process has at %s is taken for localhost, and on Linux the process is named",
+  async (address) => {
+    const { pid, port } = await hold(address);
+    const free = { flag: "--zookeeper-port", host: "localhost", port: await freePort() };
+    const taken = await takenPorts([free, { flag: "--kafka-port", host: "localhost", port }]);
+    expect(taken).toHaveLength(1);
+    const [only] = taken;
+    expect(only).toMatchObject({ flag: "--kafka-port", host: "localhost", port });
+    if (process.platform !== "linux") return;
+    expect(only?.holder?.pid).toBe(pid);
+    expect(describeTaken(must(only, "taken port"))).toMatch(
+      new RegExp(
+        `^port ${port} is taken by process ${pid} \\(.*node.*\\): free it, or choose another with --kafka-port$`,
+      ),
+    );
+  },
+);
 
 test("a holder that can't be told is another process", () => {
-  expect(describeTaken({ flag: "--quorum-port", host: "localhost", port: 2888, holder: undefined })).toBe("port 2888 is taken by another process: free it, or choose another with --quorum-port");
+  expect(describeTaken({ flag: "--quorum-port", host: "localhost", port: 2888, holder: undefined })).toBe(
+    "port 2888 is taken by another process: free it, or choose another with --quorum-port",
+  );
   const holder = { pid: 4242, command: "node server.js" };
-  expect(describeTaken({ flag: "--kafka-port", host: "localhost", port: 9092, holder })).toBe("port 9092 is taken by process 4242 (node server.js): free it, or choose another with --kafka-port");
+  expect(describeTaken({ flag: "--kafka-port", host: "localhost", port: 9092, holder })).toBe(
+    "port 9092 is taken by process 4242 (node server.js): free it, or choose another with --kafka-port",
+  );
 });
 
 test("an address of another machine is no taken port but an error that says so", async () => {
-  const error = await takenPorts([{ flag: "--kafka-port", host: "192.0.2.1", port: 9092 }]).then(() => undefined, toError);
+  const error = await takenPorts([{ flag: "--kafka-port", host: "192.0.2.1", port: 9092 }]).then(
+    () => undefined,
+    toError,
+  );
   expect(error).toMatchObject({ code: "ERR_LISTEN" });
   expect(error?.message).toMatch(/^port 9092 of 192\.0\.2\.1 can't be opened .*--host$/);
 });

@@ -33,12 +33,16 @@ export async function takenPorts(listens: readonly Listen[]): Promise<TakenPort[
   const sockets = await readSockets();
   const inodes = taken.map((each) => inodesAt(sockets, each));
   const owners = await ownersOf(new Set(inodes.flat()));
-  return taken.map(({ listen }, index) => ({ ...listen, holder: inodes[index]?.map((inode) => owners.get(inode)).find((owner) => owner !== undefined) }));
+  return taken.map(({ listen }, index) => ({
+    ...listen,
+    holder: inodes[index]?.map((inode) => owners.get(inode)).find((owner) => owner !== undefined),
+  }));
 }
 
 /** One sentence: which port, by whom, what to do. */
 export function describeTaken(taken: TakenPort): string {
-  const holder = taken.holder === undefined ? "another process" : `process ${taken.holder.pid} (${taken.holder.command})`;
+  const holder =
+    taken.holder === undefined ? "another process" : `process ${taken.holder.pid} (${taken.holder.command})`;
   return `port ${taken.port} is taken by ${holder}: free it, or choose another with ${taken.flag}`;
 }
 
@@ -51,9 +55,13 @@ async function tryListen(listen: Listen): Promise<Taken | undefined> {
   } catch (thrown) {
     const error = toError(thrown);
     const code = errorCode(error);
-    if (code === "EADDRINUSE") return { listen, address: "address" in error && typeof error.address === "string" ? error.address : host };
-    const remedy = code === "EACCES" ? `this user may not open it: choose another with ${flag}` : `choose another host with --host`;
-    throw new OperationalError("ERR_LISTEN", `port ${port} of ${host} can't be opened (${error.message}): ${remedy}`, { cause: error });
+    if (code === "EADDRINUSE")
+      return { listen, address: "address" in error && typeof error.address === "string" ? error.address : host };
+    const remedy =
+      code === "EACCES" ? `this user may not open it: choose another with ${flag}` : `choose another host with --host`;
+    throw new OperationalError("ERR_LISTEN", `port ${port} of ${host} can't be opened (${error.message}): ${remedy}`, {
+      cause: error,
+    });
   }
 }
 
@@ -67,7 +75,9 @@ export interface TcpSocket {
 
 async function readSockets(): Promise<TcpSocket[]> {
   if (process.platform !== "linux") return [];
-  const texts = await Promise.all(["/proc/net/tcp", "/proc/net/tcp6"].map((path) => readFile(path, "latin1").catch(() => "")));
+  const texts = await Promise.all(
+    ["/proc/net/tcp", "/proc/net/tcp6"].map((path) => readFile(path, "latin1").catch(() => "")),
+  );
   return texts.flatMap(parseSockets);
 }
 
@@ -79,7 +89,14 @@ export function parseSockets(text: string): TcpSocket[] {
     const [, local = "", , state, , , , , , inode] = line.trim().split(/\s+/);
     const match = /^([0-9A-F]{8}|[0-9A-F]{32}):([0-9A-F]{4})$/.exec(local);
     if (match?.[1] === undefined || match[2] === undefined) return [];
-    return [{ address: readAddress(match[1]), port: Number.parseInt(match[2], 16), listening: state === LISTEN_STATE, inode: Number(inode) }];
+    return [
+      {
+        address: readAddress(match[1]),
+        port: Number.parseInt(match[2], 16),
+        listening: state === LISTEN_STATE,
+        inode: Number(inode),
+      },
+    ];
   });
 }
 
@@ -102,7 +119,12 @@ function plainIpv6(address: string): string {
 /** Sockets that stand in the way there: listening ones first, since a connection has its local port too. */
 function inodesAt(sockets: readonly TcpSocket[], { listen, address }: Taken): number[] {
   const own = isIPv4(address) || !isIPv6(address) ? address : plainIpv6(address);
-  const inWay = sockets.filter((socket) => socket.port === listen.port && socket.inode !== 0 && (socket.address === own || isEverywhere(socket.address) || isEverywhere(own)));
+  const inWay = sockets.filter(
+    (socket) =>
+      socket.port === listen.port &&
+      socket.inode !== 0 &&
+      (socket.address === own || isEverywhere(socket.address) || isEverywhere(own)),
+  );
   return inWay.toSorted((a, b) => Number(b.listening) - Number(a.listening)).map((socket) => socket.inode);
 }
 
@@ -113,7 +135,8 @@ async function ownersOf(inodes: ReadonlySet<number>): Promise<ReadonlyMap<number
   const pids = (await readdir("/proc").catch(() => [])).filter((name) => /^[0-9]+$/.test(name));
   for (const pid of pids) {
     for (const inode of await socketsOf(pid)) {
-      if (inodes.has(inode) && !owners.has(inode)) owners.set(inode, { pid: Number(pid), command: await commandOf(pid) });
+      if (inodes.has(inode) && !owners.has(inode))
+        owners.set(inode, { pid: Number(pid), command: await commandOf(pid) });
     }
   }
   return owners;
@@ -121,7 +144,9 @@ async function ownersOf(inodes: ReadonlySet<number>): Promise<ReadonlyMap<number
 
 async function socketsOf(pid: string): Promise<number[]> {
   const directory = `/proc/${pid}/fd`;
-  const links = await Promise.all((await readdir(directory).catch(() => [])).map((fd) => readlink(`${directory}/${fd}`).catch(() => "")));
+  const links = await Promise.all(
+    (await readdir(directory).catch(() => [])).map((fd) => readlink(`${directory}/${fd}`).catch(() => "")),
+  );
   return links.flatMap((link) => /^socket:\[([0-9]+)\]$/.exec(link)?.[1] ?? []).map(Number);
 }
 

@@ -7,7 +7,12 @@ test("who waits for brokers that can't be reached at their addresses is told why
   const { host } = world.addNode("here");
   const stopping = new AbortController();
   const told: string[] = [];
-  const ready = whenReady(host, [{ host: "elsewhere", port: 9092 }], stopping.signal, ({ message }) => void told.push(message));
+  const ready = whenReady(
+    host,
+    [{ host: "elsewhere", port: 9092 }],
+    stopping.signal,
+    ({ message }) => void told.push(message),
+  );
   await world.run({ forMs: 5000 });
   expect(told).toEqual([]);
   await world.run({ forMs: 55_000 });

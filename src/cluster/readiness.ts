@@ -15,8 +15,18 @@ const SILENT_MS_MAX = 10_000;
  * Resolves with the controller's address when a broker names all of them, and a controller. Errors on the way count as
  * "not yet"; undefined when `signal` is aborted. `onSilence` is told once why no broker answers, where that takes long.
  */
-export async function whenReady(host: Host, brokers: readonly Endpoint[], signal: AbortSignal, onSilence?: (error: Error) => void): Promise<Endpoint | undefined> {
-  const told = await askUntil(host, brokers, { topics: [], signal, onSilence }, (answer) => answer.brokers.length >= brokers.length && controllerOf(answer) !== undefined);
+export async function whenReady(
+  host: Host,
+  brokers: readonly Endpoint[],
+  signal: AbortSignal,
+  onSilence?: (error: Error) => void,
+): Promise<Endpoint | undefined> {
+  const told = await askUntil(
+    host,
+    brokers,
+    { topics: [], signal, onSilence },
+    (answer) => answer.brokers.length >= brokers.length && controllerOf(answer) !== undefined,
+  );
   return told === undefined ? undefined : controllerOf(told);
 }
 
@@ -30,7 +40,11 @@ function controllerOf({ brokers, controllerId }: ClusterMetadata): Endpoint | un
  */
 export async function whenInSync(host: Host, brokers: readonly Endpoint[], signal: AbortSignal): Promise<void> {
   const untilMs = host.clock.monotonicMs() + SYNC_MS_MAX;
-  await askUntil(host, brokers, { topics: null, signal, untilMs }, ({ topics }) => topics.every(({ partitions }) => partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length === replicaNodes.length)));
+  await askUntil(host, brokers, { topics: null, signal, untilMs }, ({ topics }) =>
+    topics.every(({ partitions }) =>
+      partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length === replicaNodes.length),
+    ),
+  );
 }
 
 interface Asking {
@@ -47,7 +61,13 @@ async function askUntil(
   { topics, signal, untilMs = Number.POSITIVE_INFINITY, onSilence }: Asking,
   isWanted: (answer: ClusterMetadata) => boolean,
 ): Promise<ClusterMetadata | undefined> {
-  const client = new KafkaClient({ host, bootstrap, clientId: "odradek", requestTimeoutMs: REQUEST_TIMEOUT_MS, random: host.random });
+  const client = new KafkaClient({
+    host,
+    bootstrap,
+    clientId: "odradek",
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
+    random: host.random,
+  });
   // A broker that does not answer is not waited for.
   const giveUp = (): void => void client.close();
   signal.addEventListener("abort", giveUp, { once: true });

@@ -30,17 +30,37 @@ const ANSWER_MS = 2000;
 
 /** Everything is there and in sync. */
 export function isHealthy(status: ClusterStatus): boolean {
-  return status.nodes.every(({ member, broker }) => member !== undefined && broker) && status.underReplicated?.length === 0 && status.offline?.length === 0;
+  return (
+    status.nodes.every(({ member, broker }) => member !== undefined && broker) &&
+    status.underReplicated?.length === 0 &&
+    status.offline?.length === 0
+  );
 }
 
 /** Asks members and brokers over the wire; whoever does not answer is down. */
-export async function clusterStatus(host: Host, nodes: readonly ReachableNode[], pids: Readonly<Record<string, number>>): Promise<ClusterStatus> {
-  const [members, cluster] = await Promise.all([Promise.all(nodes.map(({ zookeeper }) => memberMode(host, zookeeper))), askBrokers(host, nodes.map(({ kafka }) => kafka))]);
+export async function clusterStatus(
+  host: Host,
+  nodes: readonly ReachableNode[],
+  pids: Readonly<Record<string, number>>,
+): Promise<ClusterStatus> {
+  const [members, cluster] = await Promise.all([
+    Promise.all(nodes.map(({ zookeeper }) => memberMode(host, zookeeper))),
+    askBrokers(
+      host,
+      nodes.map(({ kafka }) => kafka),
+    ),
+  ]);
   return {
     nodes: nodes.map(({ id, kafka }, at) => {
       // A node's number need not be its broker.id, which is the user's to edit.
       const broker = cluster?.brokers.find(({ host: name, port }) => name === kafka.host && port === kafka.port);
-      return { id, pid: pids[id], member: members[at], broker: broker !== undefined, controller: broker !== undefined && broker.nodeId === cluster?.controllerId };
+      return {
+        id,
+        pid: pids[id],
+        member: members[at],
+        broker: broker !== undefined,
+        controller: broker !== undefined && broker.nodeId === cluster?.controllerId,
+      };
     }),
     underReplicated: cluster?.underReplicated,
     offline: cluster?.offline,
@@ -54,14 +74,24 @@ async function memberMode(host: Host, at: Endpoint): Promise<NodeStatus["member"
 }
 
 async function askBrokers(host: Host, bootstrap: readonly Endpoint[]) {
-  const client = new KafkaClient({ host, bootstrap, clientId: "odradek", requestTimeoutMs: ANSWER_MS, random: host.random });
+  const client = new KafkaClient({
+    host,
+    bootstrap,
+    clientId: "odradek",
+    requestTimeoutMs: ANSWER_MS,
+    random: host.random,
+  });
   try {
     const { brokers, controllerId, topics } = await client.metadata(null);
-    const partitions = topics.flatMap(({ name, partitions: of }) => of.map((partition) => ({ ...partition, name: `${name ?? ""}-${partition.partitionIndex}` })));
+    const partitions = topics.flatMap(({ name, partitions: of }) =>
+      of.map((partition) => ({ ...partition, name: `${name ?? ""}-${partition.partitionIndex}` })),
+    );
     return {
       brokers,
       controllerId,
-      underReplicated: partitions.filter(({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length).map(({ name }) => name),
+      underReplicated: partitions
+        .filter(({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length)
+        .map(({ name }) => name),
       offline: partitions.filter(({ leaderId }) => leaderId < 0).map(({ name }) => name),
     };
   } catch {

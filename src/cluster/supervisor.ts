@@ -44,7 +44,12 @@ export class Supervisor {
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
-    this.#nodes = new Map(options.nodes.map((paths) => [paths.id, { paths, child: undefined, quickDeaths: 0, timer: undefined, held: false }]));
+    this.#nodes = new Map(
+      options.nodes.map((paths) => [
+        paths.id,
+        { paths, child: undefined, quickDeaths: 0, timer: undefined, held: false },
+      ]),
+    );
     this.#logTimer = setInterval(() => {
       for (const { logFile } of options.nodes) rotateNodeLog(logFile);
     }, LOG_CHECK_MS);
@@ -53,7 +58,11 @@ export class Supervisor {
 
   /** Process ids, by node; those that run. */
   get pids(): ReadonlyMap<number, number> {
-    return new Map(Array.from(this.#nodes.values()).flatMap(({ paths, child }) => (child?.pid === undefined ? [] : [[paths.id, child.pid] as const])));
+    return new Map(
+      Array.from(this.#nodes.values()).flatMap(({ paths, child }) =>
+        child?.pid === undefined ? [] : [[paths.id, child.pid] as const],
+      ),
+    );
   }
 
   /** Resolves when every broker serves. Rejects with what kept the first node from it; nothing is left running then. */
@@ -79,7 +88,9 @@ export class Supervisor {
       child?.awaitOrders();
     }
     const last = served ? await findLast() : undefined;
-    const running = Array.from(this.#nodes.values()).flatMap(({ paths, child }) => (child === undefined ? [] : [{ id: paths.id, child }]));
+    const running = Array.from(this.#nodes.values()).flatMap(({ paths, child }) =>
+      child === undefined ? [] : [{ id: paths.id, child }],
+    );
     const order = running.toSorted((a, b) => Number(a.id === last) - Number(b.id === last));
     for (const [at, { child }] of order.entries()) await child.stopBroker(at < order.length - 1);
     await Promise.all(order.map(({ child }) => child.stopMember()));
@@ -111,7 +122,8 @@ export class Supervisor {
     if (node.child !== undefined) return;
     node.held = false;
     node.quickDeaths = 0;
-    if (!(await this.#launch(node).serving)) throw new OperationalError("ERR_NODE", `node ${id} did not start: ${this.#lastWords(node)}`);
+    if (!(await this.#launch(node).serving))
+      throw new OperationalError("ERR_NODE", `node ${id} did not start: ${this.#lastWords(node)}`);
   }
 
   #node(id: number): Supervised {
@@ -128,7 +140,8 @@ export class Supervisor {
   }
 
   async #watch(node: Supervised, child: NodeChild): Promise<void> {
-    if (await child.serving) this.#options.onEvent({ kind: "serving", node: node.paths.id, tookMs: performance.now() - child.startedMs });
+    if (await child.serving)
+      this.#options.onEvent({ kind: "serving", node: node.paths.id, tookMs: performance.now() - child.startedMs });
     const end = await child.ended;
     node.child = undefined;
     this.#onEnd(node, end, performance.now() - child.startedMs);
@@ -139,12 +152,22 @@ export class Supervisor {
     if (this.#phase === "stopping" || node.held) return this.#options.onEvent({ kind: "stopped", node: id });
     const how = describeEnd(end);
     if (this.#phase === "starting") {
-      this.#failed?.(new OperationalError("ERR_NODE", `node ${id} did not start: ${end.message ?? `${how}: ${this.#lastWords(node)}`}`));
+      this.#failed?.(
+        new OperationalError(
+          "ERR_NODE",
+          `node ${id} did not start: ${end.message ?? `${how}: ${this.#lastWords(node)}`}`,
+        ),
+      );
       return;
     }
     const againMs = this.#options.restarts ? PAUSES_MS[livedMs < QUICK_DEATH_MS ? node.quickDeaths : 0] : undefined;
     node.quickDeaths = livedMs < QUICK_DEATH_MS ? node.quickDeaths + 1 : 1;
-    this.#options.onEvent({ kind: "died", node: id, how: end.message === undefined ? how : `${how}: ${end.message}`, againMs });
+    this.#options.onEvent({
+      kind: "died",
+      node: id,
+      how: end.message === undefined ? how : `${how}: ${end.message}`,
+      againMs,
+    });
     if (againMs === undefined) return;
     node.timer = setTimeout(() => this.#launch(node), againMs);
   }

@@ -4,36 +4,70 @@ import { interpretRead, interpretWrite } from "./interpret.ts";
 import * as jute from "./jute.ts";
 import { arbitraryStruct } from "../../test/support/arbitrary-message.ts";
 import type { Fields } from "./model.ts";
-import { array, bool, bytes, float64, int16, int32, int64, int64Exact, int8, list, message, records, string, struct, timestamp, uint16, uint32, uuid } from "./notation.ts";
+import {
+  array,
+  bool,
+  bytes,
+  float64,
+  int16,
+  int32,
+  int64,
+  int64Exact,
+  int8,
+  list,
+  message,
+  records,
+  string,
+  struct,
+  timestamp,
+  uint16,
+  uint32,
+  uuid,
+} from "./notation.ts";
 import { Reader } from "./reader.ts";
 import type { Schema } from "./schema.ts";
 import { Writer } from "./writer.ts";
 
-const everything = message("Everything", { versions: "0-4", flexible: "2+" }, {
-  flag: bool("0+"),
-  tiny: int8("1+"),
-  small: int16("0+", { default: -1 }),
-  port: uint16("0+"),
-  whole: int32("0-3"),
-  unsigned: uint32("0+"),
-  offset: int64("0+"),
-  when: timestamp("0+"),
-  owner: int64Exact("0+"),
-  ratio: float64("3+"),
-  id: uuid("2+"),
-  name: string("0+"),
-  alias: string("0+", { nullable: "1+", default: "" }),
-  clientId: string("0+", { nullable: "0+", flexible: "none" }),
-  blob: bytes("0+", { nullable: "2+" }),
-  batches: records("0+", { nullable: "0+" }),
-  numbers: list("0+", int32, { nullable: "1+" }),
-  names: list("1+", string),
-  nested: struct("0+", "Nested", { a: int32("0+"), deep: array("2+", "Deep", { b: string("2+"), c: int8("3+", { tag: 0 }) }) }),
-  topics: array("0+", "Topic", { topic: string("0+"), partitions: array("0+", "Partition", { index: int32("0+"), epoch: int32("4+", { default: -1 }) }) }, { nullable: "1+" }),
-  taggedNumber: int64("2+", { tag: 1, default: -1 }),
-  taggedStruct: struct("3+", "Tagged", { x: int32("3+", { default: -1 }), y: string("3+") }, { tag: 0 }),
-  taggedList: array("2+", "TaggedElement", { z: string("2+", { nullable: "2+" }) }, { tag: 2, nullable: "2+" }),
-});
+const everything = message(
+  "Everything",
+  { versions: "0-4", flexible: "2+" },
+  {
+    flag: bool("0+"),
+    tiny: int8("1+"),
+    small: int16("0+", { default: -1 }),
+    port: uint16("0+"),
+    whole: int32("0-3"),
+    unsigned: uint32("0+"),
+    offset: int64("0+"),
+    when: timestamp("0+"),
+    owner: int64Exact("0+"),
+    ratio: float64("3+"),
+    id: uuid("2+"),
+    name: string("0+"),
+    alias: string("0+", { nullable: "1+", default: "" }),
+    clientId: string("0+", { nullable: "0+", flexible: "none" }),
+    blob: bytes("0+", { nullable: "2+" }),
+    batches: records("0+", { nullable: "0+" }),
+    numbers: list("0+", int32, { nullable: "1+" }),
+    names: list("1+", string),
+    nested: struct("0+", "Nested", {
+      a: int32("0+"),
+      deep: array("2+", "Deep", { b: string("2+"), c: int8("3+", { tag: 0 }) }),
+    }),
+    topics: array(
+      "0+",
+      "Topic",
+      {
+        topic: string("0+"),
+        partitions: array("0+", "Partition", { index: int32("0+"), epoch: int32("4+", { default: -1 }) }),
+      },
+      { nullable: "1+" },
+    ),
+    taggedNumber: int64("2+", { tag: 1, default: -1 }),
+    taggedStruct: struct("3+", "Tagged", { x: int32("3+", { default: -1 }), y: string("3+") }, { tag: 0 }),
+    taggedList: array("2+", "TaggedElement", { z: string("2+", { nullable: "2+" }) }, { tag: 2, nullable: "2+" }),
+  },
+);
 
 const juteEverything = jute.juteRecord("JuteEverything", {
   flag: jute.boolean(),
@@ -60,11 +94,18 @@ function interpretedBytes(schema: Schema<Fields>, version: number, value: unknow
 function readBoth(schema: Schema<Fields>, version: number, input: Buffer) {
   const [one, other] = [new Reader(input), new Reader(input)];
   const values = [schema.read(one, version), interpretRead(schema, version, other)] as const;
-  return { compiled: { bad: one.bad, at: one.position, value: values[0] }, interpreted: { bad: other.bad, at: other.position, value: values[1] } };
+  return {
+    compiled: { bad: one.bad, at: one.position, value: values[0] },
+    interpreted: { bad: other.bad, at: other.position, value: values[1] },
+  };
 }
 
 const cases: readonly [string, Schema<Fields>, number][] = [
-  ...[0, 1, 2, 3, 4].map((version): [string, Schema<Fields>, number] => [`Kafka version ${version}`, everything, version]),
+  ...[0, 1, 2, 3, 4].map((version): [string, Schema<Fields>, number] => [
+    `Kafka version ${version}`,
+    everything,
+    version,
+  ]),
   ["Jute", juteEverything, 0],
 ];
 
@@ -86,11 +127,13 @@ describe.each(cases)("%s", (_name, schema, version) => {
   test("hostile bytes end as `bad` or as a value, alike in both, and never read past the end", () => {
     const damaged = fc.oneof(
       fc.uint8Array({ maxLength: 300 }).map((value) => Buffer.from(value)),
-      fc.tuple(arbitraryStruct(schema.fields, version), fc.nat(), fc.nat(255), fc.nat()).map(([value, at, byte, cut]) => {
-        const encoded = Buffer.from(compiledBytes(schema, version, value));
-        encoded[at % encoded.length] = byte;
-        return encoded.subarray(0, cut % (encoded.length + 1));
-      }),
+      fc
+        .tuple(arbitraryStruct(schema.fields, version), fc.nat(), fc.nat(255), fc.nat())
+        .map(([value, at, byte, cut]) => {
+          const encoded = Buffer.from(compiledBytes(schema, version, value));
+          encoded[at % encoded.length] = byte;
+          return encoded.subarray(0, cut % (encoded.length + 1));
+        }),
     );
     fc.assert(
       fc.property(damaged, (input) => {
@@ -105,7 +148,11 @@ describe.each(cases)("%s", (_name, schema, version) => {
 });
 
 test("a field with a default may be left out when writing", () => {
-  const schema = message("Small", { versions: "0-1", flexible: "1+" }, { a: int32("0+"), b: int32("0+", { default: -1 }), c: string("1+", { tag: 0 }) });
+  const schema = message(
+    "Small",
+    { versions: "0-1", flexible: "1+" },
+    { a: int32("0+"), b: int32("0+", { default: -1 }), c: string("1+", { tag: 0 }) },
+  );
   expect(schema.encode({ a: 1 }, 0)).toEqual(Buffer.from("00000001ffffffff", "hex"));
   expect(schema.encode({ a: 1 }, 1)).toEqual(Buffer.from("00000001ffffffff00", "hex"));
   expect(schema.decode(schema.encode({ a: 1, b: 2, c: "x" }, 1), 1)).toEqual({ a: 1, b: 2, c: "x" });
@@ -158,7 +205,11 @@ test("a long byte string is handed over uncopied", () => {
 });
 
 test("a value that was encoded ahead is written with the same bytes each time, but in its version alone", () => {
-  const schema = message("Ahead", { versions: "0-1", flexible: "none" }, { a: string("0+"), b: int32("1+", { default: 7 }) });
+  const schema = message(
+    "Ahead",
+    { versions: "0-1", flexible: "none" },
+    { a: string("0+"), b: int32("1+", { default: 7 }) },
+  );
   const value = { a: "x".repeat(5000) };
   const plain = [schema.encode(value, 0), schema.encode(value, 1)];
   schema.encodeAhead(value, 1);

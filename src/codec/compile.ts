@@ -14,7 +14,14 @@ export interface Compiled {
  * Straight-line functions for one version of a record. The generated source holds no names or values but those of
  * the declaration. Nested structs become functions of their own, so that each stays small enough to inline.
  */
-export function compile(record: RecordShape & { readonly fields: Fields; readonly versions: { first: number; last: number }; readonly name: string }, version: number): Compiled {
+export function compile(
+  record: RecordShape & {
+    readonly fields: Fields;
+    readonly versions: { first: number; last: number };
+    readonly name: string;
+  },
+  version: number,
+): Compiled {
   assert(covers(record.versions, version), `${record.name} has no version ${version}`);
   const generator = new Generator(record, version);
   const root = generator.struct(record.fields);
@@ -93,7 +100,9 @@ class Generator {
   }
 
   #substituteDefault(value: string, field: Field): string {
-    return field.default === undefined && !isTaggedAnywhere(field) ? "" : `if (${value} === undefined) ${value} = ${this.#defaultExpression(field)};\n`;
+    return field.default === undefined && !isTaggedAnywhere(field)
+      ? ""
+      : `if (${value} === undefined) ${value} = ${this.#defaultExpression(field)};\n`;
   }
 
   #readInto(target: string, field: Field, type: Type): string {
@@ -104,7 +113,12 @@ class Generator {
       case "records": {
         const length = this.#local("n");
         const encoding = lengthEncoding(this.#shape, field, this.#version, type.kind === "string" ? "string" : "other");
-        const value = type.kind === "string" ? `r.string(${length})` : type.kind === "bytes" ? `r.bytes(${length})` : `[r.bytes(${length})]`;
+        const value =
+          type.kind === "string"
+            ? `r.string(${length})`
+            : type.kind === "bytes"
+              ? `r.bytes(${length})`
+              : `[r.bytes(${length})]`;
         const isNull = nullable ? `${length} === -1 ? null : ` : "";
         return `const ${length} = ${readLength(encoding)};\n${target} = ${isNull}${value};\n`;
       }
@@ -127,24 +141,37 @@ class Generator {
 
   #write(value: string, field: Field, type: Type): string {
     const nullable = covers(field.nullable, this.#version);
-    const orNull = (encoding: LengthEncoding, rest: string) => (nullable ? `if (${value} === null) ${writeLength(encoding, "-1")} else {\n${rest}}\n` : rest);
+    const orNull = (encoding: LengthEncoding, rest: string) =>
+      nullable ? `if (${value} === null) ${writeLength(encoding, "-1")} else {\n${rest}}\n` : rest;
     switch (type.kind) {
       case "string": {
         const encoding = lengthEncoding(this.#shape, field, this.#version, "string");
         const length = this.#local("n");
-        return orNull(encoding, `const ${length} = Buffer.byteLength(${value});\n${writeLength(encoding, length)}w.utf8(${value}, ${length});\n`);
+        return orNull(
+          encoding,
+          `const ${length} = Buffer.byteLength(${value});\n${writeLength(encoding, length)}w.utf8(${value}, ${length});\n`,
+        );
       }
       case "bytes":
-        return orNull(lengthEncoding(this.#shape, field, this.#version, "other"), `${writeLength(lengthEncoding(this.#shape, field, this.#version, "other"), `${value}.length`)}w.bytes(${value});\n`);
+        return orNull(
+          lengthEncoding(this.#shape, field, this.#version, "other"),
+          `${writeLength(lengthEncoding(this.#shape, field, this.#version, "other"), `${value}.length`)}w.bytes(${value});\n`,
+        );
       case "records": {
         const encoding = lengthEncoding(this.#shape, field, this.#version, "other");
         const length = this.#local("n");
-        return orNull(encoding, `let ${length} = 0;\nfor (const b of ${value}) ${length} += b.length;\n${writeLength(encoding, length)}for (const b of ${value}) w.bytes(b);\n`);
+        return orNull(
+          encoding,
+          `let ${length} = 0;\nfor (const b of ${value}) ${length} += b.length;\n${writeLength(encoding, length)}for (const b of ${value}) w.bytes(b);\n`,
+        );
       }
       case "array": {
         const encoding = lengthEncoding(this.#shape, field, this.#version, "other");
         const element = this.#local("e");
-        return orNull(encoding, `${writeLength(encoding, `${value}.length`)}for (let ${element} of ${value}) {\n${this.#write(element, elementField(field), type.element)}}\n`);
+        return orNull(
+          encoding,
+          `${writeLength(encoding, `${value}.length`)}for (let ${element} of ${value}) {\n${this.#write(element, elementField(field), type.element)}}\n`,
+        );
       }
       case "struct":
         return `write${this.struct(type.fields)}(w, ${value});\n`;
@@ -154,7 +181,10 @@ class Generator {
   }
 
   #readTagged(tagged: readonly (readonly [string, Field])[]): string {
-    const cases = tagged.map(([name, field]) => `case ${field.tag}: { const end = r.position + size;\n${this.#readInto(local(name), field, field.type)}if (r.position !== end) r.fail();\nbreak; }\n`);
+    const cases = tagged.map(
+      ([name, field]) =>
+        `case ${field.tag}: { const end = r.position + size;\n${this.#readInto(local(name), field, field.type)}if (r.position !== end) r.fail();\nbreak; }\n`,
+    );
     return `for (let i = 0, c = r.count(r.uvarint()); i < c && !r.bad; i++) {\nconst tag = r.uvarint(), size = r.uvarint();\nif (size > r.remaining) r.fail();\nswitch (tag) {\n${cases.join("")}default: r.skip(size);\n}\n}\n`;
   }
 

@@ -8,7 +8,12 @@ export interface RecordShape {
   readonly flexible: VersionRange;
 }
 
-export function lengthEncoding(shape: RecordShape, field: Field, version: number, of: "string" | "other"): LengthEncoding {
+export function lengthEncoding(
+  shape: RecordShape,
+  field: Field,
+  version: number,
+  of: "string" | "other",
+): LengthEncoding {
   if (shape.wire === "jute") return "int32";
   if (field.compact && covers(shape.flexible, version)) return "uvarint+1";
   return of === "string" ? "int16" : "int32";

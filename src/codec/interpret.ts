@@ -11,11 +11,20 @@ import { Writer } from "./writer.ts";
 
 type Values = Record<string, unknown>;
 
-export function interpretRead(shape: RecordShape & { readonly fields: Fields }, version: number, reader: Reader): unknown {
+export function interpretRead(
+  shape: RecordShape & { readonly fields: Fields },
+  version: number,
+  reader: Reader,
+): unknown {
   return readStruct({ shape, version, reader }, shape.fields);
 }
 
-export function interpretWrite(shape: RecordShape & { readonly fields: Fields }, version: number, writer: Writer, value: unknown): void {
+export function interpretWrite(
+  shape: RecordShape & { readonly fields: Fields },
+  version: number,
+  writer: Writer,
+  value: unknown,
+): void {
   writeStruct({ shape, version, writer }, shape.fields, value as Values);
 }
 
@@ -35,7 +44,10 @@ function readStruct(context: ReadContext, fields: Fields): Values {
   const { shape, version, reader } = context;
   const result: Values = {};
   for (const [name, field] of Object.entries(fields)) {
-    result[name] = placeOf(shape, field, version) === "plain" ? readValue(context, field, field.type, covers(field.nullable, version)) : defaultOf(field);
+    result[name] =
+      placeOf(shape, field, version) === "plain"
+        ? readValue(context, field, field.type, covers(field.nullable, version))
+        : defaultOf(field);
   }
   if (!covers(shape.flexible, version)) return result;
   const count = reader.count(reader.uvarint());
@@ -44,7 +56,9 @@ function readStruct(context: ReadContext, fields: Fields): Values {
     const size = reader.uvarint();
     const end = reader.position + size;
     if (size > reader.remaining) reader.fail();
-    const known = Object.entries(fields).find(([, field]) => field.tag === tag && placeOf(shape, field, version) === "tagged");
+    const known = Object.entries(fields).find(
+      ([, field]) => field.tag === tag && placeOf(shape, field, version) === "tagged",
+    );
     if (known === undefined) {
       reader.skip(size);
       continue;
@@ -64,7 +78,10 @@ function readValue(context: ReadContext, field: Field, type: Type, nullable: boo
     case "string":
     case "bytes":
     case "records": {
-      const length = readLength(reader, lengthEncoding(shape, field, version, type.kind === "string" ? "string" : "other"));
+      const length = readLength(
+        reader,
+        lengthEncoding(shape, field, version, type.kind === "string" ? "string" : "other"),
+      );
       if (length === -1 && nullable) return null;
       if (type.kind === "string") return reader.string(length);
       return type.kind === "bytes" ? reader.bytes(length) : [reader.bytes(length)];
@@ -94,7 +111,10 @@ function writeStruct(context: WriteContext, fields: Fields, values: Values): voi
   }
   if (!covers(shape.flexible, version)) return;
   const present = Object.entries(fields)
-    .filter(([name, field]) => placeOf(shape, field, version) === "tagged" && values[name] !== undefined && !isDefault(field, values[name]))
+    .filter(
+      ([name, field]) =>
+        placeOf(shape, field, version) === "tagged" && values[name] !== undefined && !isDefault(field, values[name]),
+    )
     .toSorted(([, a], [, b]) => a.tag - b.tag);
   writer.uvarint(present.length);
   for (const [name, field] of present) {

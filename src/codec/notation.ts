@@ -1,5 +1,13 @@
 import { Schema } from "./schema.ts";
-import { parseVersions, type DecodedOf, type Field, type Fields, type InputOf, type ScalarKind, type Type } from "./model.ts";
+import {
+  parseVersions,
+  type DecodedOf,
+  type Field,
+  type Fields,
+  type InputOf,
+  type ScalarKind,
+  type Type,
+} from "./model.ts";
 
 /** Kafka's notation: the first argument of each field is the range of message versions that have it. */
 
@@ -18,7 +26,11 @@ export interface FieldOptions<T> {
 type NullIf<O> = O extends { readonly nullable: string } ? null : never;
 type Optional<O> = O extends { readonly default: unknown } ? true : O extends { readonly tag: number } ? true : false;
 
-function field<Decoded, Input, Opt extends boolean>(type: Type, versions: string, options: FieldOptions<unknown> | undefined): Field<Decoded, Input, Opt> {
+function field<Decoded, Input, Opt extends boolean>(
+  type: Type,
+  versions: string,
+  options: FieldOptions<unknown> | undefined,
+): Field<Decoded, Input, Opt> {
   return {
     type,
     versions: parseVersions(versions),
@@ -32,10 +44,11 @@ function field<Decoded, Input, Opt extends boolean>(type: Type, versions: string
 
 /** A constructor for scalar fields whose TypeScript type is `T`: how branded ids get their brand at decode. */
 export function scalar<T>(kind: ScalarKind) {
-  return <const O extends FieldOptions<T>>(versions: string, options?: O): Field<T | NullIf<O>, T | NullIf<O>, Optional<O>> =>
-    field({ kind }, versions, options);
+  return <const O extends FieldOptions<T>>(
+    versions: string,
+    options?: O,
+  ): Field<T | NullIf<O>, T | NullIf<O>, Optional<O>> => field({ kind }, versions, options);
 }
-
 
 export const bool = scalar<boolean>("bool");
 export const int8 = scalar<number>("int8");
@@ -52,7 +65,12 @@ export const string = scalar<string>("string");
 export const bytes = scalar<Buffer>("bytes");
 export const records = scalar<readonly Buffer[]>("records");
 
-export function struct<F extends Fields, const O extends FieldOptions<never>>(versions: string, name: string, fields: F, options?: O): Field<DecodedOf<F>, InputOf<F>, Optional<O>> {
+export function struct<F extends Fields, const O extends FieldOptions<never>>(
+  versions: string,
+  name: string,
+  fields: F,
+  options?: O,
+): Field<DecodedOf<F>, InputOf<F>, Optional<O>> {
   return field({ kind: "struct", name, fields }, versions, options);
 }
 
@@ -76,6 +94,10 @@ export function list<T, const O extends FieldOptions<readonly []>>(
 }
 
 /** Declares a message. `flexible` are the versions with compact lengths and tagged fields. */
-export function message<F extends Fields>(name: string, versions: { readonly versions: string; readonly flexible: string }, fields: F): Schema<F> {
+export function message<F extends Fields>(
+  name: string,
+  versions: { readonly versions: string; readonly flexible: string },
+  fields: F,
+): Schema<F> {
   return new Schema({ name, wire: "kafka", fields, ...versions });
 }

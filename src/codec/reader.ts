@@ -138,7 +138,8 @@ export class Reader {
    * in all, before they are made.
    */
   count(count: number): number {
-    if (!this.bad && count >= 0 && count <= this.end - this.position && (this.#elements += count) <= ELEMENTS_MAX) return count;
+    if (!this.bad && count >= 0 && count <= this.end - this.position && (this.#elements += count) <= ELEMENTS_MAX)
+      return count;
     this.bad = true;
     return 0;
   }

@@ -1,6 +1,14 @@
 import { compile, type Compiled } from "./compile.ts";
 import { Reader } from "./reader.ts";
-import { covers, parseVersions, type DecodedOf, type Fields, type InputOf, type VersionRange, type Wire } from "./model.ts";
+import {
+  covers,
+  parseVersions,
+  type DecodedOf,
+  type Fields,
+  type InputOf,
+  type VersionRange,
+  type Wire,
+} from "./model.ts";
 import { Writer } from "./writer.ts";
 
 /**

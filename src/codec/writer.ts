@@ -84,7 +84,11 @@ export class Writer {
 
   /** Throws ERR_TEXT_TOO_LONG where the length does not fit: a text that a newer version brought can't be told in an older one. */
   stringLength(length: number): void {
-    if (length > INT16_MAX) throw new OperationalError("ERR_TEXT_TOO_LONG", `a text of ${length} bytes, where this version of the message can have ${INT16_MAX}`);
+    if (length > INT16_MAX)
+      throw new OperationalError(
+        "ERR_TEXT_TOO_LONG",
+        `a text of ${length} bytes, where this version of the message can have ${INT16_MAX}`,
+      );
     this.int16(length);
   }
 

@@ -1,7 +1,12 @@
 import type { Disk } from "./disk.ts";
 
 /** Replaces the file so that after a crash it has the old content or the new: `.tmp`, fsync, rename, fsync of the directory. */
-export async function replaceFile(disk: Disk, directory: string, name: string, chunks: readonly Buffer[]): Promise<void> {
+export async function replaceFile(
+  disk: Disk,
+  directory: string,
+  name: string,
+  chunks: readonly Buffer[],
+): Promise<void> {
   const path = `${directory}/${name}`;
   const file = await disk.open(`${path}.tmp`, "truncate");
   try {

@@ -8,7 +8,10 @@ const world = new World({ seed: 1 });
 const node = world.addNode("n1");
 
 /** A machine whose first `failures` binds end with `code`. */
-function starting(code: string, failures: number): Pick<Host, "net" | "timers" | "log"> & { readonly warnings: string[] } {
+function starting(
+  code: string,
+  failures: number,
+): Pick<Host, "net" | "timers" | "log"> & { readonly warnings: string[] } {
   const { net, timers, log } = node.host;
   const warnings: string[] = [];
   let binds = 0;
@@ -18,25 +21,36 @@ function starting(code: string, failures: number): Pick<Host, "net" | "timers" |
     log: { ...log, warn: (message) => warnings.push(message) },
     net: {
       connect: (options) => net.connect(options),
-      listen: (options, accept) => (binds++ < failures ? Promise.reject(new OperationalError(code, "not now")) : net.listen(options, accept)),
+      listen: (options, accept) =>
+        binds++ < failures ? Promise.reject(new OperationalError(code, "not now")) : net.listen(options, accept),
     },
   };
 }
 
-test.each(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"])("%s: the address is tried again each second until it is there, with one warning", async (code) => {
-  const host = starting(code, 5);
-  const beganMs = world.nowMs;
-  const listener = await world.settle(listenPatiently(host, { host: "n1", port: 2181 }, () => undefined));
-  expect(listener.port).toBe(2181);
-  expect(Math.round((world.nowMs - beganMs) / 1000)).toBe(5);
-  expect(host.warnings).toHaveLength(1);
-  await listener.close();
-});
+test.each(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"])(
+  "%s: the address is tried again each second until it is there, with one warning",
+  async (code) => {
+    const host = starting(code, 5);
+    const beganMs = world.nowMs;
+    const listener = await world.settle(listenPatiently(host, { host: "n1", port: 2181 }, () => undefined));
+    expect(listener.port).toBe(2181);
+    expect(Math.round((world.nowMs - beganMs) / 1000)).toBe(5);
+    expect(host.warnings).toHaveLength(1);
+    await listener.close();
+  },
+);
 
 test("an address that does not come is given up after a minute, a port that is taken at once", async () => {
   const beganMs = world.nowMs;
-  await expect(world.settle(listenPatiently(starting("EADDRINUSE", 1), { port: 2181 }, () => undefined))).rejects.toMatchObject({ code: "EADDRINUSE" });
+  await expect(
+    world.settle(listenPatiently(starting("EADDRINUSE", 1), { port: 2181 }, () => undefined)),
+  ).rejects.toMatchObject({ code: "EADDRINUSE" });
   expect(world.nowMs - beganMs).toBeLessThan(1000);
-  await expect(world.settle(listenPatiently(starting("EADDRNOTAVAIL", Infinity), { port: 2181 }, () => undefined), 70_000)).rejects.toMatchObject({ code: "EADDRNOTAVAIL" });
+  await expect(
+    world.settle(
+      listenPatiently(starting("EADDRNOTAVAIL", Infinity), { port: 2181 }, () => undefined),
+      70_000,
+    ),
+  ).rejects.toMatchObject({ code: "EADDRNOTAVAIL" });
   expect(Math.round((world.nowMs - beganMs) / 1000)).toBe(60);
 });

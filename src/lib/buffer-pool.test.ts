@@ -41,10 +41,17 @@ describe("a pool of buffers", () => {
     const three = [pool.take(100_000), pool.take(100_000), pool.take(100_000)];
     for (const each of three) pool.release(each);
     asked.shift()?.();
-    expect([pool.freeBytes > 200_000, pool.freeBytes < 300_000, asked.length], "the first lay there all the time").toEqual([true, true, 1]);
+    expect(
+      [pool.freeBytes > 200_000, pool.freeBytes < 300_000, asked.length],
+      "the first lay there all the time",
+    ).toEqual([true, true, 1]);
     pool.release(pool.take(100_000));
     asked.shift()?.();
-    expect([pool.freeBytes > 100_000, pool.freeBytes < 200_000, asked.length], "one of both was wanted").toEqual([true, true, 1]);
+    expect([pool.freeBytes > 100_000, pool.freeBytes < 200_000, asked.length], "one of both was wanted").toEqual([
+      true,
+      true,
+      1,
+    ]);
     asked.shift()?.();
     expect([pool.freeBytes, asked.length]).toEqual([0, 0]);
     pool.release(pool.take(100_000));

@@ -3,27 +3,40 @@ import { expect, test } from "vitest";
 import { FrameDecoder } from "./frames.ts";
 
 function framed(payloads: readonly Uint8Array[]): Buffer {
-  return Buffer.concat(payloads.flatMap((payload) => [Buffer.from([payload.length >>> 24, payload.length >>> 16, payload.length >>> 8, payload.length]), payload]));
+  return Buffer.concat(
+    payloads.flatMap((payload) => [
+      Buffer.from([payload.length >>> 24, payload.length >>> 16, payload.length >>> 8, payload.length]),
+      payload,
+    ]),
+  );
 }
 
 test("the frames are the same however the stream is cut", () => {
   fc.assert(
-    fc.property(fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 }), fc.array(fc.integer({ min: 1, max: 17 }), { minLength: 1 }), (payloads, cuts) => {
-      const stream = framed(payloads);
-      const decoder = new FrameDecoder({ frameBytesMax: 40 });
-      const frames: Buffer[] = [];
-      for (let at = 0, i = 0; at < stream.length; i++) {
-        const size = cuts[i % cuts.length] ?? 1;
-        expect(decoder.push(Buffer.from(stream.subarray(at, at + size)), (frame) => frames.push(frame))).toBe(true);
-        at += size;
-      }
-      expect(frames).toEqual(payloads.map((payload) => Buffer.from(payload)));
-    }),
+    fc.property(
+      fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 }),
+      fc.array(fc.integer({ min: 1, max: 17 }), { minLength: 1 }),
+      (payloads, cuts) => {
+        const stream = framed(payloads);
+        const decoder = new FrameDecoder({ frameBytesMax: 40 });
+        const frames: Buffer[] = [];
+        for (let at = 0, i = 0; at < stream.length; i++) {
+          const size = cuts[i % cuts.length] ?? 1;
+          expect(decoder.push(Buffer.from(stream.subarray(at, at + size)), (frame) => frames.push(frame))).toBe(true);
+          at += size;
+        }
+        expect(frames).toEqual(payloads.map((payload) => Buffer.from(payload)));
+      },
+    ),
   );
 });
 
 test("a length over the limit, or a negative one, is refused before anything is allocated for it", () => {
-  for (const [length, hex] of [[41, "00000029"], [-1, "ffffffff"], [0x7fff_ffff, "7fffffff"]] as const) {
+  for (const [length, hex] of [
+    [41, "00000029"],
+    [-1, "ffffffff"],
+    [0x7fff_ffff, "7fffffff"],
+  ] as const) {
     const decoder = new FrameDecoder({ frameBytesMax: 40 });
     const frames: Buffer[] = [];
     expect(decoder.push(Buffer.from(`0000000161${hex}`, "hex"), (frame) => frames.push(frame))).toBe(false);
@@ -43,6 +56,7 @@ test("a length that is announced holds little memory until its bytes come, and t
   const frames: Buffer[] = [];
   const decoder = new FrameDecoder({ frameBytesMax: 100_000_000 });
   const stream = framed([body, Buffer.from("next")]);
-  for (let at = 0; at < stream.length; at += 65_537) decoder.push(stream.subarray(at, at + 65_537), (frame) => frames.push(frame));
+  for (let at = 0; at < stream.length; at += 65_537)
+    decoder.push(stream.subarray(at, at + 65_537), (frame) => frames.push(frame));
   expect([frames.length, frames[0]?.equals(body), String(frames[1])]).toEqual([2, true, "next"]);
 });

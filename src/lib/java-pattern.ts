@@ -9,7 +9,11 @@ const JAVA_ONLY = /\\(?:[QEpPAzZGhHRXaex]|0)|[*+?}]\+|&&|\(\?(?![:=!]|<)|(?<!\\)
  */
 export function javaPattern(text: string, option: string): RegExp {
   const foreign = JAVA_ONLY.exec(text);
-  if (foreign !== null) throw new OperationalError("ERR_USAGE", `${option} ${text}: "${foreign[0]}" means something in Java's regular expressions only, and is not supported`);
+  if (foreign !== null)
+    throw new OperationalError(
+      "ERR_USAGE",
+      `${option} ${text}: "${foreign[0]}" means something in Java's regular expressions only, and is not supported`,
+    );
   try {
     return new RegExp(text);
   } catch (error) {

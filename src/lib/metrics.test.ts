@@ -1,7 +1,17 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { parseExposition, sampleOf } from "../../test/support/exposition.ts";
-import { family, fineBounds, Histogram, histogram, labels, renderMetrics, single, summary, type Family } from "./metrics.ts";
+import {
+  family,
+  fineBounds,
+  Histogram,
+  histogram,
+  labels,
+  renderMetrics,
+  single,
+  summary,
+  type Family,
+} from "./metrics.ts";
 
 const text = (families: readonly Family[]): string => [...renderMetrics(families)].join("");
 
@@ -9,27 +19,43 @@ describe("the text", () => {
   test("is read back by a strict parser, whatever stands in labels and help", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.double(), (value, number) => {
-        const parsed = parseExposition(text([family("gauge", "g", `of ${value}`, () => [[labels({ topic: value }), number]])]));
+        const parsed = parseExposition(
+          text([family("gauge", "g", `of ${value}`, () => [[labels({ topic: value }), number]])]),
+        );
         const [sample] = [...(parsed.get("g")?.samples ?? [])];
         expect(sample?.[1]).toBe(Object.is(number, -0) ? 0 : number);
       }),
-      { seed: 1, numRuns: 500, examples: [["\r", 0], ["\n\\\"\u2028", 1]] },
+      {
+        seed: 1,
+        numRuns: 500,
+        examples: [
+          ["\r", 0],
+          ['\n\\"\u2028', 1],
+        ],
+      },
     );
   });
 
   test("has a name once, under one help and type, where several families tell their samples apart", () => {
-    const of = (loop: string): Family[] => [family("gauge", "lag", "Lag", () => [[labels({ loop }), 1]]), single("counter", `only_${loop}`, "Only", () => 2)];
+    const of = (loop: string): Family[] => [
+      family("gauge", "lag", "Lag", () => [[labels({ loop }), 1]]),
+      single("counter", `only_${loop}`, "Only", () => 2),
+    ];
     const parsed = parseExposition(text([...of("broker"), ...of("member")]));
     expect([...parsed.keys()]).toEqual(["lag", "only_broker", "only_member"]);
     expect([...(parsed.get("lag")?.samples.keys() ?? [])]).toEqual(['lag{loop="broker"}', 'lag{loop="member"}']);
   });
 
   test("leaves out what has no value, its heading too", () => {
-    expect(text([single("gauge", "absent", "Absent", () => undefined), single("gauge", "g", "G", () => 1.5)])).toBe("# HELP g G\n# TYPE g gauge\ng 1.5\n");
+    expect(text([single("gauge", "absent", "Absent", () => undefined), single("gauge", "g", "G", () => 1.5)])).toBe(
+      "# HELP g G\n# TYPE g gauge\ng 1.5\n",
+    );
   });
 
   test("comes in chunks of some KB, so that nobody waits for the whole", () => {
-    const chunks = [...renderMetrics([family("gauge", "g", "G", () => Array.from({ length: 10_000 }, (_, n) => [labels({ n }), n]))])];
+    const chunks = [
+      ...renderMetrics([family("gauge", "g", "G", () => Array.from({ length: 10_000 }, (_, n) => [labels({ n }), n]))]),
+    ];
     expect(Math.max(...chunks.map((chunk) => chunk.length))).toBeLessThan(17_000);
     expect(parseExposition(chunks.join("")).get("g")?.samples.size).toBe(10_000);
   });
@@ -68,14 +94,18 @@ describe("a histogram", () => {
 
   test("gives quantiles within a bucket's width of the truth", () => {
     fc.assert(
-      fc.property(fc.array(fc.double({ min: 0.01, max: 1000, noNaN: true }), { minLength: 1, maxLength: 300 }), fc.double({ min: 0.01, max: 1, noNaN: true }), (values, q) => {
-        const observed = new Histogram(fineBounds(0.001, 10_000));
-        for (const value of values) observed.observe(value);
-        const truth = values.toSorted((a, b) => a - b)[Math.ceil(q * values.length) - 1] ?? Number.NaN;
-        const told = observed.recent(0).quantile(q);
-        expect(told).toBeGreaterThan(truth / 2 ** 0.26);
-        expect(told).toBeLessThan(truth * 2 ** 0.26);
-      }),
+      fc.property(
+        fc.array(fc.double({ min: 0.01, max: 1000, noNaN: true }), { minLength: 1, maxLength: 300 }),
+        fc.double({ min: 0.01, max: 1, noNaN: true }),
+        (values, q) => {
+          const observed = new Histogram(fineBounds(0.001, 10_000));
+          for (const value of values) observed.observe(value);
+          const truth = values.toSorted((a, b) => a - b)[Math.ceil(q * values.length) - 1] ?? Number.NaN;
+          const told = observed.recent(0).quantile(q);
+          expect(told).toBeGreaterThan(truth / 2 ** 0.26);
+          expect(told).toBeLessThan(truth * 2 ** 0.26);
+        },
+      ),
     );
   });
 
@@ -98,7 +128,9 @@ describe("a histogram", () => {
   test("as a summary has quantiles of the last while, and the sum and count of all", () => {
     const observed = new Histogram(Float64Array.of(1, 2, 4));
     observed.observe(1.5);
-    const parsed = parseExposition(text([summary("s", "S", { nowMs: () => 0, quantiles: ["0.50", "0.999"] }, () => [["", observed]])]));
+    const parsed = parseExposition(
+      text([summary("s", "S", { nowMs: () => 0, quantiles: ["0.50", "0.999"] }, () => [["", observed]])]),
+    );
     expect(parsed.get("s")?.type).toBe("summary");
     expect(sampleOf(parsed, 's{quantile="0.50"}')).toBe(1.5);
     expect(sampleOf(parsed, "s_count")).toBe(1);

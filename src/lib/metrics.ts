@@ -64,7 +64,10 @@ export type Bounds = Float64Array;
 
 /** Four buckets to the doubling, from `least` to beyond `most`: an interpolated quantile is off by some percent. */
 export function fineBounds(least: number, most: number): Bounds {
-  return Float64Array.from({ length: Math.ceil(4 * Math.log2(most / least)) + 1 }, (_, step) => least * 2 ** (step / 4));
+  return Float64Array.from(
+    { length: Math.ceil(4 * Math.log2(most / least)) + 1 },
+    (_, step) => least * 2 ** (step / 4),
+  );
 }
 
 /**
@@ -108,7 +111,10 @@ export class Histogram {
 
   /** The last while, as of `nowMs` of the monotonic clock. To be read before the next call. */
   recent(nowMs: number): Recent {
-    const { older, newer } = (this.#windows ??= { older: new Window(this.counts.length), newer: new Window(this.counts.length) });
+    const { older, newer } = (this.#windows ??= {
+      older: new Window(this.counts.length),
+      newer: new Window(this.counts.length),
+    });
     older.max = Math.max(older.max, this.#max);
     newer.max = Math.max(newer.max, this.#max);
     this.#max = 0;
@@ -198,7 +204,12 @@ export interface SummaryOptions {
 }
 
 /** Quantiles of the last while, as the dashboards of Java servers expect them. */
-export function summary(name: string, help: string, { nowMs, quantiles }: SummaryOptions, distributions: () => Iterable<Distribution>): Family {
+export function summary(
+  name: string,
+  help: string,
+  { nowMs, quantiles }: SummaryOptions,
+  distributions: () => Iterable<Distribution>,
+): Family {
   return {
     name,
     type: "summary",
@@ -206,7 +217,8 @@ export function summary(name: string, help: string, { nowMs, quantiles }: Summar
     *lines() {
       for (const [label, observed] of distributions()) {
         const recent = observed.recent(nowMs());
-        for (const quantile of quantiles) yield line(name, and(label, `quantile="${quantile}"`), recent.quantile(Number(quantile)));
+        for (const quantile of quantiles)
+          yield line(name, and(label, `quantile="${quantile}"`), recent.quantile(Number(quantile)));
         yield line(`${name}_sum`, label, observed.sum);
         yield line(`${name}_count`, label, observed.count);
       }

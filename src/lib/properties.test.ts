@@ -16,7 +16,11 @@ describe("parseProperties", () => {
   });
 
   test("continues a line after an odd number of backslashes, without the next line's indent and without seeing comments there", () => {
-    expect(pairs("hosts=a,\\\n    b,\\\r\n\t# c\npath=C\\\\\nnext=1")).toEqual({ hosts: "a,b,# c", path: "C\\", next: "1" });
+    expect(pairs("hosts=a,\\\n    b,\\\r\n\t# c\npath=C\\\\\nnext=1")).toEqual({
+      hosts: "a,b,# c",
+      path: "C\\",
+      next: "1",
+    });
   });
 
   test("drops a backslash at the end of the file", () => {
@@ -45,19 +49,33 @@ describe("parseProperties", () => {
 describe("formatProperties", () => {
   test("writes what parseProperties reads back, for any strings", () => {
     fc.assert(
-      fc.property(fc.dictionary(fc.string({ unit: "binary", minLength: 1 }), fc.string({ unit: "binary" })), (entries) => {
-        expect(pairs(formatProperties(Object.entries(entries), ["made by hand"]))).toEqual({ ...entries });
-      }),
+      fc.property(
+        fc.dictionary(fc.string({ unit: "binary", minLength: 1 }), fc.string({ unit: "binary" })),
+        (entries) => {
+          expect(pairs(formatProperties(Object.entries(entries), ["made by hand"]))).toEqual({ ...entries });
+        },
+      ),
     );
   });
 
   test("writes plain values plainly", () => {
-    expect(formatProperties([["version", "0"], ["cluster.id", "u-3_x"]], [""])).toBe("#\nversion=0\ncluster.id=u-3_x\n");
+    expect(
+      formatProperties(
+        [
+          ["version", "0"],
+          ["cluster.id", "u-3_x"],
+        ],
+        [""],
+      ),
+    ).toBe("#\nversion=0\ncluster.id=u-3_x\n");
   });
 });
 
 test("an override wins over a file's line and keeps its own origin", () => {
   const override = new Map([["a", { key: "a", value: "9", origin: "--override", line: undefined }]]);
   const merged = mergeProperties(parseProperties("a=1\nb=2", "f"), override);
-  expect([...merged.values()].map((property) => `${placeOf(property)} ${property.value}`)).toEqual(["--override 9", "f:2 2"]);
+  expect([...merged.values()].map((property) => `${placeOf(property)} ${property.value}`)).toEqual([
+    "--override 9",
+    "f:2 2",
+  ]);
 });

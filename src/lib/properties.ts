@@ -46,7 +46,10 @@ export function mergeProperties(base: Properties, overrides: Properties): Proper
 }
 
 /** ASCII text that java.util.Properties reads back as these entries; each comment becomes a line of its own. */
-export function formatProperties(entries: Iterable<readonly [key: string, value: string]>, comments: readonly string[] = []): string {
+export function formatProperties(
+  entries: Iterable<readonly [key: string, value: string]>,
+  comments: readonly string[] = [],
+): string {
   let text = comments.map((comment) => `#${comment}\n`).join("");
   for (const [key, value] of entries) {
     text += `${escape(key).replaceAll(" ", "\\ ")}=${escape(value).replace(/^ /, "\\ ")}\n`;
@@ -64,7 +67,10 @@ function unescape(text: string, origin: string, line: number): string {
   return text.replace(/\\(?:u(.{0,4})|(.))/gs, (_whole, hex: string | undefined, char: string | undefined) => {
     if (char !== undefined) return escapes[char] ?? char;
     if (hex !== undefined && /^[0-9a-fA-F]{4}$/.test(hex)) return String.fromCharCode(Number.parseInt(hex, 16));
-    throw new OperationalError("ERR_PROPERTIES", `${origin}:${line}: \\u must be followed by four hexadecimal digits, not by "${hex ?? ""}"`);
+    throw new OperationalError(
+      "ERR_PROPERTIES",
+      `${origin}:${line}: \\u must be followed by four hexadecimal digits, not by "${hex ?? ""}"`,
+    );
   });
 }
 
@@ -73,5 +79,8 @@ const named: Readonly<Record<string, string>> = { "\t": "\\t", "\n": "\\n", "\r"
 function escape(text: string): string {
   return text
     .replace(/[\\=:#!]/g, "\\$&")
-    .replace(/[^\x20-\x7e]/g, (char) => named[char] ?? `\\u${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`);
+    .replace(
+      /[^\x20-\x7e]/g,
+      (char) => named[char] ?? `\\u${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`,
+    );
 }

@@ -8,7 +8,9 @@ test("two tasks run at once, the others in order as soon as one has ended or fai
   const tasks = [0, 1, 2, 3].map((index) =>
     slots.run(() => {
       begun.push(index);
-      return new Promise<number>((resolve, reject) => (ends[index] = (error) => (error === undefined ? resolve(index) : reject(error))));
+      return new Promise<number>(
+        (resolve, reject) => (ends[index] = (error) => (error === undefined ? resolve(index) : reject(error))),
+      );
     }),
   );
   const settled = Promise.allSettled(tasks);

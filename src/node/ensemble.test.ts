@@ -54,18 +54,30 @@ class Ensemble {
   /** Of the present life. */
   async logged(id: number, pattern: RegExp): Promise<void> {
     const life = `m${id}/${this.node(id).lives}:`;
-    await this.world.run({ until: () => this.node(id).log.lines().some((line) => line.includes(life) && pattern.test(line)), withinMs: 30_000 });
+    await this.world.run({
+      until: () =>
+        this.node(id)
+          .log.lines()
+          .some((line) => line.includes(life) && pattern.test(line)),
+      withinMs: 30_000,
+    });
   }
 
   async connect(...ids: readonly number[]): Promise<ZooKeeperClient> {
-    const client = new ZooKeeperClient(this.client.host, { connect: ids.map((id) => `m${id}:2181`).join(","), sessionTimeoutMs: 6000 });
+    const client = new ZooKeeperClient(this.client.host, {
+      connect: ids.map((id) => `m${id}:2181`).join(","),
+      sessionTimeoutMs: 6000,
+    });
     client.start();
     expect(await this.world.settle(client.whenConnected())).toBe(true);
     return client;
   }
 
   async write(client: ZooKeeperClient, prefix: string, count: number): Promise<void> {
-    for (let n = 0; n < count; n++) expect(await this.world.settle(client.create(`/${prefix}-${n}`, Buffer.from(String(n))))).toMatchObject({ ok: true });
+    for (let n = 0; n < count; n++)
+      expect(await this.world.settle(client.create(`/${prefix}-${n}`, Buffer.from(String(n))))).toMatchObject({
+        ok: true,
+      });
   }
 
   async children(id: number): Promise<readonly string[]> {
@@ -94,7 +106,10 @@ describe("three members", () => {
 
   test("one alone says whom it waits for and since when, again and again, and goes on by itself when one of them comes", async () => {
     await ensemble.start(1);
-    await ensemble.logged(1, /no quorum since \d{4}-.*, 2 of 3 voting members are needed: waiting for member 2 \(m2:3888\) and member 3 \(m3:3888\)/);
+    await ensemble.logged(
+      1,
+      /no quorum since \d{4}-.*, 2 of 3 voting members are needed: waiting for member 2 \(m2:3888\) and member 3 \(m3:3888\)/,
+    );
     await ensemble.world.run({ until: () => ensemble.lines(1).split("no quorum since").length > 3, withinMs: 20_000 });
     await ensemble.start(3);
     await ensemble.logged(1, /serving clients.*follower/);
@@ -226,8 +241,15 @@ describe("a leader that was cut off with transactions that nobody else has", () 
     const node = ensemble.node(3);
     node.kill();
     const host = node.start();
-    const config = readMemberConfig({ main: parseProperties("dataDir=/zk\nclientPort=2181", ""), origin: "", myId: undefined, dynamic: undefined });
-    const data = await ensemble.world.settle(MemberData.open(host, config.config, { watchEvent: () => undefined, quotaExceeded: () => undefined }));
+    const config = readMemberConfig({
+      main: parseProperties("dataDir=/zk\nclientPort=2181", ""),
+      origin: "",
+      myId: undefined,
+      dynamic: undefined,
+    });
+    const data = await ensemble.world.settle(
+      MemberData.open(host, config.config, { watchEvent: () => undefined, quotaExceeded: () => undefined }),
+    );
     await ensemble.world.settle(data.database.takeSnapshot());
     await ensemble.world.settle(data.close());
     await ensemble.world.settle(host.disk.remove("/zk/version-2/snapshot.0"));
@@ -254,7 +276,9 @@ test.each([
   for (let round = 0; round < 30; round++) {
     const connection = await world.settle(stranger.host.net.connect({ host: "m3", port, timeoutMs: 1000 }));
     connection.start({ data: () => undefined, close: () => undefined });
-    const bytes = Buffer.from(Array.from({ length: draws.between(1, 300) }, () => (draws.chance(1, 2) ? 0 : draws.below(256))));
+    const bytes = Buffer.from(
+      Array.from({ length: draws.between(1, 300) }, () => (draws.chance(1, 2) ? 0 : draws.below(256))),
+    );
     for (let at = 0; at < bytes.length; at += 50) connection.write(bytes.subarray(at, at + 50));
     await world.run({ forMs: draws.between(1, 100) });
     if (draws.chance(1, 2)) connection.reset();

@@ -7,12 +7,21 @@ import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
  * A broker from its server.properties; `args` are `--override key=value`. Rejects with the errors of loadBrokerConfig
  * and Broker.start, which say in one or more lines what to mend.
  */
-export async function startKafkaBroker(host: Host, configPath: string, args: readonly string[], signal?: AbortSignal): Promise<Broker> {
+export async function startKafkaBroker(
+  host: Host,
+  configPath: string,
+  args: readonly string[],
+  signal?: AbortSignal,
+): Promise<Broker> {
   return startLoadedBroker(host, await loadBrokerConfig(host.disk, configPath, args), signal);
 }
 
 /** The same where its server.properties has been read. */
-export function startLoadedBroker(host: Host, { config, warnings, static: properties }: LoadedBroker, signal?: AbortSignal): Promise<Broker> {
+export function startLoadedBroker(
+  host: Host,
+  { config, warnings, static: properties }: LoadedBroker,
+  signal?: AbortSignal,
+): Promise<Broker> {
   for (const warning of warnings) host.log.warn(warning);
   return Broker.start({
     host,

@@ -32,7 +32,9 @@ export function observed(host: RealHost, name: "broker" | "member", current: () 
     name,
     observe() {
       const part = current();
-      return part === undefined ? { unready: "it does not run yet", families: loop } : { unready: part.unready, families: [...part.families, ...loop] };
+      return part === undefined
+        ? { unready: "it does not run yet", families: loop }
+        : { unready: part.unready, families: [...part.families, ...loop] };
     },
   };
 }
@@ -41,24 +43,44 @@ export function observed(host: RealHost, name: "broker" | "member", current: () 
  * /metrics and /ready of a process: all that its parts measure, and whether each of them serves. Rejects with
  * ERR_METRICS_PORT where the port can't be had.
  */
-export async function serveMetrics({ host, port, setting }: EndpointAddress, parts: readonly Observed[]): Promise<HttpServer> {
+export async function serveMetrics(
+  { host, port, setting }: EndpointAddress,
+  parts: readonly Observed[],
+): Promise<HttpServer> {
   const own = processFamilies();
   const look = (): Promise<readonly { readonly name: string; readonly observation: Observation }[]> =>
     Promise.all(parts.map(async (part) => ({ name: part.name, observation: await part.observe() })));
   const metrics = async (): Promise<Page> => {
     const seen = await look();
-    return { status: 200, contentType: METRICS_CONTENT_TYPE, chunks: renderMetrics([...seen.flatMap(({ observation }) => observation.families), ...own]) };
+    return {
+      status: 200,
+      contentType: METRICS_CONTENT_TYPE,
+      chunks: renderMetrics([...seen.flatMap(({ observation }) => observation.families), ...own]),
+    };
   };
   const ready = async (): Promise<Page> => {
-    const reasons = (await look()).flatMap(({ name, observation: { unready } }) => (unready === undefined ? [] : [`the ${name} is not ready: ${unready}\n`]));
-    return { status: reasons.length === 0 ? 200 : 503, contentType: "text/plain; charset=utf-8", chunks: reasons.length === 0 ? ["ready\n"] : reasons };
+    const reasons = (await look()).flatMap(({ name, observation: { unready } }) =>
+      unready === undefined ? [] : [`the ${name} is not ready: ${unready}\n`],
+    );
+    return {
+      status: reasons.length === 0 ? 200 : 503,
+      contentType: "text/plain; charset=utf-8",
+      chunks: reasons.length === 0 ? ["ready\n"] : reasons,
+    };
   };
   try {
     // The first look makes each part begin to measure.
-    const [server] = await Promise.all([serveHttp({ host, port, pages: { "/metrics": metrics, "/ready": ready } }), look()]);
+    const [server] = await Promise.all([
+      serveHttp({ host, port, pages: { "/metrics": metrics, "/ready": ready } }),
+      look(),
+    ]);
     return server;
   } catch (error) {
     const cause = toError(error);
-    throw new OperationalError("ERR_METRICS_PORT", `metrics can't be served on port ${port}: ${cause.message}. Choose another with ${setting}`, { cause });
+    throw new OperationalError(
+      "ERR_METRICS_PORT",
+      `metrics can't be served on port ${port}: ${cause.message}. Choose another with ${setting}`,
+      { cause },
+    );
   }
 }

@@ -16,12 +16,22 @@ export class ObservedBroker {
   }
 
   /** /ready answers before the broker serves. Rejects as startKafkaBroker does, and with ERR_METRICS_PORT. */
-  static async start(host: RealHost, configPath: string, args: readonly string[], besides: readonly Observed[] = []): Promise<ObservedBroker> {
+  static async start(
+    host: RealHost,
+    configPath: string,
+    args: readonly string[],
+    besides: readonly Observed[] = [],
+  ): Promise<ObservedBroker> {
     const loaded = await loadBrokerConfig(host.disk, configPath, args);
     const { metricsAddress } = loaded.config;
     let broker: Broker | undefined;
     const endpoint =
-      metricsAddress === undefined ? undefined : await serveMetrics({ ...metricsAddress, setting: "odradek.metrics.port" }, [observed(host, "broker", () => broker), ...besides]);
+      metricsAddress === undefined
+        ? undefined
+        : await serveMetrics({ ...metricsAddress, setting: "odradek.metrics.port" }, [
+            observed(host, "broker", () => broker),
+            ...besides,
+          ]);
     try {
       broker = await startLoadedBroker(host, loaded);
       return new ObservedBroker(broker, endpoint);

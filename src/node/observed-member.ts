@@ -21,9 +21,12 @@ export class ObservedMember {
     const loaded = await loadMemberConfig(host.disk, configPath, options);
     const { metricsProviderClassName, metricsProviderHttpHost, metricsProviderHttpPort: port } = loaded.config;
     let member: ZooKeeperMember | undefined;
-    const endpoint = metricsProviderClassName === PROMETHEUS_PROVIDER
-      ? await serveMetrics({ host: metricsProviderHttpHost, port, setting: "metricsProvider.httpPort" }, [observed(host, "member", () => member)])
-      : undefined;
+    const endpoint =
+      metricsProviderClassName === PROMETHEUS_PROVIDER
+        ? await serveMetrics({ host: metricsProviderHttpHost, port, setting: "metricsProvider.httpPort" }, [
+            observed(host, "member", () => member),
+          ])
+        : undefined;
     try {
       member = await startLoadedMember(host, loaded);
       return new ObservedMember(member, endpoint);

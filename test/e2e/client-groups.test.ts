@@ -20,7 +20,10 @@ describe("on a cluster", () => {
   judgeClient("kafkajs", () => ({ cluster, client: kafkaJs(cluster.bootstrap) }));
 
   describe.runIf(newerNode !== undefined)("on Node 24", () => {
-    judgeClient("@platformatic/kafka", () => ({ cluster, client: platformaticKafka(cluster.bootstrap, newerNode ?? "") }));
+    judgeClient("@platformatic/kafka", () => ({
+      cluster,
+      client: platformaticKafka(cluster.bootstrap, newerNode ?? ""),
+    }));
   });
 
   test.each([
@@ -31,7 +34,11 @@ describe("on a cluster", () => {
     await cluster.createTopic(topic, 3);
     await cluster.inSync(topic);
     const seen = await administer(script, { node, bootstrap: cluster.bootstrap, groupId: `${topic}-group`, topic });
-    expect(seen).toMatchObject({ listed: true, state: expect.stringMatching(/^empty$/i) as unknown, listedStill: false });
+    expect(seen).toMatchObject({
+      listed: true,
+      state: expect.stringMatching(/^empty$/i) as unknown,
+      listedStill: false,
+    });
   });
 });
 
@@ -39,7 +46,10 @@ test("groups outlive the broker that coordinates them", { timeout: 180_000 }, as
   // One whose brokers stay down when they are killed.
   const cluster = await startCluster();
   try {
-    await judgeFailover(cluster, [kafkaJs(cluster.bootstrap), ...(newerNode === undefined ? [] : [platformaticKafka(cluster.bootstrap, newerNode)])]);
+    await judgeFailover(cluster, [
+      kafkaJs(cluster.bootstrap),
+      ...(newerNode === undefined ? [] : [platformaticKafka(cluster.bootstrap, newerNode)]),
+    ]);
   } finally {
     await cluster.close();
   }

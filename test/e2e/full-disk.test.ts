@@ -22,7 +22,12 @@ function configFile(lines: Readonly<Record<string, string | number>>): string {
   const directory = temporaryDirectory();
   onTestFinished(() => directory.remove());
   const path = join(directory.path, "server.properties");
-  writeFileSync(path, Object.entries(lines).map(([key, value]) => `${key}=${value}\n`).join(""));
+  writeFileSync(
+    path,
+    Object.entries(lines)
+      .map(([key, value]) => `${key}=${value}\n`)
+      .join(""),
+  );
   return path;
 }
 
@@ -43,7 +48,14 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
   test("stops a broker in plain words, and what was acknowledged is there once it has room", async () => {
     const [small, member, port] = [await disk(40), await startOurZooKeeper(), await freePort()];
     onTestFinished(() => member.stop());
-    const config = configFile({ "broker.id": 1, listeners: `PLAINTEXT://127.0.0.1:${port}`, "log.dirs": small.path, "zookeeper.connect": `127.0.0.1:${member.port}`, "log.segment.bytes": 4_000_000, "offsets.topic.replication.factor": 1 });
+    const config = configFile({
+      "broker.id": 1,
+      listeners: `PLAINTEXT://127.0.0.1:${port}`,
+      "log.dirs": small.path,
+      "zookeeper.connect": `127.0.0.1:${member.port}`,
+      "log.segment.bytes": 4_000_000,
+      "offsets.topic.replication.factor": 1,
+    });
     const command = small.command(KAFKA, [config]);
     const broker = started(command);
     await serves(broker, "broker 1 serves");
@@ -64,50 +76,73 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
     await producer.disconnect();
     expect(acknowledged.length).toBeGreaterThan(50);
     expect(await broker.ended()).toBe(1);
-    expect(broker.output).toMatch(new RegExp(`a log directory fails, and its logs are offline until the next start: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: make room on it\\)`));
-    expect(broker.output).toMatch(/the node stops: no log directory can be used\. [^"]*Mend that, then start the broker again/);
+    expect(broker.output).toMatch(
+      new RegExp(
+        `a log directory fails, and its logs are offline until the next start: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: make room on it\\)`,
+      ),
+    );
+    expect(broker.output).toMatch(
+      /the node stops: no log directory can be used\. [^"]*Mend that, then start the broker again/,
+    );
     await small.mountAgain("size=200m");
     const again = started(command);
     await serves(again, "broker 1 serves");
     const seen = new Set<string>();
-    const consumer = new Kafka({ brokers: [`127.0.0.1:${port}`], logLevel: logLevel.NOTHING }).consumer({ groupId: "g" });
+    const consumer = new Kafka({ brokers: [`127.0.0.1:${port}`], logLevel: logLevel.NOTHING }).consumer({
+      groupId: "g",
+    });
     await consumer.connect();
     await consumer.subscribe({ topic: "filling", fromBeginning: true });
-    await consumer.run({ eachMessage: ({ message }) => Promise.resolve(void seen.add(String(message.value).split("-", 1)[0] ?? "")) });
+    await consumer.run({
+      eachMessage: ({ message }) => Promise.resolve(void seen.add(String(message.value).split("-", 1)[0] ?? "")),
+    });
     await eventually("all that was acknowledged is there", () => acknowledged.every((n) => seen.has(n)));
     await consumer.disconnect();
   });
 
   test("stops a member in plain words, and what was acknowledged is there once it has room", async () => {
     const [small, port] = [await disk(8), await freePort()];
-    const command = small.command(ZOOKEEPER, [configFile({ dataDir: small.path, clientPort: port, tickTime: 500, preAllocSize: 64, snapCount: 100_000 })]);
+    const command = small.command(ZOOKEEPER, [
+      configFile({ dataDir: small.path, clientPort: port, tickTime: 500, preAllocSize: 64, snapCount: 100_000 }),
+    ]);
     const member = started(command);
     await serves(member, "serving clients");
     const client = await connectNodeClient(`127.0.0.1:${port}`);
     const acknowledged: string[] = [];
     for (let n = 0; n < 1000 && member.running; n++) {
-      const done = call<string>((then) => client.create(`/n${n}`, Buffer.alloc(100_000, n), zookeeper.CreateMode.PERSISTENT, then));
+      const done = call<string>((then) =>
+        client.create(`/n${n}`, Buffer.alloc(100_000, n), zookeeper.CreateMode.PERSISTENT, then),
+      );
       await Promise.race([done.then(() => acknowledged.push(`/n${n}`)), member.ended()]).catch(() => undefined);
     }
     client.close();
     expect(acknowledged.length).toBeGreaterThan(50);
     expect(await member.ended()).toBe(1);
-    expect(member.output).toMatch(new RegExp(`the node stops: the transaction log in ${small.path}/version-2 could not be written: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: make room on it\\)\\. Mend that, then start this member again`));
+    expect(member.output).toMatch(
+      new RegExp(
+        `the node stops: the transaction log in ${small.path}/version-2 could not be written: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: make room on it\\)\\. Mend that, then start this member again`,
+      ),
+    );
     // Not even the snapshot of the start has room.
     const cramped = started(command);
     expect(await cramped.ended()).toBe(1);
-    expect(cramped.output.trimEnd().split("\n").at(-1)).toMatch(/^ENOSPC: .*version-2.* \(the disk is full: make room on it\)$/);
+    expect(cramped.output.trimEnd().split("\n").at(-1)).toMatch(
+      /^ENOSPC: .*version-2.* \(the disk is full: make room on it\)$/,
+    );
     await small.mountAgain("size=200m");
     const again = started(command);
     await serves(again, "serving clients");
     const reader = await connectNodeClient(`127.0.0.1:${port}`);
-    for (const path of acknowledged) expect([path, await call<object | null>((then) => reader.exists(path, then))]).not.toEqual([path, null]);
+    for (const path of acknowledged)
+      expect([path, await call<object | null>((then) => reader.exists(path, then))]).not.toEqual([path, null]);
     reader.close();
   });
 });
 
 /** A server whose directory can't be used ends at once: its last line and its exit code. */
-async function refusal(command: readonly [string, readonly string[]]): Promise<readonly [code: number | null, line: string]> {
+async function refusal(
+  command: readonly [string, readonly string[]],
+): Promise<readonly [code: number | null, line: string]> {
   const server = started(command);
   return [await server.ended(), server.output.trimEnd().split("\n").at(-1) ?? ""];
 }
@@ -117,13 +152,37 @@ describe.skipIf(!maySmallDisk())("a directory that may not be written", () => {
     const [small, member] = [await disk(8), await startOurZooKeeper()];
     onTestFinished(() => member.stop());
     const broker = async (logDirs: string): Promise<[string, string[]]> =>
-      small.command(KAFKA, [configFile({ "broker.id": 1, listeners: `PLAINTEXT://127.0.0.1:${await freePort()}`, "log.dirs": logDirs, "zookeeper.connect": `127.0.0.1:${member.port}` })]);
-    const zookeeper_ = async (dataDir: string): Promise<[string, string[]]> => small.command(ZOOKEEPER, [configFile({ dataDir, clientPort: await freePort() })]);
+      small.command(KAFKA, [
+        configFile({
+          "broker.id": 1,
+          listeners: `PLAINTEXT://127.0.0.1:${await freePort()}`,
+          "log.dirs": logDirs,
+          "zookeeper.connect": `127.0.0.1:${member.port}`,
+        }),
+      ]);
+    const zookeeper_ = async (dataDir: string): Promise<[string, string[]]> =>
+      small.command(ZOOKEEPER, [configFile({ dataDir, clientPort: await freePort() })]);
     const file = configFile({});
-    expect(await refusal(await broker(`${file}/logs`))).toEqual([1, expect.stringMatching(/^no log directory can be used\. .*server\.properties.* \(something else is where a directory should be: move it away, or name another path\)\. Mend that/)]);
-    expect(await refusal(await zookeeper_(`${file}/data`))).toEqual([1, expect.stringMatching(/^\S*server\.properties\/data\/myid can't be read: ENOTDIR/)]);
+    expect(await refusal(await broker(`${file}/logs`))).toEqual([
+      1,
+      expect.stringMatching(
+        /^no log directory can be used\. .*server\.properties.* \(something else is where a directory should be: move it away, or name another path\)\. Mend that/,
+      ),
+    ]);
+    expect(await refusal(await zookeeper_(`${file}/data`))).toEqual([
+      1,
+      expect.stringMatching(/^\S*server\.properties\/data\/myid can't be read: ENOTDIR/),
+    ]);
     await small.mountAgain("ro");
-    expect(await refusal(await broker(small.path))).toEqual([1, expect.stringMatching(/^no log directory can be used\. .*EROFS: .* \(the disk is mounted read-only: mount it for writing\)\. Mend that/)]);
-    expect(await refusal(await zookeeper_(small.path))).toEqual([1, expect.stringMatching(/^EROFS: .* \(the disk is mounted read-only: mount it for writing\)$/)]);
+    expect(await refusal(await broker(small.path))).toEqual([
+      1,
+      expect.stringMatching(
+        /^no log directory can be used\. .*EROFS: .* \(the disk is mounted read-only: mount it for writing\)\. Mend that/,
+      ),
+    ]);
+    expect(await refusal(await zookeeper_(small.path))).toEqual([
+      1,
+      expect.stringMatching(/^EROFS: .* \(the disk is mounted read-only: mount it for writing\)$/),
+    ]);
   });
 });

@@ -32,28 +32,58 @@ describe("three servers set up by hand", () => {
   const portsOf = (id: Id): Ports => ports.get(id) as Ports;
   const start = (id: Id, which: "zookeeper" | "kafka", env: Readonly<Record<string, string>> = {}): void => {
     const file = which === "kafka" ? "server" : which;
-    const started = new ServerProcess(join(node(id), `bin/${which}-server-start.sh`), [join(node(id), `config/${file}.properties`)], { cwd: node(id), env });
+    const started = new ServerProcess(
+      join(node(id), `bin/${which}-server-start.sh`),
+      [join(node(id), `config/${file}.properties`)],
+      { cwd: node(id), env },
+    );
     processes.push(started);
     servers.set(`${which} ${id}`, started);
   };
   const says = (id: Id, which: "zookeeper" | "kafka"): ServerProcess => servers.get(`${which} ${id}`) as ServerProcess;
-  const script = (name: string, args: readonly string[], input = ""): Promise<Finished> => run(join(node(2), "bin", name), ["--bootstrap-server", `127.0.0.1:${portsOf(1).kafka}`, ...args], { input, timeoutMs: 60_000 });
+  const script = (name: string, args: readonly string[], input = ""): Promise<Finished> =>
+    run(join(node(2), "bin", name), ["--bootstrap-server", `127.0.0.1:${portsOf(1).kafka}`, ...args], {
+      input,
+      timeoutMs: 60_000,
+    });
 
   /** Another server's directory: what differs is changed. `without`: what is not copied. */
   const copyOfFirst = (id: Id, without: readonly string[] = []): void => {
     const left = without.map((path) => join(node(1), path));
-    cpSync(node(1), node(id), { recursive: true, verbatimSymlinks: true, filter: (path) => !left.includes(path) && isLasting(path) });
+    cpSync(node(1), node(id), {
+      recursive: true,
+      verbatimSymlinks: true,
+      filter: (path) => !left.includes(path) && isLasting(path),
+    });
     writeFileSync(join(node(id), "zookeeper/myid"), `${id}\n`);
     for (const file of ["zookeeper", "server"]) {
       const path = join(node(id), `config/${file}.properties`);
-      const changed = readFileSync(path, "utf8").replaceAll(node(1), node(id)).replace("broker.id=1", `broker.id=${id}`);
-      writeFileSync(path, changed.replace(`PLAINTEXT://127.0.0.1:${portsOf(1).kafka}`, `PLAINTEXT://127.0.0.1:${portsOf(id).kafka}`).replace(`clientPort=${portsOf(1).client}`, `clientPort=${portsOf(id).client}`));
+      const changed = readFileSync(path, "utf8")
+        .replaceAll(node(1), node(id))
+        .replace("broker.id=1", `broker.id=${id}`);
+      writeFileSync(
+        path,
+        changed
+          .replace(`PLAINTEXT://127.0.0.1:${portsOf(1).kafka}`, `PLAINTEXT://127.0.0.1:${portsOf(id).kafka}`)
+          .replace(`clientPort=${portsOf(1).client}`, `clientPort=${portsOf(id).client}`),
+      );
     }
   };
 
   beforeAll(async () => {
-    for (const id of IDS) ports.set(id, { client: await freePort(), quorum: await freePort(), election: await freePort(), kafka: await freePort() });
-    expect(await run("npm", ["pack", "--silent", "--ignore-scripts", "--pack-destination", place.path], { cwd: ROOT, timeoutMs: 60_000 })).toMatchObject({ code: 0 });
+    for (const id of IDS)
+      ports.set(id, {
+        client: await freePort(),
+        quorum: await freePort(),
+        election: await freePort(),
+        kafka: await freePort(),
+      });
+    expect(
+      await run("npm", ["pack", "--silent", "--ignore-scripts", "--pack-destination", place.path], {
+        cwd: ROOT,
+        timeoutMs: 60_000,
+      }),
+    ).toMatchObject({ code: 0 });
     expect(await run("sh", ["-c", "tar xzf ./*.tgz && rm ./*.tgz"], { cwd: place.path })).toMatchObject({ code: 0 });
     renameSync(join(place.path, "package"), node(1));
     symlinkSync(join(ROOT, "node_modules"), join(node(1), "node_modules"));
@@ -101,9 +131,17 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
   test("the first node alone waits, both halves of it, and says for whom; what a JVM would be told is named as without effect", async () => {
     start(1, "zookeeper");
     start(1, "kafka", { KAFKA_HEAP_OPTS: "-Xmx1G -Xms1G", JMX_PORT: "9999" });
-    await eventually("the member says whom it waits for", () => says(1, "zookeeper").output.includes("waiting for member 2"));
-    expect(says(1, "zookeeper").output).toMatch(/no quorum since \S+, 2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)/);
-    const { output } = await eventually("the broker waits for ZooKeeper", () => says(1, "kafka").output.includes("waiting for ZooKeeper: no member of zookeeper.connect=") && says(1, "kafka"));
+    await eventually("the member says whom it waits for", () =>
+      says(1, "zookeeper").output.includes("waiting for member 2"),
+    );
+    expect(says(1, "zookeeper").output).toMatch(
+      /no quorum since \S+, 2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)/,
+    );
+    const { output } = await eventually(
+      "the broker waits for ZooKeeper",
+      () =>
+        says(1, "kafka").output.includes("waiting for ZooKeeper: no member of zookeeper.connect=") && says(1, "kafka"),
+    );
     expect(output).toContain("KAFKA_HEAP_OPTS is set and has no effect");
     expect(output).toContain("JMX_PORT is set and has no effect");
   });
@@ -114,14 +152,27 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
       start(id, "zookeeper");
       start(id, "kafka");
     }
-    for (const id of IDS) await eventually(`broker ${id} serves`, () => says(id, "kafka").output.includes(`broker ${id} serves`));
+    for (const id of IDS)
+      await eventually(`broker ${id} serves`, () => says(id, "kafka").output.includes(`broker ${id} serves`));
     for (const one of processes) expect(one.running).toBe(true);
   });
 
   test("it is one cluster: a topic of three replicas, written and read through any of them", async () => {
-    expect(await script("kafka-topics.sh", ["--create", "--topic", "t", "--partitions", "3", "--replication-factor", "3"])).toMatchObject({ code: 0, stdout: "Created topic t.\n" });
-    expect(await script("kafka-console-producer.sh", ["--topic", "t", "--request-required-acks", "-1"], "a\nb\nc\n")).toMatchObject({ code: 0 });
-    const { stdout } = await script("kafka-console-consumer.sh", ["--topic", "t", "--from-beginning", "--max-messages", "3", "--timeout-ms", "30000"]);
+    expect(
+      await script("kafka-topics.sh", ["--create", "--topic", "t", "--partitions", "3", "--replication-factor", "3"]),
+    ).toMatchObject({ code: 0, stdout: "Created topic t.\n" });
+    expect(
+      await script("kafka-console-producer.sh", ["--topic", "t", "--request-required-acks", "-1"], "a\nb\nc\n"),
+    ).toMatchObject({ code: 0 });
+    const { stdout } = await script("kafka-console-consumer.sh", [
+      "--topic",
+      "t",
+      "--from-beginning",
+      "--max-messages",
+      "3",
+      "--timeout-ms",
+      "30000",
+    ]);
     expect(stdout.trim().split("\n").toSorted()).toEqual(["a", "b", "c"]);
     const described = await script("kafka-topics.sh", ["--describe", "--topic", "t"]);
     expect(described.stdout.match(/Isr: \d,\d,\d$/gm)).toHaveLength(3);
@@ -131,7 +182,13 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     const path = join(place.path, "copy");
     cpSync(node(1), path, { recursive: true, verbatimSymlinks: true, filter: isLasting });
     const properties = join(path, "config/server.properties");
-    writeFileSync(properties, readFileSync(properties, "utf8").replaceAll(node(1), path).replace("broker.id=1", "broker.id=4").replace(String(portsOf(1).kafka), String(await freePort())));
+    writeFileSync(
+      properties,
+      readFileSync(properties, "utf8")
+        .replaceAll(node(1), path)
+        .replace("broker.id=1", "broker.id=4")
+        .replace(String(portsOf(1).kafka), String(await freePort())),
+    );
     const refused = await run(join(path, "bin/kafka-server-start.sh"), [properties]);
     expect(refused.code).toBe(1);
     expect(refused.stdout + refused.stderr).toContain(join(path, "logs/meta.properties"));
@@ -145,7 +202,10 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     start(2, "zookeeper");
     start(2, "kafka");
     await eventually("broker 2 serves", () => says(2, "kafka").output.includes("broker 2 serves"));
-    await eventually("all replicas are in sync again", async () => (await script("kafka-topics.sh", ["--describe", "--under-replicated-partitions"])).stdout === "");
+    await eventually(
+      "all replicas are in sync again",
+      async () => (await script("kafka-topics.sh", ["--describe", "--under-replicated-partitions"])).stdout === "",
+    );
   });
 
   test("a server that is lost with its disks is replaced by a new one of the same numbers, which gets everything from the others", async () => {
@@ -156,8 +216,14 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     start(3, "zookeeper");
     start(3, "kafka");
     await eventually("broker 3 serves", () => says(3, "kafka").output.includes("broker 3 serves"));
-    await eventually("all replicas are in sync again", async () => (await script("kafka-topics.sh", ["--describe", "--topic", "t"])).stdout.match(/Isr: (?=\S*1)(?=\S*2)(?=\S*3)/g)?.length === 3);
-    const logs = (id: Id): readonly Buffer[] => [0, 1, 2].map((partition) => readFileSync(join(node(id), `logs/t-${partition}/00000000000000000000.log`)));
+    await eventually(
+      "all replicas are in sync again",
+      async () =>
+        (await script("kafka-topics.sh", ["--describe", "--topic", "t"])).stdout.match(/Isr: (?=\S*1)(?=\S*2)(?=\S*3)/g)
+          ?.length === 3,
+    );
+    const logs = (id: Id): readonly Buffer[] =>
+      [0, 1, 2].map((partition) => readFileSync(join(node(id), `logs/t-${partition}/00000000000000000000.log`)));
     expect(Buffer.concat(logs(3)).length).toBeGreaterThan(0);
     expect(logs(3)).toEqual(logs(1));
   });

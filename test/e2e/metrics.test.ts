@@ -10,7 +10,10 @@ import { eventually, ServerProcess, temporaryDirectory } from "../support/proces
 
 async function scrape(port: number): Promise<Map<string, ExposedFamily>> {
   const response = await fetch(`http://localhost:${port}/metrics`);
-  expect([response.status, response.headers.get("content-type")]).toEqual([200, "text/plain; version=0.0.4; charset=utf-8"]);
+  expect([response.status, response.headers.get("content-type")]).toEqual([
+    200,
+    "text/plain; version=0.0.4; charset=utf-8",
+  ]);
   return parseExposition(await response.text());
 }
 
@@ -37,14 +40,17 @@ describe("odradek up --metrics-port", () => {
     for (const port of ports()) {
       expect(await ready(port)).toBe("200 ready");
       const families = await scrape(port);
-      for (const sample of ["kafka_server_kafkaserver_brokerstate", "znode_count", "process_resident_memory_bytes"]) expect(sampleOf(families, sample)).toBeGreaterThan(0);
+      for (const sample of ["kafka_server_kafkaserver_brokerstate", "znode_count", "process_resident_memory_bytes"])
+        expect(sampleOf(families, sample)).toBeGreaterThan(0);
       for (const loop of ["broker", "member"]) {
         expect(sampleOf(families, `nodejs_eventloop_lag_p99_seconds{loop="${loop}"}`)).toBeGreaterThanOrEqual(0);
         expect(sampleOf(families, `odradek_callback_seconds_count{loop="${loop}"}`)).toBeGreaterThan(0);
         expect(sampleOf(families, `odradek_callback_max_seconds{loop="${loop}"}`)).toBeGreaterThan(0);
       }
     }
-    expect(readFileSync(`${place.directory}/node-2/config/server.properties`, "utf8")).toContain(`odradek.metrics.port=${place.metricsPort + 1}`);
+    expect(readFileSync(`${place.directory}/node-2/config/server.properties`, "utf8")).toContain(
+      `odradek.metrics.port=${place.metricsPort + 1}`,
+    );
   });
 
   test("what kafkajs writes shows on the leaders, once", async () => {
@@ -55,10 +61,14 @@ describe("odradek up --metrics-port", () => {
     await admin.disconnect();
     const producer = kafka.producer();
     await producer.connect();
-    await producer.send({ topic: "counted", messages: Array.from({ length: 60 }, (_, n) => ({ key: String(n), value: "x" })) });
+    await producer.send({
+      topic: "counted",
+      messages: Array.from({ length: 60 }, (_, n) => ({ key: String(n), value: "x" })),
+    });
     await producer.disconnect();
     const all = await Promise.all(ports().map(scrape));
-    const sum = (sample: string): number => all.reduce((total, families) => total + (sampleOf(families, sample) ?? 0), 0);
+    const sum = (sample: string): number =>
+      all.reduce((total, families) => total + (sampleOf(families, sample) ?? 0), 0);
     expect(sum('kafka_server_brokertopicmetrics_messagesin_total{topic="counted"}')).toBe(60);
     expect(sum("kafka_controller_kafkacontroller_activecontrollercount")).toBe(1);
     expect(sum('odradek_member_state{state="leader"}')).toBe(1);
@@ -79,7 +89,9 @@ describe("odradek up --metrics-port", () => {
     const others = ["2", "3"].map((id) => nodes[id] ?? Number.NaN);
     for (const pid of others) process.kill(pid, "SIGSTOP");
     try {
-      await eventually("node 1 not to be ready", async () => /^503 .*the member is not ready: it has no quorum/s.test(await ready(place.metricsPort)));
+      await eventually("node 1 not to be ready", async () =>
+        /^503 .*the member is not ready: it has no quorum/s.test(await ready(place.metricsPort)),
+      );
       expect(await ready(place.metricsPort)).toContain("the broker is not ready: it has no connection to ZooKeeper");
     } finally {
       for (const pid of others) process.kill(pid, "SIGCONT");
@@ -92,7 +104,12 @@ test("a member by itself serves its metrics where ZooKeeper 3.6's would", async 
   const place = await freePlace();
   const directory = temporaryDirectory();
   const file = `${directory.path}/zookeeper.properties`;
-  const lines = [`dataDir=${directory.path}/data`, `clientPort=${place.kafkaPort}`, "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider", `metricsProvider.httpPort=${place.metricsPort}`];
+  const lines = [
+    `dataDir=${directory.path}/data`,
+    `clientPort=${place.kafkaPort}`,
+    "metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider",
+    `metricsProvider.httpPort=${place.metricsPort}`,
+  ];
   writeFileSync(file, lines.join("\n"));
   const member = new ServerProcess(resolve(import.meta.dirname, "../../bin/zookeeper-server-start.sh"), [file]);
   try {

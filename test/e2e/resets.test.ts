@@ -32,10 +32,17 @@ let broker: OdradekBroker;
 beforeAll(async () => {
   memberPort = await freePort();
   const config = join(directory.path, "zookeeper.properties");
-  writeFileSync(config, `dataDir=${directory.path}/data\nclientPort=${memberPort}\nmaxClientCnxns=0\ntickTime=500\nadmin.enableServer=false\n4lw.commands.whitelist=*\n`);
+  writeFileSync(
+    config,
+    `dataDir=${directory.path}/data\nclientPort=${memberPort}\nmaxClientCnxns=0\ntickTime=500\nadmin.enableServer=false\n4lw.commands.whitelist=*\n`,
+  );
   member = new ServerProcess(resolve(import.meta.dirname, "../../bin/zookeeper-server-start.sh"), [config]);
   await eventually("the member serves", () => member.output.includes("serving clients"));
-  broker = await startOdradekBroker({ brokerId: 1, zookeeper: `127.0.0.1:${memberPort}`, settings: { "offsets.topic.replication.factor": "1" } });
+  broker = await startOdradekBroker({
+    brokerId: 1,
+    zookeeper: `127.0.0.1:${memberPort}`,
+    settings: { "offsets.topic.replication.factor": "1" },
+  });
 });
 
 afterAll(async () => {
@@ -105,13 +112,19 @@ function answers(port: number, request: Buffer): Promise<boolean> {
 /** Not what connections bring about. */
 const SLOW_DISK = "syncing the transaction log took long";
 
-async function outlives(server: { readonly pid: number; readonly port: number; readonly expected: string; output(): string }, request: Buffer): Promise<void> {
+async function outlives(
+  server: { readonly pid: number; readonly port: number; readonly expected: string; output(): string },
+  request: Buffer,
+): Promise<void> {
   const { pid, port } = server;
   await resetMany(port, WARM_UP, manners(request));
   await sleep(500);
   const before = { resident: residentBytes(pid), descriptors: descriptors(pid), output: server.output().length };
   await resetMany(port, CONNECTIONS, manners(request));
-  await eventually("the descriptors are given back", () => descriptors(pid) <= before.descriptors + DESCRIPTORS_MORE_MAX);
+  await eventually(
+    "the descriptors are given back",
+    () => descriptors(pid) <= before.descriptors + DESCRIPTORS_MORE_MAX,
+  );
   expect(await answers(port, request)).toBe(true);
   await eventually("the memory is given back", () => residentBytes(pid) < before.resident + GROWTH_BYTES_MAX);
   const lines = server.output().slice(before.output).split("\n");
@@ -119,16 +132,47 @@ async function outlives(server: { readonly pid: number; readonly port: number; r
   expect(lines.filter((line) => line !== "" && !said.some((text) => line.includes(text)))).toEqual([]);
 }
 
-test.skipIf(process.platform !== "linux")("a broker outlives 50,000 connections that are reset at once, in the midst of a request, and with an answer unread", { timeout: TIMEOUT_MS }, async () => {
-  const request = Buffer.concat(
-    encodeFrame({ schema: requestHeader, version: 2, value: { requestApiKey: 3, requestApiVersion: 9, correlationId: 1, clientId: "vanishing" } }, { schema: metadata.request, version: 9, value: { topics: [], includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false } }),
-  );
-  await outlives({ pid: broker.pid() ?? 0, port: broker.port, expected: "nothing", output: () => broker.output() }, request);
-});
+test.skipIf(process.platform !== "linux")(
+  "a broker outlives 50,000 connections that are reset at once, in the midst of a request, and with an answer unread",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const request = Buffer.concat(
+      encodeFrame(
+        {
+          schema: requestHeader,
+          version: 2,
+          value: { requestApiKey: 3, requestApiVersion: 9, correlationId: 1, clientId: "vanishing" },
+        },
+        {
+          schema: metadata.request,
+          version: 9,
+          value: { topics: [], includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false },
+        },
+      ),
+    );
+    await outlives(
+      { pid: broker.pid() ?? 0, port: broker.port, expected: "nothing", output: () => broker.output() },
+      request,
+    );
+  },
+);
 
-test.skipIf(process.platform !== "linux")("a member outlives 50,000 connections that are reset at once, in the midst of a connect request, and with a session begun, of which one line is told when it expires", { timeout: TIMEOUT_MS }, async () => {
-  const body = connectRequest.encode({ protocolVersion: 0, lastZxidSeen: ZXID_ZERO, timeOut: 1000, sessionId: NO_SESSION, passwd: Buffer.alloc(16) });
-  const head = Buffer.alloc(4);
-  head.writeInt32BE(body.length);
-  await outlives({ pid: member.child.pid ?? 0, port: memberPort, expected: "a session has expired", output: () => member.output }, Buffer.concat([head, body]));
-});
+test.skipIf(process.platform !== "linux")(
+  "a member outlives 50,000 connections that are reset at once, in the midst of a connect request, and with a session begun, of which one line is told when it expires",
+  { timeout: TIMEOUT_MS },
+  async () => {
+    const body = connectRequest.encode({
+      protocolVersion: 0,
+      lastZxidSeen: ZXID_ZERO,
+      timeOut: 1000,
+      sessionId: NO_SESSION,
+      passwd: Buffer.alloc(16),
+    });
+    const head = Buffer.alloc(4);
+    head.writeInt32BE(body.length);
+    await outlives(
+      { pid: member.child.pid ?? 0, port: memberPort, expected: "a session has expired", output: () => member.output },
+      Buffer.concat([head, body]),
+    );
+  },
+);

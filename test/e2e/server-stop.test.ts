@@ -26,20 +26,29 @@ afterEach(() => {
 
 /** A process with these arguments, called `program`; resolves when they can be seen. */
 async function start(program: string, ...args: readonly string[]): Promise<ChildProcess> {
-  const child = spawn(process.execPath, [...STAND_IN, ...args], { argv0: program, stdio: ["ignore", "pipe", "inherit"], env: childEnvironment() });
+  const child = spawn(process.execPath, [...STAND_IN, ...args], {
+    argv0: program,
+    stdio: ["ignore", "pipe", "inherit"],
+    env: childEnvironment(),
+  });
   children.push(child);
   await once(child.stdout, "data");
   return child;
 }
 
-function stop(environment: Readonly<Record<string, string>> = {}, script = join(BIN, "stop-server")): Promise<Finished> {
+function stop(
+  environment: Readonly<Record<string, string>> = {},
+  script = join(BIN, "stop-server"),
+): Promise<Finished> {
   return run("env", [...Object.entries(environment).map(([key, value]) => `${key}=${value}`), script, "test", mark]);
 }
 
 /** Where there is no /proc, the script asks ps. */
 function withoutProc(): string {
   const script = join(place.path, "stop-server");
-  writeFileSync(script, readFileSync(join(BIN, "stop-server"), "utf8").replaceAll("/proc/", "/nowhere/"), { mode: 0o755 });
+  writeFileSync(script, readFileSync(join(BIN, "stop-server"), "utf8").replaceAll("/proc/", "/nowhere/"), {
+    mode: 0o755,
+  });
   return script;
 }
 
@@ -53,8 +62,17 @@ describe.each(["/proc", "ps"])("servers found by %s", (means) => {
   const script = (): string | undefined => (means === "ps" ? withoutProc() : undefined);
 
   test("ours and a JVM's are stopped, and nothing that only has the word in its arguments", async () => {
-    const servers = [await start("node", "--no-java", mark, "server.properties"), await start("/usr/bin/java", "-Xmx1G", mark, "server.properties")];
-    const others = [await start("node", mark), await start("vi", `${mark}.txt`), await start("node", "--no-java", `${mark}Other`), await start("grep", "-x", mark), await start("javac", mark)];
+    const servers = [
+      await start("node", "--no-java", mark, "server.properties"),
+      await start("/usr/bin/java", "-Xmx1G", mark, "server.properties"),
+    ];
+    const others = [
+      await start("node", mark),
+      await start("vi", `${mark}.txt`),
+      await start("node", "--no-java", `${mark}Other`),
+      await start("grep", "-x", mark),
+      await start("javac", mark),
+    ];
     expect(await stop({}, script())).toEqual({ code: 0, stdout: "", stderr: "" });
     expect(await Promise.all(servers.map(ends))).toEqual(["SIGTERM", "SIGTERM"]);
     expect(others.map(runs)).toEqual(others.map(() => true));

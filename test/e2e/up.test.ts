@@ -22,8 +22,10 @@ describe("three nodes, one command", () => {
   });
 
   const client = (): Kafka => new Kafka({ brokers: [...running.ready.kafka], logLevel: logLevel.NOTHING });
-  const status = async (): Promise<{ healthy: boolean; nodes: { id: number; pid: number; member: string; broker: boolean; controller: boolean }[] }> =>
-    JSON.parse((await odradek(["status", "--json", "--dir", place.directory])).stdout) as never;
+  const status = async (): Promise<{
+    healthy: boolean;
+    nodes: { id: number; pid: number; member: string; broker: boolean; controller: boolean }[];
+  }> => JSON.parse((await odradek(["status", "--json", "--dir", place.directory])).stdout) as never;
   const healthy = (): Promise<unknown> => eventually("a healthy cluster", async () => (await status()).healthy);
 
   async function produce(topic: string, values: readonly string[]): Promise<void> {
@@ -45,7 +47,10 @@ describe("three nodes, one command", () => {
   }
 
   test("it says where clients find it, and every node leads, follows and is counted in", async () => {
-    expect(running.ready).toMatchObject({ kafka: [0, 1, 2].map((at) => `localhost:${place.kafkaPort + at}`), zookeeper: [3, 4, 5].map((at) => `localhost:${place.kafkaPort + at}`) });
+    expect(running.ready).toMatchObject({
+      kafka: [0, 1, 2].map((at) => `localhost:${place.kafkaPort + at}`),
+      zookeeper: [3, 4, 5].map((at) => `localhost:${place.kafkaPort + at}`),
+    });
     const { nodes, healthy: isHealthy } = await status();
     expect(isHealthy).toBe(true);
     expect(nodes.map(({ member }) => member).toSorted()).toEqual(["follower", "follower", "leader"]);
@@ -58,7 +63,11 @@ describe("three nodes, one command", () => {
     await admin.connect();
     await admin.createTopics({ topics: [{ topic: "first", numPartitions: 3 }], waitForLeaders: true });
     const { topics } = await admin.fetchTopicMetadata({ topics: ["first"] });
-    expect(topics[0]?.partitions.map(({ replicas }) => replicas.toSorted((a, b) => a - b))).toEqual([[1, 2, 3], [1, 2, 3], [1, 2, 3]]);
+    expect(topics[0]?.partitions.map(({ replicas }) => replicas.toSorted((a, b) => a - b))).toEqual([
+      [1, 2, 3],
+      [1, 2, 3],
+      [1, 2, 3],
+    ]);
     await admin.disconnect();
     await produce("first", ["a", "b", "c"]);
     expect((await consume("first", 3)).toSorted()).toEqual(["a", "b", "c"]);
@@ -67,7 +76,9 @@ describe("three nodes, one command", () => {
   test("a node that is killed is started again, and this is said", async () => {
     const victim = running.ready.pids.nodes["2"];
     process.kill(victim ?? 0, "SIGKILL");
-    await eventually("the death in the output", () => running.process.output.includes("node 2 died (signal SIGKILL): starting it again"));
+    await eventually("the death in the output", () =>
+      running.process.output.includes("node 2 died (signal SIGKILL): starting it again"),
+    );
     await eventually("another process", async () => (await status()).nodes.find(({ id }) => id === 2)?.pid !== victim);
     await healthy();
     await produce("first", ["d"]);
@@ -82,20 +93,31 @@ describe("three nodes, one command", () => {
 
   test("a second supervisor of the same directory is refused", async () => {
     const { code, stderr } = await odradek(["up", ...place.flags]);
-    expect({ code, stderr }).toMatchObject({ code: 1, stderr: expect.stringContaining(`is running already (process ${running.ready.pids.up})`) as string });
+    expect({ code, stderr }).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`is running already (process ${running.ready.pids.up})`) as string,
+    });
   });
 
   test("down stops all in good order, and the next up goes on with all the data", async () => {
-    expect(await odradek(["down", "--dir", place.directory])).toMatchObject({ code: 0, stdout: `stopped the cluster of ${place.directory}\n` });
+    expect(await odradek(["down", "--dir", place.directory])).toMatchObject({
+      code: 0,
+      stdout: `stopped the cluster of ${place.directory}\n`,
+    });
     await eventually("the end of up", () => !running.process.running);
     expect(await running.process.stop()).toBe(0);
-    expect(await odradek(["down", "--dir", place.directory])).toMatchObject({ code: 0, stdout: `no cluster is running in ${place.directory}\n` });
+    expect(await odradek(["down", "--dir", place.directory])).toMatchObject({
+      code: 0,
+      stdout: `no cluster is running in ${place.directory}\n`,
+    });
     expect((await odradek(["status", "--dir", place.directory])).code).toBe(1);
     running = await up(place);
     expect((await consume("first", 4)).toSorted()).toEqual(["a", "b", "c", "d"]);
     for (const node of ["1", "2", "3"]) {
       const printed = readFileSync(`${place.directory}/node-${node}/node.log`, "utf8");
-      expect(printed.match(/loading logs after a clean stop|the last stop was not clean/g)?.at(-1)).toBe("loading logs after a clean stop");
+      expect(printed.match(/loading logs after a clean stop|the last stop was not clean/g)?.at(-1)).toBe(
+        "loading logs after a clean stop",
+      );
     }
   });
 
@@ -125,15 +147,20 @@ describe("stop orders at a bad moment", () => {
   test.each<[string, (ready: Ready) => readonly number[]]>([
     ["the terminal", ({ pids }) => [-pids.up]],
     ["the service", ({ pids }) => [pids.up, ...Object.values(pids.nodes)]],
-  ])("a signal to all processes of %s is the supervisor's: nodes leave in good order, and none is started again", async (_of, targets) => {
-    const place = await newPlace();
-    const { process: started, ready } = await up(place, ["setsid"]);
-    for (const pid of targets(ready)) process.kill(pid, "SIGTERM");
-    expect(await started.ended()).toBe(0);
-    expect(started.output).not.toContain("died");
-    expect(nodesOf(ready).filter(isAlive)).toEqual([]);
-    expect([1, 2, 3].filter((node) => existsSync(`${place.directory}/node-${node}/logs/.kafka_cleanshutdown`))).toEqual([1, 2, 3]);
-  });
+  ])(
+    "a signal to all processes of %s is the supervisor's: nodes leave in good order, and none is started again",
+    async (_of, targets) => {
+      const place = await newPlace();
+      const { process: started, ready } = await up(place, ["setsid"]);
+      for (const pid of targets(ready)) process.kill(pid, "SIGTERM");
+      expect(await started.ended()).toBe(0);
+      expect(started.output).not.toContain("died");
+      expect(nodesOf(ready).filter(isAlive)).toEqual([]);
+      expect(
+        [1, 2, 3].filter((node) => existsSync(`${place.directory}/node-${node}/logs/.kafka_cleanshutdown`)),
+      ).toEqual([1, 2, 3]);
+    },
+  );
 
   test("whoever asks a second time for the end, while a node takes its time, waits for the same", async () => {
     const { process: started, ready } = await up(await newPlace());
@@ -162,7 +189,9 @@ describe("stop orders at a bad moment", () => {
   test("a node that was told to stop ends when its supervisor is killed before it has", async () => {
     const place = await newPlace();
     const { process: started, ready } = await up(place);
-    const { nodes } = JSON.parse((await odradek(["status", "--json", "--dir", place.directory])).stdout) as { nodes: { pid: number; controller: boolean }[] };
+    const { nodes } = JSON.parse((await odradek(["status", "--json", "--dir", place.directory])).stdout) as {
+      nodes: { pid: number; controller: boolean }[];
+    };
     // The controller is told last.
     const first = nodes.find(({ controller }) => !controller)?.pid ?? 0;
     process.kill(first, "SIGSTOP");
@@ -176,21 +205,32 @@ describe("stop orders at a bad moment", () => {
   test("Ctrl-C while up --detach waits ends what it has started", async () => {
     const place = await newPlace();
     const starting = new ServerProcess(ODRADEK, ["up", "--detach", ...place.flags]);
-    await eventually("the start", () => existsSync(`${place.directory}/odradek.log`) && readFileSync(`${place.directory}/odradek.log`, "utf8").includes("starting 3 nodes"));
+    await eventually(
+      "the start",
+      () =>
+        existsSync(`${place.directory}/odradek.log`) &&
+        readFileSync(`${place.directory}/odradek.log`, "utf8").includes("starting 3 nodes"),
+    );
     expect(await starting.stop("SIGINT")).toBe(1);
     expect(await runningCluster(place.directory)).toBeUndefined();
   });
 });
 
 describe("what keeps a cluster from starting", () => {
-
   test("a port that is taken is named with its flag and who holds it, and nothing is left half started", async () => {
     const place = await newPlace();
     const server = createServer();
     await new Promise<void>((done) => server.listen(place.kafkaPort + 1, "127.0.0.1", done));
     const { code, stderr } = await odradek(["up", ...place.flags]);
-    expect({ code, stderr }).toMatchObject({ code: 1, stderr: expect.stringMatching(new RegExp(`port ${place.kafkaPort + 1} is taken by process ${process.pid} .*--kafka-port`)) as string });
-    expect(await odradek(["down", "--dir", place.directory])).toMatchObject({ stdout: `no cluster is running in ${place.directory}\n` });
+    expect({ code, stderr }).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(
+        new RegExp(`port ${place.kafkaPort + 1} is taken by process ${process.pid} .*--kafka-port`),
+      ) as string,
+    });
+    expect(await odradek(["down", "--dir", place.directory])).toMatchObject({
+      stdout: `no cluster is running in ${place.directory}\n`,
+    });
     // What the error advises works at once.
     expect(readdirSync(place.directory)).toEqual([]);
     const elsewhere = await newPlace();
@@ -205,7 +245,10 @@ describe("what keeps a cluster from starting", () => {
     await first.stop("SIGTERM");
     writeFileSync(`${place.directory}/node-3/logs/meta.properties`, "version=0\nbroker.id=9\n");
     const { code, stderr } = await odradek(["up", ...place.flags]);
-    expect({ code, stderr }).toMatchObject({ code: 1, stderr: expect.stringMatching(/^node 3 did not start: .*node-3\/logs.* belongs to broker 9/m) as string });
+    expect({ code, stderr }).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/^node 3 did not start: .*node-3\/logs.* belongs to broker 9/m) as string,
+    });
   });
 
   test("a node directory that was copied after it had run is refused with the command that makes it fresh, which does", async () => {
@@ -216,9 +259,15 @@ describe("what keeps a cluster from starting", () => {
     rmSync(`${to}/logs`, { recursive: true });
     cpSync(`${from}/logs`, `${to}/logs`, { recursive: true });
     const refused = await odradek(["up", ...place.flags]);
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/node 2 did not start: .*meta\.properties.*broker 1.*odradek fresh/s) as string });
+    expect(refused).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/node 2 did not start: .*meta\.properties.*broker 1.*odradek fresh/s) as string,
+    });
     expect(await odradek(["fresh", to])).toMatchObject({ code: 2, stderr: expect.stringContaining("--yes") as string });
-    expect(await odradek(["fresh", to, "--yes"])).toMatchObject({ code: 0, stdout: expect.stringContaining(`removed ${to}/logs/meta.properties`) as string });
+    expect(await odradek(["fresh", to, "--yes"])).toMatchObject({
+      code: 0,
+      stdout: expect.stringContaining(`removed ${to}/logs/meta.properties`) as string,
+    });
     const { process: second } = await up(place);
     expect(await second.stop("SIGTERM")).toBe(0);
   });
@@ -236,22 +285,32 @@ describe("what keeps a cluster from starting", () => {
   test("with too few nodes left for a quorum it ends too, and says so", async () => {
     const place = await newPlace();
     const { process: started, ready } = await up(place);
-    for (const node of [1, 2, 3]) writeFileSync(`${place.directory}/node-${node}/logs/meta.properties`, "version=0\nbroker.id=9\n");
+    for (const node of [1, 2, 3])
+      writeFileSync(`${place.directory}/node-${node}/logs/meta.properties`, "version=0\nbroker.id=9\n");
     for (const pid of Object.values(ready.pids.nodes)) process.kill(pid, "SIGKILL");
     expect(await started.ended()).toBe(1);
     expect(started.output).toMatch(/2 of 3 nodes are given up, and the others make no quorum|no node is left/);
   });
 
   test("wrong usage has its own exit code and names the flag", async () => {
-    expect(await odradek(["up", "--kafka-port", "many"])).toMatchObject({ code: 2, stderr: expect.stringContaining("--kafka-port") as string });
-    expect(await odradek(["upp"])).toMatchObject({ code: 2, stderr: expect.stringContaining("unknown command") as string });
+    expect(await odradek(["up", "--kafka-port", "many"])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("--kafka-port") as string,
+    });
+    expect(await odradek(["upp"])).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("unknown command") as string,
+    });
   });
 });
 
 test("a detached start leaves nothing in a directory that holds something else", async () => {
   const place = await freePlace();
   writeFileSync(`${place.directory}/letter.txt`, "Dear");
-  expect(await odradek(["up", "--detach", ...place.flags])).toMatchObject({ code: 1, stderr: expect.stringContaining("letter.txt") as string });
+  expect(await odradek(["up", "--detach", ...place.flags])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("letter.txt") as string,
+  });
   expect(readdirSync(place.directory)).toEqual(["letter.txt"]);
   place.remove();
 });
@@ -259,13 +318,21 @@ test("a detached start leaves nothing in a directory that holds something else",
 test("a detached cluster outlives the command, until down", async () => {
   const place = await newPlace();
   const { code, stdout } = await odradek(["up", "--detach", ...place.flags]);
-  expect({ code, stdout }).toMatchObject({ code: 0, stdout: expect.stringMatching(/^ready in \d+\.\d s {2}kafka localhost:\d+,localhost:\d+,localhost:\d+ {2}zookeeper localhost:/) as string });
+  expect({ code, stdout }).toMatchObject({
+    code: 0,
+    stdout: expect.stringMatching(
+      /^ready in \d+\.\d s {2}kafka localhost:\d+,localhost:\d+,localhost:\d+ {2}zookeeper localhost:/,
+    ) as string,
+  });
   expect((await odradek(["status", "--dir", place.directory])).code).toBe(0);
   expect((await odradek(["down", "--dir", place.directory])).code).toBe(0);
   // A start that is refused leaves what the last one has said.
   const said = readFileSync(`${place.directory}/odradek.log`, "utf8");
   expect(said).toContain("stopped");
   const refused = await odradek(["up", "--detach", "--nodes", "5", "--dir", place.directory]);
-  expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/^[^\n]*--nodes 5 contradicts[^\n]*\n$/) as string });
+  expect(refused).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/^[^\n]*--nodes 5 contradicts[^\n]*\n$/) as string,
+  });
   expect(readFileSync(`${place.directory}/odradek.log`, "utf8")).toBe(said + refused.stderr);
 });

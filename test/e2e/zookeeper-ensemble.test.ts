@@ -1,5 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { call, connectNodeClient, zookeeper, type NodeClient, type NodeStat } from "../support/node-zookeeper-client.ts";
+import {
+  call,
+  connectNodeClient,
+  zookeeper,
+  type NodeClient,
+  type NodeStat,
+} from "../support/node-zookeeper-client.ts";
 import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
 
 const { EPHEMERAL, PERSISTENT, PERSISTENT_SEQUENTIAL } = zookeeper.CreateMode;
@@ -34,7 +40,8 @@ describe("three members of ours", () => {
   test("one that is alone says every few seconds whom it waits for and since when, and goes on by itself when they come", async () => {
     const first = ensemble.member(1);
     await first.start();
-    const waits = /no quorum since (\d{4}-\d\d-\d\dT[\d:.]+Z), 2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)/g;
+    const waits =
+      /no quorum since (\d{4}-\d\d-\d\dT[\d:.]+Z), 2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)/g;
     const said = await ensemble.eventually("it has said it twice", () => {
       const lines = [...first.output.matchAll(waits)];
       return lines.length >= 2 && lines;
@@ -52,7 +59,9 @@ describe("three members of ours", () => {
     const three = await Promise.all([1, 2, 3].map((id) => connected(id)));
     for (const [index, client] of three.entries()) await create(client, `/of-${index}`);
     // This client has no sync: a member may be a moment behind.
-    for (const client of three) for (const index of three.keys()) await ensemble.eventually(`/of-${index} is seen`, async () => (await exists(client, `/of-${index}`)) !== null);
+    for (const client of three)
+      for (const index of three.keys())
+        await ensemble.eventually(`/of-${index} is seen`, async () => (await exists(client, `/of-${index}`)) !== null);
   });
 
   test("go on after kill -9 of their leader, with the session, its ephemeral node and its numbers; the killed one comes back", async () => {
@@ -65,7 +74,9 @@ describe("three members of ours", () => {
     const leader = await ensemble.leader();
     await leader.kill();
     // The client tells of lost connections, and leaves it to us to try again.
-    await ensemble.eventually("the next one is made", () => create(client, "/numbered/n-", PERSISTENT_SEQUENTIAL).catch(() => false));
+    await ensemble.eventually("the next one is made", () =>
+      create(client, "/numbered/n-", PERSISTENT_SEQUENTIAL).catch(() => false),
+    );
     expect((await ensemble.leader()).id).not.toBe(leader.id);
     expect(client.getSessionId().toString("hex")).toBe(session);
     expect(await exists(client, "/mine")).not.toBeNull();
@@ -75,7 +86,9 @@ describe("three members of ours", () => {
     const atTheKilled = await connected(leader.id);
     const names = await call<string[]>((done) => atTheKilled.getChildren("/numbered", undefined, done));
     expect(names.length).toBeGreaterThanOrEqual(11);
-    expect(names.toSorted().slice(0, 11)).toEqual(Array.from({ length: 11 }, (_, n) => `n-${String(n).padStart(10, "0")}`));
+    expect(names.toSorted().slice(0, 11)).toEqual(
+      Array.from({ length: 11 }, (_, n) => `n-${String(n).padStart(10, "0")}`),
+    );
     expect(await exists(atTheKilled, "/mine")).not.toBeNull();
   });
 

@@ -95,7 +95,13 @@ test("docs/config.md shows what the tables say (npm run docs:config rewrites it)
 });
 
 test("every key's documentation is one sentence without a final stop, and every key without effect says why", () => {
-  for (const [name, key] of Object.entries({ ...brokerKeys, ...topicKeys, ...dynamicOnlyKeys, ...ownKeys, ...memberKeys } as ConfigTable)) {
+  for (const [name, key] of Object.entries({
+    ...brokerKeys,
+    ...topicKeys,
+    ...dynamicOnlyKeys,
+    ...ownKeys,
+    ...memberKeys,
+  } as ConfigTable)) {
     expect(`${name}: ${key.doc}`).toMatch(/: [A-Z].*[^.]$/);
     expect(key.effect === "honoured").toBe(key.reason === undefined);
   }

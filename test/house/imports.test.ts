@@ -16,8 +16,27 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   "zookeeper/config": ["lib", "host"],
   "zookeeper/tree": ["lib", "codec", "zookeeper/jute", "zookeeper/protocol"],
   "zookeeper/store": ["lib", "host", "codec", "zookeeper/jute", "zookeeper/protocol", "zookeeper/tree"],
-  "zookeeper/quorum": ["lib", "host", "codec", "zookeeper/jute", "zookeeper/protocol", "zookeeper/config", "zookeeper/tree", "zookeeper/store"],
-  "zookeeper/server": ["lib", "host", "codec", "zookeeper/jute", "zookeeper/protocol", "zookeeper/config", "zookeeper/tree", "zookeeper/store", "zookeeper/quorum"],
+  "zookeeper/quorum": [
+    "lib",
+    "host",
+    "codec",
+    "zookeeper/jute",
+    "zookeeper/protocol",
+    "zookeeper/config",
+    "zookeeper/tree",
+    "zookeeper/store",
+  ],
+  "zookeeper/server": [
+    "lib",
+    "host",
+    "codec",
+    "zookeeper/jute",
+    "zookeeper/protocol",
+    "zookeeper/config",
+    "zookeeper/tree",
+    "zookeeper/store",
+    "zookeeper/quorum",
+  ],
   "zookeeper/client": ["lib", "host", "codec", "zookeeper/jute", "zookeeper/protocol"],
 
   "kafka/protocol": ["lib", "codec"],
@@ -27,12 +46,51 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   "kafka/network": ["lib", "host", "codec", "kafka/protocol"],
   "kafka/client": ["lib", "host", "codec", "kafka/protocol", "kafka/records"],
   "kafka/znodes": ["lib", "host", "kafka/protocol", "zookeeper/client"],
-  "kafka/replication": ["lib", "host", "codec", "kafka/protocol", "kafka/config", "kafka/records", "kafka/log", "kafka/client"],
-  "kafka/controller": ["lib", "host", "codec", "kafka/protocol", "kafka/config", "kafka/client", "kafka/znodes", "zookeeper/client"],
-  "kafka/coordinators": ["lib", "host", "codec", "kafka/protocol", "kafka/config", "kafka/records", "kafka/log", "kafka/replication"],
+  "kafka/replication": [
+    "lib",
+    "host",
+    "codec",
+    "kafka/protocol",
+    "kafka/config",
+    "kafka/records",
+    "kafka/log",
+    "kafka/client",
+  ],
+  "kafka/controller": [
+    "lib",
+    "host",
+    "codec",
+    "kafka/protocol",
+    "kafka/config",
+    "kafka/client",
+    "kafka/znodes",
+    "zookeeper/client",
+  ],
+  "kafka/coordinators": [
+    "lib",
+    "host",
+    "codec",
+    "kafka/protocol",
+    "kafka/config",
+    "kafka/records",
+    "kafka/log",
+    "kafka/replication",
+  ],
   "kafka/broker": [
-    "lib", "host", "codec", "kafka/protocol", "kafka/config", "kafka/records", "kafka/log", "kafka/network", "kafka/client", "kafka/znodes",
-    "kafka/replication", "kafka/controller", "kafka/coordinators", "zookeeper/client",
+    "lib",
+    "host",
+    "codec",
+    "kafka/protocol",
+    "kafka/config",
+    "kafka/records",
+    "kafka/log",
+    "kafka/network",
+    "kafka/client",
+    "kafka/znodes",
+    "kafka/replication",
+    "kafka/controller",
+    "kafka/coordinators",
+    "zookeeper/client",
   ],
 
   admin: ["lib", "host", "codec", "kafka/protocol", "kafka/client", "zookeeper/client"],
@@ -54,7 +112,9 @@ function roomOf(path: string): string {
 
 function importsOf(file: string): string[] {
   const text = readFileSync(join(SRC, file), "utf8");
-  return [...text.matchAll(/(?:from|import)\s+["'](\.{1,2}\/[^"']+)["']/g)].map((match) => relative(SRC, resolve(SRC, dirname(file), match[1] ?? "")));
+  return [...text.matchAll(/(?:from|import)\s+["'](\.{1,2}\/[^"']+)["']/g)].map((match) =>
+    relative(SRC, resolve(SRC, dirname(file), match[1] ?? "")),
+  );
 }
 
 const files = readdirSync(SRC, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
@@ -72,23 +132,45 @@ test("imports follow the table", () => {
     const room = roomOf(file);
     for (const imported of importsOf(file)) {
       const allowed = [room, ...(TABLE[room] ?? [])];
-      if (!allowed.some((prefix) => imported.startsWith(`${prefix}/`))) wrong.push(`${file} imports ${imported}: ${room} may import ${allowed.join(", ")}`);
-      if (imported.startsWith("host/real/") && !REAL_HOST_FROM.some((prefix) => file.startsWith(`${prefix}/`))) wrong.push(`${file} imports ${imported}: only ${REAL_HOST_FROM.join(", ")} know the real machine`);
+      if (!allowed.some((prefix) => imported.startsWith(`${prefix}/`)))
+        wrong.push(`${file} imports ${imported}: ${room} may import ${allowed.join(", ")}`);
+      if (imported.startsWith("host/real/") && !REAL_HOST_FROM.some((prefix) => file.startsWith(`${prefix}/`)))
+        wrong.push(`${file} imports ${imported}: only ${REAL_HOST_FROM.join(", ")} know the real machine`);
     }
   }
   expect(wrong).toEqual([]);
 });
 
 /** What the benchmark stands on, from the package's root. */
-const BENCH = ["bench/", "test/support/", "src/index.ts", "src/kafka/client/", "src/kafka/protocol/", "src/zookeeper/client/", "src/cluster/", "src/host/", "src/lib/"];
+const BENCH = [
+  "bench/",
+  "test/support/",
+  "src/index.ts",
+  "src/kafka/client/",
+  "src/kafka/protocol/",
+  "src/zookeeper/client/",
+  "src/cluster/",
+  "src/host/",
+  "src/lib/",
+];
 
 test("the benchmark stands on clients and on the tests' support, and nothing stands on it", () => {
   const root = resolve(SRC, "..");
   const wrong: string[] = [];
-  for (const file of readdirSync(resolve(root, "bench"), { recursive: true, encoding: "utf8" }).filter((name) => name.endsWith(".ts"))) {
-    for (const match of readFileSync(resolve(root, "bench", file), "utf8").matchAll(/(?:from|import)\s+["'](\.{1,2}\/[^"']+)["']/g)) {
+  for (const file of readdirSync(resolve(root, "bench"), { recursive: true, encoding: "utf8" }).filter((name) =>
+    name.endsWith(".ts"),
+  )) {
+    for (const match of readFileSync(resolve(root, "bench", file), "utf8").matchAll(
+      /(?:from|import)\s+["'](\.{1,2}\/[^"']+)["']/g,
+    )) {
       const imported = relative(root, resolve(root, "bench", dirname(file), match[1] ?? ""));
-      if (!BENCH.some((allowed) => imported.startsWith(allowed)) && !(file.startsWith("micro/") && imported.startsWith("src/"))) wrong.push(`bench/${file} imports ${imported}: bench may import ${BENCH.join(", ")}, its micro-benchmarks all of src`);
+      if (
+        !BENCH.some((allowed) => imported.startsWith(allowed)) &&
+        !(file.startsWith("micro/") && imported.startsWith("src/"))
+      )
+        wrong.push(
+          `bench/${file} imports ${imported}: bench may import ${BENCH.join(", ")}, its micro-benchmarks all of src`,
+        );
     }
   }
   expect(wrong).toEqual([]);
@@ -97,13 +179,28 @@ test("the benchmark stands on clients and on the tests' support, and nothing sta
 
 test("every file is reached: from the package's entry, a command or a test", () => {
   const imported = new Set(files.flatMap(importsOf));
-  const tests = readdirSync(resolve(SRC, "../test"), { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
+  const tests = readdirSync(resolve(SRC, "../test"), { recursive: true, encoding: "utf8" }).filter((file) =>
+    file.endsWith(".ts"),
+  );
   for (const file of tests) {
     const text = readFileSync(resolve(SRC, "../test", file), "utf8");
     for (const match of text.matchAll(/["'](?:\.\.\/)+src\/([^"']+)["']/g)) imported.add(match[1] ?? "");
   }
   // What bin/ runs, and what is started as a process or a thread of its own.
-  const entries = new Set(["cli/kafka-server-start.ts", "cli/zookeeper-server-start.ts", "cli/odradek.ts", "cli/kafka-console-producer.ts", "cli/kafka-console-consumer.ts", "cli/kafka-topics.ts", "cli/kafka-configs.ts", "cli/kafka-consumer-groups.ts", "cluster/node-process.ts", "cluster/member-worker.ts"]);
-  const dead = files.filter((file) => !file.endsWith(".test.ts") && !file.endsWith(".d.ts") && !entries.has(file) && !imported.has(file));
+  const entries = new Set([
+    "cli/kafka-server-start.ts",
+    "cli/zookeeper-server-start.ts",
+    "cli/odradek.ts",
+    "cli/kafka-console-producer.ts",
+    "cli/kafka-console-consumer.ts",
+    "cli/kafka-topics.ts",
+    "cli/kafka-configs.ts",
+    "cli/kafka-consumer-groups.ts",
+    "cluster/node-process.ts",
+    "cluster/member-worker.ts",
+  ]);
+  const dead = files.filter(
+    (file) => !file.endsWith(".test.ts") && !file.endsWith(".d.ts") && !entries.has(file) && !imported.has(file),
+  );
   expect(dead, "nothing imports these files").toEqual([]);
 });

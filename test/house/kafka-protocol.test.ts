@@ -36,7 +36,10 @@ interface SpecMessage {
 const BETWEEN_BROKERS = new Set([4, 5, 6, 7, 56]);
 
 const found = existsSync(resolve(DIRECTORY, "kafka-3.8.0.json"));
-if (!found) console.warn(`SKIPPED the comparison with Kafka's message definitions: no kafka-3.8.0.json in ${DIRECTORY} (set KAFKA_PROTOCOL_DIR)`);
+if (!found)
+  console.warn(
+    `SKIPPED the comparison with Kafka's message definitions: no kafka-3.8.0.json in ${DIRECTORY} (set KAFKA_PROTOCOL_DIR)`,
+  );
 
 function load(version: string): SpecMessage[] {
   return found ? (JSON.parse(readFileSync(resolve(DIRECTORY, `kafka-${version}.json`), "utf8")) as SpecMessage[]) : [];
@@ -49,11 +52,19 @@ const broker = load("2.7.1");
 function declaredLines(fields: Fields, indent = ""): string[] {
   return Object.entries(fields).flatMap(([name, field]) => {
     const inner = structOf(field.type);
-    return [line(indent, name, typeName(field.type), field), ...(inner === undefined ? [] : declaredLines(inner, `${indent}  `))];
+    return [
+      line(indent, name, typeName(field.type), field),
+      ...(inner === undefined ? [] : declaredLines(inner, `${indent}  `)),
+    ];
   });
 }
 
-function line(indent: string, name: string, type: string, field: Pick<Field, "versions" | "nullable" | "tagged" | "tag">): string {
+function line(
+  indent: string,
+  name: string,
+  type: string,
+  field: Pick<Field, "versions" | "nullable" | "tagged" | "tag">,
+): string {
   const tag = field.tag < 0 ? "" : ` tag ${field.tag} in ${range(field.tagged)}`;
   return `${indent}${name}: ${type} ${range(field.versions)} null ${range(field.nullable)}${tag}`;
 }
@@ -82,7 +93,8 @@ function specRange(text: string | undefined): VersionRange {
 
 function specLines(message: SpecMessage, fields: readonly SpecField[], indent = ""): string[] {
   return fields.flatMap((field) => {
-    const inner = field.fields ?? message.commonStructs?.find((struct) => struct.name === field.type.replace("[]", ""))?.fields;
+    const inner =
+      field.fields ?? message.commonStructs?.find((struct) => struct.name === field.type.replace("[]", ""))?.fields;
     const name = field.name.charAt(0).toLowerCase() + field.name.slice(1);
     const head = line(indent, name, field.type, {
       versions: specRange(field.versions),
@@ -99,11 +111,19 @@ function specDefaults(message: SpecMessage, fields: readonly SpecField[], declar
     const name = field.name.charAt(0).toLowerCase() + field.name.slice(1);
     const mine = declared[name];
     if (mine === undefined) return [`${path}${name} is not declared`];
-    const inner = field.fields ?? message.commonStructs?.find((struct) => struct.name === field.type.replace("[]", ""))?.fields;
+    const inner =
+      field.fields ?? message.commonStructs?.find((struct) => struct.name === field.type.replace("[]", ""))?.fields;
     const innerDeclared = structOf(mine.type);
-    const below = inner === undefined || innerDeclared === undefined ? [] : specDefaults(message, inner, innerDeclared, `${path}${name}.`);
+    const below =
+      inner === undefined || innerDeclared === undefined
+        ? []
+        : specDefaults(message, inner, innerDeclared, `${path}${name}.`);
     if (field.default === undefined) return below;
-    const shown = Array.isArray(mine.default) ? "" : typeof mine.default === "string" ? mine.default : JSON.stringify(mine.default);
+    const shown = Array.isArray(mine.default)
+      ? ""
+      : typeof mine.default === "string"
+        ? mine.default
+        : JSON.stringify(mine.default);
     const wanted = String(field.default).startsWith("0x") ? String(Number(field.default)) : String(field.default);
     return shown === wanted ? below : [`${path}${name} has default ${shown}, not ${wanted}`, ...below];
   });
@@ -117,7 +137,9 @@ describe.runIf(found).each(Object.values(apis) as Api[])("$name", (api) => {
     const schema = api[type];
     expect(range(schema.versions)).toBe(range(specRange(wanted.validVersions)));
     for (let version = schema.versions.first; version <= schema.versions.last; version++) {
-      expect(schema.isFlexible(version), `flexible in version ${version}`).toBe(covers(specRange(wanted.flexibleVersions), version));
+      expect(schema.isFlexible(version), `flexible in version ${version}`).toBe(
+        covers(specRange(wanted.flexibleVersions), version),
+      );
     }
     expect(declaredLines(schema.fields)).toEqual(specLines(wanted, wanted.fields));
     expect(specDefaults(wanted, wanted.fields, schema.fields, "")).toEqual([]);

@@ -9,7 +9,13 @@ import { TOPICS_SPECS } from "../../src/cli/kafka/topics.ts";
 
 test("every option of Kafka's scripts that is refused, or has no effect, stands in docs/compat.md", () => {
   const compat = readFileSync(resolve(import.meta.dirname, "../../docs/compat.md"), "utf8");
-  const specs = [...TOPICS_SPECS, ...CONFIGS_SPECS, ...GROUPS_SPECS, ...CONSOLE_CONSUMER_OPTIONS, ...CONSOLE_PRODUCER_OPTIONS].filter(({ refused, ignored }) => refused !== undefined || ignored !== undefined);
+  const specs = [
+    ...TOPICS_SPECS,
+    ...CONFIGS_SPECS,
+    ...GROUPS_SPECS,
+    ...CONSOLE_CONSUMER_OPTIONS,
+    ...CONSOLE_PRODUCER_OPTIONS,
+  ].filter(({ refused, ignored }) => refused !== undefined || ignored !== undefined);
   const absent = specs.map(({ name }) => name).filter((name) => !new RegExp(`--${name}(?![\\w-])`).test(compat));
   expect(absent).toEqual([]);
 });

@@ -13,7 +13,10 @@ const hasKcat = await run("kcat", ["-V"]).then(
   () => false,
 );
 const able = hasKcat && hasDebianZooKeeper;
-if (!able) console.warn("SKIPPED our broker on Apache ZooKeeper with kcat: it needs kcat and Debian's zookeeper (apt-get install kcat zookeeper)");
+if (!able)
+  console.warn(
+    "SKIPPED our broker on Apache ZooKeeper with kcat: it needs kcat and Debian's zookeeper (apt-get install kcat zookeeper)",
+  );
 
 describe.runIf(able)("one broker on Apache ZooKeeper", () => {
   let zookeeper: ApacheZooKeeper;
@@ -35,13 +38,17 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     return finished.stdout;
   }
 
-  const lines = (prefix: string, count: number): string => Array.from({ length: count }, (_, i) => `${prefix}${i}\n`).join("");
-  const consume = (topic: string, ...args: readonly string[]): Promise<string> => kcat(["-C", "-t", topic, "-e", "-q", ...args]);
+  const lines = (prefix: string, count: number): string =>
+    Array.from({ length: count }, (_, i) => `${prefix}${i}\n`).join("");
+  const consume = (topic: string, ...args: readonly string[]): Promise<string> =>
+    kcat(["-C", "-t", topic, "-e", "-q", ...args]);
 
   test("kcat lists the broker, and the topic that producing to it has made", async () => {
     expect(await kcat(["-L"])).toContain(`broker 1 at ${broker.bootstrap} (controller)`);
     await kcat(["-P", "-t", "listed"], lines("x", 1));
-    expect(await kcat(["-L", "-t", "listed"])).toMatch(/topic "listed" with 1 partitions:\s+partition 0, leader 1, replicas: 1, isrs: 1/);
+    expect(await kcat(["-L", "-t", "listed"])).toMatch(
+      /topic "listed" with 1 partitions:\s+partition 0, leader 1, replicas: 1, isrs: 1/,
+    );
   });
 
   test("what was produced is consumed, in order, with every codec and every acks", async () => {
@@ -97,7 +104,11 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
   });
 
   test("a second process on the same log directory is refused", async () => {
-    const second = await startOdradekBroker({ brokerId: 1, zookeeper: `127.0.0.1:${zookeeper.port}/kafka`, settings: { "log.dirs": broker.logDir } }).catch((error: unknown) => String(error));
+    const second = await startOdradekBroker({
+      brokerId: 1,
+      zookeeper: `127.0.0.1:${zookeeper.port}/kafka`,
+      settings: { "log.dirs": broker.logDir },
+    }).catch((error: unknown) => String(error));
     expect(second).toContain("Another broker uses the log directory");
     expect(await kcat(["-L"])).toContain("broker 1 at");
   });
@@ -106,7 +117,9 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     const get = async (path: string): Promise<string> => (await zkCli(zookeeper.port, "get", `/kafka${path}`)).stdout;
     expect(await get("/brokers/ids/1")).toContain(`"endpoints":["PLAINTEXT://${broker.bootstrap}"]`);
     expect(await get("/brokers/topics/kept")).toContain('"partitions":{"0":[1]}');
-    expect(await get("/brokers/topics/kept/partitions/0/state")).toMatch(/"leader":1,"version":1,"leader_epoch":\d+,"isr":\[1\]/);
+    expect(await get("/brokers/topics/kept/partitions/0/state")).toMatch(
+      /"leader":1,"version":1,"leader_epoch":\d+,"isr":\[1\]/,
+    );
     expect(await get("/controller")).toContain('"brokerid":1');
   });
 
@@ -114,14 +127,18 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
     const classPath = await apacheKafkaClassPath("2.7.1");
     if (classPath === undefined) return context.skip();
     expect(await broker.stop("SIGTERM")).toBe(0);
-    const files = readdirSync(broker.logDir, { recursive: true, encoding: "utf8" }).map((file) => join(broker.logDir, file));
+    const files = readdirSync(broker.logDir, { recursive: true, encoding: "utf8" }).map((file) =>
+      join(broker.logDir, file),
+    );
     const ending = (suffix: string): string[] => files.filter((file) => file.endsWith(suffix));
     expect(ending(".log").length).toBeGreaterThanOrEqual(5);
 
     const check = async (...args: readonly string[]): Promise<Finished> => {
       const finished = await dumpLog(classPath, ...args);
       expect(finished).toMatchObject({ code: 0 });
-      expect(finished.stdout + finished.stderr).not.toMatch(/Exception|Found timestamp mismatch|Mismatches|out of order|not found|Non-consecutive|corrupt|isvalid: false/i);
+      expect(finished.stdout + finished.stderr).not.toMatch(
+        /Exception|Found timestamp mismatch|Mismatches|out of order|not found|Non-consecutive|corrupt|isvalid: false/i,
+      );
       return finished;
     };
     const records = await check("--deep-iteration", "--print-data-log", "--files", ending(".log").join(","));

@@ -43,8 +43,14 @@ interface Candidate {
 
 const javas = await Promise.all(["0.9.0.1", "0.10.1.1"].map((version) => oldJava(version)));
 const candidates: readonly Candidate[] = [
-  ...(hasKcat ? KCAT : []).map(([version, codecs]) => ({ name: `kcat to ${version}`, of: ({ bootstrap }: KafkaCluster) => oldKcat(bootstrap, version, codecs) })),
-  ...(hasKafkaPython ? KAFKA_PYTHON : []).map(([version, codecs]) => ({ name: `kafka-python to ${version.join(".")}`, of: ({ bootstrap }: KafkaCluster) => oldKafkaPython(bootstrap, version, codecs) })),
+  ...(hasKcat ? KCAT : []).map(([version, codecs]) => ({
+    name: `kcat to ${version}`,
+    of: ({ bootstrap }: KafkaCluster) => oldKcat(bootstrap, version, codecs),
+  })),
+  ...(hasKafkaPython ? KAFKA_PYTHON : []).map(([version, codecs]) => ({
+    name: `kafka-python to ${version.join(".")}`,
+    of: ({ bootstrap }: KafkaCluster) => oldKafkaPython(bootstrap, version, codecs),
+  })),
   ...javas.filter((java) => java !== undefined),
 ];
 
@@ -62,21 +68,40 @@ describe.runIf(hasKcat)("old formats on a cluster", () => {
     const subject = (): FormatSubject => ({
       cluster,
       client: of(cluster),
-      modern: { ...kcat(cluster.bootstrap), read: (topic, wanted) => oldKcat(cluster.bootstrap, undefined, ALL).read(topic, wanted) },
+      modern: {
+        ...kcat(cluster.bootstrap),
+        read: (topic, wanted) => oldKcat(cluster.bootstrap, undefined, ALL).read(topic, wanted),
+      },
       topic: MODERN,
     });
     judgeFormats(name, subject, { limited: KIND === "odradek" });
   }
 
-  test.runIf(classPath !== undefined)("a Java consumer of 2.7.1 reads all that they wrote, and nothing but format 2 is stored", { timeout: 120_000 }, async () => {
-    const broker = cluster.broker(1);
-    const topics = [...new Set(broker.directories("formats").map((name) => name.replace(/-\d+$/, "")))].filter((topic) => topic !== MODERN);
-    expect(topics.length).toBeGreaterThanOrEqual(candidates.length * 3);
-    await eventually("all replicas have all", () => cluster.brokers.every((each) => topics.every((topic) => each.segments(topic, 0).length > 0)));
-    const segments = cluster.brokers.flatMap((each) => topics.flatMap((topic) => each.segments(topic, 0)));
-    const { stdout } = await dumpLog(classPath ?? "", "--files", segments.join(","));
-    expect(new Set(Array.from(stdout.matchAll(/ magic: (\d)/g), ([, magic]) => magic))).toEqual(new Set(["2"]));
-    const consumed = await cluster.tool("kafka.tools.ConsoleConsumer", ["--whitelist", topics.join("|"), "--from-beginning", "--max-messages", String(topics.length * 60), "--timeout-ms", "20000"]);
-    expect(consumed.stdout.trimEnd().split("\n")).toHaveLength(topics.length * 60);
-  });
+  test.runIf(classPath !== undefined)(
+    "a Java consumer of 2.7.1 reads all that they wrote, and nothing but format 2 is stored",
+    { timeout: 120_000 },
+    async () => {
+      const broker = cluster.broker(1);
+      const topics = [...new Set(broker.directories("formats").map((name) => name.replace(/-\d+$/, "")))].filter(
+        (topic) => topic !== MODERN,
+      );
+      expect(topics.length).toBeGreaterThanOrEqual(candidates.length * 3);
+      await eventually("all replicas have all", () =>
+        cluster.brokers.every((each) => topics.every((topic) => each.segments(topic, 0).length > 0)),
+      );
+      const segments = cluster.brokers.flatMap((each) => topics.flatMap((topic) => each.segments(topic, 0)));
+      const { stdout } = await dumpLog(classPath ?? "", "--files", segments.join(","));
+      expect(new Set(Array.from(stdout.matchAll(/ magic: (\d)/g), ([, magic]) => magic))).toEqual(new Set(["2"]));
+      const consumed = await cluster.tool("kafka.tools.ConsoleConsumer", [
+        "--whitelist",
+        topics.join("|"),
+        "--from-beginning",
+        "--max-messages",
+        String(topics.length * 60),
+        "--timeout-ms",
+        "20000",
+      ]);
+      expect(consumed.stdout.trimEnd().split("\n")).toHaveLength(topics.length * 60);
+    },
+  );
 });

@@ -20,7 +20,10 @@ const hasKcat = await run("kcat", ["-V"]).then(
   () => false,
 );
 const able = hasKcat && hasConfluentKafka && classPath !== "";
-if (!able) console.warn("SKIPPED our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1");
+if (!able)
+  console.warn(
+    "SKIPPED our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1",
+  );
 
 /** Faults that take sessions of 6 s and JVMs that start. */
 const SLOW = { timeout: 240_000 };
@@ -50,7 +53,15 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   /** Another producer goes on. */
   async function produce(requestsInFlight: number): Promise<void> {
     await producers.at(-1)?.finish();
-    producers.push(new ProducerHistory({ bootstrap: cluster.bootstrap, topic: TOPIC, partitions: PARTITIONS, pauseMs: 20, requestsInFlight }));
+    producers.push(
+      new ProducerHistory({
+        bootstrap: cluster.bootstrap,
+        topic: TOPIC,
+        partitions: PARTITIONS,
+        pauseMs: 20,
+        requestsInFlight,
+      }),
+    );
     await more(50);
   }
 
@@ -93,13 +104,23 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   async function createAndDelete(topic: string): Promise<void> {
     await cluster.createTopic(topic, 3);
     await cluster.inSync(topic);
-    expect(await run("kcat", ["-P", "-b", cluster.bootstrap, "-t", topic, "-X", "acks=all"], { input: "one\ntwo\n" })).toMatchObject({ code: 0 });
-    expect(await cluster.tool("kafka.tools.ConsoleProducer", ["--topic", topic, "--request-required-acks", "all"], "three\nfour\n")).toMatchObject({ code: 0 });
+    expect(
+      await run("kcat", ["-P", "-b", cluster.bootstrap, "-t", topic, "-X", "acks=all"], { input: "one\ntwo\n" }),
+    ).toMatchObject({ code: 0 });
+    expect(
+      await cluster.tool(
+        "kafka.tools.ConsoleProducer",
+        ["--topic", topic, "--request-required-acks", "all"],
+        "three\nfour\n",
+      ),
+    ).toMatchObject({ code: 0 });
     const { stdout } = await run("kcat", ["-C", "-b", cluster.bootstrap, "-t", topic, "-e", "-q"]);
     expect(stdout.trim().split("\n").toSorted()).toEqual(["four", "one", "three", "two"]);
     expect(await cluster.tool("kafka.admin.TopicCommand", ["--delete", "--topic", topic])).toMatchObject({ code: 0 });
     await eventually("the topic is gone", async () => !(await cluster.exists(`/brokers/topics/${topic}`)));
-    await eventually("it is marked everywhere", () => cluster.brokers.every((broker) => broker.directories(topic).every((name) => name.endsWith("-delete"))));
+    await eventually("it is marked everywhere", () =>
+      cluster.brokers.every((broker) => broker.directories(topic).every((name) => name.endsWith("-delete"))),
+    );
     deleted.push(topic);
   }
 
@@ -114,26 +135,63 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
   /** What was acknowledged stands in every partition once and in order, for kcat and, of one partition, for kafka-console-consumer.sh. */
   async function expectHistory(): Promise<void> {
     expect(producers.flatMap(({ failures }) => failures.slice(0, 3))).toEqual([]);
-    const numbers = (text: string): string[] => text.trimEnd().split("\n").map((line) => line.split(" ", 2).join(" "));
+    const numbers = (text: string): string[] =>
+      text
+        .trimEnd()
+        .split("\n")
+        .map((line) => line.split(" ", 2).join(" "));
     for (let partition = 0; partition < PARTITIONS; partition++) {
-      const expected = producers.flatMap(({ acknowledged }) => acknowledged[partition]?.toSorted((a, b) => a - b) ?? []).map((n) => `${partition} ${n}`);
-      const { stdout } = await run("kcat", ["-C", "-b", cluster.bootstrap, "-t", TOPIC, "-p", String(partition), "-o", "beginning", "-e", "-q"]);
+      const expected = producers
+        .flatMap(({ acknowledged }) => acknowledged[partition]?.toSorted((a, b) => a - b) ?? [])
+        .map((n) => `${partition} ${n}`);
+      const { stdout } = await run("kcat", [
+        "-C",
+        "-b",
+        cluster.bootstrap,
+        "-t",
+        TOPIC,
+        "-p",
+        String(partition),
+        "-o",
+        "beginning",
+        "-e",
+        "-q",
+      ]);
       expect(numbers(stdout)).toEqual(expected);
       if (partition > 0) continue;
-      const consumed = await cluster.tool("kafka.tools.ConsoleConsumer", ["--topic", TOPIC, "--partition", "0", "--offset", "earliest", "--max-messages", String(expected.length)]);
+      const consumed = await cluster.tool("kafka.tools.ConsoleConsumer", [
+        "--topic",
+        TOPIC,
+        "--partition",
+        "0",
+        "--offset",
+        "earliest",
+        "--max-messages",
+        String(expected.length),
+      ]);
       expect(numbers(consumed.stdout)).toEqual(expected);
     }
   }
 
   async function expectEqualLogs(): Promise<void> {
-    const [first, ...others] = await Promise.all(cluster.brokers.map((broker) => cluster.batches(broker, TOPIC, PARTITIONS)));
+    const [first, ...others] = await Promise.all(
+      cluster.brokers.map((broker) => cluster.batches(broker, TOPIC, PARTITIONS)),
+    );
     expect(first?.length).toBeGreaterThan(100);
     for (const other of others) expect(other).toEqual(first);
   }
 
   test("a topic that kafka-topics.sh makes is in sync on all three, and each leads a third of it", SLOW, async () => {
     expect(await cluster.controller()).toBe(1);
-    const created = await cluster.tool("kafka.admin.TopicCommand", ["--create", "--topic", TOPIC, "--partitions", String(PARTITIONS), "--replication-factor", "3"]);
+    const created = await cluster.tool("kafka.admin.TopicCommand", [
+      "--create",
+      "--topic",
+      TOPIC,
+      "--partitions",
+      String(PARTITIONS),
+      "--replication-factor",
+      "3",
+    ]);
     expect(created.stdout).toContain(`Created topic ${TOPIC}.`);
     await cluster.inSync(TOPIC);
     const layout = await cluster.layout(cluster.broker(1), TOPIC);
@@ -154,11 +212,15 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       await restart([2]);
     });
 
-    test("preferred replicas lead again, as /admin/preferred_replica_election asks; a topic comes and goes", SLOW, async () => {
-      expect(await controllerKind()).toBe(KINDS[0]);
-      await electPreferred();
-      await createAndDelete("by-ours");
-    });
+    test(
+      "preferred replicas lead again, as /admin/preferred_replica_election asks; a topic comes and goes",
+      SLOW,
+      async () => {
+        expect(await controllerKind()).toBe(KINDS[0]);
+        await electPreferred();
+        await createAndDelete("by-ours");
+      },
+    );
   });
 
   describe("Apache's is the controller", () => {
@@ -183,11 +245,15 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
       await restart([id]);
     });
 
-    test("preferred replicas lead again, as /admin/preferred_replica_election asks; a topic comes and goes", SLOW, async () => {
-      expect(await controllerKind()).toBe("apache");
-      await electPreferred();
-      await createAndDelete("by-apache");
-    });
+    test(
+      "preferred replicas lead again, as /admin/preferred_replica_election asks; a topic comes and goes",
+      SLOW,
+      async () => {
+        expect(await controllerKind()).toBe("apache");
+        await electPreferred();
+        await createAndDelete("by-apache");
+      },
+    );
 
     test("it is killed itself: one of ours takes over, and it comes back into sync", SLOW, async () => {
       expect(await controllerKind()).toBe("apache");
@@ -220,20 +286,29 @@ describe.runIf(able)("two brokers of ours and one of Apache's", () => {
     });
   });
 
-  test("the controller is stopped: another takes over, and nobody is without a leader; preferred replicas lead again by themselves", SLOW, async () => {
-    const id = (await cluster.controller()) ?? 0;
-    await stop(id);
-    await eventually("another controller", async () => ![undefined, id].includes(await cluster.controller()));
-    await restart([id]);
-    await cluster.preferred(TOPIC);
-  });
+  test(
+    "the controller is stopped: another takes over, and nobody is without a leader; preferred replicas lead again by themselves",
+    SLOW,
+    async () => {
+      const id = (await cluster.controller()) ?? 0;
+      await stop(id);
+      await eventually("another controller", async () => ![undefined, id].includes(await cluster.controller()));
+      await restart([id]);
+      await cluster.preferred(TOPIC);
+    },
+  );
 
-  test("everything that was acknowledged is there once and in order, all replicas' logs are equal, and nothing is left of deleted topics", SLOW, async () => {
-    await producers.at(-1)?.finish();
-    await expectHistory();
-    await expectEqualLogs();
-    const left = (): string[] => cluster.brokers.flatMap((broker) => deleted.flatMap((topic) => broker.directories(topic)));
-    // Apache's looks for the first time 30 s after its start.
-    await eventually("the files of deleted topics are gone", () => left().length === 0, 60_000);
-  });
+  test(
+    "everything that was acknowledged is there once and in order, all replicas' logs are equal, and nothing is left of deleted topics",
+    SLOW,
+    async () => {
+      await producers.at(-1)?.finish();
+      await expectHistory();
+      await expectEqualLogs();
+      const left = (): string[] =>
+        cluster.brokers.flatMap((broker) => deleted.flatMap((topic) => broker.directories(topic)));
+      // Apache's looks for the first time 30 s after its start.
+      await eventually("the files of deleted topics are gone", () => left().length === 0, 60_000);
+    },
+  );
 });

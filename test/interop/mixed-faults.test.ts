@@ -17,7 +17,10 @@ const MEMBERS: readonly MemberKind[] = ["odradek", "odradek", "apache-3.5.9"];
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const able = hasFaultClients && classPath !== "";
-if (!able) console.warn("SKIPPED the faults of our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1");
+if (!able)
+  console.warn(
+    "SKIPPED the faults of our brokers in one cluster with Apache's: it needs kcat, confluent-kafka and Apache Kafka 2.7.1",
+  );
 
 /** Faults that take sessions of 6 s and JVMs that start. */
 const SLOW = { timeout: 240_000 };
@@ -31,7 +34,10 @@ describe.runIf(able)("under the death of every process of a mixed cluster", () =
     ensemble = await ZooKeeperEnsemble.plan(MEMBERS);
     await ensemble.start();
     const zookeeper = { connect: ensemble.connect(), stop: () => ensemble.close() };
-    cluster = await KafkaCluster.plan(KINDS, classPath, { settings: { ...GROUP_SETTINGS, "offsets.topic.num.partitions": 6 }, zookeeper });
+    cluster = await KafkaCluster.plan(KINDS, classPath, {
+      settings: { ...GROUP_SETTINGS, "offsets.topic.num.partitions": 6 },
+      zookeeper,
+    });
     await Promise.all(cluster.brokers.map((broker) => broker.start()));
     workload = await FaultWorkload.begin(cluster.bootstrap);
     await workload.more(50);
@@ -86,13 +92,20 @@ describe.runIf(able)("under the death of every process of a mixed cluster", () =
     });
   });
 
-  test("no acknowledged record is lost, none is doubled for the idempotent producer, order is kept, and the group has seen all and never gone back", SLOW, async () => {
-    await workload.expectKept();
-  });
+  test(
+    "no acknowledged record is lost, none is doubled for the idempotent producer, order is kept, and the group has seen all and never gone back",
+    SLOW,
+    async () => {
+      await workload.expectKept();
+    },
+  );
 
   test("all replicas are identical, and stay so when the brokers have stopped", SLOW, async () => {
     await workload.leave();
     const stop = async (): Promise<void> => void (await Promise.all(cluster.brokers.map((broker) => broker.stop())));
-    await expectIdenticalReplicas(cluster.brokers.map(({ logDir }) => logDir), stop);
+    await expectIdenticalReplicas(
+      cluster.brokers.map(({ logDir }) => logDir),
+      stop,
+    );
   });
 });

@@ -6,7 +6,12 @@ import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { groupPartition } from "../../src/kafka/coordinators/group/group-core.ts";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
 import { JavaTools, javaClient } from "../support/client-matrix/drivers/java.ts";
-import { confluentKafka, hasConfluentKafka, hasKafkaPython, kafkaPython } from "../support/client-matrix/drivers/python.ts";
+import {
+  confluentKafka,
+  hasConfluentKafka,
+  hasKafkaPython,
+  kafkaPython,
+} from "../support/client-matrix/drivers/python.ts";
 import { GroupUnderTest } from "../support/client-matrix/group.ts";
 import { gather, outlive, slug, type Judged } from "../support/client-matrix/judge.ts";
 import { Observer } from "../support/client-matrix/observer.ts";
@@ -24,14 +29,21 @@ import { eventually } from "../support/processes.ts";
 const KINDS = (process.env["MIXED_CLUSTER"] ?? "odradek,odradek,apache").split(",") as BrokerKind[];
 const OFFSETS_TOPIC = "__consumer_offsets";
 const OFFSETS_PARTITIONS = 6;
-const SETTINGS = { ...GROUP_SETTINGS, "offsets.topic.num.partitions": OFFSETS_PARTITIONS, "auto.leader.rebalance.enable": false };
+const SETTINGS = {
+  ...GROUP_SETTINGS,
+  "offsets.topic.num.partitions": OFFSETS_PARTITIONS,
+  "auto.leader.rebalance.enable": false,
+};
 /** The second of ours, and Apache's. */
 const [OURS, THEIRS] = [2, 3];
 
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const tools = await JavaTools.of("reference");
 const able = classPath !== "" && tools !== undefined && hasConfluentKafka && hasKafkaPython;
-if (!able) console.warn("SKIPPED groups on our brokers beside Apache's: they need confluent-kafka, kafka-python and Apache Kafka 2.7.1");
+if (!able)
+  console.warn(
+    "SKIPPED groups on our brokers beside Apache's: they need confluent-kafka, kafka-python and Apache Kafka 2.7.1",
+  );
 
 const SLOW = { timeout: 150_000 };
 
@@ -67,7 +79,11 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
   }
 
   test("gather on ours", SLOW, async () => {
-    for (const client of [javaClient(tools as JavaTools, cluster.bootstrap), confluentKafka(cluster.bootstrap), kafkaPython(cluster.bootstrap)]) {
+    for (const client of [
+      javaClient(tools as JavaTools, cluster.bootstrap),
+      confluentKafka(cluster.bootstrap),
+      kafkaPython(cluster.bootstrap),
+    ]) {
       const name = await nameOf(`mixed-${slug(client.name)}`, OURS, THEIRS);
       groups.push({ client, story: new GroupUnderTest(cluster, { name, partitions: 3 }) });
     }
@@ -88,28 +104,47 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     for (const topic of [OFFSETS_TOPIC, ...groups.map(({ story }) => story.topic)]) await cluster.inSync(topic);
   });
 
-  test.each([OURS, THEIRS])("our own client is a member of a group of broker %i's, and sees the groups of all", SLOW, async (coordinator) => {
-    const group = `${await nameOf("own", coordinator, coordinator === OURS ? THEIRS : OURS)}-group`;
-    const host = realHost({ logLevel: "silent" });
-    const bootstrap = cluster.brokers.map(({ port }) => ({ host: "127.0.0.1", port }));
-    const client = new KafkaClient({ host, bootstrap, clientId: "own", requestTimeoutMs: 5000, random: { below: (bound) => Math.floor(Math.random() * bound) } });
-    const topic = groups[0]?.story.topic ?? "";
-    try {
-      const member = new GroupMember(client, { groupId: group, topics: [topic], sessionTimeoutMs: 6000, rebalanceTimeoutMs: 10_000 });
-      await member.join();
-      expect(await member.heartbeat()).toBe("ok");
-      await member.commit([{ topic, partition: 1, offset: 7 }]);
-      const admin = new GroupAdmin(client);
-      expect((await admin.list()).filter(({ groupId }) => [group, ...groups.map(({ story }) => story.group)].includes(groupId)).map(({ state }) => state)).toEqual(Array.from({ length: groups.length + 1 }, () => "Stable"));
-      expect(await observer.group(group)).toEqual({ state: "Stable", members: ["own"] });
-      expect(await observer.committed(group, topic, 3)).toEqual(new Map([[1, 7]]));
-      await member.leave();
-      await eventually("the group is empty", async () => (await observer.group(group)).state === "Empty");
-      expect(await admin.delete([group])).toEqual([0]);
-    } finally {
-      await client.close();
-    }
-  });
+  test.each([OURS, THEIRS])(
+    "our own client is a member of a group of broker %i's, and sees the groups of all",
+    SLOW,
+    async (coordinator) => {
+      const group = `${await nameOf("own", coordinator, coordinator === OURS ? THEIRS : OURS)}-group`;
+      const host = realHost({ logLevel: "silent" });
+      const bootstrap = cluster.brokers.map(({ port }) => ({ host: "127.0.0.1", port }));
+      const client = new KafkaClient({
+        host,
+        bootstrap,
+        clientId: "own",
+        requestTimeoutMs: 5000,
+        random: { below: (bound) => Math.floor(Math.random() * bound) },
+      });
+      const topic = groups[0]?.story.topic ?? "";
+      try {
+        const member = new GroupMember(client, {
+          groupId: group,
+          topics: [topic],
+          sessionTimeoutMs: 6000,
+          rebalanceTimeoutMs: 10_000,
+        });
+        await member.join();
+        expect(await member.heartbeat()).toBe("ok");
+        await member.commit([{ topic, partition: 1, offset: 7 }]);
+        const admin = new GroupAdmin(client);
+        expect(
+          (await admin.list())
+            .filter(({ groupId }) => [group, ...groups.map(({ story }) => story.group)].includes(groupId))
+            .map(({ state }) => state),
+        ).toEqual(Array.from({ length: groups.length + 1 }, () => "Stable"));
+        expect(await observer.group(group)).toEqual({ state: "Stable", members: ["own"] });
+        expect(await observer.committed(group, topic, 3)).toEqual(new Map([[1, 7]]));
+        await member.leave();
+        await eventually("the group is empty", async () => (await observer.group(group)).state === "Empty");
+        expect(await admin.delete([group])).toEqual([0]);
+      } finally {
+        await client.close();
+      }
+    },
+  );
 
   test("kafka-consumer-groups.sh sees all offsets where the topics end", SLOW, async () => {
     const described = (await tools?.describeGroups(cluster.bootstrap)) ?? [];
@@ -118,12 +153,18 @@ describe.runIf(able)("groups on two brokers of ours and one of Apache's", () => 
     for (const line of ours) expect(line).toMatchObject({ lag: 0, current: line.end });
   });
 
-  test("all replicas of the offsets topic tell of the same groups and offsets, as Apache's decoder reads them", SLOW, async () => {
-    for (const { story } of groups) await story.close();
-    // The controller last, so that each has somebody to hand over to.
-    for (const id of [THEIRS, OURS, 1]) await cluster.broker(id).stop();
-    const [first, ...others] = await Promise.all(cluster.brokers.map((broker) => storedGroups(classPath, broker, OFFSETS_PARTITIONS)));
-    expect(first?.size).toBeGreaterThanOrEqual(groups.length * 4);
-    for (const other of others) expect(other).toEqual(first);
-  });
+  test(
+    "all replicas of the offsets topic tell of the same groups and offsets, as Apache's decoder reads them",
+    SLOW,
+    async () => {
+      for (const { story } of groups) await story.close();
+      // The controller last, so that each has somebody to hand over to.
+      for (const id of [THEIRS, OURS, 1]) await cluster.broker(id).stop();
+      const [first, ...others] = await Promise.all(
+        cluster.brokers.map((broker) => storedGroups(classPath, broker, OFFSETS_PARTITIONS)),
+      );
+      expect(first?.size).toBeGreaterThanOrEqual(groups.length * 4);
+      for (const other of others) expect(other).toEqual(first);
+    },
+  );
 });

@@ -15,7 +15,10 @@ import { KafkaCluster, type BrokerKind, type ClusterBroker } from "../support/ka
 const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 const tools = await JavaTools.of("reference");
 const able = classPath !== "" && tools !== undefined && hasKcat && hasConfluentKafka && hasKafkaPython;
-if (!able) console.warn("SKIPPED exchanged directories with groups and old formats: they need kcat, confluent-kafka, kafka-python and Apache Kafka 2.7.1");
+if (!able)
+  console.warn(
+    "SKIPPED exchanged directories with groups and old formats: they need kcat, confluent-kafka, kafka-python and Apache Kafka 2.7.1",
+  );
 
 const OFFSETS_PARTITIONS = 3;
 const SETTINGS = {
@@ -33,7 +36,12 @@ const SETTINGS = {
 const SLOW = { timeout: 120_000 };
 
 /** Another one goes on with a broker's directory. */
-async function exchange(cluster: KafkaCluster, broker: ClusterBroker, kind: BrokerKind, signal: "SIGTERM" | "SIGKILL"): Promise<void> {
+async function exchange(
+  cluster: KafkaCluster,
+  broker: ClusterBroker,
+  kind: BrokerKind,
+  signal: "SIGTERM" | "SIGKILL",
+): Promise<void> {
   await broker.stop(signal);
   await cluster.forgotten(broker.id);
   broker.become(kind);
@@ -98,12 +106,26 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
       await story.seenOnce();
     }
     await settle();
-    await dynamic.observer.commit(simple, dynamic.topic, new Map([[0, 3], [2, 5]]));
+    await dynamic.observer.commit(
+      simple,
+      dynamic.topic,
+      new Map([
+        [0, 3],
+        [2, 5],
+      ]),
+    );
 
     const stored = await storedGroups(classPath, broker, OFFSETS_PARTITIONS);
-    const offsets = [...stored].filter(([key]) => key.startsWith("offset_commit::")).map(([key, value]) => `${key} ${value}`);
-    const expected = [`offset_commit::group=${simple},partition=${dynamic.topic}-0 offset=3`, `offset_commit::group=${simple},partition=${dynamic.topic}-2 offset=5`];
-    for (const { observer, group, topic, partitions } of [dynamic, fixed]) for (const [partition, offset] of await observer.committed(group, topic, partitions)) expected.push(`offset_commit::group=${group},partition=${topic}-${partition} offset=${offset}`);
+    const offsets = [...stored]
+      .filter(([key]) => key.startsWith("offset_commit::"))
+      .map(([key, value]) => `${key} ${value}`);
+    const expected = [
+      `offset_commit::group=${simple},partition=${dynamic.topic}-0 offset=3`,
+      `offset_commit::group=${simple},partition=${dynamic.topic}-2 offset=5`,
+    ];
+    for (const { observer, group, topic, partitions } of [dynamic, fixed])
+      for (const [partition, offset] of await observer.committed(group, topic, partitions))
+        expected.push(`offset_commit::group=${group},partition=${topic}-${partition} offset=${offset}`);
     expect(offsets.toSorted()).toEqual(expected.toSorted());
     for (const { group, topic } of [dynamic, fixed]) {
       const value = JSON.parse(stored.get(`group_metadata::group=${group}`) ?? "{}") as Record<string, unknown>;
@@ -118,13 +140,17 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
     ["odradek", "SIGTERM"],
     ["apache", "SIGKILL"],
     ["odradek", "SIGKILL"],
-  ] as const)("%s goes on after a %s with all groups and offsets, and their members go on", SLOW, async (kind, signal) => {
-    const before = await described();
-    expect(before).toHaveLength(8);
-    await exchange(cluster, broker, kind, signal);
-    expect(await described()).toEqual(before);
-    await goOn();
-  });
+  ] as const)(
+    "%s goes on after a %s with all groups and offsets, and their members go on",
+    SLOW,
+    async (kind, signal) => {
+      const before = await described();
+      expect(before).toHaveLength(8);
+      await exchange(cluster, broker, kind, signal);
+      expect(await described()).toEqual(before);
+      await goOn();
+    },
+  );
 
   test("what one has cleaned the other goes on to clean, and the offsets are the same", SLOW, async () => {
     for (const story of [dynamic, fixed]) await story.close();
@@ -132,21 +158,35 @@ describe.runIf(able)("groups on a directory that ours and Apache's take turns on
     const cleaned = async (): Promise<void> => {
       const before = Math.max(0, ...cleanedOffsets(broker).values());
       for (let round = 1; Math.max(0, ...cleanedOffsets(broker).values()) <= before; round++) {
-        if (round > 2000) throw new Error(`nothing is cleaned: ${JSON.stringify([...cleanedOffsets(broker)])}\n${broker.output.slice(-2000)}`);
-        await dynamic.observer.commit(simple, dynamic.topic, new Map([[0, round], [2, round + 1]]));
+        if (round > 2000)
+          throw new Error(
+            `nothing is cleaned: ${JSON.stringify([...cleanedOffsets(broker)])}\n${broker.output.slice(-2000)}`,
+          );
+        await dynamic.observer.commit(
+          simple,
+          dynamic.topic,
+          new Map([
+            [0, round],
+            [2, round + 1],
+          ]),
+        );
       }
     };
     for (const kind of ["apache", "odradek"] as const) {
       await cleaned();
       const [checkpoint, before] = [cleanedOffsets(broker), await described()];
       await exchange(cluster, broker, kind, "SIGTERM");
-      for (const [partition, offset] of checkpoint) expect(cleanedOffsets(broker).get(partition) ?? -1).toBeGreaterThanOrEqual(offset);
+      for (const [partition, offset] of checkpoint)
+        expect(cleanedOffsets(broker).get(partition) ?? -1).toBeGreaterThanOrEqual(offset);
       expect(await described()).toEqual(before);
     }
     await cleaned();
     const stored = await storedGroups(classPath, broker, OFFSETS_PARTITIONS);
     const committed = await dynamic.observer.committed(simple, dynamic.topic, 3);
-    for (const partition of [0, 2]) expect(stored.get(`offset_commit::group=${simple},partition=${dynamic.topic}-${partition}`)).toBe(`offset=${committed.get(partition)}`);
+    for (const partition of [0, 2])
+      expect(stored.get(`offset_commit::group=${simple},partition=${dynamic.topic}-${partition}`)).toBe(
+        `offset=${committed.get(partition)}`,
+      );
   });
 });
 
@@ -157,7 +197,12 @@ describe.runIf(able)("topics in formats 0 and 1, written by Apache's", () => {
     { topic: "in-format-0", version: "0.9.0" },
     { topic: "in-format-1", version: "0.10.0" },
   ];
-  const messages = CODECS.flatMap((codec) => Array.from({ length: BATCH }, (_, index): Message => ({ key: `${codec}-${index}`, value: `${index} ${"of many ".repeat(index % 7)}` })));
+  const messages = CODECS.flatMap((codec) =>
+    Array.from({ length: BATCH }, (_, index): Message => ({
+      key: `${codec}-${index}`,
+      value: `${index} ${"of many ".repeat(index % 7)}`,
+    })),
+  );
   const later: readonly Message[] = [{ key: "later", value: "by ours" }];
   let cluster: KafkaCluster;
   let broker: ClusterBroker;
@@ -170,7 +215,12 @@ describe.runIf(able)("topics in formats 0 and 1, written by Apache's", () => {
 
   afterAll(() => cluster?.close());
 
-  async function expectFetched(topic: string, version: number, from: number, expected: readonly Message[]): Promise<ReadonlySet<number>> {
+  async function expectFetched(
+    topic: string,
+    version: number,
+    from: number,
+    expected: readonly Message[],
+  ): Promise<ReadonlySet<number>> {
     const { lines, magics } = await fetchAll(cluster, broker, { topic, version, from, to: expected.length });
     expect(lines).toEqual(expected.map(({ key, value }, offset) => `${offset} ${key} ${value}`).slice(from));
     return magics;
@@ -179,18 +229,39 @@ describe.runIf(able)("topics in formats 0 and 1, written by Apache's", () => {
   test("are read on ours by Fetch 0 to 12, from anywhere, and by kcat and kafka-python", SLOW, async () => {
     const client = kcat(broker.bootstrap);
     for (const { topic, version } of TOPICS) {
-      await cluster.tool("kafka.admin.TopicCommand", ["--create", "--topic", topic, "--partitions", "1", "--replication-factor", "1", "--config", `message.format.version=${version}`]);
-      for (const codec of CODECS) await client.produce(topic, messages.filter(({ key }) => key.startsWith(codec)), codec);
+      await cluster.tool("kafka.admin.TopicCommand", [
+        "--create",
+        "--topic",
+        topic,
+        "--partitions",
+        "1",
+        "--replication-factor",
+        "1",
+        "--config",
+        `message.format.version=${version}`,
+      ]);
+      for (const codec of CODECS)
+        await client.produce(
+          topic,
+          messages.filter(({ key }) => key.startsWith(codec)),
+          codec,
+        );
     }
     await exchange(cluster, broker, "odradek", "SIGTERM");
     for (const [magic, { topic }] of TOPICS.entries()) {
       for (let version = 0; version <= 12; version++) {
-        expect(await expectFetched(topic, version, 0, messages), `Fetch ${version}`).toEqual(new Set([version < 2 ? 0 : magic]));
+        expect(await expectFetched(topic, version, 0, messages), `Fetch ${version}`).toEqual(
+          new Set([version < 2 ? 0 : magic]),
+        );
         for (const from of [50, 150, 250, 350]) await expectFetched(topic, version, from, messages);
       }
       const expected = messages.map((message, offset) => ({ partition: 0, offset, ...message }));
-      expect(await oldKafkaPython(broker.bootstrap, [0, 8, 2], CODECS).read(topic, { from: 0, count: messages.length })).toEqual(expected);
-      expect(await oldKafkaPython(broker.bootstrap, [1, 0], CODECS).read(topic, { from: 0, count: messages.length })).toEqual(expected);
+      expect(
+        await oldKafkaPython(broker.bootstrap, [0, 8, 2], CODECS).read(topic, { from: 0, count: messages.length }),
+      ).toEqual(expected);
+      expect(
+        await oldKafkaPython(broker.bootstrap, [1, 0], CODECS).read(topic, { from: 0, count: messages.length }),
+      ).toEqual(expected);
     }
   });
 

@@ -12,7 +12,10 @@ const classPath = (await apacheKafkaClassPath("2.7.1")) ?? "";
 if (classPath === "") console.warn("SKIPPED the console scripts beside Apache's: they need Apache Kafka 2.7.1");
 
 const BIN = resolve(import.meta.dirname, "../../bin");
-const TOOLS = { producer: ["kafka.tools.ConsoleProducer", "kafka-console-producer.sh"], consumer: ["kafka.tools.ConsoleConsumer", "kafka-console-consumer.sh"] } as const;
+const TOOLS = {
+  producer: ["kafka.tools.ConsoleProducer", "kafka-console-producer.sh"],
+  consumer: ["kafka.tools.ConsoleConsumer", "kafka-console-consumer.sh"],
+} as const;
 type Whose = "apache" | "ours";
 
 /** JVMs that start, one after the other. */
@@ -32,15 +35,37 @@ describe.runIf(classPath !== "")("console scripts", () => {
     await cluster?.close();
   });
 
-  function tool(whose: Whose, which: keyof typeof TOOLS, args: readonly string[], input: string | Buffer = "", bootstrap = cluster.brokers[0]?.bootstrap ?? ""): Promise<Finished> {
+  function tool(
+    whose: Whose,
+    which: keyof typeof TOOLS,
+    args: readonly string[],
+    input: string | Buffer = "",
+    bootstrap = cluster.brokers[0]?.bootstrap ?? "",
+  ): Promise<Finished> {
     const [className, script] = TOOLS[which];
     const all = ["--bootstrap-server", bootstrap, ...args];
-    return whose === "ours" ? run(resolve(BIN, script), all, { input, timeoutMs: 60_000 }) : run("java", [...jvm(classPath, className), ...all], { input, timeoutMs: 90_000 });
+    return whose === "ours"
+      ? run(resolve(BIN, script), all, { input, timeoutMs: 60_000 })
+      : run("java", [...jvm(classPath, className), ...all], { input, timeoutMs: 90_000 });
   }
 
   async function topic(partitions: number): Promise<string> {
     const name = `console-${++topics}`;
-    const created = await run(resolve(BIN, "odradek"), ["topics", "create", name, "--bootstrap", cluster.brokers[0]?.bootstrap ?? "", "--partitions", String(partitions), "--replication-factor", "3"], { timeoutMs: 60_000 });
+    const created = await run(
+      resolve(BIN, "odradek"),
+      [
+        "topics",
+        "create",
+        name,
+        "--bootstrap",
+        cluster.brokers[0]?.bootstrap ?? "",
+        "--partitions",
+        String(partitions),
+        "--replication-factor",
+        "3",
+      ],
+      { timeoutMs: 60_000 },
+    );
     expect(created).toMatchObject({ code: 0 });
     return name;
   }
@@ -63,10 +88,22 @@ describe.runIf(classPath !== "")("console scripts", () => {
     const found: string[][] = [];
     for (const whose of ["apache", "ours"] as const) {
       const name = await topic(1);
-      expect(sent(await tool(whose, "producer", ["--topic", name, ...options], input))).toMatchObject({ code: 0, stdout: "" });
+      expect(sent(await tool(whose, "producer", ["--topic", name, ...options], input))).toMatchObject({
+        code: 0,
+        stdout: "",
+      });
       // The last of them is what a second producer writes: a record too many would take its place.
       expect((await tool("ours", "producer", ["--topic", name], "end\n")).code).toBe(0);
-      const { stdout } = await tool("apache", "consumer", ["--topic", name, "--from-beginning", "--property", "print.key=true", "--property", "print.offset=true", ...until(records + 1)]);
+      const { stdout } = await tool("apache", "consumer", [
+        "--topic",
+        name,
+        "--from-beginning",
+        "--property",
+        "print.key=true",
+        "--property",
+        "print.offset=true",
+        ...until(records + 1),
+      ]);
       found.push(lines(stdout));
     }
     expect(found[1]).toEqual(found[0]);
@@ -77,8 +114,18 @@ describe.runIf(classPath !== "")("console scripts", () => {
     const name = await topic(5);
     const keys = Array.from({ length: 50 }, (_, index) => `${"k".repeat(index % 7)}${index}é:v\n`).join("");
     const options = ["--topic", name, "--property", "parse.key=true", "--property", "key.separator=:"];
-    for (const whose of ["apache", "ours"] as const) expect((await tool(whose, "producer", options, keys)).code).toBe(0);
-    const { stdout } = await tool("apache", "consumer", ["--topic", name, "--from-beginning", "--property", "print.key=true", "--property", "print.partition=true", ...until(100)]);
+    for (const whose of ["apache", "ours"] as const)
+      expect((await tool(whose, "producer", options, keys)).code).toBe(0);
+    const { stdout } = await tool("apache", "consumer", [
+      "--topic",
+      name,
+      "--from-beginning",
+      "--property",
+      "print.key=true",
+      "--property",
+      "print.partition=true",
+      ...until(100),
+    ]);
     const printed = lines(stdout).filter((line) => line !== "");
     expect(printed).toHaveLength(100);
     expect(new Set(printed).size).toBe(50);
@@ -90,16 +137,59 @@ describe.runIf(classPath !== "")("console scripts", () => {
     beforeAll(async () => {
       name = await topic(1);
       const input = "h1:a,h2:b\tk1=one\nh:NULL\tk2=NULL\nNULL\tNULL=three\n";
-      const options = ["--topic", name, "--property", "parse.key=true", "--property", "key.separator==", "--property", "parse.headers=true", "--property", "null.marker=NULL"];
+      const options = [
+        "--topic",
+        name,
+        "--property",
+        "parse.key=true",
+        "--property",
+        "key.separator==",
+        "--property",
+        "parse.headers=true",
+        "--property",
+        "null.marker=NULL",
+      ];
       expect((await tool("ours", "producer", options, input)).code).toBe(0);
     });
 
     test.each<[string, readonly string[], number?]>([
       ["values", []],
-      ["all fields", ["timestamp", "partition", "offset", "headers", "key", "value"].flatMap((field) => ["--property", `print.${field}=true`])],
+      [
+        "all fields",
+        ["timestamp", "partition", "offset", "headers", "key", "value"].flatMap((field) => [
+          "--property",
+          `print.${field}=true`,
+        ]),
+      ],
       ["no value", ["--property", "print.value=false", "--property", "print.key=TRUE"]],
-      ["separators", ["--property", "print.key=true", "--property", "print.headers=true", "--property", "key.separator=|", "--property", "line.separator=;", "--property", "headers.separator=+", "--property", "null.literal=NIL"]],
-      ["deserializers", ["--property", "print.key=true", "--key-deserializer", "org.apache.kafka.common.serialization.StringDeserializer", "--value-deserializer", "org.apache.kafka.common.serialization.BytesDeserializer"]],
+      [
+        "separators",
+        [
+          "--property",
+          "print.key=true",
+          "--property",
+          "print.headers=true",
+          "--property",
+          "key.separator=|",
+          "--property",
+          "line.separator=;",
+          "--property",
+          "headers.separator=+",
+          "--property",
+          "null.literal=NIL",
+        ],
+      ],
+      [
+        "deserializers",
+        [
+          "--property",
+          "print.key=true",
+          "--key-deserializer",
+          "org.apache.kafka.common.serialization.StringDeserializer",
+          "--value-deserializer",
+          "org.apache.kafka.common.serialization.BytesDeserializer",
+        ],
+      ],
       ["no formatter", ["--formatter", "kafka.tools.NoOpMessageFormatter"]],
       ["few of them", [], 2],
     ])("%s: the same bytes, count and code", SLOW, async (_what, options, records = 3) => {
@@ -126,11 +216,17 @@ describe.runIf(classPath !== "")("console scripts", () => {
     });
 
     test("a group that one began goes on with the other, from what was printed", SLOW, async () => {
-      for (const [first, second] of [["apache", "ours"], ["ours", "apache"]] as const) {
+      for (const [first, second] of [
+        ["apache", "ours"],
+        ["ours", "apache"],
+      ] as const) {
         const group = `group-${first}`;
         const args = ["--topic", name, "--from-beginning", "--group", group, ...until(1)];
         const printed = [await tool(first, "consumer", args), await tool(second, "consumer", args)];
-        expect(printed.map(({ code, stdout }) => [code, stdout])).toEqual([[0, "one\n"], [0, "null\n"]]);
+        expect(printed.map(({ code, stdout }) => [code, stdout])).toEqual([
+          [0, "one\n"],
+          [0, "null\n"],
+        ]);
       }
     });
   });
@@ -144,8 +240,18 @@ describe.runIf(classPath !== "")("console scripts", () => {
     ["a number that is none", "producer", ["--topic", "t", "--batch-size", "x"], ""],
     ["a line without a key", "producer", ["--topic", "console-1", "--property", "parse.key=true"], "value\n"],
     ["a file that is not there", "producer", ["--topic", "t", "--producer.config", "/nosuch"], ""],
-    ["a record that is too large", "producer", ["--topic", "console-1", "--producer-property", "max.request.size=100"], `${"x".repeat(200)}\n`],
-    ["the same with --sync", "producer", ["--topic", "console-1", "--sync", "--producer-property", "max.request.size=100"], `${"x".repeat(200)}\n`],
+    [
+      "a record that is too large",
+      "producer",
+      ["--topic", "console-1", "--producer-property", "max.request.size=100"],
+      `${"x".repeat(200)}\n`,
+    ],
+    [
+      "the same with --sync",
+      "producer",
+      ["--topic", "console-1", "--sync", "--producer-property", "max.request.size=100"],
+      `${"x".repeat(200)}\n`,
+    ],
   ])("the same exit code, and something on stderr: %s", SLOW, async (_what, which, args, input) => {
     const [apache, ours] = [await tool("apache", which, args, input), await tool("ours", which, args, input)];
     expect(ours.code).toBe(apache.code);

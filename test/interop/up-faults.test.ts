@@ -13,7 +13,12 @@ const NODES = [1, 2, 3];
 
 interface Status {
   readonly healthy: boolean;
-  readonly nodes: readonly { readonly id: number; readonly pid: number; readonly member: string | null; readonly controller: boolean }[];
+  readonly nodes: readonly {
+    readonly id: number;
+    readonly pid: number;
+    readonly member: string | null;
+    readonly controller: boolean;
+  }[];
 }
 
 /** Faults that take sessions of 6 s, each. */
@@ -38,7 +43,8 @@ describe.runIf(hasFaultClients)("under the death of every node", () => {
     place?.remove();
   });
 
-  const status = async (): Promise<Status> => JSON.parse((await odradek(["status", "--json", "--dir", place.directory])).stdout) as Status;
+  const status = async (): Promise<Status> =>
+    JSON.parse((await odradek(["status", "--json", "--dir", place.directory])).stdout) as Status;
 
   /** `up` starts it again; the story goes on when everything is in sync. */
   async function kill(node: Status["nodes"][number] | undefined): Promise<void> {
@@ -64,9 +70,13 @@ describe.runIf(hasFaultClients)("under the death of every node", () => {
     await kill((await status()).nodes.find(({ controller }) => controller));
   });
 
-  test("no acknowledged record is lost, none is doubled for the idempotent producer, order is kept, and the group has seen all and never gone back", SLOW, async () => {
-    await workload.expectKept();
-  });
+  test(
+    "no acknowledged record is lost, none is doubled for the idempotent producer, order is kept, and the group has seen all and never gone back",
+    SLOW,
+    async () => {
+      await workload.expectKept();
+    },
+  );
 
   test("all replicas are identical, and stay so when the cluster has stopped", SLOW, async () => {
     await workload.leave();

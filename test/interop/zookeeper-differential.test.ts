@@ -7,7 +7,12 @@ import { ZXID_ZERO } from "../../src/zookeeper/protocol/ids.ts";
 import { CreateFlag, OpCode, WatcherType } from "../../src/zookeeper/protocol/op-codes.ts";
 import * as records from "../../src/zookeeper/protocol/records.ts";
 import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
-import { comparableAnswer, fourLetterWord, hasDebianZooKeeper, startApacheZooKeeper } from "../support/apache-zookeeper.ts";
+import {
+  comparableAnswer,
+  fourLetterWord,
+  hasDebianZooKeeper,
+  startApacheZooKeeper,
+} from "../support/apache-zookeeper.ts";
 import { eventually } from "../support/processes.ts";
 import { ZooKeeperEnsemble } from "../support/zookeeper-ensemble.ts";
 import { startOurZooKeeper } from "../support/zookeeper-member.ts";
@@ -24,15 +29,24 @@ const host = realHost({ logLevel: "silent" });
 type Ask = readonly [type: number, body?: Buffer];
 
 const create = (path: string, options: { flags?: number; data?: Buffer | null; acl?: typeof OPEN } = {}): Buffer =>
-  records.createRequest.encode({ path, data: options.data === undefined ? Buffer.from("x") : options.data, acl: options.acl ?? OPEN, flags: options.flags ?? 0 });
-const createTtl = (path: string, flags: number, ttl: number): Buffer => records.createTTLRequest.encode({ path, data: null, acl: OPEN, flags, ttl });
+  records.createRequest.encode({
+    path,
+    data: options.data === undefined ? Buffer.from("x") : options.data,
+    acl: options.acl ?? OPEN,
+    flags: options.flags ?? 0,
+  });
+const createTtl = (path: string, flags: number, ttl: number): Buffer =>
+  records.createTTLRequest.encode({ path, data: null, acl: OPEN, flags, ttl });
 const read = (path: string, watch = false): Buffer => records.readRequest.encode({ path, watch });
 const path = (text: string): Buffer => records.pathRecord.encode({ path: text });
 const remove = (text: string, version = -1): Buffer => records.deleteRequest.encode({ path: text, version });
-const set = (text: string, version = -1, data: Buffer | null = Buffer.from("y")): Buffer => records.setDataRequest.encode({ path: text, data, version });
-const setAcl = (text: string, acl: typeof OPEN, version = -1): Buffer => records.setACLRequest.encode({ path: text, acl, version });
+const set = (text: string, version = -1, data: Buffer | null = Buffer.from("y")): Buffer =>
+  records.setDataRequest.encode({ path: text, data, version });
+const setAcl = (text: string, acl: typeof OPEN, version = -1): Buffer =>
+  records.setACLRequest.encode({ path: text, acl, version });
 const acl = (scheme: string, id: string, perms = 31): typeof OPEN => [{ perms, id: { scheme, id } }];
-const auth = (scheme: string, text: string): Buffer => records.authPacket.encode({ type: 0, scheme, auth: Buffer.from(text) });
+const auth = (scheme: string, text: string): Buffer =>
+  records.authPacket.encode({ type: 0, scheme, auth: Buffer.from(text) });
 const multi = (...operations: readonly MultiOp[]): Buffer => {
   const writer = new Writer();
   writeMulti(writer, operations);
@@ -49,12 +63,15 @@ const multiRead = (...paths: readonly string[]): Buffer => {
   );
   return writer.finishBuffer();
 };
-const in1 = (type: typeof OpCode.create, text: string, flags: CreateFlag = CreateFlag.persistent): MultiOp => ({ type, record: { path: text, data: Buffer.from("m"), acl: OPEN, flags } });
+const in1 = (type: typeof OpCode.create, text: string, flags: CreateFlag = CreateFlag.persistent): MultiOp => ({
+  type,
+  record: { path: text, data: Buffer.from("m"), acl: OPEN, flags },
+});
 const nullString = Buffer.from("ffffffff", "hex");
 
 /** Each on a session of its own; what is asked in a turn goes out together. */
 const SCENES: Readonly<Record<string, readonly Ask[]>> = {
-  "creates": [
+  creates: [
     [OpCode.create, create("/a")],
     [OpCode.create, create("/a")],
     [OpCode.create2, create("/a/null", { data: null })],
@@ -77,7 +94,20 @@ const SCENES: Readonly<Record<string, readonly Ask[]>> = {
     [OpCode.exists, read("/a")],
     [OpCode.getChildren2, read("/a/c")],
   ],
-  "paths that are none": ["", "x", "/", "//", "/x/", "/a/../b", "/./b", "/x\0y", "/x\u0001", "/x\ue000", "/é", "/x\u{1f600}"].flatMap((text): Ask[] => [
+  "paths that are none": [
+    "",
+    "x",
+    "/",
+    "//",
+    "/x/",
+    "/a/../b",
+    "/./b",
+    "/x\0y",
+    "/x\u0001",
+    "/x\ue000",
+    "/é",
+    "/x\u{1f600}",
+  ].flatMap((text): Ask[] => [
     [OpCode.create, create(text)],
     [OpCode.setData, set(text)],
     [OpCode.delete, remove(text)],
@@ -89,7 +119,7 @@ const SCENES: Readonly<Record<string, readonly Ask[]>> = {
     [OpCode.getData, Buffer.concat([nullString, Buffer.from([0])])],
     [OpCode.sync, nullString],
   ],
-  "reads": [
+  reads: [
     [OpCode.create, create("/r")],
     [OpCode.create, create("/r/only")],
     [OpCode.getData, read("/r")],
@@ -106,7 +136,7 @@ const SCENES: Readonly<Record<string, readonly Ask[]>> = {
     [OpCode.sync, path("/whatever")],
     [OpCode.ping],
   ],
-  "changes": [
+  changes: [
     [OpCode.create, create("/w")],
     [OpCode.setData, set("/w", 0)],
     [OpCode.setData, set("/w", 0)],
@@ -122,9 +152,12 @@ const SCENES: Readonly<Record<string, readonly Ask[]>> = {
     [OpCode.delete, remove("/none/none")],
     [OpCode.exists, read("/w")],
     [OpCode.setData, set("/zookeeper/config")],
-    [OpCode.reconfig, records.reconfigRequest.encode({ joiningServers: null, leavingServers: "1", newMembers: null, curConfigId: -1 })],
+    [
+      OpCode.reconfig,
+      records.reconfigRequest.encode({ joiningServers: null, leavingServers: "1", newMembers: null, curConfigId: -1 }),
+    ],
   ],
-  "ACLs": [
+  ACLs: [
     [OpCode.create, create("/acl", { acl: acl("auth", "") })],
     [OpCode.create, create("/acl", { acl: [] })],
     [OpCode.create, create("/acl", { acl: acl("nobody", "knows") })],
@@ -136,7 +169,10 @@ const SCENES: Readonly<Record<string, readonly Ask[]>> = {
     [OpCode.auth, auth("ip", "")],
     [OpCode.create, create("/acl", { acl: [...acl("auth", ""), ...acl("auth", "ignored")] })],
     [OpCode.getACL, path("/acl")],
-    [OpCode.setACL, setAcl("/acl", [...acl("digest", "eve:abc", 1), ...acl("ip", "127.0.0.1", 17), ...acl("ip", "127.0.0.1", 17)], 0)],
+    [
+      OpCode.setACL,
+      setAcl("/acl", [...acl("digest", "eve:abc", 1), ...acl("ip", "127.0.0.1", 17), ...acl("ip", "127.0.0.1", 17)], 0),
+    ],
     [OpCode.getACL, path("/acl")],
     [OpCode.setACL, setAcl("/acl", acl("digest", "eve:abc"), 0)],
     [OpCode.setACL, setAcl("/acl", acl("digest", "eve:abc", 16))],
@@ -148,18 +184,42 @@ const SCENES: Readonly<Record<string, readonly Ask[]>> = {
     [OpCode.setACL, setAcl("/acl", OPEN)],
     [OpCode.setACL, setAcl("/none", OPEN)],
   ],
-  "multis": [
-    [OpCode.multi, multi(in1(OpCode.create, "/m"), { type: OpCode.setData, record: { path: "/m", data: null, version: 0 } }, { type: OpCode.check, record: { path: "/m", version: 1 } }, in1(OpCode.create, "/m/s-", CreateFlag.persistentSequential))],
-    [OpCode.multi, multi(in1(OpCode.create, "/m/e", CreateFlag.ephemeral), in1(OpCode.create, "/m/c", CreateFlag.container), { type: OpCode.delete, record: { path: "/m/e", version: 0 } })],
-    [OpCode.multi, multi(in1(OpCode.create, "/m/1"), { type: OpCode.check, record: { path: "/m", version: 9 } }, in1(OpCode.create, "/m/2"))],
+  multis: [
+    [
+      OpCode.multi,
+      multi(
+        in1(OpCode.create, "/m"),
+        { type: OpCode.setData, record: { path: "/m", data: null, version: 0 } },
+        { type: OpCode.check, record: { path: "/m", version: 1 } },
+        in1(OpCode.create, "/m/s-", CreateFlag.persistentSequential),
+      ),
+    ],
+    [
+      OpCode.multi,
+      multi(in1(OpCode.create, "/m/e", CreateFlag.ephemeral), in1(OpCode.create, "/m/c", CreateFlag.container), {
+        type: OpCode.delete,
+        record: { path: "/m/e", version: 0 },
+      }),
+    ],
+    [
+      OpCode.multi,
+      multi(
+        in1(OpCode.create, "/m/1"),
+        { type: OpCode.check, record: { path: "/m", version: 9 } },
+        in1(OpCode.create, "/m/2"),
+      ),
+    ],
     [OpCode.multi, multi({ type: OpCode.delete, record: { path: "/none", version: -1 } })],
     [OpCode.multi, multi()],
-    [OpCode.multi, Buffer.concat([records.multiHeader.encode({ type: OpCode.getData, done: false, err: -1 }), read("/m"), multi()])],
+    [
+      OpCode.multi,
+      Buffer.concat([records.multiHeader.encode({ type: OpCode.getData, done: false, err: -1 }), read("/m"), multi()]),
+    ],
     [OpCode.multi, Buffer.from([1, 2, 3])],
     [OpCode.getChildren2, read("/m/c")],
     [OpCode.exists, read("/m")],
   ],
-  "watches": [
+  watches: [
     [OpCode.exists, read("/v", true)],
     [OpCode.getData, read("/v", true)],
     [OpCode.create, create("/v")],
@@ -182,12 +242,39 @@ const SCENES: Readonly<Record<string, readonly Ask[]>> = {
     [OpCode.getChildren, read("/v", true)],
     [OpCode.delete, remove("/v")],
     [OpCode.exists, read("/v", true)],
-    [OpCode.multi, multi(in1(OpCode.create, "/v"), in1(OpCode.create, "/v/x"), { type: OpCode.delete, record: { path: "/v/x", version: -1 } }, { type: OpCode.delete, record: { path: "/v", version: -1 } })],
-    [OpCode.setWatches, records.setWatches.encode({ relativeZxid: ZXID_ZERO, dataWatches: ["/gone", "/zookeeper"], existWatches: ["/zookeeper", "/later"], childWatches: ["/gone", "/"] })],
+    [
+      OpCode.multi,
+      multi(
+        in1(OpCode.create, "/v"),
+        in1(OpCode.create, "/v/x"),
+        { type: OpCode.delete, record: { path: "/v/x", version: -1 } },
+        { type: OpCode.delete, record: { path: "/v", version: -1 } },
+      ),
+    ],
+    [
+      OpCode.setWatches,
+      records.setWatches.encode({
+        relativeZxid: ZXID_ZERO,
+        dataWatches: ["/gone", "/zookeeper"],
+        existWatches: ["/zookeeper", "/later"],
+        childWatches: ["/gone", "/"],
+      }),
+    ],
     [OpCode.create, create("/later")],
     [OpCode.delete, remove("/later")],
   ],
-  "bodies that are none": [OpCode.create, OpCode.delete, OpCode.setData, OpCode.getData, OpCode.exists, OpCode.sync, OpCode.setACL, OpCode.createTTL, OpCode.setWatches, OpCode.removeWatches].map((type): Ask => [type, Buffer.from([0, 0])]),
+  "bodies that are none": [
+    OpCode.create,
+    OpCode.delete,
+    OpCode.setData,
+    OpCode.getData,
+    OpCode.exists,
+    OpCode.sync,
+    OpCode.setACL,
+    OpCode.createTTL,
+    OpCode.setWatches,
+    OpCode.removeWatches,
+  ].map((type): Ask => [type, Buffer.from([0, 0])]),
   "the end of a session": [[OpCode.create, create("/end", { flags: 1 })], [OpCode.closeSession]],
   "an unknown operation": [[OpCode.create, create("/u")], [99]],
   "a notification": [[OpCode.notification]],
@@ -219,7 +306,17 @@ const NEWER_SCENES: Readonly<Record<string, readonly Ask[]>> = {
     [OpCode.delete, remove("/new/e")],
     [OpCode.removeWatches, records.removeWatchesRequest.encode({ path: "/new", type: WatcherType.any })],
     [OpCode.setData, set("/new")],
-    [OpCode.setWatches2, records.setWatches2.encode({ relativeZxid: ZXID_ZERO, dataWatches: ["/new"], existWatches: [], childWatches: [], persistentWatches: ["/new"], persistentRecursiveWatches: ["/new/two"] })],
+    [
+      OpCode.setWatches2,
+      records.setWatches2.encode({
+        relativeZxid: ZXID_ZERO,
+        dataWatches: ["/new"],
+        existWatches: [],
+        childWatches: [],
+        persistentWatches: ["/new"],
+        persistentRecursiveWatches: ["/new/two"],
+      }),
+    ],
     [OpCode.setData, set("/new/two")],
     [OpCode.delete, remove("/new/two")],
   ],
@@ -239,8 +336,16 @@ async function play(port: number, scenes: Readonly<Record<string, readonly Ask[]
       const xid = type === OpCode.ping ? -2 : index;
       wire.request(xid, type, body);
       const deadline = host.clock.monotonicMs() + ANSWER_MS;
-      while (!wire.closed && !wire.replies.slice(before).some((reply) => reply.xid === xid) && host.clock.monotonicMs() < deadline) await sleep(1);
-      for (const { xid: answered, zxid, err, body: answer } of wire.replies.slice(before)) transcript.push(`op ${type}: xid ${answered} zxid ${zxid} err ${err} ${masked(answer, wire.connected?.sessionId ?? 0n)}`);
+      while (
+        !wire.closed &&
+        !wire.replies.slice(before).some((reply) => reply.xid === xid) &&
+        host.clock.monotonicMs() < deadline
+      )
+        await sleep(1);
+      for (const { xid: answered, zxid, err, body: answer } of wire.replies.slice(before))
+        transcript.push(
+          `op ${type}: xid ${answered} zxid ${zxid} err ${err} ${masked(answer, wire.connected?.sessionId ?? 0n)}`,
+        );
     }
     await sleep(50);
     transcript.push(wire.closed ? "closed" : "open");
@@ -265,8 +370,9 @@ function masked(body: Buffer, session: bigint): string {
 
 function maskTimes(bytes: Buffer): string {
   let text = "";
-  for (let at = 0; at < bytes.length; ) {
-    const isTime = at + 8 <= bytes.length && Math.abs(Number(bytes.readBigInt64BE(at)) - host.clock.wallMs()) < 3_600_000;
+  for (let at = 0; at < bytes.length;) {
+    const isTime =
+      at + 8 <= bytes.length && Math.abs(Number(bytes.readBigInt64BE(at)) - host.clock.wallMs()) < 3_600_000;
     text += isTime ? "<time>" : bytes.toString("hex", at, at + 1);
     at += isTime ? 8 : 1;
   }
@@ -292,7 +398,10 @@ async function compareRole(role: "leader" | "follower" | "observer"): Promise<vo
   expect(actual).toEqual(expected);
 }
 
-async function compare(apache: { readonly classPath?: string }, scenes: Readonly<Record<string, readonly Ask[]>>): Promise<void> {
+async function compare(
+  apache: { readonly classPath?: string },
+  scenes: Readonly<Record<string, readonly Ask[]>>,
+): Promise<void> {
   const [theirs, ours] = [await startApacheZooKeeper(apache), await startOurZooKeeper()];
   try {
     const [expected, actual] = [await play(theirs.port, scenes), await play(ours.port, scenes)];
@@ -311,7 +420,25 @@ async function words(port: number): Promise<Record<string, string[]>> {
   wire.request(2, OpCode.getData, read("/e", true));
   await eventually("answers", () => wire.replies.length === 2);
   const answers: Record<string, string[]> = {};
-  for (const word of ["ruok", "isro", "gtmk", "srvr", "stat", "cons", "conf", "dirs", "dump", "wchs", "wchc", "wchp", "mntr", "crst", "srst", "none", "telnet"]) {
+  for (const word of [
+    "ruok",
+    "isro",
+    "gtmk",
+    "srvr",
+    "stat",
+    "cons",
+    "conf",
+    "dirs",
+    "dump",
+    "wchs",
+    "wchc",
+    "wchp",
+    "mntr",
+    "crst",
+    "srst",
+    "none",
+    "telnet",
+  ]) {
     answers[word] = comparableAnswer(await fourLetterWord(port, word));
   }
   wire.destroy();
@@ -319,19 +446,33 @@ async function words(port: number): Promise<Record<string, string[]>> {
 }
 
 const classPath359 = await apacheKafkaClassPath("2.7.1");
-if (!hasDebianZooKeeper) console.warn("SKIPPED the comparison with Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)");
+if (!hasDebianZooKeeper)
+  console.warn(
+    "SKIPPED the comparison with Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
+  );
 
 describe("our member answers byte for byte", () => {
-  test.runIf(classPath359 !== undefined)("as Apache ZooKeeper 3.5.9", { timeout: 120_000 }, () => compare({ classPath: classPath359 ?? "" }, SCENES));
-  test.runIf(classPath359 !== undefined)("as Apache ZooKeeper 3.5.9 to four-letter words, but for numbers and the counts of file descriptors", async () => {
-    const [theirs, ours] = [await startApacheZooKeeper({ classPath: classPath359 ?? "" }), await startOurZooKeeper()];
-    try {
-      expect(await words(ours.port)).toEqual(await words(theirs.port));
-    } finally {
-      await theirs.stop();
-      await ours.stop();
-    }
-  });
-  test.runIf(classPath359 !== undefined).each(["leader", "follower", "observer"] as const)("as Apache ZooKeeper 3.5.9 in an ensemble, there as a %s", { timeout: 120_000 }, (role) => compareRole(role));
-  test.runIf(hasDebianZooKeeper)("as Apache ZooKeeper 3.8.0, what newer clients ask", { timeout: 120_000 }, () => compare({}, { ...SCENES, ...NEWER_SCENES }));
+  test.runIf(classPath359 !== undefined)("as Apache ZooKeeper 3.5.9", { timeout: 120_000 }, () =>
+    compare({ classPath: classPath359 ?? "" }, SCENES),
+  );
+  test.runIf(classPath359 !== undefined)(
+    "as Apache ZooKeeper 3.5.9 to four-letter words, but for numbers and the counts of file descriptors",
+    async () => {
+      const [theirs, ours] = [await startApacheZooKeeper({ classPath: classPath359 ?? "" }), await startOurZooKeeper()];
+      try {
+        expect(await words(ours.port)).toEqual(await words(theirs.port));
+      } finally {
+        await theirs.stop();
+        await ours.stop();
+      }
+    },
+  );
+  test.runIf(classPath359 !== undefined).each(["leader", "follower", "observer"] as const)(
+    "as Apache ZooKeeper 3.5.9 in an ensemble, there as a %s",
+    { timeout: 120_000 },
+    (role) => compareRole(role),
+  );
+  test.runIf(hasDebianZooKeeper)("as Apache ZooKeeper 3.8.0, what newer clients ask", { timeout: 120_000 }, () =>
+    compare({}, { ...SCENES, ...NEWER_SCENES }),
+  );
 });

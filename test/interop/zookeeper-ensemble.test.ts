@@ -33,12 +33,36 @@ interface Composition {
 }
 
 const COMPOSITIONS: readonly Composition[] = [
-  { name: "one of Apache's 3.5.9 among two of ours, and an observer of Apache's", kinds: [OURS, APACHE, OURS, APACHE], absence: "wiped", meanwhile: "nothing", length: "long" },
-  { name: "one of ours among two of Apache's 3.5.9, and an observer of ours", kinds: [APACHE, OURS, APACHE, OURS], absence: "long", meanwhile: "writes", length: "usual" },
-  { name: "one of Apache's 3.8.0 among two of ours", kinds: [OURS, NEWER_APACHE, OURS], absence: "wiped", meanwhile: "nothing", length: "brief" },
+  {
+    name: "one of Apache's 3.5.9 among two of ours, and an observer of Apache's",
+    kinds: [OURS, APACHE, OURS, APACHE],
+    absence: "wiped",
+    meanwhile: "nothing",
+    length: "long",
+  },
+  {
+    name: "one of ours among two of Apache's 3.5.9, and an observer of ours",
+    kinds: [APACHE, OURS, APACHE, OURS],
+    absence: "long",
+    meanwhile: "writes",
+    length: "usual",
+  },
+  {
+    name: "one of Apache's 3.8.0 among two of ours",
+    kinds: [OURS, NEWER_APACHE, OURS],
+    absence: "wiped",
+    meanwhile: "nothing",
+    length: "brief",
+  },
 ];
 /** Shows that nothing is asked for that Apache's don't do among themselves. */
-const CONTROL: Composition = { name: "Apache's 3.5.9 alone", kinds: [APACHE, APACHE, APACHE, APACHE], absence: "wiped", meanwhile: "nothing", length: "long" };
+const CONTROL: Composition = {
+  name: "Apache's 3.5.9 alone",
+  kinds: [APACHE, APACHE, APACHE, APACHE],
+  absence: "wiped",
+  meanwhile: "nothing",
+  length: "long",
+};
 
 async function isAble({ kinds }: Composition): Promise<boolean> {
   const classPaths = await Promise.all([...new Set(kinds)].map(classPathOf));
@@ -61,7 +85,8 @@ function comparable(line: string): string {
 }
 
 const compositions: Composition[] = [];
-for (const composition of [...COMPOSITIONS, ...(process.env["ODRADEK_TEST_CONTROL"] === "1" ? [CONTROL] : [])]) if (await isAble(composition)) compositions.push(composition);
+for (const composition of [...COMPOSITIONS, ...(process.env["ODRADEK_TEST_CONTROL"] === "1" ? [CONTROL] : [])])
+  if (await isAble(composition)) compositions.push(composition);
 
 describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) => {
   const brief = length === "brief";
@@ -82,7 +107,10 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
   const only = (member: EnsembleMember): string => ensemble.connect(member.id);
 
   /** A client for each running member, at that member alone. */
-  async function withAll<T>(use: (clients: readonly ZooKeeperClient[]) => Promise<T>, options: Parameters<typeof connectClient>[1] = {}): Promise<T> {
+  async function withAll<T>(
+    use: (clients: readonly ZooKeeperClient[]) => Promise<T>,
+    options: Parameters<typeof connectClient>[1] = {},
+  ): Promise<T> {
     const clients = await Promise.all(ensemble.members.map((member) => connectClient(only(member), options)));
     try {
       return await use(clients);
@@ -93,8 +121,13 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
 
   async function expectEqualTrees(): Promise<string[]> {
     await ensemble.start();
-    const trees = await Promise.all(ensemble.members.map(async (member) => (await syncedTree(only(member), KAZOO_USER)).map(comparable)));
-    for (const [index, tree] of trees.entries()) expect(tree, `the tree of ${ensemble.members[index]?.name}, beside ${ensemble.members[0]?.name}'s`).toEqual(trees[0]);
+    const trees = await Promise.all(
+      ensemble.members.map(async (member) => (await syncedTree(only(member), KAZOO_USER)).map(comparable)),
+    );
+    for (const [index, tree] of trees.entries())
+      expect(tree, `the tree of ${ensemble.members[index]?.name}, beside ${ensemble.members[0]?.name}'s`).toEqual(
+        trees[0],
+      );
     return trees[0] ?? [];
   }
 
@@ -111,7 +144,10 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
    * What clients were told is done is done, whatever befalls the members meanwhile: their creates are there at every
    * member, each once, and all trees are the same. Nor does any session end.
    */
-  async function expectNothingLost(disturb: (load: Load) => Promise<void>, addresses: readonly string[] = Array.from({ length: 3 }, () => ensemble.connect())): Promise<void> {
+  async function expectNothingLost(
+    disturb: (load: Load) => Promise<void>,
+    addresses: readonly string[] = Array.from({ length: 3 }, () => ensemble.connect()),
+  ): Promise<void> {
     const root = fresh();
     const clients = await Promise.all(addresses.map((address) => connectClient(address)));
     let expired = 0;
@@ -132,37 +168,60 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     await Promise.all(clients.map((client) => client.close()));
     expect(expired).toBe(0);
     const tree = await expectEqualTrees();
-    const made = tree.filter((line) => line.startsWith(`{"path":"${root}/`)).map((line) => (JSON.parse(line) as { path: string }).path);
+    const made = tree
+      .filter((line) => line.startsWith(`{"path":"${root}/`))
+      .map((line) => (JSON.parse(line) as { path: string }).path);
     expect(made).toEqual(load.acknowledged.toSorted());
   }
 
-  test.runIf(length === "long" && kinds.includes(OURS))("the four-letter words are answered as by Apache's in the same role, but for numbers and the counts of file descriptors", async () => {
-    const answers: Record<string, Record<string, Record<string, string[]>>> = {};
-    for (const leading of [3, 2]) {
-      await ensemble.ledBy(leading);
-      await withAll(async (clients) => {
-        for (const [index, client] of clients.entries()) {
-          const path = `/words-${leading}-${index}`;
-          await valueOf(client.create(path, null, { flags: CreateFlag.ephemeral }));
-          await valueOf(client.getData(path, () => undefined));
-        }
-        await ensemble.settled();
-        for (const member of ensemble.members) {
-          const said: Record<string, string[]> = {};
-          for (const word of ["ruok", "isro", "srvr", "stat", "cons", "conf", "dirs", "dump", "wchs", "wchc", "wchp", "mntr"]) said[word] = comparableAnswer(await fourLetterWord(member.port, word));
-          const mode = await member.mode();
-          answers[mode] = { ...answers[mode], [member.kind]: said };
-        }
-      });
-    }
-    for (const mode of ["leader", "follower"]) expect(answers[mode]?.[OURS], `a ${mode}`).toEqual(answers[mode]?.[APACHE]);
-  });
+  test.runIf(length === "long" && kinds.includes(OURS))(
+    "the four-letter words are answered as by Apache's in the same role, but for numbers and the counts of file descriptors",
+    async () => {
+      const answers: Record<string, Record<string, Record<string, string[]>>> = {};
+      for (const leading of [3, 2]) {
+        await ensemble.ledBy(leading);
+        await withAll(async (clients) => {
+          for (const [index, client] of clients.entries()) {
+            const path = `/words-${leading}-${index}`;
+            await valueOf(client.create(path, null, { flags: CreateFlag.ephemeral }));
+            await valueOf(client.getData(path, () => undefined));
+          }
+          await ensemble.settled();
+          for (const member of ensemble.members) {
+            const said: Record<string, string[]> = {};
+            for (const word of [
+              "ruok",
+              "isro",
+              "srvr",
+              "stat",
+              "cons",
+              "conf",
+              "dirs",
+              "dump",
+              "wchs",
+              "wchc",
+              "wchp",
+              "mntr",
+            ])
+              said[word] = comparableAnswer(await fourLetterWord(member.port, word));
+            const mode = await member.mode();
+            answers[mode] = { ...answers[mode], [member.kind]: said };
+          }
+        });
+      }
+      for (const mode of ["leader", "follower"])
+        expect(answers[mode]?.[OURS], `a ${mode}`).toEqual(answers[mode]?.[APACHE]);
+    },
+  );
 
-  test.runIf(hasKazoo && !brief)("kazoo, with its recipes, gets what it wants, each client at whichever member it finds", async () => {
-    await ensemble.start();
-    await runKazoo(ensemble.connect());
-    await expectEqualTrees();
-  });
+  test.runIf(hasKazoo && !brief)(
+    "kazoo, with its recipes, gets what it wants, each client at whichever member it finds",
+    async () => {
+      await ensemble.start();
+      await runKazoo(ensemble.connect());
+      await expectEqualTrees();
+    },
+  );
 
   // These two win over what is left when their predecessor ends, and are of both kinds.
   describe.each([2, 3])("while member %i leads", (leading) => {
@@ -189,7 +248,9 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
 
           const fired: string[] = [];
           for (const [index, client] of clients.entries()) {
-            expect(await client.exists(`${root}/0`, ({ type, path }) => fired.push(`${index} ${type} ${path}`))).toEqual({ ok: false, code: ErrorCode.noNode });
+            expect(
+              await client.exists(`${root}/0`, ({ type, path }) => fired.push(`${index} ${type} ${path}`)),
+            ).toEqual({ ok: false, code: ErrorCode.noNode });
             await valueOf(client.getChildren(root, ({ type, path }) => fired.push(`${index} ${type} ${path}`)));
           }
 
@@ -198,32 +259,70 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
             const bytes = Buffer.alloc(300_000 * (index + 1) - 400_000 * Math.floor(index / 3), index + 1);
             expect(await client.create(path, Buffer.from("first"))).toEqual({ ok: true, value: path });
             expect(await client.create(path, null)).toEqual({ ok: false, code: ErrorCode.nodeExists });
-            expect(await client.setData(path, bytes, 0)).toMatchObject({ ok: true, value: { version: 1, dataLength: bytes.length } });
+            expect(await client.setData(path, bytes, 0)).toMatchObject({
+              ok: true,
+              value: { version: 1, dataLength: bytes.length },
+            });
             expect(await client.setData(path, null, 0)).toEqual({ ok: false, code: ErrorCode.badVersion });
             expect((await valueOf(client.getData(path))).data?.equals(bytes)).toBe(true);
             // One after the other through all members: the numbers run on.
-            expect(await client.create(`${root}/order/n-`, null, { flags: CreateFlag.persistentSequential })).toEqual({ ok: true, value: `${root}/order/n-000000000${index}` });
-            expect(await client.create(`${path}/mine`, Buffer.from("m"), { acl: [{ perms: 31, id: { scheme: "auth", id: "" } }] })).toMatchObject({ ok: true });
-            expect(await client.setACL(`${path}/mine`, [{ perms: 1, id: { scheme: "world", id: "anyone" } }, { perms: 31, id: { scheme: "digest", id: digestOf(`user${index}:secret`) } }])).toMatchObject({ ok: true, value: { aversion: 1 } });
+            expect(await client.create(`${root}/order/n-`, null, { flags: CreateFlag.persistentSequential })).toEqual({
+              ok: true,
+              value: `${root}/order/n-000000000${index}`,
+            });
+            expect(
+              await client.create(`${path}/mine`, Buffer.from("m"), {
+                acl: [{ perms: 31, id: { scheme: "auth", id: "" } }],
+              }),
+            ).toMatchObject({ ok: true });
+            expect(
+              await client.setACL(`${path}/mine`, [
+                { perms: 1, id: { scheme: "world", id: "anyone" } },
+                { perms: 31, id: { scheme: "digest", id: digestOf(`user${index}:secret`) } },
+              ]),
+            ).toMatchObject({ ok: true, value: { aversion: 1 } });
             expect(await client.create(`${path}/gone`, null)).toMatchObject({ ok: true });
             expect(await client.delete(`${path}/gone`, 7)).toEqual({ ok: false, code: ErrorCode.badVersion });
             expect(await client.delete(`${path}/gone`)).toEqual({ ok: true, value: undefined });
-            const done = await valueOf(client.multi([createOp(`${path}/m`, Buffer.from("1")), createOp(`${path}/m/child`, null), setDataOp(`${path}/m`, Buffer.from("2"), 0), checkOp(`${path}/m`, 1), deleteOp(`${path}/m/child`)]));
+            const done = await valueOf(
+              client.multi([
+                createOp(`${path}/m`, Buffer.from("1")),
+                createOp(`${path}/m/child`, null),
+                setDataOp(`${path}/m`, Buffer.from("2"), 0),
+                checkOp(`${path}/m`, 1),
+                deleteOp(`${path}/m/child`),
+              ]),
+            );
             expect(firstFailure(done)).toBeUndefined();
-            const failed = await valueOf(client.multi([createOp(`${path}/none`, null), setDataOp(`${root}/missing`, null), deleteOp(`${path}/m`)]));
+            const failed = await valueOf(
+              client.multi([createOp(`${path}/none`, null), setDataOp(`${root}/missing`, null), deleteOp(`${path}/m`)]),
+            );
             expect(firstFailure(failed)).toEqual({ index: 1, code: ErrorCode.noNode });
-            expect(await client.create(`${root}${SESSIONS}/${index}`, Buffer.from("e"), { flags: CreateFlag.ephemeral })).toMatchObject({ ok: true });
+            expect(
+              await client.create(`${root}${SESSIONS}/${index}`, Buffer.from("e"), { flags: CreateFlag.ephemeral }),
+            ).toMatchObject({ ok: true });
           }
 
           const lists = await Promise.all(
             clients.map(async (client) => {
               await valueOf(client.sync(root));
-              return Promise.all(clients.map(async (_, index) => [await seen(client, `${root}/${index}`), await client.getACL(`${root}/${index}/mine`), await client.getData(`${root}/${index}/m`), await client.exists(`${root}${SESSIONS}/${index}`)]));
+              return Promise.all(
+                clients.map(async (_, index) => [
+                  await seen(client, `${root}/${index}`),
+                  await client.getACL(`${root}/${index}/mine`),
+                  await client.getData(`${root}/${index}/m`),
+                  await client.exists(`${root}${SESSIONS}/${index}`),
+                ]),
+              );
             }),
           );
           for (const list of lists) expect(list).toEqual(lists[0]);
-          expect(lists[0]?.map(([, , , ephemeral]) => ephemeral)).toMatchObject(clients.map(({ session }) => ({ ok: true, value: { ephemeralOwner: session?.id } })));
-          expect(fired.toSorted()).toEqual(clients.flatMap((_, index) => [`${index} 1 ${root}/0`, `${index} 4 ${root}`]));
+          expect(lists[0]?.map(([, , , ephemeral]) => ephemeral)).toMatchObject(
+            clients.map(({ session }) => ({ ok: true, value: { ephemeralOwner: session?.id } })),
+          );
+          expect(fired.toSorted()).toEqual(
+            clients.flatMap((_, index) => [`${index} 1 ${root}/0`, `${index} 4 ${root}`]),
+          );
           // Others may not write what belongs to a user of one connection.
           expect(await first.setData(`${root}/1/mine`, null)).toEqual({ ok: false, code: ErrorCode.noAuth });
         },
@@ -237,7 +336,8 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       const events: string[] = [];
       const watch = ({ type, path }: WatchEvent): number => events.push(`${type} ${path.slice(root.length)}`);
       await withClient(only(leader), async (other) => {
-        for (const name of ["", SESSIONS, "/data", "/children", "/deleted", "/untouched"]) await valueOf(other.create(`${root}${name}`, null));
+        for (const name of ["", SESSIONS, "/data", "/children", "/deleted", "/untouched"])
+          await valueOf(other.create(`${root}${name}`, null));
         await valueOf(moving.sync(root));
         await valueOf(moving.create(`${root}${SESSIONS}/e`, null, { flags: CreateFlag.ephemeral }));
         for (const name of ["/data", "/deleted", "/untouched"]) await valueOf(moving.getData(`${root}${name}`, watch));
@@ -261,7 +361,10 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
         await valueOf(other.create(`${root}/y`, null));
         await valueOf(moving.sync(root));
         expect(events.splice(0).toSorted()).toEqual(["3 /untouched", "4 "]);
-        expect(await other.exists(`${root}${SESSIONS}/e`)).toMatchObject({ ok: true, value: { ephemeralOwner: before } });
+        expect(await other.exists(`${root}${SESSIONS}/e`)).toMatchObject({
+          ok: true,
+          value: { ephemeralOwner: before },
+        });
 
         await ensemble.start();
         expect(ensemble.synchronization(learner, leader)).toBe("DIFF");
@@ -271,40 +374,63 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       await expectEqualTrees();
     });
 
-    test.skipIf(brief)("sessions that are left expire at every member, those that only ping live on at every member", async () => {
-      const root = fresh();
-      await withAll(async (watchers) => {
-        for (const path of [root, `${root}${SESSIONS}`]) await valueOf((watchers[0] as ZooKeeperClient).create(path, null));
-        const begin = async (name: string, sessionTimeoutMs: number): Promise<ZooKeeperClient[]> =>
-          Promise.all(
-            ensemble.members.map(async (member) => {
-              const client = await connectClient(only(member), { sessionTimeoutMs });
-              await valueOf(client.sync(root));
-              await valueOf(client.create(`${root}${SESSIONS}/${name}-${member.id}`, null, { flags: CreateFlag.ephemeral }));
-              return client;
-            }),
+    test.skipIf(brief)(
+      "sessions that are left expire at every member, those that only ping live on at every member",
+      async () => {
+        const root = fresh();
+        await withAll(async (watchers) => {
+          for (const path of [root, `${root}${SESSIONS}`])
+            await valueOf((watchers[0] as ZooKeeperClient).create(path, null));
+          const begin = async (name: string, sessionTimeoutMs: number): Promise<ZooKeeperClient[]> =>
+            Promise.all(
+              ensemble.members.map(async (member) => {
+                const client = await connectClient(only(member), { sessionTimeoutMs });
+                await valueOf(client.sync(root));
+                await valueOf(
+                  client.create(`${root}${SESSIONS}/${name}-${member.id}`, null, { flags: CreateFlag.ephemeral }),
+                );
+                return client;
+              }),
+            );
+          const idle = await begin("idle", IDLE_SESSION_MS);
+          const sessions = idle.map((client) => client.session?.id);
+          const left = await begin("left", 1000);
+          const events: string[] = [];
+          for (const [index, watcher] of watchers.entries()) {
+            await valueOf(watcher.sync(root));
+            for (const { id } of ensemble.members)
+              await valueOf(
+                watcher.exists(`${root}${SESSIONS}/left-${id}`, ({ type, path }) =>
+                  events.push(`${index} ${type} ${path}`),
+                ),
+              );
+          }
+          const since = performance.now();
+          for (const client of left) await client.abandon();
+          await ensemble.eventually(
+            "everybody hears of every end",
+            () => events.length === ensemble.members.length ** 2,
           );
-        const idle = await begin("idle", IDLE_SESSION_MS);
-        const sessions = idle.map((client) => client.session?.id);
-        const left = await begin("left", 1000);
-        const events: string[] = [];
-        for (const [index, watcher] of watchers.entries()) {
-          await valueOf(watcher.sync(root));
-          for (const { id } of ensemble.members) await valueOf(watcher.exists(`${root}${SESSIONS}/left-${id}`, ({ type, path }) => events.push(`${index} ${type} ${path}`)));
-        }
-        const since = performance.now();
-        for (const client of left) await client.abandon();
-        await ensemble.eventually("everybody hears of every end", () => events.length === ensemble.members.length ** 2);
-        await ensemble.eventually("the idle ones have been idle for longer than a session may", () => performance.now() - since > 1.5 * IDLE_SESSION_MS);
-        expect(events.toSorted()).toEqual(watchers.flatMap((_, index) => ensemble.members.map(({ id }) => `${index} 2 ${root}${SESSIONS}/left-${id}`)));
-        expect(idle.map((client) => client.session?.id)).toEqual(sessions);
-        for (const watcher of watchers) {
-          await valueOf(watcher.sync(root));
-          expect((await valueOf(watcher.getChildren(`${root}${SESSIONS}`))).children.toSorted()).toEqual(ensemble.members.map(({ id }) => `idle-${id}`));
-        }
-        await Promise.all(idle.map((client) => client.close()));
-      });
-    });
+          await ensemble.eventually(
+            "the idle ones have been idle for longer than a session may",
+            () => performance.now() - since > 1.5 * IDLE_SESSION_MS,
+          );
+          expect(events.toSorted()).toEqual(
+            watchers.flatMap((_, index) =>
+              ensemble.members.map(({ id }) => `${index} 2 ${root}${SESSIONS}/left-${id}`),
+            ),
+          );
+          expect(idle.map((client) => client.session?.id)).toEqual(sessions);
+          for (const watcher of watchers) {
+            await valueOf(watcher.sync(root));
+            expect((await valueOf(watcher.getChildren(`${root}${SESSIONS}`))).children.toSorted()).toEqual(
+              ensemble.members.map(({ id }) => `idle-${id}`),
+            );
+          }
+          await Promise.all(idle.map((client) => client.close()));
+        });
+      },
+    );
 
     test.runIf(absence === "wiped" && !brief)("a learner that has lost its disk gets a snapshot", async () => {
       await learner.kill();
@@ -327,21 +453,25 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
       await expectEqualTrees();
     });
 
-    test.skipIf(brief)("a learner that has missed many small transactions gets them from its leader's log", async () => {
-      const path = fresh();
-      await withClient(only(leader), async (client) => {
-        const write = (count: number): Promise<unknown> => Promise.all(Array.from({ length: count }, (_, n) => valueOf(client.setData(path, Buffer.from(String(n))))));
-        await valueOf(client.create(path, null));
-        for (let n = 0; n < 3; n++) await valueOf(client.create(`${path}/large-${n}`, Buffer.alloc(900_000)));
-        await write(250);
-        await learner.kill();
-        await write(600);
-        await ensemble.start();
-        expect(ensemble.synchronization(learner, leader)).toBe("DIFF");
-        await expectEqualTrees();
-        for (let n = 0; n < 3; n++) await valueOf(client.delete(`${path}/large-${n}`));
-      });
-    });
+    test.skipIf(brief)(
+      "a learner that has missed many small transactions gets them from its leader's log",
+      async () => {
+        const path = fresh();
+        await withClient(only(leader), async (client) => {
+          const write = (count: number): Promise<unknown> =>
+            Promise.all(Array.from({ length: count }, (_, n) => valueOf(client.setData(path, Buffer.from(String(n))))));
+          await valueOf(client.create(path, null));
+          for (let n = 0; n < 3; n++) await valueOf(client.create(`${path}/large-${n}`, Buffer.alloc(900_000)));
+          await write(250);
+          await learner.kill();
+          await write(600);
+          await ensemble.start();
+          expect(ensemble.synchronization(learner, leader)).toBe("DIFF");
+          await expectEqualTrees();
+          for (let n = 0; n < 3; n++) await valueOf(client.delete(`${path}/large-${n}`));
+        });
+      },
+    );
 
     test("when the leader is killed under load the others go on, and nothing that was acknowledged is lost", async () => {
       await expectNothingLost(async (load) => {
@@ -354,60 +484,76 @@ describe.each(compositions)("$name:", ({ kinds, absence, meanwhile, length }) =>
     });
   });
 
-  test.skipIf(brief).each([2, 3])("when member %i freezes as the leader, under load, the others go on, and it follows them as soon as it moves again", async (leading) => {
-    await ensemble.ledBy(leading);
-    const leader = ensemble.member(leading);
-    const others = ensemble.connect(...ensemble.members.filter((member) => member !== leader).map(({ id }) => id));
-    await expectNothingLost(async (load) => {
-      leader.pause();
-      await load.more(50);
-      leader.resume();
-      await ensemble.serving();
-    }, [others, others, ensemble.connect()]);
-    expect(await leader.mode()).toBe("follower");
-  });
-
-  test.skipIf(brief).each([2, 3])(`what member %i alone has logged as the leader when it dies is undone when it comes back after ${meanwhile}`, async (leading) => {
-    await ensemble.ledBy(leading);
-    const leader = ensemble.member(leading);
-    const root = fresh();
-    const marker = `${root}/never-committed`;
-    const client = await connectClient(only(leader));
-    await valueOf(client.create(root, null));
-    await ensemble.settled();
-    const others = ensemble.members.filter((member) => member !== leader);
-    for (const member of others) member.pause();
-    const unanswered = Array.from({ length: 5 }, (_, n) => client.create(`${marker}-${n}`, Buffer.from("x")));
-    await ensemble.eventually("the leader has logged them", () => leader.logs(`${marker}-4`));
-    await leader.kill();
-    // While they are stopped, so that they never read what waits in their sockets.
-    for (const member of others) await member.kill();
-    await client.abandon();
-    expect(await Promise.all(unanswered)).toEqual(unanswered.map(() => ({ ok: false, code: ErrorCode.connectionLoss })));
-
-    await ensemble.start(...others.map(({ id }) => id));
-    const successor = await ensemble.leader();
-    if (meanwhile === "writes") await withClient(only(successor), async (other) => valueOf(other.create(`${root}/since`, null)));
-    await ensemble.start();
-    expect(ensemble.synchronization(leader, successor)).toBe(meanwhile === "writes" ? "SNAP" : "TRUNC");
-    const tree = await expectEqualTrees();
-    expect(tree.filter((line) => line.includes(marker))).toEqual([]);
-    expect(leader.logs(marker)).toBe(meanwhile === "writes");
-  });
-
-  test.runIf(length === "long")("every member in its turn changes hands on its own directory under load, there and back, and nothing is lost", { timeout: 120_000 }, async () => {
-    await ensemble.start();
-    await expectNothingLost(async (load) => {
-      for (const turn of [1, 2]) {
-        for (const [index, member] of ensemble.members.entries()) {
-          await member.stop();
-          const first = kinds[index] ?? OURS;
-          const other = first === OURS ? APACHE : OURS;
-          member.become(turn === 1 ? other : first);
-          await ensemble.start();
+  test.skipIf(brief).each([2, 3])(
+    "when member %i freezes as the leader, under load, the others go on, and it follows them as soon as it moves again",
+    async (leading) => {
+      await ensemble.ledBy(leading);
+      const leader = ensemble.member(leading);
+      const others = ensemble.connect(...ensemble.members.filter((member) => member !== leader).map(({ id }) => id));
+      await expectNothingLost(
+        async (load) => {
+          leader.pause();
           await load.more(50);
+          leader.resume();
+          await ensemble.serving();
+        },
+        [others, others, ensemble.connect()],
+      );
+      expect(await leader.mode()).toBe("follower");
+    },
+  );
+
+  test.skipIf(brief).each([2, 3])(
+    `what member %i alone has logged as the leader when it dies is undone when it comes back after ${meanwhile}`,
+    async (leading) => {
+      await ensemble.ledBy(leading);
+      const leader = ensemble.member(leading);
+      const root = fresh();
+      const marker = `${root}/never-committed`;
+      const client = await connectClient(only(leader));
+      await valueOf(client.create(root, null));
+      await ensemble.settled();
+      const others = ensemble.members.filter((member) => member !== leader);
+      for (const member of others) member.pause();
+      const unanswered = Array.from({ length: 5 }, (_, n) => client.create(`${marker}-${n}`, Buffer.from("x")));
+      await ensemble.eventually("the leader has logged them", () => leader.logs(`${marker}-4`));
+      await leader.kill();
+      // While they are stopped, so that they never read what waits in their sockets.
+      for (const member of others) await member.kill();
+      await client.abandon();
+      expect(await Promise.all(unanswered)).toEqual(
+        unanswered.map(() => ({ ok: false, code: ErrorCode.connectionLoss })),
+      );
+
+      await ensemble.start(...others.map(({ id }) => id));
+      const successor = await ensemble.leader();
+      if (meanwhile === "writes")
+        await withClient(only(successor), async (other) => valueOf(other.create(`${root}/since`, null)));
+      await ensemble.start();
+      expect(ensemble.synchronization(leader, successor)).toBe(meanwhile === "writes" ? "SNAP" : "TRUNC");
+      const tree = await expectEqualTrees();
+      expect(tree.filter((line) => line.includes(marker))).toEqual([]);
+      expect(leader.logs(marker)).toBe(meanwhile === "writes");
+    },
+  );
+
+  test.runIf(length === "long")(
+    "every member in its turn changes hands on its own directory under load, there and back, and nothing is lost",
+    { timeout: 120_000 },
+    async () => {
+      await ensemble.start();
+      await expectNothingLost(async (load) => {
+        for (const turn of [1, 2]) {
+          for (const [index, member] of ensemble.members.entries()) {
+            await member.stop();
+            const first = kinds[index] ?? OURS;
+            const other = first === OURS ? APACHE : OURS;
+            member.become(turn === 1 ? other : first);
+            await ensemble.start();
+            await load.more(50);
+          }
         }
-      }
-    });
-  });
+      });
+    },
+  );
 });

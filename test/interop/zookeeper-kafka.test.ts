@@ -31,7 +31,11 @@ async function member(): Promise<ZooKeeper> {
 async function ensemble(): Promise<ZooKeeper> {
   const members = await ZooKeeperEnsemble.plan(["odradek", "odradek", "odradek"]);
   await members.start();
-  return { connect: members.connect(), interrupt: async () => (await members.leader()).kill(), stop: () => members.close() };
+  return {
+    connect: members.connect(),
+    interrupt: async () => (await members.leader()).kill(),
+    stop: () => members.close(),
+  };
 }
 
 test.runIf(classPath !== "").each([
@@ -43,11 +47,19 @@ test.runIf(classPath !== "").each([
   const port = await freePort();
   const properties = join(directory.path, "server.properties");
   mkdirSync(join(directory.path, "logs"));
-  writeFileSync(properties, `broker.id=1\nlisteners=PLAINTEXT://127.0.0.1:${port}\nlog.dirs=${directory.path}/logs\nzookeeper.connect=${zookeeper.connect}/kafka\n`);
+  writeFileSync(
+    properties,
+    `broker.id=1\nlisteners=PLAINTEXT://127.0.0.1:${port}\nlog.dirs=${directory.path}/logs\nzookeeper.connect=${zookeeper.connect}/kafka\n`,
+  );
   const broker = new ServerProcess("java", [...jvm(classPath, "kafka.Kafka", ["-Xmx512m"]), properties]);
   const client = await connectClient(`${zookeeper.connect}/kafka`);
   const topics = async (...args: readonly string[]): Promise<string> => {
-    const { stdout, stderr } = await run("java", [...jvm(classPath, "kafka.admin.TopicCommand"), "--bootstrap-server", `127.0.0.1:${port}`, ...args]);
+    const { stdout, stderr } = await run("java", [
+      ...jvm(classPath, "kafka.admin.TopicCommand"),
+      "--bootstrap-server",
+      `127.0.0.1:${port}`,
+      ...args,
+    ]);
     return stdout + stderr;
   };
   const exists = async (path: string): Promise<boolean> => {

@@ -24,7 +24,10 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
   let sent = 0;
 
   beforeAll(async () => {
-    cluster = await startCluster({ kind: KIND, classPath: KIND === "apache" ? ((await apacheKafkaClassPath("2.7.1")) ?? "") : "" });
+    cluster = await startCluster({
+      kind: KIND,
+      classPath: KIND === "apache" ? ((await apacheKafkaClassPath("2.7.1")) ?? "") : "",
+    });
     await cluster.createTopic(TOPIC, PARTITIONS);
     await cluster.inSync(TOPIC);
   }, 120_000);
@@ -33,11 +36,20 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
 
   /** It is told of one broker alone: version 0 has no coordinator, so any broker serves it. */
   function client(brokerId: number): ClientUnderTest {
-    return scriptedClient({ name: "kafka-python to 0.8.1", command: [PYTHON, KAFKA_PYTHON], codecs: ["none"], bootstrap: cluster.broker(brokerId).bootstrap, options: { apiVersion: [0, 8, 1] } });
+    return scriptedClient({
+      name: "kafka-python to 0.8.1",
+      command: [PYTHON, KAFKA_PYTHON],
+      codecs: ["none"],
+      bootstrap: cluster.broker(brokerId).bootstrap,
+      options: { apiVersion: [0, 8, 1] },
+    });
   }
 
   async function produce(count: number): Promise<void> {
-    const messages = Array.from({ length: count }, (_, index) => ({ key: `key-${sent + index}`, value: `value-${sent + index}` }));
+    const messages = Array.from({ length: count }, (_, index) => ({
+      key: `key-${sent + index}`,
+      value: `value-${sent + index}`,
+    }));
     await client(1).produce(TOPIC, messages, "none");
     sent += count;
   }
@@ -49,7 +61,9 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
       await eventually(`${count} records are seen`, () => consumer.records.length >= count);
     } catch (error) {
       await consumer.kill();
-      throw new Error(`${String(error)}: ${consumer.records.length}\n${consumer.process.output.slice(-2000)}`, { cause: error });
+      throw new Error(`${String(error)}: ${consumer.records.length}\n${consumer.process.output.slice(-2000)}`, {
+        cause: error,
+      });
     }
     await consumer.stop();
     return consumer.records;
@@ -61,21 +75,26 @@ describe.runIf(hasKafkaPython && hasKazoo)("a consumer of 0.8.1", () => {
   test("reads a topic and commits in ZooKeeper, where the offsets are decimal numbers", async () => {
     await produce(60);
     expect(await consume(1, 60)).toHaveLength(60);
-    for (const [partition, end] of await ends()) expect(await kazooGet(cluster.zookeeper, znode(partition))).toBe(String(end));
+    for (const [partition, end] of await ends())
+      expect(await kazooGet(cluster.zookeeper, znode(partition))).toBe(String(end));
   });
 
   test("goes on behind them at another broker, which knows them too", async () => {
     expect(await client(2).committed?.(GROUP, TOPIC)).toEqual(await ends());
     await produce(30);
     const seen = await consume(3, 30);
-    expect(seen.map(({ value }) => value).toSorted()).toEqual(Array.from({ length: 30 }, (_, index) => `value-${60 + index}`));
+    expect(seen.map(({ value }) => value).toSorted()).toEqual(
+      Array.from({ length: 30 }, (_, index) => `value-${60 + index}`),
+    );
   });
 
   test("goes on from where a znode is set to", async () => {
     const end = (await ends()).get(0) ?? 0;
     await kazooSet(cluster.zookeeper, znode(0), "5");
     const seen = await consume(2, end - 5);
-    expect(seen.map(({ partition, offset }) => `${partition} ${offset}`)).toEqual(Array.from({ length: end - 5 }, (_, index) => `0 ${5 + index}`));
+    expect(seen.map(({ partition, offset }) => `${partition} ${offset}`)).toEqual(
+      Array.from({ length: end - 5 }, (_, index) => `0 ${5 + index}`),
+    );
     expect(await kazooGet(cluster.zookeeper, znode(0))).toBe(String(end));
   });
 

@@ -28,7 +28,8 @@ const CALM_MS = 2000;
 
 const lacking = await ServerNetwork.lacks();
 if (lacking !== undefined) console.warn(`SKIPPED the nemesis of real processes: ${lacking}`);
-if (!hasFaultClients) console.warn("The nemesis goes without other people's clients: it lacks kcat and confluent-kafka");
+if (!hasFaultClients)
+  console.warn("The nemesis goes without other people's clients: it lacks kcat and confluent-kafka");
 
 describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=${SEED}`, () => {
   const draws = new Prng(SEED);
@@ -64,36 +65,54 @@ describe.runIf(lacking === undefined)(`three servers under faults, NEMESIS_SEED=
     expect(failures).toEqual([]);
   }
 
-  test(`${ROUNDS} rounds of faults: after each the cluster comes together, and everybody's work goes on`, { timeout: ROUNDS * 180_000 }, async () => {
-    const trouble = new Trouble(cluster, { controller: () => records.controller, leader: () => records.leader });
-    const faults = draws.fork("faults");
-    for (let round = 0; round < ROUNDS; round++) {
-      await records.look();
-      await sleep(CALM_MS);
-      await trouble.run(drawFaults(faults, { count: FAULTS_A_ROUND, withinMs: ROUND_MS }));
-      await together();
-    }
-    console.log(`seed ${SEED}: ${[...trouble.happened].map(([kind, count]) => `${kind} ${count}`).join(", ")}; ${records.acknowledged} records acknowledged, ${records.read} read, ${znodes.answers} answers of the ensemble`);
-  });
+  test(
+    `${ROUNDS} rounds of faults: after each the cluster comes together, and everybody's work goes on`,
+    { timeout: ROUNDS * 180_000 },
+    async () => {
+      const trouble = new Trouble(cluster, { controller: () => records.controller, leader: () => records.leader });
+      const faults = draws.fork("faults");
+      for (let round = 0; round < ROUNDS; round++) {
+        await records.look();
+        await sleep(CALM_MS);
+        await trouble.run(drawFaults(faults, { count: FAULTS_A_ROUND, withinMs: ROUND_MS }));
+        await together();
+      }
+      console.log(
+        `seed ${SEED}: ${[...trouble.happened].map(([kind, count]) => `${kind} ${count}`).join(", ")}; ${records.acknowledged} records acknowledged, ${records.read} read, ${znodes.answers} answers of the ensemble`,
+      );
+    },
+  );
 
-  test("nothing that was acknowledged to other people's clients is lost, nothing is doubled for the idempotent producer, and the group has seen all", { timeout: 240_000 }, async ({ skip }) => {
-    if (others === undefined) return skip();
-    await others.expectKept();
-    await others.leave();
-  });
+  test(
+    "nothing that was acknowledged to other people's clients is lost, nothing is doubled for the idempotent producer, and the group has seen all",
+    { timeout: 240_000 },
+    async ({ skip }) => {
+      if (others === undefined) return skip();
+      await others.expectKept();
+      await others.leave();
+    },
+  );
 
-  test("replicas are equal; what was acknowledged is there, once and in order; what was read stays", { timeout: 240_000 }, async () => {
-    await records.rest();
-    await znodes.rest();
-    for (const server of cluster.servers) await cluster.stop(server, "broker");
-    records.check();
-  });
+  test(
+    "replicas are equal; what was acknowledged is there, once and in order; what was read stays",
+    { timeout: 240_000 },
+    async () => {
+      await records.rest();
+      await znodes.rest();
+      for (const server of cluster.servers) await cluster.stop(server, "broker");
+      records.check();
+    },
+  );
 
-  test("members have one history, and every answer, event and session of every client follows from it", { timeout: 240_000 }, async () => {
-    await Promise.all(cluster.servers.map((server) => cluster.stop(server, "member")));
-    const { transactions, watchEvents } = znodes.check();
-    expect(transactions).toBeGreaterThan(500);
-    expect(watchEvents).toBeGreaterThan(50);
-    expect(failures).toEqual([]);
-  });
+  test(
+    "members have one history, and every answer, event and session of every client follows from it",
+    { timeout: 240_000 },
+    async () => {
+      await Promise.all(cluster.servers.map((server) => cluster.stop(server, "member")));
+      const { transactions, watchEvents } = znodes.check();
+      expect(transactions).toBeGreaterThan(500);
+      expect(watchEvents).toBeGreaterThan(50);
+      expect(failures).toEqual([]);
+    },
+  );
 });

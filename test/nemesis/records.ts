@@ -40,7 +40,12 @@ export class RecordsWork {
 
   async begin(): Promise<void> {
     for (const [name, partitions] of Object.entries(PARTITIONS)) {
-      await makeTopic(this.#judge, { name, partitions, replicas: REPLICAS, settings: { "min.insync.replicas": name === SAFE ? "2" : "1", "segment.bytes": "200000" } });
+      await makeTopic(this.#judge, {
+        name,
+        partitions,
+        replicas: REPLICAS,
+        settings: { "min.insync.replicas": name === SAFE ? "2" : "1", "segment.bytes": "200000" },
+      });
       for (let partition = 0; partition < partitions; partition++) this.#beginOn(name, partition);
     }
   }
@@ -50,7 +55,14 @@ export class RecordsWork {
     const options: ProducerOptions = { ...PACE, name: `${name}/writer`, topic, partition };
     const client = this.#client(options.name);
     const producer = topic === SAFE ? new IdempotentProducer(client, options) : new PlainProducer(client, options);
-    const reader = new PartitionReader(this.#client(`${name}/reader`), { topic, partition, retained: false, mayGo: false, maxWaitMs: 200, maxBytes: 100_000 });
+    const reader = new PartitionReader(this.#client(`${name}/reader`), {
+      topic,
+      partition,
+      retained: false,
+      mayGo: false,
+      maxWaitMs: 200,
+      maxBytes: 100_000,
+    });
     this.#producers.push(producer);
     this.#readers.push(reader);
     producer.start();
@@ -58,7 +70,13 @@ export class RecordsWork {
   }
 
   #client(name: string): ClusterClient {
-    return new ClusterClient({ host: this.#host, name, brokers: this.#cluster.network.addresses, draws: this.#draws.fork(name), timeoutMs: TIMEOUT_MS });
+    return new ClusterClient({
+      host: this.#host,
+      name,
+      brokers: this.#cluster.network.addresses,
+      draws: this.#draws.fork(name),
+      timeoutMs: TIMEOUT_MS,
+    });
   }
 
   get acknowledged(): number {
@@ -91,23 +109,38 @@ export class RecordsWork {
       const answers = await Promise.all(this.#cluster.servers.map((id) => orUndefined(this.#judge.describe(id, null))));
       const controllers = new Set(answers.map((answer) => answer?.controllerId));
       complaint = answers
-        .map((answer, index) => (answer === undefined ? `broker ${index + 1} does not answer` : complaintOf(answer, index + 1, REPLICAS, true)))
+        .map((answer, index) =>
+          answer === undefined ? `broker ${index + 1} does not answer` : complaintOf(answer, index + 1, REPLICAS, true),
+        )
         .find((one) => one !== undefined);
-      if (complaint === undefined && controllers.size > 1) complaint = `the controller is ${[...controllers].join(" or ")}`;
+      if (complaint === undefined && controllers.size > 1)
+        complaint = `the controller is ${[...controllers].join(" or ")}`;
       return complaint === undefined;
     };
     await eventually("the cluster comes together", agreed, TOGETHER_MS_MAX).catch((error: unknown) => {
       throw new Error(`${String(error)}: ${complaint}`);
     });
     const before = this.#producers.map(({ acknowledged }) => acknowledged.size);
-    await eventually("every producer goes on", () => this.#producers.every(({ acknowledged }, index) => acknowledged.size >= (before[index] ?? 0) + 10));
+    await eventually("every producer goes on", () =>
+      this.#producers.every(({ acknowledged }, index) => acknowledged.size >= (before[index] ?? 0) + 10),
+    );
   }
 
   /** Everything is acknowledged and read. */
   async rest(): Promise<void> {
     await Promise.all(this.#producers.map((producer) => producer.rest()));
-    const wanted = (reader: PartitionReader): number => Math.max(0, ...this.#producers.filter(({ options }) => options.topic === reader.options.topic && options.partition === reader.options.partition).flatMap(({ acknowledged }) => [...acknowledged.values()])) + 1;
-    await eventually("all that was acknowledged is read", () => this.#readers.every((reader) => reader.position >= wanted(reader)));
+    const wanted = (reader: PartitionReader): number =>
+      Math.max(
+        0,
+        ...this.#producers
+          .filter(
+            ({ options }) => options.topic === reader.options.topic && options.partition === reader.options.partition,
+          )
+          .flatMap(({ acknowledged }) => [...acknowledged.values()]),
+      ) + 1;
+    await eventually("all that was acknowledged is read", () =>
+      this.#readers.every((reader) => reader.position >= wanted(reader)),
+    );
     await this.#together();
     await Promise.all(this.#readers.map((reader) => reader.rest()));
     await this.#judge.close();
@@ -134,9 +167,24 @@ export class RecordsWork {
       const replicas = stored.map((logs) => must(logs.get(name), name));
       checkEqual(replicas.map((log) => [log, 0]));
       const [log] = replicas;
-      const final: FinalLog = { topic, partition, name, startOffset: 0, endOffset: endOf(must(log, name)), records: recordsOf(must(log, name)), epochEnds: epochEndsOf(must(log, name)) };
+      const final: FinalLog = {
+        topic,
+        partition,
+        name,
+        startOffset: 0,
+        endOffset: endOf(must(log, name)),
+        records: recordsOf(must(log, name)),
+        epochEnds: epochEndsOf(must(log, name)),
+      };
       checkWritten(final, [producer], { unclean: false, retained: false });
-      checkRead(final, must(this.#readers.find(({ options }) => options.topic === topic && options.partition === partition), `reader of ${name}`), { mayGo: false });
+      checkRead(
+        final,
+        must(
+          this.#readers.find(({ options }) => options.topic === topic && options.partition === partition),
+          `reader of ${name}`,
+        ),
+        { mayGo: false },
+      );
     }
   }
 }

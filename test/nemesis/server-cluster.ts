@@ -10,16 +10,30 @@ import { ServerNetwork } from "./server-network.ts";
 export const HALVES = ["member", "broker"] as const;
 export type Half = (typeof HALVES)[number];
 
-const SCRIPTS: Readonly<Record<Half, string>> = { member: "zookeeper-server-start.sh", broker: "kafka-server-start.sh" };
+const SCRIPTS: Readonly<Record<Half, string>> = {
+  member: "zookeeper-server-start.sh",
+  broker: "kafka-server-start.sh",
+};
 /** Below a server's directory. */
-const FILES: Readonly<Record<Half, string>> = { member: "config/zookeeper.properties", broker: "config/server.properties" };
+const FILES: Readonly<Record<Half, string>> = {
+  member: "config/zookeeper.properties",
+  broker: "config/server.properties",
+};
 const MEMBER_DATA = "/zookeeper";
 
 /** Where a member's log and its snapshots lie, below its server's directory. */
 export const MEMBER_FILES = `${MEMBER_DATA}/version-2`;
 
 /** A learner gets all it lacks as transactions, never as a snapshot: every member's log tells its whole history. */
-const MEMBER_SETTINGS = { snapshotSizeFactor: 0, tickTime: 500, initLimit: 20, syncLimit: 6, maxClientCnxns: 0, "autopurge.purgeInterval": 0, "4lw.commands.whitelist": "*" };
+const MEMBER_SETTINGS = {
+  snapshotSizeFactor: 0,
+  tickTime: 500,
+  initLimit: 20,
+  syncLimit: 6,
+  maxClientCnxns: 0,
+  "autopurge.purgeInterval": 0,
+  "4lw.commands.whitelist": "*",
+};
 /** Times are short so that a round of faults goes through every transition. */
 const BROKER_SETTINGS = {
   "zookeeper.session.timeout.ms": 4000,
@@ -79,9 +93,16 @@ export class ServerCluster {
 
   start(server: number, half: Half): void {
     if (this.isRunning(server, half)) return;
-    const [command, ...args] = [...this.network.on(server), join(packageRoot, "bin", SCRIPTS[half]), join(this.#root(server), FILES[half])];
+    const [command, ...args] = [
+      ...this.network.on(server),
+      join(packageRoot, "bin", SCRIPTS[half]),
+      join(this.#root(server), FILES[half]),
+    ];
     const said = createWriteStream(join(this.#root(server), `${half}.out`), { flags: "a" });
-    this.#processes.set(`${server} ${half}`, new ServerProcess(command, args, { onLine: (line) => said.write(`${line}\n`) }));
+    this.#processes.set(
+      `${server} ${half}`,
+      new ServerProcess(command, args, { onLine: (line) => said.write(`${line}\n`) }),
+    );
   }
 
   /** SIGKILL, to one that is paused too. */
@@ -120,7 +141,9 @@ export class ServerCluster {
 
   /** The last lines of every process, for a failure's message. */
   lastWords(lines: number): string {
-    return [...this.#processes].map(([name, { output }]) => `--- ${name}\n${output.split("\n").slice(-lines).join("\n")}`).join("\n");
+    return [...this.#processes]
+      .map(([name, { output }]) => `--- ${name}\n${output.split("\n").slice(-lines).join("\n")}`)
+      .join("\n");
   }
 
   /** `keeps`: everything but the files goes. */
@@ -138,12 +161,27 @@ export class ServerCluster {
   #layOut(server: number): void {
     const { addresses } = this.network;
     const root = this.#root(server);
-    for (const directory of ["config", MEMBER_DATA, LOG_DIRECTORY]) mkdirSync(join(root, directory), { recursive: true });
+    for (const directory of ["config", MEMBER_DATA, LOG_DIRECTORY])
+      mkdirSync(join(root, directory), { recursive: true });
     writeFileSync(join(root, MEMBER_DATA, "myid"), `${server}\n`);
-    const ensemble = Object.fromEntries(addresses.map((address, index) => [`server.${index + 1}`, `${address}:2888:3888`]));
-    writeFileSync(join(root, FILES.member), properties({ dataDir: join(root, MEMBER_DATA), clientPort: CLIENT_PORT, ...MEMBER_SETTINGS, ...ensemble }));
+    const ensemble = Object.fromEntries(
+      addresses.map((address, index) => [`server.${index + 1}`, `${address}:2888:3888`]),
+    );
+    writeFileSync(
+      join(root, FILES.member),
+      properties({ dataDir: join(root, MEMBER_DATA), clientPort: CLIENT_PORT, ...MEMBER_SETTINGS, ...ensemble }),
+    );
     const listener = `PLAINTEXT://${addresses[server - 1]}:${BROKER_PORT}`;
-    writeFileSync(join(root, FILES.broker), properties({ "broker.id": server, "listeners": listener, "log.dirs": join(root, LOG_DIRECTORY), "zookeeper.connect": this.zookeeperConnect, ...BROKER_SETTINGS }));
+    writeFileSync(
+      join(root, FILES.broker),
+      properties({
+        "broker.id": server,
+        listeners: listener,
+        "log.dirs": join(root, LOG_DIRECTORY),
+        "zookeeper.connect": this.zookeeperConnect,
+        ...BROKER_SETTINGS,
+      }),
+    );
   }
 }
 

@@ -26,7 +26,10 @@ export class ServerNetwork {
     if (process.platform !== "linux") return "network namespaces are Linux's";
     if (process.getuid?.() !== 0) return "it wants to be root, for network namespaces";
     const name = `odr-try-${process.pid}`;
-    const made = await run("ip", ["netns", "add", name]).catch((error: unknown) => ({ code: 1, stderr: String(error) }));
+    const made = await run("ip", ["netns", "add", name]).catch((error: unknown) => ({
+      code: 1,
+      stderr: String(error),
+    }));
     if (made.code !== 0) return `ip netns add (Debian: iproute2) says: ${made.stderr.trim()}`;
     await ip("netns", "del", name);
     return undefined;
@@ -45,7 +48,11 @@ export class ServerNetwork {
 
   /** Nothing goes to this server or comes from it, until `heal`. Nobody is told. */
   async cutOff(server: number): Promise<void> {
-    await this.#once(`cut ${server}`, ["link", "set", this.#link(server), "down"], ["link", "set", this.#link(server), "up"]);
+    await this.#once(
+      `cut ${server}`,
+      ["link", "set", this.#link(server), "down"],
+      ["link", "set", this.#link(server), "up"],
+    );
   }
 
   /** What `from` sends to `to` is lost; with both ways parted nothing passes between them. */

@@ -29,11 +29,21 @@ export interface Fault {
   readonly halves: readonly Half[];
 }
 
-export function drawFaults(draws: Prng, { count, withinMs }: { readonly count: number; readonly withinMs: number }): Fault[] {
+export function drawFaults(
+  draws: Prng,
+  { count, withinMs }: { readonly count: number; readonly withinMs: number },
+): Fault[] {
   return Array.from({ length: count }, (): Fault => {
     const kind = draws.pick(FAULT_KINDS);
     const [least, most] = LENGTHS[kind];
-    return { kind, atMs: draws.below(withinMs), forMs: draws.between(least, most), who: draws.pick(WHO), dice: draws.below(1000), halves: draws.pick(WHAT) };
+    return {
+      kind,
+      atMs: draws.below(withinMs),
+      forMs: draws.between(least, most),
+      who: draws.pick(WHO),
+      dice: draws.below(1000),
+      halves: draws.pick(WHAT),
+    };
   }).toSorted((a, b) => a.atMs - b.atMs);
 }
 

@@ -57,9 +57,12 @@ export class ZnodesWork {
 
   /** Every client is answered. */
   async together(): Promise<void> {
-    const heardBy = ({ name }: Worker): number => this.#tap.transcripts.filter(({ client }) => client === name).reduce((sum, { heard }) => sum + heard.length, 0);
+    const heardBy = ({ name }: Worker): number =>
+      this.#tap.transcripts.filter(({ client }) => client === name).reduce((sum, { heard }) => sum + heard.length, 0);
     const before = this.#workers.map((worker) => heardBy(worker));
-    await eventually("every client of the ensemble is answered", () => this.#workers.every((worker, index) => heardBy(worker) >= (before[index] ?? 0) + 20));
+    await eventually("every client of the ensemble is answered", () =>
+      this.#workers.every((worker, index) => heardBy(worker) >= (before[index] ?? 0) + 20),
+    );
   }
 
   async rest(): Promise<void> {
@@ -69,7 +72,12 @@ export class ZnodesWork {
 
   /** Once all members have stopped, one perhaps before the last transaction: one history, and everything that anybody saw follows from it. */
   check(): ZnodesOutcome {
-    const members = this.#cluster.servers.map((id) => ({ id, files: this.#cluster.files(id), logs: MEMBER_FILES, snapshots: MEMBER_FILES }));
+    const members = this.#cluster.servers.map((id) => ({
+      id,
+      files: this.#cluster.files(id),
+      logs: MEMBER_FILES,
+      snapshots: MEMBER_FILES,
+    }));
     const disks = new Histories(members);
     // A member whose proposal nobody else has gets a snapshot from the next epoch's leader; the proposal stays in its log.
     disks.snapshotsOnDisk();
@@ -78,12 +86,21 @@ export class ZnodesWork {
     for (const [id, other] of histories) {
       const at = other.findIndex(({ header }, index) => header.zxid !== history[index]?.header.zxid);
       if (at < 0) continue;
-      const around = (transactions: readonly Transaction[]): string => transactions.slice(Math.max(0, at - 2), at + 3).map(({ header }) => `0x${toHex(header.zxid)}`).join(" ");
+      const around = (transactions: readonly Transaction[]): string =>
+        transactions
+          .slice(Math.max(0, at - 2), at + 3)
+          .map(({ header }) => `0x${toHex(header.zxid)}`)
+          .join(" ");
       throw new Violation("equal histories", `member ${id} has ${around(other)} where another has ${around(history)}`);
     }
     const watches = new WatchCheck();
     const { transcripts } = this.#tap;
-    const model = checkHistory(history, transcripts, { reply: (reply, state) => watches.reply(reply, state), transaction: () => undefined }, { strangers: true });
+    const model = checkHistory(
+      history,
+      transcripts,
+      { reply: (reply, state) => watches.reply(reply, state), transaction: () => undefined },
+      { strangers: true },
+    );
     watches.check(transcripts, model);
     checkSessions(transcripts, model, history);
     checkSyncs(transcripts, undefined);

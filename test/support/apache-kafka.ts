@@ -27,7 +27,10 @@ export async function mavenClassPath(name: string, artifacts: readonly Artifact[
     writeFileSync(join(directory, "pom.xml"), pom(name, [...artifacts, LOGGING]));
     let fetched: Finished;
     try {
-      fetched = await run("mvn", ["-q", "-B", "dependency:build-classpath", `-Dmdep.outputFile=${list}`], { cwd: directory, timeoutMs: 300_000 });
+      fetched = await run("mvn", ["-q", "-B", "dependency:build-classpath", `-Dmdep.outputFile=${list}`], {
+        cwd: directory,
+        timeoutMs: 300_000,
+      });
     } catch (error) {
       console.warn(`SKIPPED what needs ${artifacts.join(", ")}: mvn can't be run (${String(error)})`);
       return undefined;

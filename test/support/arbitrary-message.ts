@@ -7,7 +7,9 @@ export const SEED = 20_261_122;
 /** Values of a declaration in one version; fields that the version lacks are absent from the comparison by having their default. */
 export function arbitraryStruct(fields: Fields, version: number): fc.Arbitrary<Record<string, unknown>> {
   const present = Object.entries(fields).filter(([, field]) => covers(field.versions, version));
-  return fc.record(Object.fromEntries(present.map(([name, field]) => [name, arbitraryField(field, field.type, version)])));
+  return fc.record(
+    Object.fromEntries(present.map(([name, field]) => [name, arbitraryField(field, field.type, version)])),
+  );
 }
 
 function arbitraryField(field: Field, type: Type, version: number): fc.Arbitrary<unknown> {
@@ -16,7 +18,8 @@ function arbitraryField(field: Field, type: Type, version: number): fc.Arbitrary
 }
 
 function arbitraryValue(field: Field, type: Type, version: number): fc.Arbitrary<unknown> {
-  const int = (bits: number, signed: boolean) => fc.integer(signed ? { min: -(2 ** (bits - 1)), max: 2 ** (bits - 1) - 1 } : { min: 0, max: 2 ** bits - 1 });
+  const int = (bits: number, signed: boolean) =>
+    fc.integer(signed ? { min: -(2 ** (bits - 1)), max: 2 ** (bits - 1) - 1 } : { min: 0, max: 2 ** bits - 1 });
   switch (type.kind) {
     case "bool":
       return fc.boolean();
@@ -44,7 +47,9 @@ function arbitraryValue(field: Field, type: Type, version: number): fc.Arbitrary
     case "bytes":
       return fc.uint8Array({ maxLength: 3000 }).map((value) => Buffer.from(value));
     case "records":
-      return fc.array(fc.uint8Array({ maxLength: 2000 }), { maxLength: 3 }).map((list_) => list_.map((value) => Buffer.from(value)));
+      return fc
+        .array(fc.uint8Array({ maxLength: 2000 }), { maxLength: 3 })
+        .map((list_) => list_.map((value) => Buffer.from(value)));
     case "array":
       return fc.array(arbitraryValue(field, type.element, version), { maxLength: 4 });
     case "struct":
@@ -55,8 +60,17 @@ function arbitraryValue(field: Field, type: Type, version: number): fc.Arbitrary
 /** Bytes that are none of ours, the given ones with some of them changed, cut off or added, or with a length that lies. */
 export function hostileBytes(valid: fc.Arbitrary<Buffer>): fc.Arbitrary<Buffer> {
   const change = fc.record({ at: fc.nat(), byte: fc.oneof(fc.constantFrom(0, 1, 0x7f, 0x80, 0xff), fc.nat(255)) });
-  const length = fc.record({ at: fc.nat(), value: fc.constantFrom(-2_147_483_648, -2, -1, 0, 0x7fff, 0x7fff_ffff, 0x00ff_ffff) });
-  const damaged = fc.record({ valid, changes: fc.array(change, { maxLength: 4 }), lengths: fc.array(length, { maxLength: 1 }), cut: fc.option(fc.nat()), added: fc.uint8Array({ maxLength: 16 }) });
+  const length = fc.record({
+    at: fc.nat(),
+    value: fc.constantFrom(-2_147_483_648, -2, -1, 0, 0x7fff, 0x7fff_ffff, 0x00ff_ffff),
+  });
+  const damaged = fc.record({
+    valid,
+    changes: fc.array(change, { maxLength: 4 }),
+    lengths: fc.array(length, { maxLength: 1 }),
+    cut: fc.option(fc.nat()),
+    added: fc.uint8Array({ maxLength: 16 }),
+  });
   return fc.oneof(
     { weight: 1, arbitrary: fc.uint8Array({ maxLength: 300 }).map((value) => Buffer.from(value)) },
     {
@@ -64,7 +78,8 @@ export function hostileBytes(valid: fc.Arbitrary<Buffer>): fc.Arbitrary<Buffer> 
       arbitrary: damaged.map((drawn) => {
         const bytes = Buffer.concat([drawn.valid, drawn.added]);
         for (const { at, byte } of drawn.changes) if (bytes.length > 0) bytes[at % bytes.length] = byte;
-        for (const { at, value } of drawn.lengths) if (bytes.length >= 4) bytes.writeInt32BE(value, at % (bytes.length - 3));
+        for (const { at, value } of drawn.lengths)
+          if (bytes.length >= 4) bytes.writeInt32BE(value, at % (bytes.length - 3));
         return bytes.subarray(0, drawn.cut === null ? bytes.length : drawn.cut % (bytes.length + 1));
       }),
     },

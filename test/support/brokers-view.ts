@@ -48,7 +48,13 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
   }
 
   async connect(broker: BrokerAt): Promise<BrokerConnection> {
-    return BrokerConnection.connect(host, { host: "127.0.0.1", port: broker.port, clientId: "test", connectTimeoutMs: 1000, requestTimeoutMs: 5000 });
+    return BrokerConnection.connect(host, {
+      host: "127.0.0.1",
+      port: broker.port,
+      clientId: "test",
+      connectTimeoutMs: 1000,
+      requestTimeoutMs: 5000,
+    });
   }
 
   /** Who a broker says is the controller. */
@@ -63,7 +69,12 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
   async #cluster(asked: BrokerAt): Promise<Decoded<typeof metadata.response>> {
     const connection = await this.connect(asked);
     try {
-      return await connection.send(metadata, 9, { topics: [], allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false });
+      return await connection.send(metadata, 9, {
+        topics: [],
+        allowAutoTopicCreation: false,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      });
     } finally {
       connection.close();
     }
@@ -73,9 +84,19 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
   async layout(asked: BrokerAt, topic: string): Promise<PartitionLayout[]> {
     const connection = await this.connect(asked);
     try {
-      const answer = await connection.send(metadata, 9, { topics: [{ name: topic }], allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false });
+      const answer = await connection.send(metadata, 9, {
+        topics: [{ name: topic }],
+        allowAutoTopicCreation: false,
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      });
       const partitions = answer.topics[0]?.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex) ?? [];
-      return partitions.map(({ leaderId, leaderEpoch, replicaNodes, isrNodes }) => ({ leader: leaderId, epoch: leaderEpoch, replicas: replicaNodes, isr: isrNodes.toSorted((a, b) => a - b) }));
+      return partitions.map(({ leaderId, leaderEpoch, replicaNodes, isrNodes }) => ({
+        leader: leaderId,
+        epoch: leaderEpoch,
+        replicas: replicaNodes,
+        isr: isrNodes.toSorted((a, b) => a - b),
+      }));
     } finally {
       connection.close();
     }
@@ -85,7 +106,9 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
   async until(what: string, topic: string, holds: (layout: readonly PartitionLayout[]) => boolean): Promise<void> {
     let last = "";
     const everywhere = async (): Promise<boolean> => {
-      const layouts = await Promise.all(this.others().map((broker) => this.layout(broker, topic).catch((error: unknown) => String(error))));
+      const layouts = await Promise.all(
+        this.others().map((broker) => this.layout(broker, topic).catch((error: unknown) => String(error))),
+      );
       last = JSON.stringify(layouts);
       return layouts.every((layout) => typeof layout !== "string" && layout.length > 0 && holds(layout));
     };
@@ -97,7 +120,10 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
   /** Resolves with the controller when it has heard of every broker: each serves a moment before that. */
   async allKnown(): Promise<B> {
     const controller = this.broker(await eventually("a controller", () => this.controller()));
-    await eventually("the controller knows every broker", async () => (await this.#cluster(controller)).brokers.length === this.brokers.length);
+    await eventually(
+      "the controller knows every broker",
+      async () => (await this.#cluster(controller)).brokers.length === this.brokers.length,
+    );
     return controller;
   }
 
@@ -105,7 +131,18 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
   async createTopic(name: string, partitions: number): Promise<void> {
     const connection = await this.connect(await this.allKnown());
     try {
-      const answer = await connection.send(createTopics, 5, { topics: [{ name, numPartitions: partitions, replicationFactor: this.brokers.length, assignments: [], configs: [] }], timeoutMs: 10_000, validateOnly: false }, 20_000);
+      const answer = await connection.send(
+        createTopics,
+        5,
+        {
+          topics: [
+            { name, numPartitions: partitions, replicationFactor: this.brokers.length, assignments: [], configs: [] },
+          ],
+          timeoutMs: 10_000,
+          validateOnly: false,
+        },
+        20_000,
+      );
       expect(answer.topics[0]).toMatchObject({ errorCode: 0 });
     } finally {
       connection.close();
@@ -113,10 +150,14 @@ export class BrokersView<B extends BrokerAt = BrokerAt> {
   }
 
   async inSync(topic: string): Promise<void> {
-    await this.until("every replica is in the ISR", topic, (layout) => layout.every(({ isr, replicas }) => isr.length === replicas.length));
+    await this.until("every replica is in the ISR", topic, (layout) =>
+      layout.every(({ isr, replicas }) => isr.length === replicas.length),
+    );
   }
 
   async preferred(topic: string): Promise<void> {
-    await this.until("every preferred replica leads", topic, (layout) => layout.every(({ leader, replicas }) => leader === replicas[0]));
+    await this.until("every preferred replica leads", topic, (layout) =>
+      layout.every(({ leader, replicas }) => leader === replicas[0]),
+    );
   }
 }

@@ -7,8 +7,14 @@ export interface ExposedFamily {
   readonly samples: Map<string, number>;
 }
 
-const SAMPLE = /^([a-zA-Z_:][a-zA-Z0-9_:]*)(\{((?:[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\["\\n])*",?)*)\})? (NaN|[+-]Inf|-?[0-9.]+(?:e[+-]?[0-9]+)?)$/;
-const SUFFIXES: Readonly<Record<string, readonly string[]>> = { counter: [""], gauge: [""], summary: ["", "_sum", "_count"], histogram: ["_bucket", "_sum", "_count"] };
+const SAMPLE =
+  /^([a-zA-Z_:][a-zA-Z0-9_:]*)(\{((?:[a-zA-Z_][a-zA-Z0-9_]*="(?:[^"\\\n]|\\["\\n])*",?)*)\})? (NaN|[+-]Inf|-?[0-9.]+(?:e[+-]?[0-9]+)?)$/;
+const SUFFIXES: Readonly<Record<string, readonly string[]>> = {
+  counter: [""],
+  gauge: [""],
+  summary: ["", "_sum", "_count"],
+  histogram: ["_bucket", "_sum", "_count"],
+};
 
 /** Throws where a line, a name or an order is not as the format wants it: each family once, HELP, TYPE, then its samples, none twice. */
 export function parseExposition(text: string): Map<string, ExposedFamily> {
@@ -31,11 +37,15 @@ export function parseExposition(text: string): Map<string, ExposedFamily> {
     const sample = SAMPLE.exec(line);
     if (sample === null || current === undefined) throw new Error(`not a sample of a family: ${line}`);
     const suffixes = SUFFIXES[current.type] ?? [];
-    if (!suffixes.some((suffix) => sample[1] === `${name}${suffix}`)) throw new Error(`not a sample of ${name}: ${line}`);
+    if (!suffixes.some((suffix) => sample[1] === `${name}${suffix}`))
+      throw new Error(`not a sample of ${name}: ${line}`);
     if (sample[3]?.endsWith(",") === true) throw new Error(`a comma too many: ${line}`);
     const key = `${sample[1]}${sample[2] ?? ""}`;
     if (current.samples.has(key)) throw new Error(`${key} stands twice`);
-    current.samples.set(key, sample[4]?.endsWith("Inf") === true ? Infinity * (sample[4].startsWith("-") ? -1 : 1) : Number(sample[4]));
+    current.samples.set(
+      key,
+      sample[4]?.endsWith("Inf") === true ? Infinity * (sample[4].startsWith("-") ? -1 : 1) : Number(sample[4]),
+    );
   }
   return families;
 }

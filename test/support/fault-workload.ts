@@ -55,7 +55,10 @@ export class FaultWorkload {
   /** Makes the topics, on all of three brokers. */
   static async begin(bootstrap: string): Promise<FaultWorkload> {
     const known = async (topics: readonly string[]): Promise<void> => {
-      for (const address of bootstrap.split(",")) await eventually(`the broker at ${address} knows all brokers, and topics ${topics.join()}`, () => knows(address, topics));
+      for (const address of bootstrap.split(","))
+        await eventually(`the broker at ${address} knows all brokers, and topics ${topics.join()}`, () =>
+          knows(address, topics),
+        );
     };
     await known([]);
     for (const topic of [IDEMPOTENT, PLAIN]) await confluentKafka(bootstrap).create?.(topic, PARTITIONS, REPLICAS);
@@ -75,7 +78,9 @@ export class FaultWorkload {
   async #groupIsAt(goals: readonly number[]): Promise<void> {
     const reached = (): boolean => goals.every((goal, partition) => (this.#committed.latest[partition] ?? 0) >= goal);
     await eventually("the group has committed what it was sent", reached, GROUP_MS_MAX).catch((error: unknown) => {
-      throw new Error(`${String(error)}: wanted ${goals.join()}, have ${this.#committed.latest.join()}; ${this.#committed.lastError}; ${this.#members.flatMap(({ errors }) => errors.slice(-3)).join("; ")}`);
+      throw new Error(
+        `${String(error)}: wanted ${goals.join()}, have ${this.#committed.latest.join()}; ${this.#committed.lastError}; ${this.#members.flatMap(({ errors }) => errors.slice(-3)).join("; ")}`,
+      );
     });
   }
 
@@ -84,7 +89,8 @@ export class FaultWorkload {
     const { idempotent, plain } = this.#producers;
     await Promise.all([idempotent.finish(), plain.finish()]);
     expect([...idempotent.failures.slice(0, 3), ...plain.failures.slice(0, 3)]).toEqual([]);
-    const inOrder = (history: ProducerHistory, partition: number): string[] => history.acknowledged[partition]?.toSorted((a, b) => a - b).map((n) => `${partition} ${n}`) ?? [];
+    const inOrder = (history: ProducerHistory, partition: number): string[] =>
+      history.acknowledged[partition]?.toSorted((a, b) => a - b).map((n) => `${partition} ${n}`) ?? [];
     for (let partition = 0; partition < PARTITIONS; partition++) {
       const once = await this.#stored(IDEMPOTENT, partition);
       expect(once.map(({ record }) => record)).toEqual(inOrder(idempotent, partition));
@@ -97,10 +103,21 @@ export class FaultWorkload {
       expectWhereTold(plain, partition, repeated);
 
       await this.#groupIsAt(Array.from({ length: partition + 1 }, (_, at) => (at === partition ? once.length : 0)));
-      const untold = (): readonly Stored[] => once.filter(({ offset }) => this.#seen()[partition]?.has(offset) !== true);
-      await eventually(`the group has told of all of partition ${partition}`, () => untold().length === 0).catch((error: unknown) => {
-        throw new Error(`${String(error)}: ${untold().length} of ${once.length} records, at ${untold().slice(0, 10).map(({ offset }) => offset).join()}; ${this.#members.flatMap(({ errors }) => errors).slice(-20).join("\n")}`);
-      });
+      const untold = (): readonly Stored[] =>
+        once.filter(({ offset }) => this.#seen()[partition]?.has(offset) !== true);
+      await eventually(`the group has told of all of partition ${partition}`, () => untold().length === 0).catch(
+        (error: unknown) => {
+          throw new Error(
+            `${String(error)}: ${untold().length} of ${once.length} records, at ${untold()
+              .slice(0, 10)
+              .map(({ offset }) => offset)
+              .join()}; ${this.#members
+              .flatMap(({ errors }) => errors)
+              .slice(-20)
+              .join("\n")}`,
+          );
+        },
+      );
       const seen = this.#seen()[partition] ?? new Map<number, string>();
       expect(once.map(({ offset }) => ({ offset, record: seen.get(offset) }))).toEqual(once);
       expect(seen.size).toBe(once.length);
@@ -114,16 +131,36 @@ export class FaultWorkload {
     for (const { partition, offset, value } of this.#members.flatMap(({ records }) => records)) {
       const record = recordOf(value);
       const before = seen[partition]?.get(offset) ?? record;
-      if (before !== record) throw new Error(`the group was given two records at offset ${offset} of partition ${partition}: ${before} and ${record}`);
+      if (before !== record)
+        throw new Error(
+          `the group was given two records at offset ${offset} of partition ${partition}: ${before} and ${record}`,
+        );
       seen[partition]?.set(offset, record);
     }
     return seen;
   }
 
   async #stored(topic: string, partition: number): Promise<Stored[]> {
-    const { stdout } = await run("kcat", ["-C", "-b", this.#bootstrap, "-t", topic, "-p", String(partition), "-o", "beginning", "-e", "-q", "-f", "%o %s\\n"]);
+    const { stdout } = await run("kcat", [
+      "-C",
+      "-b",
+      this.#bootstrap,
+      "-t",
+      topic,
+      "-p",
+      String(partition),
+      "-o",
+      "beginning",
+      "-e",
+      "-q",
+      "-f",
+      "%o %s\\n",
+    ]);
     const lines = stdout.trimEnd().split("\n");
-    return lines.map((line) => ({ offset: Number.parseInt(line, 10), record: recordOf(line.slice(line.indexOf(" ") + 1)) }));
+    return lines.map((line) => ({
+      offset: Number.parseInt(line, 10),
+      record: recordOf(line.slice(line.indexOf(" ") + 1)),
+    }));
   }
 
   /** The members leave, and nothing writes any more. */
@@ -134,7 +171,11 @@ export class FaultWorkload {
 
   async kill(): Promise<void> {
     await this.#committed.stop();
-    await Promise.all([...this.#members.map((member) => member.kill()), this.#producers.idempotent.kill(), this.#producers.plain.kill()]);
+    await Promise.all([
+      ...this.#members.map((member) => member.kill()),
+      this.#producers.idempotent.kill(),
+      this.#producers.plain.kill(),
+    ]);
   }
 }
 
@@ -144,7 +185,13 @@ async function knows(address: string, topics: readonly string[]): Promise<boolea
   const client = ownClient(address);
   try {
     const told = await client.metadata(topics);
-    return told.brokers.length >= REPLICAS && told.topics.every(({ errorCode, partitions }) => errorCode === 0 && partitions.length === PARTITIONS && partitions.every(({ leaderId }) => leaderId >= 0));
+    return (
+      told.brokers.length >= REPLICAS &&
+      told.topics.every(
+        ({ errorCode, partitions }) =>
+          errorCode === 0 && partitions.length === PARTITIONS && partitions.every(({ leaderId }) => leaderId >= 0),
+      )
+    );
   } finally {
     await client.close();
   }
@@ -202,7 +249,9 @@ class CommittedOffsets {
 
 /** By partition of the workload's topics and of the groups', the size and digest of each log directory's bytes. */
 function replicas(logDirs: readonly string[]): Map<string, string[]> {
-  const names = logDirs.flatMap((logDir) => readdirSync(logDir).filter((name) => FAULT_TOPICS.includes(name.slice(0, name.lastIndexOf("-")))));
+  const names = logDirs.flatMap((logDir) =>
+    readdirSync(logDir).filter((name) => FAULT_TOPICS.includes(name.slice(0, name.lastIndexOf("-")))),
+  );
   return new Map(
     [...new Set(names)].toSorted().map((name) => {
       const digests = logDirs.map((logDir) => {
@@ -216,18 +265,24 @@ function replicas(logDirs: readonly string[]): Map<string, string[]> {
 
 /** All segments, one after the other: replicas may have rolled at other offsets. */
 function logBytes(directory: string): Buffer {
-  const segments = readdirSync(directory).filter((name) => name.endsWith(".log")).toSorted();
+  const segments = readdirSync(directory)
+    .filter((name) => name.endsWith(".log"))
+    .toSorted();
   return Buffer.concat(segments.map((name) => readFileSync(join(directory, name))));
 }
 
 /** Once the workload has left: every partition's replicas hold the same bytes, and still do when `stop` has stopped all brokers. */
 export async function expectIdenticalReplicas(logDirs: readonly string[], stop: () => Promise<void>): Promise<void> {
-  const differing = (): [string, string[]][] => [...replicas(logDirs)].filter(([, digests]) => new Set(digests).size > 1);
+  const differing = (): [string, string[]][] =>
+    [...replicas(logDirs)].filter(([, digests]) => new Set(digests).size > 1);
   // Followers may be behind by what nobody waited for.
-  await eventually("all replicas are identical", () => differing().length === 0).catch(() => expect(differing()).toEqual([]));
+  await eventually("all replicas are identical", () => differing().length === 0).catch(() =>
+    expect(differing()).toEqual([]),
+  );
   await stop();
   expect(differing()).toEqual([]);
   for (const topic of [IDEMPOTENT, PLAIN]) {
-    for (let partition = 0; partition < PARTITIONS; partition++) expect(Number.parseInt(replicas(logDirs).get(`${topic}-${partition}`)?.[0] ?? "", 10)).toBeGreaterThan(1000);
+    for (let partition = 0; partition < PARTITIONS; partition++)
+      expect(Number.parseInt(replicas(logDirs).get(`${topic}-${partition}`)?.[0] ?? "", 10)).toBeGreaterThan(1000);
   }
 }

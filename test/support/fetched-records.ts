@@ -12,20 +12,39 @@ export interface FetchedRecords {
 const BATCH_BYTES_MAX = 1_048_576;
 
 /** All of partition 0 from an offset to its end, by Fetch of this version; versions below 13 name topics. */
-export async function fetchAll(cluster: KafkaCluster, broker: ClusterBroker, { topic, version, from, to }: { readonly topic: string; readonly version: number; readonly from: number; readonly to: number }): Promise<FetchedRecords> {
+export async function fetchAll(
+  cluster: KafkaCluster,
+  broker: ClusterBroker,
+  {
+    topic,
+    version,
+    from,
+    to,
+  }: { readonly topic: string; readonly version: number; readonly from: number; readonly to: number },
+): Promise<FetchedRecords> {
   const connection = await cluster.connect(broker);
   const reader = new RecordReader();
   const lines: string[] = [];
   const magics = new Set<number>();
   try {
-    for (let next = from; next < to; ) {
+    for (let next = from; next < to;) {
       const partition = { partition: 0, fetchOffset: next, partitionMaxBytes: 20_000 };
-      const response = await connection.send(fetch, version, { maxWaitMs: 100, minBytes: 1, topics: [{ topic, partitions: [partition] }], forgottenTopicsData: [] });
+      const response = await connection.send(fetch, version, {
+        maxWaitMs: 100,
+        minBytes: 1,
+        topics: [{ topic, partitions: [partition] }],
+        forgottenTopicsData: [],
+      });
       const answer = response.responses[0]?.partitions[0];
-      if (answer === undefined || answer.errorCode !== 0) throw new Error(`Fetch ${version} of ${topic} from ${next}: error ${answer?.errorCode ?? response.errorCode}`);
+      if (answer === undefined || answer.errorCode !== 0)
+        throw new Error(`Fetch ${version} of ${topic} from ${next}: error ${answer?.errorCode ?? response.errorCode}`);
       const bytes = Buffer.concat(answer.records ?? []);
       const before = next;
-      for (let at = 0, size = wholeBatchSize(bytes, at, bytes.length); size > 0; at += size, size = wholeBatchSize(bytes, at, bytes.length)) {
+      for (
+        let at = 0, size = wholeBatchSize(bytes, at, bytes.length);
+        size > 0;
+        at += size, size = wholeBatchSize(bytes, at, bytes.length)
+      ) {
         magics.add(batchMagic(bytes, at));
         reader.open(bytes, at, size, BATCH_BYTES_MAX);
         while (reader.next()) {
@@ -34,9 +53,11 @@ export async function fetchAll(cluster: KafkaCluster, broker: ClusterBroker, { t
           lines.push(`${reader.offset} ${reader.key()?.toString() ?? ""} ${reader.value()?.toString() ?? ""}`);
           next = reader.offset + 1;
         }
-        if (reader.problem !== undefined) throw new Error(`Fetch ${version} of ${topic} from ${next}: ${reader.problem.message}`);
+        if (reader.problem !== undefined)
+          throw new Error(`Fetch ${version} of ${topic} from ${next}: ${reader.problem.message}`);
       }
-      if (next === before) throw new Error(`Fetch ${version} of ${topic} gives nothing from ${next} on, in ${bytes.length} bytes`);
+      if (next === before)
+        throw new Error(`Fetch ${version} of ${topic} gives nothing from ${next} on, in ${bytes.length} bytes`);
     }
   } finally {
     connection.close();

@@ -76,7 +76,14 @@ export class ClusterBroker implements BrokerAt {
     this.#config = join(place.directory, `broker-${place.id}.properties`);
     this.#kind = place.kind;
     mkdirSync(this.logDir);
-    const settings = { "broker.id": place.id, "listeners": `PLAINTEXT://127.0.0.1:${place.port}`, "log.dirs": this.logDir, "zookeeper.connect": zookeeper, ...SETTINGS, ...place.settings };
+    const settings = {
+      "broker.id": place.id,
+      listeners: `PLAINTEXT://127.0.0.1:${place.port}`,
+      "log.dirs": this.logDir,
+      "zookeeper.connect": zookeeper,
+      ...SETTINGS,
+      ...place.settings,
+    };
     writeFileSync(
       this.#config,
       Object.entries(settings)
@@ -171,7 +178,19 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
   readonly #client: ZooKeeperClient;
   readonly #directory: ReturnType<typeof temporaryDirectory>;
 
-  private constructor({ brokers, classPath, zookeeper, client, directory }: { brokers: readonly ClusterBroker[]; classPath: string; zookeeper: SharedZooKeeper; client: ZooKeeperClient; directory: ReturnType<typeof temporaryDirectory> }) {
+  private constructor({
+    brokers,
+    classPath,
+    zookeeper,
+    client,
+    directory,
+  }: {
+    brokers: readonly ClusterBroker[];
+    classPath: string;
+    zookeeper: SharedZooKeeper;
+    client: ZooKeeperClient;
+    directory: ReturnType<typeof temporaryDirectory>;
+  }) {
     super(brokers);
     this.#classPath = classPath;
     this.#zookeeper = zookeeper;
@@ -180,14 +199,23 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
   }
 
   /** Its ZooKeeper runs, none of its brokers does: 1, 2, … of these kinds. `classPath` is Apache Kafka's, which brings a ZooKeeper along; without either it may be empty. */
-  static async plan(kinds: readonly BrokerKind[], classPath: string, options: ClusterOptions = {}): Promise<KafkaCluster> {
+  static async plan(
+    kinds: readonly BrokerKind[],
+    classPath: string,
+    options: ClusterOptions = {},
+  ): Promise<KafkaCluster> {
     const directory = temporaryDirectory();
     const zookeeper = options.zookeeper ?? (await apacheZooKeeper(classPath));
     const connect = `${zookeeper.connect}/kafka`;
     const settings = options.settings ?? {};
     const brokers: ClusterBroker[] = [];
     for (const [index, kind] of kinds.entries()) {
-      brokers.push(new ClusterBroker({ id: index + 1, kind, port: await freePort(), directory: directory.path, classPath, settings }, connect));
+      brokers.push(
+        new ClusterBroker(
+          { id: index + 1, kind, port: await freePort(), directory: directory.path, classPath, settings },
+          connect,
+        ),
+      );
     }
     return new KafkaCluster({ brokers, classPath, zookeeper, client: await connectClient(connect), directory });
   }
@@ -228,7 +256,10 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
 
   /** Apache refuses to start while the registration of its dead session stands. */
   async forgotten(id: number): Promise<void> {
-    await eventually(`the registration of broker ${id} is gone`, async () => !(await this.exists(`/brokers/ids/${id}`)));
+    await eventually(
+      `the registration of broker ${id} is gone`,
+      async () => !(await this.exists(`/brokers/ids/${id}`)),
+    );
   }
 
   /** What this broker's Metadata shows without a leader while `work` is under way, asked every 50 ms. */
@@ -236,15 +267,23 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     const leaderless: string[] = [];
     const over = work.then(() => true);
     do {
-      for (const [partition, { leader }] of (await this.layout(asked, topic)).entries()) if (leader < 0) leaderless.push(`${topic}-${partition}`);
+      for (const [partition, { leader }] of (await this.layout(asked, topic)).entries())
+        if (leader < 0) leaderless.push(`${topic}-${partition}`);
     } while (!(await Promise.race([over, sleep(50, false)])));
     return leaderless;
   }
 
   /** One of Apache's tools, told of a broker that runs. */
-  async tool(name: "kafka.admin.TopicCommand" | "kafka.tools.ConsoleConsumer" | "kafka.tools.ConsoleProducer", args: readonly string[], input = ""): Promise<Finished> {
+  async tool(
+    name: "kafka.admin.TopicCommand" | "kafka.tools.ConsoleConsumer" | "kafka.tools.ConsoleProducer",
+    args: readonly string[],
+    input = "",
+  ): Promise<Finished> {
     const bootstrap = this.others()[0]?.bootstrap ?? "";
-    return run("java", [...jvm(this.#classPath, name), "--bootstrap-server", bootstrap, ...args], { timeoutMs: JVM_START_MS_MAX, input });
+    return run("java", [...jvm(this.#classPath, name), "--bootstrap-server", bootstrap, ...args], {
+      timeoutMs: JVM_START_MS_MAX,
+      input,
+    });
   }
 
   /** DumpLogSegments' lines of the batches of all of a broker's segments of a topic, but for where in a file they stand. */
@@ -264,7 +303,8 @@ export class KafkaCluster extends BrokersView<ClusterBroker> {
     await this.#client.abandon();
     await this.#zookeeper.stop();
     const kept = process.env["ODRADEK_TEST_KEEP"];
-    if (kept !== undefined) for (const broker of this.brokers) writeFileSync(join(kept, `broker-${broker.id}.log`), broker.history);
+    if (kept !== undefined)
+      for (const broker of this.brokers) writeFileSync(join(kept, `broker-${broker.id}.log`), broker.history);
     else this.#directory.remove();
   }
 }

@@ -32,8 +32,25 @@ export async function freePlace(): Promise<Place> {
     const first = randomInt(10_000, 32_000);
     const ports = Array.from({ length: 15 }, (_, at) => first + at);
     if (!(await Promise.all(ports.map(isFree))).every(Boolean)) continue;
-    const flags = ["--dir", directory.path, "--kafka-port", String(first), "--zookeeper-port", String(first + 3), "--quorum-port", String(first + 6), "--election-port", String(first + 9)];
-    return { directory: directory.path, flags, kafkaPort: first, metricsPort: first + 12, remove: () => directory.remove() };
+    const flags = [
+      "--dir",
+      directory.path,
+      "--kafka-port",
+      String(first),
+      "--zookeeper-port",
+      String(first + 3),
+      "--quorum-port",
+      String(first + 6),
+      "--election-port",
+      String(first + 9),
+    ];
+    return {
+      directory: directory.path,
+      flags,
+      kafkaPort: first,
+      metricsPort: first + 12,
+      remove: () => directory.remove(),
+    };
   }
 }
 
@@ -66,7 +83,10 @@ export function up(place: Place, through: readonly string[] = []): Promise<Runni
 async function untilReady([command = "", ...args]: readonly string[]): Promise<Running> {
   let process: ServerProcess | undefined;
   const ready = await new Promise<Ready>((done, reject) => {
-    const started = new ServerProcess(command, args, { cwd: ROOT, onLine: (line) => line.startsWith("{") && done(JSON.parse(line) as Ready) });
+    const started = new ServerProcess(command, args, {
+      cwd: ROOT,
+      onLine: (line) => line.startsWith("{") && done(JSON.parse(line) as Ready),
+    });
     process = started;
     started.child.once("exit", () => reject(new Error(`${command} ended: ${started.output}`)));
   });
@@ -80,7 +100,14 @@ export class StartedCluster extends BrokersView {
   readonly #running: Running;
 
   private constructor(place: Place, running: Running) {
-    super(running.ready.kafka.map((bootstrap, at) => ({ id: at + 1, port: place.kafkaPort + at, bootstrap, running: true })));
+    super(
+      running.ready.kafka.map((bootstrap, at) => ({
+        id: at + 1,
+        port: place.kafkaPort + at,
+        bootstrap,
+        running: true,
+      })),
+    );
     this.#place = place;
     this.#running = running;
   }

@@ -34,10 +34,18 @@ export interface NodeClient {
   create(path: string, data: Buffer | null, mode: number, callback: Callback<string>): void;
   create(path: string, data: Buffer | null, acl: unknown, callback: Callback<string>): void;
   mkdirp(path: string, callback: Callback<string>): void;
-  getData(path: string, watcher: ((event: NodeEvent) => void) | undefined, callback: (error: NodeError | null, data: Buffer | undefined, stat: NodeStat) => void): void;
+  getData(
+    path: string,
+    watcher: ((event: NodeEvent) => void) | undefined,
+    callback: (error: NodeError | null, data: Buffer | undefined, stat: NodeStat) => void,
+  ): void;
   setData(path: string, data: Buffer, version: number, callback: Callback<NodeStat>): void;
   exists(path: string, callback: Callback<NodeStat | null>): void;
-  getChildren(path: string, watcher: ((event: NodeEvent) => void) | undefined, callback: (error: NodeError | null, children: string[], stat: NodeStat) => void): void;
+  getChildren(
+    path: string,
+    watcher: ((event: NodeEvent) => void) | undefined,
+    callback: (error: NodeError | null, children: string[], stat: NodeStat) => void,
+  ): void;
   remove(path: string, version: number, callback: (error: NodeError | null) => void): void;
   transaction(): NodeTransaction;
 }

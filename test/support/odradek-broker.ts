@@ -22,13 +22,23 @@ export interface OdradekBroker {
 }
 
 /** A broker of ours, from dist/, as kafka-server-start.sh starts it. */
-export async function startOdradekBroker(options: { readonly brokerId: number; readonly zookeeper: string; readonly settings?: Readonly<Record<string, string>> }): Promise<OdradekBroker> {
+export async function startOdradekBroker(options: {
+  readonly brokerId: number;
+  readonly zookeeper: string;
+  readonly settings?: Readonly<Record<string, string>>;
+}): Promise<OdradekBroker> {
   const directory = temporaryDirectory();
   const port = await freePort();
   const logDir = join(directory.path, "logs");
   mkdirSync(logDir);
   const config = join(directory.path, "server.properties");
-  const settings = { "broker.id": String(options.brokerId), listeners: `PLAINTEXT://127.0.0.1:${port}`, "log.dirs": logDir, "zookeeper.connect": options.zookeeper, ...options.settings };
+  const settings = {
+    "broker.id": String(options.brokerId),
+    listeners: `PLAINTEXT://127.0.0.1:${port}`,
+    "log.dirs": logDir,
+    "zookeeper.connect": options.zookeeper,
+    ...options.settings,
+  };
   writeFileSync(
     config,
     Object.entries(settings)

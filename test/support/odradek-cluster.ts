@@ -11,9 +11,20 @@ export const GROUP_SETTINGS: Settings = {
  * Three brokers that serve, and that the controller knows. Ours run on three members of ours, all from dist/; Apache's on Apache's ZooKeeper, which is
  * how a story is tested before it judges ours. `classPath` is Apache Kafka's, which its tools need too.
  */
-export async function startCluster({ kind = "odradek", classPath = "", settings = {} }: { readonly kind?: BrokerKind; readonly classPath?: string; readonly settings?: Settings } = {}): Promise<KafkaCluster> {
+export async function startCluster({
+  kind = "odradek",
+  classPath = "",
+  settings = {},
+}: {
+  readonly kind?: BrokerKind;
+  readonly classPath?: string;
+  readonly settings?: Settings;
+} = {}): Promise<KafkaCluster> {
   const all = { ...GROUP_SETTINGS, ...settings };
-  const cluster = kind === "odradek" ? await onOurEnsemble(classPath, all) : await KafkaCluster.plan([kind, kind, kind], classPath, { settings: all });
+  const cluster =
+    kind === "odradek"
+      ? await onOurEnsemble(classPath, all)
+      : await KafkaCluster.plan([kind, kind, kind], classPath, { settings: all });
   try {
     await Promise.all(cluster.brokers.map((broker) => broker.start()));
     await cluster.allKnown();

@@ -7,5 +7,11 @@ export function ownClient(bootstrap: string): KafkaClient {
     const colon = address.lastIndexOf(":");
     return { host: address.slice(0, colon), port: Number(address.slice(colon + 1)) };
   });
-  return new KafkaClient({ host: realHost({ logLevel: "silent" }), bootstrap: endpoints, clientId: "own", requestTimeoutMs: 5000, random: { below: (bound) => Math.floor(Math.random() * bound) } });
+  return new KafkaClient({
+    host: realHost({ logLevel: "silent" }),
+    bootstrap: endpoints,
+    clientId: "own",
+    requestTimeoutMs: 5000,
+    random: { below: (bound) => Math.floor(Math.random() * bound) },
+  });
 }

@@ -51,9 +51,17 @@ export interface Finished {
 }
 
 /** Runs a command to its end. `input` goes to its standard input. */
-export function run(command: string, args: readonly string[], options: { readonly input?: string | Buffer; readonly timeoutMs?: number; readonly cwd?: string } = {}): Promise<Finished> {
+export function run(
+  command: string,
+  args: readonly string[],
+  options: { readonly input?: string | Buffer; readonly timeoutMs?: number; readonly cwd?: string } = {},
+): Promise<Finished> {
   return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { env: childEnvironment(), stdio: "pipe", ...(options.cwd === undefined ? {} : { cwd: options.cwd }) });
+    const child = spawn(command, args, {
+      env: childEnvironment(),
+      stdio: "pipe",
+      ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
+    });
     const timer = setTimeout(() => child.kill("SIGKILL"), options.timeoutMs ?? 30_000);
     const output = { stdout: "", stderr: "" };
     child.stdout.setEncoding("utf8").on("data", (text: string) => (output.stdout += text));
@@ -82,7 +90,11 @@ export class ServerProcess {
   output = "";
 
   constructor(command: string, args: readonly string[], options: ServerOptions = {}) {
-    this.child = spawn(command, args, { env: childEnvironment(options.env), stdio: ["ignore", "pipe", "pipe"], ...(options.cwd === undefined ? {} : { cwd: options.cwd }) });
+    this.child = spawn(command, args, {
+      env: childEnvironment(options.env),
+      stdio: ["ignore", "pipe", "pipe"],
+      ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
+    });
     const { onLine } = options;
     for (const stream of [this.child.stdout, this.child.stderr]) {
       let rest = "";
@@ -117,7 +129,11 @@ export class ServerProcess {
 }
 
 /** Waits until `condition` gives something, asking every 20 ms, for at most 30 s; whoever allows more says why. */
-export async function eventually<T>(what: string, condition: () => Promise<T | undefined | false> | T | undefined | false, withinMs = 30_000): Promise<T> {
+export async function eventually<T>(
+  what: string,
+  condition: () => Promise<T | undefined | false> | T | undefined | false,
+  withinMs = 30_000,
+): Promise<T> {
   const deadline = performance.now() + withinMs;
   for (;;) {
     const value = await condition();

@@ -18,7 +18,10 @@ export interface ProducerOptions {
 }
 
 export const hasConfluentKafka = existsSync("/usr/lib/python3/dist-packages/confluent_kafka");
-if (!hasConfluentKafka) console.warn("SKIPPED what needs confluent-kafka: no /usr/lib/python3/dist-packages/confluent_kafka (apt-get install python3-confluent-kafka)");
+if (!hasConfluentKafka)
+  console.warn(
+    "SKIPPED what needs confluent-kafka: no /usr/lib/python3/dist-packages/confluent_kafka (apt-get install python3-confluent-kafka)",
+  );
 
 /** confluent-kafka's producer with acks=all, idempotent unless it is said to be plain, in a process of its own, and what it was told of its records: 0, 1, 2, … in every partition. */
 export class ProducerHistory {
@@ -37,7 +40,19 @@ export class ProducerHistory {
     this.acknowledged = Array.from({ length: partitions }, () => []);
     this.offsets = Array.from({ length: partitions }, () => new Map());
     const script = join(import.meta.dirname, "producer-history.py");
-    this.#child = spawn(PYTHON, [script, bootstrap, topic, String(partitions), String(pauseMs), String(requestsInFlight), idempotent ? "idempotent" : "plain"], { env: childEnvironment(), stdio: ["ignore", "pipe", "pipe"] });
+    this.#child = spawn(
+      PYTHON,
+      [
+        script,
+        bootstrap,
+        topic,
+        String(partitions),
+        String(pauseMs),
+        String(requestsInFlight),
+        idempotent ? "idempotent" : "plain",
+      ],
+      { env: childEnvironment(), stdio: ["ignore", "pipe", "pipe"] },
+    );
     this.#child.stdout?.setEncoding("utf8").on("data", (text: string) => this.#read(text));
     this.#child.stderr?.setEncoding("utf8").on("data", (text: string) => (this.#errors += text));
     this.#exited = new Promise((resolve, reject) => {
@@ -50,12 +65,17 @@ export class ProducerHistory {
   async more(count: number): Promise<void> {
     const goals = this.acknowledged.map(({ length }) => length + count);
     const reached = (): boolean => {
-      if (this.#child.exitCode !== null || this.failures.length > 0) throw new Error(`the producer has failed: ${this.failures.slice(0, 3).join("; ")}\n${this.#errors}`);
+      if (this.#child.exitCode !== null || this.failures.length > 0)
+        throw new Error(`the producer has failed: ${this.failures.slice(0, 3).join("; ")}\n${this.#errors}`);
       return goals.every((goal, partition) => (this.acknowledged[partition]?.length ?? 0) >= goal);
     };
-    await eventually(`${count} more acknowledged records in every partition`, reached, 60_000).catch((error: unknown) => {
-      throw new Error(`${String(error)}: wanted ${goals.join()}, have ${this.acknowledged.map(({ length }) => length).join()}\n${this.#errors}`);
-    });
+    await eventually(`${count} more acknowledged records in every partition`, reached, 60_000).catch(
+      (error: unknown) => {
+        throw new Error(
+          `${String(error)}: wanted ${goals.join()}, have ${this.acknowledged.map(({ length }) => length).join()}\n${this.#errors}`,
+        );
+      },
+    );
   }
 
   /** Ends it, once what is under way has been answered. */

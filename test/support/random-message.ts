@@ -36,14 +36,18 @@ export class MessageDraw {
       case 1:
         return Buffer.concat([damaged, this.#prng.bytes(1 + this.#prng.below(64))]);
       default:
-        for (let times = 1 + this.#prng.below(4); times > 0 && damaged.length > 0; times--) damaged[this.#prng.below(damaged.length)] = this.#pick([0, 1, 0x7f, 0x80, 0xff, this.#prng.below(256)]);
+        for (let times = 1 + this.#prng.below(4); times > 0 && damaged.length > 0; times--)
+          damaged[this.#prng.below(damaged.length)] = this.#pick([0, 1, 0x7f, 0x80, 0xff, this.#prng.below(256)]);
         return damaged;
     }
   }
 
   #struct(fields: Fields, version: number): Record<string, unknown> {
     const value: Record<string, unknown> = {};
-    for (const [name, field] of Object.entries(fields)) value[name] = NUMBERS_OF_PARTITIONS.has(name) ? this.#pick([-1, 0, 1, 3, 2_147_483_647]) : this.#field(field, version);
+    for (const [name, field] of Object.entries(fields))
+      value[name] = NUMBERS_OF_PARTITIONS.has(name)
+        ? this.#pick([-1, 0, 1, 3, 2_147_483_647])
+        : this.#field(field, version);
     return value;
   }
 
@@ -78,7 +82,11 @@ export class MessageDraw {
       case "float64":
         return this.#pick([-1, 0, 0.5, Number.MAX_VALUE]);
       case "uuid":
-        return this.#pick(["AAAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAAAQ", this.#prng.bytes(16).toString("base64url")]);
+        return this.#pick([
+          "AAAAAAAAAAAAAAAAAAAAAA",
+          "AAAAAAAAAAAAAAAAAAAAAQ",
+          this.#prng.bytes(16).toString("base64url"),
+        ]);
       case "string":
         return this.#pick(this.#texts);
       case "bytes":
@@ -90,7 +98,12 @@ export class MessageDraw {
 
   #records(): Buffer {
     const batch = this.#pick(this.#batches);
-    return this.#pick([() => Buffer.from(batch), () => this.damage(batch), () => Buffer.concat([batch, batch]), () => this.#prng.bytes(this.#pick([0, 12, 61, 120]))])();
+    return this.#pick([
+      () => Buffer.from(batch),
+      () => this.damage(batch),
+      () => Buffer.concat([batch, batch]),
+      () => this.#prng.bytes(this.#pick([0, 12, 61, 120])),
+    ])();
   }
 
   #pick<T>(choices: readonly T[]): T {

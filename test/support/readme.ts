@@ -6,9 +6,15 @@ const README = readFileSync(resolve(import.meta.dirname, "../../README.md"), "ut
 
 /** The first block in this language under this heading of README.md that holds `word`: what the tests run is what a reader copies. */
 export function readmeBlock(heading: string, language: string, word = ""): string {
-  const section = must(README.split(/^## /m).find((part) => part.startsWith(`${heading}\n`)), `README.md's section "${heading}"`);
+  const section = must(
+    README.split(/^## /m).find((part) => part.startsWith(`${heading}\n`)),
+    `README.md's section "${heading}"`,
+  );
   const blocks = Array.from(section.matchAll(/^```(\w+)\n(.*?)^```$/gms), ([, of, text = ""]) => ({ of, text }));
-  return must(blocks.find(({ of, text }) => of === language && text.includes(word)), `a block in ${language} with "${word}" under "${heading}" in README.md`).text;
+  return must(
+    blocks.find(({ of, text }) => of === language && text.includes(word)),
+    `a block in ${language} with "${word}" under "${heading}" in README.md`,
+  ).text;
 }
 
 /** The same text for a cluster elsewhere: README.md has the brokers at 9092 and what follows. */

@@ -10,7 +10,10 @@ import { apiVersions } from "../../src/kafka/protocol/messages/api-versions.ts";
 import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
 import { KafkaClient, type KafkaClientOptions } from "../../src/kafka/client/kafka-client.ts";
 
-type AnswerOf<A extends Api> = (request: Decoded<A["request"]>, context: RequestContext) => Input<A["response"]> | typeof closeConnection | Promise<Input<A["response"]>>;
+type AnswerOf<A extends Api> = (
+  request: Decoded<A["request"]>,
+  context: RequestContext,
+) => Input<A["response"]> | typeof closeConnection | Promise<Input<A["response"]>>;
 
 /** Brokers that say what a test tells them to say, and a client, each on a node of one simulated network. */
 export class ScriptedCluster {
@@ -28,7 +31,12 @@ export class ScriptedCluster {
   private constructor(count: number) {
     this.clientNode = this.world.addNode("client");
     this.brokers = Array.from({ length: count }, (_, index) => this.world.addNode(`kafka${index + 1}`));
-    this.every(metadata, () => ({ brokers: this.brokers.map((node, index) => ({ nodeId: index + 1, host: node.name, port: 9092 })), controllerId: this.controllerId, clusterId: "test", topics: this.topics }));
+    this.every(metadata, () => ({
+      brokers: this.brokers.map((node, index) => ({ nodeId: index + 1, host: node.name, port: 9092 })),
+      controllerId: this.controllerId,
+      clusterId: "test",
+      topics: this.topics,
+    }));
   }
 
   /** Every broker serves every declared API in all versions, where `serve` has not said less. */
@@ -51,7 +59,14 @@ export class ScriptedCluster {
   }
 
   client(options: Partial<KafkaClientOptions> = {}): KafkaClient {
-    return new KafkaClient({ host: this.clientNode.host, bootstrap: [{ host: "kafka1", port: 9092 }], clientId: "test", requestTimeoutMs: 1000, random: { below: () => 0 }, ...options });
+    return new KafkaClient({
+      host: this.clientNode.host,
+      bootstrap: [{ host: "kafka1", port: 9092 }],
+      clientId: "test",
+      requestTimeoutMs: 1000,
+      random: { below: () => 0 },
+      ...options,
+    });
   }
 
   /** What all brokers serve of an API; first above last: nothing. */
@@ -84,7 +99,18 @@ export class ScriptedCluster {
       }),
     );
     const { host } = this.node(id);
-    const server = new Server(host, { listenerName: "PLAINTEXT", host: undefined, port: 9092, requestBytesMax: 1_000_000, idleMsMax: 0, connectionsMax: 100 }, routes);
+    const server = new Server(
+      host,
+      {
+        listenerName: "PLAINTEXT",
+        host: undefined,
+        port: 9092,
+        requestBytesMax: 1_000_000,
+        idleMsMax: 0,
+        connectionsMax: 100,
+      },
+      routes,
+    );
     await server.bind();
     server.process();
   }
@@ -99,11 +125,26 @@ export class ScriptedCluster {
 }
 
 /** A topic of which each partition is led by the broker named in its place. */
-export function topicLedBy(name: string, leaders: readonly number[], leaderEpoch = 0, topicId?: string): NonNullable<Input<typeof metadata.response>["topics"]>[number] {
+export function topicLedBy(
+  name: string,
+  leaders: readonly number[],
+  leaderEpoch = 0,
+  topicId?: string,
+): NonNullable<Input<typeof metadata.response>["topics"]>[number] {
   return {
     errorCode: 0,
     name,
     ...(topicId !== undefined && { topicId }),
-    partitions: leaders.map((leaderId, partitionIndex) => ({ errorCode: leaderId < 0 ? 5 : 0, partitionIndex, leaderId, leaderEpoch, replicaNodes: [1, 2, 3], isrNodes: [1, 2, 3] }) as never),
+    partitions: leaders.map(
+      (leaderId, partitionIndex) =>
+        ({
+          errorCode: leaderId < 0 ? 5 : 0,
+          partitionIndex,
+          leaderId,
+          leaderEpoch,
+          replicaNodes: [1, 2, 3],
+          isrNodes: [1, 2, 3],
+        }) as never,
+    ),
   };
 }

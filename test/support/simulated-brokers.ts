@@ -25,7 +25,10 @@ export class SimulatedBrokers {
     this.clientNode = this.world.addNode("client");
     begin(zookeeper.host, (host) => {
       const main = parseProperties("dataDir=/zookeeper\nclientPort=2181\ntickTime=500\n", "zoo.cfg");
-      return StandaloneMember.start(host, readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config);
+      return StandaloneMember.start(
+        host,
+        readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config,
+      );
     });
     for (let id = 1; id <= count; id++) this.#nodes.set(id, this.world.addNode(`kafka${id}`));
   }
@@ -76,7 +79,15 @@ export class SimulatedBrokers {
   client(options: Partial<KafkaClientOptions> = {}): KafkaClient {
     const { host } = this.clientNode;
     const bootstrap = [...this.#nodes.keys()].map((id) => ({ host: `kafka${id}`, port: 9092 }));
-    return new KafkaClient({ host, bootstrap, clientId: "test", requestTimeoutMs: 5000, retryTimeoutMs: 30_000, random: host.random, ...options });
+    return new KafkaClient({
+      host,
+      bootstrap,
+      clientId: "test",
+      requestTimeoutMs: 5000,
+      retryTimeoutMs: 30_000,
+      random: host.random,
+      ...options,
+    });
   }
 }
 

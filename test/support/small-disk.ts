@@ -2,7 +2,9 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { eventually, run, ServerProcess, temporaryDirectory } from "./processes.ts";
 
-const MAY_MOUNT = process.platform === "linux" && spawnSync("unshare", ["-rm", "mount", "-t", "tmpfs", "-o", "size=64k", "none", "/mnt"]).status === 0;
+const MAY_MOUNT =
+  process.platform === "linux" &&
+  spawnSync("unshare", ["-rm", "mount", "-t", "tmpfs", "-o", "size=64k", "none", "/mnt"]).status === 0;
 
 /** Whether this machine lets a test have a disk of its own (user namespaces); says so loudly where it does not. */
 export function maySmallDisk(): boolean {
@@ -27,14 +29,22 @@ export class SmallDisk {
     const directory = temporaryDirectory();
     const path = `${directory.path}/disk`;
     mkdirSync(path);
-    const holder = new ServerProcess("unshare", ["-rm", "sh", "-c", `mount -t tmpfs -o size=${megabytes}m none ${path} && echo mounted && exec sleep 1000`]);
+    const holder = new ServerProcess("unshare", [
+      "-rm",
+      "sh",
+      "-c",
+      `mount -t tmpfs -o size=${megabytes}m none ${path} && echo mounted && exec sleep 1000`,
+    ]);
     await eventually("the disk is mounted", () => holder.output.includes("mounted"));
     return new SmallDisk(directory, path, holder);
   }
 
   /** The command line that runs this one where the disk is. */
   command(command: string, args: readonly string[]): [string, string[]] {
-    return ["nsenter", ["--target", String(this.#holder.child.pid), "--user", "--mount", "--preserve-credentials", command, ...args]];
+    return [
+      "nsenter",
+      ["--target", String(this.#holder.child.pid), "--user", "--mount", "--preserve-credentials", command, ...args],
+    ];
   }
 
   async mountAgain(options: string): Promise<void> {

@@ -32,6 +32,10 @@ const CONVERSATION: readonly (readonly [command: string, answer: string | RegExp
 /** Apache's command line of 3.8.0 in one session with servers at `host:port,…`, where there is no /cli yet. */
 export async function converseWithZkCli(connect: string): Promise<void> {
   const commands = CONVERSATION.map(([command]) => `${command}\n`).join("");
-  const { stdout, stderr } = await run("java", [...jvm(debianZooKeeperClassPath, "org.apache.zookeeper.ZooKeeperMain"), "-server", connect], { input: commands });
+  const { stdout, stderr } = await run(
+    "java",
+    [...jvm(debianZooKeeperClassPath, "org.apache.zookeeper.ZooKeeperMain"), "-server", connect],
+    { input: commands },
+  );
   for (const [, answer] of CONVERSATION) expect(stdout + stderr).toMatch(answer);
 }

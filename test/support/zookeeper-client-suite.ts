@@ -35,7 +35,11 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
   });
 
   async function connect(options: Partial<ZooKeeperClientOptions> = {}): Promise<ZooKeeperClient> {
-    const client = new ZooKeeperClient(host, { connect: `127.0.0.1:${server.port}`, sessionTimeoutMs: 4000, ...options });
+    const client = new ZooKeeperClient(host, {
+      connect: `127.0.0.1:${server.port}`,
+      sessionTimeoutMs: 4000,
+      ...options,
+    });
     clients.push(client);
     client.start();
     expect(await client.whenConnected()).toBe(true);
@@ -49,7 +53,10 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
     expect(await client.getData("/a")).toMatchObject({ ok: true, value: { data: null, stat: { version: 0 } } });
     expect(await client.setData("/a", Buffer.from("x"), 0)).toMatchObject({ ok: true, value: { version: 1 } });
     expect(await client.setData("/a", Buffer.from("y"), 0)).toEqual({ ok: false, code: ErrorCode.badVersion });
-    expect(await client.create("/a/n-", Buffer.from("1"), { flags: CreateFlag.persistentSequential })).toEqual({ ok: true, value: "/a/n-0000000000" });
+    expect(await client.create("/a/n-", Buffer.from("1"), { flags: CreateFlag.persistentSequential })).toEqual({
+      ok: true,
+      value: "/a/n-0000000000",
+    });
     expect(await client.getChildren("/a")).toMatchObject({ ok: true, value: { children: ["n-0000000000"] } });
     expect(await client.delete("/a")).toEqual({ ok: false, code: ErrorCode.notEmpty });
     expect(await client.exists("/missing")).toEqual({ ok: false, code: ErrorCode.noNode });
@@ -59,8 +66,15 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
 
   test("a multi is done as a whole or not at all, and tells which operation failed", async () => {
     const client = await connect();
-    const done = await client.multi([createOp("/m", null), createOp("/m/b", null), setDataOp("/m", Buffer.from("z"), 0)]);
-    expect(done).toMatchObject({ ok: true, value: [{ record: { path: "/m" } }, { record: { path: "/m/b" } }, { record: { stat: { version: 1 } } }] });
+    const done = await client.multi([
+      createOp("/m", null),
+      createOp("/m/b", null),
+      setDataOp("/m", Buffer.from("z"), 0),
+    ]);
+    expect(done).toMatchObject({
+      ok: true,
+      value: [{ record: { path: "/m" } }, { record: { path: "/m/b" } }, { record: { stat: { version: 1 } } }],
+    });
     const failed = await client.multi([createOp("/m/c", null), checkOp("/m", 7), createOp("/m/d", null)]);
     expect(failed.ok && firstFailure(failed.value)).toEqual({ index: 1, code: ErrorCode.badVersion });
     expect(await client.exists("/m/c")).toEqual({ ok: false, code: ErrorCode.noNode });

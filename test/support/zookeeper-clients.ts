@@ -8,16 +8,26 @@ import { eventually } from "./processes.ts";
 const host = realHost({ logLevel: "silent" });
 
 /** Opens a session; the caller ends it. */
-export async function connectClient(connect: string, options: Partial<ZooKeeperClientOptions> = {}): Promise<ZooKeeperClient> {
+export async function connectClient(
+  connect: string,
+  options: Partial<ZooKeeperClientOptions> = {},
+): Promise<ZooKeeperClient> {
   const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: 10_000, ...options });
   client.start();
-  const state = await Promise.race([client.whenConnected(), eventually(`a session at ${connect}`, () => client.state === "connected")]);
+  const state = await Promise.race([
+    client.whenConnected(),
+    eventually(`a session at ${connect}`, () => client.state === "connected"),
+  ]);
   expect(state).toBe(true);
   return client;
 }
 
 /** A session for as long as `use` takes. */
-export async function withClient<T>(connect: string, use: (client: ZooKeeperClient) => Promise<T>, options: Partial<ZooKeeperClientOptions> = {}): Promise<T> {
+export async function withClient<T>(
+  connect: string,
+  use: (client: ZooKeeperClient) => Promise<T>,
+  options: Partial<ZooKeeperClientOptions> = {},
+): Promise<T> {
   const client = await connectClient(connect, options);
   try {
     return await use(client);
@@ -29,7 +39,10 @@ export async function withClient<T>(connect: string, use: (client: ZooKeeperClie
 /** The value of an outcome that has to be one. */
 export async function valueOf<T>(outcome: Promise<Outcome<T>>): Promise<T> {
   const settled = await outcome;
-  if (!settled.ok) throw new Error(`expected a value, got the code ${Object.entries(ErrorCode).find(([, code]) => code === settled.code)?.[0] ?? settled.code}`);
+  if (!settled.ok)
+    throw new Error(
+      `expected a value, got the code ${Object.entries(ErrorCode).find(([, code]) => code === settled.code)?.[0] ?? settled.code}`,
+    );
   return settled.value;
 }
 
@@ -39,9 +52,21 @@ export async function treeOf(client: ZooKeeperClient, path = "/"): Promise<strin
   if (!data.ok || !acl.ok) throw new Error(`${path} can't be read`);
   const names = data.value.stat.numChildren === 0 ? [] : (await valueOf(client.getChildren(path))).children;
   const { data: bytes } = data.value;
-  const seen = { path, data: bytes === null || bytes.length <= 100 ? (bytes?.toString("latin1") ?? null) : `${bytes.length} bytes from ${bytes.toString("hex", 0, 8)} to ${bytes.toString("hex", bytes.length - 8)}`, stat: data.value.stat, acl: acl.value.acl };
-  const line = JSON.stringify(seen, (_key, value: unknown) => (typeof value === "bigint" ? `0x${BigInt.asUintN(64, value).toString(16)}` : value));
-  const below = await Promise.all(names.toSorted().map((child) => treeOf(client, path === "/" ? `/${child}` : `${path}/${child}`)));
+  const seen = {
+    path,
+    data:
+      bytes === null || bytes.length <= 100
+        ? (bytes?.toString("latin1") ?? null)
+        : `${bytes.length} bytes from ${bytes.toString("hex", 0, 8)} to ${bytes.toString("hex", bytes.length - 8)}`,
+    stat: data.value.stat,
+    acl: acl.value.acl,
+  };
+  const line = JSON.stringify(seen, (_key, value: unknown) =>
+    typeof value === "bigint" ? `0x${BigInt.asUintN(64, value).toString(16)}` : value,
+  );
+  const below = await Promise.all(
+    names.toSorted().map((child) => treeOf(client, path === "/" ? `/${child}` : `${path}/${child}`)),
+  );
   return [line, ...below.flat()];
 }
 
@@ -74,7 +99,9 @@ export class Load {
   }
 
   start(lanesPerClient: number): void {
-    const lanes = this.#clients.flatMap((client, index) => Array.from({ length: lanesPerClient }, (_, lane) => this.#run(client, `${index}-${lane}`)));
+    const lanes = this.#clients.flatMap((client, index) =>
+      Array.from({ length: lanesPerClient }, (_, lane) => this.#run(client, `${index}-${lane}`)),
+    );
     this.#lanes = Promise.all(lanes);
     // Told by `stop`, which awaits the very same.
     this.#lanes.catch(() => undefined);

@@ -25,17 +25,32 @@ interface MemberPlace {
 const VOTERS = 3;
 const SCRIPT = resolve(import.meta.dirname, "../../bin/zookeeper-server-start.sh");
 const LEADER_LOGGER = "org.apache.zookeeper.server.quorum.LearnerHandler";
-const JAVA_OPTIONS = ["-Xmx128m", "-Dzookeeper.jmx.log4j.disable=true", `-Dorg.slf4j.simpleLogger.log.${LEADER_LOGGER}=debug`];
+const JAVA_OPTIONS = [
+  "-Xmx128m",
+  "-Dzookeeper.jmx.log4j.disable=true",
+  `-Dorg.slf4j.simpleLogger.log.${LEADER_LOGGER}=debug`,
+];
 
 /** A tick of half a second: a leader or follower that falls silent is given up after 2.5 s. */
-const SETTINGS = { "tickTime": 500, "initLimit": 10, "syncLimit": 5, "4lw.commands.whitelist": "*", "admin.enableServer": "false", "maxClientCnxns": 0, "preAllocSize": 64 };
+const SETTINGS = {
+  tickTime: 500,
+  initLimit: 10,
+  syncLimit: 5,
+  "4lw.commands.whitelist": "*",
+  "admin.enableServer": "false",
+  maxClientCnxns: 0,
+  preAllocSize: 64,
+};
 
 /** The class path of a kind; undefined, after a loud line, where this machine can't have it. Ours needs none. */
 export async function classPathOf(kind: MemberKind): Promise<string | undefined> {
   if (kind === "odradek") return "";
   // Kafka 2.7.1 brings ZooKeeper 3.5.9 along.
   if (kind === "apache-3.5.9") return apacheKafkaClassPath("2.7.1");
-  if (!hasDebianZooKeeper) console.warn("SKIPPED what needs Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)");
+  if (!hasDebianZooKeeper)
+    console.warn(
+      "SKIPPED what needs Apache ZooKeeper 3.8.0: no /usr/share/java/zookeeper.jar (apt-get install zookeeper)",
+    );
   return hasDebianZooKeeper ? debianZooKeeperClassPath : undefined;
 }
 
@@ -86,7 +101,10 @@ export class EnsembleMember {
     this.#process =
       this.kind === "odradek"
         ? new ServerProcess(SCRIPT, [this.#config])
-        : new ServerProcess("java", [...jvm(classPath ?? "", "org.apache.zookeeper.server.quorum.QuorumPeerMain", JAVA_OPTIONS), this.#config]);
+        : new ServerProcess("java", [
+            ...jvm(classPath ?? "", "org.apache.zookeeper.server.quorum.QuorumPeerMain", JAVA_OPTIONS),
+            this.#config,
+          ]);
     this.#paused = false;
   }
 
@@ -116,7 +134,8 @@ export class EnsembleMember {
   #removeEmptyLogs(): void {
     const directory = join(this.dataDir, "version-2");
     if (!existsSync(directory)) return;
-    for (const name of readdirSync(directory)) if (name.startsWith("log.") && statSync(join(directory, name)).size === 0) rmSync(join(directory, name));
+    for (const name of readdirSync(directory))
+      if (name.startsWith("log.") && statSync(join(directory, name)).size === 0) rmSync(join(directory, name));
   }
 
   /** Another implementation on the same directory, from the next start on. */
@@ -133,7 +152,9 @@ export class EnsembleMember {
   /** Whether this text is in one of its transaction logs. */
   logs(text: string): boolean {
     const directory = join(this.dataDir, "version-2");
-    return readdirSync(directory).some((name) => name.startsWith("log.") && readFileSync(join(directory, name)).includes(text));
+    return readdirSync(directory).some(
+      (name) => name.startsWith("log.") && readFileSync(join(directory, name)).includes(text),
+    );
   }
 
   /** As a new machine that has only got its number. */
@@ -153,7 +174,10 @@ export class ZooKeeperEnsemble {
   }
 
   /** Members from 1 on, of which three vote and more observe. Makes their directories and files; nothing runs yet. */
-  static async plan(kinds: readonly MemberKind[], settings: Readonly<Record<string, string | number>> = {}): Promise<ZooKeeperEnsemble> {
+  static async plan(
+    kinds: readonly MemberKind[],
+    settings: Readonly<Record<string, string | number>> = {},
+  ): Promise<ZooKeeperEnsemble> {
     const directory = temporaryDirectory();
     const places: MemberPlace[] = [];
     let servers = "";
@@ -161,12 +185,25 @@ export class ZooKeeperEnsemble {
       const id = index + 1;
       const observes = id > VOTERS;
       servers += `server.${id}=127.0.0.1:${await freePort()}:${await freePort()}${observes ? ":observer" : ""}\n`;
-      places.push({ id, kind, observes, port: await freePort(), dataDir: join(directory.path, String(id), "data"), config: join(directory.path, String(id), "zoo.cfg") });
+      places.push({
+        id,
+        kind,
+        observes,
+        port: await freePort(),
+        dataDir: join(directory.path, String(id), "data"),
+        config: join(directory.path, String(id), "zoo.cfg"),
+      });
     }
     const members = places.map((place) => {
       mkdirSync(place.dataDir, { recursive: true });
       writeFileSync(join(place.dataDir, "myid"), `${place.id}\n`);
-      const lines = Object.entries({ dataDir: place.dataDir, clientPort: place.port, ...(place.observes ? { peerType: "observer" } : {}), ...SETTINGS, ...settings });
+      const lines = Object.entries({
+        dataDir: place.dataDir,
+        clientPort: place.port,
+        ...(place.observes ? { peerType: "observer" } : {}),
+        ...SETTINGS,
+        ...settings,
+      });
       writeFileSync(place.config, `${lines.map(([key, value]) => `${key}=${value}\n`).join("")}${servers}`);
       return new EnsembleMember(place);
     });
@@ -175,7 +212,9 @@ export class ZooKeeperEnsemble {
 
   /** `host:port,…` of these members, or of all. */
   connect(...ids: readonly number[]): string {
-    return (ids.length === 0 ? this.members : ids.map((id) => this.member(id))).map(({ port }) => `127.0.0.1:${port}`).join(",");
+    return (ids.length === 0 ? this.members : ids.map((id) => this.member(id)))
+      .map(({ port }) => `127.0.0.1:${port}`)
+      .join(",");
   }
 
   member(id: number): EnsembleMember {
@@ -190,7 +229,8 @@ export class ZooKeeperEnsemble {
 
   /** Starts these members, or all that do not run, and waits until everyone who runs serves. */
   async start(...ids: readonly number[]): Promise<void> {
-    for (const member of ids.length === 0 ? this.members : ids.map((id) => this.member(id))) if (!member.started) await member.start();
+    for (const member of ids.length === 0 ? this.members : ids.map((id) => this.member(id)))
+      if (!member.started) await member.start();
     await this.serving();
   }
 
@@ -247,16 +287,24 @@ export class ZooKeeperEnsemble {
       ["SNAP", /Getting a snapshot from (?:the )?leader|Sending snapshot last zxid/g],
       ["TRUNC", /Truncating log to get in sync with (?:the )?leader|Sending TRUNC (?:to|zxid)/g],
     ];
-    const last = kinds.map(([kind, pattern]) => ({ kind, at: [...told.matchAll(pattern)].at(-1)?.index ?? -1 })).toSorted((a, b) => b.at - a.at)[0];
+    const last = kinds
+      .map(([kind, pattern]) => ({ kind, at: [...told.matchAll(pattern)].at(-1)?.index ?? -1 }))
+      .toSorted((a, b) => b.at - a.at)[0];
     return last === undefined || last.at < 0 ? undefined : last.kind;
   }
 
   /** As `eventually`, and where it fails with what the members printed last. */
-  async eventually<T>(what: string, condition: () => Promise<T | undefined | false> | T | undefined | false): Promise<T> {
+  async eventually<T>(
+    what: string,
+    condition: () => Promise<T | undefined | false> | T | undefined | false,
+  ): Promise<T> {
     try {
       return await eventually(what, condition);
     } catch (error) {
-      const said = this.members.map((member) => `--- ${member.name}${member.started ? "" : ", not running"}\n${member.output.split("\n").slice(-40).join("\n")}`);
+      const said = this.members.map(
+        (member) =>
+          `--- ${member.name}${member.started ? "" : ", not running"}\n${member.output.split("\n").slice(-40).join("\n")}`,
+      );
       throw new Error(`${String(error)}\n${said.join("\n")}`, { cause: error });
     }
   }
@@ -271,7 +319,16 @@ export class ZooKeeperEnsemble {
 /** What the thread of a leader that serves this learner has printed since the learner's last coming. */
 function toldByLeader(output: string, learner: number): string {
   const lines = output.split("\n");
-  const from = lines.findLastIndex((line) => line.includes(`Synchronizing with Follower sid: ${learner} `) || line.includes(`Synchronizing with Learner sid: ${learner} `));
+  const from = lines.findLastIndex(
+    (line) =>
+      line.includes(`Synchronizing with Follower sid: ${learner} `) ||
+      line.includes(`Synchronizing with Learner sid: ${learner} `),
+  );
   const thread = /^\[[^\]]*\]/.exec(lines[from] ?? "")?.[0];
-  return thread === undefined ? "" : lines.slice(from).filter((line) => line.startsWith(thread)).join("\n");
+  return thread === undefined
+    ? ""
+    : lines
+        .slice(from)
+        .filter((line) => line.startsWith(thread))
+        .join("\n");
 }

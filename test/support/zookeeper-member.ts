@@ -12,15 +12,28 @@ export interface OurZooKeeper extends StandaloneServer {
 
 export function memberConfig(lines: Readonly<Record<string, string | number>>): MemberConfig {
   const text = Object.entries(lines).map(([key, value]) => `${key}=${value}\n`);
-  return readMemberConfig({ main: parseProperties(text.join(""), "zoo.cfg"), origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config;
+  return readMemberConfig({
+    main: parseProperties(text.join(""), "zoo.cfg"),
+    origin: "zoo.cfg",
+    myId: undefined,
+    dynamic: undefined,
+  }).config;
 }
 
 /** A member of ours in this very process, on the real machine, in a temporary directory or the one given. */
-export async function startOurZooKeeper(options: { readonly dataDir?: string; readonly settings?: Readonly<Record<string, string | number>> } = {}): Promise<OurZooKeeper> {
+export async function startOurZooKeeper(
+  options: { readonly dataDir?: string; readonly settings?: Readonly<Record<string, string | number>> } = {},
+): Promise<OurZooKeeper> {
   const directory = temporaryDirectory();
   const port = await freePort();
   const dataDir = options.dataDir ?? join(directory.path, "data");
-  const config = memberConfig({ dataDir, clientPort: port, tickTime: 500, "4lw.commands.whitelist": "*", ...options.settings });
+  const config = memberConfig({
+    dataDir,
+    clientPort: port,
+    tickTime: 500,
+    "4lw.commands.whitelist": "*",
+    ...options.settings,
+  });
   const host = realHost({ logLevel: "error" });
   let member: StandaloneMember | undefined;
   const start = async (): Promise<void> => {

@@ -55,7 +55,12 @@ export class Member {
     this.environment = {
       state: this.state,
       policy: { skipAcl: options.skipAcl ?? false, providers: BUILT_IN_PROVIDERS },
-      sessions: { check, checkGlobal: check, opening: (session) => this.sessions.add(session), closing: (session) => this.sessions.delete(session) },
+      sessions: {
+        check,
+        checkGlobal: check,
+        opening: (session) => this.sessions.add(session),
+        closing: (session) => this.sessions.delete(session),
+      },
       owners,
       requestBytesMax: 100_000,
       reconfigure: () => ErrorCode.reconfigDisabled,
@@ -63,7 +68,12 @@ export class Member {
   }
 
   prepare(type: number, body: Buffer, session = ALICE): Transaction {
-    const txn = prepareRequest(this.environment, { type, cxid: 1, body, sessionId: session, owner: undefined, ids: this.ids }, zxid(this.#next++), this.now);
+    const txn = prepareRequest(
+      this.environment,
+      { type, cxid: 1, body, sessionId: session, owner: undefined, ids: this.ids },
+      zxid(this.#next++),
+      this.now,
+    );
     this.log.push(txn);
     return txn;
   }
@@ -81,10 +91,24 @@ export class Member {
     return this.applyNext();
   }
 
-  create(path: string, options: { data?: string | null; flags?: number; acl?: readonly AclEntry[]; session?: SessionId; type?: number; ttl?: number } = {}): Outcome {
+  create(
+    path: string,
+    options: {
+      data?: string | null;
+      flags?: number;
+      acl?: readonly AclEntry[];
+      session?: SessionId;
+      type?: number;
+      ttl?: number;
+    } = {},
+  ): Outcome {
     const { data = "", flags = 0, acl = open, session, type = OpCode.create, ttl = -1 } = options;
     const record = { path, data: data === null ? null : Buffer.from(data), acl, flags, ttl };
-    return this.write(type, type === OpCode.createTTL ? records.createTTLRequest.encode(record) : records.createRequest.encode(record), session);
+    return this.write(
+      type,
+      type === OpCode.createTTL ? records.createTTLRequest.encode(record) : records.createRequest.encode(record),
+      session,
+    );
   }
 
   delete(path: string, version = -1, session = ALICE): Outcome {
@@ -92,7 +116,10 @@ export class Member {
   }
 
   set(path: string, data: string | null, version = -1): Outcome {
-    return this.write(OpCode.setData, records.setDataRequest.encode({ path, data: data === null ? null : Buffer.from(data), version }));
+    return this.write(
+      OpCode.setData,
+      records.setDataRequest.encode({ path, data: data === null ? null : Buffer.from(data), version }),
+    );
   }
 
   setAcl(path: string, acl: readonly AclEntry[], version = -1): Outcome {
@@ -103,7 +130,12 @@ export class Member {
     return this.write(OpCode.multi, multiBody(operations));
   }
 
-  read<F extends Fields>(type: number, schema: Schema<F>, request: InputOf<F>, watcher: WatcherId = 1): { err: ErrorCode; body: Buffer } {
+  read<F extends Fields>(
+    type: number,
+    schema: Schema<F>,
+    request: InputOf<F>,
+    watcher: WatcherId = 1,
+  ): { err: ErrorCode; body: Buffer } {
     const operation = clientOperation(type);
     if (operation?.kind !== "read") throw new Error(`${type} is not a read`);
     const writer = new Writer();
@@ -131,7 +163,12 @@ export class Member {
   }
 
   takeEvents(): string[] {
-    return this.events.splice(0).map(({ watcher, type, path }) => `${watcher} ${Object.entries(EventType).find(([, code]) => code === type)?.[0]} ${path}`);
+    return this.events
+      .splice(0)
+      .map(
+        ({ watcher, type, path }) =>
+          `${watcher} ${Object.entries(EventType).find(([, code]) => code === type)?.[0]} ${path}`,
+      );
   }
 }
 
@@ -153,11 +190,23 @@ export function dump(tree: DataTree): unknown {
   visit("/");
   const byText = (a: unknown, b: unknown) => String(a).localeCompare(String(b));
   const ephemerals = tree.ephemeralOwners().map((session) => [session, tree.ephemeralsOf(session).toSorted()]);
-  return { nodes, sessions: [...tree.sessions].toSorted(byText), ephemerals: ephemerals.toSorted(byText), zxid: tree.lastZxid, count: tree.nodeCount, size: tree.approximateDataSize, ephemeralCount: tree.ephemeralCount, acls: tree.acls.size };
+  return {
+    nodes,
+    sessions: [...tree.sessions].toSorted(byText),
+    ephemerals: ephemerals.toSorted(byText),
+    zxid: tree.lastZxid,
+    count: tree.nodeCount,
+    size: tree.approximateDataSize,
+    ephemeralCount: tree.ephemeralCount,
+    acls: tree.acls.size,
+  };
 }
 
 export function newTree(): DataTree {
-  return new DataTree({ extendedTypes: false, emulate353Ttl: false }, { watchEvent: () => undefined, quotaExceeded: () => undefined });
+  return new DataTree(
+    { extendedTypes: false, emulate353Ttl: false },
+    { watchEvent: () => undefined, quotaExceeded: () => undefined },
+  );
 }
 
 export const SESSIONS = [1n, 2n, 3n].map((id) => sessionId(id << 40n));
@@ -194,11 +243,19 @@ export class Workload {
     const acl = prng.chance(2, 3) ? OPEN_ACL : [{ perms: 31, id: { scheme: "ip", id: `10.0.0.${prng.below(4)}` } }];
     const session = prng.pick(SESSIONS);
     const draw = prng.below(20);
-    if (draw < 8) return this.#write(prng.pick([OpCode.create, OpCode.create2, OpCode.createContainer]), records.createRequest.encode({ path, data, acl, flags: prng.pick([0, 0, 1, 2, 3]) }), session);
+    if (draw < 8)
+      return this.#write(
+        prng.pick([OpCode.create, OpCode.create2, OpCode.createContainer]),
+        records.createRequest.encode({ path, data, acl, flags: prng.pick([0, 0, 1, 2, 3]) }),
+        session,
+      );
     if (draw < 12) return this.#write(OpCode.delete, records.deleteRequest.encode({ path, version: -1 }), session);
-    if (draw < 16) return this.#write(OpCode.setData, records.setDataRequest.encode({ path, data, version: -1 }), session);
+    if (draw < 16)
+      return this.#write(OpCode.setData, records.setDataRequest.encode({ path, data, version: -1 }), session);
     if (draw < 18) return this.#write(OpCode.setACL, records.setACLRequest.encode({ path, acl, version: -1 }), session);
-    return draw === 18 ? this.#write(OpCode.createSession, Buffer.from("00001000", "hex"), session) : this.#write(OpCode.closeSession, Buffer.alloc(0), session);
+    return draw === 18
+      ? this.#write(OpCode.createSession, Buffer.from("00001000", "hex"), session)
+      : this.#write(OpCode.closeSession, Buffer.alloc(0), session);
   }
 
   #write(type: number, body: Buffer, session: SessionId): Transaction {
@@ -211,7 +268,12 @@ export class Workload {
       requestBytesMax: 100_000,
       reconfigure: () => ErrorCode.reconfigDisabled,
     };
-    const txn = prepareRequest(environment, { type, cxid: 0, body, sessionId: session, owner: undefined, ids: [] }, this.#next, 1_700_000_000_000 + this.#next);
+    const txn = prepareRequest(
+      environment,
+      { type, cxid: 0, body, sessionId: session, owner: undefined, ids: [] },
+      this.#next,
+      1_700_000_000_000 + this.#next,
+    );
     this.#next = zxid(this.#next + 1);
     applyTransaction(this.tree, txn);
     this.#state.applied(txn.header.zxid);

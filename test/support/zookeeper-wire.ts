@@ -4,7 +4,13 @@ import { Writer } from "../../src/codec/writer.ts";
 import type { Network, Connection } from "../../src/host/net.ts";
 import { FrameDecoder } from "../../src/lib/frames.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../../src/zookeeper/protocol/ids.ts";
-import { connectRequest, connectResponse, replyHeader, requestHeader, watcherEvent } from "../../src/zookeeper/protocol/records.ts";
+import {
+  connectRequest,
+  connectResponse,
+  replyHeader,
+  requestHeader,
+  watcherEvent,
+} from "../../src/zookeeper/protocol/records.ts";
 
 export interface Reply {
   readonly xid: number;
@@ -95,7 +101,9 @@ export class Wire {
     return Buffer.concat(this.bytes).toString("latin1");
   }
 
-  get connected(): (Decoded<typeof connectResponse> & { readonly frameBytes: number; readonly readOnly: number | undefined }) | undefined {
+  get connected():
+    | (Decoded<typeof connectResponse> & { readonly frameBytes: number; readonly readOnly: number | undefined })
+    | undefined {
     const frame = this.frames[0];
     if (frame === undefined) return undefined;
     const reader = new Reader(frame);

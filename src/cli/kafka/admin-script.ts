@@ -21,7 +21,11 @@ export interface Script {
 }
 
 /** The options, or the exit code where there is nothing left to do. Throws nothing. */
-export function adminOptions({ name, specs, check }: Script, argv: readonly string[], { out, err }: AdminIo): GivenOptions | number {
+export function adminOptions(
+  { name, specs, check }: Script,
+  argv: readonly string[],
+  { out, err }: AdminIo,
+): GivenOptions | number {
   const parsed = parseArguments(name, specs, argv.length === 0 ? ["--help"] : argv);
   switch (parsed.kind) {
     case "help":
@@ -48,14 +52,25 @@ export function wrongUsage(name: string, problem: string, err: (line: string) =>
 }
 
 export const CONNECTION_SPECS: readonly OptionSpec[] = [
-  { name: "bootstrap-server", arg: "required", requiredUnless: [], help: "Brokers to ask first, host:port with commas between." },
+  {
+    name: "bootstrap-server",
+    arg: "required",
+    requiredUnless: [],
+    help: "Brokers to ask first, host:port with commas between.",
+  },
   { name: "command-config", arg: "required", help: "A file with settings of the client." },
 ];
 
 /** The same where --zookeeper, too, tells where the brokers are. */
 export const CONNECTION_OR_ZOOKEEPER_SPECS: readonly OptionSpec[] = [
-  ...CONNECTION_SPECS.map((spec) => (spec.name === "bootstrap-server" ? { ...spec, requiredUnless: ["zookeeper"] } : spec)),
-  { name: "zookeeper", arg: "required", help: "A ZooKeeper that knows the brokers, host:port with commas between and the path of the cluster behind them, in place of --bootstrap-server." },
+  ...CONNECTION_SPECS.map((spec) =>
+    spec.name === "bootstrap-server" ? { ...spec, requiredUnless: ["zookeeper"] } : spec,
+  ),
+  {
+    name: "zookeeper",
+    arg: "required",
+    help: "A ZooKeeper that knows the brokers, host:port with commas between and the path of the cluster behind them, in place of --bootstrap-server.",
+  },
 ];
 
 const CLIENT_KEYS = ["client.id", "request.timeout.ms", "default.api.timeout.ms"];
@@ -64,7 +79,13 @@ const CLIENT_KEYS = ["client.id", "request.timeout.ms", "default.api.timeout.ms"
 export async function sessionOptions(options: GivenOptions, io: AdminIo, timeoutMs?: number): Promise<SessionOptions> {
   const { host, err } = io;
   const path = options.one("command-config");
-  const settings = new ClientSettings(await readProperties({ disk: host.disk, ...(path !== undefined && { file: { option: "--command-config", path } }) }), CLIENT_KEYS);
+  const settings = new ClientSettings(
+    await readProperties({
+      disk: host.disk,
+      ...(path !== undefined && { file: { option: "--command-config", path } }),
+    }),
+    CLIENT_KEYS,
+  );
   for (const notice of settings.notices) err(notice);
   const totalTimeoutMs = timeoutMs ?? settings.number("default.api.timeout.ms", 1) ?? 60_000;
   return {
@@ -77,13 +98,17 @@ export async function sessionOptions(options: GivenOptions, io: AdminIo, timeout
 
 async function bootstrapOf(options: GivenOptions, forMs: number, io: AdminIo): Promise<Endpoint[]> {
   const connect = options.one("zookeeper");
-  return connect === undefined ? parseBootstrap(options.one("bootstrap-server") ?? "", "--bootstrap-server") : brokersInZooKeeper(connect, forMs, io);
+  return connect === undefined
+    ? parseBootstrap(options.one("bootstrap-server") ?? "", "--bootstrap-server")
+    : brokersInZooKeeper(connect, forMs, io);
 }
 
 /** Exactly one of these; undefined: so it is. */
 export function exactlyOne(options: GivenOptions, names: readonly string[]): string | undefined {
   const given = names.filter((name) => options.has(name));
-  return given.length === 1 ? undefined : `exactly one of ${names.map((name) => `--${name}`).join(", ")} is needed${given.length === 0 ? "" : `, not ${given.map((name) => `--${name}`).join(" and ")}`}`;
+  return given.length === 1
+    ? undefined
+    : `exactly one of ${names.map((name) => `--${name}`).join(", ")} is needed${given.length === 0 ? "" : `, not ${given.map((name) => `--${name}`).join(" and ")}`}`;
 }
 
 /** Whether the arguments, not the cluster, are to blame. */

@@ -10,33 +10,107 @@ import { fileOption, pairOption, ScriptExit, scriptOptions, usage } from "./scri
 
 export const CONSOLE_PRODUCER_OPTIONS: readonly OptionSpec[] = [
   { name: "topic", arg: "required", requiredUnless: [], help: "Where to write." },
-  { name: "bootstrap-server", arg: "required", requiredUnless: ["broker-list"], help: "Brokers to ask first: host:port,..." },
+  {
+    name: "bootstrap-server",
+    arg: "required",
+    requiredUnless: ["broker-list"],
+    help: "Brokers to ask first: host:port,...",
+  },
   { name: "broker-list", arg: "required", help: "The same, by its former name." },
   { name: "sync", arg: "none", help: "Wait for each record's acknowledgement." },
   { name: "compression-codec", arg: "optional", help: "none, gzip, snappy, lz4 or zstd; alone: gzip (default: none)." },
-  { name: "timeout", arg: "required", type: "int", help: "Milliseconds that a batch waits for more records (default: 1000)." },
+  {
+    name: "timeout",
+    arg: "required",
+    type: "int",
+    help: "Milliseconds that a batch waits for more records (default: 1000).",
+  },
   { name: "batch-size", arg: "required", type: "int", help: "Bytes of a batch (default: 16384)." },
   { name: "max-partition-memory-bytes", arg: "required", type: "long", help: "The same; wins over --batch-size." },
-  { name: "max-memory-bytes", arg: "required", type: "long", help: "Bytes that may wait to be sent (default: 33554432)." },
+  {
+    name: "max-memory-bytes",
+    arg: "required",
+    type: "long",
+    help: "Bytes that may wait to be sent (default: 33554432).",
+  },
   { name: "request-required-acks", arg: "required", help: "Who must have a record: all or -1, 0, 1 (default: -1)." },
-  { name: "request-timeout-ms", arg: "required", type: "int", help: "Milliseconds that an answer may take (default: 1500)." },
-  { name: "message-send-max-retries", arg: "required", type: "int", help: "How often a batch is sent again (default: 3)." },
-  { name: "retry-backoff-ms", arg: "required", type: "int", help: "Milliseconds before a batch is sent again (default: 100)." },
-  { name: "max-block-ms", arg: "required", type: "long", help: "Milliseconds that brokers and the topic are looked for (default: 60000)." },
-  { name: "metadata-expiry-ms", arg: "required", type: "long", help: "Milliseconds after which partitions are asked for anew (default: 300000)." },
+  {
+    name: "request-timeout-ms",
+    arg: "required",
+    type: "int",
+    help: "Milliseconds that an answer may take (default: 1500).",
+  },
+  {
+    name: "message-send-max-retries",
+    arg: "required",
+    type: "int",
+    help: "How often a batch is sent again (default: 3).",
+  },
+  {
+    name: "retry-backoff-ms",
+    arg: "required",
+    type: "int",
+    help: "Milliseconds before a batch is sent again (default: 100).",
+  },
+  {
+    name: "max-block-ms",
+    arg: "required",
+    type: "long",
+    help: "Milliseconds that brokers and the topic are looked for (default: 60000).",
+  },
+  {
+    name: "metadata-expiry-ms",
+    arg: "required",
+    type: "long",
+    help: "Milliseconds after which partitions are asked for anew (default: 300000).",
+  },
   { name: "socket-buffer-size", arg: "required", type: "int", ignored: true, help: "Without effect." },
-  { name: "line-reader", arg: "required", help: "The reader of lines; there is this one: kafka.tools.ConsoleProducer$LineMessageReader." },
-  { name: "property", arg: "required", list: true, help: "How a line is read, key=value: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, headers.key.separator, null.marker, ignore.error." },
+  {
+    name: "line-reader",
+    arg: "required",
+    help: "The reader of lines; there is this one: kafka.tools.ConsoleProducer$LineMessageReader.",
+  },
+  {
+    name: "property",
+    arg: "required",
+    list: true,
+    help: "How a line is read, key=value: parse.key, key.separator, parse.headers, headers.delimiter, headers.separator, headers.key.separator, null.marker, ignore.error.",
+  },
   { name: "reader-config", arg: "required", help: "A file with such properties." },
   { name: "producer-property", arg: "required", list: true, help: "A setting of the producer, key=value." },
   { name: "producer.config", arg: "required", help: "A file with such settings." },
 ];
 
-const READERS: readonly (string | undefined)[] = [undefined, "kafka.tools.ConsoleProducer$LineMessageReader", "org.apache.kafka.tools.LineMessageReader"];
-const READER_PROPERTIES = ["topic", "parse.key", "key.separator", "parse.headers", "headers.delimiter", "headers.separator", "headers.key.separator", "null.marker", "ignore.error"];
+const READERS: readonly (string | undefined)[] = [
+  undefined,
+  "kafka.tools.ConsoleProducer$LineMessageReader",
+  "org.apache.kafka.tools.LineMessageReader",
+];
+const READER_PROPERTIES = [
+  "topic",
+  "parse.key",
+  "key.separator",
+  "parse.headers",
+  "headers.delimiter",
+  "headers.separator",
+  "headers.key.separator",
+  "null.marker",
+  "ignore.error",
+];
 const PRODUCER_PROPERTIES = [
-  "client.id", "acks", "linger.ms", "batch.size", "compression.type", "max.request.size", "enable.idempotence", "retries", "retry.backoff.ms",
-  "request.timeout.ms", "max.block.ms", "metadata.max.age.ms", "buffer.memory",
+  "client.id",
+  "acks",
+  "linger.ms",
+  "batch.size",
+  "compression.type",
+  "max.request.size",
+  "enable.idempotence",
+  "retries",
+  "retry.backoff.ms",
+  "request.timeout.ms",
+  "max.block.ms",
+  "metadata.max.age.ms",
+  "buffer.memory",
 ];
 
 /** 0 even where records were not acknowledged, which is told, as Apache's; 1 where --sync is given or a line can't be read. */
@@ -49,8 +123,17 @@ export async function consoleProducer(argv: readonly string[], io: ToolIo): Prom
 }
 
 async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequest> {
-  const [server = options.one("broker-list") ?? "", via] = options.has("bootstrap-server") ? [options.one("bootstrap-server"), "--bootstrap-server"] : [undefined, "--broker-list"];
-  const settings = new ClientSettings(await readProperties({ disk: io.host.disk, file: fileOption(options, "producer.config"), pairs: pairOption(options, "producer-property") }), PRODUCER_PROPERTIES);
+  const [server = options.one("broker-list") ?? "", via] = options.has("bootstrap-server")
+    ? [options.one("bootstrap-server"), "--bootstrap-server"]
+    : [undefined, "--broker-list"];
+  const settings = new ClientSettings(
+    await readProperties({
+      disk: io.host.disk,
+      file: fileOption(options, "producer.config"),
+      pairs: pairOption(options, "producer-property"),
+    }),
+    PRODUCER_PROPERTIES,
+  );
   for (const notice of settings.notices) io.err(notice);
   const sync = options.has("sync");
   /** The command line wins, then the settings. */
@@ -59,7 +142,9 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequ
     if (given !== undefined && given < 0) throw usage(`--${option} ${given}: expected no negative number`);
     return given ?? settings.number(key) ?? otherwise;
   };
-  const acks = options.has("request-required-acks") ? acksOf(options.one("request-required-acks") ?? "") : (settings.parsed("acks", (text) => ACKS.get(text.toLowerCase()), ACKS_EXPECTED) ?? -1);
+  const acks = options.has("request-required-acks")
+    ? acksOf(options.one("request-required-acks") ?? "")
+    : (settings.parsed("acks", (text) => ACKS.get(text.toLowerCase()), ACKS_EXPECTED) ?? -1);
   const idempotent = settings.flag("enable.idempotence");
   if (idempotent === true && acks !== -1) throw usage("enable.idempotence needs acks of all");
   return {
@@ -73,7 +158,11 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequ
       codec: codecOf(options),
       // One record after the other gains nothing by waiting.
       lingerMs: sync ? 0 : figure("timeout", "linger.ms", 1000),
-      batchBytes: figure(options.has("max-partition-memory-bytes") ? "max-partition-memory-bytes" : "batch-size", "batch.size", 16_384),
+      batchBytes: figure(
+        options.has("max-partition-memory-bytes") ? "max-partition-memory-bytes" : "batch-size",
+        "batch.size",
+        16_384,
+      ),
       bufferBytes: figure("max-memory-bytes", "buffer.memory", 33_554_432),
       recordBytesMax: settings.number("max.request.size") ?? 1_048_576,
       retries: figure("message-send-max-retries", "retries", 3),
@@ -86,7 +175,12 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequ
   };
 }
 
-const ACKS: ReadonlyMap<string, -1 | 0 | 1> = new Map([["all", -1], ["-1", -1], ["0", 0], ["1", 1]]);
+const ACKS: ReadonlyMap<string, -1 | 0 | 1> = new Map([
+  ["all", -1],
+  ["-1", -1],
+  ["0", 0],
+  ["1", 1],
+]);
 const ACKS_EXPECTED = "all, -1, 0 or 1";
 
 function acksOf(text: string): -1 | 0 | 1 {
@@ -106,9 +200,15 @@ function codecOf(options: GivenOptions): number {
 
 async function rulesOf(options: GivenOptions, io: ToolIo): Promise<LineRules> {
   const reader = options.one("line-reader");
-  if (!READERS.includes(reader)) throw usage(`--line-reader ${reader}: Java classes can't be loaded here; leave it out for the reader of lines`);
-  const properties = await readProperties({ disk: io.host.disk, file: fileOption(options, "reader-config"), pairs: pairOption(options, "property") });
-  for (const { key, origin } of properties.values()) if (!READER_PROPERTIES.includes(key)) io.err(`${origin} ${key} has no effect here`);
+  if (!READERS.includes(reader))
+    throw usage(`--line-reader ${reader}: Java classes can't be loaded here; leave it out for the reader of lines`);
+  const properties = await readProperties({
+    disk: io.host.disk,
+    file: fileOption(options, "reader-config"),
+    pairs: pairOption(options, "property"),
+  });
+  for (const { key, origin } of properties.values())
+    if (!READER_PROPERTIES.includes(key)) io.err(`${origin} ${key} has no effect here`);
   const text = (key: string): string | undefined => properties.get(key)?.value;
   const flag = (key: string): boolean => text(key)?.trim().toLowerCase() === "true";
   const rules: LineRules = {

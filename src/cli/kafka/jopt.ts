@@ -29,7 +29,11 @@ export interface GivenOption {
 }
 
 export type ParsedArguments =
-  | { readonly kind: "options"; readonly options: GivenOptions; /** For people, one line each. */ readonly notices: readonly string[] }
+  | {
+      readonly kind: "options";
+      readonly options: GivenOptions;
+      /** For people, one line each. */ readonly notices: readonly string[];
+    }
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "version" }
   | { readonly kind: "wrong"; readonly message: string };
@@ -76,7 +80,11 @@ const INT_MAX = 0x7fff_ffff;
 export function parseArguments(tool: string, specs: readonly OptionSpec[], argv: readonly string[]): ParsedArguments {
   const known = new Map([...specs, ...COMMON].map((spec) => [spec.name, spec]));
   const given: GivenOption[] = [];
-  const command = new Command(tool).exitOverride().helpOption(false).configureOutput({ writeErr: () => undefined, writeOut: () => undefined }).allowExcessArguments(true);
+  const command = new Command(tool)
+    .exitOverride()
+    .helpOption(false)
+    .configureOutput({ writeErr: () => undefined, writeOut: () => undefined })
+    .allowExcessArguments(true);
   for (const { name, arg, help } of known.values()) {
     command.option(`--${name}${ARGUMENT[arg]}`, help);
     command.on(`option:${name}`, (value: string | null | undefined) => given.push({ name, value: value ?? undefined }));
@@ -92,8 +100,14 @@ export function parseArguments(tool: string, specs: readonly OptionSpec[], argv:
   if (options.has("version")) return { kind: "version" };
   const [wrong] = faults(specs, options, given);
   if (wrong !== undefined) return { kind: "wrong", message: wrong };
-  const ignored = specs.filter((spec) => spec.ignored === true && options.has(spec.name)).map(({ name }) => `--${name} has no effect here`);
-  return { kind: "options", options, notices: [...ignored, ...(command.args.length > 0 ? [`ignored: ${command.args.join(" ")}`] : [])] };
+  const ignored = specs
+    .filter((spec) => spec.ignored === true && options.has(spec.name))
+    .map(({ name }) => `--${name} has no effect here`);
+  return {
+    kind: "options",
+    options,
+    notices: [...ignored, ...(command.args.length > 0 ? [`ignored: ${command.args.join(" ")}`] : [])],
+  };
 }
 
 const ARGUMENT: Readonly<Record<OptionSpec["arg"], string>> = { none: "", required: " <value>", optional: " [value]" };
@@ -124,22 +138,32 @@ function normalized(argv: readonly string[], known: ReadonlyMap<string, OptionSp
 }
 
 function split({ name, value }: GivenOption, known: ReadonlyMap<string, OptionSpec>): GivenOption[] {
-  return value !== undefined && known.get(name)?.split === true ? value.split(",").map((part) => ({ name, value: part })) : [{ name, value }];
+  return value !== undefined && known.get(name)?.split === true
+    ? value.split(",").map((part) => ({ name, value: part }))
+    : [{ name, value }];
 }
 
-function* faults(specs: readonly OptionSpec[], options: GivenOptions, given: readonly GivenOption[]): Generator<string> {
+function* faults(
+  specs: readonly OptionSpec[],
+  options: GivenOptions,
+  given: readonly GivenOption[],
+): Generator<string> {
   for (const spec of specs) {
     const { name, arg, type, list = false, split: splits = false, onlyWith, requiredUnless, refused } = spec;
     if (!options.has(name)) {
-      if (requiredUnless !== undefined && !requiredUnless.some((other) => options.has(other))) yield `--${[name, ...requiredUnless].join(" or --")} is required`;
+      if (requiredUnless !== undefined && !requiredUnless.some((other) => options.has(other)))
+        yield `--${[name, ...requiredUnless].join(" or --")} is required`;
       continue;
     }
     if (refused !== undefined) yield `--${name}: ${refused}`;
-    if (onlyWith !== undefined && !onlyWith.some((other) => options.has(other))) yield `--${name} can only be used with --${onlyWith.join(" or --")}`;
-    if (arg !== "none" && !list && !splits && given.filter((option) => option.name === name).length > 1) yield `--${name} is given several times, and can have one argument only`;
+    if (onlyWith !== undefined && !onlyWith.some((other) => options.has(other)))
+      yield `--${name} can only be used with --${onlyWith.join(" or --")}`;
+    if (arg !== "none" && !list && !splits && given.filter((option) => option.name === name).length > 1)
+      yield `--${name} is given several times, and can have one argument only`;
     if (type === undefined) continue;
     const bad = options.all(name).find((value) => !isNumber(value, type));
-    if (bad !== undefined) yield `--${name}: "${bad}" is no whole number ${type === "int" ? "of 32 bits" : "that is exact here"}`;
+    if (bad !== undefined)
+      yield `--${name}: "${bad}" is no whole number ${type === "int" ? "of 32 bits" : "that is exact here"}`;
   }
 }
 

@@ -10,7 +10,12 @@ export const ScriptExit = { ok: 0, failed: 1 } as const;
  * What one of Kafka's scripts with streams was given; a number: it has said all that there is to say, and ends with this
  * code. Throws ERR_USAGE.
  */
-export async function scriptOptions(tool: string, specs: readonly OptionSpec[], argv: readonly string[], { output, err }: ToolIo): Promise<GivenOptions | number> {
+export async function scriptOptions(
+  tool: string,
+  specs: readonly OptionSpec[],
+  argv: readonly string[],
+  { output, err }: ToolIo,
+): Promise<GivenOptions | number> {
   const parsed = parseArguments(tool, specs, argv.length === 0 ? ["--help"] : argv);
   switch (parsed.kind) {
     case "options":
@@ -33,12 +38,18 @@ export function usage(problem: string): OperationalError {
 }
 
 /** A file that an option names. */
-export function fileOption(options: GivenOptions, name: string): { readonly option: string; readonly path: string } | undefined {
+export function fileOption(
+  options: GivenOptions,
+  name: string,
+): { readonly option: string; readonly path: string } | undefined {
   const path = options.one(name);
   return path === undefined ? undefined : { option: `--${name}`, path };
 }
 
 /** What came by an option that takes `key=value`, any number of times. */
-export function pairOption(options: GivenOptions, name: string): { readonly option: string; readonly values: readonly string[] } {
+export function pairOption(
+  options: GivenOptions,
+  name: string,
+): { readonly option: string; readonly values: readonly string[] } {
   return { option: `--${name}`, values: options.all(name) };
 }

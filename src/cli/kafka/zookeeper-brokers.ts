@@ -25,7 +25,9 @@ export async function brokersInZooKeeper(connect: string, forMs: number, { host,
     client.start();
     if (!(await client.whenConnected())) throw unreachable(connect, forMs);
     const brokers = await registered(client, connect);
-    err(`--zookeeper only tells where the brokers are: they are asked, as with --bootstrap-server ${brokers.map(endpointText).join(",")}`);
+    err(
+      `--zookeeper only tells where the brokers are: they are asked, as with --bootstrap-server ${brokers.map(endpointText).join(",")}`,
+    );
     return brokers;
   } finally {
     limit.cancel();
@@ -47,10 +49,26 @@ function unreachable(connect: string, forMs: number): OperationalError {
 
 async function registered(client: ZooKeeperClient, connect: string): Promise<Endpoint[]> {
   const listed = await client.getChildren(paths.brokerIds);
-  if (!listed.ok && listed.code !== ErrorCode.noNode) throw new OperationalError("ERR_ZOOKEEPER", `${paths.brokerIds} can't be read at ${connect}: error ${listed.code} of ZooKeeper's`);
+  if (!listed.ok && listed.code !== ErrorCode.noNode)
+    throw new OperationalError(
+      "ERR_ZOOKEEPER",
+      `${paths.brokerIds} can't be read at ${connect}: error ${listed.code} of ZooKeeper's`,
+    );
   const ids = (listed.ok ? listed.value.children : []).map(Number).toSorted((a, b) => a - b);
-  const found = await Promise.all(ids.map((id) => client.getData(paths.broker(id)).then((node) => (node.ok ? decodeBrokerRegistration(id, node.value.data).endpoints : []))));
-  const brokers = found.flatMap((endpoints) => endpoints.filter(({ securityProtocol }) => securityProtocol === "PLAINTEXT").slice(0, 1)).map(({ host, port }) => ({ host, port }));
-  if (brokers.length === 0) throw new OperationalError("ERR_NO_BROKERS", `no broker with a PLAINTEXT listener has registered in ${paths.brokerIds} at ${connect}: name brokers with --bootstrap-server, or the path below which their zookeeper.connect puts them`);
+  const found = await Promise.all(
+    ids.map((id) =>
+      client
+        .getData(paths.broker(id))
+        .then((node) => (node.ok ? decodeBrokerRegistration(id, node.value.data).endpoints : [])),
+    ),
+  );
+  const brokers = found
+    .flatMap((endpoints) => endpoints.filter(({ securityProtocol }) => securityProtocol === "PLAINTEXT").slice(0, 1))
+    .map(({ host, port }) => ({ host, port }));
+  if (brokers.length === 0)
+    throw new OperationalError(
+      "ERR_NO_BROKERS",
+      `no broker with a PLAINTEXT listener has registered in ${paths.brokerIds} at ${connect}: name brokers with --bootstrap-server, or the path below which their zookeeper.connect puts them`,
+    );
   return brokers;
 }

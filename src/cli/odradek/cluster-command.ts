@@ -27,13 +27,27 @@ export function clusterCommand(parent: Command, usage: string, description: stri
     .option("--json", "print JSON");
 }
 
-export async function withCluster<T>(options: ClusterOptions, io: AdminIo, work: (admin: Admin) => Promise<T>): Promise<T> {
-  return withAdmin(io, { bootstrap: await bootstrapOf(options), clientId: "odradek", requestTimeoutMs: options.timeout, totalTimeoutMs: options.timeout }, work);
+export async function withCluster<T>(
+  options: ClusterOptions,
+  io: AdminIo,
+  work: (admin: Admin) => Promise<T>,
+): Promise<T> {
+  return withAdmin(
+    io,
+    {
+      bootstrap: await bootstrapOf(options),
+      clientId: "odradek",
+      requestTimeoutMs: options.timeout,
+      totalTimeoutMs: options.timeout,
+    },
+    work,
+  );
 }
 
 export function positive(text: string): number {
   const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < 1) throw new InvalidArgumentError("expected a whole number above 0.");
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < 1)
+    throw new InvalidArgumentError("expected a whole number above 0.");
   return value;
 }
 

@@ -22,7 +22,11 @@ async function stage(count = 2) {
     addGroups(program, "/nowhere", run);
     const words = line.split(" ");
     try {
-      await brokers.world.settle(program.parseAsync([...words.slice(0, 2), "--bootstrap", "kafka1,kafka2:9092", ...words.slice(2)], { from: "user" }));
+      await brokers.world.settle(
+        program.parseAsync([...words.slice(0, 2), "--bootstrap", "kafka1,kafka2:9092", ...words.slice(2)], {
+          from: "user",
+        }),
+      );
     } catch (error) {
       code = error instanceof CommanderError ? "usage" : errorCode(error);
     }
@@ -34,8 +38,16 @@ async function stage(count = 2) {
 test("topics: made, listed, described, changed, deleted; what is not there is told of, with 1", async () => {
   const { brokers, odradek } = await stage();
   expect(await odradek("topics list")).toEqual([0, "", ""]);
-  expect(await odradek("topics create t --partitions 1 --replication-factor 2 --config retention.ms=1000")).toEqual([0, "created topic t\n", ""]);
-  expect(await odradek("topics create t.a --replica-assignment 2:1,1:2 --json")).toEqual([0, '{"name":"t.a","created":true}\n', ""]);
+  expect(await odradek("topics create t --partitions 1 --replication-factor 2 --config retention.ms=1000")).toEqual([
+    0,
+    "created topic t\n",
+    "",
+  ]);
+  expect(await odradek("topics create t.a --replica-assignment 2:1,1:2 --json")).toEqual([
+    0,
+    '{"name":"t.a","created":true}\n',
+    "",
+  ]);
   expect(await odradek("topics create t --if-not-exists")).toEqual([0, "topic t is there already\n", ""]);
   expect((await odradek("topics create t"))[0]).toBe("TOPIC_ALREADY_EXISTS");
   await brokers.world.run({ forMs: 1000 });
@@ -49,11 +61,26 @@ test("topics: made, listed, described, changed, deleted; what is not there is to
     "topic none does not exist\n",
   ]);
   const [described] = JSON.parse((await odradek("topics describe t.a --json"))[1]) as unknown[];
-  expect(described).toMatchObject({ name: "t.a", internal: false, configs: {}, partitions: [{ index: 0, leader: 2, replicas: [2, 1], isr: [2, 1] }, { index: 1, leader: 1, replicas: [1, 2] }] });
+  expect(described).toMatchObject({
+    name: "t.a",
+    internal: false,
+    configs: {},
+    partitions: [
+      { index: 0, leader: 2, replicas: [2, 1], isr: [2, 1] },
+      { index: 1, leader: 1, replicas: [1, 2] },
+    ],
+  });
   expect(await odradek("topics describe --under-replicated")).toEqual([0, "", ""]);
-  expect(await odradek("topics alter t --partitions 3 --set segment.bytes=100000 --unset retention.ms")).toEqual([0, "changed topic t\n", ""]);
+  expect(await odradek("topics alter t --partitions 3 --set segment.bytes=100000 --unset retention.ms")).toEqual([
+    0,
+    "changed topic t\n",
+    "",
+  ]);
   await brokers.world.run({ forMs: 1000 });
-  expect((await odradek("topics describe t"))[1].split("\n")).toMatchObject({ 0: "Topic: t\tPartitionCount: 3\tReplicationFactor: 2\tConfigs: segment.bytes=100000", length: 5 });
+  expect((await odradek("topics describe t"))[1].split("\n")).toMatchObject({
+    0: "Topic: t\tPartitionCount: 3\tReplicationFactor: 2\tConfigs: segment.bytes=100000",
+    length: 5,
+  });
   expect((await odradek("topics alter t --unset retention.ms"))[0]).toBe("INVALID_CONFIG");
   expect(await odradek("topics alter none --partitions 3")).toEqual([1, "", "topic none does not exist\n"]);
   expect(await odradek("topics delete t none")).toEqual([1, "deleted topic t\n", "topic none does not exist\n"]);
@@ -77,22 +104,60 @@ test("groups: listed, described, reset, deleted; what is not there or has member
     "\nGROUP           TOPIC           PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             CONSUMER-ID     HOST            CLIENT-ID\ng               t               0          3               0               -3              -               -               -\n",
     "group g has no members\ngroup none does not exist\n",
   ]);
-  expect(JSON.parse((await odradek("groups describe g --json"))[1])).toEqual([{ group: "g", coordinator: "kafka1:9092 (1)", strategy: "", state: "Empty", members: [], offsets: [{ topic: "t", partition: 0, committed: 3, end: 0 }] }]);
+  expect(JSON.parse((await odradek("groups describe g --json"))[1])).toEqual([
+    {
+      group: "g",
+      coordinator: "kafka1:9092 (1)",
+      strategy: "",
+      state: "Empty",
+      members: [],
+      offsets: [{ topic: "t", partition: 0, committed: 3, end: 0 }],
+    },
+  ]);
   const row = `\n${"GROUP".padEnd(30)} ${"TOPIC".padEnd(30)} PARTITION  NEW-OFFSET     \n${"g".padEnd(30)} ${"t".padEnd(30)} 0          0              \n`;
-  expect(await odradek("groups reset g --topic t --to-earliest")).toEqual([0, row, "nothing is set yet: --execute does it\n"]);
+  expect(await odradek("groups reset g --topic t --to-earliest")).toEqual([
+    0,
+    row,
+    "nothing is set yet: --execute does it\n",
+  ]);
   expect((await brokers.world.settle(groups.offsets("g"))).map(({ offset }) => offset)).toEqual([3]);
-  expect(await odradek("groups reset g --all-topics --shift-by -1 --execute --json")).toEqual([0, '{"group":"g","executed":true,"offsets":[{"topic":"t","partition":0,"offset":0}]}\n', "New offset (2) is higher than latest offset for topic partition t-0. Value will be set to 0\n"]);
+  expect(await odradek("groups reset g --all-topics --shift-by -1 --execute --json")).toEqual([
+    0,
+    '{"group":"g","executed":true,"offsets":[{"topic":"t","partition":0,"offset":0}]}\n',
+    "New offset (2) is higher than latest offset for topic partition t-0. Value will be set to 0\n",
+  ]);
   expect((await brokers.world.settle(groups.offsets("g"))).map(({ offset }) => offset)).toEqual([0]);
-  expect(await odradek("groups delete g --offsets --topic t:0 --json")).toEqual([0, '[{"topic":"t","partition":0}]\n', ""]);
+  expect(await odradek("groups delete g --offsets --topic t:0 --json")).toEqual([
+    0,
+    '[{"topic":"t","partition":0}]\n',
+    "",
+  ]);
   expect(await odradek("groups delete none")).toEqual([1, "", "group none can't be deleted: GROUP_ID_NOT_FOUND\n"]);
 });
 
 test("wrong usage is found before anything is asked", async () => {
   const { odradek } = await stage(1);
   for (const line of [
-    "topics create t --partitions 0", "topics create", "topics nosuch", "topics create t --bogus", "topics create t --config a", "topics create t --replica-assignment 1 --partitions 1", "topics alter t", "topics describe --unavailable --at-min-isr",
-    "groups reset g --to-earliest", "groups reset g --topic t", "groups reset g --topic t --to-earliest --to-latest", "groups reset g --topic t --to-offset x", "groups reset g --topic t --to-datetime yesterday", "groups reset g --topic t --by-duration 1h", "groups reset g --topic t --from-file /f", "groups delete g --offsets", "groups delete g h --offsets --topic t",
-    "groups describe", "groups describe g --members --state", "groups reset g --from-file /nosuch",
+    "topics create t --partitions 0",
+    "topics create",
+    "topics nosuch",
+    "topics create t --bogus",
+    "topics create t --config a",
+    "topics create t --replica-assignment 1 --partitions 1",
+    "topics alter t",
+    "topics describe --unavailable --at-min-isr",
+    "groups reset g --to-earliest",
+    "groups reset g --topic t",
+    "groups reset g --topic t --to-earliest --to-latest",
+    "groups reset g --topic t --to-offset x",
+    "groups reset g --topic t --to-datetime yesterday",
+    "groups reset g --topic t --by-duration 1h",
+    "groups reset g --topic t --from-file /f",
+    "groups delete g --offsets",
+    "groups delete g h --offsets --topic t",
+    "groups describe",
+    "groups describe g --members --state",
+    "groups reset g --from-file /nosuch",
   ]) {
     const [code, out] = await odradek(line);
     expect([line, code === "usage" || code === "ERR_USAGE", out]).toEqual([line, true, ""]);

@@ -30,21 +30,28 @@ export type Field = (typeof FIELDS)[number];
  * cluster. 1 only where something failed: that nothing comes any more is what --timeout asks for.
  */
 export async function consumeCommand(topics: readonly string[], options: ConsumeOptions, io: ToolIo): Promise<number> {
-  const { ended, count } = await consume({
-    bootstrap: await bootstrapOf(options),
-    clientId: "odradek-consume",
-    requestTimeoutMs: REQUEST_TIMEOUT_MS,
-    consumer: {
-      source: sourceOf(topics, options),
-      reset: options.fromBeginning === true ? "earliest" : "latest",
-      readCommitted: false,
-      fetchBytesMin: 1, fetchBytesMax: 52_428_800, fetchWaitMs: 500, partitionBytesMax: 1_048_576, metadataMaxAgeMs: 60_000,
+  const { ended, count } = await consume(
+    {
+      bootstrap: await bootstrapOf(options),
+      clientId: "odradek-consume",
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      consumer: {
+        source: sourceOf(topics, options),
+        reset: options.fromBeginning === true ? "earliest" : "latest",
+        readCommitted: false,
+        fetchBytesMin: 1,
+        fetchBytesMax: 52_428_800,
+        fetchWaitMs: 500,
+        partitionBytesMax: 1_048_576,
+        metadataMaxAgeMs: 60_000,
+      },
+      recordsMax: options.max ?? Infinity,
+      idleMs: options.timeout,
+      format: options.json === true ? jsonLine : formatter(options),
+      skipErrors: false,
     },
-    recordsMax: options.max ?? Infinity,
-    idleMs: options.timeout,
-    format: options.json === true ? jsonLine : formatter(options),
-    skipErrors: false,
-  }, io);
+    io,
+  );
   if (ended === "interrupt") {
     io.err(`${count} ${count === 1 ? "record" : "records"}`);
     return interruptExitCode(io.interrupt);
@@ -54,7 +61,10 @@ export async function consumeCommand(topics: readonly string[], options: Consume
 
 const REQUEST_TIMEOUT_MS = 30_000;
 
-function sourceOf(topics: readonly string[], { group, partition, offset, fromBeginning }: ConsumeOptions): ConsumerSource {
+function sourceOf(
+  topics: readonly string[],
+  { group, partition, offset, fromBeginning }: ConsumeOptions,
+): ConsumerSource {
   const usage = (problem: string): OperationalError => new OperationalError("ERR_USAGE", problem);
   if (offset !== undefined && partition === undefined) throw usage("--offset needs --partition");
   if (offset !== undefined && fromBeginning === true) throw usage("--offset can't be used with --from-beginning");
@@ -65,11 +75,23 @@ function sourceOf(topics: readonly string[], { group, partition, offset, fromBeg
     return { kind: "partitions", partitions: [{ topic, partition, ...(offset !== undefined && { offset }) }] };
   }
   if (group === undefined) return { kind: "topics", topics };
-  return { kind: "group", groupId: group, topics, sessionTimeoutMs: 10_000, heartbeatMs: 3000, pollIntervalMsMax: 300_000, autoCommitMs: 5000 };
+  return {
+    kind: "group",
+    groupId: group,
+    topics,
+    sessionTimeoutMs: 10_000,
+    heartbeatMs: 3000,
+    pollIntervalMsMax: 300_000,
+    autoCommitMs: 5000,
+  };
 }
 
 function formatter({ print, separator }: ConsumeOptions): (record: ConsumedRecord) => Buffer {
-  const format: RecordFormat = { ...DEFAULT_FORMAT, ...Object.fromEntries(FIELDS.map((field) => [field, print.includes(field)])), keySeparator: Buffer.from(separator) };
+  const format: RecordFormat = {
+    ...DEFAULT_FORMAT,
+    ...Object.fromEntries(FIELDS.map((field) => [field, print.includes(field)])),
+    keySeparator: Buffer.from(separator),
+  };
   return (record) => formatRecord(record, format);
 }
 
@@ -81,7 +103,16 @@ function jsonBytes(bytes: Buffer | null): string | null | { readonly base64: str
 }
 
 function jsonLine({ topic, partition, offset, timestamp, timestampType, key, value, headers }: ConsumedRecord): Buffer {
-  const line = { topic, partition, offset, timestamp: timestamp < 0 ? null : timestamp, timestampType, key: jsonBytes(key), value: jsonBytes(value), headers: headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })) };
+  const line = {
+    topic,
+    partition,
+    offset,
+    timestamp: timestamp < 0 ? null : timestamp,
+    timestampType,
+    key: jsonBytes(key),
+    value: jsonBytes(value),
+    headers: headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })),
+  };
   return Buffer.from(`${JSON.stringify(line)}\n`);
 }
 

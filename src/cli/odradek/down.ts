@@ -20,7 +20,11 @@ export async function down(options: { readonly dir: string }, io: CommandIo): Pr
   const untilMs = performance.now() + STOP_MS_MAX;
   // Another may have been started since.
   while ((await runningCluster(directory))?.pid === running.pid) {
-    if (performance.now() > untilMs) throw new OperationalError("ERR_STOP", `process ${running.pid} has not stopped within ${STOP_MS_MAX / 1000} s: see ${directory}/odradek.log, or end it with kill -9 ${running.pid}`);
+    if (performance.now() > untilMs)
+      throw new OperationalError(
+        "ERR_STOP",
+        `process ${running.pid} has not stopped within ${STOP_MS_MAX / 1000} s: see ${directory}/odradek.log, or end it with kill -9 ${running.pid}`,
+      );
     await pause(POLL_MS);
   }
   io.out(`stopped the cluster of ${directory}`);

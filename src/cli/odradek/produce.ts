@@ -23,21 +23,40 @@ const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, 0: 0, 1: 1 };
 /** A record for each line of the input. 0 only where every one was acknowledged. */
 export async function produceCommand(topic: string, options: ProduceOptions, io: ToolIo): Promise<number> {
   const { keySeparator = DEFAULT_LINE_RULES.keySeparator, headers = false, sync = false, timeout } = options;
-  const rules: LineRules = { ...DEFAULT_LINE_RULES, key: options.keySeparator !== undefined, keySeparator, headers, nullMarker: options.null };
+  const rules: LineRules = {
+    ...DEFAULT_LINE_RULES,
+    key: options.keySeparator !== undefined,
+    keySeparator,
+    headers,
+    nullMarker: options.null,
+  };
   const conflict = ruleConflict(rules);
   if (conflict !== undefined) throw new OperationalError("ERR_USAGE", conflict);
   const acks = ACKS[options.acks] ?? -1;
-  const { ended, failed } = await produce({
-    bootstrap: await bootstrapOf(options),
-    clientId: "odradek-produce",
-    topic,
-    rules,
-    sync,
-    producer: {
-      acks, codec: CODECS.get(options.compression) ?? 0, lingerMs: sync || io.interactive ? 0 : LINGER_MS, batchBytes: 131_072, bufferBytes: 33_554_432, recordBytesMax: 1_048_576,
-      retries: Math.ceil(timeout / RETRY_MS), retryBackoffMs: RETRY_MS, requestTimeoutMs: timeout, metadataTimeoutMs: timeout, metadataMaxAgeMs: 300_000, idempotent: acks === -1,
+  const { ended, failed } = await produce(
+    {
+      bootstrap: await bootstrapOf(options),
+      clientId: "odradek-produce",
+      topic,
+      rules,
+      sync,
+      producer: {
+        acks,
+        codec: CODECS.get(options.compression) ?? 0,
+        lingerMs: sync || io.interactive ? 0 : LINGER_MS,
+        batchBytes: 131_072,
+        bufferBytes: 33_554_432,
+        recordBytesMax: 1_048_576,
+        retries: Math.ceil(timeout / RETRY_MS),
+        retryBackoffMs: RETRY_MS,
+        requestTimeoutMs: timeout,
+        metadataTimeoutMs: timeout,
+        metadataMaxAgeMs: 300_000,
+        idempotent: acks === -1,
+      },
     },
-  }, io);
+    io,
+  );
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
   return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
 }
@@ -47,7 +66,8 @@ const RETRY_MS = 250;
 
 export function milliseconds(text: string): number {
   const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < 1) throw new InvalidArgumentError("expected a whole number of milliseconds above 0.");
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < 1)
+    throw new InvalidArgumentError("expected a whole number of milliseconds above 0.");
   return value;
 }
 

@@ -1,12 +1,29 @@
 import type { Command } from "commander";
 import { ensureDone } from "../../admin/admin.ts";
 import { alterConfigs } from "../../admin/configs.ts";
-import { addPartitions, createTopic, describeTopics, hasTrouble, parseReplicaAssignment, parseTopicConfigs, selectTopics, topicPattern, type PartitionTrouble } from "../../admin/topics.ts";
+import {
+  addPartitions,
+  createTopic,
+  describeTopics,
+  hasTrouble,
+  parseReplicaAssignment,
+  parseTopicConfigs,
+  selectTopics,
+  topicPattern,
+  type PartitionTrouble,
+} from "../../admin/topics.ts";
 import { outcomeText, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { printText, type AdminIo } from "../admin-session.ts";
 import { partitionLine, topicLine } from "../print/topics.ts";
-import { clusterCommand, collect, positive, withCluster, type ClusterOptions, type RunAdmin } from "./cluster-command.ts";
+import {
+  clusterCommand,
+  collect,
+  positive,
+  withCluster,
+  type ClusterOptions,
+  type RunAdmin,
+} from "./cluster-command.ts";
 import { ExitCode } from "./io.ts";
 
 export interface ListTopicsOptions extends ClusterOptions {
@@ -15,7 +32,11 @@ export interface ListTopicsOptions extends ClusterOptions {
 
 /** Names, a line each. */
 export async function listTopics(options: ListTopicsOptions, io: AdminIo): Promise<number> {
-  const names = (await withCluster(options, io, ({ cluster }) => selectTopics(cluster, { matches: () => true, internal: options.internal === true }))).map(({ name }) => name);
+  const names = (
+    await withCluster(options, io, ({ cluster }) =>
+      selectTopics(cluster, { matches: () => true, internal: options.internal === true }),
+    )
+  ).map(({ name }) => name);
   if (options.json === true) io.out(JSON.stringify(names));
   else for (const name of names) io.out(name);
   return ExitCode.ok;
@@ -29,26 +50,63 @@ export interface DescribeTopicsOptions extends ListTopicsOptions {
 }
 
 /** Those that are named, or all; 1 where one is not there. */
-export async function describeNamedTopics(names: readonly string[], options: DescribeTopicsOptions, io: AdminIo): Promise<number> {
+export async function describeNamedTopics(
+  names: readonly string[],
+  options: DescribeTopicsOptions,
+  io: AdminIo,
+): Promise<number> {
   const trouble = troubleOf(options);
   const described = await withCluster(options, io, async ({ cluster }) => {
-    const all = await selectTopics(cluster, { matches: named(names), internal: names.length > 0 || options.internal === true });
+    const all = await selectTopics(cluster, {
+      matches: named(names),
+      internal: names.length > 0 || options.internal === true,
+    });
     return (await describeTopics(cluster, all)).toSorted((a, b) => (a.topic.name < b.topic.name ? -1 : 1));
   });
-  const shown = described.map(({ topic, configs, minIsr }) => ({ topic, configs, partitions: topic.partitions.filter((partition) => trouble === undefined || hasTrouble(trouble, partition, minIsr)) }));
+  const shown = described.map(({ topic, configs, minIsr }) => ({
+    topic,
+    configs,
+    partitions: topic.partitions.filter((partition) => trouble === undefined || hasTrouble(trouble, partition, minIsr)),
+  }));
   if (options.json === true) {
-    io.out(JSON.stringify(shown.map(({ topic: { name, id, internal }, configs, partitions }) => ({ name, id, internal, configs: Object.fromEntries(configs.map((config) => [config.name, config.value])), partitions }))));
+    io.out(
+      JSON.stringify(
+        shown.map(({ topic: { name, id, internal }, configs, partitions }) => ({
+          name,
+          id,
+          internal,
+          configs: Object.fromEntries(configs.map((config) => [config.name, config.value])),
+          partitions,
+        })),
+      ),
+    );
   } else {
     for (const { topic, configs, partitions } of shown) {
       if (trouble === undefined) printText(io.out, topicLine(topic, { configs }));
       for (const partition of partitions) printText(io.out, partitionLine(topic.name, partition));
     }
   }
-  return missing(names, described.map(({ topic }) => topic), io) ? ExitCode.failed : ExitCode.ok;
+  return missing(
+    names,
+    described.map(({ topic }) => topic),
+    io,
+  )
+    ? ExitCode.failed
+    : ExitCode.ok;
 }
 
-function troubleOf({ underReplicated, unavailable, underMinIsr, atMinIsr }: DescribeTopicsOptions): PartitionTrouble | undefined {
-  const given: PartitionTrouble[] = [...(underReplicated === true ? ["under-replicated" as const] : []), ...(unavailable === true ? ["unavailable" as const] : []), ...(underMinIsr === true ? ["under-min-isr" as const] : []), ...(atMinIsr === true ? ["at-min-isr" as const] : [])];
+function troubleOf({
+  underReplicated,
+  unavailable,
+  underMinIsr,
+  atMinIsr,
+}: DescribeTopicsOptions): PartitionTrouble | undefined {
+  const given: PartitionTrouble[] = [
+    ...(underReplicated === true ? ["under-replicated" as const] : []),
+    ...(unavailable === true ? ["unavailable" as const] : []),
+    ...(underMinIsr === true ? ["under-min-isr" as const] : []),
+    ...(atMinIsr === true ? ["at-min-isr" as const] : []),
+  ];
   if (given.length > 1) throw new OperationalError("ERR_USAGE", `--${given.join(" and --")} can't be used together`);
   return given[0];
 }
@@ -63,10 +121,21 @@ export interface CreateTopicOptions extends ClusterOptions {
 
 export async function createNamedTopic(name: string, options: CreateTopicOptions, io: AdminIo): Promise<number> {
   const { partitions, replicationFactor, replicaAssignment } = options;
-  if (replicaAssignment !== undefined && (partitions !== undefined || replicationFactor !== undefined)) throw new OperationalError("ERR_USAGE", "--replica-assignment says how many partitions and replicas there are: leave --partitions and --replication-factor out");
-  const assignment = replicaAssignment === undefined ? undefined : parseReplicaAssignment(replicaAssignment, "--replica-assignment");
+  if (replicaAssignment !== undefined && (partitions !== undefined || replicationFactor !== undefined))
+    throw new OperationalError(
+      "ERR_USAGE",
+      "--replica-assignment says how many partitions and replicas there are: leave --partitions and --replication-factor out",
+    );
+  const assignment =
+    replicaAssignment === undefined ? undefined : parseReplicaAssignment(replicaAssignment, "--replica-assignment");
   const configs = parseTopicConfigs(options.config ?? [], "--config");
-  const created = await withCluster(options, io, ({ cluster }) => createTopic(cluster, { name, partitions, replicationFactor, assignment, configs }, { ifNotExists: options.ifNotExists === true }));
+  const created = await withCluster(options, io, ({ cluster }) =>
+    createTopic(
+      cluster,
+      { name, partitions, replicationFactor, assignment, configs },
+      { ifNotExists: options.ifNotExists === true },
+    ),
+  );
   if (options.json === true) io.out(JSON.stringify({ name, created }));
   else io.out(created ? `created topic ${name}` : `topic ${name} is there already`);
   return ExitCode.ok;
@@ -78,18 +147,28 @@ export interface DeleteTopicsOptions extends ClusterOptions {
 }
 
 /** 1 where one is not there, or could not be deleted. */
-export async function deleteTopics(names: readonly string[], options: DeleteTopicsOptions, io: AdminIo): Promise<number> {
+export async function deleteTopics(
+  names: readonly string[],
+  options: DeleteTopicsOptions,
+  io: AdminIo,
+): Promise<number> {
   const patterns = options.regex === true ? names.map((text) => topicPattern(text, "the pattern")) : undefined;
   return withCluster(options, io, async ({ cluster }) => {
-    const found = await selectTopics(cluster, { matches: patterns === undefined ? named(names) : (name) => patterns.some((pattern) => pattern.test(name)), internal: true });
+    const found = await selectTopics(cluster, {
+      matches: patterns === undefined ? named(names) : (name) => patterns.some((pattern) => pattern.test(name)),
+      internal: true,
+    });
     const outcomes = found.length === 0 ? new Map() : await cluster.deleteTopics(found.map(({ name }) => name));
-    const results = [...outcomes].map(([name, outcome]) => ({ name, error: outcome.code === 0 ? undefined : outcomeText(outcome) })).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    const results = [...outcomes]
+      .map(([name, outcome]) => ({ name, error: outcome.code === 0 ? undefined : outcomeText(outcome) }))
+      .toSorted((a, b) => (a.name < b.name ? -1 : 1));
     if (options.json === true) io.out(JSON.stringify(results));
     for (const { name, error } of results) {
       if (error !== undefined) io.err(`topic ${name} can't be deleted: ${error}`);
       else if (options.json !== true) io.out(`deleted topic ${name}`);
     }
-    const absent = options.ifExists !== true && (patterns === undefined ? missing(names, found, io) : none(names, found, io));
+    const absent =
+      options.ifExists !== true && (patterns === undefined ? missing(names, found, io) : none(names, found, io));
     return absent || results.some(({ error }) => error !== undefined) ? ExitCode.failed : ExitCode.ok;
   });
 }
@@ -104,13 +183,23 @@ export interface AlterTopicOptions extends ClusterOptions {
 export async function alterTopic(name: string, options: AlterTopicOptions, io: AdminIo): Promise<number> {
   const { partitions: count, unset = [] } = options;
   const set = parseTopicConfigs(options.set ?? [], "--set");
-  if (count === undefined && set.size === 0 && unset.length === 0) throw new OperationalError("ERR_USAGE", "nothing is to be changed: give --partitions, --set or --unset");
+  if (count === undefined && set.size === 0 && unset.length === 0)
+    throw new OperationalError("ERR_USAGE", "nothing is to be changed: give --partitions, --set or --unset");
   return withCluster(options, io, async ({ cluster }) => {
     const found = await selectTopics(cluster, { matches: named([name]), internal: true });
     if (missing([name], found, io)) return ExitCode.failed;
     if (set.size > 0 || unset.length > 0) await alterConfigs(cluster, { type: "topic", name }, { set, unset });
-    if (count !== undefined) for (const outcome of (await addPartitions(cluster, found, { count })).values()) ensureDone(outcome);
-    if (options.json === true) io.out(JSON.stringify({ name, ...(count !== undefined && { partitions: count }), set: Object.fromEntries(set), unset }));
+    if (count !== undefined)
+      for (const outcome of (await addPartitions(cluster, found, { count })).values()) ensureDone(outcome);
+    if (options.json === true)
+      io.out(
+        JSON.stringify({
+          name,
+          ...(count !== undefined && { partitions: count }),
+          set: Object.fromEntries(set),
+          unset,
+        }),
+      );
     else io.out(`changed topic ${name}`);
     return ExitCode.ok;
   });
@@ -152,7 +241,9 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
     .option("--unavailable", "only partitions without a leader")
     .option("--under-min-isr", "only partitions with fewer replicas in sync than min.insync.replicas")
     .option("--at-min-isr", "only partitions with exactly min.insync.replicas in sync")
-    .action((names: readonly string[], options: DescribeTopicsOptions) => run((io) => describeNamedTopics(names, options, io)));
+    .action((names: readonly string[], options: DescribeTopicsOptions) =>
+      run((io) => describeNamedTopics(names, options, io)),
+    );
   clusterCommand(topics, "delete <name...>", "delete topics", directory)
     .option("--if-exists", "that one is not there is no failure")
     .option("--regex", "names are regular expressions for whole names")

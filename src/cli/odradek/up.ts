@@ -79,7 +79,15 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
       lock.tell(supervisor.pids);
       if (event.kind === "died" && event.againMs === undefined) givenUp.add(event.node);
       // The others would wait for a quorum that never comes.
-      if (givenUp.size * 2 >= nodes.length) fail(new OperationalError("ERR_NODE", nodes.length === givenUp.size ? "no node is left" : `${givenUp.size} of ${nodes.length} nodes are given up, and the others make no quorum: the cluster ends`));
+      if (givenUp.size * 2 >= nodes.length)
+        fail(
+          new OperationalError(
+            "ERR_NODE",
+            nodes.length === givenUp.size
+              ? "no node is left"
+              : `${givenUp.size} of ${nodes.length} nodes are given up, and the others make no quorum: the cluster ends`,
+          ),
+        );
     },
   });
   const stopping = new AbortController();
@@ -88,9 +96,13 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
   say(`starting ${nodes.length} nodes in ${directory}`);
   try {
     await Promise.race([supervisor.start(), asked]);
-    const controller = await Promise.race([whenReady(host, brokers, stopping.signal, (error) => tellUnreached(brokers, error, io)), asked]);
+    const controller = await Promise.race([
+      whenReady(host, brokers, stopping.signal, (error) => tellUnreached(brokers, error, io)),
+      asked,
+    ]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
-    if (controller !== undefined && !stopping.signal.aborted) tellReady(report(cluster, supervisor, performance.now() - startedMs), options, io);
+    if (controller !== undefined && !stopping.signal.aborted)
+      tellReady(report(cluster, supervisor, performance.now() - startedMs), options, io);
     await asked;
     say("stopping");
     // Whoever is the controller goes last, so that there is one for all the others.
@@ -182,7 +194,12 @@ function describe(event: SupervisorEvent): string | undefined {
     case "serving":
       return `node ${event.node} serves after ${(event.tookMs / 1000).toFixed(1)} s`;
     case "died": {
-      const then = event.againMs === undefined ? "it has died too often in a row and is not started again" : event.againMs === 0 ? "starting it again" : `starting it again in ${event.againMs / 1000} s`;
+      const then =
+        event.againMs === undefined
+          ? "it has died too often in a row and is not started again"
+          : event.againMs === 0
+            ? "starting it again"
+            : `starting it again in ${event.againMs / 1000} s`;
       return `node ${event.node} died (${event.how}): ${then}`;
     }
     case "stopped":
@@ -201,7 +218,10 @@ export async function upDetached(options: UpOptions, args: readonly string[], io
   // Added to: the command may refuse yet, and what is there tells how the last one ended.
   const log = openNodeLog(logFile);
   const logStart = fs.fstatSync(log).size;
-  const child = spawn(process.execPath, [...process.execArgv, ...args], { detached: true, stdio: ["ignore", log, log, "ipc"] });
+  const child = spawn(process.execPath, [...process.execArgv, ...args], {
+    detached: true,
+    stdio: ["ignore", log, log, "ipc"],
+  });
   fs.closeSync(log);
   // Whoever does not wait for it does not want it.
   for (const signal of STOP_SIGNALS) process.on(signal, () => child.kill("SIGTERM"));

@@ -22,8 +22,16 @@ export interface RecordFormat {
 }
 
 export const DEFAULT_FORMAT: RecordFormat = {
-  timestamp: false, partition: false, offset: false, headers: false, key: false, value: true,
-  keySeparator: Buffer.from("\t"), lineSeparator: Buffer.from("\n"), headersSeparator: Buffer.from(","), nullLiteral: Buffer.from("null"),
+  timestamp: false,
+  partition: false,
+  offset: false,
+  headers: false,
+  key: false,
+  value: true,
+  keySeparator: Buffer.from("\t"),
+  lineSeparator: Buffer.from("\n"),
+  headersSeparator: Buffer.from(","),
+  nullLiteral: Buffer.from("null"),
 };
 
 /**
@@ -41,8 +49,22 @@ export function formatRecord(record: ConsumedRecord, format: RecordFormat): Buff
   if (format.timestamp) fields.push([Buffer.from(timestamp < 0 ? "NO_TIMESTAMP" : `${timestampType}:${timestamp}`)]);
   if (format.partition) fields.push([Buffer.from(`Partition:${partition}`)]);
   if (format.offset) fields.push([Buffer.from(`Offset:${offset}`)]);
-  if (format.headers) fields.push(headers.length === 0 ? [Buffer.from("NO_HEADERS")] : headers.flatMap((header, index) => [...(index === 0 ? [] : [format.headersSeparator]), Buffer.from(`${header.key}:`), show(header.value, format.showHeader)]));
+  if (format.headers)
+    fields.push(
+      headers.length === 0
+        ? [Buffer.from("NO_HEADERS")]
+        : headers.flatMap((header, index) => [
+            ...(index === 0 ? [] : [format.headersSeparator]),
+            Buffer.from(`${header.key}:`),
+            show(header.value, format.showHeader),
+          ]),
+    );
   if (format.key) fields.push([show(key, format.showKey)]);
   if (format.value) fields.push([show(value, format.showValue)]);
-  return Buffer.concat(fields.flatMap((field, index) => [...field, index < fields.length - 1 ? format.keySeparator : format.lineSeparator]));
+  return Buffer.concat(
+    fields.flatMap((field, index) => [
+      ...field,
+      index < fields.length - 1 ? format.keySeparator : format.lineSeparator,
+    ]),
+  );
 }

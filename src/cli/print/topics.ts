@@ -25,7 +25,10 @@ export function topicLine(topic: TopicDescription, { configs, withId = false }: 
 
 export function partitionLine(topic: string, partition: PartitionDescription): string {
   const { index, leader, replicas, isr, adding, removing } = partition;
-  const moves = adding.length + removing.length > 0 ? `\tAdding Replicas: ${adding.join(",")}\tRemoving Replicas: ${removing.join(",")}` : "";
+  const moves =
+    adding.length + removing.length > 0
+      ? `\tAdding Replicas: ${adding.join(",")}\tRemoving Replicas: ${removing.join(",")}`
+      : "";
   return `\tTopic: ${topic}\tPartition: ${index}\tLeader: ${leader < 0 ? "none" : leader}\tReplicas: ${replicas.join(",")}\tIsr: ${isr.join(",")}${moves}\n`;
 }
 

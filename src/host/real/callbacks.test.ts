@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { realHost } from "./host.ts";
 
 function hold(ms: number): void {
-  for (const until = performance.now() + ms; performance.now() < until; );
+  for (const until = performance.now() + ms; performance.now() < until;);
 }
 
 test("a callback lasts until all that it set going in its turn has run, promises and ticks, and no longer; the next one counts anew", async () => {
@@ -29,7 +29,11 @@ test("a callback lasts until all that it set going in its turn has run, promises
   const { counts, bounds, count } = callbacks.seconds;
   expect(count).toBe(3);
   // One of at least 80 ms; on a busy machine any of them may be longer than it was asked to be.
-  const atLeast = (seconds: number): number => Array.from(bounds).reduce((sum, bound, at) => (bound > seconds ? sum + (counts[at] ?? 0) : sum), counts.at(-1) ?? 0);
+  const atLeast = (seconds: number): number =>
+    Array.from(bounds).reduce(
+      (sum, bound, at) => (bound > seconds ? sum + (counts[at] ?? 0) : sum),
+      counts.at(-1) ?? 0,
+    );
   expect(atLeast(0.05)).toBeGreaterThanOrEqual(1);
   expect(callbacks.seconds.recent(0).max).toBeGreaterThanOrEqual(0.06);
 });

@@ -2,7 +2,23 @@ import { performance } from "node:perf_hooks";
 import { Histogram } from "../../lib/metrics.ts";
 
 /** In seconds; 10 and 50 ms are what a broker's loop is judged by. */
-const BOUNDS = Float64Array.of(0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.02, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10);
+const BOUNDS = Float64Array.of(
+  0.0001,
+  0.00025,
+  0.0005,
+  0.001,
+  0.0025,
+  0.005,
+  0.01,
+  0.02,
+  0.05,
+  0.1,
+  0.25,
+  0.5,
+  1,
+  2.5,
+  10,
+);
 
 /**
  * How long single callbacks hold an event loop: from the call into this program, by a socket, a timer or a file

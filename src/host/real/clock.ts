@@ -13,10 +13,13 @@ const DELAY_MS_MAX = 0x7fff_ffff;
 export function realTimers(enter: () => void): Timers {
   return {
     after(delayMs, callback) {
-      const handle = setTimeout(() => {
-        enter();
-        callback();
-      }, Math.min(delayMs, DELAY_MS_MAX));
+      const handle = setTimeout(
+        () => {
+          enter();
+          callback();
+        },
+        Math.min(delayMs, DELAY_MS_MAX),
+      );
       return { cancel: () => clearTimeout(handle) };
     },
     soon(callback) {

@@ -21,8 +21,11 @@ const ownDisk: Omit<Disk, "open" | "openSync"> = {
   async readDirectory(path) {
     const entries = await fs.promises.readdir(path, { withFileTypes: true });
     // A link is what it leads to: a partition's directory may lie on another disk.
-    const kindAt = async (entry: Dirent): Promise<DirectoryEntry["kind"]> => (entry.isSymbolicLink() ? ((await this.stat(join(path, entry.name)))?.kind ?? "other") : kindOf(entry));
-    return Promise.all(entries.map(async (entry): Promise<DirectoryEntry> => ({ name: entry.name, kind: await kindAt(entry) })));
+    const kindAt = async (entry: Dirent): Promise<DirectoryEntry["kind"]> =>
+      entry.isSymbolicLink() ? ((await this.stat(join(path, entry.name)))?.kind ?? "other") : kindOf(entry);
+    return Promise.all(
+      entries.map(async (entry): Promise<DirectoryEntry> => ({ name: entry.name, kind: await kindAt(entry) })),
+    );
   },
   async stat(path): Promise<FileStat | undefined> {
     try {
@@ -91,7 +94,10 @@ export function diskWith({ enter = () => undefined, dataSync = fs.fdatasync }: P
   const hooks: DiskHooks = { enter, dataSync };
   return {
     ...ownDisk,
-    open: (path, mode) => callbackToPromise<number>(enter, (done) => fs.open(path, OPEN_FLAGS[mode], 0o644, done)).then((fd) => new DescriptorFile(path, fd, hooks)),
+    open: (path, mode) =>
+      callbackToPromise<number>(enter, (done) => fs.open(path, OPEN_FLAGS[mode], 0o644, done)).then(
+        (fd) => new DescriptorFile(path, fd, hooks),
+      ),
     openSync: (path, mode) => new DescriptorFile(path, fs.openSync(path, OPEN_FLAGS[mode], 0o644), hooks),
   };
 }
@@ -119,7 +125,9 @@ class DescriptorFile implements File {
     let total = 0;
     while (total < into.length) {
       const at = total;
-      const count = await this.#called<number>((done) => fs.read(this.#fd, into, at, into.length - at, position + at, done));
+      const count = await this.#called<number>((done) =>
+        fs.read(this.#fd, into, at, into.length - at, position + at, done),
+      );
       if (count === 0) break;
       total += count;
     }
@@ -159,7 +167,10 @@ class DescriptorFile implements File {
       let rest = chunks;
       while (rest.length > 0) {
         const [only] = rest;
-        const written = rest.length === 1 && only !== undefined ? fs.writeSync(this.#fd, only, 0, only.length, at) : fs.writevSync(this.#fd, rest.slice(0, WRITEV_CHUNKS_MAX), at);
+        const written =
+          rest.length === 1 && only !== undefined
+            ? fs.writeSync(this.#fd, only, 0, only.length, at)
+            : fs.writevSync(this.#fd, rest.slice(0, WRITEV_CHUNKS_MAX), at);
         at += written;
         rest = dropBytes(rest, written);
       }
@@ -232,7 +243,10 @@ class DescriptorFile implements File {
   }
 
   #assertIdle(): void {
-    assert(this.#changes === 0, `a synchronous operation on ${this.path} would overtake ${this.#changes} asynchronous ones`);
+    assert(
+      this.#changes === 0,
+      `a synchronous operation on ${this.path} would overtake ${this.#changes} asynchronous ones`,
+    );
   }
 }
 
@@ -251,7 +265,10 @@ function dropBytes(chunks: readonly Buffer[], count: number): readonly Buffer[] 
   return skip === 0 && index === 0 ? chunks : [first.subarray(skip), ...chunks.slice(index + 1)];
 }
 
-function callbackToPromise<T>(enter: () => void, start: (done: (error: NodeJS.ErrnoException | null, value?: T) => void) => void): Promise<T> {
+function callbackToPromise<T>(
+  enter: () => void,
+  start: (done: (error: NodeJS.ErrnoException | null, value?: T) => void) => void,
+): Promise<T> {
   return new Promise<T>((resolve, reject) => {
     start((error, value) => {
       enter();

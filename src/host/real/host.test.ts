@@ -14,9 +14,12 @@ import { serveHttp } from "./http.ts";
 const names = vi.hoisted(() => new Map<string, readonly string[]>());
 vi.mock("node:dns/promises", async (importOriginal) => ({
   ...(await importOriginal<typeof dns>()),
-  lookup: (name: string) => Promise.resolve((names.get(name) ?? []).map((address) => ({ address, family: address.includes(":") ? 6 : 4 }))),
+  lookup: (name: string) =>
+    Promise.resolve((names.get(name) ?? []).map((address) => ({ address, family: address.includes(":") ? 6 : 4 }))),
 }));
-const hasIpv6 = Object.values(networkInterfaces()).some((addresses) => addresses?.some(({ address }) => address === "::1"));
+const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
+  addresses?.some(({ address }) => address === "::1"),
+);
 
 const host = realHost({ logLevel: "silent" });
 const directory = mkdtempSync(join(tmpdir(), "odradek-host-"));
@@ -43,7 +46,10 @@ describe("files", () => {
     mkdirSync(links);
     symlinkSync(join(directory, "elsewhere/t-0"), join(links, "t-0"));
     symlinkSync(join(directory, "nowhere"), join(links, "u-0"));
-    expect((await host.disk.readDirectory(links)).toSorted((a, b) => (a.name < b.name ? -1 : 1))).toEqual([{ name: "t-0", kind: "directory" }, { name: "u-0", kind: "other" }]);
+    expect((await host.disk.readDirectory(links)).toSorted((a, b) => (a.name < b.name ? -1 : 1))).toEqual([
+      { name: "t-0", kind: "directory" },
+      { name: "u-0", kind: "other" },
+    ]);
   });
 
   test("more chunks than one writev takes are all written", async () => {
@@ -57,7 +63,12 @@ describe("files", () => {
 
   test("operations called without waiting take effect in their order", async () => {
     const file = await host.disk.open(join(directory, "order"), "truncate");
-    const done = [file.write([Buffer.from("1234")], 0), file.truncate(2), file.write([Buffer.from("x")], 2), file.sync()];
+    const done = [
+      file.write([Buffer.from("1234")], 0),
+      file.truncate(2),
+      file.write([Buffer.from("x")], 2),
+      file.sync(),
+    ];
     await Promise.all(done);
     expect((await host.disk.readFile(file.path)).toString()).toBe("12x");
     await file.close();
@@ -88,7 +99,11 @@ describe("files", () => {
     const lock = await host.disk.lock(path);
     expect(lock).toBeDefined();
     // fcntl(F_SETLK) is what FileChannel.tryLock calls; python's lockf is the same call.
-    const tryFcntl = () => spawnSync("python3", ["-c", `import fcntl;fcntl.lockf(open(${JSON.stringify(path)},"a"),fcntl.LOCK_EX|fcntl.LOCK_NB)`]);
+    const tryFcntl = () =>
+      spawnSync("python3", [
+        "-c",
+        `import fcntl;fcntl.lockf(open(${JSON.stringify(path)},"a"),fcntl.LOCK_EX|fcntl.LOCK_NB)`,
+      ]);
     const taken = tryFcntl();
     if (taken.error !== undefined) console.warn("SKIPPED the check from a second process: no python3 on this machine");
     else expect(taken.status).not.toBe(0);
@@ -138,7 +153,11 @@ describe("sockets", () => {
       const { client, server, close } = await pair();
       const chunks: Buffer[] = [];
       const closed = new Promise((resolve) => {
-        server.start({ data: (chunk) => client.write(Buffer.from(`${chunks.push(chunk)}`)), chunksAreLent, close: resolve });
+        server.start({
+          data: (chunk) => client.write(Buffer.from(`${chunks.push(chunk)}`)),
+          chunksAreLent,
+          close: resolve,
+        });
       });
       client.start({ data: () => undefined, close: () => undefined });
       client.write(Buffer.from("0"));
@@ -183,9 +202,12 @@ describe("sockets", () => {
   test("small and large pieces of one turn arrive in their order, are counted until then, and each is told that it was taken", async () => {
     const { client, server, close } = await pair();
     const [atServer, atClient] = [collect(server), collect(client)];
-    const pieces = Array.from({ length: 500 }, (_, index) => Buffer.from(`${index},`.repeat(index % 50 === 0 ? 1000 : 1)));
+    const pieces = Array.from({ length: 500 }, (_, index) =>
+      Buffer.from(`${index},`.repeat(index % 50 === 0 ? 1000 : 1)),
+    );
     const taken: number[] = [];
-    for (const [index, piece] of pieces.entries()) client.write(piece, index % 7 === 0 ? () => taken.push(index) : undefined);
+    for (const [index, piece] of pieces.entries())
+      client.write(piece, index % 7 === 0 ? () => taken.push(index) : undefined);
     const text = Buffer.concat(pieces).toString();
     expect(client.bufferedBytes).toBe(text.length);
     client.end();
@@ -212,9 +234,13 @@ describe("sockets", () => {
 
   test("nobody listening: ECONNREFUSED; a taken port: EADDRINUSE", async () => {
     const listener = await host.net.listen({ host: "127.0.0.1", port: 0 }, () => undefined);
-    await expect(host.net.listen({ host: "127.0.0.1", port: listener.port }, () => undefined)).rejects.toMatchObject({ code: "EADDRINUSE" });
+    await expect(host.net.listen({ host: "127.0.0.1", port: listener.port }, () => undefined)).rejects.toMatchObject({
+      code: "EADDRINUSE",
+    });
     await listener.close();
-    await expect(host.net.connect({ host: "127.0.0.1", port: listener.port, timeoutMs: 1000 })).rejects.toMatchObject({ code: "ECONNREFUSED" });
+    await expect(host.net.connect({ host: "127.0.0.1", port: listener.port, timeoutMs: 1000 })).rejects.toMatchObject({
+      code: "ECONNREFUSED",
+    });
   });
 
   describe("at a name", () => {
@@ -251,43 +277,60 @@ describe("sockets", () => {
       await listener.close();
     });
 
-    test.runIf(hasIpv6).each([undefined, "0.0.0.0", "::"])("%s is every address, of IPv4 and of IPv6, and callers have the addresses that they know themselves by", async (everywhere) => {
-      const accepted: Connection[] = [];
-      const listener = await host.net.listen({ host: everywhere, port: 0 }, (connection) => accepted.push(connection));
-      const pages = await serveHttp({ host: everywhere, port: 0, pages: {} });
-      for (const address of ["127.0.0.1", "::1"]) {
-        const client = await host.net.connect({ host: address, port: listener.port, timeoutMs: 1000 });
-        await vi.waitFor(() => expect(accepted.at(-1)?.remoteHost).toBe(address));
-        client.destroy();
-        expect(await reach(address, pages.port)).toBe(address);
-      }
-      for (const connection of accepted) connection.destroy();
-      await Promise.all([listener.close(), pages.close()]);
-    });
+    test.runIf(hasIpv6).each([undefined, "0.0.0.0", "::"])(
+      "%s is every address, of IPv4 and of IPv6, and callers have the addresses that they know themselves by",
+      async (everywhere) => {
+        const accepted: Connection[] = [];
+        const listener = await host.net.listen({ host: everywhere, port: 0 }, (connection) =>
+          accepted.push(connection),
+        );
+        const pages = await serveHttp({ host: everywhere, port: 0, pages: {} });
+        for (const address of ["127.0.0.1", "::1"]) {
+          const client = await host.net.connect({ host: address, port: listener.port, timeoutMs: 1000 });
+          await vi.waitFor(() => expect(accepted.at(-1)?.remoteHost).toBe(address));
+          client.destroy();
+          expect(await reach(address, pages.port)).toBe(address);
+        }
+        for (const connection of accepted) connection.destroy();
+        await Promise.all([listener.close(), pages.close()]);
+      },
+    );
 
-    test.runIf(process.platform === "linux")("every address is opened once, though the name service gives one twice", async () => {
-      names.set("twice.test", ["127.0.0.1", "127.0.0.2", "127.0.0.1"]);
-      const listener = await host.net.listen({ host: "twice.test", port: 0 }, (connection) => connection.destroy());
-      expect(await reach("127.0.0.2", listener.port)).toBe("127.0.0.2");
-      await listener.close();
-    });
+    test.runIf(process.platform === "linux")(
+      "every address is opened once, though the name service gives one twice",
+      async () => {
+        names.set("twice.test", ["127.0.0.1", "127.0.0.2", "127.0.0.1"]);
+        const listener = await host.net.listen({ host: "twice.test", port: 0 }, (connection) => connection.destroy());
+        expect(await reach("127.0.0.2", listener.port)).toBe("127.0.0.2");
+        await listener.close();
+      },
+    );
 
-    test.runIf(process.platform === "linux")("idle connections are probed after a minute, from either end: firewalls forget them within two hours", async () => {
-      const accepted: Connection[] = [];
-      const listener = await host.net.listen({ host: "127.0.0.1", port: 0 }, (connection) => accepted.push(connection));
-      const client = await host.net.connect({ host: "127.0.0.1", port: listener.port, timeoutMs: 1000 });
-      await vi.waitFor(() => expect(accepted).toHaveLength(1));
-      for (const connection of [client, ...accepted]) {
-        connection.start({ data: () => undefined, close: () => undefined });
-        // The system's table: the local and the remote address, the state, the queues, then 2 for a probe to come, and in how many hundredths of a second.
-        const [port, peer] = [connection.localPort, connection.remotePort].map((number) => number.toString(16).toUpperCase().padStart(4, "0"));
-        const probe = new RegExp(`:${port} \\w+:${peer} \\w+ \\w+:\\w+ 02:(\\w+)`).exec(readFileSync("/proc/net/tcp", "utf8"))?.[1];
-        expect(Number.parseInt(probe ?? "", 16) / 100).toBeGreaterThan(50);
-        expect(Number.parseInt(probe ?? "", 16) / 100).toBeLessThanOrEqual(60);
-      }
-      for (const connection of [client, ...accepted]) connection.destroy();
-      await listener.close();
-    });
+    test.runIf(process.platform === "linux")(
+      "idle connections are probed after a minute, from either end: firewalls forget them within two hours",
+      async () => {
+        const accepted: Connection[] = [];
+        const listener = await host.net.listen({ host: "127.0.0.1", port: 0 }, (connection) =>
+          accepted.push(connection),
+        );
+        const client = await host.net.connect({ host: "127.0.0.1", port: listener.port, timeoutMs: 1000 });
+        await vi.waitFor(() => expect(accepted).toHaveLength(1));
+        for (const connection of [client, ...accepted]) {
+          connection.start({ data: () => undefined, close: () => undefined });
+          // The system's table: the local and the remote address, the state, the queues, then 2 for a probe to come, and in how many hundredths of a second.
+          const [port, peer] = [connection.localPort, connection.remotePort].map((number) =>
+            number.toString(16).toUpperCase().padStart(4, "0"),
+          );
+          const probe = new RegExp(`:${port} \\w+:${peer} \\w+ \\w+:\\w+ 02:(\\w+)`).exec(
+            readFileSync("/proc/net/tcp", "utf8"),
+          )?.[1];
+          expect(Number.parseInt(probe ?? "", 16) / 100).toBeGreaterThan(50);
+          expect(Number.parseInt(probe ?? "", 16) / 100).toBeLessThanOrEqual(60);
+        }
+        for (const connection of [client, ...accepted]) connection.destroy();
+        await listener.close();
+      },
+    );
 
     test("an address that this machine lacks is left out, and is the error where there is no other", async () => {
       names.set("partly.test", ["192.0.2.1", "127.0.0.1"]);
@@ -295,36 +338,49 @@ describe("sockets", () => {
       expect(await reach("127.0.0.1", listener.port)).toBe("127.0.0.1");
       await listener.close();
       names.set("nowhere.test", ["192.0.2.1"]);
-      await expect(host.net.listen({ host: "nowhere.test", port: 0 }, () => undefined)).rejects.toMatchObject({ code: "EADDRNOTAVAIL" });
-    });
-
-    test.runIf(process.platform === "linux")("taken at one of the addresses: EADDRINUSE, and nothing is left open at the others", async () => {
-      names.set("two.test", ["127.0.0.1", "127.0.0.2"]);
-      const holder = await host.net.listen({ host: "127.0.0.2", port: 0 }, () => undefined);
-      await expect(host.net.listen({ host: "two.test", port: holder.port }, () => undefined)).rejects.toMatchObject({ code: "EADDRINUSE" });
-      expect(await reach("127.0.0.1", holder.port)).toBe("ECONNREFUSED");
-      await holder.close();
-    });
-
-    test.runIf(process.platform === "linux")("a free port of the first address that is taken at the second is given up for another", async () => {
-      names.set("two.test", ["127.0.0.1", "127.0.0.2"]);
-      // oxlint-disable-next-line typescript/unbound-method -- below it is applied to its own server
-      const listen = Server.prototype.listen;
-      const chosen: number[] = [];
-      const spy = vi.spyOn(Server.prototype, "listen").mockImplementation(function spied(this: Server, ...args: unknown[]) {
-        const options = args[0] as { host: string; port: number };
-        if (options.host === "127.0.0.2" && chosen.push(options.port) === 1) {
-          process.nextTick(() => this.emit("error", Object.assign(new Error("taken"), { code: "EADDRINUSE" })));
-          return this;
-        }
-        return Reflect.apply(listen, this, args) as Server;
+      await expect(host.net.listen({ host: "nowhere.test", port: 0 }, () => undefined)).rejects.toMatchObject({
+        code: "EADDRNOTAVAIL",
       });
-      const listener = await host.net.listen({ host: "two.test", port: 0 }, (connection) => connection.destroy());
-      spy.mockRestore();
-      expect(chosen).toHaveLength(2);
-      expect(listener.port).toBe(chosen[1]);
-      expect(await reach("127.0.0.2", listener.port)).toBe("127.0.0.2");
-      await listener.close();
     });
+
+    test.runIf(process.platform === "linux")(
+      "taken at one of the addresses: EADDRINUSE, and nothing is left open at the others",
+      async () => {
+        names.set("two.test", ["127.0.0.1", "127.0.0.2"]);
+        const holder = await host.net.listen({ host: "127.0.0.2", port: 0 }, () => undefined);
+        await expect(host.net.listen({ host: "two.test", port: holder.port }, () => undefined)).rejects.toMatchObject({
+          code: "EADDRINUSE",
+        });
+        expect(await reach("127.0.0.1", holder.port)).toBe("ECONNREFUSED");
+        await holder.close();
+      },
+    );
+
+    test.runIf(process.platform === "linux")(
+      "a free port of the first address that is taken at the second is given up for another",
+      async () => {
+        names.set("two.test", ["127.0.0.1", "127.0.0.2"]);
+        // oxlint-disable-next-line typescript/unbound-method -- below it is applied to its own server
+        const listen = Server.prototype.listen;
+        const chosen: number[] = [];
+        const spy = vi.spyOn(Server.prototype, "listen").mockImplementation(function spied(
+          this: Server,
+          ...args: unknown[]
+        ) {
+          const options = args[0] as { host: string; port: number };
+          if (options.host === "127.0.0.2" && chosen.push(options.port) === 1) {
+            process.nextTick(() => this.emit("error", Object.assign(new Error("taken"), { code: "EADDRINUSE" })));
+            return this;
+          }
+          return Reflect.apply(listen, this, args) as Server;
+        });
+        const listener = await host.net.listen({ host: "two.test", port: 0 }, (connection) => connection.destroy());
+        spy.mockRestore();
+        expect(chosen).toHaveLength(2);
+        expect(listener.port).toBe(chosen[1]);
+        expect(await reach("127.0.0.2", listener.port)).toBe("127.0.0.2");
+        await listener.close();
+      },
+    );
   });
 });

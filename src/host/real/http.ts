@@ -36,12 +36,15 @@ const REQUEST_MS_MAX = 10_000;
  */
 export async function serveHttp({ host, port, pages }: HttpOptions): Promise<HttpServer> {
   const { createServer } = await import("node:http");
-  const server = createServer({ maxHeaderSize: HEADER_BYTES_MAX, headersTimeout: REQUEST_MS_MAX, requestTimeout: REQUEST_MS_MAX }, (request, response) => {
-    answer(pages, request, response).catch((error: unknown) => {
-      if (response.headersSent) response.destroy();
-      else respond(response, 500, `${toError(error).message}\n`);
-    });
-  });
+  const server = createServer(
+    { maxHeaderSize: HEADER_BYTES_MAX, headersTimeout: REQUEST_MS_MAX, requestTimeout: REQUEST_MS_MAX },
+    (request, response) => {
+      answer(pages, request, response).catch((error: unknown) => {
+        if (response.headersSent) response.destroy();
+        else respond(response, 500, `${toError(error).message}\n`);
+      });
+    },
+  );
   server.maxConnections = CONNECTIONS_MAX;
   server.listen({ port, ...hostOption(host) });
   await once(server, "listening");
@@ -58,7 +61,8 @@ export async function serveHttp({ host, port, pages }: HttpOptions): Promise<Htt
 async function answer(pages: HttpOptions["pages"], request: IncomingMessage, response: ServerResponse): Promise<void> {
   const path = (request.url ?? "").replace(/[?#].*$/s, "");
   const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
-  if (page === undefined) return respond(response, 404, `no such page; there are ${Object.keys(pages).join(" and ")}\n`);
+  if (page === undefined)
+    return respond(response, 404, `no such page; there are ${Object.keys(pages).join(" and ")}\n`);
   if (request.method !== "GET" && request.method !== "HEAD") {
     response.setHeader("Allow", "GET, HEAD");
     return respond(response, 405, "only GET and HEAD\n");

@@ -2,7 +2,15 @@ import { lookup } from "node:dns/promises";
 import { connect, createServer, isIP, Socket, type Server, type SocketConstructorOpts } from "node:net";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
-import { isEverywhere, type ConnectOptions, type Connection, type ConnectionHandlers, type ListenOptions, type Listener, type Network } from "../net.ts";
+import {
+  isEverywhere,
+  type ConnectOptions,
+  type Connection,
+  type ConnectionHandlers,
+  type ListenOptions,
+  type Listener,
+  type Network,
+} from "../net.ts";
 
 const LISTEN_BACKLOG = 511;
 
@@ -42,15 +50,34 @@ export function networkOf(enter: () => void): Network {
 
     connect(options: ConnectOptions) {
       return new Promise<Connection>((resolve, reject) => {
-        const socket = connect({ host: options.host, port: options.port, noDelay: true, ...KEEP_ALIVE, allowHalfOpen: true });
+        const socket = connect({
+          host: options.host,
+          port: options.port,
+          noDelay: true,
+          ...KEEP_ALIVE,
+          allowHalfOpen: true,
+        });
         const timer = setTimeout(() => {
           socket.destroy();
-          reject(new OperationalError("ETIMEDOUT", `no answer from ${options.host}:${options.port} within ${options.timeoutMs} ms`));
+          reject(
+            new OperationalError(
+              "ETIMEDOUT",
+              `no answer from ${options.host}:${options.port} within ${options.timeoutMs} ms`,
+            ),
+          );
         }, options.timeoutMs);
         socket.once("error", (error) => {
           clearTimeout(timer);
           // Where a name has several addresses, each failed in its own way, and the error that holds them says nothing.
-          reject(error instanceof AggregateError ? new OperationalError(errorCode(error) ?? "ECONNREFUSED", error.errors.map((one: Error) => one.message).join("; "), { cause: error }) : error);
+          reject(
+            error instanceof AggregateError
+              ? new OperationalError(
+                  errorCode(error) ?? "ECONNREFUSED",
+                  error.errors.map((one: Error) => one.message).join("; "),
+                  { cause: error },
+                )
+              : error,
+          );
         });
         socket.once("connect", () => {
           clearTimeout(timer);
@@ -90,7 +117,11 @@ async function listenAt(host: string | undefined, port: number, accept: (socket:
 }
 
 /** On one port at all of the addresses, or nowhere. Those that this machine lacks are left out as long as one is had. */
-async function listenAtAll(addresses: readonly string[], port: number, accept: (socket: Socket) => void): Promise<Server[]> {
+async function listenAtAll(
+  addresses: readonly string[],
+  port: number,
+  accept: (socket: Socket) => void,
+): Promise<Server[]> {
   const servers: Server[] = [];
   let missing: unknown;
   try {
@@ -168,7 +199,11 @@ function gathered(pieces: readonly Piece[]): readonly Piece[] {
   let small: Buffer[] = [];
   let smallBytes = 0;
   const closeSmall = (): void => {
-    if (small.length > 0) fewer.push({ bytes: small.length === 1 ? (small[0] as Buffer) : Buffer.concat(small, smallBytes), taken: undefined });
+    if (small.length > 0)
+      fewer.push({
+        bytes: small.length === 1 ? (small[0] as Buffer) : Buffer.concat(small, smallBytes),
+        taken: undefined,
+      });
     small = [];
     smallBytes = 0;
   };

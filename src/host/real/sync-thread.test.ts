@@ -66,7 +66,13 @@ test("a file's writes, syncs and its close keep their order with syncs apart", a
   const other = fs.openSync(join(directory, "d"), "w");
   const disk = diskWith({ dataSync: await apart(other) });
   const file = await disk.open(join(directory, "c"), "write");
-  await Promise.all([file.write([Buffer.from("ab")], 0), file.dataSync(), file.write([Buffer.from("cd")], 2), file.dataSync(), file.close()]);
+  await Promise.all([
+    file.write([Buffer.from("ab")], 0),
+    file.dataSync(),
+    file.write([Buffer.from("cd")], 2),
+    file.dataSync(),
+    file.close(),
+  ]);
   expect((await disk.readFile(file.path)).toString()).toBe("abcd");
   fs.closeSync(other);
 });

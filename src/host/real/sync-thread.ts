@@ -38,7 +38,10 @@ interface Answer {
  * file's operations wait for each other. The thread ends with the one that uses it, and holds it up only while a sync
  * is under way. An error is fdatasync's, or ERR_SYNC_THREAD where the thread has ended meanwhile.
  */
-export function dataSyncApart({ slowMs = SLOW_MS, onServing = () => undefined }: { readonly slowMs?: number; readonly onServing?: () => void } = {}): DataSync {
+export function dataSyncApart({
+  slowMs = SLOW_MS,
+  onServing = () => undefined,
+}: { readonly slowMs?: number; readonly onServing?: () => void } = {}): DataSync {
   let thread: SyncThread | undefined;
   return (fd, done) => {
     if (thread?.serves === true) return thread.dataSync(fd, done);
@@ -59,7 +62,13 @@ class SyncThread {
 
   constructor(onServing: () => void) {
     this.#onServing = onServing;
-    this.#worker = new Worker(PROGRAM, { eval: true, env: SHARE_ENV, execArgv: [], resourceLimits: LIMITS, name: "sync" });
+    this.#worker = new Worker(PROGRAM, {
+      eval: true,
+      env: SHARE_ENV,
+      execArgv: [],
+      resourceLimits: LIMITS,
+      name: "sync",
+    });
     this.#worker.unref();
     this.#worker.on("message", (answer: Answer) => this.#answered(answer));
     this.#worker.on("error", (error) => this.#end(error));
@@ -94,6 +103,13 @@ class SyncThread {
     this.#state = "ended";
     const waiting = [...this.#waiting.values()];
     this.#waiting.clear();
-    for (const done of waiting) done(new OperationalError("ERR_SYNC_THREAD", `the thread that syncs files has ended (${cause.message}): what was written last may not be on the disk`, { cause }));
+    for (const done of waiting)
+      done(
+        new OperationalError(
+          "ERR_SYNC_THREAD",
+          `the thread that syncs files has ended (${cause.message}): what was written last may not be on the disk`,
+          { cause },
+        ),
+      );
   }
 }

@@ -46,7 +46,8 @@ export class MachineClock {
   /** The first world time at which `localUs` has come, at the present rate. */
   worldAt(localUs: number): number {
     if (this.#driftPpm === 0) return this.#sinceWorldUs + localUs - this.#sinceLocalUs;
-    let world = this.#sinceWorldUs + Math.floor(((localUs - this.#sinceLocalUs) * 1_000_000) / (1_000_000 + this.#driftPpm));
+    let world =
+      this.#sinceWorldUs + Math.floor(((localUs - this.#sinceLocalUs) * 1_000_000) / (1_000_000 + this.#driftPpm));
     while (this.#localAt(world) < localUs) world++;
     return world;
   }

@@ -14,7 +14,9 @@ const turnUsMax = 10;
 /** As on a real host: how long `end` waits for the peer's half to end. */
 const endLingerUs = 2_000_000;
 
-type Segment = { readonly kind: "data"; readonly bytes: Buffer; readonly arrivalUs: number } | { readonly kind: "fin" | "reset"; readonly arrivalUs: number };
+type Segment =
+  | { readonly kind: "data"; readonly bytes: Buffer; readonly arrivalUs: number }
+  | { readonly kind: "fin" | "reset"; readonly arrivalUs: number };
 
 export interface EndOptions {
   readonly fabric: Fabric;
@@ -225,7 +227,11 @@ export class SimConnection implements Connection, Stalled {
       this.#unackedBytes += length;
       this.#send({ kind: "data", bytes, arrivalUs: this.#nextArrivalUs() });
     }
-    for (let first = this.#takers[0]; first !== undefined && first.upTo <= this.#writtenBytes - this.#queuedBytes; first = this.#takers[0]) {
+    for (
+      let first = this.#takers[0];
+      first !== undefined && first.upTo <= this.#writtenBytes - this.#queuedBytes;
+      first = this.#takers[0]
+    ) {
       this.#takers.shift();
       first.taken();
     }
@@ -247,7 +253,10 @@ export class SimConnection implements Connection, Stalled {
 
   #nextArrivalUs(): number {
     const { schedule } = this.#fabric;
-    this.#lastArrivalUs = Math.max(this.#lastArrivalUs, schedule.nowUs + this.#fabric.delayUs(this.machine, this.peerMachine));
+    this.#lastArrivalUs = Math.max(
+      this.#lastArrivalUs,
+      schedule.nowUs + this.#fabric.delayUs(this.machine, this.peerMachine),
+    );
     return this.#lastArrivalUs;
   }
 
@@ -261,7 +270,14 @@ export class SimConnection implements Connection, Stalled {
   #awaitArrival(atUs: number): void {
     const segment = must(this.#wire[0], "a segment on the wire");
     const size = segment.kind === "data" ? segment.bytes.length : 0;
-    this.#arriveEvent = this.#fabric.schedule.at(atUs, eventKinds.arrive, this.peerMachine.index, undefined, () => this.#arrive(), size);
+    this.#arriveEvent = this.#fabric.schedule.at(
+      atUs,
+      eventKinds.arrive,
+      this.peerMachine.index,
+      undefined,
+      () => this.#arrive(),
+      size,
+    );
   }
 
   #arrive(): void {
@@ -273,7 +289,10 @@ export class SimConnection implements Connection, Stalled {
       return;
     }
     // Without a road back the sender could not be told that nobody holds the socket any more.
-    if (!fabric.reachable(this.machine, peer.machine) || (!peer.#open && !fabric.reachable(peer.machine, this.machine))) {
+    if (
+      !fabric.reachable(this.machine, peer.machine) ||
+      (!peer.#open && !fabric.reachable(peer.machine, this.machine))
+    ) {
       this.#stall();
       return;
     }
@@ -297,7 +316,9 @@ export class SimConnection implements Connection, Stalled {
   #refuse(): void {
     const fabric = this.#fabric;
     const atUs = fabric.schedule.nowUs + fabric.delayUs(this.peerMachine, this.machine);
-    fabric.schedule.at(atUs, eventKinds.arrive, this.machine.index, undefined, () => this.#break("ECONNRESET", `${this.peerMachine.name} knows no such connection`));
+    fabric.schedule.at(atUs, eventKinds.arrive, this.machine.index, undefined, () =>
+      this.#break("ECONNRESET", `${this.peerMachine.name} knows no such connection`),
+    );
   }
 
   #stall(): void {
@@ -305,7 +326,9 @@ export class SimConnection implements Connection, Stalled {
     if (!this.#open || this.#timeoutEvent !== undefined) return;
     const { schedule, options } = this.#fabric;
     const atUs = schedule.nowUs + Math.round(options.ackTimeoutMs * 1000);
-    this.#timeoutEvent = schedule.at(atUs, eventKinds.netTimeout, this.machine.index, undefined, () => this.#break("ETIMEDOUT", `${this.peerMachine.name} acknowledged nothing for ${options.ackTimeoutMs} ms`));
+    this.#timeoutEvent = schedule.at(atUs, eventKinds.netTimeout, this.machine.index, undefined, () =>
+      this.#break("ETIMEDOUT", `${this.peerMachine.name} acknowledged nothing for ${options.ackTimeoutMs} ms`),
+    );
   }
 
   #clearWire(): void {
@@ -329,7 +352,8 @@ export class SimConnection implements Connection, Stalled {
     }
     this.#unackedBytes -= this.#unackableBytes;
     this.#unackableBytes = 0;
-    if (this.#queuedBytes > 0 && this.#open && this.#life.alive) this.#flushSoon(this.#fabric.delayUs(this.peerMachine, this.machine));
+    if (this.#queuedBytes > 0 && this.#open && this.#life.alive)
+      this.#flushSoon(this.#fabric.delayUs(this.peerMachine, this.machine));
   }
 
   // From the wire to the process.
@@ -348,7 +372,10 @@ export class SimConnection implements Connection, Stalled {
   #break(code: string, message: string): void {
     if (!this.#open || this.#terminal instanceof Error) return;
     this.#clearWire();
-    this.#terminal = new OperationalError(code, `${this.localHost}:${this.localPort} to ${this.remoteHost}:${this.remotePort}: ${message}`);
+    this.#terminal = new OperationalError(
+      code,
+      `${this.localHost}:${this.localPort} to ${this.remoteHost}:${this.remotePort}: ${message}`,
+    );
     this.#deliverNow();
   }
 
@@ -388,7 +415,8 @@ export class SimConnection implements Connection, Stalled {
   /** What was sent in one piece is memory of its own already; several are read as one. */
   #nextChunk(): Buffer {
     const [first] = this.#inbox;
-    if (this.#inbox.length > 1 || first === undefined || first.length > chunkBytesMax) return take(this.#inbox, Math.min(this.#inboxBytes, chunkBytesMax));
+    if (this.#inbox.length > 1 || first === undefined || first.length > chunkBytesMax)
+      return take(this.#inbox, Math.min(this.#inboxBytes, chunkBytesMax));
     this.#inbox = [];
     return first;
   }

@@ -68,7 +68,10 @@ class Counter {
     const log = Buffer.alloc(file.sizeSync());
     await file.read(log, 0);
     let count = 0;
-    const valid = (at: number): boolean => at + recordBytes <= log.length && log.readUInt32BE(at) === count + 1 && log.readUInt32BE(at + 4) === ~(count + 1) >>> 0;
+    const valid = (at: number): boolean =>
+      at + recordBytes <= log.length &&
+      log.readUInt32BE(at) === count + 1 &&
+      log.readUInt32BE(at + 4) === ~(count + 1) >>> 0;
     while (valid(count * recordBytes)) count++;
     file.truncateSync(count * recordBytes);
     // Written anew: after a failed sync and a restart the page cache may show what will never be on the disk.
@@ -78,7 +81,8 @@ class Counter {
     this.#file = file;
     await net.listen({ port }, (connection) => this.#hear(connection));
     const gossip = (): void => {
-      for (const [peer, name] of this.#names.entries()) if (peer !== this.#id && !this.#links.has(peer)) this.#tasks.run(() => this.#reach(peer, name));
+      for (const [peer, name] of this.#names.entries())
+        if (peer !== this.#id && !this.#links.has(peer)) this.#tasks.run(() => this.#reach(peer, name));
       this.#tell();
       timers.after(50 + this.host.random.below(50), gossip);
     };
@@ -90,7 +94,10 @@ class Counter {
       const connection = await this.host.net.connect({ host: name, port, timeoutMs: 200 });
       const other = this.#links.get(peer);
       this.#links.set(peer, connection);
-      connection.start({ data: () => undefined, close: () => this.#links.get(peer) === connection && this.#links.delete(peer) });
+      connection.start({
+        data: () => undefined,
+        close: () => this.#links.get(peer) === connection && this.#links.delete(peer),
+      });
       other?.destroy();
     } catch (error) {
       this.host.log.debug("peer not reached", { peer: name, error });
@@ -110,7 +117,8 @@ class Counter {
       data: (chunk) => {
         rest = Buffer.concat([rest, chunk]);
         for (; rest.length >= size; rest = rest.subarray(size)) {
-          for (const id of this.counts.keys()) if (id !== this.#id) this.counts[id] = Math.max(must(this.counts[id], "count"), rest.readUInt32BE(4 * id));
+          for (const id of this.counts.keys())
+            if (id !== this.#id) this.counts[id] = Math.max(must(this.counts[id], "count"), rest.readUInt32BE(4 * id));
         }
       },
       close: () => undefined,
@@ -189,9 +197,19 @@ async function runToy(seed: bigint): Promise<Outcome> {
     node.resume();
     start(node, id);
   }
-  await world.run({ until: () => counters.every((counter) => counter.ready) && new Set(counters.map((counter) => counter.counts.join())).size === 1, withinMs: 10_000 });
+  await world.run({
+    until: () =>
+      counters.every((counter) => counter.ready) &&
+      new Set(counters.map((counter) => counter.counts.join())).size === 1,
+    withinMs: 10_000,
+  });
   for (const [id, acked] of acknowledged.entries()) expect(counters[0]?.counts[id]).toBeGreaterThanOrEqual(acked);
-  return { hash: world.hash, trace, additions: acknowledged.reduce((sum, count) => sum + count, 0), lives: nodes.reduce((sum, node) => sum + node.lives, 0) };
+  return {
+    hash: world.hash,
+    trace,
+    additions: acknowledged.reduce((sum, count) => sum + count, 0),
+    lives: nodes.reduce((sum, node) => sum + node.lives, 0),
+  };
 }
 
 describe("a seed", () => {
@@ -202,7 +220,11 @@ describe("a seed", () => {
     for (let seed = 1n; seed <= 25n; seed++) {
       const [one, two] = await withTripwires(async () => [await runToy(seed), await runToy(seed)] as const);
       const first = one.trace.findIndex((entry, index) => JSON.stringify(entry) !== JSON.stringify(two.trace[index]));
-      expect(first === -1 ? "equal" : { first, one: one.trace.slice(first, first + 5), two: two.trace.slice(first, first + 5) }).toBe("equal");
+      expect(
+        first === -1
+          ? "equal"
+          : { first, one: one.trace.slice(first, first + 5), two: two.trace.slice(first, first + 5) },
+      ).toBe("equal");
       expect(two.hash).toBe(one.hash);
       hashes.add(one.hash);
       additions += one.additions;

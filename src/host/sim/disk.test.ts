@@ -62,7 +62,9 @@ describe("files", () => {
     expect(() => disk.openSync("/a", "read")).toThrow(expect.objectContaining({ code: "ENOENT" }));
     disk.openSync("/a", "write").writeSync([bytes("kept")], 0);
     expect(readAll(disk.openSync("/a", "write"))).toBe("kept");
-    expect(() => disk.openSync("/a", "read").writeSync([bytes("x")], 0)).toThrow(expect.objectContaining({ code: "EBADF" }));
+    expect(() => disk.openSync("/a", "read").writeSync([bytes("x")], 0)).toThrow(
+      expect.objectContaining({ code: "EBADF" }),
+    );
     expect(readAll(disk.openSync("/a", "truncate"))).toBe("");
   });
 
@@ -85,7 +87,13 @@ describe("files", () => {
     await world.settle(disk.makeDirectory("/d/e"));
     disk.openSync("/d/file", "write");
     disk.openSync("/d/other", "write").writeSync([bytes("12")], 0);
-    const code = async (act: () => Promise<unknown>): Promise<unknown> => world.settle(act().then(() => "done", (error: Error) => ("code" in error ? error.code : error)));
+    const code = async (act: () => Promise<unknown>): Promise<unknown> =>
+      world.settle(
+        act().then(
+          () => "done",
+          (error: Error) => ("code" in error ? error.code : error),
+        ),
+      );
     expect(await code(() => disk.open("/none/file", "write"))).toBe("ENOENT");
     expect(await code(() => disk.open("/d", "write"))).toBe("EISDIR");
     expect(await code(() => disk.readDirectory("/d/file"))).toBe("ENOTDIR");
@@ -99,7 +107,11 @@ describe("files", () => {
     expect(await code(() => disk.rename("/d/other", "/d/file"))).toBe("done");
     expect(await world.settle(disk.stat("/d/file"))).toMatchObject({ kind: "file", size: 2 });
     expect(await world.settle(disk.stat("/d/other"))).toBeUndefined();
-    expect((await world.settle(disk.readDirectory("/d"))).map((entry) => `${entry.kind} ${entry.name}`).toSorted((x, y) => x.localeCompare(y))).toEqual(["directory e", "file file"]);
+    expect(
+      (await world.settle(disk.readDirectory("/d")))
+        .map((entry) => `${entry.kind} ${entry.name}`)
+        .toSorted((x, y) => x.localeCompare(y)),
+    ).toEqual(["directory e", "file file"]);
     await world.settle(disk.setModifiedTime("/d/file", 12_345));
     expect((await world.settle(disk.stat("/d/file")))?.modifiedMs).toBe(12_345);
     await world.settle(disk.removeDirectory("/d"));
@@ -199,7 +211,12 @@ describe("faults of the disk", () => {
     await world.settle(file.write([bytes("abc")], 0));
     await expect(world.settle(file.sync())).rejects.toMatchObject({ code: "EIO", message: "the disk failed: /a" });
     await world.settle(disk.rename("/a", "/b"));
-    expect(calls.map(({ operation, index }) => `${index} ${operation}`)).toEqual(["1 open", "2 write", "3 sync", "4 rename"]);
+    expect(calls.map(({ operation, index }) => `${index} ${operation}`)).toEqual([
+      "1 open",
+      "2 write",
+      "3 sync",
+      "4 rename",
+    ]);
   });
 
   test("drawn errors hit reads, writes and syncs at their own rates, synchronous calls too", async () => {
@@ -236,7 +253,9 @@ describe("faults of the disk", () => {
     sparse.writeSync([bytes("x")], 0);
     const file = disk.openSync("/a", "write");
     file.writeSync([Buffer.alloc(30_000, 1)], 0);
-    expect(() => file.writeSync([Buffer.alloc(30_000, 1)], 30_000)).toThrow(expect.objectContaining({ code: "ENOSPC" }));
+    expect(() => file.writeSync([Buffer.alloc(30_000, 1)], 30_000)).toThrow(
+      expect.objectContaining({ code: "ENOSPC" }),
+    );
     disk.removeSync("/sparse");
     file.truncateSync(0);
     disk.openSync("/b", "write").writeSync([Buffer.alloc(40_000, 1)], 0);

@@ -64,7 +64,11 @@ export class SimDisk {
     this.faults = options.prng.fork("faults");
     this.names = options.prng.fork("names");
     this.#crashes = options.prng.fork("crashes");
-    this.files = new FileSystem({ nowUs: () => options.schedule.nowUs, wallMs: options.wallMs, writebackUs: () => this.options.writebackMs * 1000 });
+    this.files = new FileSystem({
+      nowUs: () => options.schedule.nowUs,
+      wallMs: options.wallMs,
+      writebackUs: () => this.options.writebackMs * 1000,
+    });
   }
 
   /** The file as a process would read it now, or undefined where there is none. */
@@ -85,7 +89,11 @@ export class SimDisk {
   /** The error with which this operation is to fail, if any. Draws once a call, whatever the rates are. */
   check(operation: DiskCall["operation"], path: string): OperationalError | undefined {
     this.calls++;
-    const rates = { read: this.options.readErrorsPerMillion, write: this.options.writeErrorsPerMillion, sync: this.options.syncErrorsPerMillion };
+    const rates = {
+      read: this.options.readErrorsPerMillion,
+      write: this.options.writeErrorsPerMillion,
+      sync: this.options.syncErrorsPerMillion,
+    };
     const drawn = this.faults.chance(rates[errorClasses[operation]], 1_000_000) ? "EIO" : undefined;
     const code = this.inject?.({ operation, path, index: this.calls }) ?? drawn;
     return code === undefined ? undefined : diskError(code, path);
@@ -138,7 +146,10 @@ export class LifeDisk implements Disk {
 
   readDirectory(path: string): Promise<DirectoryEntry[]> {
     return this.later("list", path, () => {
-      const entries = [...this.#disk.files.directory(path).entries].map(([name, { kind }]): DirectoryEntry => ({ name, kind }));
+      const entries = [...this.#disk.files.directory(path).entries].map(([name, { kind }]): DirectoryEntry => ({
+        name,
+        kind,
+      }));
       return this.#disk.names.shuffle(entries);
     });
   }
@@ -181,7 +192,9 @@ export class LifeDisk implements Disk {
       const steps = files.removalSteps(path);
       for (const step of steps.slice(0, part(steps.length))) step();
     };
-    return this.later("remove", path, () => remove((steps) => steps), { part: (prng) => remove((steps) => prng.below(steps + 1)) });
+    return this.later("remove", path, () => remove((steps) => steps), {
+      part: (prng) => remove((steps) => prng.below(steps + 1)),
+    });
   }
 
   syncDirectory(path: string): Promise<void> {
@@ -219,7 +232,8 @@ export class LifeDisk implements Disk {
 
   /** Takes effect now. */
   now<T>(operation: DiskCall["operation"], path: string, effect: () => T, options: EffectOptions = {}): T {
-    if (!this.#life.alive) throw new OperationalError("ESHUTDOWN", `${path}: this life of ${this.#life.nodeName} is over`);
+    if (!this.#life.alive)
+      throw new OperationalError("ESHUTDOWN", `${path}: this life of ${this.#life.nodeName} is over`);
     this.#disk.schedule.note(eventKinds.diskSync, this.#life.node, options.size ?? 0);
     options.file?.runQueued();
     return this.#checked(operation, path, effect, options.part);
@@ -249,7 +263,9 @@ export class LifeDisk implements Disk {
       };
       works.add(work);
       file?.queue.push(work);
-      let atUs = schedule.nowUs + drawDelayUs(latencies, errorClasses[operation] === "sync" ? rates.syncMs : rates.latencyMs, rates);
+      let atUs =
+        schedule.nowUs +
+        drawDelayUs(latencies, errorClasses[operation] === "sync" ? rates.syncMs : rates.latencyMs, rates);
       if (file !== undefined) atUs = file.nextUs = Math.max(file.nextUs, atUs);
       const arrive = (): void => {
         works.delete(work);
@@ -346,7 +362,9 @@ class SimFile implements File {
 
   async truncate(size: number): Promise<void> {
     this.#mustBeOpen(true);
-    return this.#changing(this.#owner.later("truncate", this.path, () => this.#disk.files.truncate(this.#node, size), { file: this }));
+    return this.#changing(
+      this.#owner.later("truncate", this.path, () => this.#disk.files.truncate(this.#node, size), { file: this }),
+    );
   }
 
   truncateSync(size: number): void {
@@ -358,7 +376,9 @@ class SimFile implements File {
   async sync(): Promise<void> {
     this.#mustBeOpen(false);
     const lose = (prng: Prng, why: "failure" | "death"): void => {
-      if (why === "failure") for (const change of this.#node.changes) if (change.state === "pending" && prng.chance(1, 2)) change.state = "lost";
+      if (why === "failure")
+        for (const change of this.#node.changes)
+          if (change.state === "pending" && prng.chance(1, 2)) change.state = "lost";
     };
     return this.#owner.later("sync", this.path, () => this.#disk.files.sync(this.#node), { file: this, part: lose });
   }
@@ -390,7 +410,8 @@ class SimFile implements File {
 
   /** As on a real machine, where the system would not put them in order. */
   #mustNotOvertake(): void {
-    if (this.#changes > 0) assert(false, `a synchronous operation on ${this.path} would overtake ${this.#changes} asynchronous ones`);
+    if (this.#changes > 0)
+      assert(false, `a synchronous operation on ${this.path} would overtake ${this.#changes} asynchronous ones`);
   }
 
   #close(): void {
@@ -412,9 +433,13 @@ class SimFile implements File {
   #writing(chunks: readonly Buffer[], position: number): [() => void, EffectOptions] {
     const { files, options } = this.#disk;
     const size = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-    const part = (prng: Prng): void => files.write(this.#node, [Buffer.concat(chunks).subarray(0, prng.below(size + 1))], position);
+    const part = (prng: Prng): void =>
+      files.write(this.#node, [Buffer.concat(chunks).subarray(0, prng.below(size + 1))], position);
     const effect = (): void => {
-      if (options.capacityBytes < Infinity && files.usedBytes + this.#node.content.growth(position, size) > options.capacityBytes) {
+      if (
+        options.capacityBytes < Infinity &&
+        files.usedBytes + this.#node.content.growth(position, size) > options.capacityBytes
+      ) {
         const room = Math.max(0, options.capacityBytes - files.usedBytes);
         files.write(this.#node, [Buffer.concat(chunks).subarray(0, room)], position);
         throw diskError("ENOSPC", this.path);

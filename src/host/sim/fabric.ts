@@ -74,7 +74,8 @@ export class Fabric {
 
   /** The address that `host` stands for on `from`, and its machine where there is one. Undefined: no such name. */
   resolve(from: Machine, host: string): { address: string; machine: Machine | undefined } | undefined {
-    if (host === "localhost" || host === "0.0.0.0" || host === "::1" || host === "::" || host.startsWith("127.")) return { address: "127.0.0.1", machine: from };
+    if (host === "localhost" || host === "0.0.0.0" || host === "::1" || host === "::" || host.startsWith("127."))
+      return { address: "127.0.0.1", machine: from };
     const named = this.#byName.get(host);
     if (named !== undefined) return { address: named.address, machine: named };
     if (/^\d+\.\d+\.\d+\.\d+$/.test(host)) return { address: host, machine: this.#byAddress.get(host) };
@@ -140,7 +141,10 @@ export class Fabric {
 
   /** Nothing from one node arrives at the other for `ms`; then all of it does. */
   clog(from: Named, to: Named, ms: number): void {
-    this.#cloggedUntilUs.set(roadKey(this.#machine(from), this.#machine(to)), this.schedule.nowUs + Math.round(ms * 1000));
+    this.#cloggedUntilUs.set(
+      roadKey(this.#machine(from), this.#machine(to)),
+      this.schedule.nowUs + Math.round(ms * 1000),
+    );
   }
 
   /** Breaks every connection between the two nodes, in mid-stream: both ends see ECONNRESET. Returns how many broke. */
@@ -168,7 +172,11 @@ export class Fabric {
 }
 
 /** A draw within `range`, and sometimes up to `spikeMs` more. Whole microseconds, at least 1. */
-export function drawDelayUs(prng: Prng, range: readonly [number, number], spikes: { spikeMs: number; spikesPerMille: number }): number {
+export function drawDelayUs(
+  prng: Prng,
+  range: readonly [number, number],
+  spikes: { spikeMs: number; spikesPerMille: number },
+): number {
   const [least, most] = [Math.round(range[0] * 1000), Math.round(range[1] * 1000)];
   const spike = prng.chance(spikes.spikesPerMille, 1000) ? prng.below(Math.round(spikes.spikeMs * 1000) + 1) : 0;
   return Math.max(1, prng.between(least, most) + spike);

@@ -101,7 +101,13 @@ export class FileSystem {
   create(path: string): FileNode {
     if (this.find(path) !== undefined) return this.file(path);
     const { parent, name } = this.#place(path);
-    const file: FileNode = { kind: "file", content: new SparseBytes(), changes: [], modifiedMs: this.#wallMs(), linked: true };
+    const file: FileNode = {
+      kind: "file",
+      content: new SparseBytes(),
+      changes: [],
+      modifiedMs: this.#wallMs(),
+      linked: true,
+    };
     this.#change([{ directory: parent, name, before: undefined, after: file }]);
     return file;
   }
@@ -162,7 +168,16 @@ export class FileSystem {
     const sizeBefore = content.size;
     const to = position + length;
     const before = position < sizeBefore ? content.extract(position, Math.min(to, sizeBefore)) : [];
-    this.#record(file, { kind: "write", timeUs: this.#nowUs(), from: position, to, sizeBefore, sizeAfter: Math.max(sizeBefore, to), before, state: "pending" });
+    this.#record(file, {
+      kind: "write",
+      timeUs: this.#nowUs(),
+      from: position,
+      to,
+      sizeBefore,
+      sizeAfter: Math.max(sizeBefore, to),
+      before,
+      state: "pending",
+    });
     this.#counting(file, () => {
       let at = position;
       for (const chunk of chunks) {
@@ -178,7 +193,16 @@ export class FileSystem {
     const sizeBefore = content.size;
     if (size === sizeBefore) return;
     const before = content.extract(size, sizeBefore);
-    this.#record(file, { kind: "resize", timeUs: this.#nowUs(), from: size, to: Math.max(size, sizeBefore), sizeBefore, sizeAfter: size, before, state: "pending" });
+    this.#record(file, {
+      kind: "resize",
+      timeUs: this.#nowUs(),
+      from: size,
+      to: Math.max(size, sizeBefore),
+      sizeBefore,
+      sizeAfter: size,
+      before,
+      state: "pending",
+    });
     this.#counting(file, () => content.resize(size));
     file.modifiedMs = this.#wallMs();
   }
@@ -197,7 +221,9 @@ export class FileSystem {
     const durable = new Set<NameChange>();
     const touched = new Map<DirectoryNode, Set<string>>();
     for (const change of this.names.toReversed()) {
-      const needed = change.entries.some((entry) => entry.directory === directory || touched.get(entry.directory)?.has(entry.name) === true);
+      const needed = change.entries.some(
+        (entry) => entry.directory === directory || touched.get(entry.directory)?.has(entry.name) === true,
+      );
       if (!needed) continue;
       durable.add(change);
       for (const entry of change.entries) {

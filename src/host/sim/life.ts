@@ -20,7 +20,14 @@ export class Life implements EventOwner {
   readonly #onFail: (life: Life, reason: Error) => void;
   #waiting: ScheduledEvent[] = [];
 
-  constructor(options: { node: number; nodeName: string; number: number; schedule: Schedule; current: CurrentTurn; onFail: (life: Life, reason: Error) => void }) {
+  constructor(options: {
+    node: number;
+    nodeName: string;
+    number: number;
+    schedule: Schedule;
+    current: CurrentTurn;
+    onFail: (life: Life, reason: Error) => void;
+  }) {
     this.node = options.node;
     this.nodeName = options.nodeName;
     this.number = options.number;

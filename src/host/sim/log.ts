@@ -46,7 +46,10 @@ export class LogTail {
   }
 }
 
-export function simLogger(options: { tail: LogTail; life: { readonly number: number; readonly alive: boolean }; nowUs: () => number }, component = ""): Logger {
+export function simLogger(
+  options: { tail: LogTail; life: { readonly number: number; readonly alive: boolean }; nowUs: () => number },
+  component = "",
+): Logger {
   const { tail, life, nowUs } = options;
   const at =
     (level: Level) =>

@@ -16,7 +16,14 @@ interface Side {
 }
 
 function watch(world: World, connection: Connection, handlers: Partial<ConnectionHandlers> = {}): Side {
-  const side: Side = { connection, chunks: [], text: () => Buffer.concat(side.chunks).toString(), ended: false, drains: 0, closed: undefined };
+  const side: Side = {
+    connection,
+    chunks: [],
+    text: () => Buffer.concat(side.chunks).toString(),
+    ended: false,
+    drains: 0,
+    closed: undefined,
+  };
   connection.start({
     data: (chunk) => side.chunks.push(chunk),
     drain: () => side.drains++,
@@ -38,12 +45,21 @@ interface Pair {
   readonly server: Side;
 }
 
-async function pair(options: Partial<WorldOptions> = {}, handlers: { client?: Partial<ConnectionHandlers>; server?: Partial<ConnectionHandlers> } = {}): Promise<Pair> {
+async function pair(
+  options: Partial<WorldOptions> = {},
+  handlers: { client?: Partial<ConnectionHandlers>; server?: Partial<ConnectionHandlers> } = {},
+): Promise<Pair> {
   const world = new World({ seed: 1, ...options });
   const [a, b] = [world.addNode("a"), world.addNode("b")];
   let server: Side | undefined;
-  await world.settle(b.host.net.listen({ port: 9092 }, (connection) => (server = watch(world, connection, handlers.server))));
-  const client = watch(world, await world.settle(a.host.net.connect({ host: "b", port: 9092, timeoutMs: 1000 })), handlers.client);
+  await world.settle(
+    b.host.net.listen({ port: 9092 }, (connection) => (server = watch(world, connection, handlers.server))),
+  );
+  const client = watch(
+    world,
+    await world.settle(a.host.net.connect({ host: "b", port: 9092, timeoutMs: 1000 })),
+    handlers.client,
+  );
   await world.run({ until: () => server !== undefined, withinMs: 1000 });
   return { world, a, b, client, server: server as Side };
 }
@@ -52,10 +68,15 @@ const text = (from: string): Buffer => Buffer.from(from);
 
 describe("a stream", () => {
   test("brings every byte in order whatever the writes, cuts, pauses and directions", async () => {
-    const writes = fc.array(fc.tuple(fc.integer({ min: 1, max: 30_000 }), fc.integer({ min: 0, max: 3 })), { maxLength: 25 });
+    const writes = fc.array(fc.tuple(fc.integer({ min: 1, max: 30_000 }), fc.integer({ min: 0, max: 3 })), {
+      maxLength: 25,
+    });
     await fc.assert(
       fc.asyncProperty(fc.bigInt({ min: 0n, max: (1n << 64n) - 1n }), writes, writes, async (seed, forth, back) => {
-        const { world, a, b, client, server } = await pair({ seed, net: { splitsPerMille: 500, windowBytes: 40_000, spikesPerMille: 100 } });
+        const { world, a, b, client, server } = await pair({
+          seed,
+          net: { splitsPerMille: 500, windowBytes: 40_000, spikesPerMille: 100 },
+        });
         const sent = new Map<Side, Buffer[]>([
           [client, []],
           [server, []],
@@ -114,7 +135,12 @@ describe("a stream", () => {
     const { a, b, client, server } = await pair();
     expect([a.address, b.address]).toEqual(["10.0.0.1", "10.0.0.2"]);
     expect(client.connection).toMatchObject({ localHost: "10.0.0.1", remoteHost: "10.0.0.2", remotePort: 9092 });
-    expect(server.connection).toMatchObject({ localHost: "10.0.0.2", localPort: 9092, remoteHost: "10.0.0.1", remotePort: client.connection.localPort });
+    expect(server.connection).toMatchObject({
+      localHost: "10.0.0.2",
+      localPort: 9092,
+      remoteHost: "10.0.0.1",
+      remotePort: client.connection.localPort,
+    });
   });
 
   test("a receiver that does not read fills the window: write returns false, bytes stay queued, drain comes once it reads", async () => {
@@ -164,7 +190,11 @@ describe("the end of a stream", () => {
   test("destroy() closes at once, tells its own side later, and the peer sees an end", async () => {
     const { world, client, server } = await pair();
     client.connection.destroy();
-    expect([client.connection.closed, client.closed, client.connection.write(text("x"))]).toEqual([true, undefined, false]);
+    expect([client.connection.closed, client.closed, client.connection.write(text("x"))]).toEqual([
+      true,
+      undefined,
+      false,
+    ]);
     await world.run({ forMs: 100 });
     expect([client.closed, server.closed]).toMatchObject([{ error: undefined }, { error: undefined }]);
   });
@@ -218,7 +248,9 @@ describe("the end of a stream", () => {
     const world = new World({ seed: 1 });
     const node = world.addNode("a");
     const listener = await world.settle(node.host.net.listen({ port: 0 }, (connection) => watch(world, connection)));
-    const connection = await world.settle(node.host.net.connect({ host: "localhost", port: listener.port, timeoutMs: 10 }));
+    const connection = await world.settle(
+      node.host.net.connect({ host: "localhost", port: listener.port, timeoutMs: 10 }),
+    );
     connection.destroy();
     await world.run({ forMs: 10 });
     const side = watch(world, connection);
@@ -238,7 +270,8 @@ describe("connecting and listening", () => {
     };
     await world.settle(a.host.net.listen({ host: "127.0.0.1", port: 1 }, accept));
     await world.settle(a.host.net.listen({ host: "0.0.0.0", port: 2 }, accept));
-    const connect = (node: SimNode, host: string, port: number): Promise<Connection> => world.settle(node.host.net.connect({ host, port, timeoutMs: 1000 }));
+    const connect = (node: SimNode, host: string, port: number): Promise<Connection> =>
+      world.settle(node.host.net.connect({ host, port, timeoutMs: 1000 }));
     await connect(a, "localhost", 1);
     await connect(a, "a", 2);
     await connect(b, "10.0.0.1", 2);
@@ -250,13 +283,16 @@ describe("connecting and listening", () => {
 
   test("a taken port: EADDRINUSE; another's address: EADDRNOTAVAIL; a closed listener frees its port and keeps its connections", async () => {
     const { world, b, client, server } = await pair();
-    const listen = (host: string | undefined, port: number) => world.settle(b.host.net.listen({ host, port }, () => undefined));
+    const listen = (host: string | undefined, port: number) =>
+      world.settle(b.host.net.listen({ host, port }, () => undefined));
     await expect(listen("127.0.0.1", 9092)).rejects.toMatchObject({ code: "EADDRINUSE" });
     await expect(listen("10.0.0.1", 1)).rejects.toMatchObject({ code: "EADDRNOTAVAIL" });
     const [one, two] = [await listen(undefined, 0), await listen("b", 0)];
     expect(one.port).not.toBe(two.port);
     await one.close();
-    await expect(world.settle(b.host.net.connect({ host: "b", port: one.port, timeoutMs: 10 }))).rejects.toMatchObject({ code: "ECONNREFUSED" });
+    await expect(world.settle(b.host.net.connect({ host: "b", port: one.port, timeoutMs: 10 }))).rejects.toMatchObject({
+      code: "ECONNREFUSED",
+    });
     await listen(undefined, one.port);
     client.connection.write(text("still"));
     await world.run({ forMs: 10 });
@@ -319,7 +355,11 @@ describe("faults of the network", () => {
     client.connection.write(text("lost for now"));
     server.connection.write(Buffer.alloc(1500));
     await world.run({ forMs: 5000 });
-    expect([Buffer.concat(client.chunks).length, server.text(), server.connection.bufferedBytes]).toEqual([1000, "", 500]);
+    expect([Buffer.concat(client.chunks).length, server.text(), server.connection.bufferedBytes]).toEqual([
+      1000,
+      "",
+      500,
+    ]);
     world.net.heal();
     await world.run({ forMs: 1000 });
     expect([Buffer.concat(client.chunks).length, server.text()]).toEqual([1500, "lost for now"]);
@@ -328,13 +368,24 @@ describe("faults of the network", () => {
   test("isolate() cuts one node off and leaves the others and itself alone", async () => {
     const world = new World({ seed: 1 });
     const nodes = ["a", "b", "c"].map((name) => world.addNode(name));
-    for (const node of nodes) await world.settle(node.host.net.listen({ port: 1 }, (connection) => void watch(world, connection)));
+    for (const node of nodes)
+      await world.settle(node.host.net.listen({ port: 1 }, (connection) => void watch(world, connection)));
     world.net.isolate("b");
     const reaches = async (from: number, host: string): Promise<boolean> => {
       const attempt = nodes[from]?.host.net.connect({ host, port: 1, timeoutMs: 100 });
-      return world.settle(Promise.resolve(attempt).then(() => true, () => false));
+      return world.settle(
+        Promise.resolve(attempt).then(
+          () => true,
+          () => false,
+        ),
+      );
     };
-    expect([await reaches(0, "c"), await reaches(1, "b"), await reaches(0, "b"), await reaches(1, "c")]).toEqual([true, true, false, false]);
+    expect([await reaches(0, "c"), await reaches(1, "b"), await reaches(0, "b"), await reaches(1, "c")]).toEqual([
+      true,
+      true,
+      false,
+      false,
+    ]);
   });
 
   test("bytes that nobody acknowledges for too long end their connection with ETIMEDOUT; an idle one lives through it", async () => {
@@ -370,7 +421,10 @@ describe("faults of the network", () => {
     drawn.client.connection.write(text("never"));
     for (const { world, client, server } of [asked, drawn]) {
       await world.run({ forMs: 100 });
-      expect([client.closed, server.closed]).toMatchObject([{ error: { code: "ECONNRESET" } }, { error: { code: "ECONNRESET" } }]);
+      expect([client.closed, server.closed]).toMatchObject([
+        { error: { code: "ECONNRESET" } },
+        { error: { code: "ECONNRESET" } },
+      ]);
       expect(server.text()).toBe("");
     }
   });
@@ -389,7 +443,9 @@ describe("a node that goes", () => {
       expect(client.closed).toBeDefined();
       if (client.closed?.error === undefined) expect(client.text()).toBe("last words");
       seen.add(client.closed?.error === undefined ? "end" : "ECONNRESET");
-      await expect(world.settle(a.host.net.connect({ host: "b", port: 9092, timeoutMs: 100 }))).rejects.toMatchObject({ code: "ECONNREFUSED" });
+      await expect(world.settle(a.host.net.connect({ host: "b", port: 9092, timeoutMs: 100 }))).rejects.toMatchObject({
+        code: "ECONNREFUSED",
+      });
       await world.settle(b.start().net.listen({ port: 9092 }, () => undefined));
     }
     expect([...seen].toSorted((x, y) => x.localeCompare(y))).toEqual(["ECONNRESET", "end"]);
@@ -435,7 +491,9 @@ describe("a node that goes", () => {
     const [a, b] = [world.addNode("a"), world.addNode("b")];
     const accepted: Side[] = [];
     await world.settle(b.host.net.listen({ port: 1 }, (connection) => accepted.push(watch(world, connection))));
-    await expect(world.settle(a.host.net.connect({ host: "b", port: 1, timeoutMs: 7 }))).rejects.toMatchObject({ code: "ETIMEDOUT" });
+    await expect(world.settle(a.host.net.connect({ host: "b", port: 1, timeoutMs: 7 }))).rejects.toMatchObject({
+      code: "ETIMEDOUT",
+    });
     await world.run({ forMs: 1000 });
     expect(accepted.map((side) => side.closed !== undefined)).toEqual([true]);
     expect([a.resources.connections, b.resources.connections]).toEqual([0, 0]);

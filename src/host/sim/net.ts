@@ -1,5 +1,12 @@
 import { OperationalError } from "../../lib/error.ts";
-import { isEverywhere, type ConnectOptions, type Connection, type ListenOptions, type Listener, type Network } from "../net.ts";
+import {
+  isEverywhere,
+  type ConnectOptions,
+  type Connection,
+  type ListenOptions,
+  type Listener,
+  type Network,
+} from "../net.ts";
 import { SimConnection } from "./connection.ts";
 import type { Fabric, ListeningSocket, Machine, Stalled } from "./fabric.ts";
 import { never, type Life } from "./life.ts";
@@ -27,7 +34,14 @@ export class SimNetwork implements Network {
   connect(options: ConnectOptions): Promise<Connection> {
     if (!this.#life.alive) return never();
     return new Promise<Connection>((resolve, reject) => {
-      const attempt = new Attempt({ fabric: this.#fabric, machine: this.#machine, life: this.#life, target: options, resolve, reject });
+      const attempt = new Attempt({
+        fabric: this.#fabric,
+        machine: this.#machine,
+        life: this.#life,
+        target: options,
+        resolve,
+        reject,
+      });
       attempt.begin();
     });
   }
@@ -36,12 +50,19 @@ export class SimNetwork implements Network {
     const machine = this.#machine;
     const anywhere = options.host === undefined || isEverywhere(options.host);
     const resolved = anywhere ? undefined : this.#fabric.resolve(machine, options.host);
-    if (!anywhere && resolved?.machine !== machine) throw new OperationalError("EADDRNOTAVAIL", `listen on ${options.host}:${options.port}: not an address of ${machine.name}`);
+    if (!anywhere && resolved?.machine !== machine)
+      throw new OperationalError(
+        "EADDRNOTAVAIL",
+        `listen on ${options.host}:${options.port}: not an address of ${machine.name}`,
+      );
     const address = resolved?.address;
     const port = options.port === 0 ? freePort(machine) : options.port;
     const others = machine.listeners.get(port) ?? [];
     if (others.some((other) => other.address === undefined || address === undefined || other.address === address)) {
-      throw new OperationalError("EADDRINUSE", `listen on ${options.host ?? "0.0.0.0"}:${port}: ${machine.name} listens there already`);
+      throw new OperationalError(
+        "EADDRINUSE",
+        `listen on ${options.host ?? "0.0.0.0"}:${port}: ${machine.name} listens there already`,
+      );
     }
     const socket: ListeningSocket = { address, life: this.#life, accept: onConnection };
     machine.listeners.set(port, [...others, socket]);
@@ -91,7 +112,14 @@ class Attempt implements Stalled {
   #timeout: ScheduledEvent | undefined;
   #connection: SimConnection | undefined;
 
-  constructor(options: { fabric: Fabric; machine: Machine; life: Life; target: ConnectOptions; resolve: (connection: Connection) => void; reject: (error: Error) => void }) {
+  constructor(options: {
+    fabric: Fabric;
+    machine: Machine;
+    life: Life;
+    target: ConnectOptions;
+    resolve: (connection: Connection) => void;
+    reject: (error: Error) => void;
+  }) {
     this.#fabric = options.fabric;
     this.#machine = options.machine;
     this.#life = options.life;
@@ -102,7 +130,9 @@ class Attempt implements Stalled {
 
   begin(): void {
     const { host, timeoutMs } = this.#target;
-    this.#timeout = this.#life.after(Math.ceil(timeoutMs * 1000), eventKinds.netTimeout, () => this.#fail("ETIMEDOUT", `no answer within ${timeoutMs} ms`));
+    this.#timeout = this.#life.after(Math.ceil(timeoutMs * 1000), eventKinds.netTimeout, () =>
+      this.#fail("ETIMEDOUT", `no answer within ${timeoutMs} ms`),
+    );
     this.#life.after(localCallUs, eventKinds.lookup, () => {
       const resolved = this.#fabric.resolve(this.#machine, host);
       if (resolved === undefined) this.#fail("ENOTFOUND", "no such name");
@@ -114,7 +144,8 @@ class Attempt implements Stalled {
   /** The road is open again: the handshake starts over. */
   retry(): void {
     const resolved = this.#fabric.resolve(this.#machine, this.#target.host);
-    if (!this.#settled && this.#life.alive && resolved?.machine !== undefined) this.#sendSyn(resolved.machine, resolved.address);
+    if (!this.#settled && this.#life.alive && resolved?.machine !== undefined)
+      this.#sendSyn(resolved.machine, resolved.address);
   }
 
   #sendSyn(to: Machine, address: string): void {
@@ -131,14 +162,34 @@ class Attempt implements Stalled {
     const fabric = this.#fabric;
     const { port } = this.#target;
     const backUs = fabric.delayUs(to, this.#machine);
-    const listener = to.listeners.get(port)?.find((socket) => socket.address === undefined || socket.address === address);
+    const listener = to.listeners
+      .get(port)
+      ?.find((socket) => socket.address === undefined || socket.address === address);
     if (listener === undefined) {
-      this.#life.after(backUs, eventKinds.refuse, () => this.#fail("ECONNREFUSED", `nobody listens there on ${to.name}`));
+      this.#life.after(backUs, eventKinds.refuse, () =>
+        this.#fail("ECONNREFUSED", `nobody listens there on ${to.name}`),
+      );
       return;
     }
     const from = { host: to === this.#machine ? address : this.#machine.address, port: freePort(this.#machine) };
-    const client = new SimConnection({ fabric, machine: this.#machine, life: this.#life, localHost: from.host, localPort: from.port, remoteHost: address, remotePort: port });
-    const server = new SimConnection({ fabric, machine: to, life: listener.life, localHost: address, localPort: port, remoteHost: from.host, remotePort: from.port });
+    const client = new SimConnection({
+      fabric,
+      machine: this.#machine,
+      life: this.#life,
+      localHost: from.host,
+      localPort: from.port,
+      remoteHost: address,
+      remotePort: port,
+    });
+    const server = new SimConnection({
+      fabric,
+      machine: to,
+      life: listener.life,
+      localHost: address,
+      localPort: port,
+      remoteHost: from.host,
+      remotePort: from.port,
+    });
     SimConnection.join(client, server);
     this.#connection = client;
     this.#life.after(backUs, eventKinds.connected, () => this.#succeed());
@@ -162,6 +213,11 @@ class Attempt implements Stalled {
     this.#timeout?.cancel();
     this.#fabric.unstall(this);
     this.#connection?.reset();
-    this.#reject(new OperationalError(code, `connect ${this.#target.host}:${this.#target.port} from ${this.#machine.name}: ${what}`));
+    this.#reject(
+      new OperationalError(
+        code,
+        `connect ${this.#target.host}:${this.#target.port} from ${this.#machine.name}: ${what}`,
+      ),
+    );
   }
 }

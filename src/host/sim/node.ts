@@ -97,7 +97,14 @@ export class SimNode {
     const { schedule, fabric, machine, current, prng, timerLateMsMax, lentBytesMin } = this.#options;
     this.#lives++;
     const random = prng.fork(`life/${this.#lives}`);
-    const life = new Life({ node: machine.index, nodeName: machine.name, number: this.#lives, schedule, current, onFail: (failed, reason) => this.#failed(failed, reason) });
+    const life = new Life({
+      node: machine.index,
+      nodeName: machine.name,
+      number: this.#lives,
+      schedule,
+      current,
+      onFail: (failed, reason) => this.#failed(failed, reason),
+    });
     if (!machine.on) {
       machine.on = true;
       machine.boots++;

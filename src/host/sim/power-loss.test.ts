@@ -8,7 +8,10 @@ const bytes = (from: string): Buffer => Buffer.from(from);
 const seeds = Array.from({ length: 150 }, (_, seed) => seed);
 
 /** Runs `act` on a fresh machine for each seed, cuts its power, and returns what is found afterwards, with how often. */
-async function afterPowerLoss(act: (host: Host, world: World, node: SimNode) => Promise<void> | void, look: (node: SimNode, world: World) => string): Promise<Map<string, number>> {
+async function afterPowerLoss(
+  act: (host: Host, world: World, node: SimNode) => Promise<void> | void,
+  look: (node: SimNode, world: World) => string,
+): Promise<Map<string, number>> {
   const found = new Map<string, number>();
   for (const seed of seeds) {
     const world = new World({ seed });
@@ -109,30 +112,40 @@ describe("a power loss", () => {
   });
 
   test("may lose the name of a file that was synced itself, until its directory is synced", async () => {
-    const create = (syncName: boolean) => async ({ disk }: Host, world: World) => {
-      const file = disk.openSync("/a", "write");
-      file.writeSync([bytes("x")], 0);
-      await world.settle(file.sync());
-      if (syncName) await world.settle(disk.syncDirectory("/"));
-    };
-    expect([...(await afterPowerLoss(create(false), content("/a"))).keys()].toSorted((a, b) => a.localeCompare(b))).toEqual(["missing", "x"]);
+    const create =
+      (syncName: boolean) =>
+      async ({ disk }: Host, world: World) => {
+        const file = disk.openSync("/a", "write");
+        file.writeSync([bytes("x")], 0);
+        await world.settle(file.sync());
+        if (syncName) await world.settle(disk.syncDirectory("/"));
+      };
+    expect(
+      [...(await afterPowerLoss(create(false), content("/a"))).keys()].toSorted((a, b) => a.localeCompare(b)),
+    ).toEqual(["missing", "x"]);
     expect([...(await afterPowerLoss(create(true), content("/a"))).keys()]).toEqual(["x"]);
   });
 
   test("a rename over a file is atomic: the old content or the new, under one name, and the new once the directory is synced", async () => {
-    const replace = (syncName: boolean) => async ({ disk }: Host, world: World) => {
-      const old = disk.openSync("/a", "write");
-      old.writeSync([bytes("old")], 0);
-      await world.settle(old.sync());
-      await world.settle(disk.syncDirectory("/"));
-      const next = disk.openSync("/a.tmp", "write");
-      next.writeSync([bytes("new")], 0);
-      await world.settle(next.sync());
-      disk.renameSync("/a.tmp", "/a");
-      if (syncName) await world.settle(disk.syncDirectory("/"));
-    };
+    const replace =
+      (syncName: boolean) =>
+      async ({ disk }: Host, world: World) => {
+        const old = disk.openSync("/a", "write");
+        old.writeSync([bytes("old")], 0);
+        await world.settle(old.sync());
+        await world.settle(disk.syncDirectory("/"));
+        const next = disk.openSync("/a.tmp", "write");
+        next.writeSync([bytes("new")], 0);
+        await world.settle(next.sync());
+        disk.renameSync("/a.tmp", "/a");
+        if (syncName) await world.settle(disk.syncDirectory("/"));
+      };
     const look = (node: SimNode): string => `${content("/a")(node)} ${content("/a.tmp")(node)}`;
-    expect([...(await afterPowerLoss(replace(false), look)).keys()].toSorted((a, b) => a.localeCompare(b))).toEqual(["new missing", "old missing", "old new"]);
+    expect([...(await afterPowerLoss(replace(false), look)).keys()].toSorted((a, b) => a.localeCompare(b))).toEqual([
+      "new missing",
+      "old missing",
+      "old new",
+    ]);
     expect([...(await afterPowerLoss(replace(true), look)).keys()]).toEqual(["new missing"]);
   });
 
@@ -159,9 +172,12 @@ describe("a power loss", () => {
         await world.settle(disk.syncDirectory("/"));
         await world.settle(disk.removeDirectory("/d"));
       },
-      (node) => `${node.disk.files.find("/d") === undefined ? "-" : "d"} ${content("/d/a")(node)} ${content("/d/b")(node)}`,
+      (node) =>
+        `${node.disk.files.find("/d") === undefined ? "-" : "d"} ${content("/d/a")(node)} ${content("/d/b")(node)}`,
     );
-    expect(new Set(found.keys())).toEqual(new Set(["d a b", "d missing b", "d a missing", "d missing missing", "- missing missing"]));
+    expect(new Set(found.keys())).toEqual(
+      new Set(["d a b", "d missing b", "d a missing", "d missing missing", "- missing missing"]),
+    );
   });
 
   test("a move between directories happens once, whichever of the two is synced", async () => {

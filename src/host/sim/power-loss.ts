@@ -1,5 +1,12 @@
 import type { Prng } from "../../lib/prng.ts";
-import { applyNames, type ContentChange, type FileNode, type FileSystem, type Inode, type NameChange } from "./file-system.ts";
+import {
+  applyNames,
+  type ContentChange,
+  type FileNode,
+  type FileSystem,
+  type Inode,
+  type NameChange,
+} from "./file-system.ts";
 import type { Piece } from "./sparse-bytes.ts";
 
 /** What a disk writes as one. */
@@ -30,7 +37,8 @@ export function losePower(files: FileSystem, prng: Prng, faults: { tearing: bool
 function loseNames(files: FileSystem, prng: Prng): void {
   const changes = files.names;
   files.names = [];
-  for (const change of changes.toReversed()) applyNames(change.entries.map((entry) => ({ ...entry, after: entry.before })));
+  for (const change of changes.toReversed())
+    applyNames(change.entries.map((entry) => ({ ...entry, after: entry.before })));
   const fates = drawFates(changes.length, prng, ["drop"]);
   for (const [index, change] of changes.entries()) {
     if (fates[index] === "keep" && stillApplies(change)) applyNames(change.entries);
@@ -85,12 +93,14 @@ function rewrite(file: FileNode, change: ContentChange, pieces: readonly Piece[]
     return;
   }
   const sectors = Math.ceil(to / sectorBytes) - Math.floor(from / sectorBytes);
-  const edge = (sector: number): number => Math.min(to, Math.max(from, (Math.floor(from / sectorBytes) + sector) * sectorBytes));
+  const edge = (sector: number): number =>
+    Math.min(to, Math.max(from, (Math.floor(from / sectorBytes) + sector) * sectorBytes));
   if (fate === "tear") {
     // A run of its sectors from the front, or any of them; the size may be there before the bytes are.
     const kept = prng.below(sectors + 1);
     const scattered = prng.chance(1, 3);
-    for (let sector = 0; sector < sectors; sector++) if (scattered ? prng.chance(1, 2) : sector < kept) put(edge(sector), edge(sector + 1));
+    for (let sector = 0; sector < sectors; sector++)
+      if (scattered ? prng.chance(1, 2) : sector < kept) put(edge(sector), edge(sector + 1));
     if (prng.chance(1, 2)) content.resize(Math.max(content.size, size, to));
     return;
   }

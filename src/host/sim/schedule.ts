@@ -51,7 +51,17 @@ export class ScheduledEvent implements Timer {
   action: (() => void) | undefined;
   readonly #schedule: Schedule;
 
-  constructor(schedule: Schedule, timeUs: number, priority: number, sequence: number, kind: EventKind, node: number, owner: EventOwner | undefined, size: number, action: () => void) {
+  constructor(
+    schedule: Schedule,
+    timeUs: number,
+    priority: number,
+    sequence: number,
+    kind: EventKind,
+    node: number,
+    owner: EventOwner | undefined,
+    size: number,
+    action: () => void,
+  ) {
     this.#schedule = schedule;
     this.timeUs = timeUs;
     this.priority = priority;
@@ -106,9 +116,26 @@ export class Schedule {
     return this.#near.size + this.#far.size - this.#cancelled;
   }
 
-  at(timeUs: number, kind: EventKind, node: number, owner: EventOwner | undefined, action: () => void, size = 0): ScheduledEvent {
+  at(
+    timeUs: number,
+    kind: EventKind,
+    node: number,
+    owner: EventOwner | undefined,
+    action: () => void,
+    size = 0,
+  ): ScheduledEvent {
     if (!Number.isSafeInteger(timeUs)) assert(false, `an event at ${timeUs} µs`);
-    const event = new ScheduledEvent(this, Math.max(timeUs, this.nowUs), this.#priorities.next() ^ priorityFirst, this.#sequence++, kind, node, owner, size, action);
+    const event = new ScheduledEvent(
+      this,
+      Math.max(timeUs, this.nowUs),
+      this.#priorities.next() ^ priorityFirst,
+      this.#sequence++,
+      kind,
+      node,
+      owner,
+      size,
+      action,
+    );
     (timeUs - this.nowUs <= nearUsMax ? this.#near : this.#far).push(event);
     return event;
   }
@@ -171,7 +198,8 @@ export class Schedule {
   noteCancelled(): void {
     this.#cancelled++;
     if (this.#cancelled < sweepLeast || this.#cancelled < this.pending) return;
-    for (const heap of [this.#near, this.#far]) heap.retain((event) => event.action !== undefined && event.owner?.alive !== false);
+    for (const heap of [this.#near, this.#far])
+      heap.retain((event) => event.action !== undefined && event.owner?.alive !== false);
     this.#cancelled = 0;
   }
 }

@@ -5,7 +5,12 @@ import { SparseBytes } from "./sparse-bytes.ts";
 const positions = fc.oneof(fc.nat(200), fc.nat(30_000), fc.constantFrom(0, 4095, 4096, 4097, 8192));
 const edits = fc.array(
   fc.oneof(
-    fc.record({ kind: fc.constant("write" as const), at: positions, length: positions, byte: fc.constantFrom(0, 1, 255) }),
+    fc.record({
+      kind: fc.constant("write" as const),
+      at: positions,
+      length: positions,
+      byte: fc.constantFrom(0, 1, 255),
+    }),
     fc.record({ kind: fc.constant("resize" as const), at: positions }),
     fc.record({ kind: fc.constant("zero" as const), at: positions, length: positions }),
     fc.record({ kind: fc.constant("move" as const), at: positions, length: positions }),

@@ -96,7 +96,8 @@ export class SparseBytes {
   #pagesIn(from: number, to: number): number[] {
     if (to <= from) return [];
     const [first, last] = [pageOf(from), pageOf(to - 1)];
-    if (last - first >= this.#pages.size) return [...this.#pages.keys()].filter((page) => page >= first && page <= last).toSorted((a, b) => a - b);
+    if (last - first >= this.#pages.size)
+      return [...this.#pages.keys()].filter((page) => page >= first && page <= last).toSorted((a, b) => a - b);
     const pages: number[] = [];
     for (let page = first; page <= last; page++) if (this.#pages.has(page)) pages.push(page);
     return pages;

@@ -22,20 +22,28 @@ const reaches: readonly (readonly [name: string, reach: () => unknown, instead: 
 ];
 
 describe("withTripwires", () => {
-  test.each(reaches)("%s throws, and names what to use instead, also inside a node's turn", async (_name, reach, instead) => {
-    await withTripwires(async () => {
-      expect(reach).toThrow(instead);
-      const world = new World({ seed: 1, expected: () => true });
-      world.addNode("a").host.timers.after(1, reach);
-      await world.run({ forMs: 10 });
-      expect(world.failures.map(({ reason }) => reason.message)).toEqual([expect.stringContaining(instead)]);
-    });
-  });
+  test.each(reaches)(
+    "%s throws, and names what to use instead, also inside a node's turn",
+    async (_name, reach, instead) => {
+      await withTripwires(async () => {
+        expect(reach).toThrow(instead);
+        const world = new World({ seed: 1, expected: () => true });
+        world.addNode("a").host.timers.after(1, reach);
+        await world.run({ forMs: 10 });
+        expect(world.failures.map(({ reason }) => reason.message)).toEqual([expect.stringContaining(instead)]);
+      });
+    },
+  );
 
   test("a date of a given time is no entropy", async () => {
     const shown = await withTripwires(() => {
       const date = new Date(0);
-      return Promise.resolve([date instanceof Date, date.toISOString(), Date.UTC(1970, 0, 1), Date.parse("1970-01-01")]);
+      return Promise.resolve([
+        date instanceof Date,
+        date.toISOString(),
+        Date.UTC(1970, 0, 1),
+        Date.parse("1970-01-01"),
+      ]);
     });
     expect(shown).toEqual([true, "1970-01-01T00:00:00.000Z", 0, 0]);
   });

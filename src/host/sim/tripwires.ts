@@ -33,7 +33,8 @@ const wires: readonly (readonly [object: object, property: string, instead: stri
 export async function withTripwires<T>(body: () => Promise<T>): Promise<T> {
   const restorers: (() => void)[] = [];
   try {
-    for (const [holder, property, instead] of wires) restorers.unshift(replace(holder, property, trap(property, instead)));
+    for (const [holder, property, instead] of wires)
+      restorers.unshift(replace(holder, property, trap(property, instead)));
     restorers.unshift(replace(globalThis, "Date", timelessDate(Date)));
     syncBuiltinESMExports();
     return await body();
@@ -73,7 +74,8 @@ function trap(name: string, instead: string): () => never {
 function timelessDate(real: DateConstructor): DateConstructor {
   const now = trap("the present Date", "host.clock.wallMs");
   return new Proxy(real, {
-    construct: (target, parameters, newTarget) => (parameters.length === 0 ? now() : (Reflect.construct(target, parameters, newTarget) as Date)),
+    construct: (target, parameters, newTarget) =>
+      parameters.length === 0 ? now() : (Reflect.construct(target, parameters, newTarget) as Date),
     apply: now,
     get: (target, property) => (property === "now" ? now : (Reflect.get(target, property) as unknown)),
   });

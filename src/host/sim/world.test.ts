@@ -48,7 +48,10 @@ describe("a run", () => {
   test("fails when the time is up, when nothing is left to happen, and after too many events", async () => {
     const late = new World({ seed: 5 });
     late.after(50, () => undefined);
-    await expect(late.run({ until: () => false, withinMs: 10 })).rejects.toMatchObject({ code: "ETIMEDOUT", message: expect.stringContaining("seed 5, 10 ms") as unknown });
+    await expect(late.run({ until: () => false, withinMs: 10 })).rejects.toMatchObject({
+      code: "ETIMEDOUT",
+      message: expect.stringContaining("seed 5, 10 ms") as unknown,
+    });
     await expect(late.run({ until: () => false, withinMs: 100 })).rejects.toMatchObject({ code: "EDEADLK" });
     const endless = new World({ seed: 5, eventsMax: 100 });
     const again = (): void => void endless.after(1, again);
@@ -184,7 +187,9 @@ describe("a life", () => {
     });
     const run = world.run({ forMs: 100 });
     await expect(run).rejects.toMatchObject({ code: "EFAILED" });
-    await expect(run).rejects.toThrow(/a stopped itself in life 1: index behind log\nseed 77, 5 ms[^]*about to break \{ zxid: 12 \}/);
+    await expect(run).rejects.toThrow(
+      /a stopped itself in life 1: index behind log\nseed 77, 5 ms[^]*about to break \{ zxid: 12 \}/,
+    );
     expect(node.up).toBe(false);
     expect(later).toBe(false);
   });
@@ -252,7 +257,11 @@ describe("a life", () => {
     node.kill();
     node.start().log.debug("second");
     node.host.log.error("third");
-    expect(node.log.lines()).toEqual(["0.000 ms warn a/1 log.cleaner: first { offset: 3 }", "0.000 ms debug a/2: second", "0.000 ms error a/2: third"]);
+    expect(node.log.lines()).toEqual([
+      "0.000 ms warn a/1 log.cleaner: first { offset: 3 }",
+      "0.000 ms debug a/2: second",
+      "0.000 ms error a/2: third",
+    ]);
   });
 
   test("logging leaves the hash alone, and prints only where it is asked to", async () => {

@@ -5,12 +5,22 @@ import type { Timer } from "../clock.ts";
 import { Fabric } from "./fabric.ts";
 import type { CurrentTurn } from "./life.ts";
 import { SimNode } from "./node.ts";
-import { diskDefaults, networkDefaults, worldDefaults, type DiskOptions, type NodeFailure, type WorldOptions } from "./options.ts";
+import {
+  diskDefaults,
+  networkDefaults,
+  worldDefaults,
+  type DiskOptions,
+  type NodeFailure,
+  type WorldOptions,
+} from "./options.ts";
 import { eventKinds, Schedule } from "./schedule.ts";
 import { drive } from "./turns.ts";
 
 /** Until a time of the world, for a while, or until something holds, looked at before every event, within a while. */
-export type RunGoal = { readonly untilMs: number } | { readonly forMs: number } | { readonly until: () => boolean; readonly withinMs: number };
+export type RunGoal =
+  | { readonly untilMs: number }
+  | { readonly forMs: number }
+  | { readonly until: () => boolean; readonly withinMs: number };
 
 /** Log lines of each node in the message of a run that failed. */
 const reportLinesMax = 15;
@@ -32,7 +42,11 @@ export class World {
     this.#options = options;
     this.#root = new Prng(options.seed);
     this.#schedule = new Schedule({ priorities: this.#root.fork("schedule"), onEvent: options.onEvent });
-    this.net = new Fabric({ schedule: this.#schedule, prng: this.#root.fork("net"), network: { ...networkDefaults, ...options.net } });
+    this.net = new Fabric({
+      schedule: this.#schedule,
+      prng: this.#root.fork("net"),
+      network: { ...networkDefaults, ...options.net },
+    });
   }
 
   get seed(): string {
@@ -105,7 +119,10 @@ export class World {
   async run(goal: RunGoal): Promise<void> {
     assert(!this.#running, "one run of a world at a time");
     const schedule = this.#schedule;
-    const limitUs = "untilMs" in goal ? Math.round(goal.untilMs * 1000) : schedule.nowUs + Math.round(("forMs" in goal ? goal.forMs : goal.withinMs) * 1000);
+    const limitUs =
+      "untilMs" in goal
+        ? Math.round(goal.untilMs * 1000)
+        : schedule.nowUs + Math.round(("forMs" in goal ? goal.forMs : goal.withinMs) * 1000);
     const until = "until" in goal ? goal.until : undefined;
     const eventsMax = this.#options.eventsMax ?? worldDefaults.eventsMax;
     const onRejection = (reason: unknown): void => this.#onRejection(toError(reason));
@@ -118,7 +135,8 @@ export class World {
         if (until?.() === true) return false;
         if (schedule.ran >= eventsMax) throw this.#failure("EOVERFLOW", `more than ${eventsMax} events`);
         if (schedule.runNext(limitUs)) return true;
-        if (until !== undefined && schedule.pending === 0) throw this.#failure("EDEADLK", "nothing is left to happen, and what was waited for does not hold");
+        if (until !== undefined && schedule.pending === 0)
+          throw this.#failure("EDEADLK", "nothing is left to happen, and what was waited for does not hold");
         schedule.nowUs = Math.max(schedule.nowUs, limitUs);
         if (until !== undefined) throw this.#failure("ETIMEDOUT", "what was waited for did not come about in time");
         return false;
@@ -143,7 +161,12 @@ export class World {
   /** The seed, where the run is, and the last log lines of every node. */
   report(linesMax = Infinity): string {
     const where = `seed ${this.seed}, ${this.nowMs} ms, ${this.events} events, hash ${this.hash}`;
-    const nodes = this.nodes.map((node) => [`${node.name} (${node.up ? (node.paused ? "paused" : "up") : "down"}, life ${node.lives})`, ...node.log.lines().slice(-linesMax)].join("\n  "));
+    const nodes = this.nodes.map((node) =>
+      [
+        `${node.name} (${node.up ? (node.paused ? "paused" : "up") : "down"}, life ${node.lives})`,
+        ...node.log.lines().slice(-linesMax),
+      ].join("\n  "),
+    );
     return [where, ...nodes].join("\n");
   }
 
@@ -161,13 +184,22 @@ export class World {
   #onFailure(failure: NodeFailure): void {
     this.failures.push(failure);
     if (this.#options.expected?.(failure) === true) return;
-    this.#fatal ??= { code: "EFAILED", what: `${failure.node} stopped itself in life ${failure.life}: ${failure.reason.message}`, cause: failure.reason };
+    this.#fatal ??= {
+      code: "EFAILED",
+      what: `${failure.node} stopped itself in life ${failure.life}: ${failure.reason.message}`,
+      cause: failure.reason,
+    };
   }
 
   /** A promise that nobody handles would end a real process; it was rejected in the turn that just ran. */
   #onRejection(reason: Error): void {
     const life = this.#current.lives.at(-1);
     if (life !== undefined) life.fail(reason);
-    else this.#fatal ??= { code: "EFAILED", what: `an unhandled rejection outside all nodes: ${reason.message}`, cause: reason };
+    else
+      this.#fatal ??= {
+        code: "EFAILED",
+        what: `an unhandled rejection outside all nodes: ${reason.message}`,
+        cause: reason,
+      };
   }
 }

@@ -2,7 +2,18 @@
  * Bit fields of what the caller may do, bit i standing for operation i of AclOperation. Without an authorizer
  * everybody may do everything. Source: AclEntry.supportedOperations.
  */
-const Operation = { read: 3, write: 4, create: 5, delete: 6, alter: 7, describe: 8, clusterAction: 9, describeConfigs: 10, alterConfigs: 11, idempotentWrite: 12 } as const;
+const Operation = {
+  read: 3,
+  write: 4,
+  create: 5,
+  delete: 6,
+  alter: 7,
+  describe: 8,
+  clusterAction: 9,
+  describeConfigs: 10,
+  alterConfigs: 11,
+  idempotentWrite: 12,
+} as const;
 
 function bits(...operations: readonly number[]): number {
   return operations.reduce((field, operation) => field | (1 << operation), 0);

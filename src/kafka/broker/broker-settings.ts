@@ -18,7 +18,11 @@ export class BrokerSettings {
   #layers: BrokerLayers;
   #config: BrokerConfig;
 
-  constructor(brokerId: number, { layers, config }: { readonly layers: BrokerLayers; readonly config: BrokerConfig }, log: Logger) {
+  constructor(
+    brokerId: number,
+    { layers, config }: { readonly layers: BrokerLayers; readonly config: BrokerConfig },
+    log: Logger,
+  ) {
     this.#brokerId = brokerId;
     this.#log = log;
     this.#layers = layers;
@@ -51,13 +55,17 @@ export class BrokerSettings {
     const scope = this.scopeOf(name);
     if (scope === undefined) return;
     const { accepted, ignored } = acceptDynamic(settings, scope);
-    for (const problem of ignored) this.#log.warn(`a setting in ${paths.config("brokers", name)} is ignored: ${problem}`);
+    for (const problem of ignored)
+      this.#log.warn(`a setting in ${paths.config("brokers", name)} is ignored: ${problem}`);
     const before = scope === "broker" ? this.#layers.perBroker : this.#layers.clusterDefault;
     if (accepted.size === 0 && before.size === 0) return;
-    const layers = scope === "broker" ? { ...this.#layers, perBroker: accepted } : { ...this.#layers, clusterDefault: accepted };
+    const layers =
+      scope === "broker" ? { ...this.#layers, perBroker: accepted } : { ...this.#layers, clusterDefault: accepted };
     try {
       // What another broker has let in holds: deleting by age what was to be compacted would lose it.
-      this.#config = readBrokerConfig(effectiveProperties(layers), "the broker's configuration", { compactsAll: true }).config;
+      this.#config = readBrokerConfig(effectiveProperties(layers), "the broker's configuration", {
+        compactsAll: true,
+      }).config;
       this.#layers = layers;
     } catch (error) {
       this.#log.error(`what ${paths.config("brokers", name)} holds is not applied`, { error: toError(error) });

@@ -28,7 +28,14 @@ import type { Partition } from "../replication/partition.ts";
 import { ReplicaFetchers } from "../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../replication/replica-manager.ts";
 import type { BrokerRegistration } from "../znodes/broker.ts";
-import { announceLogDirFailure, createOrGetClusterId, createPersistentPaths, generateBrokerId, isAnyToldOf, registerBroker } from "../znodes/operations.ts";
+import {
+  announceLogDirFailure,
+  createOrGetClusterId,
+  createPersistentPaths,
+  generateBrokerId,
+  isAnyToldOf,
+  registerBroker,
+} from "../znodes/operations.ts";
 import { paths } from "../znodes/paths.ts";
 import { listChildren } from "../znodes/requests.ts";
 import { refuseLostSession, ZooKeeperSession } from "../znodes/zookeeper-session.ts";
@@ -155,7 +162,11 @@ export class Broker {
   async stop({ handOver: handsOver = true } = {}): Promise<void> {
     this.#log.info("stopping");
     const failures = await stopAll([...this.#parts.stops, () => this.#parts.leave(handsOver)]);
-    if (failures.length > 0) throw new AggregateError(failures, `the broker did not stop cleanly: ${failures.map((failure) => failure.message).join("; ")}`);
+    if (failures.length > 0)
+      throw new AggregateError(
+        failures,
+        `the broker did not stop cleanly: ${failures.map((failure) => failure.message).join("; ")}`,
+      );
     this.#log.info("stopped");
   }
 }
@@ -213,7 +224,10 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
   const chroot = await client.makeChroot();
   if (!chroot.ok) {
     refuseLostSession(chroot.code);
-    throw new OperationalError("ERR_ZOOKEEPER", `the path in zookeeper.connect=${options.config.zookeeperConnect} can't be made: ZooKeeper answered ${chroot.code}`);
+    throw new OperationalError(
+      "ERR_ZOOKEEPER",
+      `the path in zookeeper.connect=${options.config.zookeeperConnect} can't be made: ZooKeeper answered ${chroot.code}`,
+    );
   }
   const zookeeper = new ZooKeeperSession(client);
   await zookeeper.run(createPersistentPaths());
@@ -221,13 +235,22 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
 
   const { owners, failed } = await readOwners(host, options.config.logDirs);
   const identity = settleBrokerId(owners, clusterId, options.config);
-  const brokerId = identity.kind === "known" ? identity.brokerId : options.config.reservedBrokerMaxId + (await zookeeper.run(generateBrokerId()));
+  const brokerId =
+    identity.kind === "known"
+      ? identity.brokerId
+      : options.config.reservedBrokerMaxId + (await zookeeper.run(generateBrokerId()));
 
   const settings = new BrokerSettings(brokerId, options, log);
   await settings.load(zookeeper);
   // As they are at the start; what changes while the broker runs is read from `settings`.
   const { config } = settings;
-  const topicConfigs = new TopicConfigs({ topicDefaults: () => settings.config.topicDefaults, interBrokerProtocolVersion: config.interBrokerProtocolVersion }, log);
+  const topicConfigs = new TopicConfigs(
+    {
+      topicDefaults: () => settings.config.topicDefaults,
+      interBrokerProtocolVersion: config.interBrokerProtocolVersion,
+    },
+    log,
+  );
   await topicConfigs.loadAll(zookeeper);
   const metadata = new MetadataCache();
   const tasks = new TaskGroup((error) => log.error("ZooKeeper could not be told", { error }));
@@ -272,12 +295,26 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
   logs.start();
 
   let controller: Controller | undefined;
-  const controllerAt = (): BrokerEndpoint | undefined => controllerEndpoint(metadata, config.interBrokerListenerName, controller?.controllerId ?? -1);
+  const controllerAt = (): BrokerEndpoint | undefined =>
+    controllerEndpoint(metadata, config.interBrokerListenerName, controller?.controllerId ?? -1);
   const toBroker = ({ host: address, port }: { readonly host: string; readonly port: number }): BrokerLink =>
-    new BrokerLink(host, { host: address, port, clientId: String(brokerId), connectTimeoutMs: config.controllerSocketTimeoutMs, requestTimeoutMs: config.controllerSocketTimeoutMs });
+    new BrokerLink(host, {
+      host: address,
+      port,
+      clientId: String(brokerId),
+      connectTimeoutMs: config.controllerSocketTimeoutMs,
+      requestTimeoutMs: config.controllerSocketTimeoutMs,
+    });
   const toController = new ControllerLink({ host, endpoint: controllerAt, open: toBroker });
   const replication = new TaskGroup((error) => host.fail(error));
-  const isr = new IsrUpdates({ timers: host.timers, log: host.log.child("replication"), tasks: replication, brokerId, brokerEpoch: () => brokerEpoch, controller: toController });
+  const isr = new IsrUpdates({
+    timers: host.timers,
+    log: host.log.child("replication"),
+    tasks: replication,
+    brokerId,
+    brokerEpoch: () => brokerEpoch,
+    controller: toController,
+  });
   const followers = new ReplicaFetchers({
     host,
     tasks: replication,
@@ -294,15 +331,40 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
       const at = endpointOf(metadata, config.interBrokerListenerName, leader);
       if (at === undefined) return undefined;
       const clientId = `broker-${brokerId}-fetcher-${fetcher}`;
-      return new BrokerLink(host, { host: at.host, port: at.port, clientId, connectTimeoutMs: config.replicaSocketTimeoutMs, requestTimeoutMs: config.requestTimeoutMs, lendsResponses: true });
+      return new BrokerLink(host, {
+        host: at.host,
+        port: at.port,
+        clientId,
+        connectTimeoutMs: config.replicaSocketTimeoutMs,
+        requestTimeoutMs: config.requestTimeoutMs,
+        lendsResponses: true,
+      });
     },
   });
   // No more than there are: with as few replicas as one, all that is written is in sync. Source: Partition.effectiveMinIsr (3.7).
-  const inSyncMin = ({ topic, partition }: Partition): number => Math.min(topicConfigs.of(topic).minInsyncReplicas, metadata.partition(topic, partition)?.replicas.length ?? Infinity);
+  const inSyncMin = ({ topic, partition }: Partition): number =>
+    Math.min(
+      topicConfigs.of(topic).minInsyncReplicas,
+      metadata.partition(topic, partition)?.replicas.length ?? Infinity,
+    );
   const topicIds = new TopicIds(zookeeper, clusterId);
-  const topics = new TopicAdmin({ host, zookeeper, metadata, numPartitions: config.numPartitions, replicationFactor: config.defaultReplicationFactor, controllerTopics: () => controller?.topics ?? [], whenTold: async (msMax) => controller?.whenTold(msMax) });
+  const topics = new TopicAdmin({
+    host,
+    zookeeper,
+    metadata,
+    numPartitions: config.numPartitions,
+    replicationFactor: config.defaultReplicationFactor,
+    controllerTopics: () => controller?.topics ?? [],
+    whenTold: async (msMax) => controller?.whenTold(msMax),
+  });
   const offsetsTopic = new OffsetsTopic({ zookeeper, metadata, topics, config, log });
-  const groups = new GroupCoordinator({ host, config: groupConfigOf(config), replicas: () => manager, inSyncMin, partitionCount: () => offsetsTopic.partitionCount() });
+  const groups = new GroupCoordinator({
+    host,
+    config: groupConfigOf(config),
+    replicas: () => manager,
+    inSyncMin,
+    partitionCount: () => offsetsTopic.partitionCount(),
+  });
   const manager = new ReplicaManager({
     host,
     brokerId,
@@ -320,7 +382,14 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
   replicas = manager;
 
   // Settings are kept: a replica of a new topic of that name may have read them just now.
-  const missedDeletions = new MissedDeletions({ metadata, topicIds, zookeeper, timers: host.timers, tasks: watching, onDeleted: (partitions) => groups.partitionsDeleted(partitions) });
+  const missedDeletions = new MissedDeletions({
+    metadata,
+    topicIds,
+    zookeeper,
+    timers: host.timers,
+    tasks: watching,
+    onDeleted: (partitions) => groups.partitionsDeleted(partitions),
+  });
   stops.push(() => Promise.resolve(missedDeletions.close()));
 
   const conversions = new Conversions(host.timers);
@@ -344,7 +413,14 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
   ];
   const configAdmin = new ConfigAdmin({ brokerId, metadata, settings, zookeeper });
   const clientRoutes: Route[] = [
-    metadataRoute({ clusterId, metadata, topicIds, autoCreateTopics: config.autoCreateTopicsEnable, createTopic: (topic) => topics.createWithDefaults(topic), offsetsTopic }),
+    metadataRoute({
+      clusterId,
+      metadata,
+      topicIds,
+      autoCreateTopics: config.autoCreateTopicsEnable,
+      createTopic: (topic) => topics.createWithDefaults(topic),
+      offsetsTopic,
+    }),
     describeClusterRoute({ clusterId, metadata }),
     produceRoute({ metadata, replicas: manager, timers: host.timers, inSyncMin, conversions }),
     fetchRoute({
@@ -404,7 +480,9 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
     await replication.settled();
   });
   const requests = new RequestMetrics();
-  const quotas = new ConnectionQuotas((address) => settings.config.maxConnectionsPerIpOverrides.get(address) ?? settings.config.maxConnectionsPerIp);
+  const quotas = new ConnectionQuotas(
+    (address) => settings.config.maxConnectionsPerIpOverrides.get(address) ?? settings.config.maxConnectionsPerIp,
+  );
   const listeners: BoundListener[] = [];
   for (const endpoint of config.listeners) {
     const server = new Server(host, serverOptions(settings, endpoint, quotas), routes, requests);
@@ -415,7 +493,10 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
 
   const registration = registrationOf(brokerId, config, listeners, host);
   await zookeeper.run(refuseSharedEndpoints(registration));
-  const sessionDirectory = must(logs.directories.find((directory) => directory.failure === undefined), "a log directory").path;
+  const sessionDirectory = must(
+    logs.directories.find((directory) => directory.failure === undefined),
+    "a log directory",
+  ).path;
   const deadSessions = await readSessionFile(host.disk, sessionDirectory, brokerId);
   // Before the registration: a broker that is killed right after it must know its session too.
   await writeSessionFile(host.disk, sessionDirectory, brokerId, [zookeeper.sessionId, ...deadSessions]);
@@ -423,7 +504,8 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
   brokerEpoch = await registerWhenFree(zookeeper, registration, options, log);
   await writeSessionFile(host.disk, sessionDirectory, brokerId, [zookeeper.sessionId]);
   for (const directory of logs.directories) {
-    if (directory.failure === undefined && !owners.has(directory.path)) await writeDirectoryOwner(host.disk, directory.path, { brokerId, clusterId });
+    if (directory.failure === undefined && !owners.has(directory.path))
+      await writeDirectoryOwner(host.disk, directory.path, { brokerId, clusterId });
   }
 
   controller = new Controller({
@@ -445,12 +527,19 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
       open: (broker) => {
         const listenerName = config.interBrokerListenerName;
         const endpoint = broker.endpoints.find((each) => each.listenerName === listenerName);
-        return endpoint === undefined ? unreachable(`broker ${broker.id} has no listener ${listenerName}, by which this one reaches others: check listeners and inter.broker.listener.name of both`) : toBroker(endpoint);
+        return endpoint === undefined
+          ? unreachable(
+              `broker ${broker.id} has no listener ${listenerName}, by which this one reaches others: check listeners and inter.broker.listener.name of both`,
+            )
+          : toBroker(endpoint);
       },
     },
     beforeRegistration: (sessions) =>
       writeSessionFile(host.disk, sessionDirectory, brokerId, sessions).catch((error: unknown) => {
-        log.error("the ZooKeeper session could not be noted: killed, this broker would have to wait until it has expired", { error });
+        log.error(
+          "the ZooKeeper session could not be noted: killed, this broker would have to wait until it has expired",
+          { error },
+        );
       }),
     onRegistered: (epoch) => {
       brokerEpoch = epoch;
@@ -465,7 +554,13 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
     log,
     zookeeper,
     tasks: watching,
-    ...settingChanges({ settings, topicConfigs, logs, zookeeper, uncleanElection: (topic) => running.enqueue({ kind: "uncleanElection", topic }) }),
+    ...settingChanges({
+      settings,
+      topicConfigs,
+      logs,
+      zookeeper,
+      uncleanElection: (topic) => running.enqueue({ kind: "uncleanElection", topic }),
+    }),
   });
   stops.push(() => Promise.resolve(watcher.close()));
   watcher.start();
@@ -482,9 +577,20 @@ async function start(options: BrokerOptions, stops: (() => Promise<void>)[]): Pr
     manager.beginShutdown();
     if (!config.controlledShutdownEnable || !handsOver) return;
     const { controlledShutdownMaxRetries: attempts, controlledShutdownRetryBackoffMs: backoffMs } = config;
-    await handOver({ host, brokerId, brokerEpoch: () => brokerEpoch, endpoint: controllerAt, open: toBroker, attempts, backoffMs });
+    await handOver({
+      host,
+      brokerId,
+      brokerEpoch: () => brokerEpoch,
+      endpoint: controllerAt,
+      open: toBroker,
+      attempts,
+      backoffMs,
+    });
   };
-  log.info(`broker ${brokerId} serves ${listeners.map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`).join(", ")}`, { clusterId });
+  log.info(
+    `broker ${brokerId} serves ${listeners.map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`).join(", ")}`,
+    { clusterId },
+  );
   const unready = (): string | undefined => {
     if (state !== BrokerState.running) return "it is stopping";
     if (client.state !== "connected") return "it has no connection to ZooKeeper";
@@ -540,23 +646,37 @@ async function connected(client: ZooKeeperClient, { host, config }: BrokerOption
   });
   const open = await client.whenConnected();
   warning.cancel();
-  if (!open) throw new OperationalError("ERR_ZOOKEEPER", `ZooKeeper at ${config.zookeeperConnect} refused this broker, or the broker was stopped while it waited`);
+  if (!open)
+    throw new OperationalError(
+      "ERR_ZOOKEEPER",
+      `ZooKeeper at ${config.zookeeperConnect} refused this broker, or the broker was stopped while it waited`,
+    );
 }
 
 /**
  * Registers as registerBroker does, but gives the session that holds the number the time in which it ends if its broker
  * is gone: a dead life of this one that could not be noted (a full disk), or the lost server that it replaces.
  */
-async function registerWhenFree(zookeeper: ZooKeeperSession, registration: BrokerRegistration, { host, config }: BrokerOptions, log: Logger): Promise<number> {
+async function registerWhenFree(
+  zookeeper: ZooKeeperSession,
+  registration: BrokerRegistration,
+  { host, config }: BrokerOptions,
+  log: Logger,
+): Promise<number> {
   // A member ends a session up to a tick late, and counts anew under a new leader.
   const waitMs = config.zookeeperSessionTimeoutMs * 1.5;
   const until = host.clock.monotonicMs() + waitMs;
   for (let isFirst = true; ; isFirst = false) {
     try {
-      return await zookeeper.run(registerBroker(registration, host.clock.wallMs(), { id: zookeeper.sessionId, earlier: [] }));
+      return await zookeeper.run(
+        registerBroker(registration, host.clock.wallMs(), { id: zookeeper.sessionId, earlier: [] }),
+      );
     } catch (error) {
       if (errorCode(error) !== "ERR_BROKER_ID_IN_USE" || host.clock.monotonicMs() >= until) throw error;
-      if (isFirst) log.warn(`broker ${registration.id} is registered already: waiting up to ${Math.ceil(waitMs / 1000)} s for that session to end`);
+      if (isFirst)
+        log.warn(
+          `broker ${registration.id} is registered already: waiting up to ${Math.ceil(waitMs / 1000)} s for that session to end`,
+        );
       await new Promise<void>((resolve) => host.timers.after(REGISTRATION_RETRY_MS, resolve));
     }
   }
@@ -567,7 +687,10 @@ function unreachable(why: string): ControllersLink {
   return { send: () => Promise.reject(new OperationalError("ERR_LISTENER", why)), close: () => undefined };
 }
 
-async function readOwners(host: Host, directories: readonly string[]): Promise<{ owners: Map<string, DirectoryOwner>; failed: Map<string, Error> }> {
+async function readOwners(
+  host: Host,
+  directories: readonly string[],
+): Promise<{ owners: Map<string, DirectoryOwner>; failed: Map<string, Error> }> {
   const owners = new Map<string, DirectoryOwner>();
   const failed = new Map<string, Error>();
   for (const directory of directories) {
@@ -581,7 +704,11 @@ async function readOwners(host: Host, directories: readonly string[]): Promise<{
   return { owners, failed };
 }
 
-function serverOptions(settings: BrokerSettings, endpoint: Endpoint, quotas: ConnectionQuotas): ConstructorParameters<typeof Server>[1] {
+function serverOptions(
+  settings: BrokerSettings,
+  endpoint: Endpoint,
+  quotas: ConnectionQuotas,
+): ConstructorParameters<typeof Server>[1] {
   const { config } = settings;
   return {
     listenerName: endpoint.listenerName,
@@ -602,11 +729,20 @@ async function bind(server: Server, endpoint: Endpoint): Promise<void> {
     await server.bind();
   } catch (error) {
     const cause = toError(error);
-    throw new OperationalError("ERR_LISTENER", `listener ${endpoint.listenerName} can't listen on ${endpoint.host}:${endpoint.port}: ${cause.message}. Check listeners, and what else uses the port`, { cause });
+    throw new OperationalError(
+      "ERR_LISTENER",
+      `listener ${endpoint.listenerName} can't listen on ${endpoint.host}:${endpoint.port}: ${cause.message}. Check listeners, and what else uses the port`,
+      { cause },
+    );
   }
 }
 
-function registrationOf(brokerId: number, config: BrokerConfig, listeners: readonly BoundListener[], host: Host): BrokerRegistration {
+function registrationOf(
+  brokerId: number,
+  config: BrokerConfig,
+  listeners: readonly BoundListener[],
+  host: Host,
+): BrokerRegistration {
   const boundPort = new Map(listeners.map(({ endpoint, server }) => [endpoint.listenerName, server.port]));
   return {
     id: brokerId,

@@ -44,26 +44,45 @@ export class ConfigAdmin {
   }
 
   /** Of a topic, a broker (this one) or all brokers, which have no name. */
-  async change({ resourceType, resourceName }: ResourceName, rules: ConfigRules, validateOnly: boolean): Promise<ResourceProblem> {
+  async change(
+    { resourceType, resourceName }: ResourceName,
+    rules: ConfigRules,
+    validateOnly: boolean,
+  ): Promise<ResourceProblem> {
     const { brokerId, metadata } = this.#options;
     const write = (entity: ConfigEntity, decide: (current: EntityConfig) => AlterOutcome): Promise<ResourceProblem> =>
       this.#write(entity, validateOnly, (current) => decide(rules.replaces ? new Map() : current()));
     if (resourceType === ResourceType.topic) {
-      if (!metadata.hasTopic(resourceName)) return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: `there is no topic ${resourceName}` };
+      if (!metadata.hasTopic(resourceName))
+        return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: `there is no topic ${resourceName}` };
       return write({ type: "topics", name: resourceName }, (current) => rules.topic(current, resourceName));
     }
-    if (resourceName === "") return write({ type: "brokers", name: defaultEntity }, (current) => rules.broker(this.#target("cluster default", current)));
+    if (resourceName === "")
+      return write({ type: "brokers", name: defaultEntity }, (current) =>
+        rules.broker(this.#target("cluster default", current)),
+      );
     const problem = notThisBroker(resourceName, brokerId);
-    return problem ?? write({ type: "brokers", name: String(brokerId) }, (current) => rules.broker(this.#target("broker", current)));
+    return (
+      problem ??
+      write({ type: "brokers", name: String(brokerId) }, (current) => rules.broker(this.#target("broker", current)))
+    );
   }
 
   #target(scope: BrokerTarget["scope"], current: EntityConfig): BrokerTarget {
     const { layers, config } = this.#options.settings;
     const { accepted } = acceptDynamic(current, scope);
-    return { scope, config, layers: scope === "broker" ? { ...layers, perBroker: accepted } : { ...layers, clusterDefault: accepted } };
+    return {
+      scope,
+      config,
+      layers: scope === "broker" ? { ...layers, perBroker: accepted } : { ...layers, clusterDefault: accepted },
+    };
   }
 
-  async #write(entity: ConfigEntity, validateOnly: boolean, decide: (current: () => EntityConfig) => AlterOutcome): Promise<ResourceProblem> {
+  async #write(
+    entity: ConfigEntity,
+    validateOnly: boolean,
+    decide: (current: () => EntityConfig) => AlterOutcome,
+  ): Promise<ResourceProblem> {
     let problem = DONE;
     const change = changeConfig(entity, (current) => {
       const outcome = decide(current);

@@ -20,7 +20,7 @@ type Listener = Parameters<ZooKeeperSession["listen"]>[0];
 function stage() {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
-    for (let result = step.next(); ; ) {
+    for (let result = step.next(); ;) {
       if (result.done === true) return result.value;
       result = step.next(result.value.map((request) => zk.apply(request)));
     }
@@ -32,23 +32,49 @@ function stage() {
   let listener: Listener | undefined;
   let failures = 0;
   const zookeeper = {
-    run: <T>(step: Step<T>) => (failures-- > 0 ? Promise.reject(new OperationalError("ERR_ZOOKEEPER", "refused")) : Promise.resolve(run(step))),
+    run: <T>(step: Step<T>) =>
+      failures-- > 0 ? Promise.reject(new OperationalError("ERR_ZOOKEEPER", "refused")) : Promise.resolve(run(step)),
     listen: (given: Listener) => {
       listener = given;
       return () => (listener = undefined);
     },
   } as unknown as ZooKeeperSession;
   const properties = parseProperties("zookeeper.connect=z\nlog.retention.ms=7", "f");
-  const settings = new BrokerSettings(1, { layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() }, config: readBrokerConfig(properties, "f").config }, host.log);
-  const topicConfigs = new TopicConfigs({ topicDefaults: () => settings.config.topicDefaults, interBrokerProtocolVersion: settings.config.interBrokerProtocolVersion }, host.log);
+  const settings = new BrokerSettings(
+    1,
+    {
+      layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
+      config: readBrokerConfig(properties, "f").config,
+    },
+    host.log,
+  );
+  const topicConfigs = new TopicConfigs(
+    {
+      topicDefaults: () => settings.config.topicDefaults,
+      interBrokerProtocolVersion: settings.config.interBrokerProtocolVersion,
+    },
+    host.log,
+  );
   const reconfigured: (string | undefined)[] = [];
   const unclean: (string | undefined)[] = [];
-  const changes = settingChanges({ settings, topicConfigs, logs: { reconfigure: (topic?: string) => reconfigured.push(topic) }, zookeeper, uncleanElection: (topic) => unclean.push(topic) });
+  const changes = settingChanges({
+    settings,
+    topicConfigs,
+    logs: { reconfigure: (topic?: string) => reconfigured.push(topic) },
+    zookeeper,
+    uncleanElection: (topic) => unclean.push(topic),
+  });
   const tasks = new TaskGroup((error) => host.fail(error));
   const watcher = new ConfigWatcher({ host, log: host.log, zookeeper, tasks, ...changes });
   return {
-    world, settings, topicConfigs, reconfigured, unclean, watcher,
-    set: (type: "topics" | "brokers", name: string, values: Readonly<Record<string, string>>) => run(changeConfig({ type, name }, () => new Map(Object.entries(values)))),
+    world,
+    settings,
+    topicConfigs,
+    reconfigured,
+    unclean,
+    watcher,
+    set: (type: "topics" | "brokers", name: string, values: Readonly<Record<string, string>>) =>
+      run(changeConfig({ type, name }, () => new Map(Object.entries(values)))),
     garble: () => run(ask([create(paths.newConfigChange, Buffer.from("?"), "persistentSequential")])),
     fire: () => listener?.watch({ kind: "childrenChanged", path: paths.configChanges }),
     renew: () => listener?.sessionStarted(2n),

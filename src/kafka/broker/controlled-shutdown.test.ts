@@ -38,8 +38,13 @@ async function run(answers: readonly Answer[], attempts = 3) {
             asked.push(`${api.name} ${version} to ${endpoint.id}: ${JSON.stringify(request)}`);
             const answer = next();
             return new Promise((resolve, reject) => {
-              if (answer === "silence" || answer === "no controller") host.timers.after(TIMEOUT_MS, () => reject(new OperationalError("REQUEST_TIMED_OUT", "no answer")));
-              else resolve({ errorCode: answer.errorCode, remainingPartitions: (answer.remaining ?? []).map((topicName) => ({ topicName, partitionIndex: 0 })) } as never);
+              if (answer === "silence" || answer === "no controller")
+                host.timers.after(TIMEOUT_MS, () => reject(new OperationalError("REQUEST_TIMED_OUT", "no answer")));
+              else
+                resolve({
+                  errorCode: answer.errorCode,
+                  remainingPartitions: (answer.remaining ?? []).map((topicName) => ({ topicName, partitionIndex: 0 })),
+                } as never);
             });
           },
           close: () => {
@@ -62,7 +67,11 @@ test("the first answer with nothing left ends it", async () => {
 });
 
 test("partitions that remain, a stale epoch and a broker that is not the controller are asked about again, with the epoch and the controller of then", async () => {
-  for (const answer of [{ errorCode: ErrorCode.NONE, remaining: ["a"] }, { errorCode: ErrorCode.STALE_BROKER_EPOCH }, { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH }] as const) {
+  for (const answer of [
+    { errorCode: ErrorCode.NONE, remaining: ["a"] },
+    { errorCode: ErrorCode.STALE_BROKER_EPOCH },
+    { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH },
+  ] as const) {
     const { outcome, asked, tookMs } = await run([answer, DONE]);
     expect([outcome, tookMs]).toEqual([true, BACKOFF_MS]);
     expect(asked[1]).toBe('ControlledShutdown 3 to 2: {"brokerId":3,"brokerEpoch":41}');
@@ -80,5 +89,8 @@ test("what remains after the last attempt is said, and there is no pause after i
 test("nobody there costs no more than the attempts' timeouts and pauses", async () => {
   expect(await run(["silence"])).toMatchObject({ outcome: false, tookMs: 3 * TIMEOUT_MS + 2 * BACKOFF_MS });
   expect(await run(["no controller"])).toMatchObject({ outcome: false, asked: [], tookMs: 2 * BACKOFF_MS });
-  expect(await run(["silence", "no controller", DONE])).toMatchObject({ outcome: true, tookMs: TIMEOUT_MS + 2 * BACKOFF_MS });
+  expect(await run(["silence", "no controller", DONE])).toMatchObject({
+    outcome: true,
+    tookMs: TIMEOUT_MS + 2 * BACKOFF_MS,
+  });
 });

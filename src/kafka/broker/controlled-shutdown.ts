@@ -50,9 +50,16 @@ async function attemptOnce(options: HandOverOptions): Promise<"done" | Record<st
   if (at === undefined) return { reason: "no controller is known" };
   const way = options.open(at);
   try {
-    const { errorCode: error, remainingPartitions } = await way.send(controlledShutdown, VERSION, { brokerId: options.brokerId, brokerEpoch: options.brokerEpoch() });
+    const { errorCode: error, remainingPartitions } = await way.send(controlledShutdown, VERSION, {
+      brokerId: options.brokerId,
+      brokerEpoch: options.brokerEpoch(),
+    });
     if (error === ErrorCode.NONE && remainingPartitions.length === 0) return "done";
-    return { controller: at.id, errorCode: error, remaining: remainingPartitions.map(({ topicName, partitionIndex }) => `${topicName}-${partitionIndex}`) };
+    return {
+      controller: at.id,
+      errorCode: error,
+      remaining: remainingPartitions.map(({ topicName, partitionIndex }) => `${topicName}-${partitionIndex}`),
+    };
   } catch (thrown) {
     if (errorCode(thrown) === undefined) throw thrown;
     return { controller: at.id, error: toError(thrown) };

@@ -74,5 +74,8 @@ export class Conversions {
 }
 
 function stopping(): OperationalError {
-  return new OperationalError("ERR_STOPPING", "This broker stops, and converts no more records. Ask another broker, or this one when it is back");
+  return new OperationalError(
+    "ERR_STOPPING",
+    "This broker stops, and converts no more records. Ask another broker, or this one when it is back",
+  );
 }

@@ -6,7 +6,14 @@ import { MetadataCache } from "./metadata-cache.ts";
 
 function cache(controllerId: number, brokers: readonly number[]): MetadataCache {
   const metadata = new MetadataCache();
-  const liveBrokers = brokers.map((id) => ({ id, rack: null, endpoints: [{ listener: "INTERNAL", host: `kafka${id}`, port: 9092 }, { listener: "EXTERNAL", host: "outside", port: 1 }] }));
+  const liveBrokers = brokers.map((id) => ({
+    id,
+    rack: null,
+    endpoints: [
+      { listener: "INTERNAL", host: `kafka${id}`, port: 9092 },
+      { listener: "EXTERNAL", host: "outside", port: 1 },
+    ],
+  }));
   metadata.update({ controllerId, liveBrokers, topicStates: [] } as unknown as Decoded<typeof updateMetadataRequest>);
   return metadata;
 }

@@ -11,6 +11,13 @@ export function endpointOf(metadata: MetadataCache, listenerName: string, id: nu
  * Where the controller listens. `watched`: its id as ZooKeeper tells it, -1 where that is not known; it is ahead of
  * what a controller says of itself, and stands unless it is a broker that the metadata does not hold yet.
  */
-export function controllerEndpoint(metadata: MetadataCache, listenerName: string, watched: number): BrokerEndpoint | undefined {
-  return endpointOf(metadata, listenerName, watched) ?? (metadata.controllerId === undefined ? undefined : endpointOf(metadata, listenerName, metadata.controllerId));
+export function controllerEndpoint(
+  metadata: MetadataCache,
+  listenerName: string,
+  watched: number,
+): BrokerEndpoint | undefined {
+  return (
+    endpointOf(metadata, listenerName, watched) ??
+    (metadata.controllerId === undefined ? undefined : endpointOf(metadata, listenerName, metadata.controllerId))
+  );
 }

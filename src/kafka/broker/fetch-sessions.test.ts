@@ -1,6 +1,12 @@
 import { expect, test } from "vitest";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { FetchSessions, type FetchContext, type FetchedPartition, type FetchPartition, type SessionRequest } from "./fetch-sessions.ts";
+import {
+  FetchSessions,
+  type FetchContext,
+  type FetchedPartition,
+  type FetchPartition,
+  type SessionRequest,
+} from "./fetch-sessions.ts";
 
 const MINUTES = 60_000;
 
@@ -10,10 +16,24 @@ function sessions(slots = 10): FetchSessions {
 }
 
 function partition(topic: string, fetchOffset = 0): FetchPartition {
-  return { topic, topicId: "", partition: 0, currentLeaderEpoch: -1, fetchOffset, lastFetchedEpoch: -1, logStartOffset: -1, maxBytes: 100 };
+  return {
+    topic,
+    topicId: "",
+    partition: 0,
+    currentLeaderEpoch: -1,
+    fetchOffset,
+    lastFetchedEpoch: -1,
+    logStartOffset: -1,
+    maxBytes: 100,
+  };
 }
 
-function request(sessionId: number, sessionEpoch: number, topics: readonly FetchPartition[], extra: Partial<SessionRequest> = {}): SessionRequest {
+function request(
+  sessionId: number,
+  sessionEpoch: number,
+  topics: readonly FetchPartition[],
+  extra: Partial<SessionRequest> = {},
+): SessionRequest {
   return { sessionId, sessionEpoch, byTopicId: false, partitions: topics, forgotten: [], ...extra };
 }
 
@@ -27,8 +47,22 @@ function begin(all: FetchSessions, asked: SessionRequest, nowMs = 0): FetchConte
   return context;
 }
 
-function establish(all: FetchSessions, topics: readonly string[], extra: Partial<SessionRequest> = {}, nowMs = 0): number {
-  return begin(all, request(0, 0, topics.map((topic) => partition(topic)), extra), nowMs).finish(topics.map(() => result())).sessionId;
+function establish(
+  all: FetchSessions,
+  topics: readonly string[],
+  extra: Partial<SessionRequest> = {},
+  nowMs = 0,
+): number {
+  return begin(
+    all,
+    request(
+      0,
+      0,
+      topics.map((topic) => partition(topic)),
+      extra,
+    ),
+    nowMs,
+  ).finish(topics.map(() => result())).sessionId;
 }
 
 test("a session reads what it was told once, and answers only with what is new", () => {
@@ -36,9 +70,16 @@ test("a session reads what it was told once, and answers only with what is new",
   const id = establish(all, ["a", "b", "c"]);
   const second = begin(all, request(id, 1, []));
   expect(second.partitions.map((asked) => asked.topic)).toEqual(["a", "b", "c"]);
-  expect(second.finish([result({ recordBytes: 9 }), result(), result({ highWatermark: 6 })])).toEqual({ sessionId: id, included: [true, false, true] });
+  expect(second.finish([result({ recordBytes: 9 }), result(), result({ highWatermark: 6 })])).toEqual({
+    sessionId: id,
+    included: [true, false, true],
+  });
   const third = begin(all, request(id, 2, [partition("b", 7), partition("d")], { forgotten: [partition("c")] }));
-  expect(third.partitions.map((asked) => [asked.topic, asked.fetchOffset])).toEqual([["b", 7], ["a", 0], ["d", 0]]);
+  expect(third.partitions.map((asked) => [asked.topic, asked.fetchOffset])).toEqual([
+    ["b", 7],
+    ["a", 0],
+    ["d", 0],
+  ]);
   expect(third.finish([result(), result(), result()]).included).toEqual([false, false, true]);
 });
 
@@ -54,7 +95,10 @@ test("an error is told again until it is gone, and then the offsets once more", 
 test("a session by topic ids tells a topic from its namesake that came after", () => {
   const all = sessions();
   const byId = (topicId: string): FetchPartition => ({ ...partition(""), topicId });
-  const id = begin(all, request(0, 0, [byId("one"), byId("two")], { byTopicId: true })).finish([result(), result()]).sessionId;
+  const id = begin(all, request(0, 0, [byId("one"), byId("two")], { byTopicId: true })).finish([
+    result(),
+    result(),
+  ]).sessionId;
   const next = begin(all, request(id, 1, [byId("three")], { byTopicId: true, forgotten: [byId("one")] }));
   expect(next.partitions.map((asked) => asked.topicId)).toEqual(["two", "three"]);
 });
@@ -70,7 +114,10 @@ test("an unknown session, a wrong epoch and a change from names to ids are refus
 test("epoch -1 reads without a session and ends the one it names; epoch 0 replaces it", () => {
   const all = sessions();
   const first = establish(all, ["a"]);
-  expect(begin(all, request(first, -1, [partition("a")])).finish([result()])).toEqual({ sessionId: 0, included: [true] });
+  expect(begin(all, request(first, -1, [partition("a")])).finish([result()])).toEqual({
+    sessionId: 0,
+    included: [true],
+  });
   expect(all.size).toBe(0);
   const second = establish(all, ["a"]);
   const third = begin(all, request(second, 0, [partition("b")])).finish([result()]).sessionId;

@@ -85,7 +85,9 @@ export class FetchSessions {
   begin(request: SessionRequest, nowMs: number): FetchContext | number {
     if (request.sessionEpoch === INITIAL_EPOCH || request.sessionEpoch === FINAL_EPOCH) {
       this.#sessions.delete(request.sessionId);
-      return request.sessionEpoch === FINAL_EPOCH || request.partitions.length === 0 ? sessionless(request.partitions) : this.#full(request, nowMs);
+      return request.sessionEpoch === FINAL_EPOCH || request.partitions.length === 0
+        ? sessionless(request.partitions)
+        : this.#full(request, nowMs);
     }
     const session = this.#sessions.get(request.sessionId);
     if (session === undefined) return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
@@ -121,7 +123,8 @@ export class FetchSessions {
   #incremental(session: Session, request: SessionRequest, nowMs: number): FetchContext {
     for (const partition of request.partitions) {
       const cached = session.partitions.get(keyOf(partition));
-      if (cached === undefined) session.partitions.set(keyOf(partition), { request: partition, highWatermark: -1, logStartOffset: -1 });
+      if (cached === undefined)
+        session.partitions.set(keyOf(partition), { request: partition, highWatermark: -1, logStartOffset: -1 });
       else cached.request = partition;
     }
     for (const partition of request.forgotten) session.partitions.delete(keyOf(partition));
@@ -183,7 +186,9 @@ function keyOf(partition: Pick<FetchPartition, "topic" | "topicId" | "partition"
 
 /** An error is told again with the next response: so nothing is remembered with it. */
 function remembered(result: FetchedPartition | undefined): { highWatermark: number; logStartOffset: number } {
-  return result === undefined || result.errorCode !== ErrorCode.NONE ? { highWatermark: -1, logStartOffset: -1 } : { highWatermark: result.highWatermark, logStartOffset: result.logStartOffset };
+  return result === undefined || result.errorCode !== ErrorCode.NONE
+    ? { highWatermark: -1, logStartOffset: -1 }
+    : { highWatermark: result.highWatermark, logStartOffset: result.logStartOffset };
 }
 
 function isNews(cached: CachedPartition, result: FetchedPartition): boolean {

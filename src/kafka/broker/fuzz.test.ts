@@ -12,7 +12,13 @@ import { parseLeaderEpochs, parseOffsets } from "../log/checkpoint.ts";
 import { decodeSnapshot } from "../log/producer-snapshot.ts";
 import type { Api } from "../protocol/api.ts";
 import { apis } from "../protocol/apis.ts";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription, subscribedTopics } from "../protocol/consumer-protocol.ts";
+import {
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+  encodeSubscription,
+  subscribedTopics,
+} from "../protocol/consumer-protocol.ts";
 import { requestHeader, responseHeader } from "../protocol/header.ts";
 import { batchIsControl, Codec, wholeBatchSize } from "../records/batch.ts";
 import { buildBatch } from "../records/build.ts";
@@ -24,9 +30,14 @@ import { checkProduceFormat, checkReplicated, RecordsValidator, type ProduceRule
 
 /** What Kafka's side reads from others: any bytes are a value, or what the decoder says of bytes that it can't read. */
 
-const schemas: readonly Schema<Fields>[] = [requestHeader, responseHeader, ...(Object.values(apis) as readonly Api[]).flatMap(({ request, response }) => [request, response])];
+const schemas: readonly Schema<Fields>[] = [
+  requestHeader,
+  responseHeader,
+  ...(Object.values(apis) as readonly Api[]).flatMap(({ request, response }) => [request, response]),
+];
 const messages = schemas.map((schema): [string, Schema<Fields>] => [schema.name, schema]);
-const versionsOf = ({ versions }: Schema<Fields>): number[] => Array.from({ length: versions.last - versions.first + 1 }, (_, index) => versions.first + index);
+const versionsOf = ({ versions }: Schema<Fields>): number[] =>
+  Array.from({ length: versions.last - versions.first + 1 }, (_, index) => versions.first + index);
 
 describe.each(messages)("%s", (_name, schema) => {
   test("in every version: what is written is read back as the plain interpreter reads it, and any bytes are a value or bad", () => {
@@ -60,10 +71,27 @@ describe.each(messages)("%s", (_name, schema) => {
   });
 });
 
-const records = fc.array(fc.record({ key: fc.option(fc.uint8Array({ maxLength: 20 }).map((key) => Buffer.from(key))), value: fc.option(fc.uint8Array({ maxLength: 60 }).map((value) => Buffer.from(value))), timestamp: fc.nat() }), { minLength: 1, maxLength: 5 });
-const batch = fc.record({ records, codec: fc.constantFrom(...Object.values(Codec)) }).map((drawn) => buildBatch(drawn.records, { codec: drawn.codec }));
+const records = fc.array(
+  fc.record({
+    key: fc.option(fc.uint8Array({ maxLength: 20 }).map((key) => Buffer.from(key))),
+    value: fc.option(fc.uint8Array({ maxLength: 60 }).map((value) => Buffer.from(value))),
+    timestamp: fc.nat(),
+  }),
+  { minLength: 1, maxLength: 5 },
+);
+const batch = fc
+  .record({ records, codec: fc.constantFrom(...Object.values(Codec)) })
+  .map((drawn) => buildBatch(drawn.records, { codec: drawn.codec }));
 const message = fc
-  .record({ magic: fc.constantFrom(0 as const, 1 as const), offset: fc.nat(), key: fc.constant(null), value: fc.uint8Array({ maxLength: 60 }).map((value) => Buffer.from(value)), timestamp: fc.nat(), codec: fc.constantFrom(0, 1, 2, 3), appendTime: fc.boolean() })
+  .record({
+    magic: fc.constantFrom(0 as const, 1 as const),
+    offset: fc.nat(),
+    key: fc.constant(null),
+    value: fc.uint8Array({ maxLength: 60 }).map((value) => Buffer.from(value)),
+    timestamp: fc.nat(),
+    codec: fc.constantFrom(0, 1, 2, 3),
+    appendTime: fc.boolean(),
+  })
   .map((drawn) => legacyMessage(drawn));
 const UNPACKED_BYTES_MAX = 1024 * 1024;
 
@@ -78,7 +106,13 @@ describe("records", () => {
   test("any bytes are batches, a refusal or a problem: for the validator, the follower, the reader and both conversions", () => {
     const validator = new RecordsValidator();
     const reader = new RecordReader();
-    const rules: ProduceRules = { origin: "client", maxMessageBytes: 1_000_000, timestampType: "CreateTime", timestampDifferenceMaxMs: Infinity, compacted: false };
+    const rules: ProduceRules = {
+      origin: "client",
+      maxMessageBytes: 1_000_000,
+      timestampType: "CreateTime",
+      timestampDifferenceMaxMs: Infinity,
+      compacted: false,
+    };
     fc.assert(
       fc.property(hostileBytes(fc.oneof(batch, message)), (input) => {
         frugally(() => {
@@ -105,7 +139,14 @@ describe("records", () => {
 
 describe("what lies in the log directories and in __consumer_offsets", () => {
   test("any bytes are records of a group, producers, offsets or epochs, or said to be none", () => {
-    const any = hostileBytes(fc.constantFrom(Buffer.from("0001000567726f757000057468656d6500000000", "hex"), Buffer.from("0002000567726f7570", "hex"), Buffer.from("0\n1\ntopic 0 5\n"), Buffer.from("0\n1\n3 17\n")));
+    const any = hostileBytes(
+      fc.constantFrom(
+        Buffer.from("0001000567726f757000057468656d6500000000", "hex"),
+        Buffer.from("0002000567726f7570", "hex"),
+        Buffer.from("0\n1\ntopic 0 5\n"),
+        Buffer.from("0\n1\n3 17\n"),
+      ),
+    );
     fc.assert(
       fc.property(any, any, fc.boolean(), (key, value, tombstone) => {
         frugally(() => {
@@ -127,8 +168,14 @@ describe("what lies in the log directories and in __consumer_offsets", () => {
 
 describe("what members of a group tell each other", () => {
   test("any bytes are a subscription or an assignment, or undefined", () => {
-    const subscription = encodeSubscription({ topics: ["a", "b"], userData: null, ownedPartitions: [{ topic: "a", partitions: [1] }] }, 1);
-    const assignment = encodeAssignment({ assignedPartitions: [{ topic: "a", partitions: [1, 2] }], userData: Buffer.from("x") }, 1);
+    const subscription = encodeSubscription(
+      { topics: ["a", "b"], userData: null, ownedPartitions: [{ topic: "a", partitions: [1] }] },
+      1,
+    );
+    const assignment = encodeAssignment(
+      { assignedPartitions: [{ topic: "a", partitions: [1, 2] }], userData: Buffer.from("x") },
+      1,
+    );
     fc.assert(
       fc.property(hostileBytes(fc.constantFrom(subscription, assignment)), (input) => {
         frugally(() => [decodeSubscription(input), decodeAssignment(input), subscribedTopics(input)]);

@@ -42,7 +42,10 @@ class Cluster {
     this.client = this.world.addNode("client");
     begin(zookeeper.host, (host) => {
       const main = parseProperties("dataDir=/zookeeper\nclientPort=2181\ntickTime=500\n", "zoo.cfg");
-      return StandaloneMember.start(host, readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config);
+      return StandaloneMember.start(
+        host,
+        readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config,
+      );
     });
     for (let id = 1; id <= brokers; id++) this.#nodes.set(id, this.world.addNode(`kafka${id}`));
   }
@@ -74,7 +77,14 @@ class Cluster {
     const properties = parseProperties(text, "server.properties");
     const { config } = readBrokerConfig(properties, "server.properties");
     begin(node.up ? node.host : node.start(), async (host) => {
-      this.running.set(id, await Broker.start({ host, config, layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() } }));
+      this.running.set(
+        id,
+        await Broker.start({
+          host,
+          config,
+          layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
+        }),
+      );
     });
     await this.world.run({ until: () => this.running.has(id), withinMs: 60_000 });
   }
@@ -91,7 +101,15 @@ class Cluster {
   }
 
   connect(id: number): Promise<BrokerConnection> {
-    return this.world.settle(BrokerConnection.connect(this.client.host, { host: `kafka${id}`, port: 9092, clientId: "c", connectTimeoutMs: 1000, requestTimeoutMs: 60_000 }));
+    return this.world.settle(
+      BrokerConnection.connect(this.client.host, {
+        host: `kafka${id}`,
+        port: 9092,
+        clientId: "c",
+        connectTimeoutMs: 1000,
+        requestTimeoutMs: 60_000,
+      }),
+    );
   }
 
   async ask<A extends Api>(id: number, api: A, version: number, request: Input<A["request"]>) {
@@ -116,9 +134,16 @@ class Cluster {
 
   /** Makes topic t by asking for it. */
   async topic(asked: number): Promise<void> {
-    for (let errorCode = -1; errorCode !== 0; ) {
-      const answer = await this.ask(asked, metadata, 9, { topics: [{ name: "t" }], includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false });
-      errorCode = Math.max(...answer.topics.map((topic) => topic.errorCode), ...answer.topics.flatMap(({ partitions }) => partitions.map((partition) => partition.errorCode)));
+    for (let errorCode = -1; errorCode !== 0;) {
+      const answer = await this.ask(asked, metadata, 9, {
+        topics: [{ name: "t" }],
+        includeClusterAuthorizedOperations: false,
+        includeTopicAuthorizedOperations: false,
+      });
+      errorCode = Math.max(
+        ...answer.topics.map((topic) => topic.errorCode),
+        ...answer.topics.flatMap(({ partitions }) => partitions.map((partition) => partition.errorCode)),
+      );
       await this.world.run({ forMs: 100 });
     }
   }
@@ -132,14 +157,28 @@ class Cluster {
     expect(joined).toMatchObject({ errorCode: 0, leader: memberId, protocolName: "range" });
     const { generationId } = joined;
     const assignments = [{ memberId, assignment: Buffer.from("all") }];
-    const synced = await this.ask(coordinator, syncGroup, 5, { groupId: GROUP, generationId, memberId, protocolType: "consumer", protocolName: "range", assignments });
+    const synced = await this.ask(coordinator, syncGroup, 5, {
+      groupId: GROUP,
+      generationId,
+      memberId,
+      protocolType: "consumer",
+      protocolName: "range",
+      assignments,
+    });
     expect(synced).toMatchObject({ errorCode: 0, assignment: Buffer.from("all") });
     return { memberId, generationId };
   }
 }
 
 function joining(memberId: string): Input<typeof joinGroup.request> {
-  return { groupId: GROUP, sessionTimeoutMs: 30_000, rebalanceTimeoutMs: 60_000, memberId, protocolType: "consumer", protocols: [{ name: "range", metadata: Buffer.from("m") }] };
+  return {
+    groupId: GROUP,
+    sessionTimeoutMs: 30_000,
+    rebalanceTimeoutMs: 60_000,
+    memberId,
+    protocolType: "consumer",
+    protocols: [{ name: "range", metadata: Buffer.from("m") }],
+  };
 }
 
 function begin(host: Host, start: (host: Host) => Promise<unknown>): void {
@@ -155,22 +194,39 @@ test("a group outlives its coordinator: its generation, its members and its offs
     for (const id of cluster.ids) expect(await cluster.coordinator(id)).toBe(first);
     const { memberId, generationId } = await cluster.member(first);
     const partitions = [{ partitionIndex: 0, committedOffset: 7, committedLeaderEpoch: 2, committedMetadata: "note" }];
-    const commit = { groupId: GROUP, generationIdOrMemberEpoch: generationId, memberId, topics: [{ name: "t", partitions }] };
-    expect(await cluster.ask(first, offsetCommit, 9, commit)).toMatchObject({ topics: [{ partitions: [{ errorCode: 0 }] }] });
-    const elsewhere = must(cluster.ids.find((id) => id !== first), "another broker");
-    expect(await cluster.ask(elsewhere, heartbeat, 4, { groupId: GROUP, generationId, memberId })).toMatchObject({ errorCode: ErrorCode.NOT_COORDINATOR });
+    const commit = {
+      groupId: GROUP,
+      generationIdOrMemberEpoch: generationId,
+      memberId,
+      topics: [{ name: "t", partitions }],
+    };
+    expect(await cluster.ask(first, offsetCommit, 9, commit)).toMatchObject({
+      topics: [{ partitions: [{ errorCode: 0 }] }],
+    });
+    const elsewhere = must(
+      cluster.ids.find((id) => id !== first),
+      "another broker",
+    );
+    expect(await cluster.ask(elsewhere, heartbeat, 4, { groupId: GROUP, generationId, memberId })).toMatchObject({
+      errorCode: ErrorCode.NOT_COORDINATOR,
+    });
 
     cluster.kill(first);
     const next = await cluster.coordinator(elsewhere);
     const fetching = { groupId: "", topics: null, groups: [{ groupId: GROUP, topics: null }] };
     let fetched = await cluster.ask(next, offsetFetch, 8, fetching);
-    while (fetched.groups[0]?.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS || fetched.groups[0]?.errorCode === ErrorCode.NOT_COORDINATOR) {
+    while (
+      fetched.groups[0]?.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ||
+      fetched.groups[0]?.errorCode === ErrorCode.NOT_COORDINATOR
+    ) {
       await cluster.world.run({ forMs: 50 });
       fetched = await cluster.ask(next, offsetFetch, 8, fetching);
     }
     const stored = { partitionIndex: 0, committedOffset: 7, committedLeaderEpoch: 2, metadata: "note", errorCode: 0 };
     expect(fetched.groups).toEqual([{ groupId: GROUP, topics: [{ name: "t", partitions: [stored] }], errorCode: 0 }]);
-    expect(await cluster.ask(next, heartbeat, 4, { groupId: GROUP, generationId, memberId })).toMatchObject({ errorCode: 0 });
+    expect(await cluster.ask(next, heartbeat, 4, { groupId: GROUP, generationId, memberId })).toMatchObject({
+      errorCode: 0,
+    });
   }));
 
 test("a broker that stops tells those who wait to look elsewhere, keeps what they have stored, and leaves nothing open", () =>
@@ -185,17 +241,27 @@ test("a broker that stops tells those who wait to look elsewhere, keeps what the
     const waiting = connection.send(joinGroup, 9, joining(second));
     await cluster.world.run({ forMs: 500 });
     await cluster.stop(1);
-    expect(await cluster.world.settle(waiting)).toMatchObject({ errorCode: ErrorCode.NOT_COORDINATOR, memberId: second });
+    expect(await cluster.world.settle(waiting)).toMatchObject({
+      errorCode: ErrorCode.NOT_COORDINATOR,
+      memberId: second,
+    });
     await cluster.world.run({ forMs: LINGER_MS });
     expect(cluster.node(1).resources).toEqual({ files: [], connections: 0, listeners: 0 });
 
     cluster.node(1).kill();
     await cluster.start(1);
     // The first question of all waits until the broker knows of the topic, and makes no other.
-    expect(await cluster.ask(1, findCoordinator, 3, { key: GROUP, coordinatorKeys: [] })).toMatchObject({ errorCode: 0, nodeId: 1 });
+    expect(await cluster.ask(1, findCoordinator, 3, { key: GROUP, coordinatorKeys: [] })).toMatchObject({
+      errorCode: 0,
+      nodeId: 1,
+    });
     await cluster.world.run({ forMs: 500 });
-    expect(await cluster.ask(1, heartbeat, 4, { groupId: GROUP, generationId, memberId })).toMatchObject({ errorCode: 0 });
-    expect(await cluster.ask(1, leaveGroup, 5, { groupId: GROUP, memberId: "", members: [{ memberId }] })).toMatchObject({ errorCode: 0, members: [{ errorCode: 0 }] });
+    expect(await cluster.ask(1, heartbeat, 4, { groupId: GROUP, generationId, memberId })).toMatchObject({
+      errorCode: 0,
+    });
+    expect(
+      await cluster.ask(1, leaveGroup, 5, { groupId: GROUP, memberId: "", members: [{ memberId }] }),
+    ).toMatchObject({ errorCode: 0, members: [{ errorCode: 0 }] });
   }));
 
 test("a join that is sent again over another connection ends the first, and the second is answered", () =>

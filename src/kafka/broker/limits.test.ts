@@ -27,16 +27,51 @@ test("a listener's own max.connections closes what comes beyond it", async () =>
 
 test("the more consumers are being answered, the less each gets at a time: a large group with a backlog does not take all memory", async () => {
   const { world, clientNode } = await SimulatedBrokers.start(1);
-  const connect = (): Promise<BrokerConnection> => BrokerConnection.connect(clientNode.host, { host: "kafka1", port: 9092, clientId: "test", connectTimeoutMs: 1000, requestTimeoutMs: 100_000 });
+  const connect = (): Promise<BrokerConnection> =>
+    BrokerConnection.connect(clientNode.host, {
+      host: "kafka1",
+      port: 9092,
+      clientId: "test",
+      connectTimeoutMs: 1000,
+      requestTimeoutMs: 100_000,
+    });
   const first = await world.settle(connect());
-  await world.settle(first.send(createTopics, 5, { topics: [{ name: "t", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }], timeoutMs: 10_000, validateOnly: false }));
-  const records = buildBatch([{ timestamp: clientNode.host.clock.wallMs(), key: null, value: Buffer.alloc(900_000, 1), headers: [] }]);
+  await world.settle(
+    first.send(createTopics, 5, {
+      topics: [{ name: "t", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
+      timeoutMs: 10_000,
+      validateOnly: false,
+    }),
+  );
+  const records = buildBatch([
+    { timestamp: clientNode.host.clock.wallMs(), key: null, value: Buffer.alloc(900_000, 1), headers: [] },
+  ]);
   for (let times = 0; times < 4; times++) {
-    await world.settle(first.send(produce, 8, { transactionalId: null, acks: 1, timeoutMs: 1000, topicData: [{ name: "t", partitionData: [{ index: 0, records: [records] }] }] }));
+    await world.settle(
+      first.send(produce, 8, {
+        transactionalId: null,
+        acks: 1,
+        timeoutMs: 1000,
+        topicData: [{ name: "t", partitionData: [{ index: 0, records: [records] }] }],
+      }),
+    );
   }
   const ask = async (connection: BrokerConnection, fetchOffset: number): Promise<number> => {
-    const topics = [{ topic: "t", partitions: [{ partition: 0, currentLeaderEpoch: -1, fetchOffset, logStartOffset: -1, partitionMaxBytes: 50_000_000 }] }];
-    const { responses } = await connection.send(fetch, 11, { maxWaitMs: 60_000, minBytes: 1, maxBytes: 50_000_000, topics, forgottenTopicsData: [] });
+    const topics = [
+      {
+        topic: "t",
+        partitions: [
+          { partition: 0, currentLeaderEpoch: -1, fetchOffset, logStartOffset: -1, partitionMaxBytes: 50_000_000 },
+        ],
+      },
+    ];
+    const { responses } = await connection.send(fetch, 11, {
+      maxWaitMs: 60_000,
+      minBytes: 1,
+      maxBytes: 50_000_000,
+      topics,
+      forgottenTopicsData: [],
+    });
     return Buffer.concat(responses[0]?.partitions[0]?.records ?? []).length;
   };
   expect(await world.settle(ask(first, 0))).toBe(4 * records.length);
@@ -51,9 +86,30 @@ test("the more consumers are being answered, the less each gets at a time: a lar
 
 test("a topic of one replica takes what is written with acks=all, though min.insync.replicas is 2", async () => {
   const { world, clientNode } = await SimulatedBrokers.start(1, ["min.insync.replicas=2"]);
-  const connection = await world.settle(BrokerConnection.connect(clientNode.host, { host: "kafka1", port: 9092, clientId: "test", connectTimeoutMs: 1000, requestTimeoutMs: 10_000 }));
-  await world.settle(connection.send(createTopics, 5, { topics: [{ name: "t", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }], timeoutMs: 10_000, validateOnly: false }));
+  const connection = await world.settle(
+    BrokerConnection.connect(clientNode.host, {
+      host: "kafka1",
+      port: 9092,
+      clientId: "test",
+      connectTimeoutMs: 1000,
+      requestTimeoutMs: 10_000,
+    }),
+  );
+  await world.settle(
+    connection.send(createTopics, 5, {
+      topics: [{ name: "t", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
+      timeoutMs: 10_000,
+      validateOnly: false,
+    }),
+  );
   const records = buildBatch([{ timestamp: clientNode.host.clock.wallMs(), key: null, value: Buffer.from("v") }]);
-  const { responses } = await world.settle(connection.send(produce, 8, { transactionalId: null, acks: -1, timeoutMs: 1000, topicData: [{ name: "t", partitionData: [{ index: 0, records: [records] }] }] }));
+  const { responses } = await world.settle(
+    connection.send(produce, 8, {
+      transactionalId: null,
+      acks: -1,
+      timeoutMs: 1000,
+      topicData: [{ name: "t", partitionData: [{ index: 0, records: [records] }] }],
+    }),
+  );
   expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(0);
 });

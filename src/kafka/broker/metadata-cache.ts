@@ -50,7 +50,9 @@ export class MetadataCache {
         {
           id: broker.id as BrokerId,
           rack: broker.rack,
-          endpoints: new Map(broker.endpoints.map((endpoint) => [endpoint.listener, { host: endpoint.host, port: endpoint.port }])),
+          endpoints: new Map(
+            broker.endpoints.map((endpoint) => [endpoint.listener, { host: endpoint.host, port: endpoint.port }]),
+          ),
         },
       ]),
     );

@@ -40,9 +40,17 @@ const TOPIC_COUNTERS: readonly (readonly [name: string, field: keyof TopicTraffi
   ["failedfetchrequests", "fetchFailures", "Of those, refused for a reason that Kafka counts as a failure"],
 ];
 
-const REQUEST_TIMES: readonly (readonly [name: string, part: Exclude<keyof ApiMetrics, "requests" | "answered">, help: string])[] = [
+const REQUEST_TIMES: readonly (readonly [
+  name: string,
+  part: Exclude<keyof ApiMetrics, "requests" | "answered">,
+  help: string,
+])[] = [
   ["totaltimems", "total", "From a request's arrival until its answer is handed to the socket, in ms"],
-  ["requestqueuetimems", "queue", "From a request's arrival until it is decoded, behind others of its connection, in ms"],
+  [
+    "requestqueuetimems",
+    "queue",
+    "From a request's arrival until it is decoded, behind others of its connection, in ms",
+  ],
   ["localtimems", "local", "Decoding a request, and its handler up to its first wait, in ms"],
   ["remotetimems", "remote", "What a handler waits for: other brokers, records to come, the disk, in ms"],
   ["responsequeuetimems", "responseQueue", "How long an answer waits for those before it, in ms"],
@@ -66,7 +74,15 @@ const GROUP_STATES = [
  * begins with `odradek_`. Quantiles are of the last minute or two; Kafka's are weighted towards the last five.
  */
 export function brokerFamilies(sources: BrokerSources): readonly Family[] {
-  return [...topicFamilies(sources), ...requestFamilies(sources), ...replicaFamilies(sources), ...partitionFamilies(sources), ...logFamilies(sources), ...controllerFamilies(sources), ...serverFamilies(sources)];
+  return [
+    ...topicFamilies(sources),
+    ...requestFamilies(sources),
+    ...replicaFamilies(sources),
+    ...partitionFamilies(sources),
+    ...logFamilies(sources),
+    ...controllerFamilies(sources),
+    ...serverFamilies(sources),
+  ];
 }
 
 /** Each first of all topics, without a label, then of each topic. */
@@ -79,8 +95,18 @@ function topicFamilies({ replicas: { traffic } }: BrokerSources): Family[] {
   );
   return [
     ...perTopic,
-    single("counter", "kafka_server_brokertopicmetrics_replicationbytesin_total", "Bytes of batches that this broker has fetched from leaders", () => traffic.replicationBytesIn),
-    single("counter", "kafka_server_brokertopicmetrics_replicationbytesout_total", "Bytes of batches sent to followers", () => traffic.replicationBytesOut),
+    single(
+      "counter",
+      "kafka_server_brokertopicmetrics_replicationbytesin_total",
+      "Bytes of batches that this broker has fetched from leaders",
+      () => traffic.replicationBytesIn,
+    ),
+    single(
+      "counter",
+      "kafka_server_brokertopicmetrics_replicationbytesout_total",
+      "Bytes of batches sent to followers",
+      () => traffic.replicationBytesOut,
+    ),
   ];
 }
 
@@ -93,7 +119,8 @@ function requestFamilies({ requests, clock }: BrokerSources): Family[] {
   );
   const count = family("counter", "kafka_network_requestmetrics_requests_total", "Requests answered", function* () {
     for (const [request, metrics] of requests.byName) {
-      for (const [version, value] of metrics.requests.entries()) if (value > 0) yield [labels({ request, version: String(version) }), value];
+      for (const [version, value] of metrics.requests.entries())
+        if (value > 0) yield [labels({ request, version: String(version) }), value];
     }
   });
   return [count, ...times];
@@ -107,12 +134,40 @@ function replicaFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
     gauge("partitioncount", "Partitions with a replica here", () => true),
     gauge("leadercount", "Partitions that this broker leads", (partition) => partition.isLeader),
     gauge("underreplicatedpartitions", "Partitions led here with a replica that is not in sync", isUnderReplicated),
-    gauge("underminisrpartitioncount", "Partitions led here with fewer in-sync replicas than min.insync.replicas", (partition) => partition.isLeader && partition.inSyncCount < inSyncMin(partition)),
-    gauge("atminisrpartitioncount", "Partitions led here with just as many in-sync replicas as min.insync.replicas", (partition) => partition.isLeader && partition.inSyncCount === inSyncMin(partition)),
-    single("gauge", "kafka_server_replicamanager_offlinereplicacount", "Replicas here whose disk failed", () => replicas.offlineCount),
-    single("counter", "kafka_server_replicamanager_isrexpands_total", "In-sync replica sets that grew", () => traffic.isrExpands),
-    single("counter", "kafka_server_replicamanager_isrshrinks_total", "In-sync replica sets that shrank", () => traffic.isrShrinks),
-    single("counter", "kafka_server_replicamanager_failedisrupdates_total", "Changes of in-sync replica sets that the controller refused", () => traffic.isrFailures),
+    gauge(
+      "underminisrpartitioncount",
+      "Partitions led here with fewer in-sync replicas than min.insync.replicas",
+      (partition) => partition.isLeader && partition.inSyncCount < inSyncMin(partition),
+    ),
+    gauge(
+      "atminisrpartitioncount",
+      "Partitions led here with just as many in-sync replicas as min.insync.replicas",
+      (partition) => partition.isLeader && partition.inSyncCount === inSyncMin(partition),
+    ),
+    single(
+      "gauge",
+      "kafka_server_replicamanager_offlinereplicacount",
+      "Replicas here whose disk failed",
+      () => replicas.offlineCount,
+    ),
+    single(
+      "counter",
+      "kafka_server_replicamanager_isrexpands_total",
+      "In-sync replica sets that grew",
+      () => traffic.isrExpands,
+    ),
+    single(
+      "counter",
+      "kafka_server_replicamanager_isrshrinks_total",
+      "In-sync replica sets that shrank",
+      () => traffic.isrShrinks,
+    ),
+    single(
+      "counter",
+      "kafka_server_replicamanager_failedisrupdates_total",
+      "Changes of in-sync replica sets that the controller refused",
+      () => traffic.isrFailures,
+    ),
   ];
 }
 
@@ -123,15 +178,40 @@ function isUnderReplicated(partition: Partition): boolean {
 function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
   const perPartition = (name: string, help: string, read: (partition: Partition) => number): Family =>
     family("gauge", name, help, function* (): Generator<Sample> {
-      for (const partition of replicas.partitions) yield [labels({ partition: String(partition.partition), topic: partition.topic }), read(partition)];
+      for (const partition of replicas.partitions)
+        yield [labels({ partition: String(partition.partition), topic: partition.topic }), read(partition)];
     });
   return [
-    perPartition("kafka_cluster_partition_replicascount", "Replicas of a partition led here; 0 of others", ({ replicaCount }) => replicaCount),
-    perPartition("kafka_cluster_partition_insyncreplicascount", "In-sync replicas of a partition led here; 0 of others", ({ inSyncCount }) => inSyncCount),
-    perPartition("kafka_cluster_partition_underreplicated", "1 where a replica of a partition led here is not in sync", (partition) => Number(isUnderReplicated(partition))),
-    perPartition("kafka_cluster_partition_underminisr", "1 where a partition led here has fewer in-sync replicas than min.insync.replicas", (partition) => Number(partition.isLeader && partition.inSyncCount < inSyncMin(partition))),
-    perPartition("kafka_cluster_partition_atminisr", "1 where a partition led here has just as many in-sync replicas as min.insync.replicas", (partition) => Number(partition.isLeader && partition.inSyncCount === inSyncMin(partition))),
-    perPartition("kafka_cluster_partition_laststableoffsetlag", "Offsets between the last stable one and the high watermark", ({ log }) => log.highWatermark - log.lastStableOffset),
+    perPartition(
+      "kafka_cluster_partition_replicascount",
+      "Replicas of a partition led here; 0 of others",
+      ({ replicaCount }) => replicaCount,
+    ),
+    perPartition(
+      "kafka_cluster_partition_insyncreplicascount",
+      "In-sync replicas of a partition led here; 0 of others",
+      ({ inSyncCount }) => inSyncCount,
+    ),
+    perPartition(
+      "kafka_cluster_partition_underreplicated",
+      "1 where a replica of a partition led here is not in sync",
+      (partition) => Number(isUnderReplicated(partition)),
+    ),
+    perPartition(
+      "kafka_cluster_partition_underminisr",
+      "1 where a partition led here has fewer in-sync replicas than min.insync.replicas",
+      (partition) => Number(partition.isLeader && partition.inSyncCount < inSyncMin(partition)),
+    ),
+    perPartition(
+      "kafka_cluster_partition_atminisr",
+      "1 where a partition led here has just as many in-sync replicas as min.insync.replicas",
+      (partition) => Number(partition.isLeader && partition.inSyncCount === inSyncMin(partition)),
+    ),
+    perPartition(
+      "kafka_cluster_partition_laststableoffsetlag",
+      "Offsets between the last stable one and the high watermark",
+      ({ log }) => log.highWatermark - log.lastStableOffset,
+    ),
     perPartition("kafka_log_log_size", "Bytes of a partition's segments", ({ log }) => log.sizeBytes),
     perPartition("kafka_log_log_numlogsegments", "Segments of a partition", ({ log }) => log.segments.length),
     perPartition("kafka_log_log_logstartoffset", "The first offset of a partition", ({ log }) => log.startOffset),
@@ -144,12 +224,27 @@ function logFamilies({ logTimes, clock, offlineLogDirectories }: BrokerSources):
   const flushes: readonly (readonly [string, Histogram])[] = [["", logTimes.flushed]];
   const options = { nowMs: () => clock.monotonicMs(), quantiles: QUANTILES };
   return [
-    summary("kafka_log_logflushstats_logflushrateandtimems", "Flushes of one log to the disk, in ms", options, () => flushes),
-    summary("odradek_log_write_ms", "Writes of batches into the page cache, in ms: those that the event loop waits for, and those gathered and written beside it", options, () => [
-      [labels({ kind: "now" }), logTimes.written],
-      [labels({ kind: "gathered" }), logTimes.writtenBehind],
-    ]),
-    single("gauge", "kafka_log_logmanager_offlinelogdirectorycount", "Log directories that failed", offlineLogDirectories),
+    summary(
+      "kafka_log_logflushstats_logflushrateandtimems",
+      "Flushes of one log to the disk, in ms",
+      options,
+      () => flushes,
+    ),
+    summary(
+      "odradek_log_write_ms",
+      "Writes of batches into the page cache, in ms: those that the event loop waits for, and those gathered and written beside it",
+      options,
+      () => [
+        [labels({ kind: "now" }), logTimes.written],
+        [labels({ kind: "gathered" }), logTimes.writtenBehind],
+      ],
+    ),
+    single(
+      "gauge",
+      "kafka_log_logmanager_offlinelogdirectorycount",
+      "Log directories that failed",
+      offlineLogDirectories,
+    ),
   ];
 }
 
@@ -157,15 +252,44 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
   const gauge = (name: string, help: string, read: (context: ControllerContext) => number): Family =>
     single("gauge", `kafka_controller_kafkacontroller_${name}`, help, () => read(controller.context));
   return [
-    single("gauge", "kafka_controller_kafkacontroller_activecontrollercount", "1 where this broker is the controller", () => Number(controller.active)),
-    gauge("offlinepartitionscount", "Partitions without a leader, as the controller knows; 0 elsewhere", (context) => countStaying(context, (partition) => partition.state === "offline")),
-    gauge("preferredreplicaimbalancecount", "Partitions that another than their first replica leads, as the controller knows; 0 elsewhere", (context) =>
-      countStaying(context, ({ leadership, assignment }) => leadership !== undefined && leadership.leader !== assignment.replicas[0]),
+    single(
+      "gauge",
+      "kafka_controller_kafkacontroller_activecontrollercount",
+      "1 where this broker is the controller",
+      () => Number(controller.active),
     ),
-    gauge("globaltopiccount", "Topics of the cluster, as the controller knows; 0 elsewhere", ({ topics }) => topics.size),
-    gauge("globalpartitioncount", "Partitions of the cluster, as the controller knows; 0 elsewhere", (context) => context.partitionsWhere(() => true).length),
-    gauge("topicstodeletecount", "Topics that are being deleted, as the controller knows; 0 elsewhere", ({ deletionQueued }) => deletionQueued.size),
-    gauge("topicsineligibletodeletecount", "Of those, topics whose deletion has to wait", ({ deletionIneligible }) => deletionIneligible.size),
+    gauge("offlinepartitionscount", "Partitions without a leader, as the controller knows; 0 elsewhere", (context) =>
+      countStaying(context, (partition) => partition.state === "offline"),
+    ),
+    gauge(
+      "preferredreplicaimbalancecount",
+      "Partitions that another than their first replica leads, as the controller knows; 0 elsewhere",
+      (context) =>
+        countStaying(
+          context,
+          ({ leadership, assignment }) => leadership !== undefined && leadership.leader !== assignment.replicas[0],
+        ),
+    ),
+    gauge(
+      "globaltopiccount",
+      "Topics of the cluster, as the controller knows; 0 elsewhere",
+      ({ topics }) => topics.size,
+    ),
+    gauge(
+      "globalpartitioncount",
+      "Partitions of the cluster, as the controller knows; 0 elsewhere",
+      (context) => context.partitionsWhere(() => true).length,
+    ),
+    gauge(
+      "topicstodeletecount",
+      "Topics that are being deleted, as the controller knows; 0 elsewhere",
+      ({ deletionQueued }) => deletionQueued.size,
+    ),
+    gauge(
+      "topicsineligibletodeletecount",
+      "Of those, topics whose deletion has to wait",
+      ({ deletionIneligible }) => deletionIneligible.size,
+    ),
   ];
 }
 
@@ -178,13 +302,33 @@ function countStaying(context: ControllerContext, test: (partition: ControlledPa
 function serverFamilies({ groups, connections, state }: BrokerSources): Family[] {
   const listed = (): readonly { readonly state: string }[] => groups.list([], []).groups;
   return [
-    single("gauge", "kafka_server_kafkaserver_brokerstate", "3 running, 6 handing over its partitions, 7 stopping", state),
-    family("gauge", "kafka_server_socket_server_metrics_connection_count", "Open connections of a listener", function* () {
-      for (const [listener, count] of connections()) yield [labels({ listener, networkProcessor: "0" }), count];
-    }),
-    single("gauge", "kafka_coordinator_group_groupmetadatamanager_numgroups", "Groups that this broker coordinates", () => listed().length),
+    single(
+      "gauge",
+      "kafka_server_kafkaserver_brokerstate",
+      "3 running, 6 handing over its partitions, 7 stopping",
+      state,
+    ),
+    family(
+      "gauge",
+      "kafka_server_socket_server_metrics_connection_count",
+      "Open connections of a listener",
+      function* () {
+        for (const [listener, count] of connections()) yield [labels({ listener, networkProcessor: "0" }), count];
+      },
+    ),
+    single(
+      "gauge",
+      "kafka_coordinator_group_groupmetadatamanager_numgroups",
+      "Groups that this broker coordinates",
+      () => listed().length,
+    ),
     ...GROUP_STATES.map(([name, of]) =>
-      single("gauge", `kafka_coordinator_group_groupmetadatamanager_${name}`, `Of those, in the state ${of}`, () => listed().filter((group) => group.state === of).length),
+      single(
+        "gauge",
+        `kafka_coordinator_group_groupmetadatamanager_${name}`,
+        `Of those, in the state ${of}`,
+        () => listed().filter((group) => group.state === of).length,
+      ),
     ),
   ];
 }

@@ -13,14 +13,17 @@ import { TopicAdmin } from "./topic-admin.ts";
 
 const OFFSETS = "__consumer_offsets";
 
-async function stage(brokers: readonly TestBroker[], config: { readonly partitions?: number; readonly replicas?: number } = {}) {
+async function stage(
+  brokers: readonly TestBroker[],
+  config: { readonly partitions?: number; readonly replicas?: number } = {},
+) {
   const node = new World({ seed: 5 }).addNode("one");
   const { host } = node;
   const zk = new ZooKeeperModel();
   const state = { requests: 0, lost: false };
   const zookeeper = {
     run: async <T>(step: Step<T>): Promise<T> => {
-      for (let result = step.next(); ; ) {
+      for (let result = step.next(); ;) {
         if (result.done === true) return result.value;
         const requests = result.value;
         await Promise.resolve();
@@ -32,8 +35,20 @@ async function stage(brokers: readonly TestBroker[], config: { readonly partitio
   } as unknown as ZooKeeperSession;
   await zookeeper.run(createPersistentPaths());
   const metadata = metadataOf(brokers, {});
-  const topics = new TopicAdmin({ host, zookeeper, metadata, numPartitions: 1, replicationFactor: 1, controllerTopics: () => [], whenTold: () => Promise.resolve() });
-  const sizes = { offsetsTopicNumPartitions: config.partitions ?? 5, offsetsTopicReplicationFactor: config.replicas ?? 2, offsetsTopicSegmentBytes: 4096 };
+  const topics = new TopicAdmin({
+    host,
+    zookeeper,
+    metadata,
+    numPartitions: 1,
+    replicationFactor: 1,
+    controllerTopics: () => [],
+    whenTold: () => Promise.resolve(),
+  });
+  const sizes = {
+    offsetsTopicNumPartitions: config.partitions ?? 5,
+    offsetsTopicReplicationFactor: config.replicas ?? 2,
+    offsetsTopicSegmentBytes: 4096,
+  };
   const offsetsTopic = new OffsetsTopic({ zookeeper, metadata, topics, config: sizes, log: host.log });
   const lines = (): string[] => node.log.lines().filter((line) => line.includes(OFFSETS));
   return { zk, state, metadata, offsetsTopic, lines };
@@ -44,7 +59,10 @@ const THREE: readonly TestBroker[] = [{ id: 1 }, { id: 2 }, { id: 3 }];
 test("it is made with the broker's own settings, to be compacted, and is there once this broker has heard of it", async () => {
   const { zk, offsetsTopic, metadata, lines } = await stage(THREE);
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
-  expect(zk.json(paths.config("topics", OFFSETS))).toEqual({ version: 1, config: { "cleanup.policy": "compact", "segment.bytes": "4096", "compression.type": "producer" } });
+  expect(zk.json(paths.config("topics", OFFSETS))).toEqual({
+    version: 1,
+    config: { "cleanup.policy": "compact", "segment.bytes": "4096", "compression.type": "producer" },
+  });
   const { partitions } = zk.json(paths.topic(OFFSETS)) as { partitions: Record<string, number[]> };
   expect(Object.values(partitions).map((replicas) => new Set(replicas).size)).toEqual([2, 2, 2, 2, 2]);
   expect(lines().length).toBe(1);
@@ -86,7 +104,11 @@ test("with too few brokers nothing is made, and it is said once until it was mad
 });
 
 test("racks count where every broker has one, and are no obstacle where some have none", async () => {
-  const all = await stage([{ id: 1, rack: "a" }, { id: 2, rack: "a" }, { id: 3, rack: "b" }]);
+  const all = await stage([
+    { id: 1, rack: "a" },
+    { id: 2, rack: "a" },
+    { id: 3, rack: "b" },
+  ]);
   await all.offsetsTopic.ensure();
   const { partitions } = all.zk.json(paths.topic(OFFSETS)) as { partitions: Record<string, number[]> };
   for (const replicas of Object.values(partitions)) expect(replicas).toContain(3);
@@ -117,5 +139,7 @@ test("its number of partitions is the znode's from the first time that it has on
 test("the topic is made with as many partitions as are configured", async () => {
   const { zk, offsetsTopic } = await stage(THREE, { partitions: 7, replicas: 1 });
   await offsetsTopic.ensure();
-  expect(Object.keys(must((zk.json(paths.topic(OFFSETS)) as { partitions?: object }).partitions, "partitions")).length).toBe(7);
+  expect(
+    Object.keys(must((zk.json(paths.topic(OFFSETS)) as { partitions?: object }).partitions, "partitions")).length,
+  ).toBe(7);
 });

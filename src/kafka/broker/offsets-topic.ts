@@ -60,7 +60,10 @@ export class OffsetsTopic {
     const { offsetsTopicNumPartitions: numPartitions, offsetsTopicReplicationFactor: replicationFactor } = config;
     const live = metadata.brokers.length;
     if (live < replicationFactor) {
-      if (!this.#warned) log.warn(`${GROUP_METADATA_TOPIC} can't be made: ${live} of the ${replicationFactor} brokers that offsets.topic.replication.factor asks for live. Groups wait until the others are there`);
+      if (!this.#warned)
+        log.warn(
+          `${GROUP_METADATA_TOPIC} can't be made: ${live} of the ${replicationFactor} brokers that offsets.topic.replication.factor asks for live. Groups wait until the others are there`,
+        );
       this.#warned = true;
       return ErrorCode.INVALID_REPLICATION_FACTOR;
     }
@@ -69,8 +72,17 @@ export class OffsetsTopic {
       { name: "compression.type", value: "producer" },
       { name: "cleanup.policy", value: "compact" },
     ];
-    const outcome = await topics.createUnasked({ name: GROUP_METADATA_TOPIC, numPartitions, replicationFactor, assignments: [], configs });
-    if (outcome === ErrorCode.NONE) log.info(`${GROUP_METADATA_TOPIC} is being made`, { partitions: numPartitions, replicas: replicationFactor });
-    return outcome === ErrorCode.NONE || outcome === ErrorCode.TOPIC_ALREADY_EXISTS ? ErrorCode.LEADER_NOT_AVAILABLE : outcome;
+    const outcome = await topics.createUnasked({
+      name: GROUP_METADATA_TOPIC,
+      numPartitions,
+      replicationFactor,
+      assignments: [],
+      configs,
+    });
+    if (outcome === ErrorCode.NONE)
+      log.info(`${GROUP_METADATA_TOPIC} is being made`, { partitions: numPartitions, replicas: replicationFactor });
+    return outcome === ErrorCode.NONE || outcome === ErrorCode.TOPIC_ALREADY_EXISTS
+      ? ErrorCode.LEADER_NOT_AVAILABLE
+      : outcome;
   }
 }

@@ -47,7 +47,15 @@ class Cluster {
   readonly #nodes = new Map<number, SimNode>();
 
   constructor(seed: number) {
-    this.world = new World({ seed, eventsMax: 5_000_000, expected: () => false, logLinesMax: 5000, ...(process.env["PRINT"] === undefined ? {} : { print: (line: string) => void process.stdout.write(`${line}\n`) }) });
+    this.world = new World({
+      seed,
+      eventsMax: 5_000_000,
+      expected: () => false,
+      logLinesMax: 5000,
+      ...(process.env["PRINT"] === undefined
+        ? {}
+        : { print: (line: string) => void process.stdout.write(`${line}\n`) }),
+    });
     this.zookeeper = this.world.addNode("zookeeper");
     for (const id of BROKERS) this.#nodes.set(id, this.world.addNode(`kafka${id}`));
     this.client = this.world.addNode("client");
@@ -78,32 +86,60 @@ class Cluster {
   }
 
   connect(id: number): Promise<BrokerConnection> {
-    return BrokerConnection.connect(this.client.host, { host: `kafka${id}`, port: 9092, clientId: "client", connectTimeoutMs: 1000, requestTimeoutMs: 5000 });
+    return BrokerConnection.connect(this.client.host, {
+      host: `kafka${id}`,
+      port: 9092,
+      clientId: "client",
+      connectTimeoutMs: 1000,
+      requestTimeoutMs: 5000,
+    });
   }
 
   async layout(id: number, topic = TOPIC): Promise<Layout[]> {
     const connection = await this.connect(id);
-    const known = await connection.send(metadata, 9, { topics: [{ name: topic }], allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false });
+    const known = await connection.send(metadata, 9, {
+      topics: [{ name: topic }],
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    });
     connection.close();
     const partitions = known.topics[0]?.partitions ?? [];
     return partitions
       .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
-      .map(({ leaderId, leaderEpoch, isrNodes, offlineReplicas }) => ({ leader: leaderId, epoch: leaderEpoch, isr: isrNodes.toSorted((a, b) => a - b), offline: offlineReplicas }));
+      .map(({ leaderId, leaderEpoch, isrNodes, offlineReplicas }) => ({
+        leader: leaderId,
+        epoch: leaderEpoch,
+        isr: isrNodes.toSorted((a, b) => a - b),
+        offline: offlineReplicas,
+      }));
   }
 
   async controller(id: number): Promise<number> {
     const connection = await this.connect(id);
-    const { controllerId } = await connection.send(metadata, 9, { topics: [], allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false });
+    const { controllerId } = await connection.send(metadata, 9, {
+      topics: [],
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    });
     connection.close();
     return controllerId;
   }
 
   /** Until it holds in the Metadata of all these brokers. */
-  async until(holds: (layout: readonly Layout[]) => boolean, asked: readonly number[], topic = TOPIC, withinMs = 60_000): Promise<void> {
+  async until(
+    holds: (layout: readonly Layout[]) => boolean,
+    asked: readonly number[],
+    topic = TOPIC,
+    withinMs = 60_000,
+  ): Promise<void> {
     const deadline = this.world.nowMs + withinMs;
     let last = "";
     while (this.world.nowMs < deadline) {
-      const layouts = await this.world.settle(Promise.all(asked.map((id) => this.layout(id, topic).catch((error: unknown) => String(error)))));
+      const layouts = await this.world.settle(
+        Promise.all(asked.map((id) => this.layout(id, topic).catch((error: unknown) => String(error)))),
+      );
       if (layouts.every((layout) => typeof layout !== "string" && layout.length > 0 && holds(layout))) return;
       last = JSON.stringify(layouts);
       await this.world.run({ forMs: 100 });
@@ -112,14 +148,29 @@ class Cluster {
   }
 
   async createTopic(name: string, assignment: Assignment, inSyncMin = 1): Promise<void> {
-    const assignments = assignment.map((replicas, partitionIndex) => ({ partitionIndex, brokerIds: replicas.map(toBrokerId) }));
-    const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs: [{ name: "min.insync.replicas", value: String(inSyncMin) }] }];
+    const assignments = assignment.map((replicas, partitionIndex) => ({
+      partitionIndex,
+      brokerIds: replicas.map(toBrokerId),
+    }));
+    const topics = [
+      {
+        name,
+        numPartitions: -1,
+        replicationFactor: -1,
+        assignments,
+        configs: [{ name: "min.insync.replicas", value: String(inSyncMin) }],
+      },
+    ];
     const attempt = async (): Promise<boolean> => {
       for (const id of this.brokers.keys()) {
         const connection = await this.connect(id);
         const answer = await connection.send(createTopics, 5, { topics, timeoutMs: 10_000, validateOnly: false });
         connection.close();
-        if (answer.topics[0]?.errorCode === ErrorCode.NONE || answer.topics[0]?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS) return true;
+        if (
+          answer.topics[0]?.errorCode === ErrorCode.NONE ||
+          answer.topics[0]?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS
+        )
+          return true;
       }
       return false;
     };
@@ -137,10 +188,18 @@ function starting(host: Host, start: (host: Host) => Promise<unknown>): void {
 
 function startMember(host: Host): Promise<StandaloneMember> {
   const text = "dataDir=/zookeeper\nclientPort=2181\ntickTime=500\n";
-  return StandaloneMember.start(host, readMemberConfig({ main: parseProperties(text, "zoo.cfg"), origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config);
+  return StandaloneMember.start(
+    host,
+    readMemberConfig({ main: parseProperties(text, "zoo.cfg"), origin: "zoo.cfg", myId: undefined, dynamic: undefined })
+      .config,
+  );
 }
 
-function startBroker(host: Host, id: number, settings: readonly string[] = [`listeners=PLAINTEXT://kafka${id}:9092`]): Promise<Broker> {
+function startBroker(
+  host: Host,
+  id: number,
+  settings: readonly string[] = [`listeners=PLAINTEXT://kafka${id}:9092`],
+): Promise<Broker> {
   const text = [
     `broker.id=${id}`,
     ...settings,
@@ -156,7 +215,11 @@ function startBroker(host: Host, id: number, settings: readonly string[] = [`lis
   ].join("\n");
   const properties = parseProperties(text, "server.properties");
   const { config } = readBrokerConfig(properties, "server.properties");
-  return Broker.start({ host, config, layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() } });
+  return Broker.start({
+    host,
+    config,
+    layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
+  });
 }
 
 /** Writes 0, 1, 2, … to one partition with acks=all, each until it is acknowledged; it may stand there more than once. */
@@ -189,7 +252,12 @@ class Producer {
         const value = Buffer.from(String(this.acknowledged).padEnd(20 + (this.acknowledged % 100)));
         const batch = buildBatch([{ key: null, value, timestamp: host.clock.wallMs() }]);
         const topicData = [{ name: TOPIC, partitionData: [{ index: this.#partition, records: [batch] }] }];
-        const answer = await connection.way.send(produce, 8, { transactionalId: null, acks: -1, timeoutMs: 3000, topicData });
+        const answer = await connection.way.send(produce, 8, {
+          transactionalId: null,
+          acks: -1,
+          timeoutMs: 3000,
+          topicData,
+        });
         const error = answer.responses[0]?.partitionResponses[0]?.errorCode;
         if (error === ErrorCode.NONE) {
           this.acknowledged += 1;
@@ -202,7 +270,8 @@ class Producer {
       } catch (thrown) {
         if (errorCode(thrown) === undefined) throw thrown;
         // A broker that has stopped answers nobody.
-        if (errorCode(thrown) !== "ECONNRESET" && errorCode(thrown) !== "ECONNREFUSED") this.failures.push(String(errorCode(thrown)));
+        if (errorCode(thrown) !== "ECONNRESET" && errorCode(thrown) !== "ECONNREFUSED")
+          this.failures.push(String(errorCode(thrown)));
       }
       connection?.way.close();
       connection = undefined;
@@ -233,16 +302,27 @@ async function readAll(cluster: Cluster, broker: number, partition: number): Pro
   const connection = await cluster.connect(broker);
   const values: number[] = [];
   const cursor = new RecordCursor();
-  for (let offset = 0; ; ) {
-    const answer = await connection.send(fetch, 11, { maxWaitMs: 0, minBytes: 0, topics: [{ topic: TOPIC, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 100_000 }] }], forgottenTopicsData: [] });
+  for (let offset = 0; ;) {
+    const answer = await connection.send(fetch, 11, {
+      maxWaitMs: 0,
+      minBytes: 0,
+      topics: [{ topic: TOPIC, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 100_000 }] }],
+      forgottenTopicsData: [],
+    });
     const result = answer.responses[0]?.partitions[0];
-    if (result === undefined || result.errorCode !== ErrorCode.NONE) throw new Error(`reading at ${offset} answers ${result?.errorCode ?? answer.errorCode}`);
+    if (result === undefined || result.errorCode !== ErrorCode.NONE)
+      throw new Error(`reading at ${offset} answers ${result?.errorCode ?? answer.errorCode}`);
     const records = result.records?.[0] ?? Buffer.alloc(0);
     const from = offset;
-    for (let at = 0, size = wholeBatchSize(records, at, records.length); size > 0; at += size, size = wholeBatchSize(records, at, records.length)) {
+    for (
+      let at = 0, size = wholeBatchSize(records, at, records.length);
+      size > 0;
+      at += size, size = wholeBatchSize(records, at, records.length)
+    ) {
       if (batchBaseOffset(records, at) < from) continue;
       cursor.open(records, at, size);
-      while (cursor.next()) values.push(Number(cursor.buffer.toString("latin1", cursor.valueAt, cursor.valueAt + cursor.valueLength)));
+      while (cursor.next())
+        values.push(Number(cursor.buffer.toString("latin1", cursor.valueAt, cursor.valueAt + cursor.valueLength)));
       offset = batchLastOffset(records, at) + 1;
     }
     if (offset === from) {
@@ -263,7 +343,13 @@ async function started(seed: number, partitions: number): Promise<{ cluster: Clu
   const cluster = new Cluster(seed);
   for (const id of BROKERS) cluster.start(id);
   await cluster.settleAll();
-  await cluster.createTopic(TOPIC, Array.from({ length: partitions }, (_, index) => BROKERS.map((_id, at) => must(BROKERS[(index + at) % BROKERS.length], "broker"))), 2);
+  await cluster.createTopic(
+    TOPIC,
+    Array.from({ length: partitions }, (_, index) =>
+      BROKERS.map((_id, at) => must(BROKERS[(index + at) % BROKERS.length], "broker")),
+    ),
+    2,
+  );
   await cluster.until((layout) => layout.length === partitions && layout.every(({ isr }) => isr.length === 3), BROKERS);
   return { cluster, world: cluster.world };
 }
@@ -279,7 +365,11 @@ test("a partition outlives its leader: what was acknowledged stays, the leader c
     const before = must((await world.settle(cluster.layout(1)))[0], "partition 0");
     cluster.kill(before.leader);
     const others = BROKERS.filter((id) => id !== before.leader);
-    await cluster.until(([now]) => now !== undefined && now.leader >= 0 && now.leader !== before.leader && now.isr.join() === others.join(), others);
+    await cluster.until(
+      ([now]) =>
+        now !== undefined && now.leader >= 0 && now.leader !== before.leader && now.isr.join() === others.join(),
+      others,
+    );
     const then = producer.acknowledged;
     await world.run({ until: () => producer.acknowledged >= then + 30, withinMs: 20_000 });
 
@@ -323,9 +413,19 @@ test("a broker without the listener that the others use among themselves harms n
   withTripwires(async () => {
     const { cluster, world } = await started(28, 1);
     cluster.kill(3);
-    cluster.start(3, ["listeners=CLIENTS://kafka3:9092", "listener.security.protocol.map=CLIENTS:PLAINTEXT", "inter.broker.listener.name=CLIENTS"]);
+    cluster.start(3, [
+      "listeners=CLIENTS://kafka3:9092",
+      "listener.security.protocol.map=CLIENTS:PLAINTEXT",
+      "inter.broker.listener.name=CLIENTS",
+    ]);
     await cluster.settleAll();
-    const says = (): boolean => [1, 2].some((id) => cluster.node(id).log.lines().some((line) => line.includes("broker 3 has no listener PLAINTEXT")));
+    const says = (): boolean =>
+      [1, 2].some((id) =>
+        cluster
+          .node(id)
+          .log.lines()
+          .some((line) => line.includes("broker 3 has no listener PLAINTEXT")),
+      );
     await world.run({ until: says, withinMs: 20_000 });
     const producer = new Producer(cluster, 0);
     let over = false;
@@ -367,10 +467,17 @@ test("a broker that stops hands its partitions over first: nobody waits, nothing
       const others = BROKERS.filter((other) => other !== id);
       for (const other of others) {
         const now = await world.settle(cluster.layout(other));
-        expect(now.map(({ leader, isr }) => [leader === id || leader < 0, isr.includes(id)])).toEqual([[false, false], [false, false], [false, false]]);
+        expect(now.map(({ leader, isr }) => [leader === id || leader < 0, isr.includes(id)])).toEqual([
+          [false, false],
+          [false, false],
+          [false, false],
+        ]);
       }
       const then = producers.map(({ acknowledged }) => acknowledged);
-      await world.run({ until: () => producers.every(({ acknowledged }, index) => acknowledged >= (then[index] ?? 0) + 10), withinMs: 20_000 });
+      await world.run({
+        until: () => producers.every(({ acknowledged }, index) => acknowledged >= (then[index] ?? 0) + 10),
+        withinMs: 20_000,
+      });
       cluster.start(id);
       await cluster.settleAll();
       await cluster.until((layout) => layout.every(({ isr }) => isr.length === 3), BROKERS);
@@ -394,9 +501,17 @@ test("what can't be handed over is said, and what could be does not come back in
     await cluster.until(([solo]) => solo?.isr.join() === "1", [1, 3], "solo");
     await cluster.until(([now]) => now?.isr.join() === "1,3", [1, 3]);
     await cluster.stop(1);
-    const said = cluster.node(1).log.lines().filter((line) => line.includes("controlled shutdown"));
+    const said = cluster
+      .node(1)
+      .log.lines()
+      .filter((line) => line.includes("controlled shutdown"));
     expect(said.join()).toMatch(/controlled shutdown failed.*remaining: \[ 'solo-0' \]/);
-    expect(cluster.node(3).log.lines().filter((line) => /ISR expands.*to: \[ 3, 1 \]/.test(line))).toEqual([]);
+    expect(
+      cluster
+        .node(3)
+        .log.lines()
+        .filter((line) => /ISR expands.*to: \[ 3, 1 \]/.test(line)),
+    ).toEqual([]);
     cluster.node(1).kill();
     await cluster.until(([now]) => now?.leader === 3 && now.isr.join() === "3", [3]);
     await cluster.until(([solo]) => solo?.leader === -1, [3], "solo");
@@ -414,13 +529,24 @@ test("a log directory that fails is announced: others lead what was in it, the r
     const producers = [0, 1, 2, 3, 4, 5].map((partition) => new Producer(cluster, partition));
     let over = false;
     const produced = Promise.all(producers.map((producer) => producer.run(() => over)));
-    await cluster.until((layout) => layout.some(({ offline }) => offline.includes(1)) && layout.every(({ offline, isr }) => offline.includes(1) !== isr.includes(1)), BROKERS);
-    await cluster.until((layout) => layout.every(({ leader, offline }) => leader > 0 && !offline.includes(leader)), BROKERS);
+    await cluster.until(
+      (layout) =>
+        layout.some(({ offline }) => offline.includes(1)) &&
+        layout.every(({ offline, isr }) => offline.includes(1) !== isr.includes(1)),
+      BROKERS,
+    );
+    await cluster.until(
+      (layout) => layout.every(({ leader, offline }) => leader > 0 && !offline.includes(leader)),
+      BROKERS,
+    );
     const layout = await world.settle(cluster.layout(1));
     expect(layout.some(({ offline }) => offline.length === 0)).toBe(true);
     expect(layout.some(({ leader }) => leader === 1)).toBe(true);
     const then = producers.map(({ acknowledged }) => acknowledged);
-    await world.run({ until: () => producers.every(({ acknowledged }, index) => acknowledged >= (then[index] ?? 0) + 10), withinMs: 20_000 });
+    await world.run({
+      until: () => producers.every(({ acknowledged }, index) => acknowledged >= (then[index] ?? 0) + 10),
+      withinMs: 20_000,
+    });
     over = true;
     await world.settle(produced);
     cluster.kill(1);
@@ -447,7 +573,10 @@ test("a follower that is cut off from its leader alone falls out of the ISR and 
     const produced = producer.run(() => over);
 
     world.net.partition([cluster.node(controller)], [cluster.node(must(first, "a follower"))]);
-    await cluster.until((now) => now[partition]?.isr.length === 2 && !now[partition].isr.includes(must(first, "a follower")), [controller]);
+    await cluster.until(
+      (now) => now[partition]?.isr.length === 2 && !now[partition].isr.includes(must(first, "a follower")),
+      [controller],
+    );
     const then = producer.acknowledged;
     await world.run({ until: () => producer.acknowledged >= then + 10, withinMs: 20_000 });
     expect(producer.failures.filter((failure) => failure !== String(ErrorCode.REQUEST_TIMED_OUT))).toEqual([]);

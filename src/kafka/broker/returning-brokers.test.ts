@@ -9,8 +9,19 @@ import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
 /** The topics' ids by name, as this broker tells them. */
 async function idsAt(brokers: SimulatedBrokers, id: number): Promise<Record<string, string>> {
   const ask = async (): Promise<Record<string, string>> => {
-    const connection = await BrokerConnection.connect(brokers.clientNode.host, { host: `kafka${id}`, port: 9092, clientId: "test", connectTimeoutMs: 1000, requestTimeoutMs: 20_000 });
-    const { topics } = await connection.send(metadata, 12, { topics: null, allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false });
+    const connection = await BrokerConnection.connect(brokers.clientNode.host, {
+      host: `kafka${id}`,
+      port: 9092,
+      clientId: "test",
+      connectTimeoutMs: 1000,
+      requestTimeoutMs: 20_000,
+    });
+    const { topics } = await connection.send(metadata, 12, {
+      topics: null,
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: false,
+    });
     connection.close();
     return Object.fromEntries(topics.map(({ name, topicId }) => [name ?? "", topicId]));
   };
@@ -34,7 +45,11 @@ test("a broker that was cut off forgets a topic that was deleted meanwhile, and 
   await brokers.world.run({ forMs: 10_000 });
   const after = await idsAt(brokers, 2);
   expect(after).toEqual(await idsAt(brokers, 1));
-  expect([Object.keys(after).toSorted(), after["kept"], after["again"] === before["again"]]).toEqual([["again", "kept"], before["kept"], false]);
+  expect([Object.keys(after).toSorted(), after["kept"], after["again"] === before["again"]]).toEqual([
+    ["again", "kept"],
+    before["kept"],
+    false,
+  ]);
 });
 
 test("of two replicas that died together the one that is back at once leads, though the other one stays registered, and away", async () => {
@@ -66,7 +81,11 @@ test("a relative log directory is the same one after a start that finds settings
   const brokers = await SimulatedBrokers.start(1, ["log.dirs=kafka-logs"]);
   const admin = new ClusterAdmin(brokers.client());
   expect(await brokers.world.settle(admin.createTopic({ name: "t", assignment: [[1]] }))).toMatchObject({ code: 0 });
-  expect(await brokers.world.settle(admin.alterConfigs({ type: "broker", name: "" }, [{ kind: "set", name: "log.retention.ms", value: "3600000" }]))).toMatchObject({ code: 0 });
+  expect(
+    await brokers.world.settle(
+      admin.alterConfigs({ type: "broker", name: "" }, [{ kind: "set", name: "log.retention.ms", value: "3600000" }]),
+    ),
+  ).toMatchObject({ code: 0 });
   brokers.kill(1);
   await brokers.start(1);
   await brokers.world.run({ forMs: 1000 });

@@ -32,7 +32,12 @@ export async function readSessionFile(disk: Disk, directory: string, brokerId: n
 }
 
 /** Newest first. Synced: nodes that all lost power, and forgot, would end again and again before their ensemble could expire a session. */
-export async function writeSessionFile(disk: Disk, directory: string, brokerId: number, sessions: readonly bigint[]): Promise<void> {
+export async function writeSessionFile(
+  disk: Disk,
+  directory: string,
+  brokerId: number,
+  sessions: readonly bigint[],
+): Promise<void> {
   const ids = sessions.slice(0, SESSIONS_MAX).map((id) => `0x${BigInt.asUintN(64, id).toString(16)}`);
   await replaceTextFile(disk, directory, SESSION_FILE, `broker.id=${brokerId}\nsession.ids=${ids.join(",")}\n`);
 }

@@ -30,7 +30,8 @@ export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatch
       if (type === "topics") {
         topicConfigs.set(name, config);
         logs.reconfigure(name);
-        if (config.get("unclean.leader.election.enable")?.trim().toLowerCase() === "true") options.uncleanElection(name);
+        if (config.get("unclean.leader.election.enable")?.trim().toLowerCase() === "true")
+          options.uncleanElection(name);
       } else if (type === "brokers") {
         const before = settings.config.uncleanLeaderElectionEnable;
         settings.apply(name, config);

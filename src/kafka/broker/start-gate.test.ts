@@ -12,7 +12,14 @@ import type { updateMetadataRequest } from "../protocol/messages/update-metadata
 import { MetadataCache } from "./metadata-cache.ts";
 import { gateUntilMetadata, isFromReplica } from "./start-gate.ts";
 
-const context: RequestContext = { listenerName: "PLAINTEXT", clientHost: "", clientId: null, apiVersion: 11, connectionId: "", connectionNumber: 0 };
+const context: RequestContext = {
+  listenerName: "PLAINTEXT",
+  clientHost: "",
+  clientId: null,
+  apiVersion: 11,
+  connectionId: "",
+  connectionNumber: 0,
+};
 
 function stage(topics: readonly string[]) {
   const world = new World({ seed: 5, timerLateMsMax: 0, clockDriftPpmMax: 0 });
@@ -24,7 +31,9 @@ function stage(topics: readonly string[]) {
   const questions: (readonly string[])[] = [];
   const isToCome = (missing: readonly string[]): Promise<boolean> => {
     questions.push(missing);
-    return silent.has("ZooKeeper") ? Promise.reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "gone")) : Promise.resolve(missing.some((topic) => !silent.has(topic)));
+    return silent.has("ZooKeeper")
+      ? Promise.reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "gone"))
+      : Promise.resolve(missing.some((topic) => !silent.has(topic)));
   };
   const answered: string[] = [];
   const routes = [metadataApi, fetch, listOffsets, offsetForLeaderEpoch].map((api) =>
@@ -33,7 +42,14 @@ function stage(topics: readonly string[]) {
       return {} as never;
     }),
   );
-  const gate = gateUntilMetadata(routes, { metadata, timers: host.timers, tasks, topics, isToCome, passes: isFromReplica });
+  const gate = gateUntilMetadata(routes, {
+    metadata,
+    timers: host.timers,
+    tasks,
+    topics,
+    isToCome,
+    passes: isFromReplica,
+  });
   const ask = (api: { readonly key: number }, request: unknown): void => {
     void gate.routes.find((one) => one.api.key === api.key)?.handle(request as never, context);
   };
@@ -44,7 +60,10 @@ function told(brokers: readonly number[], topics: readonly string[]): Decoded<ty
   const request = {
     controllerId: 1,
     liveBrokers: brokers.map((id) => ({ id, rack: null, endpoints: [] })),
-    topicStates: topics.map((topicName) => ({ topicName, partitionStates: [{ partitionIndex: 0, leader: 1, leaderEpoch: 0, isr: [1], replicas: [1], offlineReplicas: [] }] })),
+    topicStates: topics.map((topicName) => ({
+      topicName,
+      partitionStates: [{ partitionIndex: 0, leader: 1, leaderEpoch: 0, isr: [1], replicas: [1], offlineReplicas: [] }],
+    })),
   };
   return request as unknown as Decoded<typeof updateMetadataRequest>;
 }
@@ -79,7 +98,11 @@ test("a topic of which the controller will not tell, since it is deleted by now 
   await world.run({ forMs: 1 });
   expect(gate.isOpen()).toBe(true);
   metadata.update(told([1], ["a"]));
-  expect(questions).toEqual([["deleted", "a", "leaderless"], ["deleted", "a", "leaderless"], ["deleted", "leaderless"]]);
+  expect(questions).toEqual([
+    ["deleted", "a", "leaderless"],
+    ["deleted", "a", "leaderless"],
+    ["deleted", "leaderless"],
+  ]);
 });
 
 test("where ZooKeeper does not say what is to come, the next word of the controller decides", async () => {

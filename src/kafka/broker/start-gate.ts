@@ -45,7 +45,10 @@ export interface GateOptions {
  * without a first leader. Apache's broker would answer them before, that there are no brokers and no topics: the first
  * request of many a client to a broker that has just come back. Deliberate; docs/compat.md.
  */
-export function gateUntilMetadata(routes: readonly Route[], options: GateOptions): { readonly routes: Route[]; isOpen(): boolean; close(): void } {
+export function gateUntilMetadata(
+  routes: readonly Route[],
+  options: GateOptions,
+): { readonly routes: Route[]; isOpen(): boolean; close(): void } {
   const { metadata, timers, tasks, topics } = options;
   let open = false;
   let close: () => void = () => undefined;
@@ -77,7 +80,10 @@ export function gateUntilMetadata(routes: readonly Route[], options: GateOptions
   });
   const gated = routes.map((route): Route => ({
     ...route,
-    handle: (request, context) => (open || options.passes(route.api, request) ? route.handle(request, context) : opened.then(() => route.handle(request, context))),
+    handle: (request, context) =>
+      open || options.passes(route.api, request)
+        ? route.handle(request, context)
+        : opened.then(() => route.handle(request, context)),
   }));
   return { routes: gated, isOpen: () => open, close: () => close() };
 }

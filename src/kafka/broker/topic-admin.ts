@@ -55,7 +55,9 @@ export class TopicAdmin {
    */
   async createUnasked(topic: CreatableTopic): Promise<ErrorCode> {
     const candidates = this.#candidates();
-    const brokers = candidates.some(({ rack }) => rack === null) ? candidates.map(({ id }) => ({ id, rack: null })) : candidates;
+    const brokers = candidates.some(({ rack }) => rack === null)
+      ? candidates.map(({ id }) => ({ id, rack: null }))
+      : candidates;
     const [outcome] = await this.#create([topic], { validateOnly: false, brokers });
     return outcome === undefined || outcome.kind === "done" ? ErrorCode.NONE : outcome.errorCode;
   }
@@ -65,10 +67,15 @@ export class TopicAdmin {
   }
 
   #candidates(): Candidate[] {
-    return this.#options.metadata.brokers.map(({ id, rack }) => ({ id, rack: rack === "" ? null : rack })).toSorted((a, b) => a.id - b.id);
+    return this.#options.metadata.brokers
+      .map(({ id, rack }) => ({ id, rack: rack === "" ? null : rack }))
+      .toSorted((a, b) => a.id - b.id);
   }
 
-  async #create(requested: readonly CreatableTopic[], options: { readonly validateOnly: boolean; readonly brokers: readonly Candidate[] }): Promise<TopicOutcome[]> {
+  async #create(
+    requested: readonly CreatableTopic[],
+    options: { readonly validateOnly: boolean; readonly brokers: readonly Candidate[] },
+  ): Promise<TopicOutcome[]> {
     const { host, metadata, numPartitions, replicationFactor } = this.#options;
     const plans = planTopics(requested, {
       brokers: options.brokers,
@@ -86,13 +93,23 @@ export class TopicAdmin {
         return outcome.kind === "refused" ? outcome.message : undefined;
       },
     });
-    return Promise.all(plans.map(async (plan) => (plan.kind === "refused" ? failed(plan.name, plan.errorCode, plan.message) : this.#write(plan, options.validateOnly))));
+    return Promise.all(
+      plans.map(async (plan) =>
+        plan.kind === "refused"
+          ? failed(plan.name, plan.errorCode, plan.message)
+          : this.#write(plan, options.validateOnly),
+      ),
+    );
   }
 
   async #write(plan: TopicPlan & { readonly kind: "create" }, validateOnly: boolean): Promise<TopicOutcome> {
     const { zookeeper } = this.#options;
-    const isTaken = validateOnly ? (await zookeeper.run(askOne(exists(paths.topic(plan.name))))).code === ZkCode.OK : (await zookeeper.run(createTopic(plan))) !== ErrorCode.NONE;
-    return isTaken ? failed(plan.name, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${plan.name} exists`) : { kind: "done", plan };
+    const isTaken = validateOnly
+      ? (await zookeeper.run(askOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
+      : (await zookeeper.run(createTopic(plan))) !== ErrorCode.NONE;
+    return isTaken
+      ? failed(plan.name, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${plan.name} exists`)
+      : { kind: "done", plan };
   }
 
   addPartitions(asked: PartitionsToAdd, validateOnly: boolean): Promise<Growth> {

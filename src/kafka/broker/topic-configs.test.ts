@@ -12,7 +12,7 @@ import { TopicConfigs } from "./topic-configs.ts";
 function stage() {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
-    for (let result = step.next(); ; ) {
+    for (let result = step.next(); ;) {
       if (result.done === true) return result.value;
       result = step.next(result.value.map((request) => zk.apply(request)));
     }
@@ -22,7 +22,8 @@ function stage() {
   const node = new World({ seed: 5 }).addNode("one");
   const { config } = readBrokerConfig(parseProperties("zookeeper.connect=z\nlog.message.format.version=1.0", "f"), "f");
   const configs = new TopicConfigs({ ...config, topicDefaults: () => config.topicDefaults }, node.host.log);
-  const set = (topic: string, settings: Readonly<Record<string, string>>): void => run(changeConfig({ type: "topics", name: topic }, () => new Map(Object.entries(settings))));
+  const set = (topic: string, settings: Readonly<Record<string, string>>): void =>
+    run(changeConfig({ type: "topics", name: topic }, () => new Map(Object.entries(settings))));
   const write = (topic: string, data: string): void => {
     run(ask([setData(paths.config("topics", topic), Buffer.from(data), -1)]));
   };
@@ -38,7 +39,10 @@ test("a topic that is to be compacted, of another broker's making, is hosted wit
   await configs.loadAll(zookeeper);
   await configs.load(zookeeper, ["t", "u", "v", "__consumer_offsets", "w"]);
   expect(configs.of("t").cleanupPolicy).toEqual(["compact"]);
-  expect(lines().map((line) => /topic (\S+) has cleanup\.policy=(\S+):/.exec(line)?.slice(1))).toEqual([["t", "compact"], ["u", "compact,delete"]]);
+  expect(lines().map((line) => /topic (\S+) has cleanup\.policy=(\S+):/.exec(line)?.slice(1))).toEqual([
+    ["t", "compact"],
+    ["u", "compact,delete"],
+  ]);
 });
 
 test("a topic with an old message.format.version is told, once, that its records are stored in format 2", async () => {
@@ -48,7 +52,9 @@ test("a topic with an old message.format.version is told, once, that its records
   set("v", { "retention.ms": "1" });
   await configs.loadAll(zookeeper);
   await configs.load(zookeeper, ["t", "u", "v"]);
-  expect(lines().map((line) => /topic (\S+) has message\.format\.version=(\S+):/.exec(line)?.slice(1))).toEqual([["t", "0.10.0-IV1"]]);
+  expect(lines().map((line) => /topic (\S+) has message\.format\.version=(\S+):/.exec(line)?.slice(1))).toEqual([
+    ["t", "0.10.0-IV1"],
+  ]);
 });
 
 test("a new topic has its settings though ZooKeeper's member lags behind the controller", async () => {

@@ -57,21 +57,39 @@ export class TopicConfigs {
       return decodeConfig(paths.config("topics", topic), data);
     } catch (error) {
       if (errorCode(error) !== "ERR_ZNODE") throw error;
-      this.#log.error(`the settings of topic ${topic} can't be read, and it has the defaults`, { error: toError(error) });
+      this.#log.error(`the settings of topic ${topic} can't be read, and it has the defaults`, {
+        error: toError(error),
+      });
       return new Map();
     }
   }
 
   /** Its settings are these now. */
   set(topic: string, overrides: EntityConfig): void {
-    const { config, ignored } = withOverrides(this.#config.topicDefaults(), overrides, this.#config.interBrokerProtocolVersion);
+    const { config, ignored } = withOverrides(
+      this.#config.topicDefaults(),
+      overrides,
+      this.#config.interBrokerProtocolVersion,
+    );
     for (const problem of ignored) this.#log.warn(`a setting of topic ${topic} is ignored: ${problem}`);
     const known = this.#effective.get(topic);
-    if (!isInternalTopic(topic) && config.cleanupPolicy.includes("compact") && known?.cleanupPolicy.includes("compact") !== true) {
-      this.#log.warn(`topic ${topic} has cleanup.policy=${config.cleanupPolicy.join(",")}: its log is not compacted, and with compact alone it grows without bound`);
+    if (
+      !isInternalTopic(topic) &&
+      config.cleanupPolicy.includes("compact") &&
+      known?.cleanupPolicy.includes("compact") !== true
+    ) {
+      this.#log.warn(
+        `topic ${topic} has cleanup.policy=${config.cleanupPolicy.join(",")}: its log is not compacted, and with compact alone it grows without bound`,
+      );
     }
-    if (overrides.has("message.format.version") && recordVersion(config.messageFormatVersion) < 2 && known?.messageFormatVersion !== config.messageFormatVersion) {
-      this.#log.warn(`topic ${topic} has message.format.version=${config.messageFormatVersion}: what producers send is stored in format 2 all the same. Set it to 0.11 or later before an Apache broker leads again: it would not convert for consumers before 0.11`);
+    if (
+      overrides.has("message.format.version") &&
+      recordVersion(config.messageFormatVersion) < 2 &&
+      known?.messageFormatVersion !== config.messageFormatVersion
+    ) {
+      this.#log.warn(
+        `topic ${topic} has message.format.version=${config.messageFormatVersion}: what producers send is stored in format 2 all the same. Set it to 0.11 or later before an Apache broker leads again: it would not convert for consumers before 0.11`,
+      );
     }
     this.#overrides.set(topic, overrides);
     this.#effective.set(topic, config);

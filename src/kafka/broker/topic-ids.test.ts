@@ -10,7 +10,7 @@ function stage() {
   const zk = new ZooKeeperModel();
   const asked: string[] = [];
   const run = <T>(step: Step<T>): T => {
-    for (let result = step.next(); ; ) {
+    for (let result = step.next(); ;) {
       if (result.done === true) return result.value;
       asked.push(...result.value.map(({ op }) => op));
       result = step.next(result.value.map((request) => zk.apply(request)));
@@ -19,7 +19,10 @@ function stage() {
   run(createPersistentPaths());
   asked.length = 0;
   const make = (topic: string): void => void zk.apply(create(paths.topic(topic), Buffer.from("{}")));
-  const ids = new TopicIds({ run: <T>(step: Step<T>) => Promise.resolve(run(step)) } as unknown as ZooKeeperSession, "cluster");
+  const ids = new TopicIds(
+    { run: <T>(step: Step<T>) => Promise.resolve(run(step)) } as unknown as ZooKeeperSession,
+    "cluster",
+  );
   return { zk, asked, ids, make, remake: (topic: string): void => (zk.apply(remove(paths.topic(topic))), make(topic)) };
 }
 
@@ -49,7 +52,9 @@ test("many who ask for the same topics at once make ZooKeeper tell of each topic
   const { asked, ids, make } = stage();
   const topics = ["a", "b", "c"];
   for (const topic of topics) make(topic);
-  const answers = await Promise.all(Array.from({ length: 50 }, () => Promise.all(topics.map((topic) => ids.idOf(topic)))));
+  const answers = await Promise.all(
+    Array.from({ length: 50 }, () => Promise.all(topics.map((topic) => ids.idOf(topic)))),
+  );
   expect(new Set(answers.flat()).size).toBe(3);
   expect(asked).toEqual(["sync", "getData", "getData", "getData"]);
 });
@@ -76,9 +81,15 @@ test("ids that no topic has are looked for in the metadata once a request, and n
 
 test("an id that could not be had is asked for again", async () => {
   let fails = true;
-  const run = (): Promise<unknown> => (fails ? Promise.reject(new Error("the session is gone")) : Promise.resolve({ code: ZkCode.OK, data: Buffer.from("{}"), stat: { czxid: 7 } }));
+  const run = (): Promise<unknown> =>
+    fails
+      ? Promise.reject(new Error("the session is gone"))
+      : Promise.resolve({ code: ZkCode.OK, data: Buffer.from("{}"), stat: { czxid: 7 } });
   const ids = new TopicIds({ run } as unknown as ZooKeeperSession, "cluster");
-  expect((await Promise.allSettled([ids.idOf("t"), ids.idOf("t")])).map(({ status }) => status)).toEqual(["rejected", "rejected"]);
+  expect((await Promise.allSettled([ids.idOf("t"), ids.idOf("t")])).map(({ status }) => status)).toEqual([
+    "rejected",
+    "rejected",
+  ]);
   fails = false;
   expect(await ids.idOf("t")).toBeDefined();
 });

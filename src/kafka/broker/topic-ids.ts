@@ -49,7 +49,10 @@ export class TopicIds {
   }
 
   /** Makes `nameOf` know every id that is asked for, as far as a topic in the metadata has it. */
-  async learn(asked: readonly { readonly topicId: string }[], metadata: { readonly topics: readonly string[] }): Promise<void> {
+  async learn(
+    asked: readonly { readonly topicId: string }[],
+    metadata: { readonly topics: readonly string[] },
+  ): Promise<void> {
     if (asked.every(({ topicId: id }) => id === ZERO_UUID || this.#names.has(id))) return;
     await Promise.all(metadata.topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
   }

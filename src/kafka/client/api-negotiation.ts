@@ -23,13 +23,20 @@ export interface Answer<A extends Api> {
 }
 
 /** The highest version that all sides have. Throws ERR_UNSUPPORTED_VERSION where there is none. */
-export function commonVersion(api: Pick<Api, "key" | "name" | "request">, served: ServedVersions, { first = 0, last = Infinity }: VersionBounds = {}): number {
+export function commonVersion(
+  api: Pick<Api, "key" | "name" | "request">,
+  served: ServedVersions,
+  { first = 0, last = Infinity }: VersionBounds = {},
+): number {
   const range = served.get(api.key);
   const own = api.request.versions;
   const version = Math.min(own.last, last, range?.last ?? -1);
   if (range !== undefined && version >= Math.max(own.first, first, range.first)) return version;
   const theirs = range === undefined ? "does not serve it" : `serves its versions ${range.first} to ${range.last}`;
-  throw new OperationalError("ERR_UNSUPPORTED_VERSION", `${api.name} can't be asked: this client has its versions ${Math.max(own.first, first)} to ${Math.min(own.last, last)}, and the broker ${theirs}`);
+  throw new OperationalError(
+    "ERR_UNSUPPORTED_VERSION",
+    `${api.name} can't be asked: this client has its versions ${Math.max(own.first, first)} to ${Math.min(own.last, last)}, and the broker ${theirs}`,
+  );
 }
 
 /**
@@ -60,7 +67,11 @@ export class NegotiatedConnection {
   }
 
   /** `request` builds it for the version in which it goes. */
-  async send<A extends Api>(api: A, request: (version: number) => Input<A["request"]>, options: { readonly versions?: VersionBounds | undefined; readonly timeoutMs: number }): Promise<Answer<A>> {
+  async send<A extends Api>(
+    api: A,
+    request: (version: number) => Input<A["request"]>,
+    options: { readonly versions?: VersionBounds | undefined; readonly timeoutMs: number },
+  ): Promise<Answer<A>> {
     const version = commonVersion(api, this.served, options.versions);
     return { version, response: await this.#connection.send(api, version, request(version), options.timeoutMs) };
   }
@@ -85,9 +96,19 @@ const SOFTWARE_VERSION = "unknown";
 async function open(host: Host, options: BrokerConnectionOptions, version: number): Promise<NegotiatedConnection> {
   const connection = await BrokerConnection.connect(host, options);
   try {
-    const { errorCode: code, apiKeys } = await connection.send(apiVersions, version, { clientSoftwareName: "odradek", clientSoftwareVersion: SOFTWARE_VERSION });
-    if (code !== ErrorCode.NONE) throw new OperationalError("ERR_UNSUPPORTED_VERSION", `${options.host}:${options.port} answers ${errorName(code)} to ApiVersions ${version}`);
-    return new NegotiatedConnection(connection, new Map(apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, { first: minVersion, last: maxVersion }])));
+    const { errorCode: code, apiKeys } = await connection.send(apiVersions, version, {
+      clientSoftwareName: "odradek",
+      clientSoftwareVersion: SOFTWARE_VERSION,
+    });
+    if (code !== ErrorCode.NONE)
+      throw new OperationalError(
+        "ERR_UNSUPPORTED_VERSION",
+        `${options.host}:${options.port} answers ${errorName(code)} to ApiVersions ${version}`,
+      );
+    return new NegotiatedConnection(
+      connection,
+      new Map(apiKeys.map(({ apiKey, minVersion, maxVersion }) => [apiKey, { first: minVersion, last: maxVersion }])),
+    );
   } catch (error) {
     connection.close();
     throw error;

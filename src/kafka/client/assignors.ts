@@ -11,7 +11,10 @@ export interface Subscriber {
 export interface Assignor {
   readonly name: string;
   /** By member id, every member; of a topic without partitions nobody gets any. */
-  assign(members: readonly Subscriber[], partitions: ReadonlyMap<string, readonly number[]>): Map<string, TopicPartition[]>;
+  assign(
+    members: readonly Subscriber[],
+    partitions: ReadonlyMap<string, readonly number[]>,
+  ): Map<string, TopicPartition[]>;
 }
 
 /**

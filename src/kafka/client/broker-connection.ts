@@ -48,17 +48,25 @@ export class BrokerConnection {
     this.#host = host;
     this.#options = options;
     this.#connection = connection;
-    this.#decoder = new FrameDecoder({ frameBytesMax: RESPONSE_BYTES_MAX, ...(options.lendsResponses === true && { buffers: host.buffers }) });
+    this.#decoder = new FrameDecoder({
+      frameBytesMax: RESPONSE_BYTES_MAX,
+      ...(options.lendsResponses === true && { buffers: host.buffers }),
+    });
     connection.start({
       data: (chunk) => this.#receive(chunk),
       chunksAreLent: options.lendsResponses === true,
-      close: (error) => this.#end(error ?? new OperationalError("ECONNRESET", `${options.host}:${options.port} closed the connection`)),
+      close: (error) =>
+        this.#end(error ?? new OperationalError("ECONNRESET", `${options.host}:${options.port} closed the connection`)),
     });
   }
 
   /** Rejects with ECONNREFUSED, ETIMEDOUT, ENOTFOUND, … */
   static async connect(host: Host, options: BrokerConnectionOptions): Promise<BrokerConnection> {
-    const connection = await host.net.connect({ host: options.host, port: options.port, timeoutMs: options.connectTimeoutMs });
+    const connection = await host.net.connect({
+      host: options.host,
+      port: options.port,
+      timeoutMs: options.connectTimeoutMs,
+    });
     return new BrokerConnection(host, options, connection);
   }
 
@@ -67,14 +75,24 @@ export class BrokerConnection {
   }
 
   /** Rejects where the connection ends, or no answer comes within `timeoutMs` (REQUEST_TIMED_OUT); an error code in the response is a value. */
-  send<A extends Api>(api: A, version: number, request: Input<A["request"]>, timeoutMs = this.#options.requestTimeoutMs): Promise<Decoded<A["response"]>> {
+  send<A extends Api>(
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+    timeoutMs = this.#options.requestTimeoutMs,
+  ): Promise<Decoded<A["response"]>> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const { correlationId, chunks } = this.#encode(api, version, request);
     return new Promise((resolve, reject) => {
       const timer = this.#host.timers.after(timeoutMs, () => {
         // What is given up, and may be sent again, should not be delivered all the same.
         this.#connection.reset();
-        this.#end(new OperationalError("REQUEST_TIMED_OUT", `${this.#options.host}:${this.#options.port} did not answer ${api.name} within ${timeoutMs} ms`));
+        this.#end(
+          new OperationalError(
+            "REQUEST_TIMED_OUT",
+            `${this.#options.host}:${this.#options.port} did not answer ${api.name} within ${timeoutMs} ms`,
+          ),
+        );
       });
       this.#waiting.push({ api, version, correlationId, timer, resolve, reject });
       for (const chunk of chunks) this.#connection.write(chunk);
@@ -91,11 +109,19 @@ export class BrokerConnection {
     this.#end(new OperationalError("ECONNABORTED", "the connection was closed from this side"));
   }
 
-  #encode<A extends Api>(api: A, version: number, request: Input<A["request"]>): { readonly correlationId: number; readonly chunks: readonly Buffer[] } {
+  #encode<A extends Api>(
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+  ): { readonly correlationId: number; readonly chunks: readonly Buffer[] } {
     const correlationId = this.#correlationId;
     this.#correlationId = (correlationId + 1) & 0x7fff_ffff;
     const chunks = encodeFrame(
-      { schema: requestHeader, version: requestHeaderVersion(api, version), value: { requestApiKey: api.key, requestApiVersion: version, correlationId, clientId: this.#options.clientId } },
+      {
+        schema: requestHeader,
+        version: requestHeaderVersion(api, version),
+        value: { requestApiKey: api.key, requestApiVersion: version, correlationId, clientId: this.#options.clientId },
+      },
       { schema: api.request, version, value: request },
     );
     return { correlationId, chunks };
@@ -103,7 +129,13 @@ export class BrokerConnection {
 
   #receive(chunk: Buffer): void {
     const readable = this.#decoder.push(chunk, (frame) => this.#answer(frame));
-    if (!readable) this.#end(new OperationalError("EPROTO", `${this.#options.host}:${this.#options.port} sent a frame of ${this.#decoder.refusedLength} bytes`));
+    if (!readable)
+      this.#end(
+        new OperationalError(
+          "EPROTO",
+          `${this.#options.host}:${this.#options.port} sent a frame of ${this.#decoder.refusedLength} bytes`,
+        ),
+      );
   }
 
   #answer(frame: Buffer): void {
@@ -122,7 +154,9 @@ export class BrokerConnection {
         return;
       }
     }
-    const what = reader.bad ? `a ${waiting.api.name} response that can't be read` : `response ${header.correlationId} in the place of ${waiting.correlationId}`;
+    const what = reader.bad
+      ? `a ${waiting.api.name} response that can't be read`
+      : `response ${header.correlationId} in the place of ${waiting.correlationId}`;
     waiting.reject(this.#outOfStep(what));
   }
 

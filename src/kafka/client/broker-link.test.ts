@@ -10,7 +10,13 @@ test("a link that is closed while it connects rejects what waits at once, and le
   const near = world.addNode("near");
   await world.settle(far.host.net.listen({ port: 9092 }, () => undefined));
   world.net.clog(near, far, 500);
-  const link = new BrokerLink(near.host, { host: "far", port: 9092, clientId: "1", connectTimeoutMs: 30_000, requestTimeoutMs: 30_000 });
+  const link = new BrokerLink(near.host, {
+    host: "far",
+    port: 9092,
+    clientId: "1",
+    connectTimeoutMs: 30_000,
+    requestTimeoutMs: 30_000,
+  });
   const sent = link.send(apiVersions, 0, {}).then(String, errorCode);
   await world.run({ forMs: 100 });
   link.close();

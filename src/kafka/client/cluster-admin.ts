@@ -20,7 +20,12 @@ export interface ClusterDescription {
   readonly clusterId: string | null;
   /** -1: none. */
   readonly controllerId: number;
-  readonly brokers: readonly { readonly id: number; readonly host: string; readonly port: number; readonly rack: string | null }[];
+  readonly brokers: readonly {
+    readonly id: number;
+    readonly host: string;
+    readonly port: number;
+    readonly rack: string | null;
+  }[];
 }
 
 export interface PartitionDescription {
@@ -146,31 +151,58 @@ export class ClusterAdmin {
 
   async cluster(): Promise<ClusterDescription> {
     const { clusterId, controllerId, brokers } = await this.#client.metadata([]);
-    return { clusterId, controllerId, brokers: brokers.map(({ nodeId: id, host, port, rack }) => ({ id, host, port, rack })).toSorted((a, b) => a.id - b.id) };
+    return {
+      clusterId,
+      controllerId,
+      brokers: brokers
+        .map(({ nodeId: id, host, port, rack }) => ({ id, host, port, rack }))
+        .toSorted((a, b) => a.id - b.id),
+    };
   }
 
   /** All of them, by name. */
   async topics({ internal }: { readonly internal: boolean }): Promise<TopicDescription[]> {
     const [{ topics }, reassigned] = await Promise.all([this.#client.metadata(null), this.#reassignments()]);
-    const described = topics.filter(({ name, isInternal }) => name !== null && (internal || !isInternal)).map((topic): TopicDescription => {
-      const name = topic.name ?? "";
-      const partitions = topic.partitions.map(({ partitionIndex: index, leaderId: leader, replicaNodes: replicas, isrNodes: isr }): PartitionDescription => {
-        const { adding, removing } = reassigned.get(`${name}-${index}`) ?? STAYS;
-        return { index, leader, replicas, isr, adding, removing };
+    const described = topics
+      .filter(({ name, isInternal }) => name !== null && (internal || !isInternal))
+      .map((topic): TopicDescription => {
+        const name = topic.name ?? "";
+        const partitions = topic.partitions.map(
+          ({
+            partitionIndex: index,
+            leaderId: leader,
+            replicaNodes: replicas,
+            isrNodes: isr,
+          }): PartitionDescription => {
+            const { adding, removing } = reassigned.get(`${name}-${index}`) ?? STAYS;
+            return { index, leader, replicas, isr, adding, removing };
+          },
+        );
+        return {
+          name,
+          id: topic.topicId,
+          internal: topic.isInternal,
+          partitions: partitions.toSorted((a, b) => a.index - b.index),
+        };
       });
-      return { name, id: topic.topicId, internal: topic.isInternal, partitions: partitions.toSorted((a, b) => a.index - b.index) };
-    });
     return described.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  async createTopic(topic: NewTopic, { validateOnly = false }: { readonly validateOnly?: boolean } = {}): Promise<Outcome> {
+  async createTopic(
+    topic: NewTopic,
+    { validateOnly = false }: { readonly validateOnly?: boolean } = {},
+  ): Promise<Outcome> {
     const { name, partitions = BROKERS_DEFAULT, replicationFactor = BROKERS_DEFAULT, assignment } = topic;
-    const usesDefaults = assignment === undefined && (partitions === BROKERS_DEFAULT || replicationFactor === BROKERS_DEFAULT);
+    const usesDefaults =
+      assignment === undefined && (partitions === BROKERS_DEFAULT || replicationFactor === BROKERS_DEFAULT);
     const wanted = {
       name,
       numPartitions: assignment === undefined ? partitions : BROKERS_DEFAULT,
       replicationFactor: assignment === undefined ? replicationFactor : BROKERS_DEFAULT,
-      assignments: (assignment ?? []).map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds: brokerIds.map(toBrokerId) })),
+      assignments: (assignment ?? []).map((brokerIds, partitionIndex) => ({
+        partitionIndex,
+        brokerIds: brokerIds.map(toBrokerId),
+      })),
       configs: [...(topic.configs ?? [])].map(([key, value]) => ({ name: key, value })),
     };
     const [result] = await this.#asController(
@@ -186,13 +218,21 @@ export class ClusterAdmin {
   async deleteTopics(names: readonly string[]): Promise<ReadonlyMap<string, Outcome>> {
     const results = await this.#asController(
       deleteTopics,
-      (version) => ({ ...(version >= TOPIC_STATES_FROM ? { topics: names.map((name) => ({ name, topicId: ZERO_UUID })) } : { topics: [], topicNames: [...names] }), timeoutMs: this.#timeoutMs }),
+      (version) => ({
+        ...(version >= TOPIC_STATES_FROM
+          ? { topics: names.map((name) => ({ name, topicId: ZERO_UUID })) }
+          : { topics: [], topicNames: [...names] }),
+        timeoutMs: this.#timeoutMs,
+      }),
       ({ responses }) => responses,
     );
     return new Map(results.map((result) => [result.name ?? "", outcomeOf(result)]));
   }
 
-  async createPartitions({ topic, count, assignment }: NewPartitions, { validateOnly = false }: { readonly validateOnly?: boolean } = {}): Promise<Outcome> {
+  async createPartitions(
+    { topic, count, assignment }: NewPartitions,
+    { validateOnly = false }: { readonly validateOnly?: boolean } = {},
+  ): Promise<Outcome> {
     const assignments = assignment?.map((brokerIds) => ({ brokerIds: brokerIds.map(toBrokerId) })) ?? null;
     const [result] = await this.#asController(
       createPartitions,
@@ -203,7 +243,10 @@ export class ClusterAdmin {
   }
 
   /** In the order of `resources`: of a broker it is asked itself, of the others any broker. */
-  async describeConfigs(resources: readonly ConfigResource[], { synonyms }: { readonly synonyms: boolean }): Promise<ConfigAnswer[]> {
+  async describeConfigs(
+    resources: readonly ConfigResource[],
+    { synonyms }: { readonly synonyms: boolean },
+  ): Promise<ConfigAnswer[]> {
     const perBroker = new Map<number | "any", ConfigResource[]>();
     for (const resource of resources) {
       const asked = perBroker.get(responsible(resource)) ?? [];
@@ -213,12 +256,27 @@ export class ClusterAdmin {
     const answers = new Map<ConfigResource, ConfigAnswer>();
     await Promise.all(
       [...perBroker].map(async ([to, asked]) => {
-        const wanted = asked.map(({ type, name }) => ({ resourceType: RESOURCE_TYPES[type], resourceName: name, configurationKeys: null }));
+        const wanted = asked.map(({ type, name }) => ({
+          resourceType: RESOURCE_TYPES[type],
+          resourceName: name,
+          configurationKeys: null,
+        }));
         const { response } = await this.#client.retry({ again: () => false }, () =>
-          this.#client.send(to, describeConfigs, () => ({ resources: wanted, includeSynonyms: synonyms, includeDocumentation: false }), { versions: { first: SOURCES_FROM } }),
+          this.#client.send(
+            to,
+            describeConfigs,
+            () => ({ resources: wanted, includeSynonyms: synonyms, includeDocumentation: false }),
+            { versions: { first: SOURCES_FROM } },
+          ),
         );
         for (const resource of asked) {
-          const told = must(response.results.find(({ resourceType, resourceName }) => resourceType === RESOURCE_TYPES[resource.type] && resourceName === resource.name), `the settings of ${resource.type} ${resource.name}`);
+          const told = must(
+            response.results.find(
+              ({ resourceType, resourceName }) =>
+                resourceType === RESOURCE_TYPES[resource.type] && resourceName === resource.name,
+            ),
+            `the settings of ${resource.type} ${resource.name}`,
+          );
           const entries = told.configs.map((entry): DescribedConfig => ({
             name: entry.name,
             value: entry.value,
@@ -231,33 +289,69 @@ export class ClusterAdmin {
         }
       }),
     );
-    return resources.map((resource) => must(answers.get(resource), `the settings of ${resource.type} ${resource.name}`));
+    return resources.map((resource) =>
+      must(answers.get(resource), `the settings of ${resource.type} ${resource.name}`),
+    );
   }
 
   /** All of the changes, or none. */
-  async alterConfigs(resource: ConfigResource, changes: readonly ConfigChange[], { validateOnly = false }: { readonly validateOnly?: boolean } = {}): Promise<Outcome> {
-    const configs = changes.map((change) => ({ name: change.name, configOperation: CHANGES[change.kind], value: change.kind === "delete" ? null : change.value }));
+  async alterConfigs(
+    resource: ConfigResource,
+    changes: readonly ConfigChange[],
+    { validateOnly = false }: { readonly validateOnly?: boolean } = {},
+  ): Promise<Outcome> {
+    const configs = changes.map((change) => ({
+      name: change.name,
+      configOperation: CHANGES[change.kind],
+      value: change.kind === "delete" ? null : change.value,
+    }));
     const { response } = await this.#client.retry({ again: () => false }, () =>
-      this.#client.send(responsible(resource), incrementalAlterConfigs, () => ({ resources: [{ resourceType: RESOURCE_TYPES[resource.type], resourceName: resource.name, configs }], validateOnly })),
+      this.#client.send(responsible(resource), incrementalAlterConfigs, () => ({
+        resources: [{ resourceType: RESOURCE_TYPES[resource.type], resourceName: resource.name, configs }],
+        validateOnly,
+      })),
     );
     return outcomeOf(must(response.responses[0], `the answer for ${resource.type} ${resource.name}`));
   }
 
   /** In the order of `partitions`. */
-  offsets(partitions: readonly TopicPartition[], at: OffsetPlace, options: OffsetOptions = {}): Promise<PartitionEnd[]> {
-    return partitionOffsets(this.#client, partitions.map(({ topic, partition }) => ({ topic, partition, at })), options);
+  offsets(
+    partitions: readonly TopicPartition[],
+    at: OffsetPlace,
+    options: OffsetOptions = {},
+  ): Promise<PartitionEnd[]> {
+    return partitionOffsets(
+      this.#client,
+      partitions.map(({ topic, partition }) => ({ topic, partition, at })),
+      options,
+    );
   }
 
   /** Of all partitions that are being moved, by name; none where the cluster does not say. */
   async #reassignments(): Promise<ReadonlyMap<string, Reassignment>> {
     const client = this.#client;
     try {
-      const { response } = await client.retry({ again: (answer) => answer.response.errorCode === ErrorCode.NOT_CONTROLLER, onAgain: () => client.forgetController() }, () =>
-        client.send("controller", listPartitionReassignments, () => ({ timeoutMs: this.#timeoutMs, topics: null }), { timeoutMs: this.#timeoutMs + GRACE_MS }),
+      const { response } = await client.retry(
+        {
+          again: (answer) => answer.response.errorCode === ErrorCode.NOT_CONTROLLER,
+          onAgain: () => client.forgetController(),
+        },
+        () =>
+          client.send("controller", listPartitionReassignments, () => ({ timeoutMs: this.#timeoutMs, topics: null }), {
+            timeoutMs: this.#timeoutMs + GRACE_MS,
+          }),
       );
       if (response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return new Map();
-      if (response.errorCode !== ErrorCode.NONE) throw refusal("the reassignments", response.errorCode, response.errorMessage);
-      return new Map(response.topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, addingReplicas: adding, removingReplicas: removing }) => [`${name}-${partitionIndex}`, { adding, removing }] as const)));
+      if (response.errorCode !== ErrorCode.NONE)
+        throw refusal("the reassignments", response.errorCode, response.errorMessage);
+      return new Map(
+        response.topics.flatMap(({ name, partitions }) =>
+          partitions.map(
+            ({ partitionIndex, addingReplicas: adding, removingReplicas: removing }) =>
+              [`${name}-${partitionIndex}`, { adding, removing }] as const,
+          ),
+        ),
+      );
     } catch (error) {
       if (errorCode(error) !== "ERR_UNSUPPORTED_VERSION") throw error;
       return new Map();
@@ -272,10 +366,19 @@ export class ClusterAdmin {
     versions: VersionBounds = {},
   ): Promise<readonly R[]> {
     const client = this.#client;
-    return client.retry({ again: (results) => results.some(({ errorCode: code }) => code === ErrorCode.NOT_CONTROLLER), onAgain: () => client.forgetController() }, async () => {
-      const { response } = await client.send("controller", api, request, { versions, timeoutMs: this.#timeoutMs + GRACE_MS });
-      return resultsOf(response);
-    });
+    return client.retry(
+      {
+        again: (results) => results.some(({ errorCode: code }) => code === ErrorCode.NOT_CONTROLLER),
+        onAgain: () => client.forgetController(),
+      },
+      async () => {
+        const { response } = await client.send("controller", api, request, {
+          versions,
+          timeoutMs: this.#timeoutMs + GRACE_MS,
+        });
+        return resultsOf(response);
+      },
+    );
   }
 }
 
@@ -295,7 +398,13 @@ function sourceName(source: number): ConfigSourceName {
   return SOURCES[source] ?? "UNKNOWN";
 }
 
-function outcomeOf({ errorCode: code, errorMessage: message = null }: { readonly errorCode: number; readonly errorMessage?: string | null }): Outcome {
+function outcomeOf({
+  errorCode: code,
+  errorMessage: message = null,
+}: {
+  readonly errorCode: number;
+  readonly errorMessage?: string | null;
+}): Outcome {
   return { code, message: message === "" ? null : message };
 }
 

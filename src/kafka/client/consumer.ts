@@ -35,7 +35,10 @@ export interface GroupChoice extends TopicChoice {
 }
 
 export type ConsumerSource =
-  | { readonly kind: "partitions"; readonly partitions: readonly (TopicPartition & { readonly offset?: number | "earliest" | "latest" })[] }
+  | {
+      readonly kind: "partitions";
+      readonly partitions: readonly (TopicPartition & { readonly offset?: number | "earliest" | "latest" })[];
+    }
   | ({ readonly kind: "topics" } & TopicChoice)
   | GroupChoice;
 
@@ -126,7 +129,14 @@ export class Consumer {
     const { source } = options;
     if (source.kind === "group") {
       const { groupId, instanceId, sessionTimeoutMs, pollIntervalMsMax: rebalanceTimeoutMs, assignors } = source;
-      this.#member = new GroupMember(client, { groupId, topics: [], instanceId, sessionTimeoutMs, rebalanceTimeoutMs, ...(assignors !== undefined && { assignors }) });
+      this.#member = new GroupMember(client, {
+        groupId,
+        topics: [],
+        instanceId,
+        sessionTimeoutMs,
+        rebalanceTimeoutMs,
+        ...(assignors !== undefined && { assignors }),
+      });
     }
   }
 
@@ -222,7 +232,8 @@ export class Consumer {
     const member = must(this.#member, "member");
     if (this.#mustJoin && this.#polling && this.#topics.length > 0) this.#run("join", () => this.#join(member));
     if (this.#assignment === undefined || member.generation < 0 || this.#busy.has("join")) return;
-    if (autoCommitMs !== undefined && this.#consumed.size > 0 && nowMs - this.#committedMs >= autoCommitMs) this.#run("commit", () => this.commit());
+    if (autoCommitMs !== undefined && this.#consumed.size > 0 && nowMs - this.#committedMs >= autoCommitMs)
+      this.#run("commit", () => this.commit());
     if (nowMs - this.#heartbeatMs < heartbeatMs) return;
     this.#heartbeatMs = nowMs;
     this.#run("heartbeat", async () => {
@@ -293,20 +304,36 @@ export class Consumer {
     if (source.kind === "partitions") {
       const topics = [...new Set(source.partitions.map(({ topic }) => topic))];
       await this.#client.metadata(topics, { create });
-      if (first) for (const { topic, partition, offset } of source.partitions) this.#assign({ topic, partition }, offset ?? this.#options.reset);
+      if (first)
+        for (const { topic, partition, offset } of source.partitions)
+          this.#assign({ topic, partition }, offset ?? this.#options.reset);
       const missing = source.partitions.find((wanted) => this.#client.partition(wanted) === undefined);
-      if (missing !== undefined) this.#options.onTrouble?.(refusal(`${missing.topic}-${missing.partition}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
+      if (missing !== undefined)
+        this.#options.onTrouble?.(
+          refusal(`${missing.topic}-${missing.partition}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
+        );
       for (const reading of doubted) reading.doubted = false;
     } else {
       const { topics: wanted, internal = false } = source;
-      const { topics: told } = wanted instanceof RegExp ? await this.#client.metadata(null) : await this.#client.metadata(wanted, { create });
+      const { topics: told } =
+        wanted instanceof RegExp ? await this.#client.metadata(null) : await this.#client.metadata(wanted, { create });
       const whole = wanted instanceof RegExp ? new RegExp(`^(?:${wanted.source})$`, wanted.flags) : undefined;
-      const chosen = whole === undefined ? told : told.filter(({ name, isInternal }) => name !== null && (internal || !isInternal) && whole.test(name));
-      const refused = chosen.find(({ errorCode: code }) => code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION);
+      const chosen =
+        whole === undefined
+          ? told
+          : told.filter(({ name, isInternal }) => name !== null && (internal || !isInternal) && whole.test(name));
+      const refused = chosen.find(
+        ({ errorCode: code }) =>
+          code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION,
+      );
       if (refused !== undefined) throw refusal(`topic ${refused.name ?? ""}`, refused.errorCode);
       const missing = chosen.find(({ errorCode: code }) => code !== ErrorCode.NONE);
       const names = chosen.map(({ name }) => name ?? "").toSorted();
-      if (source.kind === "topics") this.#assignAll(chosen.filter(({ errorCode: code }) => code === ErrorCode.NONE).map(({ name }) => name ?? ""), first);
+      if (source.kind === "topics")
+        this.#assignAll(
+          chosen.filter(({ errorCode: code }) => code === ErrorCode.NONE).map(({ name }) => name ?? ""),
+          first,
+        );
       else this.#subscribe(names);
       for (const reading of doubted) reading.doubted = false;
       if (missing !== undefined) {
@@ -323,7 +350,8 @@ export class Consumer {
   #assignAll(topics: readonly string[], first: boolean): void {
     for (const topic of topics) {
       for (const partition of this.#client.partitionsOf(topic)) {
-        if (!this.#readings.has(`${topic}-${partition}`)) this.#assign({ topic, partition }, first ? this.#options.reset : "earliest");
+        if (!this.#readings.has(`${topic}-${partition}`))
+          this.#assign({ topic, partition }, first ? this.#options.reset : "earliest");
       }
     }
   }
@@ -331,7 +359,16 @@ export class Consumer {
   #assign({ topic, partition }: TopicPartition, start: Reading["start"]): void {
     // An offset is a place by itself, and no time.
     const position = typeof start === "number" ? start : undefined;
-    this.#readings.set(`${topic}-${partition}`, { topic, partition, position, leaderEpoch: -1, start: position === undefined ? start : this.#options.reset, doubted: false, fetching: false, buffered: [] });
+    this.#readings.set(`${topic}-${partition}`, {
+      topic,
+      partition,
+      position,
+      leaderEpoch: -1,
+      start: position === undefined ? start : this.#options.reset,
+      doubted: false,
+      fetching: false,
+      buffered: [],
+    });
   }
 
   /** Another choice of topics makes every member join again, more partitions the one that shares them out. */
@@ -339,7 +376,10 @@ export class Consumer {
     const member = must(this.#member, "member");
     const shape = topics.map((topic) => `${topic} ${this.#client.partitionsOf(topic).length}`).join(",");
     const changed = topics.join(",") !== this.#topics.join(",");
-    const grown = this.#assignment !== undefined && this.#assignment.leaderId === this.#assignment.memberId && shape !== this.#shape;
+    const grown =
+      this.#assignment !== undefined &&
+      this.#assignment.leaderId === this.#assignment.memberId &&
+      shape !== this.#shape;
     this.#shape = shape;
     if (changed) {
       this.#topics = topics;
@@ -351,7 +391,8 @@ export class Consumer {
   async #join(member: GroupMember): Promise<void> {
     const { source } = this.#options;
     // Before others own them: what was consumed is told, where it still can be.
-    if (source.kind === "group" && source.autoCommitMs !== undefined && this.#assignment !== undefined) await this.#attempt(() => this.commit());
+    if (source.kind === "group" && source.autoCommitMs !== undefined && this.#assignment !== undefined)
+      await this.#attempt(() => this.commit());
     this.#giveUp();
     const topics = this.#topics;
     const assignment = await member.join();
@@ -378,16 +419,29 @@ export class Consumer {
         else [reading.position, reading.leaderEpoch] = [offset, leaderEpoch];
       }
     }
-    const places = lost.flatMap((reading) => (reading.position === undefined && (reading.start === "earliest" || reading.start === "latest") ? [{ reading, at: reading.start }] : []));
+    const places = lost.flatMap((reading) =>
+      reading.position === undefined && (reading.start === "earliest" || reading.start === "latest")
+        ? [{ reading, at: reading.start }]
+        : [],
+    );
     const orphan = lost.find(({ position, start }) => position === undefined && start === "none");
-    if (orphan !== undefined) throw new OperationalError("ERR_NO_OFFSET", `nothing says where to begin with ${orphan.topic}-${orphan.partition}: no offset is committed, or it is not there any more, and there is no reset policy`);
-    const ends = await partitionOffsets(this.#client, places.map(({ reading: { topic, partition }, at }) => ({ topic, partition, at })), { readCommitted: this.#options.readCommitted, retryTimeoutMs: 0 });
+    if (orphan !== undefined)
+      throw new OperationalError(
+        "ERR_NO_OFFSET",
+        `nothing says where to begin with ${orphan.topic}-${orphan.partition}: no offset is committed, or it is not there any more, and there is no reset policy`,
+      );
+    const ends = await partitionOffsets(
+      this.#client,
+      places.map(({ reading: { topic, partition }, at }) => ({ topic, partition, at })),
+      { readCommitted: this.#options.readCommitted, retryTimeoutMs: 0 },
+    );
     for (const [index, { code, offset }] of ends.entries()) {
       const { reading } = must(places[index], "reading");
       if (code === ErrorCode.NONE) [reading.position, reading.leaderEpoch] = [offset, -1];
     }
     const failed = ends.find(({ code }) => code !== ErrorCode.NONE);
-    if (failed !== undefined) throw refusal(`the offset of ${failed.topic}-${failed.partition} to begin at`, failed.code);
+    if (failed !== undefined)
+      throw refusal(`the offset of ${failed.topic}-${failed.partition} to begin at`, failed.code);
   }
 
   /**
@@ -413,8 +467,19 @@ export class Consumer {
   }
 
   async #fetch(leader: number, readings: readonly Reading[]): Promise<void> {
-    const { readCommitted, fetchBytesMin: minBytes, fetchBytesMax: maxBytes, fetchWaitMs: maxWaitMs, partitionBytesMax } = this.#options;
-    const asked = readings.map((reading) => ({ reading, topic: reading.topic, partition: reading.partition, position: must(reading.position, "position") }));
+    const {
+      readCommitted,
+      fetchBytesMin: minBytes,
+      fetchBytesMax: maxBytes,
+      fetchWaitMs: maxWaitMs,
+      partitionBytesMax,
+    } = this.#options;
+    const asked = readings.map((reading) => ({
+      reading,
+      topic: reading.topic,
+      partition: reading.partition,
+      position: must(reading.position, "position"),
+    }));
     for (const { reading } of asked) reading.fetching = true;
     try {
       const topics = perTopic(asked, ({ reading, topic, partition, position }) => ({
@@ -424,14 +489,34 @@ export class Consumer {
         lastFetchedEpoch: reading.leaderEpoch,
         partitionMaxBytes: partitionBytesMax,
       })).map(({ name: topic, partitions }) => ({ topic, partitions }));
-      const request = { maxWaitMs, minBytes, maxBytes, isolationLevel: readCommitted ? 1 : 0, topics, forgottenTopicsData: [] };
-      const { response } = await this.#client.send(leader, fetch, () => request, { channel: CHANNEL, timeoutMs: maxWaitMs + FETCH_GRACE_MS, versions: FETCH_VERSIONS });
+      const request = {
+        maxWaitMs,
+        minBytes,
+        maxBytes,
+        isolationLevel: readCommitted ? 1 : 0,
+        topics,
+        forgottenTopicsData: [],
+      };
+      const { response } = await this.#client.send(leader, fetch, () => request, {
+        channel: CHANNEL,
+        timeoutMs: maxWaitMs + FETCH_GRACE_MS,
+        versions: FETCH_VERSIONS,
+      });
       if (response.errorCode !== ErrorCode.NONE) throw refusal(`a fetch from broker ${leader}`, response.errorCode);
-      const told = new Map(response.responses.flatMap(({ topic, partitions }) => partitions.map((partition) => [`${topic}-${partition.partitionIndex}`, partition] as const)));
+      const told = new Map(
+        response.responses.flatMap(({ topic, partitions }) =>
+          partitions.map((partition) => [`${topic}-${partition.partitionIndex}`, partition] as const),
+        ),
+      );
       for (const { reading, position } of asked) {
         const answer = told.get(`${reading.topic}-${reading.partition}`);
         // Given up meanwhile, or moved.
-        if (answer !== undefined && this.#readings.get(`${reading.topic}-${reading.partition}`) === reading && reading.position === position) this.#receive(reading, position, answer);
+        if (
+          answer !== undefined &&
+          this.#readings.get(`${reading.topic}-${reading.partition}`) === reading &&
+          reading.position === position
+        )
+          this.#receive(reading, position, answer);
       }
     } catch (error) {
       this.#doubt(readings);
@@ -445,8 +530,17 @@ export class Consumer {
     const name = `${reading.topic}-${reading.partition}`;
     const { errorCode: code, divergingEpoch } = answer;
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE) {
-      if (this.#options.reset === "none") throw new OperationalError("OFFSET_OUT_OF_RANGE", `offset ${position} of ${name} is not there any more, and there is no reset policy`);
-      this.#options.onTrouble?.(new OperationalError("OFFSET_OUT_OF_RANGE", `offset ${position} of ${name} is not there any more: going on at the ${this.#options.reset} one`));
+      if (this.#options.reset === "none")
+        throw new OperationalError(
+          "OFFSET_OUT_OF_RANGE",
+          `offset ${position} of ${name} is not there any more, and there is no reset policy`,
+        );
+      this.#options.onTrouble?.(
+        new OperationalError(
+          "OFFSET_OUT_OF_RANGE",
+          `offset ${position} of ${name} is not there any more: going on at the ${this.#options.reset} one`,
+        ),
+      );
       [reading.position, reading.start] = [undefined, this.#options.reset];
     } else if (isLeaderMoving(code)) {
       this.#doubt([reading]);
@@ -458,11 +552,17 @@ export class Consumer {
     } else {
       const aborted = this.#options.readCommitted ? (answer.abortedTransactions ?? []) : undefined;
       const bytes = answer.records ?? [];
-      const { records, next, leaderEpoch, problem } = readFetched({ ...reading, bytes: bytes.length === 1 ? must(bytes[0], "bytes") : Buffer.concat(bytes), from: position, aborted });
+      const { records, next, leaderEpoch, problem } = readFetched({
+        ...reading,
+        bytes: bytes.length === 1 ? must(bytes[0], "bytes") : Buffer.concat(bytes),
+        from: position,
+        aborted,
+      });
       reading.position = next;
       reading.leaderEpoch = leaderEpoch ?? reading.leaderEpoch;
       reading.buffered = records;
-      if (problem !== undefined && records.length === 0) throw new OperationalError("CORRUPT_MESSAGE", `${name}: ${problem}`);
+      if (problem !== undefined && records.length === 0)
+        throw new OperationalError("CORRUPT_MESSAGE", `${name}: ${problem}`);
     }
   }
 
@@ -516,9 +616,20 @@ type FetchedPartition = Decoded<typeof fetch.response>["responses"][number]["par
 
 /** Error codes of the protocol that tell of something which goes on being so. */
 const LASTING: ReadonlySet<string> = new Set([
-  "TOPIC_AUTHORIZATION_FAILED", "GROUP_AUTHORIZATION_FAILED", "CLUSTER_AUTHORIZATION_FAILED", "INVALID_TOPIC_EXCEPTION", "INVALID_GROUP_ID",
-  "FENCED_INSTANCE_ID", "GROUP_MAX_SIZE_REACHED", "INCONSISTENT_GROUP_PROTOCOL", "INVALID_SESSION_TIMEOUT", "UNSUPPORTED_VERSION",
-  "OFFSET_OUT_OF_RANGE", "CORRUPT_MESSAGE", "UNSUPPORTED_COMPRESSION_TYPE", "ERR_NO_OFFSET",
+  "TOPIC_AUTHORIZATION_FAILED",
+  "GROUP_AUTHORIZATION_FAILED",
+  "CLUSTER_AUTHORIZATION_FAILED",
+  "INVALID_TOPIC_EXCEPTION",
+  "INVALID_GROUP_ID",
+  "FENCED_INSTANCE_ID",
+  "GROUP_MAX_SIZE_REACHED",
+  "INCONSISTENT_GROUP_PROTOCOL",
+  "INVALID_SESSION_TIMEOUT",
+  "UNSUPPORTED_VERSION",
+  "OFFSET_OUT_OF_RANGE",
+  "CORRUPT_MESSAGE",
+  "UNSUPPORTED_COMPRESSION_TYPE",
+  "ERR_NO_OFFSET",
 ]);
 
 function isRepairable(error: unknown): boolean {

@@ -31,7 +31,15 @@ function at(id: number, port = 9092): BrokerEndpoint {
 function stage(): Stage {
   const world = new World({ seed: 5, timerLateMsMax: 0, clockDriftPpmMax: 0 });
   const { host } = world.addNode("one");
-  const self: Omit<Stage, "link" | "send"> = { world, host, asked: [], opened: [], closed: [], controller: at(1), answers: new Map() };
+  const self: Omit<Stage, "link" | "send"> = {
+    world,
+    host,
+    asked: [],
+    opened: [],
+    closed: [],
+    controller: at(1),
+    answers: new Map(),
+  };
   const link = new ControllerLink({
     host,
     endpoint: () => state.controller,
@@ -40,12 +48,18 @@ function stage(): Stage {
       let abort: (error: Error) => void = () => undefined;
       return {
         send: (_api, _version, request) => {
-          self.asked.push(`${endpoint.id}@${Math.round(world.nowMs)}: ${(request as unknown as { brokerId: number }).brokerId}`);
+          self.asked.push(
+            `${endpoint.id}@${Math.round(world.nowMs)}: ${(request as unknown as { brokerId: number }).brokerId}`,
+          );
           const answer = self.answers.get(endpoint.id) ?? ErrorCode.NONE;
           return new Promise((resolve, reject) => {
             abort = reject;
             if (answer === "silence") return;
-            host.timers.after(LATENCY_MS, () => (answer === "refusal" ? reject(new OperationalError("ECONNREFUSED", "away")) : resolve({ errorCode: answer, topics: [] } as never)));
+            host.timers.after(LATENCY_MS, () =>
+              answer === "refusal"
+                ? reject(new OperationalError("ECONNREFUSED", "away"))
+                : resolve({ errorCode: answer, topics: [] } as never),
+            );
           });
         },
         close: () => {
@@ -57,7 +71,15 @@ function stage(): Stage {
   });
   const state: Stage = Object.assign(self, {
     link,
-    send: async (broker: number) => (await link.send(alterIsr, 0, { brokerId: broker, brokerEpoch: 1, topics: [] }, (response) => response.errorCode === ErrorCode.NOT_CONTROLLER)).errorCode,
+    send: async (broker: number) =>
+      (
+        await link.send(
+          alterIsr,
+          0,
+          { brokerId: broker, brokerEpoch: 1, topics: [] },
+          (response) => response.errorCode === ErrorCode.NOT_CONTROLLER,
+        )
+      ).errorCode,
   });
   return state;
 }
@@ -81,7 +103,11 @@ test("NOT_CONTROLLER, and no answer: over a new connection after 100 ms, before 
     answers.set(1, answer);
     world.after(150, () => answers.set(1, ErrorCode.NONE));
     await world.settle(Promise.all([send(7), send(8)]));
-    expect([asked, opened, closed]).toEqual([["1@0: 7", "1@110: 7", "1@220: 7", "1@230: 8"], [1, 1, 1], [1, 1]]);
+    expect([asked, opened, closed]).toEqual([
+      ["1@0: 7", "1@110: 7", "1@220: 7", "1@230: 8"],
+      [1, 1, 1],
+      [1, 1],
+    ]);
   }
 });
 
@@ -105,7 +131,10 @@ test("a request to a controller that has moved since the one before opens anothe
   await made.world.settle(made.send(8));
   made.controller = at(2, 9999);
   await made.world.settle(made.send(9));
-  expect([made.opened, made.closed]).toEqual([[1, 2, 9999], [1, 2]]);
+  expect([made.opened, made.closed]).toEqual([
+    [1, 2, 9999],
+    [1, 2],
+  ]);
 });
 
 test("without a controller it looks again every 100 ms", async () => {

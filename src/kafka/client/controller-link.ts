@@ -45,7 +45,12 @@ export class ControllerLink {
   }
 
   /** `isElsewhere`: the answer is not a controller's. Rejects (ECONNABORTED) only when the link is closed. */
-  send<A extends Api>(api: A, version: number, request: Input<A["request"]>, isElsewhere: (response: Decoded<A["response"]>) => boolean): Promise<Decoded<A["response"]>> {
+  send<A extends Api>(
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+    isElsewhere: (response: Decoded<A["response"]>) => boolean,
+  ): Promise<Decoded<A["response"]>> {
     const answered = this.#last.then(() => this.#exchange(api, version, request, isElsewhere));
     this.#last = answered.catch(() => undefined);
     return answered;
@@ -58,9 +63,18 @@ export class ControllerLink {
     this.#wake?.();
   }
 
-  async #exchange<A extends Api>(api: A, version: number, request: Input<A["request"]>, isElsewhere: (response: Decoded<A["response"]>) => boolean): Promise<Decoded<A["response"]>> {
+  async #exchange<A extends Api>(
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+    isElsewhere: (response: Decoded<A["response"]>) => boolean,
+  ): Promise<Decoded<A["response"]>> {
     for (;;) {
-      if (this.#closed) throw new OperationalError("ECONNABORTED", `the way to the controller was closed before ${api.name} was answered`);
+      if (this.#closed)
+        throw new OperationalError(
+          "ECONNABORTED",
+          `the way to the controller was closed before ${api.name} was answered`,
+        );
       const way = this.#wayToController();
       if (way !== undefined) {
         const response = await this.#ask(way, api, version, request);
@@ -88,12 +102,22 @@ export class ControllerLink {
     return way;
   }
 
-  async #ask<A extends Api>(way: Way, api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]> | undefined> {
+  async #ask<A extends Api>(
+    way: Way,
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+  ): Promise<Decoded<A["response"]> | undefined> {
     try {
       return await way.send(api, version, request);
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
-      if (!this.#closed && !this.#complained) this.#log.warn("the controller does not answer, trying again", { api: api.name, controller: this.#open?.endpoint.id, error: toError(thrown) });
+      if (!this.#closed && !this.#complained)
+        this.#log.warn("the controller does not answer, trying again", {
+          api: api.name,
+          controller: this.#open?.endpoint.id,
+          error: toError(thrown),
+        });
       this.#complained = true;
       return undefined;
     }

@@ -16,13 +16,26 @@ function marker(offset: number, producerId: number, committed: boolean): Buffer 
   return bytes;
 }
 
-const read = (bytes: Buffer, from = 0, aborted?: readonly { producerId: number; firstOffset: number }[]) => readFetched({ topic: "t", partition: 2, bytes, from, aborted });
-const valuesOf = ({ records }: ReturnType<typeof readFetched>): string[] => records.map(({ offset, value }) => `${offset}${String(value)}`);
+const read = (bytes: Buffer, from = 0, aborted?: readonly { producerId: number; firstOffset: number }[]) =>
+  readFetched({ topic: "t", partition: 2, bytes, from, aborted });
+const valuesOf = ({ records }: ReturnType<typeof readFetched>): string[] =>
+  records.map(({ offset, value }) => `${offset}${String(value)}`);
 
 test("a record comes with all that it has, in every codec", () => {
   for (const codec of Object.values(Codec)) {
-    const headers = [{ key: "h", value: Buffer.from("v") }, { key: "é", value: null }, { key: "", value: Buffer.alloc(0) }];
-    const bytes = buildBatch([{ key: Buffer.from("k"), value: null, timestamp: 7, headers }, { key: null, value: Buffer.alloc(0), timestamp: 9 }, { key: null, value: Buffer.from("x"), timestamp: 9, headers: [{ key: "z", value: null }] }], { codec, baseOffset: 4, leaderEpoch: 3 });
+    const headers = [
+      { key: "h", value: Buffer.from("v") },
+      { key: "é", value: null },
+      { key: "", value: Buffer.alloc(0) },
+    ];
+    const bytes = buildBatch(
+      [
+        { key: Buffer.from("k"), value: null, timestamp: 7, headers },
+        { key: null, value: Buffer.alloc(0), timestamp: 9 },
+        { key: null, value: Buffer.from("x"), timestamp: 9, headers: [{ key: "z", value: null }] },
+      ],
+      { codec, baseOffset: 4, leaderEpoch: 3 },
+    );
     const common = { topic: "t", partition: 2, leaderEpoch: 3, timestampType: "CreateTime" };
     expect(read(bytes).records).toEqual([
       { ...common, offset: 4, timestamp: 7, key: Buffer.from("k"), value: null, headers },
@@ -35,21 +48,38 @@ test("a record comes with all that it has, in every codec", () => {
 test("what lies before the offset asked for is left out; a batch that is cut off waits", () => {
   const bytes = Buffer.concat([batch(4, ["a", "b", "c"]), batch(9, ["d"], { leaderEpoch: 5 })]);
   const whole = read(bytes, 5);
-  expect([valuesOf(whole), whole.next, whole.leaderEpoch, whole.problem]).toEqual([["5b", "6c", "9d"], 10, 5, undefined]);
+  expect([valuesOf(whole), whole.next, whole.leaderEpoch, whole.problem]).toEqual([
+    ["5b", "6c", "9d"],
+    10,
+    5,
+    undefined,
+  ]);
   const cut = read(bytes.subarray(0, bytes.length - 1), 5);
   expect([valuesOf(cut), cut.next, cut.leaderEpoch]).toEqual([["5b", "6c"], 7, 3]);
   expect(read(Buffer.alloc(0), 5)).toMatchObject({ records: [], next: 5, leaderEpoch: undefined });
 });
 
 test("control batches are never shown; aborted transactions only to who reads everything", () => {
-  const transactional = (offset: number, producerId: number, value: string) => batch(offset, [value], { producerId, producerEpoch: 0, baseSequence: 0, transactional: true });
+  const transactional = (offset: number, producerId: number, value: string) =>
+    batch(offset, [value], { producerId, producerEpoch: 0, baseSequence: 0, transactional: true });
   const bytes = Buffer.concat([
-    transactional(0, 1, "a"), transactional(1, 2, "b"), batch(2, ["plain"]), transactional(3, 1, "c"), marker(4, 1, false),
-    transactional(5, 1, "d"), marker(6, 2, true), marker(7, 1, true), transactional(8, 2, "e"), marker(9, 2, false),
+    transactional(0, 1, "a"),
+    transactional(1, 2, "b"),
+    batch(2, ["plain"]),
+    transactional(3, 1, "c"),
+    marker(4, 1, false),
+    transactional(5, 1, "d"),
+    marker(6, 2, true),
+    marker(7, 1, true),
+    transactional(8, 2, "e"),
+    marker(9, 2, false),
   ]);
   const all = read(bytes);
   expect([valuesOf(all), all.next]).toEqual([["0a", "1b", "2plain", "3c", "5d", "8e"], 10]);
-  const aborted = [{ producerId: 2, firstOffset: 8 }, { producerId: 1, firstOffset: 0 }];
+  const aborted = [
+    { producerId: 2, firstOffset: 8 },
+    { producerId: 1, firstOffset: 0 },
+  ];
   expect(valuesOf(read(bytes, 0, aborted))).toEqual(["1b", "2plain", "5d"]);
 });
 

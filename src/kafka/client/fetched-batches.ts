@@ -1,4 +1,14 @@
-import { batchChecksumHolds, batchIsControl, batchIsTransactional, batchLastOffset, batchLeaderEpoch, batchProducerId, batchTimestampType, wholeBatchSize, type TimestampType } from "../records/batch.ts";
+import {
+  batchChecksumHolds,
+  batchIsControl,
+  batchIsTransactional,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchProducerId,
+  batchTimestampType,
+  wholeBatchSize,
+  type TimestampType,
+} from "../records/batch.ts";
 import { readEndTxnMarker } from "../records/control.ts";
 import { RecordReader } from "../records/record-reader.ts";
 import type { TopicPartition } from "./kafka-client.ts";
@@ -48,11 +58,18 @@ export function readFetched({ topic, partition, bytes, from, aborted }: FetchedB
   const aborting = new Set<number>();
   let next = from;
   let leaderEpoch: number | undefined;
-  for (let at = 0, size = wholeBatchSize(bytes, at, bytes.length); size !== 0; at += size, size = wholeBatchSize(bytes, at, bytes.length)) {
-    if (size < 0) return { records, next, leaderEpoch, problem: `no batch can begin as the bytes at offset ${next} do` };
-    if (!batchChecksumHolds(bytes, at, size)) return { records, next, leaderEpoch, problem: `the batch at offset ${next} is damaged` };
+  for (
+    let at = 0, size = wholeBatchSize(bytes, at, bytes.length);
+    size !== 0;
+    at += size, size = wholeBatchSize(bytes, at, bytes.length)
+  ) {
+    if (size < 0)
+      return { records, next, leaderEpoch, problem: `no batch can begin as the bytes at offset ${next} do` };
+    if (!batchChecksumHolds(bytes, at, size))
+      return { records, next, leaderEpoch, problem: `the batch at offset ${next} is damaged` };
     const last = batchLastOffset(bytes, at);
-    for (let [abort] = pendingAborts; abort !== undefined && abort.firstOffset <= last; [abort] = pendingAborts) aborting.add((pendingAborts.shift() as typeof abort).producerId);
+    for (let [abort] = pendingAborts; abort !== undefined && abort.firstOffset <= last; [abort] = pendingAborts)
+      aborting.add((pendingAborts.shift() as typeof abort).producerId);
     const producerId = batchProducerId(bytes, at);
     const epoch = batchLeaderEpoch(bytes, at);
     if (batchIsControl(bytes, at)) {
@@ -63,9 +80,25 @@ export function readFetched({ topic, partition, bytes, from, aborted }: FetchedB
       while (reader.next()) {
         const { offset, timestamp } = reader;
         if (offset < next) continue;
-        records.push({ topic, partition, offset, leaderEpoch: epoch, timestamp, timestampType, key: reader.key(), value: reader.value(), headers: reader.headers() });
+        records.push({
+          topic,
+          partition,
+          offset,
+          leaderEpoch: epoch,
+          timestamp,
+          timestampType,
+          key: reader.key(),
+          value: reader.value(),
+          headers: reader.headers(),
+        });
       }
-      if (reader.problem !== undefined) return { records, next: Math.max(next, (records.at(-1)?.offset ?? -1) + 1), leaderEpoch, problem: reader.problem.message };
+      if (reader.problem !== undefined)
+        return {
+          records,
+          next: Math.max(next, (records.at(-1)?.offset ?? -1) + 1),
+          leaderEpoch,
+          problem: reader.problem.message,
+        };
     }
     next = Math.max(next, last + 1);
     leaderEpoch = epoch;

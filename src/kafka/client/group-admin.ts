@@ -40,11 +40,21 @@ export class GroupAdmin {
     await client.metadata([]);
     const perBroker = await Promise.all(
       client.brokerIds.map(async (id) => {
-        const { response } = await client.retry({ again: (answer) => answer.response.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS || answer.response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE }, () =>
-          client.send(id, listGroups, () => ({ statesFilter: [], typesFilter: [] })),
+        const { response } = await client.retry(
+          {
+            again: (answer) =>
+              answer.response.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ||
+              answer.response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE,
+          },
+          () => client.send(id, listGroups, () => ({ statesFilter: [], typesFilter: [] })),
         );
         if (response.errorCode !== ErrorCode.NONE) throw refusal(`the groups of broker ${id}`, response.errorCode);
-        return response.groups.map(({ groupId, protocolType, groupState: state }): ListedGroup => ({ groupId, protocolType, state, coordinator: id }));
+        return response.groups.map(({ groupId, protocolType, groupState: state }): ListedGroup => ({
+          groupId,
+          protocolType,
+          state,
+          coordinator: id,
+        }));
       }),
     );
     return perBroker.flat().toSorted((a, b) => (a.groupId < b.groupId ? -1 : 1));
@@ -61,7 +71,12 @@ export class GroupAdmin {
   describe(groupIds: readonly string[]): Promise<DescribedGroup[]> {
     return Promise.all(
       groupIds.map(async (groupId) => {
-        const { response } = await this.#client.sendToCoordinator(groupId, describeGroups, () => ({ groups: [groupId], includeAuthorizedOperations: false }), ({ groups }) => groups[0]?.errorCode ?? ErrorCode.NONE);
+        const { response } = await this.#client.sendToCoordinator(
+          groupId,
+          describeGroups,
+          () => ({ groups: [groupId], includeAuthorizedOperations: false }),
+          ({ groups }) => groups[0]?.errorCode ?? ErrorCode.NONE,
+        );
         return must(response.groups[0], `the description of group ${groupId}`);
       }),
     );
@@ -71,7 +86,12 @@ export class GroupAdmin {
   delete(groupIds: readonly string[]): Promise<number[]> {
     return Promise.all(
       groupIds.map(async (groupId) => {
-        const { response } = await this.#client.sendToCoordinator(groupId, deleteGroups, () => ({ groupsNames: [groupId] }), ({ results }) => results[0]?.errorCode ?? ErrorCode.NONE);
+        const { response } = await this.#client.sendToCoordinator(
+          groupId,
+          deleteGroups,
+          () => ({ groupsNames: [groupId] }),
+          ({ results }) => results[0]?.errorCode ?? ErrorCode.NONE,
+        );
         return must(response.results[0], `the answer for group ${groupId}`).errorCode;
       }),
     );
@@ -90,17 +110,40 @@ export class GroupAdmin {
   /** Error codes in the order of `partitions`. Rejects where the whole group is refused (NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND, …). */
   async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<number[]> {
     const topics = perTopic(partitions, ({ partition: partitionIndex }) => ({ partitionIndex }));
-    const { response } = await this.#client.sendToCoordinator(groupId, offsetDelete, () => ({ groupId, topics }), ({ errorCode }) => errorCode);
-    if (response.errorCode !== ErrorCode.NONE) throw refusal(`offsets of group ${groupId} can't be deleted`, response.errorCode);
-    const codes = new Map(response.topics.flatMap(({ name, partitions: told }) => told.map(({ partitionIndex, errorCode }) => [`${name}-${partitionIndex}`, errorCode] as const)));
-    return partitions.map(({ topic, partition }) => must(codes.get(`${topic}-${partition}`), `the answer for ${topic}-${partition}`));
+    const { response } = await this.#client.sendToCoordinator(
+      groupId,
+      offsetDelete,
+      () => ({ groupId, topics }),
+      ({ errorCode }) => errorCode,
+    );
+    if (response.errorCode !== ErrorCode.NONE)
+      throw refusal(`offsets of group ${groupId} can't be deleted`, response.errorCode);
+    const codes = new Map(
+      response.topics.flatMap(({ name, partitions: told }) =>
+        told.map(({ partitionIndex, errorCode }) => [`${name}-${partitionIndex}`, errorCode] as const),
+      ),
+    );
+    return partitions.map(({ topic, partition }) =>
+      must(codes.get(`${topic}-${partition}`), `the answer for ${topic}-${partition}`),
+    );
   }
 
   /** Takes static members out of a group. Error codes in the order of `instanceIds`. */
   async removeMembers(groupId: string, instanceIds: readonly string[]): Promise<number[]> {
-    const members = instanceIds.map((groupInstanceId) => ({ memberId: "", groupInstanceId, reason: "removed by an administrator" }));
-    const { response } = await this.#client.sendToCoordinator(groupId, leaveGroup, () => ({ groupId, memberId: "", members }), ({ errorCode }) => errorCode, { versions: { first: INSTANCE_IDS } });
-    if (response.errorCode !== ErrorCode.NONE) throw refusal(`members of group ${groupId} can't be removed`, response.errorCode);
+    const members = instanceIds.map((groupInstanceId) => ({
+      memberId: "",
+      groupInstanceId,
+      reason: "removed by an administrator",
+    }));
+    const { response } = await this.#client.sendToCoordinator(
+      groupId,
+      leaveGroup,
+      () => ({ groupId, memberId: "", members }),
+      ({ errorCode }) => errorCode,
+      { versions: { first: INSTANCE_IDS } },
+    );
+    if (response.errorCode !== ErrorCode.NONE)
+      throw refusal(`members of group ${groupId} can't be removed`, response.errorCode);
     return response.members.map(({ errorCode }) => errorCode);
   }
 }

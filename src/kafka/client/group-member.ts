@@ -1,7 +1,12 @@
 import type { Decoded } from "../../codec/schema.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
-import { decodeAssignment, encodeAssignment, encodeSubscription, subscribedTopics } from "../protocol/consumer-protocol.ts";
+import {
+  decodeAssignment,
+  encodeAssignment,
+  encodeSubscription,
+  subscribedTopics,
+} from "../protocol/consumer-protocol.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { heartbeat } from "../protocol/messages/heartbeat.ts";
 import { joinGroup } from "../protocol/messages/join-group.ts";
@@ -101,20 +106,35 @@ export class GroupMember {
   /** "rejoin": a rebalance is under way, or the coordinator does not know this member any more. Rejects with FENCED_INSTANCE_ID, or where no coordinator answers. */
   async heartbeat(): Promise<"ok" | "rejoin"> {
     const { groupId } = this.#options;
-    const { response } = await this.#client.sendToCoordinator(groupId, heartbeat, () => ({ groupId, generationId: this.#generation, memberId: this.#memberId, groupInstanceId: this.#options.instanceId ?? null }), ({ errorCode: code }) => code, {
-      channel: this.#channel,
-      versions: this.#sinceStatic(3),
-      retryTimeoutMs: this.#options.sessionTimeoutMs,
-    });
+    const { response } = await this.#client.sendToCoordinator(
+      groupId,
+      heartbeat,
+      () => ({
+        groupId,
+        generationId: this.#generation,
+        memberId: this.#memberId,
+        groupInstanceId: this.#options.instanceId ?? null,
+      }),
+      ({ errorCode: code }) => code,
+      {
+        channel: this.#channel,
+        versions: this.#sinceStatic(3),
+        retryTimeoutMs: this.#options.sessionTimeoutMs,
+      },
+    );
     return this.#outcome("a heartbeat", response.errorCode);
   }
 
   /** Rejects with the error code's name where a partition is refused, and without asking where it is in no generation; after REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION and UNKNOWN_MEMBER_ID it has to join again. */
   async commit(offsets: readonly OffsetToCommit[]): Promise<void> {
     // A coordinator would take a commit of generation -1 for a simple consumer's, once the group is empty.
-    if (this.#generation < 0) throw refusal(`a commit for group ${this.#options.groupId} by who is not in it`, ErrorCode.UNKNOWN_MEMBER_ID);
+    if (this.#generation < 0)
+      throw refusal(`a commit for group ${this.#options.groupId} by who is not in it`, ErrorCode.UNKNOWN_MEMBER_ID);
     const as = { memberId: this.#memberId, generation: this.#generation, instanceId: this.#options.instanceId };
-    const errors = await commitOffsets(this.#client, this.#options.groupId, offsets, as, { channel: this.#channel, versions: this.#sinceStatic(7) });
+    const errors = await commitOffsets(this.#client, this.#options.groupId, offsets, as, {
+      channel: this.#channel,
+      versions: this.#sinceStatic(7),
+    });
     const [worst] = errors.filter((code) => code !== ErrorCode.NONE);
     if (worst === undefined) return;
     if (as.memberId === this.#memberId) this.#forgetWhere(worst);
@@ -133,7 +153,11 @@ export class GroupMember {
     this.#forgetWhere(ErrorCode.UNKNOWN_MEMBER_ID);
     if (instanceId !== undefined || memberId === "") return;
     const coordinator = await this.#client.coordinatorOf(groupId);
-    await this.#client.send(coordinator, leaveGroup, (version) => (version >= LEAVES_IN_LISTS ? { groupId, memberId: "", members: [{ memberId }] } : { groupId, memberId, members: [] }));
+    await this.#client.send(coordinator, leaveGroup, (version) =>
+      version >= LEAVES_IN_LISTS
+        ? { groupId, memberId: "", members: [{ memberId }] }
+        : { groupId, memberId, members: [] },
+    );
   }
 
   /** Undefined: again, at once. Throws what `join` tells apart. */
@@ -155,7 +179,11 @@ export class GroupMember {
         protocolType: PROTOCOL_TYPE,
         protocols: this.#assignors.map(({ name }) => ({ name, metadata })),
       }),
-      { channel: this.#channel, timeoutMs: rebalanceTimeoutMs + JOIN_GRACE_MS, versions: joinVersions ?? this.#sinceStatic(5) },
+      {
+        channel: this.#channel,
+        timeoutMs: rebalanceTimeoutMs + JOIN_GRACE_MS,
+        versions: joinVersions ?? this.#sinceStatic(5),
+      },
     );
     if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
       this.#memberId = response.memberId;
@@ -171,29 +199,62 @@ export class GroupMember {
     const { groupId, instanceId } = this.#options;
     const { generationId: generation, memberId, leader: leaderId } = joined;
     const protocol = joined.protocolName ?? "";
-    const assignments = leaderId === memberId && !joined.skipAssignment ? await this.#assign(protocol, joined.members) : [];
+    const assignments =
+      leaderId === memberId && !joined.skipAssignment ? await this.#assign(protocol, joined.members) : [];
     const { response } = await this.#client.send(
       coordinator,
       syncGroup,
-      () => ({ groupId, generationId: generation, memberId, groupInstanceId: instanceId ?? null, protocolType: PROTOCOL_TYPE, protocolName: protocol, assignments }),
-      { channel: this.#channel, timeoutMs: this.#options.rebalanceTimeoutMs + JOIN_GRACE_MS, versions: this.#sinceStatic(3) },
+      () => ({
+        groupId,
+        generationId: generation,
+        memberId,
+        groupInstanceId: instanceId ?? null,
+        protocolType: PROTOCOL_TYPE,
+        protocolName: protocol,
+        assignments,
+      }),
+      {
+        channel: this.#channel,
+        timeoutMs: this.#options.rebalanceTimeoutMs + JOIN_GRACE_MS,
+        versions: this.#sinceStatic(3),
+      },
     );
     if (response.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) return undefined;
     if (response.errorCode !== ErrorCode.NONE) throw this.#refused("a sync", response.errorCode);
     // A member that the leader has left out has no bytes at all.
-    const decoded = response.assignment.length === 0 ? undefined : must(decodeAssignment(response.assignment), "assignment that can be read");
-    const partitions = (decoded?.assignedPartitions ?? []).flatMap(({ topic, partitions: numbers }) => numbers.map((partition) => ({ topic, partition })));
+    const decoded =
+      response.assignment.length === 0
+        ? undefined
+        : must(decodeAssignment(response.assignment), "assignment that can be read");
+    const partitions = (decoded?.assignedPartitions ?? []).flatMap(({ topic, partitions: numbers }) =>
+      numbers.map((partition) => ({ topic, partition })),
+    );
     return { generation, memberId, leaderId, protocol, partitions };
   }
 
-  async #assign(protocol: string, members: JoinResponse["members"]): Promise<{ memberId: string; assignment: Buffer }[]> {
+  async #assign(
+    protocol: string,
+    members: JoinResponse["members"],
+  ): Promise<{ memberId: string; assignment: Buffer }[]> {
     const assignor = this.#assignors.find(({ name }) => name === protocol);
     assert(assignor !== undefined, `the coordinator chose ${protocol}, which this member does not have`);
-    const subscribers = members.map(({ memberId, groupInstanceId: instanceId, metadata }) => ({ memberId, instanceId, topics: subscribedTopics(metadata) ?? [] }));
+    const subscribers = members.map(({ memberId, groupInstanceId: instanceId, metadata }) => ({
+      memberId,
+      instanceId,
+      topics: subscribedTopics(metadata) ?? [],
+    }));
     const topics = [...new Set(subscribers.flatMap((member) => member.topics))];
     const { topics: told } = await this.#client.metadata(topics);
-    const partitions = new Map(told.map(({ name, partitions: all }) => [name ?? "", all.map(({ partitionIndex }) => partitionIndex).toSorted((a, b) => a - b)]));
-    return [...assignor.assign(subscribers, partitions)].map(([memberId, assigned]) => ({ memberId, assignment: encodeAssignment({ assignedPartitions: byTopic(assigned) }, CONSUMER_PROTOCOL_VERSION) }));
+    const partitions = new Map(
+      told.map(({ name, partitions: all }) => [
+        name ?? "",
+        all.map(({ partitionIndex }) => partitionIndex).toSorted((a, b) => a - b),
+      ]),
+    );
+    return [...assignor.assign(subscribers, partitions)].map(([memberId, assigned]) => ({
+      memberId,
+      assignment: encodeAssignment({ assignedPartitions: byTopic(assigned) }, CONSUMER_PROTOCOL_VERSION),
+    }));
   }
 
   get #assignors(): readonly Assignor[] {
@@ -227,10 +288,21 @@ export class GroupMember {
 
 const DEFAULT_ASSIGNORS: readonly Assignor[] = [rangeAssignor, roundRobinAssignor];
 
-const REJOIN = new Set<number>([ErrorCode.REBALANCE_IN_PROGRESS, ErrorCode.ILLEGAL_GENERATION, ErrorCode.UNKNOWN_MEMBER_ID]);
+const REJOIN = new Set<number>([
+  ErrorCode.REBALANCE_IN_PROGRESS,
+  ErrorCode.ILLEGAL_GENERATION,
+  ErrorCode.UNKNOWN_MEMBER_ID,
+]);
 
 /** Those after which the next join may end well. */
-const JOIN_AGAIN: ReadonlySet<string> = new Set(["COORDINATOR_LOAD_IN_PROGRESS", "COORDINATOR_NOT_AVAILABLE", "NOT_COORDINATOR", "UNKNOWN_MEMBER_ID", "ILLEGAL_GENERATION", "REBALANCE_IN_PROGRESS"]);
+const JOIN_AGAIN: ReadonlySet<string> = new Set([
+  "COORDINATOR_LOAD_IN_PROGRESS",
+  "COORDINATOR_NOT_AVAILABLE",
+  "NOT_COORDINATOR",
+  "UNKNOWN_MEMBER_ID",
+  "ILLEGAL_GENERATION",
+  "REBALANCE_IN_PROGRESS",
+]);
 /** Names of error codes that stand for failures of the way to a broker too. */
 const FAILURES: ReadonlySet<string> = new Set(["REQUEST_TIMED_OUT", "BROKER_NOT_AVAILABLE"]);
 

@@ -2,7 +2,13 @@ import { must } from "../../lib/assert.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { offsetCommit } from "../protocol/messages/offset-commit.ts";
 import { offsetFetch } from "../protocol/messages/offset-fetch.ts";
-import { isCoordinatorMoving, refusal, type KafkaClient, type RetryOptions, type TopicPartition } from "./kafka-client.ts";
+import {
+  isCoordinatorMoving,
+  refusal,
+  type KafkaClient,
+  type RetryOptions,
+  type TopicPartition,
+} from "./kafka-client.ts";
 
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: number;
@@ -31,7 +37,13 @@ const SEVERAL_GROUPS = 8;
 const NULL_IS_ALL = 2;
 
 /** Error codes in the order of `offsets`; asks again where the coordinator moves. */
-export async function commitOffsets(client: KafkaClient, groupId: string, offsets: readonly OffsetToCommit[], { memberId, generation, instanceId }: Committer, options: RetryOptions = {}): Promise<number[]> {
+export async function commitOffsets(
+  client: KafkaClient,
+  groupId: string,
+  offsets: readonly OffsetToCommit[],
+  { memberId, generation, instanceId }: Committer,
+  options: RetryOptions = {},
+): Promise<number[]> {
   const { response } = await client.sendToCoordinator(
     groupId,
     offsetCommit,
@@ -40,23 +52,50 @@ export async function commitOffsets(client: KafkaClient, groupId: string, offset
       generationIdOrMemberEpoch: generation,
       memberId,
       groupInstanceId: instanceId ?? null,
-      topics: perTopic(offsets, ({ partition, offset, leaderEpoch = -1, metadata = "" }) => ({ partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch, committedMetadata: metadata })),
+      topics: perTopic(offsets, ({ partition, offset, leaderEpoch = -1, metadata = "" }) => ({
+        partitionIndex: partition,
+        committedOffset: offset,
+        committedLeaderEpoch: leaderEpoch,
+        committedMetadata: metadata,
+      })),
     }),
     // Partitions that do not exist have errors of their own beside it.
-    ({ topics }) => topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)).find(isCoordinatorMoving) ?? ErrorCode.NONE,
+    ({ topics }) =>
+      topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)).find(isCoordinatorMoving) ??
+      ErrorCode.NONE,
     options,
   );
-  const codes = new Map(response.topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, errorCode }) => [`${name}-${partitionIndex}`, errorCode] as const)));
-  return offsets.map(({ topic, partition }) => must(codes.get(`${topic}-${partition}`), `the answer for ${topic}-${partition}`));
+  const codes = new Map(
+    response.topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex, errorCode }) => [`${name}-${partitionIndex}`, errorCode] as const),
+    ),
+  );
+  return offsets.map(({ topic, partition }) =>
+    must(codes.get(`${topic}-${partition}`), `the answer for ${topic}-${partition}`),
+  );
 }
 
 /** Null: all that are committed. Rejects with the error code's name. */
-export async function fetchOffsets(client: KafkaClient, groupId: string, wanted: readonly TopicPartition[] | null, options: RetryOptions = {}): Promise<PartitionOffset[]> {
-  const topics = wanted === null ? null : perTopic(wanted, ({ partition }) => partition).map(({ name, partitions }) => ({ name, partitionIndexes: partitions }));
+export async function fetchOffsets(
+  client: KafkaClient,
+  groupId: string,
+  wanted: readonly TopicPartition[] | null,
+  options: RetryOptions = {},
+): Promise<PartitionOffset[]> {
+  const topics =
+    wanted === null
+      ? null
+      : perTopic(wanted, ({ partition }) => partition).map(({ name, partitions }) => ({
+          name,
+          partitionIndexes: partitions,
+        }));
   const { version, response } = await client.sendToCoordinator(
     groupId,
     offsetFetch,
-    (asked) => (asked >= SEVERAL_GROUPS ? { groupId: "", topics: [], groups: [{ groupId, topics }] } : { groupId, topics, groups: [] }),
+    (asked) =>
+      asked >= SEVERAL_GROUPS
+        ? { groupId: "", topics: [], groups: [{ groupId, topics }] }
+        : { groupId, topics, groups: [] },
     (answer, asked) => (asked >= SEVERAL_GROUPS ? (answer.groups[0]?.errorCode ?? ErrorCode.NONE) : answer.errorCode),
     { ...options, versions: { ...options.versions, first: Math.max(options.versions?.first ?? 0, NULL_IS_ALL) } },
   );
@@ -64,15 +103,25 @@ export async function fetchOffsets(client: KafkaClient, groupId: string, wanted:
   if (told.errorCode !== ErrorCode.NONE) throw refusal(`the offsets of group ${groupId}`, told.errorCode);
   const found: PartitionOffset[] = [];
   for (const { name: topic, partitions } of told.topics) {
-    for (const { partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata, errorCode } of partitions) {
-      if (errorCode !== ErrorCode.NONE) throw refusal(`the offset of group ${groupId} in ${topic}-${partition}`, errorCode);
+    for (const {
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedLeaderEpoch: leaderEpoch,
+      metadata,
+      errorCode,
+    } of partitions) {
+      if (errorCode !== ErrorCode.NONE)
+        throw refusal(`the offset of group ${groupId} in ${topic}-${partition}`, errorCode);
       found.push({ topic, partition, offset, leaderEpoch, metadata: metadata ?? "" });
     }
   }
   return found;
 }
 
-export function perTopic<P extends TopicPartition, T>(items: readonly P[], toValue: (item: P) => T): { name: string; partitions: T[] }[] {
+export function perTopic<P extends TopicPartition, T>(
+  items: readonly P[],
+  toValue: (item: P) => T,
+): { name: string; partitions: T[] }[] {
   const topics = new Map<string, T[]>();
   for (const item of items) {
     const values = topics.get(item.topic) ?? [];
@@ -81,4 +130,3 @@ export function perTopic<P extends TopicPartition, T>(items: readonly P[], toVal
   }
   return [...topics].map(([name, partitions]) => ({ name, partitions }));
 }
-

@@ -147,13 +147,28 @@ export class KafkaClient {
   }
 
   /** One attempt with a broker or the controller; "any" tries one broker after the other until one answers. */
-  async send<A extends Api>(to: number | "any" | "controller", api: A, request: (version: number) => Input<A["request"]>, options: SendOptions = {}): Promise<Answer<A>> {
+  async send<A extends Api>(
+    to: number | "any" | "controller",
+    api: A,
+    request: (version: number) => Input<A["request"]>,
+    options: SendOptions = {},
+  ): Promise<Answer<A>> {
     if (to === "any") return this.#sendToAny(api, request, options);
-    return this.#exchange(await this.#locate(to === "controller" ? await this.#controller() : to), api, request, options);
+    return this.#exchange(
+      await this.#locate(to === "controller" ? await this.#controller() : to),
+      api,
+      request,
+      options,
+    );
   }
 
   /** One attempt with a request that is never answered (Produce with acks 0). */
-  async post<A extends Api>(to: number, api: A, request: (version: number) => Input<A["request"]>, options: SendOptions = {}): Promise<void> {
+  async post<A extends Api>(
+    to: number,
+    api: A,
+    request: (version: number) => Input<A["request"]>,
+    options: SendOptions = {},
+  ): Promise<void> {
     const connection = await this.#connect(await this.#locate(to), options.channel ?? "");
     connection.post(api, request, options.versions);
   }
@@ -169,10 +184,17 @@ export class KafkaClient {
     codeOf: (response: Decoded<A["response"]>) => number,
     options: RetryOptions = {},
   ): Promise<Answer<A>> {
-    return this.retry({ again: (answer) => LEADER_ELSEWHERE.has(codeOf(answer.response)), onAgain: () => this.#doubted.add(at.topic), retryTimeoutMs: options.retryTimeoutMs }, async () => {
-      const { leader, leaderEpoch } = await this.#leaderOf(at);
-      return this.send(leader, api, (version) => request(version, leaderEpoch), options);
-    });
+    return this.retry(
+      {
+        again: (answer) => LEADER_ELSEWHERE.has(codeOf(answer.response)),
+        onAgain: () => this.#doubted.add(at.topic),
+        retryTimeoutMs: options.retryTimeoutMs,
+      },
+      async () => {
+        const { leader, leaderEpoch } = await this.#leaderOf(at);
+        return this.send(leader, api, (version) => request(version, leaderEpoch), options);
+      },
+    );
   }
 
   /** The same with a group's coordinator. */
@@ -188,12 +210,20 @@ export class KafkaClient {
       this.heardFromCoordinator(group, code);
       return isCoordinatorMoving(code);
     };
-    return this.retry({ again, onFailure: () => this.forgetCoordinator(group), retryTimeoutMs: options.retryTimeoutMs }, async () => this.send(await this.coordinatorOf(group), api, request, options));
+    return this.retry(
+      { again, onFailure: () => this.forgetCoordinator(group), retryTimeoutMs: options.retryTimeoutMs },
+      async () => this.send(await this.coordinatorOf(group), api, request, options),
+    );
   }
 
   /** Attempts until one answers as it should, with a pause between two, until the time is over. */
   async retry<T>(
-    { again, onAgain, onFailure = onAgain, retryTimeoutMs = this.#options.retryTimeoutMs ?? 2 * this.#options.requestTimeoutMs }: RetryRules<T>,
+    {
+      again,
+      onAgain,
+      onFailure = onAgain,
+      retryTimeoutMs = this.#options.retryTimeoutMs ?? 2 * this.#options.requestTimeoutMs,
+    }: RetryRules<T>,
     attempt: () => Promise<T>,
   ): Promise<T> {
     const { clock } = this.host;
@@ -218,7 +248,10 @@ export class KafkaClient {
   }
 
   /** What any broker says of these topics, or of all (null); kept, but for leaders of an earlier epoch than one that is known. */
-  async metadata(topics: readonly string[] | null, { create = false }: { readonly create?: boolean } = {}): Promise<ClusterMetadata> {
+  async metadata(
+    topics: readonly string[] | null,
+    { create = false }: { readonly create?: boolean } = {},
+  ): Promise<ClusterMetadata> {
     const { response } = await this.send(
       "any",
       metadataApi,
@@ -242,9 +275,12 @@ export class KafkaClient {
   async coordinatorOf(group: string): Promise<number> {
     const known = this.#coordinators.get(group);
     if (known !== undefined) return known;
-    const { version, response } = await this.send("any", findCoordinator, (asked) => (asked >= BATCHED ? { key: "", coordinatorKeys: [group] } : { key: group, coordinatorKeys: [] }));
+    const { version, response } = await this.send("any", findCoordinator, (asked) =>
+      asked >= BATCHED ? { key: "", coordinatorKeys: [group] } : { key: group, coordinatorKeys: [] },
+    );
     const told = version >= BATCHED ? must(response.coordinators[0], "coordinator") : response;
-    if (told.errorCode !== ErrorCode.NONE) throw refusal(`the coordinator of group ${group}`, told.errorCode, told.errorMessage);
+    if (told.errorCode !== ErrorCode.NONE)
+      throw refusal(`the coordinator of group ${group}`, told.errorCode, told.errorMessage);
     this.#coordinators.set(group, told.nodeId);
     this.#brokers.set(told.nodeId, { host: told.host, port: told.port });
     return told.nodeId;
@@ -291,11 +327,19 @@ export class KafkaClient {
     // One that could not be reached may have come back elsewhere.
     if (known === undefined || this.#unreachable.has(nameOf(known))) await this.metadata([]);
     const endpoint = this.#brokers.get(id);
-    if (endpoint === undefined) throw new OperationalError("BROKER_NOT_AVAILABLE", `broker ${id} is not among those that the cluster names: ${this.brokerIds.join(", ")}`);
+    if (endpoint === undefined)
+      throw new OperationalError(
+        "BROKER_NOT_AVAILABLE",
+        `broker ${id} is not among those that the cluster names: ${this.brokerIds.join(", ")}`,
+      );
     return endpoint;
   }
 
-  async #sendToAny<A extends Api>(api: A, request: (version: number) => Input<A["request"]>, options: SendOptions): Promise<Answer<A>> {
+  async #sendToAny<A extends Api>(
+    api: A,
+    request: (version: number) => Input<A["request"]>,
+    options: SendOptions,
+  ): Promise<Answer<A>> {
     // Who knows one address alone is lost without it.
     if (!this.#learned && (api as Api) !== metadataApi) await this.metadata([]);
     const endpoints = [...this.#shuffled([...this.#brokers.values()]), ...this.#shuffled(this.#options.bootstrap)];
@@ -315,9 +359,17 @@ export class KafkaClient {
     throw failure;
   }
 
-  async #exchange<A extends Api>(endpoint: Endpoint, api: A, request: (version: number) => Input<A["request"]>, options: SendOptions): Promise<Answer<A>> {
+  async #exchange<A extends Api>(
+    endpoint: Endpoint,
+    api: A,
+    request: (version: number) => Input<A["request"]>,
+    options: SendOptions,
+  ): Promise<Answer<A>> {
     const connection = await this.#connect(endpoint, options.channel ?? "");
-    return connection.send(api, request, { versions: options.versions, timeoutMs: options.timeoutMs ?? this.#options.requestTimeoutMs });
+    return connection.send(api, request, {
+      versions: options.versions,
+      timeoutMs: options.timeoutMs ?? this.#options.requestTimeoutMs,
+    });
   }
 
   /** One that is open, or being made, or anew. */
@@ -330,7 +382,13 @@ export class KafkaClient {
       if (this.#connections.get(name) === made) this.#connections.delete(name);
     }
     const { clientId, requestTimeoutMs } = this.#options;
-    const making = NegotiatedConnection.connect(this.host, { host: endpoint.host, port: endpoint.port, clientId, connectTimeoutMs: requestTimeoutMs, requestTimeoutMs });
+    const making = NegotiatedConnection.connect(this.host, {
+      host: endpoint.host,
+      port: endpoint.port,
+      clientId,
+      connectTimeoutMs: requestTimeoutMs,
+      requestTimeoutMs,
+    });
     this.#connections.set(name, making);
     try {
       return await this.#orClosed(making);
@@ -351,7 +409,8 @@ export class KafkaClient {
 
   async #controller(): Promise<number> {
     if (this.#controllerId < 0) await this.metadata([]);
-    if (this.#controllerId < 0) throw new OperationalError("BROKER_NOT_AVAILABLE", "the cluster has no controller now; try again");
+    if (this.#controllerId < 0)
+      throw new OperationalError("BROKER_NOT_AVAILABLE", "the cluster has no controller now; try again");
     return this.#controllerId;
   }
 
@@ -362,7 +421,12 @@ export class KafkaClient {
     this.#doubted.delete(at.topic);
     const now = this.partition(at);
     if (now !== undefined && now.leader >= 0) return now;
-    throw refusal(`the leader of ${at.topic}-${at.partition}`, now === undefined ? (topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) || ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.LEADER_NOT_AVAILABLE);
+    throw refusal(
+      `the leader of ${at.topic}-${at.partition}`,
+      now === undefined
+        ? (topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) || ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        : ErrorCode.LEADER_NOT_AVAILABLE,
+    );
   }
 
   #learn({ brokers, controllerId, topics }: ClusterMetadata): void {
@@ -377,11 +441,23 @@ export class KafkaClient {
       if (error !== ErrorCode.NONE) continue;
       const before = this.#topics.get(name);
       // A topic that was made anew begins again with its epochs.
-      const known = before !== undefined && (before.id === topicId || topicId === ZERO_UUID) ? before.partitions : undefined;
-      const told = partitions.map(({ partitionIndex, leaderId: leader, leaderEpoch, replicaNodes: replicas, isrNodes: isr }): readonly [number, KnownPartition] => {
-        const last = known?.get(partitionIndex);
-        return [partitionIndex, last !== undefined && last.leaderEpoch > leaderEpoch ? last : { leader, leaderEpoch, replicas, isr }];
-      });
+      const known =
+        before !== undefined && (before.id === topicId || topicId === ZERO_UUID) ? before.partitions : undefined;
+      const told = partitions.map(
+        ({
+          partitionIndex,
+          leaderId: leader,
+          leaderEpoch,
+          replicaNodes: replicas,
+          isrNodes: isr,
+        }): readonly [number, KnownPartition] => {
+          const last = known?.get(partitionIndex);
+          return [
+            partitionIndex,
+            last !== undefined && last.leaderEpoch > leaderEpoch ? last : { leader, leaderEpoch, replicas, isr },
+          ];
+        },
+      );
       this.#topics.set(name, { id: topicId, partitions: new Map(told) });
     }
   }
@@ -389,7 +465,8 @@ export class KafkaClient {
   #shuffled<T>(items: readonly T[]): T[] {
     const rest = [...items];
     const shuffled: T[] = [];
-    while (rest.length > 0) shuffled.push(...rest.splice(rest.length === 1 ? 0 : this.#options.random.below(rest.length), 1));
+    while (rest.length > 0)
+      shuffled.push(...rest.splice(rest.length === 1 ? 0 : this.#options.random.below(rest.length), 1));
     return shuffled;
   }
 }
@@ -401,7 +478,10 @@ const BATCHED = 4;
 
 /** An error code of the protocol as a failure, with the code's name as its `code`. */
 export function refusal(what: string, code: number, message?: string | null): OperationalError {
-  return new OperationalError(errorName(code), `${what}: the broker answers ${errorName(code)}${message === undefined || message === null || message === "" ? "" : ` (${message})`}`);
+  return new OperationalError(
+    errorName(code),
+    `${what}: the broker answers ${errorName(code)}${message === undefined || message === null || message === "" ? "" : ` (${message})`}`,
+  );
 }
 
 function nameOf({ host, port }: Endpoint): string {

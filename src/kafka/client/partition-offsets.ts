@@ -34,7 +34,11 @@ const ONE_OFFSET = 1;
  * Answers in the order of `questions`, one request a leader and round; what a moving leader leaves open is asked again
  * for `retryTimeoutMs`. Rejects where no broker can be reached at all.
  */
-export async function partitionOffsets(client: KafkaClient, questions: readonly OffsetQuestion[], { readCommitted = false, retryTimeoutMs }: OffsetOptions = {}): Promise<PartitionEnd[]> {
+export async function partitionOffsets(
+  client: KafkaClient,
+  questions: readonly OffsetQuestion[],
+  { readCommitted = false, retryTimeoutMs }: OffsetOptions = {},
+): Promise<PartitionEnd[]> {
   const answers = new Map<OffsetQuestion, PartitionEnd>();
   let open = questions;
   const round = async (): Promise<void> => {
@@ -58,7 +62,12 @@ export async function partitionOffsets(client: KafkaClient, questions: readonly 
   return questions.map((question) => answers.get(question) ?? failed(question, ErrorCode.NETWORK_EXCEPTION));
 }
 
-async function askLeader(client: KafkaClient, leader: number | undefined, asked: readonly OffsetQuestion[], readCommitted: boolean): Promise<PartitionEnd[]> {
+async function askLeader(
+  client: KafkaClient,
+  leader: number | undefined,
+  asked: readonly OffsetQuestion[],
+  readCommitted: boolean,
+): Promise<PartitionEnd[]> {
   if (leader === undefined) return asked.map((question) => failed(question, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
   if (leader < 0) return asked.map((question) => failed(question, ErrorCode.LEADER_NOT_AVAILABLE));
   const topics = perTopic(asked, ({ topic, partition, at }) => ({
@@ -67,8 +76,17 @@ async function askLeader(client: KafkaClient, leader: number | undefined, asked:
     timestamp: at === "earliest" ? EARLIEST : at === "latest" ? LATEST : at,
   }));
   try {
-    const { response } = await client.send(leader, listOffsets, () => ({ replicaId: -1, isolationLevel: readCommitted ? 1 : 0, topics }), { versions: { first: ONE_OFFSET } });
-    const told = new Map(response.topics.flatMap(({ name, partitions }) => partitions.map((partition) => [`${name}-${partition.partitionIndex}`, partition] as const)));
+    const { response } = await client.send(
+      leader,
+      listOffsets,
+      () => ({ replicaId: -1, isolationLevel: readCommitted ? 1 : 0, topics }),
+      { versions: { first: ONE_OFFSET } },
+    );
+    const told = new Map(
+      response.topics.flatMap(({ name, partitions }) =>
+        partitions.map((partition) => [`${name}-${partition.partitionIndex}`, partition] as const),
+      ),
+    );
     return asked.map((question) => {
       const answer = told.get(`${question.topic}-${question.partition}`);
       if (answer === undefined) return failed(question, ErrorCode.UNKNOWN_SERVER_ERROR);

@@ -21,6 +21,10 @@ test("a key's partition is that of its hash without the sign", () => {
 
 test("records without a key move on to another partition that has a leader, and stay where there is one only", () => {
   const sticky = new StickyPartition({ below: (bound) => bound - 1 });
-  expect([sticky.moveOn([0, 1, 2], [0, 1]), sticky.moveOn([0, 1, 2], [0, 1]), sticky.moveOn([0, 1, 2], [0, 1])]).toEqual([1, 0, 1]);
+  expect([
+    sticky.moveOn([0, 1, 2], [0, 1]),
+    sticky.moveOn([0, 1, 2], [0, 1]),
+    sticky.moveOn([0, 1, 2], [0, 1]),
+  ]).toEqual([1, 0, 1]);
   expect([sticky.moveOn([0, 1, 2], [1]), sticky.moveOn([0, 1, 2], [])]).toEqual([1, 2]);
 });

@@ -12,8 +12,18 @@ import { Producer, type ProducerOptions, type RecordToSend } from "./producer.ts
 import { ScriptedCluster, topicLedBy } from "../../../test/support/scripted-cluster.ts";
 
 const defaults: ProducerOptions = {
-  acks: -1, codec: Codec.none, lingerMs: 50, batchBytes: 16_384, bufferBytes: 1_000_000, recordBytesMax: 100_000, retries: 3, retryBackoffMs: 20,
-  requestTimeoutMs: 1000, metadataTimeoutMs: 2000, metadataMaxAgeMs: 60_000, idempotent: false,
+  acks: -1,
+  codec: Codec.none,
+  lingerMs: 50,
+  batchBytes: 16_384,
+  bufferBytes: 1_000_000,
+  recordBytesMax: 100_000,
+  retries: 3,
+  retryBackoffMs: 20,
+  requestTimeoutMs: 1000,
+  metadataTimeoutMs: 2000,
+  metadataMaxAgeMs: 60_000,
+  idempotent: false,
 };
 
 interface Written {
@@ -38,24 +48,62 @@ async function stage(options: Partial<ProducerOptions> = {}, leaders: readonly n
       const bytes = Buffer.concat(data?.records ?? []);
       const partition = data?.index ?? -1;
       const { records } = readFetched({ topic: "t", partition, bytes, from: 0, aborted: undefined });
-      written.push({ broker, atMs: cluster.world.nowMs, partition, values: records.map(({ value }) => String(value)), producerId: batchProducerId(bytes, 0), sequence: batchBaseSequence(bytes, 0) });
+      written.push({
+        broker,
+        atMs: cluster.world.nowMs,
+        partition,
+        values: records.map(({ value }) => String(value)),
+        producerId: batchProducerId(bytes, 0),
+        sequence: batchBaseSequence(bytes, 0),
+      });
       const said = script.shift() ?? 0;
       if (said === closeConnection) return closeConnection;
       if (said === "silence") return new Promise(() => undefined);
       const baseOffset = ends.get(partition) ?? 0;
       if (said === 0) ends.set(partition, baseOffset + records.length);
-      return { responses: [{ name: "t", partitionResponses: [{ index: partition, errorCode: said, baseOffset: said === 0 ? baseOffset : -1, errorMessage: said === 0 ? null : "because" }] }] };
+      return {
+        responses: [
+          {
+            name: "t",
+            partitionResponses: [
+              {
+                index: partition,
+                errorCode: said,
+                baseOffset: said === 0 ? baseOffset : -1,
+                errorMessage: said === 0 ? null : "because",
+              },
+            ],
+          },
+        ],
+      };
     });
   }
   let ids = 100;
   cluster.every(initProducerId, () => ({ errorCode: 0, producerId: ids++, producerEpoch: 0 }));
   const client = cluster.client({ retryTimeoutMs: 2000 });
   const troubles: string[] = [];
-  const producer = new Producer(client, { ...defaults, onTrouble: (error) => troubles.push(errorCode(error) ?? ""), ...options });
-  return { cluster, client, producer, written, script, troubles, settle: <T>(promise: Promise<T>): Promise<T> => cluster.world.settle(promise) };
+  const producer = new Producer(client, {
+    ...defaults,
+    onTrouble: (error) => troubles.push(errorCode(error) ?? ""),
+    ...options,
+  });
+  return {
+    cluster,
+    client,
+    producer,
+    written,
+    script,
+    troubles,
+    settle: <T>(promise: Promise<T>): Promise<T> => cluster.world.settle(promise),
+  };
 }
 
-const record = (value: string, more: Partial<RecordToSend> = {}): RecordToSend => ({ topic: "t", key: null, value: Buffer.from(value), ...more });
+const record = (value: string, more: Partial<RecordToSend> = {}): RecordToSend => ({
+  topic: "t",
+  key: null,
+  value: Buffer.from(value),
+  ...more,
+});
 const codeOf = (promise: Promise<unknown>): Promise<string | undefined> => promise.then(() => undefined, errorCode);
 
 test("records given while the topic is looked up, and for lingerMs after, are one batch in their order; each learns its offset", async () => {
@@ -63,8 +111,14 @@ test("records given while the topic is looked up, and for lingerMs after, are on
   const sent = [producer.send(record("a")), producer.send(record("b"))];
   await cluster.world.run({ forMs: 30 });
   sent.push(producer.send(record("c")));
-  expect(await settle(Promise.all(sent))).toEqual([{ partition: 0, offset: 0 }, { partition: 0, offset: 1 }, { partition: 0, offset: 2 }]);
-  expect(written.map(({ values, sequence, producerId }) => [values, sequence, producerId])).toEqual([[["a", "b", "c"], -1, -1]]);
+  expect(await settle(Promise.all(sent))).toEqual([
+    { partition: 0, offset: 0 },
+    { partition: 0, offset: 1 },
+    { partition: 0, offset: 2 },
+  ]);
+  expect(written.map(({ values, sequence, producerId }) => [values, sequence, producerId])).toEqual([
+    [["a", "b", "c"], -1, -1],
+  ]);
   const begun = cluster.world.nowMs;
   await settle(producer.send(record("d")));
   expect(written[1]?.values).toEqual(["d"]);
@@ -75,7 +129,10 @@ test("a full batch goes at once; flush lets nothing linger; close ends with ever
   const { cluster, producer, written, settle } = await stage({ lingerMs: 10_000, batchBytes: 200 });
   const sent = Array.from({ length: 5 }, (_, index) => producer.send(record(`${index}`.padEnd(40, "."))));
   await cluster.world.run({ forMs: 200 });
-  expect(written.map(({ values }) => values.map((value) => value[0]))).toEqual([["0", "1"], ["2", "3"]]);
+  expect(written.map(({ values }) => values.map((value) => value[0]))).toEqual([
+    ["0", "1"],
+    ["2", "3"],
+  ]);
   const begun = cluster.world.nowMs;
   await settle(producer.flush());
   expect(cluster.world.nowMs - begun).toBeLessThan(100);
@@ -128,9 +185,11 @@ test("keys choose the partition, a number does; without both, each batch moves o
   expect((await settle(producer.send(record("a", { key })))).partition).toBe(partitionFor(key, 3));
   expect((await settle(producer.send(record("b", { partition: 2 })))).partition).toBe(2);
   written.length = 0;
-  for (let count = 0; count < 6; count++) await settle(Promise.all([producer.send(record("x")), producer.send(record("y"))]));
+  for (let count = 0; count < 6; count++)
+    await settle(Promise.all([producer.send(record("x")), producer.send(record("y"))]));
   expect(written.every(({ values }) => values.length === 2)).toBe(true);
-  for (const [index, { partition }] of written.entries()) if (index > 0) expect(partition).not.toBe(written[index - 1]?.partition);
+  for (const [index, { partition }] of written.entries())
+    if (index > 0) expect(partition).not.toBe(written[index - 1]?.partition);
   expect(await settle(codeOf(producer.send(record("z", { partition: 3 }))))).toBe("UNKNOWN_TOPIC_OR_PARTITION");
 });
 
@@ -141,17 +200,29 @@ test("a leader that moves is followed, in order and without a second copy of wha
   cluster.topics = [topicLedBy("t", [2], 1)];
   const sent = [producer.send(record("b")), producer.send(record("c"))];
   expect((await settle(Promise.all(sent))).map(({ offset }) => offset)).toEqual([1, 2]);
-  expect(written.map(({ broker, values }) => [broker, values])).toEqual([[1, ["a"]], [1, ["b", "c"]], [2, ["b", "c"]]]);
+  expect(written.map(({ broker, values }) => [broker, values])).toEqual([
+    [1, ["a"]],
+    [1, ["b", "c"]],
+    [2, ["b", "c"]],
+  ]);
   expect(troubles).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
 });
 
 test("retries are counted; what can't be mended is told at once, in the broker's words", async () => {
   const { producer, written, script, settle } = await stage({ lingerMs: 0, retries: 2 });
-  script.push(ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.NOT_ENOUGH_REPLICAS, ErrorCode.INVALID_RECORD);
+  script.push(
+    ErrorCode.NOT_ENOUGH_REPLICAS,
+    ErrorCode.NOT_ENOUGH_REPLICAS,
+    ErrorCode.NOT_ENOUGH_REPLICAS,
+    ErrorCode.INVALID_RECORD,
+  );
   expect(await settle(codeOf(producer.send(record("a"))))).toBe("NOT_ENOUGH_REPLICAS");
   expect(written).toHaveLength(3);
   const refused = await settle(producer.send(record("b")).catch((error: unknown) => error));
-  expect([errorCode(refused), (refused as Error).message]).toEqual(["INVALID_RECORD", expect.stringContaining("because")]);
+  expect([errorCode(refused), (refused as Error).message]).toEqual([
+    "INVALID_RECORD",
+    expect.stringContaining("because"),
+  ]);
   expect(written).toHaveLength(4);
   expect(await settle(codeOf(producer.send(record("x".repeat(200_000)))))).toBe("MESSAGE_TOO_LARGE");
 });
@@ -162,7 +233,12 @@ test("an idempotent producer sends the same batch under the same sequence after 
   script.push(closeConnection, ErrorCode.DUPLICATE_SEQUENCE_NUMBER);
   expect(await settle(producer.send(record("c")))).toEqual({ partition: 0, offset: -1 });
   await settle(producer.send(record("d")));
-  expect(written.map(({ values, producerId, sequence }) => [values.join(""), producerId, sequence])).toEqual([["ab", 100, 0], ["c", 100, 2], ["c", 100, 2], ["d", 100, 3]]);
+  expect(written.map(({ values, producerId, sequence }) => [values.join(""), producerId, sequence])).toEqual([
+    ["ab", 100, 0],
+    ["c", 100, 2],
+    ["c", 100, 2],
+    ["d", 100, 3],
+  ]);
 });
 
 test("sequences do not count what was refused; after an end that nobody knows, or a broker that forgot, the next one goes under another id", async () => {
@@ -175,16 +251,31 @@ test("sequences do not count what was refused; after an end that nobody knows, o
   await settle(producer.send(record("d")));
   script.push(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
   await settle(producer.send(record("e")));
-  expect(written.map(({ values, producerId, sequence }) => [values[0], producerId, sequence])).toEqual([["a", 100, 0], ["b", 100, 0], ["c", 100, 1], ["c", 100, 1], ["d", 101, 0], ["e", 101, 1], ["e", 102, 0]]);
+  expect(written.map(({ values, producerId, sequence }) => [values[0], producerId, sequence])).toEqual([
+    ["a", 100, 0],
+    ["b", 100, 0],
+    ["c", 100, 1],
+    ["c", 100, 1],
+    ["d", 101, 0],
+    ["e", 101, 1],
+    ["e", 102, 0],
+  ]);
 });
 
 test("where the cluster forbids idempotence, it goes without; while ids are not given out yet, it waits", async () => {
   const { cluster, producer, written, troubles, settle } = await stage({ lingerMs: 0, idempotent: true });
   const codes = [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.CLUSTER_AUTHORIZATION_FAILED];
-  cluster.every(initProducerId, () => ({ errorCode: codes.shift() ?? ErrorCode.CLUSTER_AUTHORIZATION_FAILED, producerId: -1, producerEpoch: -1 }));
+  cluster.every(initProducerId, () => ({
+    errorCode: codes.shift() ?? ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+    producerId: -1,
+    producerEpoch: -1,
+  }));
   await settle(producer.send(record("a")));
   await settle(producer.send(record("b")));
-  expect(written.map(({ producerId, sequence }) => [producerId, sequence])).toEqual([[-1, -1], [-1, -1]]);
+  expect(written.map(({ producerId, sequence }) => [producerId, sequence])).toEqual([
+    [-1, -1],
+    [-1, -1],
+  ]);
   expect(troubles).toEqual(["CLUSTER_AUTHORIZATION_FAILED"]);
 });
 
@@ -193,7 +284,13 @@ test("a batch that is too large is halved, down to single records", async () => 
   script.push(ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.MESSAGE_TOO_LARGE, 0, ErrorCode.MESSAGE_TOO_LARGE);
   const sent = ["a", "b", "c"].map((value) => producer.send(record(value)).then(({ offset }) => offset, errorCode));
   expect(await settle(Promise.all(sent))).toEqual([0, "MESSAGE_TOO_LARGE", 1]);
-  expect(written.map(({ values, sequence }) => [values.join(""), sequence])).toEqual([["abc", 0], ["ab", 0], ["a", 0], ["b", 1], ["c", 1]]);
+  expect(written.map(({ values, sequence }) => [values.join(""), sequence])).toEqual([
+    ["abc", 0],
+    ["ab", 0],
+    ["a", 0],
+    ["b", 1],
+    ["c", 1],
+  ]);
 });
 
 test("with a full buffer nothing lingers, and drained waits for room", async () => {

@@ -6,7 +6,14 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import { produce } from "../protocol/messages/produce.ts";
-import { addToSequence, BATCH_HEADER_BYTES, Codec, NO_PRODUCER_EPOCH, NO_PRODUCER_ID, NO_SEQUENCE } from "../records/batch.ts";
+import {
+  addToSequence,
+  BATCH_HEADER_BYTES,
+  Codec,
+  NO_PRODUCER_EPOCH,
+  NO_PRODUCER_ID,
+  NO_SEQUENCE,
+} from "../records/batch.ts";
 import { buildBatch, type RecordToWrite } from "../records/build.ts";
 import { isCoordinatorMoving, isLeaderMoving, refusal, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 import { partitionFor, StickyPartition } from "./partitioner.ts";
@@ -110,9 +117,18 @@ const CHANNEL = "produce";
 const TRANSACTION_TIMEOUT_MS = 60_000;
 
 /** After these the broker knows nothing of this producer, or something else, and has written nothing. */
-const IDENTITY_LOST = new Set<number>([ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, ErrorCode.UNKNOWN_PRODUCER_ID, ErrorCode.INVALID_PRODUCER_EPOCH]);
+const IDENTITY_LOST = new Set<number>([
+  ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+  ErrorCode.UNKNOWN_PRODUCER_ID,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+]);
 /** After these the batch may have been written all the same. */
-const UNCERTAIN = new Set<number>([ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.KAFKA_STORAGE_ERROR]);
+const UNCERTAIN = new Set<number>([
+  ErrorCode.REQUEST_TIMED_OUT,
+  ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+  ErrorCode.UNKNOWN_SERVER_ERROR,
+  ErrorCode.KAFKA_STORAGE_ERROR,
+]);
 
 /**
  * Writes records to the leaders of their partitions, in batches, each partition's in the order in which they were
@@ -163,7 +179,12 @@ export class Producer {
     const { key, value, headers = [], timestamp = this.#client.host.clock.wallMs() } = toSend;
     const bytes = recordBytes(toSend);
     if (bytes > this.#options.recordBytesMax) {
-      return Promise.reject(new OperationalError("MESSAGE_TOO_LARGE", `a record for ${toSend.topic} has ${bytes} bytes, and at most ${this.#options.recordBytesMax} are allowed`));
+      return Promise.reject(
+        new OperationalError(
+          "MESSAGE_TOO_LARGE",
+          `a record for ${toSend.topic} has ${bytes} bytes, and at most ${this.#options.recordBytesMax} are allowed`,
+        ),
+      );
     }
     return new Promise((resolve, reject) => {
       this.#bufferedBytes += bytes;
@@ -196,7 +217,17 @@ export class Producer {
   /** With acks 0 nothing says that a broker has it, but an answer to what comes behind it. */
   async #received(broker: number): Promise<void> {
     try {
-      await this.#client.send(broker, metadataApi, () => ({ topics: [], allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false }), { channel: CHANNEL, timeoutMs: this.#options.requestTimeoutMs });
+      await this.#client.send(
+        broker,
+        metadataApi,
+        () => ({
+          topics: [],
+          allowAutoTopicCreation: false,
+          includeClusterAuthorizedOperations: false,
+          includeTopicAuthorizedOperations: false,
+        }),
+        { channel: CHANNEL, timeoutMs: this.#options.requestTimeoutMs },
+      );
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
       this.#options.onTrouble?.(toError(error));
@@ -206,7 +237,14 @@ export class Producer {
   #topic(name: string): Topic {
     const known = this.#topics.get(name);
     const nowMs = this.#client.host.clock.monotonicMs();
-    const topic: Topic = known ?? { name, sticky: new StickyPartition(this.#client.host.random), partitions: undefined, waiting: [], learnedMs: nowMs, asking: false };
+    const topic: Topic = known ?? {
+      name,
+      sticky: new StickyPartition(this.#client.host.random),
+      partitions: undefined,
+      waiting: [],
+      learnedMs: nowMs,
+      asking: false,
+    };
     this.#topics.set(name, topic);
     const stale = topic.partitions === undefined || nowMs - topic.learnedMs >= this.#options.metadataMaxAgeMs;
     if (stale && !topic.asking) {
@@ -219,11 +257,14 @@ export class Producer {
   async #learn(topic: Topic): Promise<void> {
     const client = this.#client;
     try {
-      const code = await client.retry({ again: isLeaderMoving, onFailure: () => undefined, retryTimeoutMs: this.#options.metadataTimeoutMs }, async () => {
-        const { topics } = await client.metadata([topic.name], { create: true });
-        const told = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-        return told === ErrorCode.NONE && topics[0]?.partitions.length === 0 ? ErrorCode.LEADER_NOT_AVAILABLE : told;
-      });
+      const code = await client.retry(
+        { again: isLeaderMoving, onFailure: () => undefined, retryTimeoutMs: this.#options.metadataTimeoutMs },
+        async () => {
+          const { topics } = await client.metadata([topic.name], { create: true });
+          const told = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+          return told === ErrorCode.NONE && topics[0]?.partitions.length === 0 ? ErrorCode.LEADER_NOT_AVAILABLE : told;
+        },
+      );
       if (code !== ErrorCode.NONE) throw refusal(`topic ${topic.name}`, code);
       topic.partitions = client.partitionsOf(topic.name);
       topic.learnedMs = client.host.clock.monotonicMs();
@@ -241,14 +282,25 @@ export class Producer {
     const { name } = topic;
     let { partition } = toSend;
     if (partition !== undefined && !partitions.includes(partition)) {
-      const error = refusal(`partition ${partition} of ${name}, which has ${partitions.length}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      const error = refusal(
+        `partition ${partition} of ${name}, which has ${partitions.length}`,
+        ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      );
       return this.#settle(pending, () => pending.reject(error));
     }
     if (partition === undefined && toSend.key !== null) partition = partitionFor(toSend.key, partitions.length);
     if (partition === undefined) {
       const { current } = topic.sticky;
       const open = current < 0 ? undefined : this.#queues.get(`${name}-${current}`);
-      partition = open !== undefined && this.#openBatch(open, pending.bytes) !== undefined ? current : topic.sticky.moveOn(partitions, partitions.filter((index) => (this.#client.partition({ topic: name, partition: index })?.leader ?? -1) >= 0));
+      partition =
+        open !== undefined && this.#openBatch(open, pending.bytes) !== undefined
+          ? current
+          : topic.sticky.moveOn(
+              partitions,
+              partitions.filter(
+                (index) => (this.#client.partition({ topic: name, partition: index })?.leader ?? -1) >= 0,
+              ),
+            );
     }
     const queue = this.#queue(name, partition);
     const open = this.#openBatch(queue, pending.bytes);
@@ -264,7 +316,16 @@ export class Producer {
 
   #queue(topic: string, partition: number): Queue {
     const name = `${topic}-${partition}`;
-    const queue = this.#queues.get(name) ?? { topic, partition, batches: [], ready: 0, delivering: false, linger: undefined, identity: NOBODY, sequence: 0 };
+    const queue = this.#queues.get(name) ?? {
+      topic,
+      partition,
+      batches: [],
+      ready: 0,
+      delivering: false,
+      linger: undefined,
+      identity: NOBODY,
+      sequence: 0,
+    };
     this.#queues.set(name, queue);
     return queue;
   }
@@ -279,7 +340,8 @@ export class Producer {
   #schedule(queue: Queue): void {
     const last = queue.batches.at(-1);
     if (last === undefined) return;
-    if (last.bytes >= this.#options.batchBytes || this.#flushing > 0 || this.pressed) queue.ready = queue.batches.length;
+    if (last.bytes >= this.#options.batchBytes || this.#flushing > 0 || this.pressed)
+      queue.ready = queue.batches.length;
     if (queue.ready > 0) return this.#begin(queue);
     queue.linger ??= this.#client.host.timers.after(this.#options.lingerMs, () => {
       queue.linger = undefined;
@@ -329,12 +391,16 @@ export class Producer {
         error = refusal(`a batch for ${queue.topic}-${queue.partition}`, code, message);
         uncertain ||= UNCERTAIN.has(code);
         if (IDENTITY_LOST.has(code) && this.#idempotent) this.#forgetIdentity(queue);
-        else if (!isLeaderMoving(code) && code !== ErrorCode.CORRUPT_MESSAGE) return this.#giveUp(queue, batch, error, uncertain);
+        else if (!isLeaderMoving(code) && code !== ErrorCode.CORRUPT_MESSAGE)
+          return this.#giveUp(queue, batch, error, uncertain);
       } catch (thrown) {
         if (errorCode(thrown) === undefined) throw thrown;
         error = toError(thrown);
         // A request that went out may have arrived; with what never found a leader the batch has not left.
-        uncertain ||= errorCode(thrown) !== "ECONNREFUSED" && errorCode(thrown) !== "BROKER_NOT_AVAILABLE" && errorCode(thrown) !== "LEADER_NOT_AVAILABLE";
+        uncertain ||=
+          errorCode(thrown) !== "ECONNREFUSED" &&
+          errorCode(thrown) !== "BROKER_NOT_AVAILABLE" &&
+          errorCode(thrown) !== "LEADER_NOT_AVAILABLE";
         if (!client.isPassing(thrown)) return this.#giveUp(queue, batch, error, uncertain);
       }
       if (attempt >= retries) return this.#giveUp(queue, batch, error, uncertain);
@@ -342,7 +408,10 @@ export class Producer {
     }
   }
 
-  async #attempt(queue: Queue, batch: Batch): Promise<{ readonly code: number; readonly offset: number; readonly message: string | null }> {
+  async #attempt(
+    queue: Queue,
+    batch: Batch,
+  ): Promise<{ readonly code: number; readonly offset: number; readonly message: string | null }> {
     const { acks, codec, requestTimeoutMs } = this.#options;
     const client = this.#client;
     const { leader = -1 } = client.partition(queue) ?? {};
@@ -350,9 +419,21 @@ export class Producer {
     if (this.#idempotent) await this.#identify(queue);
     const { producerId, producerEpoch } = queue.identity;
     const baseSequence = producerId === NO_PRODUCER_ID ? NO_SEQUENCE : queue.sequence;
-    const records = buildBatch(batch.records.map(({ record }) => record), { codec, producerId, producerEpoch, baseSequence });
-    const request = { transactionalId: null, acks, timeoutMs: requestTimeoutMs, topicData: [{ name: queue.topic, partitionData: [{ index: queue.partition, records: [records] }] }] };
-    const options = { channel: CHANNEL, timeoutMs: requestTimeoutMs, versions: { first: codec === Codec.zstd ? ZSTD_FROM : BATCHES_FROM } };
+    const records = buildBatch(
+      batch.records.map(({ record }) => record),
+      { codec, producerId, producerEpoch, baseSequence },
+    );
+    const request = {
+      transactionalId: null,
+      acks,
+      timeoutMs: requestTimeoutMs,
+      topicData: [{ name: queue.topic, partitionData: [{ index: queue.partition, records: [records] }] }],
+    };
+    const options = {
+      channel: CHANNEL,
+      timeoutMs: requestTimeoutMs,
+      versions: { first: codec === Codec.zstd ? ZSTD_FROM : BATCHES_FROM },
+    };
     if (acks === 0) {
       await client.post(leader, produce, () => request, options);
       this.#posted.add(leader);
@@ -360,7 +441,11 @@ export class Producer {
     }
     const { response } = await client.send(leader, produce, () => request, options);
     const told = must(response.responses[0]?.partitionResponses[0], `the answer for ${queue.topic}-${queue.partition}`);
-    return { code: told.errorCode, offset: told.baseOffset, message: told.recordErrors[0]?.batchIndexErrorMessage ?? told.errorMessage };
+    return {
+      code: told.errorCode,
+      offset: told.baseOffset,
+      message: told.recordErrors[0]?.batchIndexErrorMessage ?? told.errorMessage,
+    };
   }
 
   /** Its records begin a new count under every identity. */
@@ -372,7 +457,8 @@ export class Producer {
       queue.sequence = 0;
     } catch (error) {
       this.#identity = undefined;
-      if (errorCode(error) !== "CLUSTER_AUTHORIZATION_FAILED" && errorCode(error) !== "ERR_UNSUPPORTED_VERSION") throw error;
+      if (errorCode(error) !== "CLUSTER_AUTHORIZATION_FAILED" && errorCode(error) !== "ERR_UNSUPPORTED_VERSION")
+        throw error;
       this.#idempotent = false;
       this.#options.onTrouble?.(toError(error));
     }
@@ -380,7 +466,12 @@ export class Producer {
 
   async #newIdentity(): Promise<Identity> {
     const client = this.#client;
-    const { response } = await client.retry({ again: (answer) => isCoordinatorMoving(answer.response.errorCode) }, () => client.send("any", initProducerId, () => ({ transactionalId: null, transactionTimeoutMs: TRANSACTION_TIMEOUT_MS })));
+    const { response } = await client.retry({ again: (answer) => isCoordinatorMoving(answer.response.errorCode) }, () =>
+      client.send("any", initProducerId, () => ({
+        transactionalId: null,
+        transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
+      })),
+    );
     if (response.errorCode !== ErrorCode.NONE) throw refusal("a producer id", response.errorCode);
     return { producerId: response.producerId, producerEpoch: response.producerEpoch };
   }
@@ -393,14 +484,18 @@ export class Producer {
 
   #split(queue: Queue, { records }: Batch): void {
     const half = Math.ceil(records.length / 2);
-    const halves = [records.slice(0, half), records.slice(half)].map((part): Batch => ({ records: part, bytes: part.reduce((sum, { bytes }) => sum + bytes, BATCH_HEADER_BYTES) }));
+    const halves = [records.slice(0, half), records.slice(half)].map((part): Batch => ({
+      records: part,
+      bytes: part.reduce((sum, { bytes }) => sum + bytes, BATCH_HEADER_BYTES),
+    }));
     queue.batches.unshift(...halves);
     queue.ready += halves.length;
   }
 
   #acknowledge(queue: Queue, batch: Batch, base: number): void {
     const { partition } = queue;
-    for (const [index, pending] of batch.records.entries()) this.#settle(pending, () => pending.resolve({ partition, offset: base < 0 ? -1 : base + index }));
+    for (const [index, pending] of batch.records.entries())
+      this.#settle(pending, () => pending.resolve({ partition, offset: base < 0 ? -1 : base + index }));
   }
 
   #giveUp(queue: Queue, batch: Batch, error: Error, uncertain: boolean): void {
@@ -419,6 +514,9 @@ export class Producer {
 }
 
 function recordBytes({ key, value, headers = [] }: RecordToSend): number {
-  const headerBytes = headers.reduce((sum, header) => sum + HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0), 0);
+  const headerBytes = headers.reduce(
+    (sum, header) => sum + HEADER_OVERHEAD_BYTES + Buffer.byteLength(header.key) + (header.value?.length ?? 0),
+    0,
+  );
   return RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0) + headerBytes;
 }

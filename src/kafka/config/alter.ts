@@ -28,18 +28,34 @@ export type AlterOutcome =
 
 /** The settings with which a topic is created (kafka/zk/AdminZkClient.scala, validateTopicCreate). */
 export function createTopicSettings(entries: readonly NamedValue[], topic: string): AlterOutcome {
-  return refuseCompaction(withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_CONFIG)), true, topic);
+  return refuseCompaction(
+    withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_CONFIG)),
+    true,
+    topic,
+  );
 }
 
 /** AlterConfigs replaces all that the topic had. */
 export function alterTopicSettings(entries: readonly NamedValue[], topic: string): AlterOutcome {
-  return refuseCompaction(withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)), true, topic);
+  return refuseCompaction(
+    withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)),
+    true,
+    topic,
+  );
 }
 
 /** IncrementalAlterConfigs changes some of the topic's settings and keeps the others. */
-export function changeTopicSettings(current: ReadonlyMap<string, string>, changes: readonly ConfigChange[], topic: string): AlterOutcome {
+export function changeTopicSettings(
+  current: ReadonlyMap<string, string>,
+  changes: readonly ConfigChange[],
+  topic: string,
+): AlterOutcome {
   const wanted = changes.some(({ name }) => name === "cleanup.policy");
-  return refuseCompaction(withChanges(current, changes, topicKeys, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)), wanted, topic);
+  return refuseCompaction(
+    withChanges(current, changes, topicKeys, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)),
+    wanted,
+    topic,
+  );
 }
 
 export interface BrokerTarget {
@@ -95,7 +111,8 @@ function withChanges(
     }
     const spec = Object.hasOwn(table, name) ? table[name] : undefined;
     if (spec === undefined) return refused(ErrorCode.INVALID_CONFIG, `unknown setting ${name}`);
-    if (spec.type !== "list") return refused(ErrorCode.INVALID_REQUEST, `${name} is no list: nothing can be appended to it or taken from it`);
+    if (spec.type !== "list")
+      return refused(ErrorCode.INVALID_REQUEST, `${name} is no list: nothing can be appended to it or taken from it`);
     const before = items(settings.get(name) ?? spec.default?.text ?? "");
     const given = items(value);
     if (configOperation === ConfigOperation.append) settings.set(name, [...before, ...given].join(","));
@@ -125,10 +142,12 @@ function checkTopic(settings: ReadonlyMap<string, string>, badValue: ErrorCode):
   const unknown = [...settings.keys()].find((name) => !isTopicKey(name));
   if (unknown !== undefined) return refused(ErrorCode.INVALID_CONFIG, `unknown topic setting ${unknown}`);
   for (const [name, text] of settings) {
-    if (isTopicKey(name) && topicKeys[name].parse(text) === undefined) return refused(badValue, `${name}=${text}: expected ${topicKeys[name].allowed}`);
+    if (isTopicKey(name) && topicKeys[name].parse(text) === undefined)
+      return refused(badValue, `${name}=${text}: expected ${topicKeys[name].allowed}`);
   }
   const [least, most] = [lag(settings, "min.compaction.lag.ms"), lag(settings, "max.compaction.lag.ms")];
-  if (least > most) return refused(ErrorCode.INVALID_CONFIG, `min.compaction.lag.ms=${least} is above max.compaction.lag.ms=${most}`);
+  if (least > most)
+    return refused(ErrorCode.INVALID_CONFIG, `min.compaction.lag.ms=${least} is above max.compaction.lag.ms=${most}`);
   return { kind: "settings", settings };
 }
 
@@ -137,7 +156,10 @@ function refuseCompaction(outcome: AlterOutcome, wanted: boolean, topic: string)
   if (outcome.kind === "refused" || !wanted || isInternalTopic(topic)) return outcome;
   const policy = outcome.settings.get("cleanup.policy") ?? "";
   if (topicKeys["cleanup.policy"].parse(policy)?.value.includes("compact") !== true) return outcome;
-  return refused(ErrorCode.INVALID_CONFIG, `cleanup.policy=${policy}: topic ${topic} would grow without bound, since compaction is still to come for all but the brokers' own topics; use delete`);
+  return refused(
+    ErrorCode.INVALID_CONFIG,
+    `cleanup.policy=${policy}: topic ${topic} would grow without bound, since compaction is still to come for all but the brokers' own topics; use delete`,
+  );
 }
 
 function lag(settings: ReadonlyMap<string, string>, name: "min.compaction.lag.ms" | "max.compaction.lag.ms"): bigint {

@@ -3,11 +3,37 @@
  * of Kafka 2.7.1 (core/src/main/scala/kafka/api/ApiVersion.scala).
  */
 const versions = [
-  "0.8.0", "0.8.1", "0.8.2", "0.9.0",
-  "0.10.0-IV0", "0.10.0-IV1", "0.10.1-IV0", "0.10.1-IV1", "0.10.1-IV2", "0.10.2-IV0",
-  "0.11.0-IV0", "0.11.0-IV1", "0.11.0-IV2",
-  "1.0-IV0", "1.1-IV0", "2.0-IV0", "2.0-IV1", "2.1-IV0", "2.1-IV1", "2.1-IV2", "2.2-IV0", "2.2-IV1",
-  "2.3-IV0", "2.3-IV1", "2.4-IV0", "2.4-IV1", "2.5-IV0", "2.6-IV0", "2.7-IV0", "2.7-IV1", "2.7-IV2",
+  "0.8.0",
+  "0.8.1",
+  "0.8.2",
+  "0.9.0",
+  "0.10.0-IV0",
+  "0.10.0-IV1",
+  "0.10.1-IV0",
+  "0.10.1-IV1",
+  "0.10.1-IV2",
+  "0.10.2-IV0",
+  "0.11.0-IV0",
+  "0.11.0-IV1",
+  "0.11.0-IV2",
+  "1.0-IV0",
+  "1.1-IV0",
+  "2.0-IV0",
+  "2.0-IV1",
+  "2.1-IV0",
+  "2.1-IV1",
+  "2.1-IV2",
+  "2.2-IV0",
+  "2.2-IV1",
+  "2.3-IV0",
+  "2.3-IV1",
+  "2.4-IV0",
+  "2.4-IV1",
+  "2.5-IV0",
+  "2.6-IV0",
+  "2.7-IV0",
+  "2.7-IV1",
+  "2.7-IV2",
 ] as const;
 
 /** The full name of a version, such as "2.7-IV2". */
@@ -20,7 +46,10 @@ export const latestApiVersion: ApiVersion = "2.7-IV2";
  * Of a version that starts with "0." three parts count, of others two.
  */
 export function parseApiVersion(text: string): ApiVersion | undefined {
-  const key = text.split(".").slice(0, text.startsWith("0.") ? 3 : 2).join(".");
+  const key = text
+    .split(".")
+    .slice(0, text.startsWith("0.") ? 3 : 2)
+    .join(".");
   return versions.findLast((version) => version === key || version.startsWith(`${key}-`));
 }
 

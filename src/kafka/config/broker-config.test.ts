@@ -7,7 +7,10 @@ import { formatEndpoint } from "./listeners.ts";
 import { parseOverrides } from "./load.ts";
 
 function config(text: string, ...args: string[]): BrokerConfig {
-  return readBrokerConfig(mergeProperties(parseProperties(`zookeeper.connect=z:2181\n${text}`, "server.properties"), parseOverrides(args)), "server.properties").config;
+  return readBrokerConfig(
+    mergeProperties(parseProperties(`zookeeper.connect=z:2181\n${text}`, "server.properties"), parseOverrides(args)),
+    "server.properties",
+  ).config;
 }
 
 function problems(text: string, ...args: string[]): string[] {
@@ -79,31 +82,44 @@ describe("precedence", () => {
   test("a negative retention means for ever, zero is refused", () => {
     expect(config("log.retention.ms=-5").topicDefaults.retentionMs).toBe(-1);
     expect(config("log.retention.hours=-1").topicDefaults.retentionMs).toBe(-1);
-    expect(problems("log.retention.minutes=0")).toEqual(["server.properties:2: log.retention.minutes=0: expected at least 1, or -1 to keep records for ever"]);
+    expect(problems("log.retention.minutes=0")).toEqual([
+      "server.properties:2: log.retention.minutes=0: expected at least 1, or -1 to keep records for ever",
+    ]);
   });
 
   test("log.roll.ms wins over hours, jitter likewise, log.flush.interval.ms over the scheduler's interval", () => {
-    expect(config("log.roll.hours=2\nlog.roll.jitter.hours=1\nlog.flush.scheduler.interval.ms=9").topicDefaults).toMatchObject({ segmentMs: 7_200_000, segmentJitterMs: 3_600_000, flushMs: 9 });
-    expect(config("log.roll.hours=2\nlog.roll.ms=5\nlog.roll.jitter.ms=3\nlog.flush.interval.ms=4").topicDefaults).toMatchObject({ segmentMs: 5, segmentJitterMs: 3, flushMs: 4 });
+    expect(
+      config("log.roll.hours=2\nlog.roll.jitter.hours=1\nlog.flush.scheduler.interval.ms=9").topicDefaults,
+    ).toMatchObject({ segmentMs: 7_200_000, segmentJitterMs: 3_600_000, flushMs: 9 });
+    expect(
+      config("log.roll.hours=2\nlog.roll.ms=5\nlog.roll.jitter.ms=3\nlog.flush.interval.ms=4").topicDefaults,
+    ).toMatchObject({ segmentMs: 5, segmentJitterMs: 3, flushMs: 4 });
   });
 
   test("log.dirs wins over log.dir, and the connection timeout follows the session's unless it is set", () => {
     expect(config("log.dir=/a").logDirs).toEqual(["/a"]);
     expect(config("log.dir=/a\nlog.dirs= /b , /c").logDirs).toEqual(["/b", "/c"]);
     expect(config("zookeeper.session.timeout.ms=9").zookeeperConnectionTimeoutMs).toBe(9);
-    expect(config("zookeeper.session.timeout.ms=9\nzookeeper.connection.timeout.ms=8").zookeeperConnectionTimeoutMs).toBe(8);
+    expect(
+      config("zookeeper.session.timeout.ms=9\nzookeeper.connection.timeout.ms=8").zookeeperConnectionTimeoutMs,
+    ).toBe(8);
   });
 
   test("--override wins over the file and is named in errors", () => {
     expect(config("broker.id=1", "--override", "broker.id=2", "--override=broker.rack=a=b").brokerId).toBe(2);
     expect(config("", "--override=broker.rack=a=b").brokerRack).toBe("a=b");
-    expect(problems("broker.id=1", "--override", "broker.id=x")).toEqual(["--override: broker.id=x: expected a whole number from -2147483648 to 2147483647"]);
+    expect(problems("broker.id=1", "--override", "broker.id=x")).toEqual([
+      "--override: broker.id=x: expected a whole number from -2147483648 to 2147483647",
+    ]);
     expect(() => config("", "--replace", "a=b")).toThrow("--replace: expected --override key=value");
   });
 });
 
 describe("listeners", () => {
-  const endpoint = (text: string): string[] => config(text).listeners.map((listener) => `${listener.listenerName} ${listener.host} ${listener.port} ${listener.securityProtocol}`);
+  const endpoint = (text: string): string[] =>
+    config(text).listeners.map(
+      (listener) => `${listener.listenerName} ${listener.host} ${listener.port} ${listener.securityProtocol}`,
+    );
 
   test("default to PLAINTEXT on every address, or on host.name and port", () => {
     expect(endpoint("")).toEqual(["PLAINTEXT  9092 PLAINTEXT"]);
@@ -112,7 +128,8 @@ describe("listeners", () => {
   });
 
   test("may have names of their own, IPv6 addresses and free ports", () => {
-    const text = "listeners=inside://[::1]:0,OUTSIDE://:0\nlistener.security.protocol.map=Inside:PLAINTEXT,outside:PLAINTEXT\ninter.broker.listener.name=inside";
+    const text =
+      "listeners=inside://[::1]:0,OUTSIDE://:0\nlistener.security.protocol.map=Inside:PLAINTEXT,outside:PLAINTEXT\ninter.broker.listener.name=inside";
     expect(endpoint(text)).toEqual(["INSIDE ::1 0 PLAINTEXT", "OUTSIDE  0 PLAINTEXT"]);
     expect(config(text).interBrokerListenerName).toBe("INSIDE");
     expect(config(text).listeners.map(formatEndpoint)).toEqual(["INSIDE://[::1]:0", "OUTSIDE://:0"]);
@@ -126,7 +143,9 @@ describe("listeners", () => {
       "server.properties:2: listeners=PLAINTEXT://a:1,CLIENT://b:2,c:3,PLAINTEXT://d:70000: " +
         "listener.security.protocol.map has no security protocol for CLIENT; c:3 is not NAME://host:port; PLAINTEXT://d:70000 is not NAME://host:port",
     ]);
-    expect(problems("listeners=")).toEqual(["server.properties:2: listeners=: at least one listener is needed, such as PLAINTEXT://:9092"]);
+    expect(problems("listeners=")).toEqual([
+      "server.properties:2: listeners=: at least one listener is needed, such as PLAINTEXT://:9092",
+    ]);
   });
 
   test("that ask for TLS or SASL are refused instead of being served in the clear", () => {
@@ -136,7 +155,8 @@ describe("listeners", () => {
   });
 
   test("are advertised as they are, or as advertised.listeners or the older keys say", () => {
-    const advertised = (text: string): string[] => config(text).advertisedListeners.map((listener) => `${listener.host}:${listener.port}`);
+    const advertised = (text: string): string[] =>
+      config(text).advertisedListeners.map((listener) => `${listener.host}:${listener.port}`);
     expect(advertised("listeners=PLAINTEXT://a:1")).toEqual(["a:1"]);
     expect(advertised("listeners=PLAINTEXT://0.0.0.0:1\nadvertised.listeners=PLAINTEXT://b:2")).toEqual(["b:2"]);
     expect(advertised("host.name=h\nport=1\nadvertised.port=3")).toEqual(["h:3"]);
@@ -155,7 +175,8 @@ describe("listeners", () => {
   });
 
   test("for the controller must be advertised and not the brokers' own", () => {
-    const text = "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\ninter.broker.listener.name=A\nlisteners=A://a:1,B://a:2\ncontrol.plane.listener.name=";
+    const text =
+      "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\ninter.broker.listener.name=A\nlisteners=A://a:1,B://a:2\ncontrol.plane.listener.name=";
     expect(config(`${text}b`).controlPlaneListenerName).toBe("B");
     expect(problems(`${text}A`)[0]).toContain("the controller needs one of its own");
     expect(problems(`${text}C`)[0]).toContain("the advertised listeners are A, B");
@@ -166,7 +187,9 @@ describe("listeners", () => {
     expect(problems("listener.name.plaintext.max.connections=-1")).toEqual([
       "server.properties:2: listener.name.plaintext.max.connections=-1: expected a whole number from 0 to 2147483647",
     ]);
-    const rest = ["nonsense=1", "max.connection.creation.rate=9", "plain.sasl.jaas.config=x", "num.partitions=2"].map((line) => `listener.name.plaintext.${line}`);
+    const rest = ["nonsense=1", "max.connection.creation.rate=9", "plain.sasl.jaas.config=x", "num.partitions=2"].map(
+      (line) => `listener.name.plaintext.${line}`,
+    );
     const { warnings } = readBrokerConfig(parseProperties(["zookeeper.connect=z", ...rest].join("\n"), "f"), "f");
     expect(warnings.toSorted()).toEqual([
       "f:2: unknown key listener.name.plaintext.nonsense: it is ignored",
@@ -185,7 +208,10 @@ describe("listeners", () => {
 
 describe("checks of several keys", () => {
   test.each([
-    ["broker.id=1001", "expected at most reserved.broker.max.id, which is 1000: larger numbers are drawn from ZooKeeper"],
+    [
+      "broker.id=1001",
+      "expected at most reserved.broker.max.id, which is 1000: larger numbers are drawn from ZooKeeper",
+    ],
     ["broker.id=-2", "expected at least -1"],
     ["broker.id.generation.enable=false", "expected at least 0"],
     ["log.cleaner.threads=128", "expected more than 1 MiB for each thread"],
@@ -213,22 +239,34 @@ describe("checks of several keys", () => {
   });
 
   test("addresses may have limits of their own", () => {
-    expect(config("max.connections.per.ip=0\nmax.connections.per.ip.overrides=10.0.0.1:5, ::1:7").maxConnectionsPerIpOverrides).toEqual(
-      new Map([["10.0.0.1", 5], ["::1", 7]]),
+    expect(
+      config("max.connections.per.ip=0\nmax.connections.per.ip.overrides=10.0.0.1:5, ::1:7")
+        .maxConnectionsPerIpOverrides,
+    ).toEqual(
+      new Map([
+        ["10.0.0.1", 5],
+        ["::1", 7],
+      ]),
     );
   });
 
   test("that brokers speak 2.7 among themselves, whatever the file says, is said", () => {
-    const warningsOf = (line: string): readonly string[] => readBrokerConfig(parseProperties(`zookeeper.connect=z\n${line}`, "server.properties"), "server.properties").warnings;
+    const warningsOf = (line: string): readonly string[] =>
+      readBrokerConfig(parseProperties(`zookeeper.connect=z\n${line}`, "server.properties"), "server.properties")
+        .warnings;
     expect(warningsOf("inter.broker.protocol.version=2.7")).toEqual([]);
-    expect(warningsOf("inter.broker.protocol.version=2.6")).toEqual([expect.stringContaining("brokers of Kafka before 2.7 can't stand beside it")]);
+    expect(warningsOf("inter.broker.protocol.version=2.6")).toEqual([
+      expect.stringContaining("brokers of Kafka before 2.7 can't stand beside it"),
+    ]);
   });
 
   test("a version may be short or full, and names another of the same line", () => {
     expect(config("inter.broker.protocol.version=2.4").interBrokerProtocolVersion).toBe("2.4-IV1");
     expect(config("inter.broker.protocol.version=2.7.1").interBrokerProtocolVersion).toBe("2.7-IV2");
     expect(config("log.message.format.version=0.10.1-IV0").topicDefaults.messageFormatVersion).toBe("0.10.1-IV0");
-    expect(problems("inter.broker.protocol.version=2.8")[0]).toContain("expected a version such as 2.7 or 2.7-IV2, up to 2.7");
+    expect(problems("inter.broker.protocol.version=2.8")[0]).toContain(
+      "expected a version such as 2.7 or 2.7-IV2, up to 2.7",
+    );
   });
 });
 
@@ -237,22 +275,37 @@ test("what an operator meant to close is refused, what merely has no effect is w
     "server.properties:3: zookeeper.set.acl=true: only false is possible: it needs a ZooKeeper login, which is still to come",
     "server.properties:2: authorizer.class.name=kafka.security.authorizer.AclAuthorizer: can't be set: authorization is still to come, and without it every client may do everything",
   ]);
-  const { warnings } = readBrokerConfig(parseProperties("zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x", "f"), "f");
-  expect(warnings).toEqual(["f:2: num.io.threads=16: has no effect: one event loop does this work", "f:4: unknown key log.dir.: it is ignored; did you mean log.dir?"]);
+  const { warnings } = readBrokerConfig(
+    parseProperties("zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x", "f"),
+    "f",
+  );
+  expect(warnings).toEqual([
+    "f:2: num.io.threads=16: has no effect: one event loop does this work",
+    "f:4: unknown key log.dir.: it is ignored; did you mean log.dir?",
+  ]);
 });
 
 test("zookeeper.connect names members, then a path if wanted", () => {
-  for (const text of ["a", "a:1,", "a:1, b:2 ,[::1]:3", "a:1,b:2/kafka/one"]) expect(problems(`zookeeper.connect=${text}`)).toEqual([]);
-  for (const text of ["", ",", "/kafka", "a:x", "a b:1", "a:123456"]) expect(problems(`zookeeper.connect=${text}`)[0]).toContain("expected host:port,host:port,… and a path");
+  for (const text of ["a", "a:1,", "a:1, b:2 ,[::1]:3", "a:1,b:2/kafka/one"])
+    expect(problems(`zookeeper.connect=${text}`)).toEqual([]);
+  for (const text of ["", ",", "/kafka", "a:x", "a b:1", "a:123456"])
+    expect(problems(`zookeeper.connect=${text}`)[0]).toContain("expected host:port,host:port,… and a path");
 });
 
 test("a file without zookeeper.connect says what is missing", () => {
-  expect(() => readBrokerConfig(parseProperties("", "server.properties"), "server.properties")).toThrow(/server\.properties: zookeeper\.connect is missing, expected host:port/);
+  expect(() => readBrokerConfig(parseProperties("", "server.properties"), "server.properties")).toThrow(
+    /server\.properties: zookeeper\.connect is missing, expected host:port/,
+  );
 });
 
 test("this project's own settings are read, checked with all others, and not named as unknown", () => {
   expect(config("").metricsAddress).toBeUndefined();
   expect(config("odradek.metrics.port=9404").metricsAddress).toEqual({ host: undefined, port: 9404 });
-  expect(config("odradek.metrics.port=9404\nodradek.metrics.host=localhost").metricsAddress).toEqual({ host: "localhost", port: 9404 });
-  expect(problems("odradek.metrics.port=x")).toEqual([expect.stringMatching(/:2: odradek\.metrics\.port=x: expected /)]);
+  expect(config("odradek.metrics.port=9404\nodradek.metrics.host=localhost").metricsAddress).toEqual({
+    host: "localhost",
+    port: 9404,
+  });
+  expect(problems("odradek.metrics.port=x")).toEqual([
+    expect.stringMatching(/:2: odradek\.metrics\.port=x: expected /),
+  ]);
 });

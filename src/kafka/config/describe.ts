@@ -6,12 +6,27 @@ import { isTopicKey, topicKeys, type TopicConfig } from "./topic-config.ts";
 import { camelCase, type ConfigKey, type ConfigType } from "../../lib/config/key.ts";
 
 /** Where a value comes from. Source: clients/…/requests/DescribeConfigsResponse.java, ConfigSource. */
-export const ConfigSource = { topic: 1, dynamicBroker: 2, dynamicDefaultBroker: 3, staticBroker: 4, default: 5, brokerLogger: 6 } as const;
+export const ConfigSource = {
+  topic: 1,
+  dynamicBroker: 2,
+  dynamicDefaultBroker: 3,
+  staticBroker: 4,
+  default: 5,
+  brokerLogger: 6,
+} as const;
 export type ConfigSource = (typeof ConfigSource)[keyof typeof ConfigSource];
 
 /** ConfigType of the same file; 0 is a key that nobody knows. */
 const typeIds: Readonly<Record<ConfigType, number>> = {
-  boolean: 1, string: 2, int: 3, short: 4, long: 5, double: 6, list: 7, class: 8, password: 9,
+  boolean: 1,
+  string: 2,
+  int: 3,
+  short: 4,
+  long: 5,
+  double: 6,
+  list: 7,
+  class: 8,
+  password: 9,
 };
 
 /** One element of a DescribeConfigs answer, complete for every version. */
@@ -56,12 +71,20 @@ export function describeBroker(layers: BrokerLayers, options: DescribeOptions): 
 export function describeClusterDefaults(layers: BrokerLayers, options: DescribeOptions): ConfigEntry[] {
   return wanted(layers.clusterDefault.keys(), options).map((name) => {
     const made = brokerValues(layers, name).filter((synonym) => synonym.source === ConfigSource.dynamicDefaultBroker);
-    return entry(name, layers.clusterDefault.get(name) ?? null, specOf(name), made, { readOnly: !isDynamic(name), options });
+    return entry(name, layers.clusterDefault.get(name) ?? null, specOf(name), made, {
+      readOnly: !isDynamic(name),
+      options,
+    });
   });
 }
 
 /** Every setting of a topic with these overrides, which are the content of its znode under /config/topics. `defaults`: as `layers` make them. */
-export function describeTopic(layers: BrokerLayers, defaults: TopicConfig, overrides: ReadonlyMap<string, string>, options: DescribeOptions): ConfigEntry[] {
+export function describeTopic(
+  layers: BrokerLayers,
+  defaults: TopicConfig,
+  overrides: ReadonlyMap<string, string>,
+  options: DescribeOptions,
+): ConfigEntry[] {
   const names = new Set([...Object.keys(topicKeys), ...overrides.keys()]);
   return wanted(names, options).map((name) => {
     const spec = isTopicKey(name) ? topicKeys[name] : undefined;
@@ -94,7 +117,9 @@ function entry(
     isDefault: configSource === ConfigSource.default,
     configSource,
     isSensitive,
-    synonyms: facts.options.synonyms ? made.map((synonym) => (isSensitive ? { ...synonym, value: null } : synonym)) : [],
+    synonyms: facts.options.synonyms
+      ? made.map((synonym) => (isSensitive ? { ...synonym, value: null } : synonym))
+      : [],
     configType: spec === undefined ? 0 : typeIds[spec.type],
     documentation: facts.options.documentation ? (spec?.doc ?? null) : null,
   };

@@ -76,12 +76,18 @@ export function acceptDynamic(
  * Why these settings can't become the whole content of a znode, or undefined where they can. `current` is the
  * broker's configuration now, which limits how far thread counts may go at once.
  */
-export function dynamicRefusal(settings: ReadonlyMap<string, string>, scope: DynamicScope, layers: BrokerLayers, current: BrokerConfig): string | undefined {
+export function dynamicRefusal(
+  settings: ReadonlyMap<string, string>,
+  scope: DynamicScope,
+  layers: BrokerLayers,
+  current: BrokerConfig,
+): string | undefined {
   for (const [name, value] of settings) {
     const problem = dynamicProblem(name, value, scope);
     if (problem !== undefined) return problem;
   }
-  const next: BrokerLayers = scope === "broker" ? { ...layers, perBroker: settings } : { ...layers, clusterDefault: settings };
+  const next: BrokerLayers =
+    scope === "broker" ? { ...layers, perBroker: settings } : { ...layers, clusterDefault: settings };
   try {
     return threadProblem(readBrokerConfig(effectiveProperties(next), "the broker's configuration").config, current);
   } catch (error) {
@@ -93,9 +99,11 @@ function dynamicProblem(name: string, value: string, scope: DynamicScope): strin
   const listener = parseListenerKey(name);
   const key = listener?.key ?? name;
   if (isBrokerKey(name) && !isDynamic(name)) return `${name} can't be changed while the broker runs`;
-  if (listener === undefined && isBrokerKey(name) && securityStores.has(name)) return `${name} can be changed for one listener only: listener.name.<name>.${name}`;
+  if (listener === undefined && isBrokerKey(name) && securityStores.has(name))
+    return `${name} can be changed for one listener only: listener.name.<name>.${name}`;
   const spec = isBrokerKey(key) ? brokerKeys[key] : isDynamicOnly(key) ? dynamicOnlyKeys[key] : undefined;
-  if (spec !== undefined && spec.parse(value) === undefined) return `${name}=${spec.type === "password" ? "…" : value}: expected ${spec.allowed}`;
+  if (spec !== undefined && spec.parse(value) === undefined)
+    return `${name}=${spec.type === "password" ? "…" : value}: expected ${spec.allowed}`;
   if (spec?.type === "password") return `${name}: ${spec.reason ?? "passwords can't be stored"}`;
   const oneBroker = listener === undefined ? spec?.update === "per-broker" : spec?.update !== "cluster-wide";
   if (scope === "cluster default" && oneBroker) return `${name} can be set for one broker only, not for all of them`;
@@ -107,8 +115,16 @@ export function isDynamicOnly(name: string): name is keyof typeof dynamicOnlyKey
 }
 
 const securityStores: ReadonlySet<BrokerKey> = new Set<BrokerKey>([
-  "ssl.keystore.type", "ssl.keystore.location", "ssl.keystore.password", "ssl.key.password", "ssl.keystore.key",
-  "ssl.keystore.certificate.chain", "ssl.truststore.type", "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates",
+  "ssl.keystore.type",
+  "ssl.keystore.location",
+  "ssl.keystore.password",
+  "ssl.key.password",
+  "ssl.keystore.key",
+  "ssl.keystore.certificate.chain",
+  "ssl.truststore.type",
+  "ssl.truststore.location",
+  "ssl.truststore.password",
+  "ssl.truststore.certificates",
 ]);
 
 const threadCounts = {
@@ -124,7 +140,8 @@ function threadProblem(next: BrokerConfig, current: BrokerConfig): string | unde
   for (const [name, field] of Object.entries(threadCounts)) {
     const [now, then] = [current[field], next[field]];
     const least = Math.max(1, Math.floor(now / 2));
-    if (then !== now && (then < least || then > now * 2)) return `${name}=${then}: expected ${least} to ${now * 2}, half to double of what it is`;
+    if (then !== now && (then < least || then > now * 2))
+      return `${name}=${then}: expected ${least} to ${now * 2}, half to double of what it is`;
   }
   return undefined;
 }

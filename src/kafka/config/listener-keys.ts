@@ -25,7 +25,11 @@ export function parseListenerKey(name: string): ListenerKey | undefined {
   const ending = mechanismKeys.find((known) => rest.endsWith(`.${known}`));
   const key = ending ?? rest;
   if (!isBrokerKey(key)) return undefined;
-  return { listenerName: listener.toUpperCase(), mechanism: ending === undefined ? undefined : rest.slice(0, -ending.length - 1), key };
+  return {
+    listenerName: listener.toUpperCase(),
+    mechanism: ending === undefined ? undefined : rest.slice(0, -ending.length - 1),
+    key,
+  };
 }
 
 export function isBrokerKey(name: string): name is BrokerKey {

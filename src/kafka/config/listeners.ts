@@ -28,8 +28,16 @@ export function parseProtocolMap(text: string): Parsed<ReadonlyMap<string, Secur
   const problems: string[] = [];
   for (const pair of splitList(text)) {
     const colon = pair.lastIndexOf(":");
-    const protocol = securityProtocols.find((known) => known === pair.slice(colon + 1).trim().toUpperCase());
-    if (colon < 1 || protocol === undefined) problems.push(`${pair} is not NAME:PROTOCOL with a protocol among ${securityProtocols.join(", ")}`);
+    const protocol = securityProtocols.find(
+      (known) =>
+        known ===
+        pair
+          .slice(colon + 1)
+          .trim()
+          .toUpperCase(),
+    );
+    if (colon < 1 || protocol === undefined)
+      problems.push(`${pair} is not NAME:PROTOCOL with a protocol among ${securityProtocols.join(", ")}`);
     else map.set(pair.slice(0, colon).trim().toUpperCase(), protocol);
   }
   return { value: map, problems };
@@ -49,10 +57,12 @@ export function parseEndpoints(
     const port = Number(match?.[3] ?? Number.NaN);
     const securityProtocol = protocols.get(listenerName);
     if (match === null || port > 65_535) problems.push(`${part} is not NAME://host:port`);
-    else if (securityProtocol === undefined) problems.push(`listener.security.protocol.map has no security protocol for ${listenerName}`);
+    else if (securityProtocol === undefined)
+      problems.push(`listener.security.protocol.map has no security protocol for ${listenerName}`);
     else endpoints.push({ listenerName, host: match[2] ?? "", port, securityProtocol });
   }
-  for (const name of repeated(endpoints.map((endpoint) => endpoint.listenerName))) problems.push(`more than one listener is named ${name}`);
+  for (const name of repeated(endpoints.map((endpoint) => endpoint.listenerName)))
+    problems.push(`more than one listener is named ${name}`);
   if (options.distinctPorts) {
     for (const port of repeated(endpoints.map((endpoint) => endpoint.port))) {
       if (port !== 0) problems.push(`more than one listener has the port ${port}`);
@@ -67,5 +77,8 @@ export function formatEndpoint(endpoint: Endpoint): string {
 }
 
 export function splitList(text: string): string[] {
-  return text.trim().split(/\s*,\s*/).filter((item) => item !== "");
+  return text
+    .trim()
+    .split(/\s*,\s*/)
+    .filter((item) => item !== "");
 }

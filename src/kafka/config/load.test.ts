@@ -10,7 +10,13 @@ const disk = {
 };
 
 test("reads the file with the command line's overrides over it", async () => {
-  const loaded = await loadBrokerConfig(disk, "/server.properties", ["--override", "broker.id=2", "--override=broker.rack=r=1", "--override", "host.name"]);
+  const loaded = await loadBrokerConfig(disk, "/server.properties", [
+    "--override",
+    "broker.id=2",
+    "--override=broker.rack=r=1",
+    "--override",
+    "host.name",
+  ]);
   expect(loaded.config).toMatchObject({ brokerId: 2, brokerRack: "r=1", logDirs: ["/l"] });
   expect(loaded.static.get("host.name")?.value).toBe("");
 });

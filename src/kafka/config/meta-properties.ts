@@ -17,10 +17,14 @@ export function parseMetaProperties(text: string, path: string): DirectoryOwner 
   const number = (key: string): number => {
     const value = properties.get(key)?.value.trim() ?? "";
     if (/^[0-9]{1,10}$/.test(value) && Number(value) <= 2_147_483_647) return Number(value);
-    throw new OperationalError("ERR_META_PROPERTIES", `${path}: ${key}=${value}: expected a whole number from 0 to 2147483647`);
+    throw new OperationalError(
+      "ERR_META_PROPERTIES",
+      `${path}: ${key}=${value}: expected a whole number from 0 to 2147483647`,
+    );
   };
   const version = number("version");
-  if (version !== 0) throw new OperationalError("ERR_META_PROPERTIES", `${path}: version=${version}: this broker knows version 0 only`);
+  if (version !== 0)
+    throw new OperationalError("ERR_META_PROPERTIES", `${path}: version=${version}: this broker knows version 0 only`);
   return { brokerId: number("broker.id"), clusterId: properties.get("cluster.id")?.value };
 }
 
@@ -42,21 +46,37 @@ export function settleBrokerId(
   config: { readonly brokerId: number; readonly brokerIdGenerationEnable: boolean },
 ): BrokerIdentity {
   const [first] = owners.values();
-  const found = [...owners].map(([path, owner]) => `${path}/meta.properties belongs to broker ${owner.brokerId} of cluster ${owner.clusterId ?? "unknown"}`).join("; ");
+  const found = [...owners]
+    .map(
+      ([path, owner]) =>
+        `${path}/meta.properties belongs to broker ${owner.brokerId} of cluster ${owner.clusterId ?? "unknown"}`,
+    )
+    .join("; ");
   const fresh = freshStart([...owners.keys()]);
   for (const owner of owners.values()) {
     if (owner.brokerId !== first?.brokerId || owner.clusterId !== first.clusterId) {
-      throw new OperationalError("ERR_BROKER_ID", `the log directories are not one broker's: ${found}. Check log.dirs, and remove what was copied from another broker`);
+      throw new OperationalError(
+        "ERR_BROKER_ID",
+        `the log directories are not one broker's: ${found}. Check log.dirs, and remove what was copied from another broker`,
+      );
     }
   }
   if (first?.clusterId !== undefined && first.clusterId !== clusterId) {
-    throw new OperationalError("ERR_BROKER_ID", `${found}, but zookeeper.connect leads to cluster ${clusterId}. Correct zookeeper.connect; or, to start as a new broker without these records, ${fresh}`);
+    throw new OperationalError(
+      "ERR_BROKER_ID",
+      `${found}, but zookeeper.connect leads to cluster ${clusterId}. Correct zookeeper.connect; or, to start as a new broker without these records, ${fresh}`,
+    );
   }
   if (first !== undefined && config.brokerId >= 0 && config.brokerId !== first.brokerId) {
-    throw new OperationalError("ERR_BROKER_ID", `broker.id=${config.brokerId}, but ${found}. Correct broker.id; or, if the directory was copied from that broker and is to be a new one, ${fresh}`);
+    throw new OperationalError(
+      "ERR_BROKER_ID",
+      `broker.id=${config.brokerId}, but ${found}. Correct broker.id; or, if the directory was copied from that broker and is to be a new one, ${fresh}`,
+    );
   }
   if (first !== undefined) return { kind: "known", brokerId: first.brokerId };
-  return config.brokerId >= 0 || !config.brokerIdGenerationEnable ? { kind: "known", brokerId: config.brokerId } : { kind: "draw" };
+  return config.brokerId >= 0 || !config.brokerIdGenerationEnable
+    ? { kind: "known", brokerId: config.brokerId }
+    : { kind: "draw" };
 }
 
 /** What makes a new broker of directories that were another's; where they lie as in the guide (NODE/logs), one command. */

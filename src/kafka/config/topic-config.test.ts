@@ -5,23 +5,41 @@ import { readBrokerConfig } from "./broker-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { topicKeys, withOverrides } from "./topic-config.ts";
 
-const { topicDefaults } = readBrokerConfig(parseProperties("zookeeper.connect=z\nlog.segment.bytes=5000\nmin.insync.replicas=2", "f"), "f").config;
+const { topicDefaults } = readBrokerConfig(
+  parseProperties("zookeeper.connect=z\nlog.segment.bytes=5000\nmin.insync.replicas=2", "f"),
+  "f",
+).config;
 
 test("a topic's own settings lie over the broker's", () => {
   const { config, ignored } = withOverrides(
     topicDefaults,
-    new Map([["retention.ms", "-1"], ["cleanup.policy", "compact,delete"], ["message.format.version", "2.0"], ["leader.replication.throttled.replicas", "*"]]),
+    new Map([
+      ["retention.ms", "-1"],
+      ["cleanup.policy", "compact,delete"],
+      ["message.format.version", "2.0"],
+      ["leader.replication.throttled.replicas", "*"],
+    ]),
     "2.7-IV2",
   );
   expect(ignored).toEqual([]);
-  expect(config).toEqual({ ...topicDefaults, retentionMs: -1, cleanupPolicy: ["compact", "delete"], messageFormatVersion: "2.0-IV1", leaderReplicationThrottledReplicas: ["*"] });
+  expect(config).toEqual({
+    ...topicDefaults,
+    retentionMs: -1,
+    cleanupPolicy: ["compact", "delete"],
+    messageFormatVersion: "2.0-IV1",
+    leaderReplicationThrottledReplicas: ["*"],
+  });
   expect(config).toMatchObject({ segmentBytes: 5000, minInsyncReplicas: 2 });
 });
 
 test("settings that can't be used leave the default in force and are named", () => {
   const { config, ignored } = withOverrides(
     topicDefaults,
-    new Map([["retention.ms", "soon"], ["remote.storage.enable", "true"], ["message.format.version", "2.7"]]),
+    new Map([
+      ["retention.ms", "soon"],
+      ["remote.storage.enable", "true"],
+      ["message.format.version", "2.7"],
+    ]),
     "2.6-IV0",
   );
   expect(config).toEqual(topicDefaults);
@@ -35,7 +53,8 @@ test("settings that can't be used leave the default in force and are named", () 
 test("every topic setting has the default of the broker's setting that it falls back to, and the broker's defaults fill every field", () => {
   const { topicDefaults: plain } = readBrokerConfig(parseProperties("zookeeper.connect=z", "f"), "f").config;
   expect(Object.values(plain)).toEqual(Object.values(topicKeys).map((key) => key.default?.value));
-  for (const key of Object.values(topicKeys)) expect(key.brokerKey === undefined || Object.hasOwn(brokerKeys, key.brokerKey)).toBe(true);
+  for (const key of Object.values(topicKeys))
+    expect(key.brokerKey === undefined || Object.hasOwn(brokerKeys, key.brokerKey)).toBe(true);
 });
 
 test("versions are ordered and know their record format", () => {

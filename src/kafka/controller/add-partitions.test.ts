@@ -13,7 +13,7 @@ const brokers = [1, 2, 3].map((id) => ({ id, rack: null }));
 function stage(replicas: readonly (readonly number[])[] = [[2, 3]], moving = false) {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>, before: (op: string) => void = () => undefined): T => {
-    for (let result = step.next(); ; ) {
+    for (let result = step.next(); ;) {
       if (result.done === true) return result.value;
       result = step.next(
         result.value.map((request) => {
@@ -24,24 +24,39 @@ function stage(replicas: readonly (readonly number[])[] = [[2, 3]], moving = fal
     }
   };
   run(createPersistentPaths());
-  const partitions = new Map(replicas.map((list, index) => [index, moving ? { ...assign(list), adding: [1] } : assign(list)]));
+  const partitions = new Map(
+    replicas.map((list, index) => [index, moving ? { ...assign(list), adding: [1] } : assign(list)]),
+  );
   run(createWithParents(paths.topic("t"), encodeTopic({ partitions, rest: { topic_id: "kept" } })));
-  const stored = (): number[][] => [...decodeTopic("t", zk.data(paths.topic("t")) ?? null).partitions.values()].map(({ replicas: list }) => [...list]);
-  const add = (asked: Partial<PartitionsToAdd>, validateOnly = false): Growth => run(addPartitions({ name: "t", count: 3, assignments: null, ...asked }, { brokers, validateOnly }));
+  const stored = (): number[][] =>
+    [...decodeTopic("t", zk.data(paths.topic("t")) ?? null).partitions.values()].map(({ replicas: list }) => [...list]);
+  const add = (asked: Partial<PartitionsToAdd>, validateOnly = false): Growth =>
+    run(addPartitions({ name: "t", count: 3, assignments: null, ...asked }, { brokers, validateOnly }));
   return { zk, run, stored, add };
 }
 
 test("new partitions are placed on from the brokers of the first one; what else the znode holds stays", () => {
   const { zk, add, stored } = stage();
   expect(add({ count: 4 })).toMatchObject({ kind: "grown" });
-  expect(stored()).toEqual([[2, 3], [3, 2], [1, 3], [2, 3]]);
+  expect(stored()).toEqual([
+    [2, 3],
+    [3, 2],
+    [1, 3],
+    [2, 3],
+  ]);
   expect(zk.json(paths.topic("t"))).toMatchObject({ topic_id: "kept", version: 2 });
 });
 
 test("new partitions go where the request says", () => {
   const { add, stored } = stage();
-  expect(add({ count: 3, assignments: [{ brokerIds: [1, 2] }, { brokerIds: [3, 1] }] })).toMatchObject({ kind: "grown" });
-  expect(stored()).toEqual([[2, 3], [1, 2], [3, 1]]);
+  expect(add({ count: 3, assignments: [{ brokerIds: [1, 2] }, { brokerIds: [3, 1] }] })).toMatchObject({
+    kind: "grown",
+  });
+  expect(stored()).toEqual([
+    [2, 3],
+    [1, 2],
+    [3, 1],
+  ]);
 });
 
 test("what is only to be checked is not written", () => {
@@ -56,7 +71,11 @@ const refusals: readonly [string, Partial<PartitionsToAdd>, ErrorCode][] = [
   ["fewer partitions", { count: 0 }, ErrorCode.INVALID_PARTITIONS],
   ["more partitions than a znode holds", { count: 2_000_000 }, ErrorCode.INVALID_PARTITIONS],
   ["an assignment too few", { count: 3, assignments: [{ brokerIds: [1, 2] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
-  ["a broker that is not there", { count: 2, assignments: [{ brokerIds: [1, 9] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
+  [
+    "a broker that is not there",
+    { count: 2, assignments: [{ brokerIds: [1, 9] }] },
+    ErrorCode.INVALID_REPLICA_ASSIGNMENT,
+  ],
   ["one broker twice", { count: 2, assignments: [{ brokerIds: [1, 1] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
   ["another number of replicas", { count: 2, assignments: [{ brokerIds: [1] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
   ["no replicas", { count: 2, assignments: [{ brokerIds: [] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
@@ -77,11 +96,16 @@ test("no partitions are added while some are being reassigned, and more replicas
 test("of two requests at the same time the second builds on the first", () => {
   const { zk, run, stored } = stage();
   let others = 1;
-  const growth = run(addPartitions({ name: "t", count: 3, assignments: null }, { brokers, validateOnly: false }), (op) => {
-    if (op !== "setData" || others-- <= 0) return;
-    const { partitions, rest } = decodeTopic("t", must(zk.data(paths.topic("t")), "topic"));
-    zk.apply(setData(paths.topic("t"), encodeTopic({ partitions: new Map([...partitions, [1, assign([1, 3])]]), rest })));
-  });
+  const growth = run(
+    addPartitions({ name: "t", count: 3, assignments: null }, { brokers, validateOnly: false }),
+    (op) => {
+      if (op !== "setData" || others-- <= 0) return;
+      const { partitions, rest } = decodeTopic("t", must(zk.data(paths.topic("t")), "topic"));
+      zk.apply(
+        setData(paths.topic("t"), encodeTopic({ partitions: new Map([...partitions, [1, assign([1, 3])]]), rest })),
+      );
+    },
+  );
   expect(growth.kind).toBe("grown");
   expect(stored()).toHaveLength(3);
   expect(stored()[1]).toEqual([1, 3]);
@@ -89,11 +113,19 @@ test("of two requests at the same time the second builds on the first", () => {
 
 test("a write whose reply was lost counts as done", () => {
   const { zk, run, stored } = stage();
-  const growth = run(addPartitions({ name: "t", count: 2, assignments: [{ brokerIds: [1, 2] }] }, { brokers, validateOnly: false }), (op) => {
-    if (op !== "setData" || stored().length > 1) return;
-    const { partitions, rest } = decodeTopic("t", must(zk.data(paths.topic("t")), "topic"));
-    zk.apply(setData(paths.topic("t"), encodeTopic({ partitions: new Map([...partitions, [1, assign([1, 2])]]), rest })));
-  });
+  const growth = run(
+    addPartitions({ name: "t", count: 2, assignments: [{ brokerIds: [1, 2] }] }, { brokers, validateOnly: false }),
+    (op) => {
+      if (op !== "setData" || stored().length > 1) return;
+      const { partitions, rest } = decodeTopic("t", must(zk.data(paths.topic("t")), "topic"));
+      zk.apply(
+        setData(paths.topic("t"), encodeTopic({ partitions: new Map([...partitions, [1, assign([1, 2])]]), rest })),
+      );
+    },
+  );
   expect(growth.kind).toBe("grown");
-  expect(stored()).toEqual([[2, 3], [1, 2]]);
+  expect(stored()).toEqual([
+    [2, 3],
+    [1, 2],
+  ]);
 });

@@ -29,7 +29,10 @@ export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { k
     effects.push({ kind: "answer", ticket, answer: { api: "alterIsr", response: { errorCode, topics } } });
   };
   if (context.brokers.get(request.brokerId)?.epoch !== request.brokerEpoch) {
-    state.log("info", "an ISR change is refused: it comes from another life of the broker", { broker: request.brokerId, brokerEpoch: request.brokerEpoch });
+    state.log("info", "an ISR change is refused: it comes from another life of the broker", {
+      broker: request.brokerId,
+      brokerEpoch: request.brokerEpoch,
+    });
     answer(ErrorCode.STALE_BROKER_EPOCH, []);
     return;
   }
@@ -51,7 +54,9 @@ export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { k
     ErrorCode.NONE,
     request.topics.map(({ name, partitions }) => ({
       name,
-      partitions: partitions.map(({ partitionIndex }) => answered(partitionIndex, outcomeOf(context.partition(name, partitionIndex), outcomes))),
+      partitions: partitions.map(({ partitionIndex }) =>
+        answered(partitionIndex, outcomeOf(context.partition(name, partitionIndex), outcomes)),
+      ),
     })),
   );
 }
@@ -62,8 +67,12 @@ function judge(partition: Partition, brokerId: number, asked: Asked): Outcome | 
   if (leadership === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   if (asked.leaderEpoch < leadership.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
   const isr = new Set<number>(asked.newIsr);
-  const valid = isr.size === asked.newIsr.length && isr.has(brokerId) && asked.newIsr.every((broker) => assignment.replicas.includes(broker));
-  if (asked.leaderEpoch > leadership.leaderEpoch || leadership.leader !== brokerId || !valid) return ErrorCode.INVALID_REQUEST;
+  const valid =
+    isr.size === asked.newIsr.length &&
+    isr.has(brokerId) &&
+    asked.newIsr.every((broker) => assignment.replicas.includes(broker));
+  if (asked.leaderEpoch > leadership.leaderEpoch || leadership.leader !== brokerId || !valid)
+    return ErrorCode.INVALID_REQUEST;
   if (sameIsr(asked.newIsr, leadership.isr)) return leadership;
   return { partition, leadership: { ...leadership, isr: asked.newIsr, zkVersion: asked.currentIsrVersion } };
 }
@@ -74,7 +83,10 @@ function* write(state: ControllerState, writes: readonly StateWrite[], outcomes:
     partition.leadership = leadership;
     outcomes.set(partition, leadership);
   }
-  if (written.length > 0) state.log("info", "ISRs altered", { partitions: written.map(({ partition, leadership }) => `${nameOf(partition)}: ${leadership.isr.join(", ")}`) });
+  if (written.length > 0)
+    state.log("info", "ISRs altered", {
+      partitions: written.map(({ partition, leadership }) => `${nameOf(partition)}: ${leadership.isr.join(", ")}`),
+    });
   for (const { partition, error } of failed) fail(state, partition, error, outcomes);
   const wanted = new Map(writes.map(({ partition, leadership }) => [partition, leadership]));
   const stored = yield* readPartitionStates(retry);
@@ -86,14 +98,25 @@ function* write(state: ControllerState, writes: readonly StateWrite[], outcomes:
     }
     const own = isOwn(state, found, wanted.get(partition));
     outcomes.set(partition, own ? found : ErrorCode.INVALID_UPDATE_VERSION);
-    if (!own) state.log("warn", "an ISR change is refused: the leader's version of the state is not ZooKeeper's", { partition: nameOf(partition), version: wanted.get(partition)?.zkVersion, current: found.zkVersion });
+    if (!own)
+      state.log("warn", "an ISR change is refused: the leader's version of the state is not ZooKeeper's", {
+        partition: nameOf(partition),
+        version: wanted.get(partition)?.zkVersion,
+        current: found.zkVersion,
+      });
     if (found.controllerEpoch <= state.context.epoch) partition.leadership = found;
   }
 }
 
 /** Whether it is what this controller has just asked ZooKeeper to write. */
 function isOwn(state: ControllerState, found: LeaderAndIsr, wanted: LeaderAndIsr | undefined): boolean {
-  return wanted !== undefined && found.controllerEpoch === state.context.epoch && found.leader === wanted.leader && found.leaderEpoch === wanted.leaderEpoch && sameIsr(found.isr, wanted.isr);
+  return (
+    wanted !== undefined &&
+    found.controllerEpoch === state.context.epoch &&
+    found.leader === wanted.leader &&
+    found.leaderEpoch === wanted.leaderEpoch &&
+    sameIsr(found.isr, wanted.isr)
+  );
 }
 
 /** Final for the leader where the topic goes; else it asks again. */
@@ -109,7 +132,14 @@ function outcomeOf(partition: Partition | undefined, outcomes: ReadonlyMap<Parti
 
 function answered(partitionIndex: number, outcome: Outcome): Answered {
   if (typeof outcome === "number") return { partitionIndex, errorCode: outcome, isr: [] };
-  return { partitionIndex, errorCode: ErrorCode.NONE, leaderId: outcome.leader, leaderEpoch: outcome.leaderEpoch, isr: outcome.isr as readonly BrokerId[], currentIsrVersion: outcome.zkVersion };
+  return {
+    partitionIndex,
+    errorCode: ErrorCode.NONE,
+    leaderId: outcome.leader,
+    leaderEpoch: outcome.leaderEpoch,
+    isr: outcome.isr as readonly BrokerId[],
+    currentIsrVersion: outcome.zkVersion,
+  };
 }
 
 function sameIsr(a: readonly number[], b: readonly number[]): boolean {

@@ -11,7 +11,9 @@ export interface Candidate {
  * `random` for a new topic. For partitions added to a topic: the place among the brokers to start at, which serves as
  * the shift too, and the first new partition.
  */
-export type Placement = { readonly random: Pick<Random, "below"> } | { readonly start: number; readonly firstPartition: number };
+export type Placement =
+  | { readonly random: Pick<Random, "below"> }
+  | { readonly start: number; readonly firstPartition: number };
 
 /**
  * Why replicas can't be placed: `partitions` is INVALID_PARTITIONS, `replication`
@@ -32,14 +34,26 @@ export function placeReplicas(
   replicationFactor: number,
   placement: Placement,
 ): { readonly replicas: number[][] } | { readonly failure: PlacementFailure } {
-  if (partitions <= 0) return { failure: { reason: "partitions", message: `a topic can't have ${partitions} partitions` } };
-  if (replicationFactor <= 0) return { failure: { reason: "replication", message: `a partition can't have ${replicationFactor} replicas` } };
+  if (partitions <= 0)
+    return { failure: { reason: "partitions", message: `a topic can't have ${partitions} partitions` } };
+  if (replicationFactor <= 0)
+    return { failure: { reason: "replication", message: `a partition can't have ${replicationFactor} replicas` } };
   if (replicationFactor > brokers.length) {
-    return { failure: { reason: "replication", message: `${replicationFactor} replicas need as many brokers; ${brokers.length} are available` } };
+    return {
+      failure: {
+        reason: "replication",
+        message: `${replicationFactor} replicas need as many brokers; ${brokers.length} are available`,
+      },
+    };
   }
   const racks = new Map(brokers.flatMap((broker) => (broker.rack === null ? [] : [[broker.id, broker.rack] as const])));
   if (racks.size > 0 && racks.size < brokers.length) {
-    return { failure: { reason: "racks", message: "some brokers have broker.rack and some do not: replicas can't be spread over racks" } };
+    return {
+      failure: {
+        reason: "racks",
+        message: "some brokers have broker.rack and some do not: replicas can't be spread over racks",
+      },
+    };
   }
   const order = racks.size === 0 ? brokers.map((broker) => broker.id) : alternateRacks(brokers);
   const rackCount = new Set(racks.values()).size;
@@ -50,14 +64,21 @@ export function placeReplicas(
   for (let partition = firstPartition; partition < firstPartition + partitions; partition++) {
     if (partition > 0 && partition % order.length === 0) shift++;
     const first = (partition + start) % order.length;
-    replicas.push(racks.size === 0 ? walk(order, first, shift, replicationFactor) : walkRacks(order, racks, rackCount, first, shift * rackCount, replicationFactor));
+    replicas.push(
+      racks.size === 0
+        ? walk(order, first, shift, replicationFactor)
+        : walkRacks(order, racks, rackCount, first, shift * rackCount, replicationFactor),
+    );
   }
   return { replicas };
 }
 
 /** Where to start for partitions added to a topic: the first broker not below partition 0's first replica, or else the first. */
 export function growthStart(brokers: readonly Candidate[], firstReplica: number): number {
-  return Math.max(0, brokers.findIndex((broker) => broker.id >= firstReplica));
+  return Math.max(
+    0,
+    brokers.findIndex((broker) => broker.id >= firstReplica),
+  );
 }
 
 function walk(order: readonly number[], first: number, shift: number, replicationFactor: number): number[] {
@@ -67,7 +88,14 @@ function walk(order: readonly number[], first: number, shift: number, replicatio
 }
 
 /** Passes over a rack that has a replica while another has none, and over a broker that has one while another has none. */
-function walkRacks(order: readonly number[], racks: ReadonlyMap<number, string>, rackCount: number, first: number, shift: number, replicationFactor: number): number[] {
+function walkRacks(
+  order: readonly number[],
+  racks: ReadonlyMap<number, string>,
+  rackCount: number,
+  first: number,
+  shift: number,
+  replicationFactor: number,
+): number[] {
   const chosen = [must(order[first], "broker")];
   const used = new Set([racks.get(must(chosen[0], "broker"))]);
   for (let step = 0; chosen.length < replicationFactor; step++) {

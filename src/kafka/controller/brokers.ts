@@ -18,10 +18,17 @@ export function* onBrokerChange(state: ControllerState): Step<void> {
   const { context, effects } = state;
   const current = yield* readBrokers(state);
   const started = [...current.values()].filter((broker) => !context.brokers.has(broker.id));
-  const bounced = [...current.values()].filter((broker) => broker.epoch > (context.brokers.get(broker.id)?.epoch ?? broker.epoch));
+  const bounced = [...current.values()].filter(
+    (broker) => broker.epoch > (context.brokers.get(broker.id)?.epoch ?? broker.epoch),
+  );
   const dead = [...context.brokers.keys()].filter((id) => !current.has(id)).toSorted((a, b) => a - b);
   if (started.length + bounced.length + dead.length > 0) {
-    state.log("info", "brokers changed", { started: started.map(idOf), bounced: bounced.map(idOf), dead, live: [...current.keys()] });
+    state.log("info", "brokers changed", {
+      started: started.map(idOf),
+      bounced: bounced.map(idOf),
+      dead,
+      live: [...current.keys()],
+    });
   }
   // What is sent to a bounced broker before it is started anew carries its old epoch: better lost than refused.
   for (const brokerId of [...bounced.map(idOf), ...dead]) effects.push({ kind: "disconnect", brokerId });
@@ -56,7 +63,8 @@ export function* readBrokers(state: ControllerState): Step<Map<number, LiveBroke
     if (expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
     const registration = decode(state, id, reply.data);
     if (registration === undefined) continue;
-    if (hasFinalizedFeatures(state, registration)) brokers.set(id, { ...registration, epoch: must(reply.stat, "stat of a broker").czxid });
+    if (hasFinalizedFeatures(state, registration))
+      brokers.set(id, { ...registration, epoch: must(reply.stat, "stat of a broker").czxid });
     else state.log("warn", "a broker is left out: it lacks a finalized feature", { broker: id });
   }
   return brokers;
@@ -66,11 +74,18 @@ export function* readBrokers(state: ControllerState): Step<Map<number, LiveBroke
 export function* takeReplicasOffline(state: ControllerState, replicas: readonly Replica[]): Step<void> {
   const { context, batch } = state;
   const leaderless = context.partitionsWhere(
-    (partition) => partition.leadership !== undefined && !context.isOnline(partition, partition.leadership.leader) && !context.deletionQueued.has(partition.topic),
+    (partition) =>
+      partition.leadership !== undefined &&
+      !context.isOnline(partition, partition.leadership.leader) &&
+      !context.deletionQueued.has(partition.topic),
   );
   yield* changePartitionStates(state, leaderless, "offline");
   yield* bringPartitionsOnline(state);
-  yield* changeReplicaStates(state, replicas.filter(({ partition }) => !context.deletionQueued.has(partition.topic)), "offline");
+  yield* changeReplicaStates(
+    state,
+    replicas.filter(({ partition }) => !context.deletionQueued.has(partition.topic)),
+    "offline",
+  );
   yield* failReplicaDeletion(state, replicas);
   if (leaderless.length > 0) return;
   batch.addUpdateMetadata(context.brokers.keys(), []);
@@ -78,7 +93,11 @@ export function* takeReplicasOffline(state: ControllerState, replicas: readonly 
 }
 
 /** An answer to LeaderAndIsr tells which replicas lie in a log directory that has failed. */
-export function* onLeaderAndIsrResponse(state: ControllerState, broker: number, exchange: ControlExchange & { api: "leaderAndIsr" }): Step<void> {
+export function* onLeaderAndIsrResponse(
+  state: ControllerState,
+  broker: number,
+  exchange: ControlExchange & { api: "leaderAndIsr" },
+): Step<void> {
   const { response } = exchange;
   if (response.errorCode !== ErrorCode.NONE) {
     state.log("error", "a broker refused LeaderAndIsr", { broker, errorCode: response.errorCode });
@@ -110,7 +129,12 @@ function* startBrokers(state: ControllerState, started: readonly LiveBroker[]): 
   forgetOfflineDirs(state, ids);
   batch.addUpdateMetadata(others, []);
   batch.send();
-  batch.addUpdateMetadata(ids, context.partitionsWhere((partition) => partition.leadership !== undefined && !context.deletionQueued.has(partition.topic)));
+  batch.addUpdateMetadata(
+    ids,
+    context.partitionsWhere(
+      (partition) => partition.leadership !== undefined && !context.deletionQueued.has(partition.topic),
+    ),
+  );
   batch.send();
   const replicas = context.replicasOn(ids);
   yield* changeReplicaStates(state, replicas, "online");
@@ -130,7 +154,8 @@ function* failBrokers(state: ControllerState, failed: readonly number[]): Step<v
 }
 
 function forgetOfflineDirs(state: ControllerState, brokers: ReadonlySet<number>): void {
-  for (const partition of state.context.partitions()) for (const broker of brokers) partition.offlineDirs.delete(broker);
+  for (const partition of state.context.partitions())
+    for (const broker of brokers) partition.offlineDirs.delete(broker);
 }
 
 function decode(state: ControllerState, id: number, data: Buffer | null): BrokerRegistration | undefined {

@@ -61,19 +61,26 @@ export class BrokerChannel {
     if (this.#running) return;
     this.#running = true;
     for (let first = this.#queue[0]; first !== undefined && !this.#closed; first = this.#queue[0]) {
-      const request: ControlRequest = first instanceof MetadataUpdates ? { api: "updateMetadata", body: first.body() } : first;
+      const request: ControlRequest =
+        first instanceof MetadataUpdates ? { api: "updateMetadata", body: first.body() } : first;
       try {
         const exchange = await exchangeOver(this.#link, request);
         if (this.#closed) break;
         this.#queue.shift();
         this.#answered++;
         while ((this.#waiting[0]?.answered ?? Infinity) <= this.#answered) this.#waiting.shift()?.resolve();
-        if (this.#silent) this.#log.info("the broker answers the controller again", { api: request.api, queued: this.#queue.length });
+        if (this.#silent)
+          this.#log.info("the broker answers the controller again", { api: request.api, queued: this.#queue.length });
         this.#silent = false;
         this.#onResponse(exchange);
       } catch (thrown) {
         if (this.#closed) break;
-        if (!this.#silent) this.#log.warn("a broker does not answer the controller, trying again", { api: request.api, queued: this.#queue.length, error: toError(thrown) });
+        if (!this.#silent)
+          this.#log.warn("a broker does not answer the controller, trying again", {
+            api: request.api,
+            queued: this.#queue.length,
+            error: toError(thrown),
+          });
         this.#silent = true;
         await this.#pause();
       }

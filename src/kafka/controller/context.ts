@@ -3,7 +3,14 @@ import type { LeaderAndIsr, ReplicaAssignment } from "../znodes/topic.ts";
 
 /** Source of the states and their transitions: PartitionStateMachine.scala, ReplicaStateMachine.scala. */
 export type PartitionState = "nonExistent" | "new" | "online" | "offline";
-export type ReplicaState = "nonExistent" | "new" | "online" | "offline" | "deletionStarted" | "deletionSuccessful" | "deletionIneligible";
+export type ReplicaState =
+  | "nonExistent"
+  | "new"
+  | "online"
+  | "offline"
+  | "deletionStarted"
+  | "deletionSuccessful"
+  | "deletionIneligible";
 
 export interface LiveBroker extends BrokerRegistration {
   /** The czxid of /brokers/ids/N. */
@@ -101,7 +108,15 @@ export class ControllerContext {
   }
 
   addPartition(topic: string, index: number, assignment: ReplicaAssignment): Partition {
-    const partition: Partition = { topic, index, assignment, leadership: undefined, state: "nonExistent", replicaStates: new Map(), offlineDirs: new Set() };
+    const partition: Partition = {
+      topic,
+      index,
+      assignment,
+      leadership: undefined,
+      state: "nonExistent",
+      replicaStates: new Map(),
+      offlineDirs: new Set(),
+    };
     const partitions = this.topics.get(topic) ?? new Map<number, Partition>();
     this.topics.set(topic, partitions);
     partitions.set(index, partition);

@@ -58,7 +58,9 @@ test("others lead what the broker led, it leaves all ISRs, and every broker hear
   }
   // The broker itself learns whom it follows in what it led, and nothing of what it followed but to stop, with the epoch from before.
   expect(cluster.broker(2).hosted.get("orders-0")).toEqual({ leader: 3, leaderEpoch: 1 });
-  expect(received(cluster.broker(2), "stopReplica")[0]?.topicStates).toEqual([{ topicName: "orders", partitionStates: [{ partitionIndex: 1, leaderEpoch: 0, deletePartition: false }] }]);
+  expect(received(cluster.broker(2), "stopReplica")[0]?.topicStates).toEqual([
+    { topicName: "orders", partitionStates: [{ partitionIndex: 1, leaderEpoch: 0, deletePartition: false }] },
+  ]);
   expect(cluster.broker(1).metadata.get("orders-1")).toEqual({ leader: 3, leaderEpoch: 1, offlineReplicas: [2] });
   expect(cluster.controller.logged).toContain("info broker shuts down");
 });
@@ -67,7 +69,12 @@ test("StopReplica for what the broker follows goes out before the ISRs are writt
   const cluster = cluster123();
   cluster.controlledShutdown(2);
   const { controller } = cluster;
-  const writesFollowed = (): boolean => controller.waiting.some((request) => request.op === "multi" && request.ops.some(({ op, path }) => op === "setData" && path === paths.partitionState("orders", 1)));
+  const writesFollowed = (): boolean =>
+    controller.waiting.some(
+      (request) =>
+        request.op === "multi" &&
+        request.ops.some(({ op, path }) => op === "setData" && path === paths.partitionState("orders", 1)),
+    );
   while (!writesFollowed()) cluster.advance(controller);
   expect(controller.channels.get(2)?.queue.map(({ api }) => api)).toContain("stopReplica");
 });
@@ -80,7 +87,10 @@ test("partitions that nobody else has are left alone and do not count as remaini
   cluster.settle();
   cluster.stop(3);
   cluster.settle();
-  expect(shutDown(cluster, 2)).toEqual({ errorCode: 0, remainingPartitions: [{ topicName: "last", partitionIndex: 0 }] });
+  expect(shutDown(cluster, 2)).toEqual({
+    errorCode: 0,
+    remainingPartitions: [{ topicName: "last", partitionIndex: 0 }],
+  });
   expect(cluster.partitionState("alone", 0)).toMatchObject({ leader: 2, leaderEpoch: 0 });
   expect(cluster.partitionState("last", 0)).toMatchObject({ leader: 2, isr: [2], leaderEpoch: 1 });
   expect(cluster.partitionState("other", 0)).toMatchObject({ leader: 1, isr: [1] });
@@ -168,13 +178,17 @@ test("a broker that shuts down leads nothing again, neither by the rebalance, no
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("orders", [2, 1]);
   cluster.createTopic("last", [3, 2]);
-  cluster.run(changeConfig({ type: "topics", name: "last" }, () => new Map([["unclean.leader.election.enable", "true"]])));
+  cluster.run(
+    changeConfig({ type: "topics", name: "last" }, () => new Map([["unclean.leader.election.enable", "true"]])),
+  );
   cluster.settle();
   shutDown(cluster, 2);
   // Its follower fetches on, and comes back into the ISR, by either way of telling it.
   const ticket = cluster.propose(1, "orders", 0, [1, 2]);
   cluster.settle();
-  expect(cluster.controller.answers.get(must(ticket, "ticket"))).toMatchObject({ response: { topics: [{ partitions: [{ errorCode: 0, isr: [1, 2] }] }] } });
+  expect(cluster.controller.answers.get(must(ticket, "ticket"))).toMatchObject({
+    response: { topics: [{ partitions: [{ errorCode: 0, isr: [1, 2] }] }] },
+  });
   cluster.expandIsr("orders", 0, [1]);
   cluster.expandIsr("orders", 0, [1, 2]);
   cluster.settle();
@@ -193,10 +207,24 @@ test("a broker that shuts down leads nothing again, neither by the rebalance, no
 test("other endpoints leave a shutdown under way as it is", () => {
   const cluster = cluster123();
   shutDown(cluster, 2);
-  cluster.zk.apply(setData(paths.broker(2), encodeBrokerRegistration({ ...registrationOf(2), endpoints: [{ listenerName: "PLAINTEXT", host: "elsewhere", port: 1, securityProtocol: "PLAINTEXT" }] }, 9)));
+  cluster.zk.apply(
+    setData(
+      paths.broker(2),
+      encodeBrokerRegistration(
+        {
+          ...registrationOf(2),
+          endpoints: [{ listenerName: "PLAINTEXT", host: "elsewhere", port: 1, securityProtocol: "PLAINTEXT" }],
+        },
+        9,
+      ),
+    ),
+  );
   cluster.settle();
   expect([...cluster.controller.state.context.shuttingDown]).toEqual([2]);
-  expect(received(cluster.broker(1), "updateMetadata").at(-1)?.liveBrokers[1]).toMatchObject({ id: 2, endpoints: [{ host: "elsewhere" }] });
+  expect(received(cluster.broker(1), "updateMetadata").at(-1)?.liveBrokers[1]).toMatchObject({
+    id: 2,
+    endpoints: [{ host: "elsewhere" }],
+  });
 });
 
 test("its end and its return make it a broker like the others", () => {

@@ -43,7 +43,11 @@ class ModelPort implements ZooKeeperPort {
     this.requests++;
     if (this.silent) return new Promise(() => undefined);
     return new Promise((resolve, reject) => {
-      this.#host.timers.after(1, () => (session.alive ? resolve(session.request(batch)) : reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "expired"))));
+      this.#host.timers.after(1, () =>
+        session.alive
+          ? resolve(session.request(batch))
+          : reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "expired")),
+      );
     });
   }
 
@@ -165,7 +169,12 @@ class Stage {
   }
 
   createTopic(topic: string, ...replicas: number[][]): void {
-    this.run(createWithParents(paths.topic(topic), encodeTopic({ partitions: new Map(replicas.map((assigned, index) => [index, assign(assigned)])), rest: {} })));
+    this.run(
+      createWithParents(
+        paths.topic(topic),
+        encodeTopic({ partitions: new Map(replicas.map((assigned, index) => [index, assign(assigned)])), rest: {} }),
+      ),
+    );
   }
 
   /** What is closed leaves nothing to happen. */
@@ -189,7 +198,11 @@ describe("the controller's driver", () => {
     stage.createTopic("orders", [1]);
     await stage.world.run({ forMs: 200 });
     expect(stage.controller).toMatchObject({ active: true, controllerId: 1, epoch: 1, topics: new Set(["orders"]) });
-    expect(stage.links[0]?.calls.map(({ api, version }) => `${api} ${version}`)).toEqual(["UpdateMetadata 6", "LeaderAndIsr 4", "UpdateMetadata 6"]);
+    expect(stage.links[0]?.calls.map(({ api, version }) => `${api} ${version}`)).toEqual([
+      "UpdateMetadata 6",
+      "LeaderAndIsr 4",
+      "UpdateMetadata 6",
+    ]);
     await stage.world.settle(stage.controller.close());
   });
 
@@ -241,7 +254,10 @@ describe("the controller's driver", () => {
     stage.port.startSession();
     await stage.world.run({ forMs: 100 });
     const third = stage.port.sessionId;
-    expect(stage.noted.map(([sessions]) => sessions)).toEqual([[second, first], expect.arrayContaining([third, first]) as bigint[]]);
+    expect(stage.noted.map(([sessions]) => sessions)).toEqual([
+      [second, first],
+      expect.arrayContaining([third, first]) as bigint[],
+    ]);
     expect(stage.zk.owner(paths.broker(1))).toBe(third);
     expect(stage.zk.czxid(paths.broker(1))).toBeGreaterThan(must(epoch, "epoch"));
     expect(stage.told).toEqual([`registered ${stage.zk.czxid(paths.broker(1))}`]);
@@ -287,7 +303,12 @@ describe("the controller's driver", () => {
     const other = stage.zk.connect(() => undefined);
     stage.run(registerBroker(registrationOf(2), 1, { id: other.id, earlier: [] }), other);
     stage.createTopic("orders", [2, 1]);
-    stage.run(createWithParents(paths.partitionState("orders", 0), Buffer.from('{"controller_epoch":0,"leader":1,"version":1,"leader_epoch":3,"isr":[1,2]}')));
+    stage.run(
+      createWithParents(
+        paths.partitionState("orders", 0),
+        Buffer.from('{"controller_epoch":0,"leader":1,"version":1,"leader_epoch":3,"isr":[1,2]}'),
+      ),
+    );
     await stage.elected();
     await stage.world.run({ forMs: 4500 });
     expect(stage.zk.json(paths.partitionState("orders", 0))).toMatchObject({ leader: 1 });
@@ -317,7 +338,10 @@ describe("the controller's driver", () => {
     stage.port.request = (batch) => {
       if (stage.zk.owner(paths.controller) === stage.port.sessionId) {
         stage.zk.apply(remove(paths.controller));
-        stage.zk.apply(create(paths.controller, Buffer.from('{"version":1,"brokerid":2,"timestamp":"1"}'), "ephemeral"), other);
+        stage.zk.apply(
+          create(paths.controller, Buffer.from('{"version":1,"brokerid":2,"timestamp":"1"}'), "ephemeral"),
+          other,
+        );
         stage.zk.apply(setData(paths.controllerEpoch, Buffer.from("2")));
       }
       return request(batch);
@@ -343,7 +367,10 @@ describe("the controller's driver", () => {
   test("a broker that is not the controller closes without a request", async () => {
     const stage = new Stage();
     const other = stage.zk.connect(() => undefined);
-    stage.zk.apply(create(paths.controller, Buffer.from('{"version":1,"brokerid":2,"timestamp":"1"}'), "ephemeral"), other);
+    stage.zk.apply(
+      create(paths.controller, Buffer.from('{"version":1,"brokerid":2,"timestamp":"1"}'), "ephemeral"),
+      other,
+    );
     stage.controller.start();
     await stage.world.run({ forMs: 100 });
     expect(stage.controller).toMatchObject({ active: false, controllerId: 2 });
@@ -419,9 +446,13 @@ describe("a question to the controller", () => {
   function askBoth(stage: Stage): { readonly answers: unknown[] } {
     const answers: unknown[] = [];
     const brokerEpoch = must(stage.zk.czxid(paths.broker(1)), "epoch");
-    const partitions = [{ partitionIndex: 0, leaderEpoch: toLeaderEpoch(0), newIsr: [toBrokerId(1)], currentIsrVersion: 0 }];
+    const partitions = [
+      { partitionIndex: 0, leaderEpoch: toLeaderEpoch(0), newIsr: [toBrokerId(1)], currentIsrVersion: 0 },
+    ];
     const note = (answer: unknown): unknown => answers.push(answer);
-    stage.controller.alterIsr({ brokerId: toBrokerId(1), brokerEpoch, topics: [{ name: "orders", partitions }] }).then(note, note);
+    stage.controller
+      .alterIsr({ brokerId: toBrokerId(1), brokerEpoch, topics: [{ name: "orders", partitions }] })
+      .then(note, note);
     stage.controller.controlledShutdown({ brokerId: toBrokerId(2), brokerEpoch: -1 }).then(note, note);
     return { answers };
   }
@@ -433,7 +464,17 @@ describe("a question to the controller", () => {
     expect(answers).toEqual([]);
     await stage.world.run({ forMs: 100 });
     expect(answers).toEqual([
-      { errorCode: 0, topics: [{ name: "orders", partitions: [{ partitionIndex: 0, errorCode: 0, leaderId: 1, leaderEpoch: 0, isr: [1], currentIsrVersion: 1 }] }] },
+      {
+        errorCode: 0,
+        topics: [
+          {
+            name: "orders",
+            partitions: [
+              { partitionIndex: 0, errorCode: 0, leaderId: 1, leaderEpoch: 0, isr: [1], currentIsrVersion: 1 },
+            ],
+          },
+        ],
+      },
       { errorCode: 0, remainingPartitions: [] },
     ]);
     expect(stage.zk.json(paths.partitionState("orders", 0))).toMatchObject({ leader: 1, isr: [1] });
@@ -498,7 +539,11 @@ describe("a question to the controller", () => {
     const { answers } = askBoth(stage);
     // A stat is what a write must have.
     const request = stage.port.request.bind(stage.port);
-    stage.port.request = async (batch) => (await request(batch)).map((reply) => ({ ...reply, results: reply.results.map((result) => ({ ...result, stat: undefined })) }));
+    stage.port.request = async (batch) =>
+      (await request(batch)).map((reply) => ({
+        ...reply,
+        results: reply.results.map((result) => ({ ...result, stat: undefined })),
+      }));
     await stage.world.run({ forMs: 100 }).catch(() => undefined);
     expect(answers.toSorted(byError)).toEqual([noShutdown, notController]);
     expect(stage.world.failures).toHaveLength(1);
@@ -506,6 +551,7 @@ describe("a question to the controller", () => {
 });
 
 function byError(a: unknown, b: unknown): number {
-  const codeOf = (answer: unknown): number => (typeof answer === "object" && answer !== null && "errorCode" in answer ? Number(answer.errorCode) : -100);
+  const codeOf = (answer: unknown): number =>
+    typeof answer === "object" && answer !== null && "errorCode" in answer ? Number(answer.errorCode) : -100;
   return codeOf(a) - codeOf(b);
 }

@@ -5,7 +5,10 @@ import { assertNever, must } from "../../lib/assert.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { alterIsrRequest, alterIsrResponse } from "../protocol/messages/alter-isr.ts";
-import type { controlledShutdownRequest, controlledShutdownResponse } from "../protocol/messages/controlled-shutdown.ts";
+import type {
+  controlledShutdownRequest,
+  controlledShutdownResponse,
+} from "../protocol/messages/controlled-shutdown.ts";
 import type { Step, ZkReply, ZkRequest } from "../znodes/requests.ts";
 import { BrokerChannel } from "./channel.ts";
 import type { ControllerContext } from "./context.ts";
@@ -132,13 +135,21 @@ export class Controller {
   }
 
   /** A broker is about to stop. STALE_CONTROLLER_EPOCH where `alterIsr` says NOT_CONTROLLER. */
-  async controlledShutdown({ brokerId, brokerEpoch }: Decoded<typeof controlledShutdownRequest>): Promise<Input<typeof controlledShutdownResponse>> {
+  async controlledShutdown({
+    brokerId,
+    brokerEpoch,
+  }: Decoded<typeof controlledShutdownRequest>): Promise<Input<typeof controlledShutdownResponse>> {
     const answer = await this.#put((ticket) => ({ kind: "controlledShutdown", brokerId, brokerEpoch, ticket }));
-    return answer?.api === "controlledShutdown" ? answer.response : { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH, remainingPartitions: [] };
+    return answer?.api === "controlledShutdown"
+      ? answer.response
+      : { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH, remainingPartitions: [] };
   }
 
   /** Elects leaders for these. Undefined where `alterIsr` says NOT_CONTROLLER. */
-  async electLeaders(partitions: readonly NamedPartition[], strategy: "preferred" | "unclean"): Promise<readonly Elected[] | undefined> {
+  async electLeaders(
+    partitions: readonly NamedPartition[],
+    strategy: "preferred" | "unclean",
+  ): Promise<readonly Elected[] | undefined> {
     const answer = await this.#put((ticket) => ({ kind: "electLeaders", partitions, strategy, ticket }));
     return answer?.api === "electLeaders" ? answer.elected : undefined;
   }
@@ -236,7 +247,12 @@ export class Controller {
         const brokerId = effect.broker.id;
         this.#disconnect(brokerId);
         const log = host.log.child(`controller to broker ${brokerId}`);
-        this.#channels.set(brokerId, new BrokerChannel(host.timers, log, links.open(effect.broker), (exchange) => this.enqueue({ kind: "response", brokerId, exchange })));
+        this.#channels.set(
+          brokerId,
+          new BrokerChannel(host.timers, log, links.open(effect.broker), (exchange) =>
+            this.enqueue({ kind: "response", brokerId, exchange }),
+          ),
+        );
         return;
       }
       case "disconnect":

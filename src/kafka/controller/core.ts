@@ -113,7 +113,8 @@ function* onResponse(state: ControllerState, broker: number, exchange: ControlEx
     case "stopReplica":
       return yield* onStopReplicaResponse(state, broker, exchange);
     case "updateMetadata":
-      if (exchange.response.errorCode !== ErrorCode.NONE) state.log("error", "a broker refused UpdateMetadata", { broker, errorCode: exchange.response.errorCode });
+      if (exchange.response.errorCode !== ErrorCode.NONE)
+        state.log("error", "a broker refused UpdateMetadata", { broker, errorCode: exchange.response.errorCode });
       return;
     default:
       return assertNever(exchange);

@@ -4,7 +4,14 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { paths } from "../znodes/paths.ts";
 import { createPersistentPaths } from "../znodes/operations.ts";
 import type { Step } from "../znodes/requests.ts";
-import { createTopic, planTopics, topicNameProblem, type CreatableTopic, type TopicPlan, type TopicRules } from "./create-topics.ts";
+import {
+  createTopic,
+  planTopics,
+  topicNameProblem,
+  type CreatableTopic,
+  type TopicPlan,
+  type TopicRules,
+} from "./create-topics.ts";
 import { ZooKeeperModel } from "./testing/zookeeper-model.ts";
 
 const rules: TopicRules = {
@@ -18,10 +25,15 @@ const rules: TopicRules = {
   problemOf: (config) => (config.has("bad") ? "bad is not a setting" : undefined),
 };
 
-type Wanted = Partial<Omit<CreatableTopic, "assignments" | "configs">> & { assignments?: Record<number, number[]> | [number, number[]][]; configs?: Record<string, string | null> };
+type Wanted = Partial<Omit<CreatableTopic, "assignments" | "configs">> & {
+  assignments?: Record<number, number[]> | [number, number[]][];
+  configs?: Record<string, string | null>;
+};
 
 function wantedTopic({ assignments = {}, configs = {}, ...rest }: Wanted): CreatableTopic {
-  const entries: [number, number[]][] = Array.isArray(assignments) ? assignments : Object.entries(assignments).map(([index, brokers]) => [Number(index), brokers]);
+  const entries: [number, number[]][] = Array.isArray(assignments)
+    ? assignments
+    : Object.entries(assignments).map(([index, brokers]) => [Number(index), brokers]);
   return {
     name: "orders",
     numPartitions: -1,
@@ -44,11 +56,25 @@ function codeOf(planned: TopicPlan): string {
 
 describe("planning topics", () => {
   test("-1 means the broker's defaults", () => {
-    expect(plan({ configs: { "retention.ms": "5" } })).toEqual({ kind: "create", name: "orders", config: new Map([["retention.ms", "5"]]), replicas: [[1, 2, 3], [2, 3, 1]] });
+    expect(plan({ configs: { "retention.ms": "5" } })).toEqual({
+      kind: "create",
+      name: "orders",
+      config: new Map([["retention.ms", "5"]]),
+      replicas: [
+        [1, 2, 3],
+        [2, 3, 1],
+      ],
+    });
   });
 
   test("an assignment is taken as it is, whether its brokers are alive or not", () => {
-    expect(plan({ assignments: { 1: [9, 1], 0: [1, 9] } })).toMatchObject({ kind: "create", replicas: [[1, 9], [9, 1]] });
+    expect(plan({ assignments: { 1: [9, 1], 0: [1, 9] } })).toMatchObject({
+      kind: "create",
+      replicas: [
+        [1, 9],
+        [9, 1],
+      ],
+    });
   });
 
   // Each row breaks its rule and all those of the rows below it that can be broken together with it.
@@ -69,7 +95,17 @@ describe("planning topics", () => {
     ["INVALID_REPLICA_ASSIGNMENT", { configs: { bad: "" }, assignments: { 0: [1, 1] } }],
     ["INVALID_REPLICA_ASSIGNMENT", { configs: { bad: "" }, assignments: { 0: [-1] } }],
     ["INVALID_REPLICA_ASSIGNMENT", { configs: { bad: "" }, assignments: { 0: [1], 2: [1] } }],
-    ["INVALID_REPLICA_ASSIGNMENT", { configs: { bad: "" }, assignments: [[-1, [1]], [0, [1]], [3, [1]]] }],
+    [
+      "INVALID_REPLICA_ASSIGNMENT",
+      {
+        configs: { bad: "" },
+        assignments: [
+          [-1, [1]],
+          [0, [1]],
+          [3, [1]],
+        ],
+      },
+    ],
     ["INVALID_CONFIG", { configs: { bad: "" } }],
     ["NONE", { name: "with-dot" }],
   ])("%s comes before what else is wrong with %j", (code, wanted) => {
@@ -77,13 +113,36 @@ describe("planning topics", () => {
   });
 
   test("some brokers with a rack and some without is an error of the server's", () => {
-    expect(codeOf(plan({}, { brokers: [{ id: 1, rack: "a" }, { id: 2, rack: null }, { id: 3, rack: null }] }))).toBe("UNKNOWN_SERVER_ERROR");
+    expect(
+      codeOf(
+        plan(
+          {},
+          {
+            brokers: [
+              { id: 1, rack: "a" },
+              { id: 2, rack: null },
+              { id: 3, rack: null },
+            ],
+          },
+        ),
+      ),
+    ).toBe("UNKNOWN_SERVER_ERROR");
   });
 
   test("a topic named twice is refused each time; two topics that collide with each other only where they are made", () => {
     const requested = ["a.b", "x", "a_b", "x"].map((name) => wantedTopic({ name }));
-    expect(planTopics(requested, rules).map(codeOf)).toEqual(["NONE", "INVALID_REQUEST", "INVALID_TOPIC_EXCEPTION", "INVALID_REQUEST"]);
-    expect(planTopics(requested, { ...rules, validateOnly: true }).map(codeOf)).toEqual(["NONE", "INVALID_REQUEST", "NONE", "INVALID_REQUEST"]);
+    expect(planTopics(requested, rules).map(codeOf)).toEqual([
+      "NONE",
+      "INVALID_REQUEST",
+      "INVALID_TOPIC_EXCEPTION",
+      "INVALID_REQUEST",
+    ]);
+    expect(planTopics(requested, { ...rules, validateOnly: true }).map(codeOf)).toEqual([
+      "NONE",
+      "INVALID_REQUEST",
+      "NONE",
+      "INVALID_REQUEST",
+    ]);
   });
 
   test("more partitions than a znode can hold are refused before they are placed", () => {
@@ -94,8 +153,10 @@ describe("planning topics", () => {
 });
 
 test("names: what Kafka allows, and what it does not", () => {
-  for (const name of ["a", "A.b_c-9", "x".repeat(249), "...", "__proto__"]) expect(topicNameProblem(name)).toBeUndefined();
-  for (const name of ["", ".", "..", "x".repeat(250), "a b", "ä", "a/b", "a\n"]) expect(topicNameProblem(name)).toBeDefined();
+  for (const name of ["a", "A.b_c-9", "x".repeat(249), "...", "__proto__"])
+    expect(topicNameProblem(name)).toBeUndefined();
+  for (const name of ["", ".", "..", "x".repeat(250), "a b", "ä", "a/b", "a\n"])
+    expect(topicNameProblem(name)).toBeDefined();
 });
 
 test("a topic and its settings are written together; whoever comes second is told so, and changes nothing", () => {
@@ -115,7 +176,12 @@ test("a topic and its settings are written together; whoever comes second is tol
   expect(written).toEqual([paths.topic("orders"), paths.config("topics", "orders")]);
   expect(zk.czxid(paths.topic("orders"))).toBe(zk.czxid(paths.config("topics", "orders")));
   expect(zk.json(paths.config("topics", "orders"))).toEqual({ version: 1, config: { "retention.ms": "5" } });
-  expect(zk.json(paths.topic("orders"))).toEqual({ version: 2, partitions: { 0: [1, 2, 3], 1: [2, 3, 1] }, adding_replicas: {}, removing_replicas: {} });
+  expect(zk.json(paths.topic("orders"))).toEqual({
+    version: 2,
+    partitions: { 0: [1, 2, 3], 1: [2, 3, 1] },
+    adding_replicas: {},
+    removing_replicas: {},
+  });
   expect(run(createTopic({ ...planned, config: new Map() }))).toBe(ErrorCode.TOPIC_ALREADY_EXISTS);
   expect(zk.json(paths.config("topics", "orders"))).toEqual({ version: 1, config: { "retention.ms": "5" } });
   // Settings that a topic has left behind.
@@ -123,6 +189,9 @@ test("a topic and its settings are written together; whoever comes second is tol
   expect(run(createTopic({ ...planned, config: new Map([["retention.ms", "6"]]) }))).toBe(ErrorCode.NONE);
   expect(zk.json(paths.config("topics", "orders"))).toEqual({ version: 1, config: { "retention.ms": "6" } });
   // Without the znode that all settings lie in.
-  for (const path of [paths.topic("orders"), paths.config("topics", "orders"), "/config/topics"]) zk.apply({ op: "delete", path, version: -1 });
-  expect(() => run(createTopic(planned))).toThrow("ZooKeeper answered NO_NODE to create /brokers/topics/orders, create /config/topics/orders");
+  for (const path of [paths.topic("orders"), paths.config("topics", "orders"), "/config/topics"])
+    zk.apply({ op: "delete", path, version: -1 });
+  expect(() => run(createTopic(planned))).toThrow(
+    "ZooKeeper answered NO_NODE to create /brokers/topics/orders, create /config/topics/orders",
+  );
 });

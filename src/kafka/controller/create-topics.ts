@@ -28,7 +28,12 @@ export interface TopicRules {
 
 export type TopicPlan =
   | { readonly kind: "refused"; readonly name: string; readonly errorCode: ErrorCode; readonly message: string }
-  | { readonly kind: "create"; readonly name: string; readonly config: EntityConfig; /** By partition. */ readonly replicas: readonly (readonly number[])[] };
+  | {
+      readonly kind: "create";
+      readonly name: string;
+      readonly config: EntityConfig;
+      /** By partition. */ readonly replicas: readonly (readonly number[])[];
+    };
 
 /** The value of numPartitions and replicationFactor that stands for the broker's default, or for an assignment. */
 const unset = -1;
@@ -49,7 +54,9 @@ export function planTopics(requested: readonly CreatableTopic[], rules: TopicRul
   const twice = repeated(requested.map(({ name }) => name));
   const topics = new TopicNames(rules.topics);
   return requested.map((topic) => {
-    const plan = twice.has(topic.name) ? refuse(topic, ErrorCode.INVALID_REQUEST, "the request names the topic more than once") : planTopic(topic, topics, rules);
+    const plan = twice.has(topic.name)
+      ? refuse(topic, ErrorCode.INVALID_REQUEST, "the request names the topic more than once")
+      : planTopic(topic, topics, rules);
     // Two topics of one request must not collide either, where the first is made before the second is looked at.
     if (plan.kind === "create" && !rules.validateOnly) topics.add(topic.name);
     return plan;
@@ -64,7 +71,7 @@ export function* createTopic(plan: TopicPlan & { kind: "create" }): Step<ErrorCo
   const topic = create(paths.topic(plan.name), encodeTopic(znodeOf(plan.replicas)));
   const settings = paths.config("topics", plan.name);
   const data = encodeConfig(plan.config);
-  for (let write = create(settings, data); ; ) {
+  for (let write = create(settings, data); ;) {
     const request: ZkRequest = { op: "multi", ops: [topic, write] };
     const reply = yield* askOne(request);
     if (reply.code === ZkCode.OK) return ErrorCode.NONE;
@@ -82,37 +89,56 @@ export function topicNameProblem(name: string): string | undefined {
   if (name === "") return "a topic's name can't be empty";
   if (name === "." || name === "..") return `"${name}" can't be a topic's name`;
   if (name.length > nameLengthMax) return `a topic's name can't have more than ${nameLengthMax} characters`;
-  return /^[a-zA-Z0-9._-]+$/.test(name) ? undefined : "a topic's name may hold ASCII letters, digits, '.', '_' and '-' only";
+  return /^[a-zA-Z0-9._-]+$/.test(name)
+    ? undefined
+    : "a topic's name may hold ASCII letters, digits, '.', '_' and '-' only";
 }
 
 function planTopic(topic: CreatableTopic, topics: TopicNames, rules: TopicRules): TopicPlan {
-  if (!rules.mayCreate(topic.name)) return refuse(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, "not authorized to create the topic");
+  if (!rules.mayCreate(topic.name))
+    return refuse(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, "not authorized to create the topic");
   if (topics.has(topic.name)) return refuse(topic, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${topic.name} exists`);
   const nulls = topic.configs.filter((config) => config.value === null).map((config) => config.name);
-  if (nulls.length > 0) return refuse(topic, ErrorCode.INVALID_REQUEST, `settings without a value: ${nulls.join(", ")}`);
+  if (nulls.length > 0)
+    return refuse(topic, ErrorCode.INVALID_REQUEST, `settings without a value: ${nulls.join(", ")}`);
   const manual = topic.assignments.length > 0;
   if (manual && (topic.numPartitions !== unset || topic.replicationFactor !== unset)) {
-    return refuse(topic, ErrorCode.INVALID_REQUEST, "an assignment leaves no room for a number of partitions or replicas");
+    return refuse(
+      topic,
+      ErrorCode.INVALID_REQUEST,
+      "an assignment leaves no room for a number of partitions or replicas",
+    );
   }
   let replicas: readonly (readonly number[])[] = [];
   if (!manual) {
     const partitions = topic.numPartitions === unset ? rules.numPartitions : topic.numPartitions;
     if (partitions > partitionsMax) return refuse(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
-    const placed = placeReplicas(rules.brokers, partitions, topic.replicationFactor === unset ? rules.replicationFactor : topic.replicationFactor, { random: rules.random });
+    const placed = placeReplicas(
+      rules.brokers,
+      partitions,
+      topic.replicationFactor === unset ? rules.replicationFactor : topic.replicationFactor,
+      { random: rules.random },
+    );
     if ("failure" in placed) return refuse(topic, placementErrors[placed.failure.reason], placed.failure.message);
     replicas = placed.replicas;
   }
   const nameProblem = topicNameProblem(topic.name);
   if (nameProblem !== undefined) return refuse(topic, ErrorCode.INVALID_TOPIC_EXCEPTION, nameProblem);
   const colliding = topics.colliding(topic.name);
-  if (colliding.length > 0) return refuse(topic, ErrorCode.INVALID_TOPIC_EXCEPTION, `but for '.' and '_' its name is that of ${colliding.join(", ")}`);
+  if (colliding.length > 0)
+    return refuse(
+      topic,
+      ErrorCode.INVALID_TOPIC_EXCEPTION,
+      `but for '.' and '_' its name is that of ${colliding.join(", ")}`,
+    );
   if (manual) {
     const assigned = new Map(topic.assignments.map(({ partitionIndex, brokerIds }) => [partitionIndex, brokerIds]));
     const problem = assignmentProblem(assigned);
     if (problem !== undefined) return refuse(topic, ErrorCode.INVALID_REPLICA_ASSIGNMENT, problem);
     replicas = [...assigned].toSorted(([a], [b]) => a - b).map(([, brokers]) => brokers);
   }
-  if (encodeTopic(znodeOf(replicas)).length > topicBytesMax) return refuse(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
+  if (encodeTopic(znodeOf(replicas)).length > topicBytesMax)
+    return refuse(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
   const config = new Map(topic.configs.map(({ name, value }) => [name, value ?? ""]));
   const configProblem = rules.problemOf(config, topic.name);
   if (configProblem !== undefined) return refuse(topic, ErrorCode.INVALID_CONFIG, configProblem);
@@ -165,8 +191,10 @@ function assignmentProblem(assigned: ReadonlyMap<number, readonly number[]>): st
   const size = lists[0]?.length;
   if (lists.some((replicas) => replicas.length !== size)) return "every partition needs the same number of replicas";
   if (size === 0) return "a partition needs a replica";
-  if (lists.some((replicas) => new Set(replicas).size !== replicas.length || replicas.some((replica) => replica < 0))) return "a partition's replicas must be different brokers";
-  for (let partition = 0; partition < assigned.size; partition++) if (!assigned.has(partition)) return `partition ${partition} is missing`;
+  if (lists.some((replicas) => new Set(replicas).size !== replicas.length || replicas.some((replica) => replica < 0)))
+    return "a partition's replicas must be different brokers";
+  for (let partition = 0; partition < assigned.size; partition++)
+    if (!assigned.has(partition)) return `partition ${partition} is missing`;
   return undefined;
 }
 

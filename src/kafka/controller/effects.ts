@@ -16,9 +16,21 @@ export type ControlRequest =
 
 /** A broker's answer, beside what it answers. */
 export type ControlExchange =
-  | { readonly api: "leaderAndIsr"; readonly body: Input<typeof leaderAndIsrRequest>; readonly response: Decoded<typeof leaderAndIsrResponse> }
-  | { readonly api: "updateMetadata"; readonly body: Input<typeof updateMetadataRequest>; readonly response: Decoded<typeof updateMetadataResponse> }
-  | { readonly api: "stopReplica"; readonly body: Input<typeof stopReplicaRequest>; readonly response: Decoded<typeof stopReplicaResponse> };
+  | {
+      readonly api: "leaderAndIsr";
+      readonly body: Input<typeof leaderAndIsrRequest>;
+      readonly response: Decoded<typeof leaderAndIsrResponse>;
+    }
+  | {
+      readonly api: "updateMetadata";
+      readonly body: Input<typeof updateMetadataRequest>;
+      readonly response: Decoded<typeof updateMetadataResponse>;
+    }
+  | {
+      readonly api: "stopReplica";
+      readonly body: Input<typeof stopReplicaRequest>;
+      readonly response: Decoded<typeof stopReplicaResponse>;
+    };
 
 /** What the controller answers a broker that has asked. */
 export type Answer =
@@ -54,9 +66,19 @@ export type ControllerEvent =
   | { readonly kind: "uncleanElection"; readonly topic: string | undefined }
   | { readonly kind: "response"; readonly brokerId: number; readonly exchange: ControlExchange }
   | { readonly kind: "alterIsr"; readonly request: Decoded<typeof alterIsrRequest>; readonly ticket: number }
-  | { readonly kind: "electLeaders"; readonly partitions: readonly NamedPartition[]; readonly strategy: "preferred" | "unclean"; readonly ticket: number }
+  | {
+      readonly kind: "electLeaders";
+      readonly partitions: readonly NamedPartition[];
+      readonly strategy: "preferred" | "unclean";
+      readonly ticket: number;
+    }
   /** Broker epoch -1: not known. */
-  | { readonly kind: "controlledShutdown"; readonly brokerId: number; readonly brokerEpoch: number; readonly ticket: number };
+  | {
+      readonly kind: "controlledShutdown";
+      readonly brokerId: number;
+      readonly brokerEpoch: number;
+      readonly ticket: number;
+    };
 
 /** What the handling of an event asks of its driver, in order, at each request to ZooKeeper and at its end. */
 export type ControllerEffect =
@@ -74,4 +96,9 @@ export type ControllerEffect =
   | { readonly kind: "registrationFailed"; readonly error: Error }
   | { readonly kind: "enqueue"; readonly event: ControllerEvent }
   | { readonly kind: "startTimer"; readonly delayMs: number; readonly event: ControllerEvent }
-  | { readonly kind: "log"; readonly level: "debug" | "info" | "warn" | "error"; readonly message: string; readonly fields: LogFields };
+  | {
+      readonly kind: "log";
+      readonly level: "debug" | "info" | "warn" | "error";
+      readonly message: string;
+      readonly fields: LogFields;
+    };

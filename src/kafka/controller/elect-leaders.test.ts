@@ -12,13 +12,25 @@ function clusterOf(...ids: number[]): ClusterModel {
 }
 
 /** By partition: the new leader, or the error's code. */
-function elect(cluster: ClusterModel, strategy: "preferred" | "unclean", ...names: string[]): Record<string, number | string> {
-  const ticket = cluster.electLeaders(names.map((name) => ({ topic: name.slice(0, -2), partition: Number(name.at(-1)) })), strategy);
+function elect(
+  cluster: ClusterModel,
+  strategy: "preferred" | "unclean",
+  ...names: string[]
+): Record<string, number | string> {
+  const ticket = cluster.electLeaders(
+    names.map((name) => ({ topic: name.slice(0, -2), partition: Number(name.at(-1)) })),
+    strategy,
+  );
   const { controller } = cluster;
   cluster.settle();
   const answer = controller.answers.get(ticket);
   const elected: readonly Elected[] = typeof answer === "object" && answer.api === "electLeaders" ? answer.elected : [];
-  return Object.fromEntries(elected.map(({ topic, partition, outcome }) => [`${topic}-${partition}`, outcome.kind === "leader" ? outcome.leader : `error ${outcome.errorCode}`]));
+  return Object.fromEntries(
+    elected.map(({ topic, partition, outcome }) => [
+      `${topic}-${partition}`,
+      outcome.kind === "leader" ? outcome.leader : `error ${outcome.errorCode}`,
+    ]),
+  );
 }
 
 test("preferred: leaders go back where the first replica is in sync; others say why not", () => {
@@ -53,7 +65,11 @@ test("unclean: a replica out of sync leads at last, though neither topic nor bro
   cluster.start(3);
   cluster.settle();
   expect(cluster.partitionState("t", 0)).toMatchObject({ leader: -1, isr: [2] });
-  expect(elect(cluster, "unclean", "t-0", "t-2", "t-3")).toEqual({ "t-0": 3, "t-2": `error ${ErrorCode.ELECTION_NOT_NEEDED}`, "t-3": `error ${ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE}` });
+  expect(elect(cluster, "unclean", "t-0", "t-2", "t-3")).toEqual({
+    "t-0": 3,
+    "t-2": `error ${ErrorCode.ELECTION_NOT_NEEDED}`,
+    "t-3": `error ${ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE}`,
+  });
   expect(cluster.partitionState("t", 0)).toMatchObject({ leader: 3, isr: [3] });
   expect(cluster.partitionState("t", 1)).toMatchObject({ leader: -1 });
 });
@@ -86,7 +102,10 @@ test("unclean election that is switched on for a topic brings its partitions onl
   cluster.settle();
   cluster.start(3);
   cluster.settle();
-  for (const topic of ["t", "u"]) cluster.run(changeConfig({ type: "topics", name: topic }, () => new Map([["unclean.leader.election.enable", "true"]])));
+  for (const topic of ["t", "u"])
+    cluster.run(
+      changeConfig({ type: "topics", name: topic }, () => new Map([["unclean.leader.election.enable", "true"]])),
+    );
   expect(cluster.partitionState("t", 0)).toMatchObject({ leader: -1 });
   cluster.controller.events.push({ kind: "uncleanElection", topic: "t" });
   cluster.settle();

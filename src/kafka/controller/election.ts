@@ -3,7 +3,19 @@ import { toError } from "../../lib/error.ts";
 import { decodeController, decodeControllerEpoch, encodeController, encodeControllerEpoch } from "../znodes/cluster.ts";
 import { registerBroker } from "../znodes/operations.ts";
 import { paths } from "../znodes/paths.ts";
-import { ask, askOne, create, exists, expectCode, getData, remove, setData, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
+import {
+  ask,
+  askOne,
+  create,
+  exists,
+  expectCode,
+  getData,
+  remove,
+  setData,
+  ZkCode,
+  type Step,
+  type ZkRequest,
+} from "../znodes/requests.ts";
 import { failOver } from "./failover.ts";
 import { ControllerMovedError, SessionLostError, type ControllerState } from "./state.ts";
 import { fencedRemove } from "./zookeeper.ts";
@@ -128,7 +140,10 @@ function* register(state: ControllerState, nowMs: number): Step<void> {
   const epoch = before.epoch + 1;
   const multi: ZkRequest = {
     op: "multi",
-    ops: [create(paths.controller, encodeController(brokerId, nowMs), "ephemeral"), setData(paths.controllerEpoch, encodeControllerEpoch(epoch), before.zkVersion)],
+    ops: [
+      create(paths.controller, encodeController(brokerId, nowMs), "ephemeral"),
+      setData(paths.controllerEpoch, encodeControllerEpoch(epoch), before.zkVersion),
+    ],
   };
   const reply = expectCode(multi, yield* askOne(multi), ZkCode.NODE_EXISTS, ZkCode.BAD_VERSION);
   let zkVersion = reply.results[1]?.stat?.version;
@@ -136,7 +151,8 @@ function* register(state: ControllerState, nowMs: number): Step<void> {
     // Either another broker was faster, or the reply to our own transaction was lost.
     const current = yield* readController(state);
     const after = yield* readEpoch();
-    if (current?.owner !== state.sessionId || after?.epoch !== epoch) throw new ControllerMovedError(brokerId, before.zkVersion);
+    if (current?.owner !== state.sessionId || after?.epoch !== epoch)
+      throw new ControllerMovedError(brokerId, before.zkVersion);
     zkVersion = after.zkVersion;
   }
   state.context.epoch = epoch;
@@ -158,5 +174,7 @@ function* readOrCreateEpoch(): Step<ControllerEpoch> {
   if (found !== undefined) return found;
   const first = create(paths.controllerEpoch, encodeControllerEpoch(0));
   const made = expectCode(first, yield* askOne(first), ZkCode.NODE_EXISTS);
-  return made.code === ZkCode.OK ? { epoch: 0, zkVersion: 0 } : must(yield* readEpoch(), "/controller_epoch, which existed a moment ago");
+  return made.code === ZkCode.OK
+    ? { epoch: 0, zkVersion: 0 }
+    : must(yield* readEpoch(), "/controller_epoch, which existed a moment ago");
 }

@@ -36,8 +36,13 @@ export function* failOver(state: ControllerState): Step<void> {
   yield* changeReplicaStates(state, offline, "offline");
   yield* resumeDeletions(state);
   yield* onPreferredElection(state);
-  if (config.autoLeaderRebalanceEnable) effects.push({ kind: "startTimer", delayMs: firstRebalanceMs, event: { kind: "rebalance" } });
-  state.log("info", "ready as the controller", { epoch: context.epoch, brokers: [...context.brokers.keys()], topics: context.topics.size });
+  if (config.autoLeaderRebalanceEnable)
+    effects.push({ kind: "startTimer", delayMs: firstRebalanceMs, event: { kind: "rebalance" } });
+  state.log("info", "ready as the controller", {
+    epoch: context.epoch,
+    brokers: [...context.brokers.keys()],
+    topics: context.topics.size,
+  });
 }
 
 /** Feature versions in use (KIP-584): none in a new cluster, since 2.7.1 supports none. Source: KafkaController.enableFeatureVersioning. */
@@ -70,7 +75,8 @@ function* loadContext(state: ControllerState): Step<Partition[]> {
   const restarted: Partition[] = [];
   for (const [index, stored] of (yield* readDatedStates(partitions)).entries()) {
     const partition = must(partitions[index], "partition");
-    if (stored instanceof Error) state.log("error", "a partition's state can't be read", { partition: nameOf(partition), error: stored });
+    if (stored instanceof Error)
+      state.log("error", "a partition's state can't be read", { partition: nameOf(partition), error: stored });
     else if (stored !== undefined) {
       partition.leadership = stored.leadership;
       if (afterRestarts(context, partition, stored, config.brokerId) !== undefined) restarted.push(partition);

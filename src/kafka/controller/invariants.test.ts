@@ -22,44 +22,70 @@ const topic = fc.integer({ min: 0, max: 2 });
 const replicas = fc.uniqueArray(broker, { minLength: 1, maxLength: 3 });
 
 const operation: fc.Arbitrary<Operation> = fc.oneof(
-  { weight: 5, arbitrary: fc.record({ kind: fc.constantFrom("toggleBroker" as const, "toggleBroker" as const, "expireSession" as const), broker }) },
-  { weight: 4, arbitrary: fc.record({ kind: fc.constantFrom("createTopic" as const, "growTopic" as const), topic, replicas }) },
+  {
+    weight: 5,
+    arbitrary: fc.record({
+      kind: fc.constantFrom("toggleBroker" as const, "toggleBroker" as const, "expireSession" as const),
+      broker,
+    }),
+  },
+  {
+    weight: 4,
+    arbitrary: fc.record({ kind: fc.constantFrom("createTopic" as const, "growTopic" as const), topic, replicas }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("deleteTopic" as const), topic }) },
-  { weight: 6, arbitrary: fc.record({ kind: fc.constantFrom("expandIsr" as const, "expandIsr" as const, "shrinkIsr" as const), topic, partition: fc.nat({ max: 1 }) }) },
+  {
+    weight: 6,
+    arbitrary: fc.record({
+      kind: fc.constantFrom("expandIsr" as const, "expandIsr" as const, "shrinkIsr" as const),
+      topic,
+      partition: fc.nat({ max: 1 }),
+    }),
+  },
   { weight: 2, arbitrary: fc.record({ kind: fc.constant("controlledShutdown" as const), broker }) },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constantFrom("rebalance" as const, "loseReplies" as const, "loseReplies" as const) }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      kind: fc.constantFrom("rebalance" as const, "loseReplies" as const, "loseReplies" as const),
+    }),
+  },
   { weight: 5, arbitrary: fc.record({ kind: fc.constant("settle" as const) }) },
   { weight: 8, arbitrary: fc.record({ kind: fc.constant("steps" as const), count: fc.integer({ min: 1, max: 40 }) }) },
 );
 
 test("whatever brokers and topics do, and in whatever order requests and replies pass, leaders, ISRs and what brokers are told agree", () => {
   fc.assert(
-    fc.property(fc.array(operation, { minLength: 5, maxLength: 40, size: "max" }), fc.integer({ min: 0, max: 0xffff_ffff }), fc.boolean(), (operations, seed, unclean) => {
-      const cluster = new ClusterModel({ uncleanLeaderElectionEnable: unclean });
-      const prng = new Prng(seed);
-      watchEpochs(cluster);
-      watchAnswers(cluster);
-      for (const id of brokerIds) cluster.start(id);
-      cluster.createTopic("t0", [1, 2, 3], [2, 3, 4]);
-      for (const next of operations) perform(cluster, prng, next);
-      // Whoever was to shut down does.
-      for (const { id, stopping } of cluster.brokers.values()) if (stopping) cluster.stop(id);
-      // What is left undone by the brokers that are down is their business; all that are up must agree.
-      for (const id of brokerIds) if (!cluster.brokers.has(id) && prng.chance(1, 2)) cluster.start(id);
-      if (cluster.brokers.size === 0) cluster.start(1);
-      cluster.settle(prng);
-      finishProposals(cluster, prng);
-      checkController(cluster);
-      checkTopics(cluster, unclean);
-      // And nothing is left to do once all are back.
-      for (const id of brokerIds) if (!cluster.brokers.has(id)) cluster.start(id);
-      cluster.settle(prng);
-      finishProposals(cluster, prng);
-      checkTopics(cluster, unclean);
-      checkLeaders(cluster);
-      expect(cluster.zk.children(paths.deleteTopics)).toEqual([]);
-      expect(cluster.zk.children(paths.isrChanges)).toEqual([]);
-    }),
+    fc.property(
+      fc.array(operation, { minLength: 5, maxLength: 40, size: "max" }),
+      fc.integer({ min: 0, max: 0xffff_ffff }),
+      fc.boolean(),
+      (operations, seed, unclean) => {
+        const cluster = new ClusterModel({ uncleanLeaderElectionEnable: unclean });
+        const prng = new Prng(seed);
+        watchEpochs(cluster);
+        watchAnswers(cluster);
+        for (const id of brokerIds) cluster.start(id);
+        cluster.createTopic("t0", [1, 2, 3], [2, 3, 4]);
+        for (const next of operations) perform(cluster, prng, next);
+        // Whoever was to shut down does.
+        for (const { id, stopping } of cluster.brokers.values()) if (stopping) cluster.stop(id);
+        // What is left undone by the brokers that are down is their business; all that are up must agree.
+        for (const id of brokerIds) if (!cluster.brokers.has(id) && prng.chance(1, 2)) cluster.start(id);
+        if (cluster.brokers.size === 0) cluster.start(1);
+        cluster.settle(prng);
+        finishProposals(cluster, prng);
+        checkController(cluster);
+        checkTopics(cluster, unclean);
+        // And nothing is left to do once all are back.
+        for (const id of brokerIds) if (!cluster.brokers.has(id)) cluster.start(id);
+        cluster.settle(prng);
+        finishProposals(cluster, prng);
+        checkTopics(cluster, unclean);
+        checkLeaders(cluster);
+        expect(cluster.zk.children(paths.deleteTopics)).toEqual([]);
+        expect(cluster.zk.children(paths.isrChanges)).toEqual([]);
+      },
+    ),
     { numRuns: Number(process.env["CONTROLLER_RUNS"] ?? 100) },
   );
 });
@@ -69,7 +95,12 @@ function watchEpochs(cluster: ClusterModel): void {
   const last = new Map<string, { czxid: number; leaderEpoch: number; controllerEpoch: number }>();
   cluster.zk.onWrite = (path, data, czxid) => {
     if (!path.endsWith("/state")) return;
-    const written = JSON.parse(data?.toString() ?? "") as { leader: number; leader_epoch: number; controller_epoch: number; isr: number[] };
+    const written = JSON.parse(data?.toString() ?? "") as {
+      leader: number;
+      leader_epoch: number;
+      controller_epoch: number;
+      isr: number[];
+    };
     const before = last.get(path);
     if (before?.czxid === czxid) {
       expect(written.leader_epoch).toBeGreaterThanOrEqual(before.leaderEpoch);
@@ -90,7 +121,8 @@ function perform(cluster: ClusterModel, prng: Prng, next: Operation): void {
       if (cluster.brokers.has(next.broker)) cluster.expireSession(next.broker);
       return;
     case "createTopic":
-      if (!cluster.zk.has(paths.topic(`t${next.topic}`))) cluster.createTopic(`t${next.topic}`, [...next.replicas], [...next.replicas].toReversed());
+      if (!cluster.zk.has(paths.topic(`t${next.topic}`)))
+        cluster.createTopic(`t${next.topic}`, [...next.replicas], [...next.replicas].toReversed());
       return;
     case "growTopic":
       if (cluster.zk.has(paths.topic(`t${next.topic}`))) cluster.growTopic(`t${next.topic}`, [...next.replicas]);
@@ -136,19 +168,31 @@ function changeIsr(cluster: ClusterModel, topicName: string, partition: number, 
     const leading = leader.leading.get(name);
     if (leading === undefined) continue;
     const isr = leader.id === oldBroker ? (state?.isr ?? []) : leading.isr;
-    const assigned = decodeTopic(topicName, cluster.zk.data(paths.topic(topicName)) ?? null).partitions.get(partition)?.replicas ?? [];
-    const following = assigned.filter((replica) => cluster.brokers.get(replica)?.hosted.get(name)?.leaderEpoch === leading.leaderEpoch);
+    const assigned =
+      decodeTopic(topicName, cluster.zk.data(paths.topic(topicName)) ?? null).partitions.get(partition)?.replicas ?? [];
+    const following = assigned.filter(
+      (replica) => cluster.brokers.get(replica)?.hosted.get(name)?.leaderEpoch === leading.leaderEpoch,
+    );
     const last = isr.findLast((replica) => replica !== leader.id);
     const wanted = expand ? [...new Set([...isr, ...following])] : isr.filter((replica) => replica !== last);
     if (leader.id !== oldBroker) {
-      if (leading.proposal !== undefined || wanted.length !== isr.length) ask(cluster, leader, topicName, partition, wanted);
-    } else if (state?.leader === leader.id && state.leaderEpoch === leading.leaderEpoch && wanted.length !== isr.length) cluster.expandIsr(topicName, partition, wanted);
+      if (leading.proposal !== undefined || wanted.length !== isr.length)
+        ask(cluster, leader, topicName, partition, wanted);
+    } else if (state?.leader === leader.id && state.leaderEpoch === leading.leaderEpoch && wanted.length !== isr.length)
+      cluster.expandIsr(topicName, partition, wanted);
   }
 }
 
 /** Where no controller is to be found, or the request or the answer is lost, the leader asks again later: for the same. */
-function ask(cluster: ClusterModel, leader: ModelBroker, topicName: string, partition: number, isr: readonly number[]): void {
-  if ([...cluster.brokers.values()].some(({ state }) => state.active)) cluster.propose(leader.id, topicName, partition, isr);
+function ask(
+  cluster: ClusterModel,
+  leader: ModelBroker,
+  topicName: string,
+  partition: number,
+  isr: readonly number[],
+): void {
+  if ([...cluster.brokers.values()].some(({ state }) => state.active))
+    cluster.propose(leader.id, topicName, partition, isr);
 }
 
 /** Every answer tells of the state that ZooKeeper has at that time; a leader in its epoch gets its way in the end. */
@@ -159,7 +203,10 @@ function watchAnswers(cluster: ClusterModel): void {
       for (const { partitionIndex, errorCode, leaderId, leaderEpoch, isr, currentIsrVersion } of partitions) {
         expect(errorCode).not.toBe(ErrorCode.INVALID_UPDATE_VERSION);
         if (errorCode !== ErrorCode.NONE) continue;
-        expect({ leader: leaderId, leaderEpoch, isr, zkVersion: currentIsrVersion }).toEqual({ ...cluster.partitionState(name, partitionIndex), controllerEpoch: undefined });
+        expect({ leader: leaderId, leaderEpoch, isr, zkVersion: currentIsrVersion }).toEqual({
+          ...cluster.partitionState(name, partitionIndex),
+          controllerEpoch: undefined,
+        });
       }
     }
   };
@@ -172,7 +219,11 @@ function watchAnswers(cluster: ClusterModel): void {
 function finishProposals(cluster: ClusterModel, prng: Prng): void {
   proposeWhere(cluster, ({ isr, proposal }) => (proposal === undefined ? undefined : isr));
   cluster.settle(prng);
-  proposeWhere(cluster, ({ isr }) => (isr.every((replica) => cluster.brokers.has(replica)) ? undefined : isr.filter((replica) => cluster.brokers.has(replica))));
+  proposeWhere(cluster, ({ isr }) =>
+    isr.every((replica) => cluster.brokers.has(replica))
+      ? undefined
+      : isr.filter((replica) => cluster.brokers.has(replica)),
+  );
   cluster.settle(prng);
 }
 
@@ -191,7 +242,9 @@ function checkController(cluster: ClusterModel): void {
   const active = [...cluster.brokers.values()].filter(({ state }) => state.active);
   expect(active).toHaveLength(1);
   expect(cluster.zk.owner(paths.controller)).toBe(active[0]?.session.id);
-  expect([...cluster.controller.state.context.brokers.keys()].toSorted((a, b) => a - b)).toEqual([...cluster.brokers.keys()].toSorted((a, b) => a - b));
+  expect([...cluster.controller.state.context.brokers.keys()].toSorted((a, b) => a - b)).toEqual(
+    [...cluster.brokers.keys()].toSorted((a, b) => a - b),
+  );
   for (const { state } of cluster.brokers.values()) expect(state.controllerId).toBe(active[0]?.id);
 }
 
@@ -201,7 +254,12 @@ function checkLeaders(cluster: ClusterModel): void {
     for (const [name, { leaderEpoch, isr, zkVersion, proposal }] of leading) {
       const dash = name.lastIndexOf("-");
       const state = cluster.partitionState(name.slice(0, dash), Number(name.slice(dash + 1)));
-      expect({ name, leader: id, leaderEpoch, isr, zkVersion, proposal }).toEqual({ name, ...state, controllerEpoch: undefined, proposal: undefined });
+      expect({ name, leader: id, leaderEpoch, isr, zkVersion, proposal }).toEqual({
+        name,
+        ...state,
+        controllerEpoch: undefined,
+        proposal: undefined,
+      });
     }
   }
 }
@@ -232,10 +290,19 @@ function checkTopics(cluster: ClusterModel, unclean: boolean): void {
         for (const replica of state.isr) expect(online).toContain(replica);
         expect(partition.state).toBe("online");
       }
-      const told = { leader: state.leader, leaderEpoch: state.leaderEpoch, offlineReplicas: partition.assignment.replicas.filter((replica) => !online.includes(replica)) };
-      for (const one of cluster.brokers.values()) expect({ broker: one.id, ...one.metadata.get(nameOf(partition)) }).toEqual({ broker: one.id, ...told });
+      const told = {
+        leader: state.leader,
+        leaderEpoch: state.leaderEpoch,
+        offlineReplicas: partition.assignment.replicas.filter((replica) => !online.includes(replica)),
+      };
+      for (const one of cluster.brokers.values())
+        expect({ broker: one.id, ...one.metadata.get(nameOf(partition)) }).toEqual({ broker: one.id, ...told });
       const following = { leader: state.leader, leaderEpoch: state.leaderEpoch };
-      for (const replica of online) expect({ replica, ...cluster.broker(replica).hosted.get(nameOf(partition)) }).toEqual({ replica, ...following });
+      for (const replica of online)
+        expect({ replica, ...cluster.broker(replica).hosted.get(nameOf(partition)) }).toEqual({
+          replica,
+          ...following,
+        });
     }
   }
 }

@@ -22,17 +22,31 @@ export function nextLeadership(current: LeaderAndIsr, leader: number, isr: reado
   return { ...current, leader, leaderEpoch: current.leaderEpoch + 1, isr };
 }
 
-type Election = (context: ControllerContext, partition: Partition, current: LeaderAndIsr, uncleanAllowed: boolean) => ElectionOutcome;
+type Election = (
+  context: ControllerContext,
+  partition: Partition,
+  current: LeaderAndIsr,
+  uncleanAllowed: boolean,
+) => ElectionOutcome;
 
-function electOffline(context: ControllerContext, partition: Partition, current: LeaderAndIsr, uncleanAllowed: boolean): ElectionOutcome {
+function electOffline(
+  context: ControllerContext,
+  partition: Partition,
+  current: LeaderAndIsr,
+  uncleanAllowed: boolean,
+): ElectionOutcome {
   const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
   const inSync = online.find((replica) => current.isr.includes(replica));
   if (inSync !== undefined) {
     const isr = current.isr.filter((replica) => context.isOnline(partition, replica));
     return { leadership: nextLeadership(current, inSync, isr), recipients: online };
   }
-  const unclean = uncleanAllowed && !current.isr.some((replica) => context.isOnline(partition, replica)) ? online[0] : undefined;
-  return { leadership: unclean === undefined ? undefined : nextLeadership(current, unclean, [unclean]), recipients: online };
+  const unclean =
+    uncleanAllowed && !current.isr.some((replica) => context.isOnline(partition, replica)) ? online[0] : undefined;
+  return {
+    leadership: unclean === undefined ? undefined : nextLeadership(current, unclean, [unclean]),
+    recipients: online,
+  };
 }
 
 /** Source: PartitionStateMachine.scala (PartitionLeaderElectionAlgorithms), Election.scala. */
@@ -42,12 +56,18 @@ export const elections: Readonly<Record<ElectionStrategy, Election>> = {
   preferred: (context, partition, current) => {
     const preferred = partition.assignment.replicas[0];
     const able = preferred !== undefined && context.isOnline(partition, preferred) && current.isr.includes(preferred);
-    return { leadership: able ? nextLeadership(current, preferred, current.isr) : undefined, recipients: partition.assignment.replicas };
+    return {
+      leadership: able ? nextLeadership(current, preferred, current.isr) : undefined,
+      recipients: partition.assignment.replicas,
+    };
   },
   reassign: (context, partition, current) => {
     const targets = targetReplicas(partition.assignment);
     const leader = targets.find((replica) => context.isOnline(partition, replica) && current.isr.includes(replica));
-    return { leadership: leader === undefined ? undefined : nextLeadership(current, leader, current.isr), recipients: targets };
+    return {
+      leadership: leader === undefined ? undefined : nextLeadership(current, leader, current.isr),
+      recipients: targets,
+    };
   },
   controlledShutdown: (context, partition, current) => {
     const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica, true));

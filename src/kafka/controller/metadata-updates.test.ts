@@ -19,7 +19,15 @@ function bodyOf({ live, states }: Told): UpdateMetadataBody {
       topicName,
       partitionStates: states
         .filter(({ topic }) => topic === topicName)
-        .map(({ partition, leader }) => ({ partitionIndex: partition, controllerEpoch: 3, leader: toBrokerId(leader), leaderEpoch: toLeaderEpoch(4), isr: [], zkVersion: 0, replicas: [] })),
+        .map(({ partition, leader }) => ({
+          partitionIndex: partition,
+          controllerEpoch: 3,
+          leader: toBrokerId(leader),
+          leaderEpoch: toLeaderEpoch(4),
+          isr: [],
+          zkVersion: 0,
+          replicas: [],
+        })),
     })),
     liveBrokers: [{ id: live, rack: null }],
   };
@@ -48,7 +56,14 @@ class Cache {
 
 const told: fc.Arbitrary<Told> = fc.record({
   live: fc.nat({ max: 9 }),
-  states: fc.uniqueArray(fc.record({ topic: fc.constantFrom("a", "b"), partition: fc.nat({ max: 2 }), leader: fc.constantFrom(-2, -1, 1, 2) }), { selector: ({ topic, partition }) => `${topic}-${partition}` }),
+  states: fc.uniqueArray(
+    fc.record({
+      topic: fc.constantFrom("a", "b"),
+      partition: fc.nat({ max: 2 }),
+      leader: fc.constantFrom(-2, -1, 1, 2),
+    }),
+    { selector: ({ topic, partition }) => `${topic}-${partition}` },
+  ),
 });
 
 test("a broker knows the same after them as after each, and has heard of every deletion before what was made again", () => {
@@ -67,16 +82,51 @@ test("a broker knows the same after them as after each, and has heard of every d
 });
 
 test("the last state of each partition and the last live brokers remain; what is given is not changed", () => {
-  const first = bodyOf({ live: 1, states: [{ topic: "a", partition: 0, leader: 1 }, { topic: "a", partition: 1, leader: 1 }] });
+  const first = bodyOf({
+    live: 1,
+    states: [
+      { topic: "a", partition: 0, leader: 1 },
+      { topic: "a", partition: 1, leader: 1 },
+    ],
+  });
   const before = structuredClone(first);
   const updates = new MetadataUpdates(first);
-  expect(updates.add(bodyOf({ live: 2, states: [{ topic: "b", partition: 0, leader: 2 }, { topic: "a", partition: 1, leader: -2 }] }))).toBe(true);
-  expect(updates.body()).toEqual(bodyOf({ live: 2, states: [{ topic: "a", partition: 0, leader: 1 }, { topic: "a", partition: 1, leader: -2 }, { topic: "b", partition: 0, leader: 2 }] }));
+  expect(
+    updates.add(
+      bodyOf({
+        live: 2,
+        states: [
+          { topic: "b", partition: 0, leader: 2 },
+          { topic: "a", partition: 1, leader: -2 },
+        ],
+      }),
+    ),
+  ).toBe(true);
+  expect(updates.body()).toEqual(
+    bodyOf({
+      live: 2,
+      states: [
+        { topic: "a", partition: 0, leader: 1 },
+        { topic: "a", partition: 1, leader: -2 },
+        { topic: "b", partition: 0, leader: 2 },
+      ],
+    }),
+  );
   expect(first).toEqual(before);
 });
 
 test("a partition that is made again after its deletion does not hide the deletion", () => {
   const updates = new MetadataUpdates(bodyOf({ live: 1, states: [{ topic: "a", partition: 0, leader: -2 }] }));
-  expect(updates.add(bodyOf({ live: 2, states: [{ topic: "b", partition: 0, leader: 1 }, { topic: "a", partition: 0, leader: 1 }] }))).toBe(false);
+  expect(
+    updates.add(
+      bodyOf({
+        live: 2,
+        states: [
+          { topic: "b", partition: 0, leader: 1 },
+          { topic: "a", partition: 0, leader: 1 },
+        ],
+      }),
+    ),
+  ).toBe(false);
   expect(updates.body()).toEqual(bodyOf({ live: 1, states: [{ topic: "a", partition: 0, leader: -2 }] }));
 });

@@ -23,7 +23,12 @@ export class MetadataUpdates {
   add(body: UpdateMetadataBody): boolean {
     const revives = body.topicStates.some(({ topicName, partitionStates }) => {
       const known = this.#topics.get(topicName);
-      return known !== undefined && partitionStates.some((state) => state.leader !== duringDelete && known.get(state.partitionIndex)?.leader === duringDelete);
+      return (
+        known !== undefined &&
+        partitionStates.some(
+          (state) => state.leader !== duringDelete && known.get(state.partitionIndex)?.leader === duringDelete,
+        )
+      );
     });
     if (revives) return false;
     this.#last = body;
@@ -32,7 +37,13 @@ export class MetadataUpdates {
   }
 
   body(): UpdateMetadataBody {
-    return { ...this.#last, topicStates: [...this.#topics].map(([topicName, partitions]) => ({ topicName, partitionStates: [...partitions.values()] })) };
+    return {
+      ...this.#last,
+      topicStates: [...this.#topics].map(([topicName, partitions]) => ({
+        topicName,
+        partitionStates: [...partitions.values()],
+      })),
+    };
   }
 
   #take(body: UpdateMetadataBody): void {

@@ -26,7 +26,8 @@ export function* onIsrChange(state: ControllerState): Step<void> {
   const changed = [...partitions];
   for (const [index, stored] of (yield* readPartitionStates(changed)).entries()) {
     const partition = must(changed[index], "partition");
-    if (stored instanceof Error) state.log("error", "a changed ISR can't be read", { partition: nameOf(partition), error: stored });
+    if (stored instanceof Error)
+      state.log("error", "a changed ISR can't be read", { partition: nameOf(partition), error: stored });
     else if (stored !== undefined) partition.leadership = stored;
   }
   if (changed.length > 0) {
@@ -47,11 +48,18 @@ export function* onLogDirEvent(state: ControllerState): Step<void> {
 export function* dropNotifications(state: ControllerState): Step<void> {
   for (const parent of [paths.logDirEvents, paths.isrChanges]) {
     const names = yield* listChildren(parent, true);
-    yield* fencedRemove(state, names.map((name) => `${parent}/${name}`));
+    yield* fencedRemove(
+      state,
+      names.map((name) => `${parent}/${name}`),
+    );
   }
 }
 
-function* readNotifications<T>(state: ControllerState, parent: string, decode: (path: string, data: Buffer | null) => T): Step<{ paths: string[]; values: T[] }> {
+function* readNotifications<T>(
+  state: ControllerState,
+  parent: string,
+  decode: (path: string, data: Buffer | null) => T,
+): Step<{ paths: string[]; values: T[] }> {
   const znodes = (yield* listChildren(parent, true)).map((name) => `${parent}/${name}`);
   const reads = znodes.map((path) => getData(path));
   const values: T[] = [];

@@ -41,7 +41,8 @@ export function* onRebalance(state: ControllerState): Step<void> {
   const { config, context, effects } = state;
   effects.push({ kind: "startTimer", delayMs: config.leaderImbalanceCheckIntervalMs, event: { kind: "rebalance" } });
   const partitions = rebalanceCandidates(context, config.leaderImbalancePerBrokerPercentage);
-  if (partitions.length > 0) state.log("info", "leaders go back to their preferred replicas", { partitions: partitions.length });
+  if (partitions.length > 0)
+    state.log("info", "leaders go back to their preferred replicas", { partitions: partitions.length });
   yield* changePartitionStates(state, partitions, "online", "preferred");
 }
 
@@ -64,7 +65,13 @@ export function rebalanceCandidates(context: ControllerContext, percentage: numb
   for (const [broker, partitions] of byPreferred) {
     const elsewhere = partitions.filter(({ leadership }) => leadership !== undefined && leadership.leader !== broker);
     if (elsewhere.length / partitions.length <= percentage / 100) continue;
-    candidates.push(...elsewhere.filter((partition) => elections.preferred(context, partition, must(partition.leadership, "leadership"), false).leadership !== undefined));
+    candidates.push(
+      ...elsewhere.filter(
+        (partition) =>
+          elections.preferred(context, partition, must(partition.leadership, "leadership"), false).leadership !==
+          undefined,
+      ),
+    );
   }
   return candidates;
 }

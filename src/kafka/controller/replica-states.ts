@@ -19,7 +19,11 @@ const previousStates: Readonly<Record<ReplicaState, readonly ReplicaState[]>> = 
 };
 
 /** Moves replicas to a state and tells the brokers. Replicas that can't move stay as they are and are logged. */
-export function* changeReplicaStates(state: ControllerState, replicas: readonly Replica[], target: ReplicaState): Step<void> {
+export function* changeReplicaStates(
+  state: ControllerState,
+  replicas: readonly Replica[],
+  target: ReplicaState,
+): Step<void> {
   if (replicas.length === 0) return;
   assert(state.batch.empty, "requests to brokers are left from an earlier step");
   const valid: Replica[] = [];
@@ -60,7 +64,10 @@ function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaS
       break;
     case "online":
       if (replicaState(replica) === "new") {
-        assert(partition.assignment.replicas.includes(broker), `replica ${broker} of ${nameOf(partition)} is not assigned`);
+        assert(
+          partition.assignment.replicas.includes(broker),
+          `replica ${broker} of ${nameOf(partition)} is not assigned`,
+        );
       } else if (partition.leadership !== undefined) batch.addLeaderAndIsr([broker], partition, false);
       break;
     case "deletionStarted":
@@ -86,9 +93,17 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[]): Ste
   for (const broker of new Set(replicas.map((replica) => replica.broker))) {
     const partitions = replicas.flatMap((replica) => (replica.broker === broker ? [replica.partition] : []));
     for (const partition of partitions) batch.addStopReplica(broker, partition, false);
-    for (const partition of yield* removeFromIsr(state, broker, partitions.filter(({ leadership }) => leadership !== undefined))) {
+    for (const partition of yield* removeFromIsr(
+      state,
+      broker,
+      partitions.filter(({ leadership }) => leadership !== undefined),
+    )) {
       if (!context.deletionQueued.has(partition.topic)) {
-        batch.addLeaderAndIsr(partition.assignment.replicas.filter((replica) => replica !== broker), partition, false);
+        batch.addLeaderAndIsr(
+          partition.assignment.replicas.filter((replica) => replica !== broker),
+          partition,
+          false,
+        );
       }
       partition.replicaStates.set(broker, "offline");
     }
@@ -106,15 +121,17 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[]): Ste
  */
 function* removeFromIsr(state: ControllerState, broker: number, partitions: readonly Partition[]): Step<Partition[]> {
   const removed: Partition[] = [];
-  for (let remaining = partitions; remaining.length > 0; ) {
+  for (let remaining = partitions; remaining.length > 0;) {
     const stored = yield* readPartitionStates(remaining);
     const writes: StateWrite[] = [];
     for (const [index, partition] of remaining.entries()) {
       const found = stored[index];
       if (found === undefined) {
-        if (!state.context.deletionQueued.has(partition.topic)) refuse(state, { partition, broker }, "offline", new Error("the partition has no state in ZooKeeper"));
+        if (!state.context.deletionQueued.has(partition.topic))
+          refuse(state, { partition, broker }, "offline", new Error("the partition has no state in ZooKeeper"));
       } else if (found instanceof Error) refuse(state, { partition, broker }, "offline", found);
-      else if (found.controllerEpoch > state.context.epoch) refuse(state, { partition, broker }, "offline", writtenByNewer(state, found));
+      else if (found.controllerEpoch > state.context.epoch)
+        refuse(state, { partition, broker }, "offline", writtenByNewer(state, found));
       else if (found.isr.includes(broker)) writes.push({ partition, leadership: without(found, broker) });
       else {
         partition.leadership = { ...found, controllerEpoch: state.context.epoch };
@@ -138,5 +155,10 @@ function without(leadership: LeaderAndIsr, broker: number): LeaderAndIsr {
 }
 
 function refuse(state: ControllerState, replica: Replica, target: ReplicaState, error: Error): void {
-  state.log("error", `replica not ${target}`, { partition: nameOf(replica.partition), broker: replica.broker, state: replicaState(replica), error });
+  state.log("error", `replica not ${target}`, {
+    partition: nameOf(replica.partition),
+    broker: replica.broker,
+    state: replicaState(replica),
+    error,
+  });
 }

@@ -31,7 +31,11 @@ export class RequestBatch {
   readonly #metadata = new Set<Partition>();
   readonly #stopReplica = new Map<number, Map<Partition, StopPartition>>();
 
-  constructor(config: { readonly brokerId: number; readonly interBrokerListener: string }, context: ControllerContext, effects: ControllerEffect[]) {
+  constructor(
+    config: { readonly brokerId: number; readonly interBrokerListener: string },
+    context: ControllerContext,
+    effects: ControllerEffect[],
+  ) {
     this.#config = config;
     this.#context = context;
     this.#effects = effects;
@@ -62,7 +66,9 @@ export class RequestBatch {
     const states = entryOf(this.#stopReplica, broker);
     states.set(partition, {
       partitionIndex: partition.index,
-      leaderEpoch: this.#context.deletionQueued.has(partition.topic) ? duringDelete : (partition.leadership?.leaderEpoch ?? noLeader),
+      leaderEpoch: this.#context.deletionQueued.has(partition.topic)
+        ? duringDelete
+        : (partition.leadership?.leaderEpoch ?? noLeader),
       deletePartition: deletePartition || states.get(partition)?.deletePartition === true,
     });
   }
@@ -87,7 +93,13 @@ export class RequestBatch {
     }
     for (const [broker, states] of this.#stopReplica) {
       if (!brokers.has(broker)) continue;
-      const body = { ...this.#header(broker), deletePartitions: false, ungroupedPartitions: [], topics: [], topicStates: byTopic(states.keys(), (partition) => states.get(partition)) };
+      const body = {
+        ...this.#header(broker),
+        deletePartitions: false,
+        ungroupedPartitions: [],
+        topics: [],
+        topicStates: byTopic(states.keys(), (partition) => states.get(partition)),
+      };
       this.#effects.push({ kind: "send", brokerId: broker, request: { api: "stopReplica", body } });
     }
     this.clear();
@@ -110,7 +122,9 @@ export class RequestBatch {
         return state;
       });
       const liveLeaders = [...brokers.values()].flatMap((live) => {
-        const endpoint = leaders.has(live.id) ? live.endpoints.find(({ listenerName }) => listenerName === this.#config.interBrokerListener) : undefined;
+        const endpoint = leaders.has(live.id)
+          ? live.endpoints.find(({ listenerName }) => listenerName === this.#config.interBrokerListener)
+          : undefined;
         return endpoint === undefined ? [] : [{ brokerId: live.id, hostName: endpoint.host, port: endpoint.port }];
       });
       const body = { ...this.#header(broker), ungroupedPartitionStates: [], topicStates, liveLeaders };
@@ -130,7 +144,9 @@ export class RequestBatch {
       isr: ids(leadership.isr),
       zkVersion: deleting ? 0 : leadership.zkVersion,
       replicas: ids(partition.assignment.replicas),
-      offlineReplicas: ids(partition.assignment.replicas.filter((replica) => !this.#context.isOnline(partition, replica))),
+      offlineReplicas: ids(
+        partition.assignment.replicas.filter((replica) => !this.#context.isOnline(partition, replica)),
+      ),
     };
   }
 
@@ -180,7 +196,10 @@ function leaderAndIsrOf(partition: Partition, isNew: boolean): LeaderAndIsrParti
   };
 }
 
-function byTopic<V>(partitions: Iterable<Partition>, stateOf: (partition: Partition) => V | undefined): { topicName: string; partitionStates: V[] }[] {
+function byTopic<V>(
+  partitions: Iterable<Partition>,
+  stateOf: (partition: Partition) => V | undefined,
+): { topicName: string; partitionStates: V[] }[] {
   const topics = new Map<string, { topicName: string; partitionStates: V[] }>();
   for (const partition of partitions) {
     const state = stateOf(partition);

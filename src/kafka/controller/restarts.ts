@@ -16,11 +16,18 @@ import { readDatedStates, writePartitionStates, type DatedState, type StateWrite
  */
 
 /** What a partition's state has to become; undefined where it stands. `self`: the controller's broker, which lives for certain. */
-export function afterRestarts(context: ControllerContext, partition: Partition, { leadership, mzxid }: DatedState, self: number): LeaderAndIsr | undefined {
+export function afterRestarts(
+  context: ControllerContext,
+  partition: Partition,
+  { leadership, mzxid }: DatedState,
+  self: number,
+): LeaderAndIsr | undefined {
   const isBack = (broker: number): boolean => (context.brokers.get(broker)?.epoch ?? 0) > mzxid;
   if (!isBack(leadership.leader)) return undefined;
   // A dead broker stays registered until its session is over: the ISR is left to those who come to know.
-  const stayed = partition.assignment.replicas.filter((replica) => leadership.isr.includes(replica) && !isBack(replica) && context.isOnline(partition, replica));
+  const stayed = partition.assignment.replicas.filter(
+    (replica) => leadership.isr.includes(replica) && !isBack(replica) && context.isOnline(partition, replica),
+  );
   return nextLeadership(leadership, stayed.includes(self) ? self : (stayed[0] ?? leadership.leader), leadership.isr);
 }
 
@@ -35,7 +42,8 @@ export function* recognizeRestarts(state: ControllerState, partitions: readonly 
       const found = stored[index];
       if (found === undefined) continue;
       if (found instanceof Error) refuse(state, partition, found);
-      else if (found.leadership.controllerEpoch > context.epoch) refuse(state, partition, writtenByNewer(state, found.leadership));
+      else if (found.leadership.controllerEpoch > context.epoch)
+        refuse(state, partition, writtenByNewer(state, found.leadership));
       else {
         const leadership = afterRestarts(context, partition, found, state.config.brokerId);
         if (leadership === undefined) partition.leadership = found.leadership;
@@ -44,7 +52,11 @@ export function* recognizeRestarts(state: ControllerState, partitions: readonly 
     }
     const { written, failed, retry } = yield* writePartitionStates(state, writes);
     for (const { partition, leadership } of written) {
-      state.log("info", "brokers are back that nobody has seen go", { partition: nameOf(partition), from: must(partition.leadership, "leadership"), to: leadership });
+      state.log("info", "brokers are back that nobody has seen go", {
+        partition: nameOf(partition),
+        from: must(partition.leadership, "leadership"),
+        to: leadership,
+      });
       partition.leadership = leadership;
     }
     for (const { partition, error } of failed) refuse(state, partition, error);
@@ -55,5 +67,8 @@ export function* recognizeRestarts(state: ControllerState, partitions: readonly 
 /** Nobody is told to lead it. */
 function refuse(state: ControllerState, partition: Partition, error: Error): void {
   partition.leadership = undefined;
-  state.log("error", "a partition's leader has restarted, and can't be replaced", { partition: nameOf(partition), error });
+  state.log("error", "a partition's leader has restarted, and can't be replaced", {
+    partition: nameOf(partition),
+    error,
+  });
 }

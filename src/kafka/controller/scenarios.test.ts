@@ -39,7 +39,9 @@ test("the first broker becomes the controller with epoch 1 and makes /feature", 
     controllerEpoch: 1,
     brokerEpoch: cluster.zk.czxid(paths.broker(1)),
     topicStates: [],
-    liveBrokers: [{ id: 1, rack: null, endpoints: [{ host: "host1", port: 9092, listener: "PLAINTEXT", securityProtocol: 0 }] }],
+    liveBrokers: [
+      { id: 1, rack: null, endpoints: [{ host: "host1", port: 9092, listener: "PLAINTEXT", securityProtocol: 0 }] },
+    ],
   });
   expect(cluster.controller.timers).toBe(1);
 });
@@ -49,7 +51,13 @@ test("a topic made in a cluster of one broker gets its state, LeaderAndIsr with 
   const before = cluster.broker(1).received.length;
   cluster.createTopic("orders", [1], [1]);
   cluster.settle();
-  expect(cluster.zk.json(paths.partitionState("orders", 1))).toEqual({ controller_epoch: 1, leader: 1, version: 1, leader_epoch: 0, isr: [1] });
+  expect(cluster.zk.json(paths.partitionState("orders", 1))).toEqual({
+    controller_epoch: 1,
+    leader: 1,
+    version: 1,
+    leader_epoch: 0,
+    isr: [1],
+  });
   const requests = cluster.broker(1).received.slice(before);
   expect(requests.map(({ api }) => api)).toEqual(["leaderAndIsr", "updateMetadata"]);
   const state = { controllerEpoch: 1, leader: 1, leaderEpoch: 0, isr: [1], zkVersion: 0, replicas: [1] };
@@ -58,10 +66,28 @@ test("a topic made in a cluster of one broker gets its state, LeaderAndIsr with 
     controllerEpoch: 1,
     brokerEpoch: cluster.broker(1).epoch,
     ungroupedPartitionStates: [],
-    topicStates: [{ topicName: "orders", partitionStates: [0, 1].map((partitionIndex) => ({ partitionIndex, ...state, addingReplicas: [], removingReplicas: [], isNew: true })) }],
+    topicStates: [
+      {
+        topicName: "orders",
+        partitionStates: [0, 1].map((partitionIndex) => ({
+          partitionIndex,
+          ...state,
+          addingReplicas: [],
+          removingReplicas: [],
+          isNew: true,
+        })),
+      },
+    ],
     liveLeaders: [{ brokerId: 1, hostName: "host1", port: 9092 }],
   });
-  expect(requests[1]?.body).toMatchObject({ topicStates: [{ topicName: "orders", partitionStates: [0, 1].map((partitionIndex) => ({ partitionIndex, ...state, offlineReplicas: [] })) }] });
+  expect(requests[1]?.body).toMatchObject({
+    topicStates: [
+      {
+        topicName: "orders",
+        partitionStates: [0, 1].map((partitionIndex) => ({ partitionIndex, ...state, offlineReplicas: [] })),
+      },
+    ],
+  });
   expect(errors(cluster)).toEqual([]);
 });
 
@@ -75,9 +101,16 @@ test("the requests can be encoded in the versions of 2.7", () => {
   const [stop] = received(cluster.broker(2), "stopReplica");
   const metadata = received(cluster.broker(2), "updateMetadata").at(-1);
   if (leaders === undefined || stop === undefined || metadata === undefined) throw new Error("a request is missing");
-  expect(leaderAndIsrRequest.decode(leaderAndIsrRequest.encode(leaders, 4), 4)).toMatchObject({ controllerId: 1, topicStates: [{ topicName: "orders" }] });
-  expect(stopReplicaRequest.decode(stopReplicaRequest.encode(stop, 3), 3)).toMatchObject({ topicStates: [{ partitionStates: [{ leaderEpoch: -2 }] }] });
-  expect(updateMetadataRequest.decode(updateMetadataRequest.encode(metadata, 6), 6)).toMatchObject({ liveBrokers: [{ id: 1 }, { id: 2 }] });
+  expect(leaderAndIsrRequest.decode(leaderAndIsrRequest.encode(leaders, 4), 4)).toMatchObject({
+    controllerId: 1,
+    topicStates: [{ topicName: "orders" }],
+  });
+  expect(stopReplicaRequest.decode(stopReplicaRequest.encode(stop, 3), 3)).toMatchObject({
+    topicStates: [{ partitionStates: [{ leaderEpoch: -2 }] }],
+  });
+  expect(updateMetadataRequest.decode(updateMetadataRequest.encode(metadata, 6), 6)).toMatchObject({
+    liveBrokers: [{ id: 1 }, { id: 2 }],
+  });
 });
 
 test("replicas that are not online when the topic is made stay out of the ISR; without any, the partition waits", () => {
@@ -103,7 +136,11 @@ test("a broker's failure elects another leader and shrinks the ISRs; its return 
   expect(cluster.broker(1).hosted.get("orders-0")).toEqual({ leader: 3, leaderEpoch: 1 });
   cluster.start(2);
   cluster.settle();
-  expect(cluster.broker(2).received.map(({ api }) => api)).toEqual(["updateMetadata", "leaderAndIsr", "updateMetadata"]);
+  expect(cluster.broker(2).received.map(({ api }) => api)).toEqual([
+    "updateMetadata",
+    "leaderAndIsr",
+    "updateMetadata",
+  ]);
   expect(cluster.broker(2).hosted.get("orders-0")).toEqual({ leader: 3, leaderEpoch: 1 });
   expect(cluster.broker(2).metadata.get("orders-1")).toEqual({ leader: 3, leaderEpoch: 1, offlineReplicas: [] });
   expect(received(cluster.broker(2), "leaderAndIsr")[0]?.topicStates[0]?.partitionStates[0]?.isNew).toBe(false);
@@ -112,7 +149,10 @@ test("a broker's failure elects another leader and shrinks the ISRs; its return 
 
 test("brokers hear of a broker that comes or goes without leading anything", () => {
   const cluster = clusterOf(1, 2);
-  const live = (): number[] | undefined => received(cluster.broker(1), "updateMetadata").at(-1)?.liveBrokers.map(({ id }) => id);
+  const live = (): number[] | undefined =>
+    received(cluster.broker(1), "updateMetadata")
+      .at(-1)
+      ?.liveBrokers.map(({ id }) => id);
   expect(live()).toEqual([1, 2]);
   cluster.stop(2);
   cluster.settle();
@@ -137,7 +177,9 @@ test("a replica out of sync leads only where the topic, or the broker's default,
   cluster.createTopic("kept", [2, 3]);
   cluster.createTopic("other", [2, 3]);
   cluster.createTopic("unclean", [2, 3]);
-  cluster.run(changeConfig({ type: "topics", name: "unclean" }, () => new Map([["unclean.leader.election.enable", "true"]])));
+  cluster.run(
+    changeConfig({ type: "topics", name: "unclean" }, () => new Map([["unclean.leader.election.enable", "true"]])),
+  );
   cluster.settle();
   cluster.stop(3);
   cluster.settle();
@@ -147,7 +189,8 @@ test("a replica out of sync leads only where the topic, or the broker's default,
   cluster.settle();
   expect(cluster.partitionState("unclean", 0)).toMatchObject({ leader: 3, isr: [3] });
   expect(cluster.partitionState("kept", 0)).toMatchObject({ leader: -1, isr: [2] });
-  for (const name of ["kept", "other"]) cluster.run(changeConfig({ type: "topics", name }, () => new Map([["unclean.leader.election.enable", "true"]])));
+  for (const name of ["kept", "other"])
+    cluster.run(changeConfig({ type: "topics", name }, () => new Map([["unclean.leader.election.enable", "true"]])));
   cluster.controller.events.push({ kind: "uncleanElection", topic: "kept" });
   cluster.settle();
   expect(cluster.partitionState("kept", 0)).toMatchObject({ leader: 3, isr: [3] });
@@ -179,7 +222,12 @@ test("when the controller fails, another one takes over with the next epoch and 
   cluster.settle();
   expect(cluster.controller.state.context.epoch).toBe(2);
   // One change of leaders: at no time it has none.
-  expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 2, isr: [2, 3], leaderEpoch: 1, controllerEpoch: 2 });
+  expect(cluster.partitionState("orders", 0)).toMatchObject({
+    leader: 2,
+    isr: [2, 3],
+    leaderEpoch: 1,
+    controllerEpoch: 2,
+  });
   expect([...cluster.brokers.values()].filter(({ state }) => state.active)).toHaveLength(1);
   expect(cluster.broker(3).metadata.get("orders-0")).toEqual(cluster.broker(2).metadata.get("orders-0"));
 });
@@ -291,7 +339,10 @@ test("a state that a leader changes during an election is read, and a leader ele
   cluster.settle();
   cluster.stop(2);
   const { controller } = cluster;
-  while (!controller.waiting.some((request) => request.op === "multi" && request.ops.some(({ op }) => op === "setData"))) cluster.advance(controller);
+  while (
+    !controller.waiting.some((request) => request.op === "multi" && request.ops.some(({ op }) => op === "setData"))
+  )
+    cluster.advance(controller);
   cluster.expandIsr("orders", 0, [2, 1]);
   cluster.settle();
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 1, isr: [1], leaderEpoch: 1, zkVersion: 2 });
@@ -306,13 +357,18 @@ test("a state that a leader changes while a replica leaves the ISR is read and w
   cluster.settle();
   cluster.stop(2);
   const { controller } = cluster;
-  const isStateWrite = (): boolean => controller.waiting.some((request) => request.op === "multi" && request.ops.some(({ path }) => path === paths.partitionState("orders", 0)));
+  const isStateWrite = (): boolean =>
+    controller.waiting.some(
+      (request) => request.op === "multi" && request.ops.some(({ path }) => path === paths.partitionState("orders", 0)),
+    );
   cluster.start(2);
   while (!isStateWrite()) cluster.advance(controller);
   cluster.expandIsr("orders", 0, [2, 3]);
   cluster.settle();
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 3, isr: [3] });
-  expect(cluster.controller.state.context.partition("orders", 0)?.leadership).toEqual(cluster.partitionState("orders", 0));
+  expect(cluster.controller.state.context.partition("orders", 0)?.leadership).toEqual(
+    cluster.partitionState("orders", 0),
+  );
 });
 
 test("partitions added to a topic go online; those added to a topic that is being deleted are taken back, unknown keys kept", () => {
@@ -325,10 +381,20 @@ test("partitions added to a topic go online; those added to a topic that is bein
   expect(cluster.partitionState("orders", 1)).toMatchObject({ leader: 2, isr: [2, 1], leaderEpoch: 0 });
   cluster.deleteTopic("waiting");
   cluster.settle();
-  const before = JSON.stringify({ version: 3, topic_id: "Zm9vYmFyYmF6cXV4cXV1eA", partitions: { 0: [1], 1: [3], 2: [1] } });
+  const before = JSON.stringify({
+    version: 3,
+    topic_id: "Zm9vYmFyYmF6cXV4cXV1eA",
+    partitions: { 0: [1], 1: [3], 2: [1] },
+  });
   cluster.zk.apply(setData(paths.topic("waiting"), Buffer.from(before)));
   cluster.settle();
-  expect(cluster.zk.json(paths.topic("waiting"))).toEqual({ version: 3, topic_id: "Zm9vYmFyYmF6cXV4cXV1eA", partitions: { 0: [1] }, adding_replicas: {}, removing_replicas: {} });
+  expect(cluster.zk.json(paths.topic("waiting"))).toEqual({
+    version: 3,
+    topic_id: "Zm9vYmFyYmF6cXV4cXV1eA",
+    partitions: { 0: [1] },
+    adding_replicas: {},
+    removing_replicas: {},
+  });
 });
 
 test("a deletion removes the topic from every broker, then its znodes", () => {
@@ -340,7 +406,12 @@ test("a deletion removes the topic from every broker, then its znodes", () => {
   cluster.deleteTopic("orders");
   cluster.settle();
   const [announced] = received(cluster.broker(2), "updateMetadata");
-  expect(announced?.topicStates[0]?.partitionStates[0]).toMatchObject({ leader: -2, leaderEpoch: 0, zkVersion: 0, isr: [1, 2] });
+  expect(announced?.topicStates[0]?.partitionStates[0]).toMatchObject({
+    leader: -2,
+    leaderEpoch: 0,
+    zkVersion: 0,
+    isr: [1, 2],
+  });
   const stops = received(cluster.broker(2), "stopReplica").map(({ topicStates }) => topicStates[0]?.partitionStates[0]);
   expect(stops).toEqual([
     { partitionIndex: 0, leaderEpoch: -2, deletePartition: false },
@@ -366,7 +437,11 @@ function roundTripsToDelete(count: number): number {
   const replies = vi.spyOn(cluster, "replies");
   for (const topic of topics) cluster.deleteTopic(topic);
   cluster.settle();
-  expect([cluster.zk.children(paths.topics), cluster.zk.children(paths.deleteTopics), errors(cluster)]).toEqual([[], [], []]);
+  expect([cluster.zk.children(paths.topics), cluster.zk.children(paths.deleteTopics), errors(cluster)]).toEqual([
+    [],
+    [],
+    [],
+  ]);
   return replies.mock.calls.length;
 }
 
@@ -422,12 +497,20 @@ test("a replica that can't delete its log holds the deletion up until its broker
   cluster.deleteTopic("orders");
   cluster.settle();
   expect(cluster.zk.has(paths.topic("orders"))).toBe(true);
-  expect(received(cluster.broker(2), "stopReplica").filter(({ topicStates }) => topicStates[0]?.partitionStates[0]?.deletePartition)).toHaveLength(1);
+  expect(
+    received(cluster.broker(2), "stopReplica").filter(
+      ({ topicStates }) => topicStates[0]?.partitionStates[0]?.deletePartition,
+    ),
+  ).toHaveLength(1);
   cluster.stop(2);
   cluster.start(2);
   cluster.settle();
   expect(cluster.zk.has(paths.topic("orders"))).toBe(false);
-  expect(received(cluster.broker(1), "stopReplica").filter(({ topicStates }) => topicStates[0]?.partitionStates[0]?.deletePartition)).toHaveLength(1);
+  expect(
+    received(cluster.broker(1), "stopReplica").filter(
+      ({ topicStates }) => topicStates[0]?.partitionStates[0]?.deletePartition,
+    ),
+  ).toHaveLength(1);
 });
 
 test("znodes that appear below a topic while it is removed are removed too", () => {
@@ -435,7 +518,10 @@ test("znodes that appear below a topic while it is removed are removed too", () 
   cluster.createTopic("orders", [1]);
   cluster.settle();
   cluster.deleteTopic("orders");
-  const removesTopic = (): boolean => cluster.controller.waiting.some((request) => request.op === "multi" && request.ops.some(({ path }) => path === paths.topic("orders")));
+  const removesTopic = (): boolean =>
+    cluster.controller.waiting.some(
+      (request) => request.op === "multi" && request.ops.some(({ path }) => path === paths.topic("orders")),
+    );
   while (!removesTopic()) must(cluster.possible()[0], "action")();
   cluster.zk.apply(create(`${paths.partitions("orders")}/late`, null));
   cluster.settle();
@@ -482,7 +568,9 @@ test("an ISR that a leader has written reaches every broker, and the notificatio
   cluster.settle();
   expect(cluster.zk.children(paths.isrChanges)).toEqual([]);
   expect(cluster.controller.state.context.partition("orders", 0)?.leadership).toMatchObject({ isr: [1], zkVersion: 1 });
-  expect(received(cluster.broker(2), "updateMetadata").at(-1)).toMatchObject({ topicStates: [{ partitionStates: [{ isr: [1], zkVersion: 1 }] }] });
+  expect(received(cluster.broker(2), "updateMetadata").at(-1)).toMatchObject({
+    topicStates: [{ partitionStates: [{ isr: [1], zkVersion: 1 }] }],
+  });
 });
 
 test("a failed log directory is found by the answers to LeaderAndIsr, and its replicas go offline", () => {
@@ -490,7 +578,9 @@ test("a failed log directory is found by the answers to LeaderAndIsr, and its re
   cluster.createTopic("orders", [2, 1], [2, 1]);
   cluster.settle();
   cluster.broker(2).brokenDirs.add("orders-0");
-  cluster.zk.apply(create(paths.newLogDirEvent, Buffer.from('{"version":1,"broker":2,"event":1}'), "persistentSequential"));
+  cluster.zk.apply(
+    create(paths.newLogDirEvent, Buffer.from('{"version":1,"broker":2,"event":1}'), "persistentSequential"),
+  );
   cluster.settle();
   expect(cluster.zk.children(paths.logDirEvents)).toEqual([]);
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 1, isr: [1] });
@@ -500,10 +590,15 @@ test("a failed log directory is found by the answers to LeaderAndIsr, and its re
 
 test("other endpoints of a live broker are told to every broker", () => {
   const cluster = clusterOf(1, 2);
-  const moved = { ...registrationOf(2), endpoints: [{ listenerName: "PLAINTEXT", host: "elsewhere", port: 9093, securityProtocol: "PLAINTEXT" as const }] };
+  const moved = {
+    ...registrationOf(2),
+    endpoints: [{ listenerName: "PLAINTEXT", host: "elsewhere", port: 9093, securityProtocol: "PLAINTEXT" as const }],
+  };
   cluster.zk.apply(setData(paths.broker(2), encodeBrokerRegistration(moved, 9)));
   cluster.settle();
-  expect(received(cluster.broker(1), "updateMetadata").at(-1)?.liveBrokers[1]?.endpoints).toMatchObject([{ host: "elsewhere", port: 9093 }]);
+  expect(received(cluster.broker(1), "updateMetadata").at(-1)?.liveBrokers[1]?.endpoints).toMatchObject([
+    { host: "elsewhere", port: 9093 },
+  ]);
 });
 
 test("leaders go back to their preferred replicas, on request and by the periodic rebalance", () => {
@@ -516,7 +611,15 @@ test("leaders go back to their preferred replicas, on request and by the periodi
   cluster.settle();
   cluster.expandIsr("orders", 0, [1, 2]);
   cluster.settle();
-  cluster.zk.apply(create(paths.preferredElection, encodePreferredElection([{ topic: "orders", partition: 0 }, { topic: "orders", partition: 7 }])));
+  cluster.zk.apply(
+    create(
+      paths.preferredElection,
+      encodePreferredElection([
+        { topic: "orders", partition: 0 },
+        { topic: "orders", partition: 7 },
+      ]),
+    ),
+  );
   cluster.settle();
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 2, isr: [1, 2], leaderEpoch: 2 });
   expect(cluster.zk.has(paths.preferredElection)).toBe(false);
@@ -551,8 +654,19 @@ test("a broker without a finalized feature is left out", () => {
   const feature = { version: 1, status: 1, features: { tiered: { min_version_level: 1, max_version_level: 2 } } };
   cluster.zk.apply(create(paths.feature, Buffer.from(JSON.stringify(feature))));
   cluster.start(1);
-  const ranges = [[2, { min: 1, max: 3 }], [3, { min: 1, max: 1 }], [4, { min: 2, max: 2 }]] as const;
-  for (const [id, range] of ranges) cluster.zk.apply(create(paths.broker(id), encodeBrokerRegistration({ ...registrationOf(id), features: new Map([["tiered", range]]) }, 5), "ephemeral"));
+  const ranges = [
+    [2, { min: 1, max: 3 }],
+    [3, { min: 1, max: 1 }],
+    [4, { min: 2, max: 2 }],
+  ] as const;
+  for (const [id, range] of ranges)
+    cluster.zk.apply(
+      create(
+        paths.broker(id),
+        encodeBrokerRegistration({ ...registrationOf(id), features: new Map([["tiered", range]]) }, 5),
+        "ephemeral",
+      ),
+    );
   cluster.settle();
   expect([...cluster.controller.state.context.brokers.keys()]).toEqual([2]);
 });

@@ -27,14 +27,19 @@ export interface ControllerConfig {
 /** Another broker is the controller, or nobody is: a write was refused because /controller_epoch has moved on. */
 export class ControllerMovedError extends OperationalError {
   constructor(brokerId: number, epochZkVersion: number) {
-    super("ERR_CONTROLLER_MOVED", `broker ${brokerId} is no longer the controller: /controller_epoch has left version ${epochZkVersion}`);
+    super(
+      "ERR_CONTROLLER_MOVED",
+      `broker ${brokerId} is no longer the controller: /controller_epoch has left version ${epochZkVersion}`,
+    );
   }
 }
 
 /** The driver throws it into a step whose session has ended before the reply; what the requests did is not known. */
 export class SessionLostError extends OperationalError {
   constructor(cause?: unknown) {
-    super("ERR_ZOOKEEPER_SESSION_LOST", "the ZooKeeper session ended while the controller waited for a reply", { cause });
+    super("ERR_ZOOKEEPER_SESSION_LOST", "the ZooKeeper session ended while the controller waited for a reply", {
+      cause,
+    });
   }
 }
 

@@ -26,7 +26,8 @@ export function* onTopicDeletion(state: ControllerState): Step<void> {
   if (!config.deleteTopicEnable || known.length === 0) return;
   for (const topic of known) {
     context.deletionQueued.add(topic);
-    if (context.partitionsOf(topic).some((partition) => isBeingReassigned(partition.assignment))) context.deletionIneligible.add(topic);
+    if (context.partitionsOf(topic).some((partition) => isBeingReassigned(partition.assignment)))
+      context.deletionIneligible.add(topic);
   }
   yield* resumeDeletions(state);
 }
@@ -43,7 +44,11 @@ export function* loadDeletions(state: ControllerState): Step<void> {
     context.deletionQueued.add(topic);
     const waits = context
       .partitionsOf(topic)
-      .some((partition) => isBeingReassigned(partition.assignment) || partition.assignment.replicas.some((replica) => !context.isOnline(partition, replica)));
+      .some(
+        (partition) =>
+          isBeingReassigned(partition.assignment) ||
+          partition.assignment.replicas.some((replica) => !context.isOnline(partition, replica)),
+      );
     if (waits) context.deletionIneligible.add(topic);
   }
 }
@@ -52,7 +57,10 @@ function* refuse(state: ControllerState, topics: readonly string[]): Step<void> 
   if (topics.length === 0) return;
   const why = state.config.deleteTopicEnable ? "they do not exist" : "delete.topic.enable is false";
   state.log("warn", `topics are not deleted: ${why}`, { topics });
-  yield* fencedRemove(state, topics.map((topic) => paths.deleteTopic(topic)));
+  yield* fencedRemove(
+    state,
+    topics.map((topic) => paths.deleteTopic(topic)),
+  );
 }
 
 /** What kept these topics waiting may be over: a broker has started, or a reassignment has ended. */
@@ -67,7 +75,11 @@ export function* retryDeletions(state: ControllerState, topics: ReadonlySet<stri
 export function* failReplicaDeletion(state: ControllerState, replicas: readonly Replica[]): Step<void> {
   const failed = replicas.filter(({ partition }) => state.context.deletionQueued.has(partition.topic));
   if (failed.length === 0) return;
-  yield* changeReplicaStates(state, failed.filter((replica) => isIn(replica, "offline", "deletionStarted")), "deletionIneligible");
+  yield* changeReplicaStates(
+    state,
+    failed.filter((replica) => isIn(replica, "offline", "deletionStarted")),
+    "deletionIneligible",
+  );
   const topics = new Set(failed.map(({ partition }) => partition.topic));
   for (const topic of topics) state.context.deletionIneligible.add(topic);
   state.log("info", "topic deletion waits: a replica is offline or could not delete its log", { topics: [...topics] });
@@ -75,10 +87,16 @@ export function* failReplicaDeletion(state: ControllerState, replicas: readonly 
 }
 
 /** A broker's answer to StopReplica, for the replicas that it was to delete. */
-export function* onStopReplicaResponse(state: ControllerState, broker: number, exchange: ControlExchange & { api: "stopReplica" }): Step<void> {
+export function* onStopReplicaResponse(
+  state: ControllerState,
+  broker: number,
+  exchange: ControlExchange & { api: "stopReplica" },
+): Step<void> {
   const { context } = state;
   const { body, response } = exchange;
-  const errors = new Map(response.partitionErrors.map((error) => [`${error.topicName}-${error.partitionIndex}`, error.errorCode]));
+  const errors = new Map(
+    response.partitionErrors.map((error) => [`${error.topicName}-${error.partitionIndex}`, error.errorCode]),
+  );
   const failed: Replica[] = [];
   const deleted: Replica[] = [];
   for (const { topicName, partitionStates } of body.topicStates) {
@@ -86,7 +104,8 @@ export function* onStopReplicaResponse(state: ControllerState, broker: number, e
     for (const { partitionIndex, deletePartition } of partitionStates) {
       const partition = context.partition(topicName, partitionIndex);
       if (!deletePartition || partition === undefined) continue;
-      const ok = response.errorCode === ErrorCode.NONE && errors.get(`${topicName}-${partitionIndex}`) === ErrorCode.NONE;
+      const ok =
+        response.errorCode === ErrorCode.NONE && errors.get(`${topicName}-${partitionIndex}`) === ErrorCode.NONE;
       (ok ? deleted : failed).push({ partition, broker });
     }
   }
@@ -120,9 +139,16 @@ export function* resumeDeletions(state: ControllerState): Step<void> {
 
 function* complete(state: ControllerState, topics: readonly string[]): Step<void> {
   const { context } = state;
-  yield* changeReplicaStates(state, topics.flatMap((topic) => context.replicasOf(topic)), "nonExistent");
+  yield* changeReplicaStates(
+    state,
+    topics.flatMap((topic) => context.replicasOf(topic)),
+    "nonExistent",
+  );
   // Each topic's three in a row: its name is free as soon as the first has gone.
-  yield* fencedRemoveTrees(state, topics.flatMap((topic) => [paths.topic(topic), paths.config("topics", topic), paths.deleteTopic(topic)]));
+  yield* fencedRemoveTrees(
+    state,
+    topics.flatMap((topic) => [paths.topic(topic), paths.config("topics", topic), paths.deleteTopic(topic)]),
+  );
   for (const topic of topics) {
     context.removeTopic(topic);
     state.log("info", "topic deleted", { topic });
@@ -137,7 +163,10 @@ function* begin(state: ControllerState, topics: readonly string[]): Step<void> {
   yield* changePartitionStates(state, partitions, "offline");
   yield* changePartitionStates(state, partitions, "nonExistent");
   for (const topic of unseen) context.deletionStarted.add(topic);
-  batch.addUpdateMetadata(context.brokers.keys(), topics.flatMap((topic) => context.partitionsOf(topic)));
+  batch.addUpdateMetadata(
+    context.brokers.keys(),
+    topics.flatMap((topic) => context.partitionsOf(topic)),
+  );
   batch.send();
   const dead: Replica[] = [];
   const alive: Replica[] = [];
@@ -147,7 +176,11 @@ function* begin(state: ControllerState, topics: readonly string[]): Step<void> {
       context.deletionIneligible.add(replica.partition.topic);
     } else if (!isIn(replica, "deletionSuccessful")) alive.push(replica);
   }
-  yield* changeReplicaStates(state, dead.filter((replica) => isIn(replica, "offline")), "deletionIneligible");
+  yield* changeReplicaStates(
+    state,
+    dead.filter((replica) => isIn(replica, "offline")),
+    "deletionIneligible",
+  );
   yield* changeReplicaStates(state, alive, "offline");
   yield* changeReplicaStates(state, alive, "deletionStarted");
 }

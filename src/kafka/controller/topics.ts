@@ -29,7 +29,11 @@ export function* onPartitionChange(state: ControllerState, topic: string): Step<
   const added = [...znode.partitions].filter(([index]) => context.partition(topic, index) === undefined);
   if (added.length === 0) return;
   if (context.deletionQueued.has(topic)) yield* restorePartitions(state, topic, znode);
-  else yield* createPartitions(state, added.map(([index, assignment]) => context.addPartition(topic, index, assignment)));
+  else
+    yield* createPartitions(
+      state,
+      added.map(([index, assignment]) => context.addPartition(topic, index, assignment)),
+    );
 }
 
 /** Takes topics into the context, with their partitions; watches them. Those whose znode can't be read have no partitions. */
@@ -73,8 +77,16 @@ function* createPartitions(state: ControllerState, partitions: readonly Partitio
 function* restorePartitions(state: ControllerState, topic: string, znode: TopicZnode): Step<void> {
   state.log("warn", "no partitions are added to a topic that is being deleted", { topic });
   const made = new Set(yield* listChildren(paths.partitions(topic)));
-  const kept = state.context.partitionsOf(topic).filter((partition) => made.has(String(partition.index)) && znode.partitions.has(partition.index));
-  const write = setData(paths.topic(topic), encodeTopic({ partitions: new Map(kept.map((partition) => [partition.index, partition.assignment])), rest: znode.rest }));
+  const kept = state.context
+    .partitionsOf(topic)
+    .filter((partition) => made.has(String(partition.index)) && znode.partitions.has(partition.index));
+  const write = setData(
+    paths.topic(topic),
+    encodeTopic({
+      partitions: new Map(kept.map((partition) => [partition.index, partition.assignment])),
+      rest: znode.rest,
+    }),
+  );
   const [reply] = yield* fencedWrites(state, [write]);
   expectCode(write, must(reply, "reply"), ZkCode.NO_NODE);
 }

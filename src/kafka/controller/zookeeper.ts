@@ -1,7 +1,20 @@
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { paths } from "../znodes/paths.ts";
-import { ask, expectCode, getChildren, getData, remove, setData, unexpected, ZkCode, type Step, type ZkReply, type ZkRequest, type ZkWrite } from "../znodes/requests.ts";
+import {
+  ask,
+  expectCode,
+  getChildren,
+  getData,
+  remove,
+  setData,
+  unexpected,
+  ZkCode,
+  type Step,
+  type ZkReply,
+  type ZkRequest,
+  type ZkWrite,
+} from "../znodes/requests.ts";
 import { decodePartitionState, encodePartitionState, type LeaderAndIsr } from "../znodes/topic.ts";
 import type { Partition } from "./context.ts";
 import { ControllerMovedError, type ControllerState } from "./state.ts";
@@ -12,12 +25,16 @@ import { ControllerMovedError, type ControllerState } from "./state.ts";
  */
 export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
   const { epochZkVersion } = state.context;
-  const multis = writes.map((write): ZkRequest => ({ op: "multi", ops: [{ op: "check", path: paths.controllerEpoch, version: epochZkVersion }, write] }));
+  const multis = writes.map((write): ZkRequest => ({
+    op: "multi",
+    ops: [{ op: "check", path: paths.controllerEpoch, version: epochZkVersion }, write],
+  }));
   const replies = yield* ask(multis);
   return replies.map((reply, index) => {
     const [check, written] = reply.results;
     if (check?.code === ZkCode.BAD_VERSION) throw new ControllerMovedError(state.config.brokerId, epochZkVersion);
-    if (check === undefined || written === undefined || check.code !== ZkCode.OK) throw unexpected(must(multis[index], "request"), reply);
+    if (check === undefined || written === undefined || check.code !== ZkCode.OK)
+      throw unexpected(must(multis[index], "request"), reply);
     return written;
   });
 }
@@ -33,7 +50,7 @@ export function* fencedRemove(state: ControllerState, znodes: readonly string[])
 export function* fencedRemoveTrees(state: ControllerState, roots: readonly string[]): Step<void> {
   for (;;) {
     const found: string[] = [];
-    for (let level = roots.toReversed(); level.length > 0; ) {
+    for (let level = roots.toReversed(); level.length > 0;) {
       const lists = level.map((path) => getChildren(path));
       const next: string[] = [];
       for (const [index, reply] of (yield* ask(lists)).entries()) {
@@ -46,7 +63,8 @@ export function* fencedRemoveTrees(state: ControllerState, roots: readonly strin
     }
     const removals = found.toReversed().map((path) => remove(path));
     const replies = yield* fencedWrites(state, removals);
-    for (const [index, reply] of replies.entries()) expectCode(must(removals[index], "removal"), reply, ZkCode.NO_NODE, ZkCode.NOT_EMPTY);
+    for (const [index, reply] of replies.entries())
+      expectCode(must(removals[index], "removal"), reply, ZkCode.NO_NODE, ZkCode.NOT_EMPTY);
     if (!replies.some((reply) => reply.code === ZkCode.NOT_EMPTY)) return;
   }
 }
@@ -75,7 +93,14 @@ export function* readDatedStates(partitions: readonly Partition[]): Step<(DatedS
     if (reply.code === ZkCode.NO_NODE) return undefined;
     try {
       const stat = must(expectCode(request, reply).stat, "stat of a partition's state");
-      return { leadership: decodePartitionState(paths.partitionState(partition.topic, partition.index), reply.data, stat.version), mzxid: stat.mzxid };
+      return {
+        leadership: decodePartitionState(
+          paths.partitionState(partition.topic, partition.index),
+          reply.data,
+          stat.version,
+        ),
+        mzxid: stat.mzxid,
+      };
     } catch (error) {
       return toError(error);
     }
@@ -99,7 +124,11 @@ export interface StateWrites {
 /** Compare and set. The controller's epoch becomes this one's. */
 export function* writePartitionStates(state: ControllerState, writes: readonly StateWrite[]): Step<StateWrites> {
   const requests = writes.map(({ partition, leadership }) =>
-    setData(paths.partitionState(partition.topic, partition.index), encodePartitionState({ ...leadership, controllerEpoch: state.context.epoch }), leadership.zkVersion),
+    setData(
+      paths.partitionState(partition.topic, partition.index),
+      encodePartitionState({ ...leadership, controllerEpoch: state.context.epoch }),
+      leadership.zkVersion,
+    ),
   );
   const written: StateWrite[] = [];
   const failed: { partition: Partition; error: Error }[] = [];
@@ -109,7 +138,10 @@ export function* writePartitionStates(state: ControllerState, writes: readonly S
     const { partition, leadership } = must(writes[index], "write");
     if (reply.code === ZkCode.OK) {
       const { version } = must(reply.stat, "stat of a partition's state");
-      written.push({ partition, leadership: { ...leadership, zkVersion: version, controllerEpoch: state.context.epoch } });
+      written.push({
+        partition,
+        leadership: { ...leadership, zkVersion: version, controllerEpoch: state.context.epoch },
+      });
     } else if (reply.code === ZkCode.BAD_VERSION) retry.push(partition);
     else failed.push({ partition, error: unexpected(must(requests[index], "request"), reply) });
   }

@@ -35,7 +35,10 @@ export function formatLeaderEpochs(entries: readonly LeaderEpochStart[]): string
 }
 
 export function parseLeaderEpochs(text: string, path: string): LeaderEpochStart[] {
-  return parse(text, 2, path).map(([epoch, offset]) => ({ epoch: wholeNumber(epoch, path), startOffset: wholeNumber(offset, path) }));
+  return parse(text, 2, path).map(([epoch, offset]) => ({
+    epoch: wholeNumber(epoch, path),
+    startOffset: wholeNumber(offset, path),
+  }));
 }
 
 function format(lines: readonly string[]): string {
@@ -48,7 +51,8 @@ function parse(text: string, fields: number, path: string): string[][] {
   const [version, count, ...entries] = lines;
   if (version === undefined || (version === VERSION && count === undefined)) return [];
   if (version !== VERSION) throw broken(path, `it has version ${version}, not ${VERSION}`);
-  if (wholeNumber(count, path) !== entries.length) throw broken(path, `it says ${count} entries and has ${entries.length}`);
+  if (wholeNumber(count, path) !== entries.length)
+    throw broken(path, `it says ${count} entries and has ${entries.length}`);
   return entries.map((line) => {
     const parts = line.split(/\s+/);
     if (parts.length !== fields) throw broken(path, `"${line}" does not have ${fields} fields`);
@@ -58,7 +62,8 @@ function parse(text: string, fields: number, path: string): string[][] {
 
 function wholeNumber(text: string | undefined, path: string): number {
   const value = Number(text);
-  if (text === undefined || !/^-?\d+$/.test(text) || !Number.isSafeInteger(value)) throw broken(path, `"${text}" is not a whole number`);
+  if (text === undefined || !/^-?\d+$/.test(text) || !Number.isSafeInteger(value))
+    throw broken(path, `"${text}" is not a whole number`);
   return value;
 }
 

@@ -43,14 +43,33 @@ describe("checkpoints", () => {
 describe("names", () => {
   test("directories: the partition stands behind the last dash, marks behind the last dot", () => {
     const id = "0123456789abcdef0123456789abcdef";
-    expect(parsePartitionDirectory("my-topic.x-12", "/d")).toEqual({ topic: "my-topic.x", partition: 12, kind: "current" });
-    expect(parsePartitionDirectory(deletedDirectoryName("t", 1, id), "/d")).toEqual({ topic: "t", partition: 1, kind: "delete" });
+    expect(parsePartitionDirectory("my-topic.x-12", "/d")).toEqual({
+      topic: "my-topic.x",
+      partition: 12,
+      kind: "current",
+    });
+    expect(parsePartitionDirectory(deletedDirectoryName("t", 1, id), "/d")).toEqual({
+      topic: "t",
+      partition: 1,
+      kind: "delete",
+    });
     expect(parsePartitionDirectory(`a.b-1.${id}-future`, "/d")).toEqual({ topic: "a.b", partition: 1, kind: "future" });
     expect(deletedDirectoryName("t".repeat(249), 11, id)).toHaveLength(255);
   });
 
   test("what no broker would have named is refused, with what to do", () => {
-    for (const name of ["lost+found", "t", "-0", "t-", "t-x", "t-0-delete", "t-0-future", "snapshot-2024-01-01b", ".git", "t-99999999999"]) {
+    for (const name of [
+      "lost+found",
+      "t",
+      "-0",
+      "t-",
+      "t-x",
+      "t-0-delete",
+      "t-0-future",
+      "snapshot-2024-01-01b",
+      ".git",
+      "t-99999999999",
+    ]) {
       expect(() => parsePartitionDirectory(name, "/d")).toThrow(`/d/${name}`);
     }
   });
@@ -59,6 +78,7 @@ describe("names", () => {
     expect(segmentFileName(42, "timeindex")).toBe("00000000000000000042.timeindex");
     expect(parseSegmentFile("00000000000000000042.log")).toEqual({ offset: 42, kind: "log", stage: "live" });
     expect(parseSegmentFile("00000000000000000042.index.swap")).toEqual({ offset: 42, kind: "index", stage: "swap" });
-    for (const name of ["leader-epoch-checkpoint", "partition.metadata", "x.log", "1.log.old"]) expect(parseSegmentFile(name)).toBeUndefined();
+    for (const name of ["leader-epoch-checkpoint", "partition.metadata", "x.log", "1.log.old"])
+      expect(parseSegmentFile(name)).toBeUndefined();
   });
 });

@@ -20,7 +20,17 @@ export class Flusher {
   #truncations = 0;
   #running: Promise<void> | undefined;
 
-  constructor(context: LogContext, options: { directory: LogPath; logDirectory: string; segments: SegmentList; queue: WriteQueue; epochSaver: Saver; recoveryPoint: number }) {
+  constructor(
+    context: LogContext,
+    options: {
+      directory: LogPath;
+      logDirectory: string;
+      segments: SegmentList;
+      queue: WriteQueue;
+      epochSaver: Saver;
+      recoveryPoint: number;
+    },
+  ) {
     this.#context = context;
     this.#directory = options.directory;
     this.#logDirectory = options.logDirectory;
@@ -35,7 +45,10 @@ export class Flusher {
   async flush(upTo: number): Promise<void> {
     this.#target = Math.max(this.#target, upTo);
     // A truncation may have lowered the target; what others ask for beyond `upTo` is not waited for.
-    while (this.recoveryPoint < Math.min(upTo, this.#target) || this.#segments.all.some((segment) => segment.unsynced && !segment.active && segment.baseOffset <= upTo)) {
+    while (
+      this.recoveryPoint < Math.min(upTo, this.#target) ||
+      this.#segments.all.some((segment) => segment.unsynced && !segment.active && segment.baseOffset <= upTo)
+    ) {
       this.#running ??= this.#syncAll().finally(() => (this.#running = undefined));
       await this.#running;
     }

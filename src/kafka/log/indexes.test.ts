@@ -10,11 +10,15 @@ import { TxnIndex } from "./txn-index.ts";
 
 const empty = Buffer.alloc(0);
 /** What the file of a table would hold. */
-const stored = ({ table }: { table: OffsetIndex["table"] }): Buffer => Buffer.from(table.bytes.subarray(0, table.sizeBytes));
+const stored = ({ table }: { table: OffsetIndex["table"] }): Buffer =>
+  Buffer.from(table.bytes.subarray(0, table.sizeBytes));
 
 describe("offset index", () => {
   test("the entry found is the greatest one not above the offset, for any entries", () => {
-    const steps = fc.array(fc.record({ offset: fc.integer({ min: 1, max: 50 }), position: fc.integer({ min: 1, max: 1000 }) }), { maxLength: 100 });
+    const steps = fc.array(
+      fc.record({ offset: fc.integer({ min: 1, max: 50 }), position: fc.integer({ min: 1, max: 1000 }) }),
+      { maxLength: 100 },
+    );
     fc.assert(
       fc.property(steps, fc.nat(6000), (deltas, target) => {
         const index = new OffsetIndex(100, 8 * 1000, empty);
@@ -40,7 +44,11 @@ describe("offset index", () => {
     index.append(1005, 4711);
     index.append(1000 + 0x7fff_ffff, 4712);
     expect(stored(index).toString("hex")).toBe("00000005000012677fffffff00001268");
-    expect([fitsSegment(1000, 999), fitsSegment(1000, 1000 + 0x7fff_ffff), fitsSegment(1000, 1001 + 0x7fff_ffff)]).toEqual([false, true, false]);
+    expect([
+      fitsSegment(1000, 999),
+      fitsSegment(1000, 1000 + 0x7fff_ffff),
+      fitsSegment(1000, 1001 + 0x7fff_ffff),
+    ]).toEqual([false, true, false]);
   });
 
   test("it is full at its size rounded down to entries, and refuses what does not rise", () => {
@@ -69,7 +77,9 @@ describe("time index", () => {
     const index = new TimeIndex(100, 1200, empty);
     index.append(1000, 110);
     index.append(2000, 120);
-    expect([999, 1000, 1999, 2000, 9999].map((timestamp) => index.offsetFor(timestamp))).toEqual([100, 110, 110, 120, 120]);
+    expect([999, 1000, 1999, 2000, 9999].map((timestamp) => index.offsetFor(timestamp))).toEqual([
+      100, 110, 110, 120, 120,
+    ]);
     expect(stored(index).toString("hex")).toBe("00000000000003e80000000a00000000000007d000000014");
   });
 
@@ -127,7 +137,9 @@ describe("transaction index", () => {
 
   test("entries are 34 bytes, and are read back", () => {
     const bytes = stored(index());
-    expect(bytes.subarray(0, 34).toString("hex")).toBe("000000000000000000010000000000000000000000000000000a000000000000000b");
+    expect(bytes.subarray(0, 34).toString("hex")).toBe(
+      "000000000000000000010000000000000000000000000000000a000000000000000b",
+    );
     expect(new TxnIndex(bytes).entry(1)).toEqual(txns[1]);
   });
 
@@ -174,7 +186,10 @@ test("of index files that were not trimmed a segment holds the entries, all of t
   disk.makeDirectorySync("/t-0");
   write("log", empty, 0);
   for (const count of [0, 1, 2, 340, 341, 342, 343, 511, 512, 513, 1024, 5000]) {
-    const [offsets, times] = [new OffsetIndex(0, config.segmentIndexBytes, empty), new TimeIndex(0, config.segmentIndexBytes, empty)];
+    const [offsets, times] = [
+      new OffsetIndex(0, config.segmentIndexBytes, empty),
+      new TimeIndex(0, config.segmentIndexBytes, empty),
+    ];
     for (let entry = 1; entry <= count; entry++) {
       offsets.append(entry * 256, entry * 256);
       times.append(entry * 256, entry * 256);
@@ -182,10 +197,22 @@ test("of index files that were not trimmed a segment holds the entries, all of t
     for (const trimmed of [true, false]) {
       write("index", stored(offsets), trimmed ? offsets.table.sizeBytes : offsets.maxBytes);
       write("timeindex", stored(times), trimmed ? times.table.sizeBytes : times.maxBytes);
-      const segment = new Segment({ disk, cache, directory: { path: "/t-0" }, baseOffset: 0, config, sizeBytes: 0, createdMs: 0, rollJitterMs: 0 });
+      const segment = new Segment({
+        disk,
+        cache,
+        directory: { path: "/t-0" },
+        baseOffset: 0,
+        config,
+        sizeBytes: 0,
+        createdMs: 0,
+        rollJitterMs: 0,
+      });
       await world.settle(
         segment.use(() => {
-          for (const [loaded, written] of [[segment.offsetIndex, offsets], [segment.timeIndex, times]] as const) {
+          for (const [loaded, written] of [
+            [segment.offsetIndex, offsets],
+            [segment.timeIndex, times],
+          ] as const) {
             expect(stored(loaded).equals(stored(written)), `${count} entries`).toBe(true);
             expect(loaded.untrimmed).toBe(!trimmed);
             expect(loaded.table.bytes.length).toBeLessThanOrEqual(Math.max(4096, 4 * written.table.sizeBytes));

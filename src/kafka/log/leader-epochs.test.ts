@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { LeaderEpochs } from "./leader-epochs.ts";
 
-const epochs = (...entries: readonly (readonly [number, number])[]): LeaderEpochs => LeaderEpochs.of(entries.map(([epoch, startOffset]) => ({ epoch, startOffset })));
+const epochs = (...entries: readonly (readonly [number, number])[]): LeaderEpochs =>
+  LeaderEpochs.of(entries.map(([epoch, startOffset]) => ({ epoch, startOffset })));
 const entriesOf = (of: LeaderEpochs): number[][] => of.entries.map((entry) => [entry.epoch, entry.startOffset]);
 
 describe("assignment", () => {
@@ -10,17 +11,32 @@ describe("assignment", () => {
     history.assign(1, 15);
     expect(history.changed).toBe(false);
     history.assign(3, 20);
-    expect([entriesOf(history), history.changed]).toEqual([[[1, 10], [3, 20]], true]);
+    expect([entriesOf(history), history.changed]).toEqual([
+      [
+        [1, 10],
+        [3, 20],
+      ],
+      true,
+    ]);
   });
 
   test("entries that contradict the new one are dropped", () => {
     const history = epochs([1, 10], [2, 20], [3, 30]);
     history.assign(4, 20);
-    expect(entriesOf(history)).toEqual([[1, 10], [4, 20]]);
+    expect(entriesOf(history)).toEqual([
+      [1, 10],
+      [4, 20],
+    ]);
     history.assign(2, 50);
-    expect(entriesOf(history)).toEqual([[1, 10], [2, 50]]);
+    expect(entriesOf(history)).toEqual([
+      [1, 10],
+      [2, 50],
+    ]);
     history.assign(2, 40);
-    expect(entriesOf(history)).toEqual([[1, 10], [2, 40]]);
+    expect(entriesOf(history)).toEqual([
+      [1, 10],
+      [2, 40],
+    ]);
   });
 });
 
@@ -48,11 +64,20 @@ test("a truncation at the end drops epochs that begin there or later", () => {
 test("a truncation at the start keeps the epoch that holds there, beginning there", () => {
   const history = epochs([1, 10], [2, 20], [3, 30]);
   history.truncateFromStart(25);
-  expect(entriesOf(history)).toEqual([[2, 25], [3, 30]]);
+  expect(entriesOf(history)).toEqual([
+    [2, 25],
+    [3, 30],
+  ]);
   history.changed = false;
   history.truncateFromStart(25);
   history.truncateFromStart(5);
-  expect([entriesOf(history), history.changed]).toEqual([[[2, 25], [3, 30]], false]);
+  expect([entriesOf(history), history.changed]).toEqual([
+    [
+      [2, 25],
+      [3, 30],
+    ],
+    false,
+  ]);
   history.truncateFromStart(30);
   expect(entriesOf(history)).toEqual([[3, 30]]);
 });

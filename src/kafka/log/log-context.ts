@@ -87,7 +87,13 @@ export interface LeaderAppend {
 }
 
 /** Of the segment that begins at `baseOffset`; `sizeBytes` are those of its file, where it is there already. */
-export function segmentOptions(context: LogContext, directory: LogPath, config: LogConfig, baseOffset: number, sizeBytes = 0): SegmentOptions {
+export function segmentOptions(
+  context: LogContext,
+  directory: LogPath,
+  config: LogConfig,
+  baseOffset: number,
+  sizeBytes = 0,
+): SegmentOptions {
   const jitterMax = Math.min(config.segmentJitterMs, config.segmentMs, 0xffff_ffff);
   return {
     disk: context.disk,

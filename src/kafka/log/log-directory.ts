@@ -7,7 +7,15 @@ import type { Logger } from "../../host/log.ts";
 import { formatMetaProperties, parseMetaProperties, type DirectoryOwner } from "../config/meta-properties.ts";
 import { formatOffsets, parseOffsets, readTextFile, type PartitionOffsets } from "./checkpoint.ts";
 import type { PartitionLog } from "./log.ts";
-import { CLEANER_FILE, CLEAN_SHUTDOWN_FILE, HIGH_WATERMARK_FILE, LOCK_FILE, LOG_START_FILE, META_PROPERTIES_FILE, RECOVERY_POINT_FILE } from "./names.ts";
+import {
+  CLEANER_FILE,
+  CLEAN_SHUTDOWN_FILE,
+  HIGH_WATERMARK_FILE,
+  LOCK_FILE,
+  LOG_START_FILE,
+  META_PROPERTIES_FILE,
+  RECOVERY_POINT_FILE,
+} from "./names.ts";
 import { Saver } from "./saver.ts";
 
 export interface Checkpoints {
@@ -33,7 +41,13 @@ export class LogDirectory {
   #nextNamesSync: Promise<void> | undefined;
 
   /** `logs`: those in this directory now. A checkpoint that cannot be written ends the directory: `onFailure`. */
-  constructor(options: { path: string; disk: Disk; tasks: TaskGroup; logs: () => Iterable<PartitionLog>; onFailure: (error: unknown) => void }) {
+  constructor(options: {
+    path: string;
+    disk: Disk;
+    tasks: TaskGroup;
+    logs: () => Iterable<PartitionLog>;
+    onFailure: (error: unknown) => void;
+  }) {
     const { path, disk, tasks, logs, onFailure } = options;
     this.path = path;
     this.#disk = disk;
@@ -51,7 +65,9 @@ export class LogDirectory {
       });
     };
     this.recoveryPoints = saver(RECOVERY_POINT_FILE, (log) => log.recoveryPoint);
-    this.startOffsets = saver(LOG_START_FILE, (log) => (log.startOffset > (log.segments[0]?.baseOffset ?? 0) ? log.startOffset : undefined));
+    this.startOffsets = saver(LOG_START_FILE, (log) =>
+      log.startOffset > (log.segments[0]?.baseOffset ?? 0) ? log.startOffset : undefined,
+    );
     this.highWatermarks = saver(HIGH_WATERMARK_FILE, (log) => log.highWatermark);
     this.cleanerPoints = saver(CLEANER_FILE, (log) => this.cleanedTo.get(log.name));
   }
@@ -62,7 +78,10 @@ export class LogDirectory {
     await syncAncestor(this.#disk, this.path.slice(0, this.path.lastIndexOf("/")) || "/");
     this.#lock = await this.#disk.lock(`${this.path}/${LOCK_FILE}`);
     if (this.#lock !== undefined) return;
-    throw new OperationalError("ERR_LOG_DIRECTORY_LOCKED", `Another broker uses the log directory ${this.path}: it holds the lock on ${LOCK_FILE}. Stop it, or give this broker log.dirs of its own`);
+    throw new OperationalError(
+      "ERR_LOG_DIRECTORY_LOCKED",
+      `Another broker uses the log directory ${this.path}: it holds the lock on ${LOCK_FILE}. Stop it, or give this broker log.dirs of its own`,
+    );
   }
 
   async unlock(): Promise<void> {
@@ -86,7 +105,11 @@ export class LogDirectory {
       }
     };
     for (const [name, offset] of await lenient(CLEANER_FILE)) this.cleanedTo.set(name, offset);
-    return { recoveryPoints: await lenient(RECOVERY_POINT_FILE), startOffsets: await lenient(LOG_START_FILE), highWatermarks: await read(HIGH_WATERMARK_FILE) };
+    return {
+      recoveryPoints: await lenient(RECOVERY_POINT_FILE),
+      startOffsets: await lenient(LOG_START_FILE),
+      highWatermarks: await read(HIGH_WATERMARK_FILE),
+    };
   }
 
   /** The logs are loaded: forgets what is noted of those that are gone, or that end below it. A log must not grow into such a note. */
@@ -141,7 +164,10 @@ export class LogDirectory {
   }
 }
 
-function offsetsOf(logs: Iterable<PartitionLog>, offsetOf: (log: PartitionLog) => number | undefined): Map<string, number> {
+function offsetsOf(
+  logs: Iterable<PartitionLog>,
+  offsetOf: (log: PartitionLog) => number | undefined,
+): Map<string, number> {
   const offsets = new Map<string, number>();
   for (const log of logs) {
     const offset = offsetOf(log);

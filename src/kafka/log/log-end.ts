@@ -1,7 +1,16 @@
 import { replaceTextFile } from "../../host/durable-file.ts";
 import { assert } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
-import { NO_PRODUCER_ID, batchBaseOffset, batchLastOffset, batchLeaderEpoch, batchMagic, batchMaxTimestamp, batchProducerId, wholeBatchSize } from "../records/batch.ts";
+import {
+  NO_PRODUCER_ID,
+  batchBaseOffset,
+  batchLastOffset,
+  batchLeaderEpoch,
+  batchMagic,
+  batchMaxTimestamp,
+  batchProducerId,
+  wholeBatchSize,
+} from "../records/batch.ts";
 import { formatLeaderEpochs } from "./checkpoint.ts";
 import { Flusher } from "./flusher.ts";
 import type { LeaderEpochs } from "./leader-epochs.ts";
@@ -60,11 +69,22 @@ export class LogEnd {
     this.producers = parts.producers;
     this.offset = parts.endOffset;
     this.#beginsDurably = parts.endOffset > 0;
-    this.queue = new WriteQueue({ writtenOffset: parts.endOffset, clock: context.clock, times: context.times, tasks: context.tasks, onFailure: (error) => hooks.onFailure(error) });
+    this.queue = new WriteQueue({
+      writtenOffset: parts.endOffset,
+      clock: context.clock,
+      times: context.times,
+      tasks: context.tasks,
+      onFailure: (error) => hooks.onFailure(error),
+    });
     this.tail = new TailCache(context.tails, parts.endOffset);
     this.#epochSaver = new Saver(context.tasks, async () => {
       try {
-        await replaceTextFile(context.disk, parts.directory.path, LEADER_EPOCH_FILE, formatLeaderEpochs(this.epochs.entries));
+        await replaceTextFile(
+          context.disk,
+          parts.directory.path,
+          LEADER_EPOCH_FILE,
+          formatLeaderEpochs(this.epochs.entries),
+        );
         this.#beginsDurably = true;
       } catch (error) {
         hooks.onFailure(toError(error));
@@ -76,9 +96,17 @@ export class LogEnd {
   /** Appends whole batches, placed and checked. `done` is called once, with the last byte in its file, or durable where flush.messages asks for it. */
   append(bytes: Buffer, wallMs: number, done: WriteDone): void {
     let chunkAt = 0;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const size = wholeBatchSize(bytes, at, bytes.length);
-      if (this.segments.active.mustRollBefore(size, batchLastOffset(bytes, at), batchMaxTimestamp(bytes, at), wallMs, this.config)) {
+      if (
+        this.segments.active.mustRollBefore(
+          size,
+          batchLastOffset(bytes, at),
+          batchMaxTimestamp(bytes, at),
+          wallMs,
+          this.config,
+        )
+      ) {
         if (at > chunkAt) this.#write(bytes.subarray(chunkAt, at), ignore);
         chunkAt = at;
         this.roll(rollBase(bytes, at));
@@ -94,9 +122,13 @@ export class LogEnd {
   #takeIn(bytes: Buffer, at: number, size: number): void {
     const segment = this.segments.active;
     const lastOffset = batchLastOffset(bytes, at);
-    assert(lastOffset >= this.offset, `offset ${lastOffset} is appended to ${this.#directory.path}, which ends at ${this.offset}`);
+    assert(
+      lastOffset >= this.offset,
+      `offset ${lastOffset} is appended to ${this.#directory.path}, which ends at ${this.offset}`,
+    );
     if (batchMagic(bytes, at) < 2) this.epochs.clear();
-    else if (batchLeaderEpoch(bytes, at) >= 0) this.epochs.assign(batchLeaderEpoch(bytes, at), batchBaseOffset(bytes, at));
+    else if (batchLeaderEpoch(bytes, at) >= 0)
+      this.epochs.assign(batchLeaderEpoch(bytes, at), batchBaseOffset(bytes, at));
     segment.note(bytes, at, size);
     this.offset = lastOffset + 1;
     if (batchProducerId(bytes, at) > NO_PRODUCER_ID) {

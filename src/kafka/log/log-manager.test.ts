@@ -80,7 +80,8 @@ class Machine {
 }
 
 function append(log: PartitionLog, count: number, timestamp = 1000): void {
-  for (let index = 0; index < count; index++) log.appendAsLeader(testBatch({ timestamp }), { leaderEpoch: 0, origin: "client" }, () => undefined);
+  for (let index = 0; index < count; index++)
+    log.appendAsLeader(testBatch({ timestamp }), { leaderEpoch: 0, origin: "client" }, () => undefined);
 }
 
 describe("start and stop", () => {
@@ -167,7 +168,10 @@ describe("start and stop", () => {
     await machine.make("/d/t-0/leader-epoch-checkpoint", "0\n0\n");
     await machine.make(`/d/t-0.${"a".repeat(32)}-future/leader-epoch-checkpoint`, "0\n0\n");
     const manager = await machine.open();
-    expect([manager.get("t", 0)?.directory, manager.getFuture("t", 0)?.directory]).toEqual(["/d/t-0", `/d/t-0.${"a".repeat(32)}-future`]);
+    expect([manager.get("t", 0)?.directory, manager.getFuture("t", 0)?.directory]).toEqual([
+      "/d/t-0",
+      `/d/t-0.${"a".repeat(32)}-future`,
+    ]);
   });
 
   test("a broken recovery or start checkpoint costs a warning, a broken one of high watermarks or epochs the directory", async () => {
@@ -193,7 +197,9 @@ describe("logs come and go", () => {
     const machine = new Machine();
     const manager = await machine.open({ directories: ["/d", "/e"] });
     for (let partition = 0; partition < 5; partition++) await machine.create(manager, "t", partition);
-    expect([machine.names("/d"), machine.names("/e")].map((names) => names.filter((name) => name.startsWith("t-")).length)).toEqual([3, 2]);
+    expect(
+      [machine.names("/d"), machine.names("/e")].map((names) => names.filter((name) => name.startsWith("t-")).length),
+    ).toEqual([3, 2]);
     expect(await machine.create(manager, "t", 4)).toBe(manager.get("t", 4));
   });
 
@@ -206,7 +212,9 @@ describe("logs come and go", () => {
       if (operation === "syncDirectory" && path === "/d") syncs += 1;
       return undefined;
     };
-    await machine.settle(Promise.all(Array.from({ length: 20 }, (_, partition) => manager.getOrCreate("t", partition))));
+    await machine.settle(
+      Promise.all(Array.from({ length: 20 }, (_, partition) => manager.getOrCreate("t", partition))),
+    );
     expect(syncs).toBeGreaterThan(0);
     expect(syncs).toBeLessThan(20);
     disk.inject = undefined;
@@ -271,21 +279,26 @@ describe("logs come and go", () => {
       if (operations <= before) break;
       await machine.settle(Promise.all([log.abandon(), work]));
       expect(machine.node.resources.files, `after ${before} operations`).toEqual([]);
-      await expect(machine.world.run({ until: () => false, withinMs: 1000 })).rejects.toMatchObject({ code: "EDEADLK" });
+      await expect(machine.world.run({ until: () => false, withinMs: 1000 })).rejects.toMatchObject({
+        code: "EDEADLK",
+      });
     }
   });
 
-  test.each([1, 2, 3, 4, 5, 6])("seed %i: a log that was said to be deleted does not come back with a loss of power", async (seed) => {
-    const machine = new Machine({ seed });
-    const manager = await machine.open();
-    await machine.create(manager, "other");
-    await machine.settle(manager.delete("other", 0));
-    // No checkpoint names it yet, so none has to be written for its deletion.
-    append(await machine.create(manager, "t"), 10);
-    expect(await machine.settle(manager.delete("t", 0))).toBe(true);
-    machine.node.powerLoss();
-    expect(machine.names("/d")).not.toContain("t-0");
-  });
+  test.each([1, 2, 3, 4, 5, 6])(
+    "seed %i: a log that was said to be deleted does not come back with a loss of power",
+    async (seed) => {
+      const machine = new Machine({ seed });
+      const manager = await machine.open();
+      await machine.create(manager, "other");
+      await machine.settle(manager.delete("other", 0));
+      // No checkpoint names it yet, so none has to be written for its deletion.
+      append(await machine.create(manager, "t"), 10);
+      expect(await machine.settle(manager.delete("t", 0))).toBe(true);
+      machine.node.powerLoss();
+      expect(machine.names("/d")).not.toContain("t-0");
+    },
+  );
 
   test("a deletion that a stop interrupted is finished after the next start", async () => {
     const machine = new Machine();
@@ -326,7 +339,10 @@ describe("a directory that fails", () => {
     expect(await machine.failure(manager.getOrCreate("t", 2, false))).toBe("ERR_LOG_STORAGE");
     expect((await machine.create(manager, "t", 2)).logDirectory).toBe("/e");
     await machine.settle(manager.close());
-    expect([machine.names("/d"), machine.names("/e")].map((names) => names.includes(".kafka_cleanshutdown"))).toEqual([false, true]);
+    expect([machine.names("/d"), machine.names("/e")].map((names) => names.includes(".kafka_cleanshutdown"))).toEqual([
+      false,
+      true,
+    ]);
   });
 
   test("is none where its parent may not be opened, or has nothing to sync", async () => {
@@ -340,7 +356,8 @@ describe("a directory that fails", () => {
   test("is passed over for a new log", async () => {
     const machine = new Machine();
     const manager = await machine.open({ directories: ["/d", "/e"] });
-    machine.node.disk.inject = (call) => (call.path.startsWith("/d") && call.operation === "makeDirectory" ? "EROFS" : undefined);
+    machine.node.disk.inject = (call) =>
+      call.path.startsWith("/d") && call.operation === "makeDirectory" ? "EROFS" : undefined;
     expect((await machine.create(manager, "t")).logDirectory).toBe("/e");
     expect(machine.failed).toEqual([{ directory: "/d", partitions: [] }]);
   });
@@ -358,7 +375,8 @@ describe("a directory that fails", () => {
     const machine = new Machine();
     const manager = await machine.open({ directories: ["/d", "/e"] });
     const log = await machine.create(manager, "t");
-    machine.node.disk.inject = (call) => (call.operation === "rename" && call.path === log.directory ? "EROFS" : undefined);
+    machine.node.disk.inject = (call) =>
+      call.operation === "rename" && call.path === log.directory ? "EROFS" : undefined;
     expect(await machine.settle(manager.delete("t", 0))).toBe(false);
     expect(machine.failed).toHaveLength(1);
     expect(await machine.settle(manager.delete("t", 0))).toBe(true);
@@ -371,30 +389,39 @@ describe("a directory that fails", () => {
     for (let partition = 0; partition < 20; partition++) append(await machine.create(before, "t", partition), 1);
     await machine.settle(before.close());
     for (let broken = 0; broken < 20; broken += 4) {
-      machine.node.disk.inject = (call) => (call.operation === "open" && call.path.startsWith(`/d/t-${broken}/`) ? "EIO" : undefined);
+      machine.node.disk.inject = (call) =>
+        call.operation === "open" && call.path.startsWith(`/d/t-${broken}/`) ? "EIO" : undefined;
       const manager = await machine.open({ directories: ["/d", "/e"] });
-      expect([broken, manager.directories[0]?.failure !== undefined, [...manager.logs].length]).toEqual([broken, true, 0]);
+      expect([broken, manager.directories[0]?.failure !== undefined, [...manager.logs].length]).toEqual([
+        broken,
+        true,
+        0,
+      ]);
       await machine.settle(manager.close());
     }
   });
 
-  test.each(["a clean stop", "a kill"])("in whichever operation of a start after %s the disk fails, no file stays open", async (end) => {
-    for (let at = 1; ; at++) {
-      const machine = new Machine({ config: { segmentBytes: 500 } });
-      await machine.make("/e/x");
-      const before = await machine.open();
-      for (const partition of [0, 1]) append(await machine.create(before, "t", partition), 10);
-      if (end === "a kill") machine.kill();
-      else await machine.settle(before.close());
-      const { calls } = machine.node.disk;
-      machine.node.disk.inject = ({ index, path }) => (index === calls + at && path.startsWith("/d") ? "EIO" : undefined);
-      const manager = await machine.open({ directories: ["/d", "/e"] });
-      const isPast = machine.node.disk.calls < calls + at;
-      await machine.settle(manager.close());
-      expect(machine.node.resources.files, `operation ${at}`).toEqual([]);
-      if (isPast) break;
-    }
-  });
+  test.each(["a clean stop", "a kill"])(
+    "in whichever operation of a start after %s the disk fails, no file stays open",
+    async (end) => {
+      for (let at = 1; ; at++) {
+        const machine = new Machine({ config: { segmentBytes: 500 } });
+        await machine.make("/e/x");
+        const before = await machine.open();
+        for (const partition of [0, 1]) append(await machine.create(before, "t", partition), 10);
+        if (end === "a kill") machine.kill();
+        else await machine.settle(before.close());
+        const { calls } = machine.node.disk;
+        machine.node.disk.inject = ({ index, path }) =>
+          index === calls + at && path.startsWith("/d") ? "EIO" : undefined;
+        const manager = await machine.open({ directories: ["/d", "/e"] });
+        const isPast = machine.node.disk.calls < calls + at;
+        await machine.settle(manager.close());
+        expect(machine.node.resources.files, `operation ${at}`).toEqual([]);
+        if (isPast) break;
+      }
+    },
+  );
 
   test("in whichever operation of a run the disk fails, it is an offline directory, never a broken invariant", async () => {
     for (let at = 1; ; at++) {
@@ -410,7 +437,8 @@ describe("a directory that fails", () => {
       const log = await machine.create(manager, "t");
       append(log, 20);
       await machine.settle(log.flush());
-      if (log.failure === undefined) await machine.settle(log.truncateTo(7)).catch((error: unknown) => expect(errorCode(error)).toBe("EIO"));
+      if (log.failure === undefined)
+        await machine.settle(log.truncateTo(7)).catch((error: unknown) => expect(errorCode(error)).toBe("EIO"));
       append(log, 5);
       log.setHighWatermark(12);
       await machine.settle(log.deleteOldSegments());
@@ -419,7 +447,8 @@ describe("a directory that fails", () => {
       await machine.settle(manager.close());
       expect(machine.node.resources.files, `${failed} ${at}`).toEqual([]);
       // A file that is read no more may fail to be closed.
-      if (failed !== undefined && failed !== "stat") expect([at, manager.directories[0]?.failure]).toEqual([at, expect.any(Error)]);
+      if (failed !== undefined && failed !== "stat")
+        expect([at, manager.directories[0]?.failure]).toEqual([at, expect.any(Error)]);
       if (machine.node.disk.calls < at) break;
     }
   });
@@ -450,7 +479,12 @@ describe("housekeeping", () => {
     manager.start();
     const log = await machine.create(manager, "t");
     const wallMs = machine.host.clock.wallMs();
-    for (let index = 0; index < 9; index++) log.appendAsLeader(testBatch({ timestamp: wallMs, producerId: index, producerEpoch: 0, baseSequence: 0 }), { leaderEpoch: 0, origin: "client" }, () => undefined);
+    for (let index = 0; index < 9; index++)
+      log.appendAsLeader(
+        testBatch({ timestamp: wallMs, producerId: index, producerEpoch: 0, baseSequence: 0 }),
+        { leaderEpoch: 0, origin: "client" },
+        () => undefined,
+      );
     log.setHighWatermark(9);
     await machine.run(45_000);
     expect(log.recoveryPoint).toBe(9);
@@ -502,9 +536,14 @@ test("the owner of a directory is read and written, and nobody's is undefined", 
   await machine.make("/d/x");
   expect(await machine.settle(readDirectoryOwner(machine.host.disk, "/d"))).toBeUndefined();
   await machine.settle(writeDirectoryOwner(machine.host.disk, "/d", { brokerId: 7, clusterId: "Abc_-=" }));
-  expect(await machine.settle(readDirectoryOwner(machine.host.disk, "/d"))).toEqual({ brokerId: 7, clusterId: "Abc_-=" });
+  expect(await machine.settle(readDirectoryOwner(machine.host.disk, "/d"))).toEqual({
+    brokerId: 7,
+    clusterId: "Abc_-=",
+  });
   await machine.make("/d/meta.properties", "version=1\nbroker.id=1\n");
-  expect(await machine.failure(machine.settle(readDirectoryOwner(machine.host.disk, "/d")))).toBe("ERR_META_PROPERTIES");
+  expect(await machine.failure(machine.settle(readDirectoryOwner(machine.host.disk, "/d")))).toBe(
+    "ERR_META_PROPERTIES",
+  );
 });
 
 describe("compaction", () => {
@@ -529,7 +568,11 @@ describe("compaction", () => {
     const size = mine.sizeBytes;
     await machine.run(5000);
     const cleanedTo = mine.segments.at(-1)?.baseOffset ?? 0;
-    expect([mine.sizeBytes < size / 2, other.sizeBytes, machine.text(CLEANED)]).toEqual([true, size, `0\n1\n__x 0 ${cleanedTo}\n`]);
+    expect([mine.sizeBytes < size / 2, other.sizeBytes, machine.text(CLEANED)]).toEqual([
+      true,
+      size,
+      `0\n1\n__x 0 ${cleanedTo}\n`,
+    ]);
     for (const stop of [() => machine.settle(manager.close()), () => Promise.resolve(machine.kill())]) {
       await stop();
       manager = await machine.open(compacting);
@@ -603,7 +646,8 @@ describe("compaction", () => {
       };
       for (let pass = 0; pass < 2; pass++) await machine.settle(manager.cleaner?.cleanOnce() ?? Promise.resolve(false));
       expect([at, second.sizeBytes < size, first.logDirectory]).toEqual([at, true, "/d"]);
-      if (failed !== undefined && failed !== "stat") expect([at, machine.failed]).toEqual([at, [{ directory: "/d", partitions: ["__x-0"] }]]);
+      if (failed !== undefined && failed !== "stat")
+        expect([at, machine.failed]).toEqual([at, [{ directory: "/d", partitions: ["__x-0"] }]]);
       await machine.settle(manager.close());
       expect(machine.node.resources.files, `${failed} ${at}`).toEqual([]);
       if (machine.node.disk.calls < calls + at) break;
@@ -611,7 +655,9 @@ describe("compaction", () => {
   });
 
   test("and retention work on one log: what is too old goes, of the rest the last records stay", async () => {
-    const machine = new Machine({ config: { segmentBytes: 500, cleanupPolicy: ["compact", "delete"], retentionMs: 100_000, fileDeleteDelayMs: 0 } });
+    const machine = new Machine({
+      config: { segmentBytes: 500, cleanupPolicy: ["compact", "delete"], retentionMs: 100_000, fileDeleteDelayMs: 0 },
+    });
     const manager = await machine.open(compacting);
     const log = await machine.create(manager, "__x");
     append(log, 20, machine.host.clock.wallMs());

@@ -174,7 +174,10 @@ export class LogManager {
     if (existing !== undefined) return existing;
     const live = this.#live();
     if (!isNew && live.length < this.#directories.length) {
-      throw new OperationalError("ERR_LOG_STORAGE", `The log of ${name} may lie in a log directory that has failed. Mend the disk and start the broker again`);
+      throw new OperationalError(
+        "ERR_LOG_STORAGE",
+        `The log of ${name} may lie in a log directory that has failed. Mend the disk and start the broker again`,
+      );
     }
     for (const directory of live.length === 1 ? live : this.#fewestFirst(live)) {
       const log = await this.#createIn(directory, topic, partition);
@@ -192,7 +195,13 @@ export class LogManager {
   async #createIn(directory: LogDirectory, topic: string, partition: number): Promise<PartitionLog | undefined> {
     const name = partitionName(topic, partition);
     try {
-      const log = createLog(this.#context, { topic, partition, logDirectory: directory.path, name, config: this.#options.configOf(topic) });
+      const log = createLog(this.#context, {
+        topic,
+        partition,
+        logDirectory: directory.path,
+        name,
+        config: this.#options.configOf(topic),
+      });
       this.#logs.set(name, this.#watched(log));
       await directory.syncNames();
       return log;
@@ -227,7 +236,8 @@ export class LogManager {
 
   /** Settings have changed: of one topic, or of all. */
   reconfigure(topic?: string): void {
-    for (const log of this.#allLogs()) if (topic === undefined || log.topic === topic) log.config = this.#options.configOf(log.topic);
+    for (const log of this.#allLogs())
+      if (topic === undefined || log.topic === topic) log.config = this.#options.configOf(log.topic);
   }
 
   #directoryOf(log: PartitionLog): LogDirectory | undefined {
@@ -237,7 +247,8 @@ export class LogManager {
   // ---- compaction
 
   *#compactedLogs(): Iterable<PartitionLog> {
-    for (const log of this.#logs.values()) if (log.config.cleanupPolicy.includes("compact") && this.#options.isCompacted(log.topic)) yield log;
+    for (const log of this.#logs.values())
+      if (log.config.cleanupPolicy.includes("compact") && this.#options.isCompacted(log.topic)) yield log;
   }
 
   #setCleanedTo(log: PartitionLog, offset: number): void {
@@ -273,7 +284,9 @@ export class LogManager {
   }
 
   #removeLater(logDirectory: string, path: string): void {
-    this.#after(this.#options.fileDeleteDelayMs, () => this.#onDisk(logDirectory, () => this.#options.host.disk.removeDirectory(path)));
+    this.#after(this.#options.fileDeleteDelayMs, () =>
+      this.#onDisk(logDirectory, () => this.#options.host.disk.removeDirectory(path)),
+    );
   }
 
   /** Starts the housekeeping. */
@@ -283,7 +296,9 @@ export class LogManager {
     every(FIRST_TASK_DELAY_MS, options.retentionCheckMs, () => this.deleteOldSegments());
     every(FIRST_TASK_DELAY_MS, options.flushCheckMs, () => this.#flushOld());
     every(FIRST_TASK_DELAY_MS, options.recoveryPointCheckpointMs, () => this.checkpointRecoveryPoints());
-    every(FIRST_TASK_DELAY_MS, options.startOffsetCheckpointMs, () => this.#save((directory) => directory.startOffsets));
+    every(FIRST_TASK_DELAY_MS, options.startOffsetCheckpointMs, () =>
+      this.#save((directory) => directory.startOffsets),
+    );
     every(options.highWatermarkCheckpointMs, options.highWatermarkCheckpointMs, () => this.checkpointHighWatermarks());
     every(options.producerExpirationCheckMs, options.producerExpirationCheckMs, () => {
       const wallMs = this.#context.clock.wallMs();
@@ -331,7 +346,9 @@ export class LogManager {
     this.#state = "closed";
     for (const timer of this.#timers) timer.cancel();
     await this.cleaner?.close();
-    await Promise.all(this.#live().map((directory) => this.#onDisk(directory.path, () => this.#closeDirectory(directory))));
+    await Promise.all(
+      this.#live().map((directory) => this.#onDisk(directory.path, () => this.#closeDirectory(directory))),
+    );
     await this.#giveUp();
   }
 
@@ -371,7 +388,9 @@ export class LogManager {
 
   async #load(): Promise<void> {
     await Promise.all(this.#live().map((directory) => this.#onDisk(directory.path, () => directory.lock())));
-    await Promise.all(this.#live().map((directory) => this.#onDisk(directory.path, () => this.#loadDirectory(directory))));
+    await Promise.all(
+      this.#live().map((directory) => this.#onDisk(directory.path, () => this.#loadDirectory(directory))),
+    );
     if (this.#live().length === 0) throw this.#noDirectoryLeft();
     this.#state = "open";
   }
@@ -382,7 +401,11 @@ export class LogManager {
     const checkpoints = await directory.readCheckpoints(host.log);
     const entries = await host.disk.readDirectory(directory.path);
     const names = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
-    if (names.length > 0) host.log.info(clean ? "loading logs after a clean stop" : "recovering logs: the last stop was not clean", { directory: directory.path, logs: names.length });
+    if (names.length > 0)
+      host.log.info(clean ? "loading logs after a clean stop" : "recovering logs: the last stop was not clean", {
+        directory: directory.path,
+        logs: names.length,
+      });
     const waiting = names.toSorted();
     const recoveries = new Slots(this.#options.recoveriesPerDirectory);
     const loadNext = async (): Promise<void> => {
@@ -410,12 +433,17 @@ export class LogManager {
         this.#add(found.kind === "future" ? this.#futureLogs : this.#logs, log);
       }
     };
-    await Promise.all(Array.from({ length: Math.max(LOGS_AT_ONCE, this.#options.recoveriesPerDirectory) }, () => this.#onDisk(directory.path, loadNext)));
+    await Promise.all(
+      Array.from({ length: Math.max(LOGS_AT_ONCE, this.#options.recoveriesPerDirectory) }, () =>
+        this.#onDisk(directory.path, loadNext),
+      ),
+    );
     if (directory.failure !== undefined) return;
     const logs = new Map([...this.#logsIn(directory.path)].map((log) => [log.name, log]));
     await directory.checkCleanerPoints(logs);
     // Where a deletion was cut short: a log that is made anew must not be taken to begin where the old one did.
-    if (Object.values(checkpoints).some((offsets) => [...offsets.keys()].some((name) => !logs.has(name)))) await directory.saveCheckpoints();
+    if (Object.values(checkpoints).some((offsets) => [...offsets.keys()].some((name) => !logs.has(name))))
+      await directory.saveCheckpoints();
     await directory.forgetCleanStop();
   }
 
@@ -459,9 +487,13 @@ export class LogManager {
     const directory = this.#directories.find((one) => one.path === path);
     if (directory === undefined || directory.failure !== undefined) return;
     directory.failure = error;
-    this.#options.host.log.error(`a log directory fails, and its logs are offline until the next start: ${plainMessage(error)}`, { directory: path });
+    this.#options.host.log.error(
+      `a log directory fails, and its logs are offline until the next start: ${plainMessage(error)}`,
+      { directory: path },
+    );
     const gone = [...this.#logsIn(path)];
-    for (const logs of [this.#logs, this.#futureLogs]) for (const log of gone) if (logs.get(log.name) === log) logs.delete(log.name);
+    for (const logs of [this.#logs, this.#futureLogs])
+      for (const log of gone) if (logs.get(log.name) === log) logs.delete(log.name);
     for (const log of gone) {
       const abandoned = log.abandon();
       this.#tasks.run(() => abandoned);
@@ -477,8 +509,13 @@ export class LogManager {
   }
 
   #noDirectoryLeft(): OperationalError {
-    const reasons = this.#directories.map((directory) => `${directory.path}: ${directory.failure === undefined ? "" : plainMessage(directory.failure)}`);
-    return new OperationalError("ERR_NO_LOG_DIRECTORY", `no log directory can be used. ${reasons.join("; ")}. Mend that, then start the broker again: nothing that was acknowledged is lost`);
+    const reasons = this.#directories.map(
+      (directory) => `${directory.path}: ${directory.failure === undefined ? "" : plainMessage(directory.failure)}`,
+    );
+    return new OperationalError(
+      "ERR_NO_LOG_DIRECTORY",
+      `no log directory can be used. ${reasons.join("; ")}. Mend that, then start the broker again: nothing that was acknowledged is lost`,
+    );
   }
 
   // ---- time
@@ -503,5 +540,9 @@ export class LogManager {
 /** Of the disk, or of what is on it; not of what somebody put where it does not belong. */
 function isDiskError(error: unknown): boolean {
   const code = errorCode(error);
-  return !(error instanceof AssertionFailure) && code !== undefined && (code === "ERR_CHECKPOINT" || !code.startsWith("ERR_"));
+  return (
+    !(error instanceof AssertionFailure) &&
+    code !== undefined &&
+    (code === "ERR_CHECKPOINT" || !code.startsWith("ERR_"))
+  );
 }

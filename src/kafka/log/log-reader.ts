@@ -57,12 +57,13 @@ export class LogReader {
   /** Of one segment, as from a file: Apache's follower gives up a partition that it is sent more of at once than segment.bytes. */
   tail(limits: ReadLimits): LogRead | undefined {
     if (limits.offset >= limits.maxOffset) return nothingAt(limits.offset);
-    for (let segment = this.#segments.floor(limits.offset) ?? this.#segments.first; ; ) {
+    for (let segment = this.#segments.floor(limits.offset) ?? this.#segments.first; ;) {
       const next = this.#segments.after(segment);
       const isLast = next === undefined || next.baseOffset >= limits.maxOffset;
       const read = this.#tail.read(isLast ? limits : { ...limits, maxOffset: next.baseOffset });
       if (read === undefined) return undefined;
-      if (read.bytes > 0 || isLast) return { kind: "read", chunks: read.chunks, bytes: read.bytes, nextOffset: read.nextOffset };
+      if (read.bytes > 0 || isLast)
+        return { kind: "read", chunks: read.chunks, bytes: read.bytes, nextOffset: read.nextOffset };
       // A gap lies between them.
       segment = next;
     }
@@ -70,7 +71,11 @@ export class LogReader {
 
   /** What is not in the tail is written. */
   async files(limits: ReadLimits): Promise<LogRead> {
-    for (let segment = this.#segments.floor(limits.offset); segment !== undefined; segment = this.#segments.after(segment)) {
+    for (
+      let segment = this.#segments.floor(limits.offset);
+      segment !== undefined;
+      segment = this.#segments.after(segment)
+    ) {
       const read = await this.#file(segment, limits);
       if (read !== undefined) return read;
       // The cleaner may have put another in its place, and in that of its neighbours, meanwhile.
@@ -83,7 +88,8 @@ export class LogReader {
   async #file(segment: Segment, limits: ReadLimits): Promise<LogRead | undefined> {
     const truncations = this.#truncations;
     const known = this.#places.get(limits.offset);
-    const place: Partial<BatchPlace> | undefined = known?.segment === segment ? known : await segment.locate(limits.offset);
+    const place: Partial<BatchPlace> | undefined =
+      known?.segment === segment ? known : await segment.locate(limits.offset);
     const position = place?.position;
     // A remembered place may be the segment's end, with a gap behind it.
     if (position === undefined || position >= segment.writtenBytes) return undefined;
@@ -92,7 +98,12 @@ export class LogReader {
     if (truncations !== this.#truncations) throw new SegmentGone();
     const range = batchRange(bytes, limits);
     if (range.nextOffset > limits.offset) this.#remember(range.nextOffset, segment, position + range.end);
-    return { kind: "read", chunks: range.end > range.start ? [bytes.subarray(range.start, range.end)] : [], bytes: range.end - range.start, nextOffset: range.nextOffset };
+    return {
+      kind: "read",
+      chunks: range.end > range.start ? [bytes.subarray(range.start, range.end)] : [],
+      bytes: range.end - range.start,
+      nextOffset: range.nextOffset,
+    };
   }
 
   #bytes(segment: Segment, position: number, limits: ReadLimits, firstBatchBytes: number): Promise<Buffer> {
@@ -152,11 +163,17 @@ export class LogReader {
   }
 
   /** Newest first. */
-  async segmentOffsetsBefore(timestamp: number, log: { readonly start: number; readonly end: number }, wallMs: number): Promise<number[]> {
+  async segmentOffsetsBefore(
+    timestamp: number,
+    log: { readonly start: number; readonly end: number },
+    wallMs: number,
+  ): Promise<number[]> {
     const times: { readonly offset: number; readonly ms: number }[] = [];
-    for (const segment of this.#segments.all) times.push({ offset: Math.max(segment.baseOffset, log.start), ms: await segment.modifiedMs() });
+    for (const segment of this.#segments.all)
+      times.push({ offset: Math.max(segment.baseOffset, log.start), ms: await segment.modifiedMs() });
     if (this.#segments.active.sizeBytes > 0) times.push({ offset: log.end, ms: wallMs });
-    const newest = timestamp === -1 ? times.length - 1 : timestamp === -2 ? 0 : times.findLastIndex((one) => one.ms <= timestamp);
+    const newest =
+      timestamp === -1 ? times.length - 1 : timestamp === -2 ? 0 : times.findLastIndex((one) => one.ms <= timestamp);
     return times
       .slice(0, newest + 1)
       .map((one) => one.offset)
@@ -176,14 +193,20 @@ function findInSegment(segment: Segment, timestamp: number, startOffset: number)
     let previousEnd = segment.baseOffset;
     for (;;) {
       let batchBytes = 0;
-      const scan = await scanBatches(file, position, segment.writtenBytes, { bodies: "none", windowBytes: SCAN_WINDOW_BYTES }, (buffer, at, size) => {
-        if (batchMaxTimestamp(buffer, at) >= timestamp && batchLastOffset(buffer, at) >= startOffset) {
-          batchBytes = size;
-          return true;
-        }
-        previousEnd = batchLastOffset(buffer, at) + 1;
-        return false;
-      });
+      const scan = await scanBatches(
+        file,
+        position,
+        segment.writtenBytes,
+        { bodies: "none", windowBytes: SCAN_WINDOW_BYTES },
+        (buffer, at, size) => {
+          if (batchMaxTimestamp(buffer, at) >= timestamp && batchLastOffset(buffer, at) >= startOffset) {
+            batchBytes = size;
+            return true;
+          }
+          previousEnd = batchLastOffset(buffer, at) + 1;
+          return false;
+        },
+      );
       if (batchBytes === 0) return undefined;
       const bytes = Buffer.allocUnsafe(batchBytes);
       if ((await file.read(bytes, scan.position)) < batchBytes) return undefined;
@@ -204,15 +227,24 @@ function findInBatch(batch: Buffer, timestamp: number, startOffset: number): Tim
   const leaderEpoch = epoch === NO_LEADER_EPOCH ? undefined : epoch;
   if (batchCodec(batch, 0) !== Codec.none) {
     const first = batchMagic(batch, 0) < 2 ? startOffset : Math.max(startOffset, batchBaseOffset(batch, 0));
-    const knowsFirst = batchMagic(batch, 0) === 2 && batchTimestampType(batch, 0) === "CreateTime" && first === batchBaseOffset(batch, 0);
+    const knowsFirst =
+      batchMagic(batch, 0) === 2 &&
+      batchTimestampType(batch, 0) === "CreateTime" &&
+      first === batchBaseOffset(batch, 0);
     const firstTimestamp = knowsFirst ? batchFirstTimestamp(batch, 0) : -1;
-    return { timestamp: firstTimestamp >= timestamp ? firstTimestamp : batchMaxTimestamp(batch, 0), offset: first, leaderEpoch };
+    return {
+      timestamp: firstTimestamp >= timestamp ? firstTimestamp : batchMaxTimestamp(batch, 0),
+      offset: first,
+      leaderEpoch,
+    };
   }
-  if (batchMagic(batch, 0) < 2) return { timestamp: batchMaxTimestamp(batch, 0), offset: batchLastOffset(batch, 0), leaderEpoch };
+  if (batchMagic(batch, 0) < 2)
+    return { timestamp: batchMaxTimestamp(batch, 0), offset: batchLastOffset(batch, 0), leaderEpoch };
   const record = new RecordCursor();
   record.open(batch, 0, batch.length);
   while (record.next()) {
-    if (record.timestamp >= timestamp && record.offset >= startOffset) return { timestamp: record.timestamp, offset: record.offset, leaderEpoch };
+    if (record.timestamp >= timestamp && record.offset >= startOffset)
+      return { timestamp: record.timestamp, offset: record.offset, leaderEpoch };
   }
   return undefined;
 }

@@ -35,10 +35,18 @@ describe("appends and reads", () => {
     }
     expect(cold.log.segments.length).toBeGreaterThan(5);
     for (let offset = 0; offset <= warm.log.endOffset; offset += 3) {
-      for (const limits of [{ maxBytes: 0 }, { maxBytes: 100 }, { maxBytes: 100, minOneMessage: false }, { maxBytes: 700 }, { maxOffset: 50 }]) {
+      for (const limits of [
+        { maxBytes: 0 },
+        { maxBytes: 100 },
+        { maxBytes: 100, minOneMessage: false },
+        { maxBytes: 700 },
+        { maxOffset: 50 },
+      ]) {
         const [fromTail, fromFiles] = [await warm.read(offset, limits), await cold.read(offset, limits)];
         expect(fromTail).toEqual(fromFiles);
-        const end = (warm.log.segments.find(({ baseOffset }) => baseOffset > offset) ?? { baseOffset: warm.log.endOffset }).baseOffset;
+        const end = (
+          warm.log.segments.find(({ baseOffset }) => baseOffset > offset) ?? { baseOffset: warm.log.endOffset }
+        ).baseOffset;
         for (const [, last] of fromTail) expect(last).toBeLessThan(end);
       }
     }
@@ -64,7 +72,9 @@ describe("appends and reads", () => {
     const bench = new LogBench();
     bench.append();
     for (const offset of [-1, 2]) {
-      expect(bench.log.readTail({ offset, maxBytes: 1, maxOffset: 1, minOneMessage: true })).toMatchObject({ error: ErrorCode.OFFSET_OUT_OF_RANGE });
+      expect(bench.log.readTail({ offset, maxBytes: 1, maxOffset: 1, minOneMessage: true })).toMatchObject({
+        error: ErrorCode.OFFSET_OUT_OF_RANGE,
+      });
     }
     expect(await bench.read(1)).toEqual([]);
   });
@@ -112,17 +122,27 @@ describe("what an append is told", () => {
   test("refusals leave the log as it was", () => {
     const bench = new LogBench({ maxMessageBytes: 1000, segmentBytes: 500 });
     bench.append({ producerId: 1, producerEpoch: 0, baseSequence: 0 });
-    const errors = [{ bytes: 2000 }, { bytes: 600 }, { producerId: 1, producerEpoch: 0, baseSequence: 7 }].map((options) => {
-      const result = bench.log.appendAsLeader(testBatch(options), client, () => expect.unreachable());
-      return result.kind === "refused" ? result.error : result.kind;
-    });
-    expect(errors).toEqual([ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.RECORD_LIST_TOO_LARGE, ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER]);
+    const errors = [{ bytes: 2000 }, { bytes: 600 }, { producerId: 1, producerEpoch: 0, baseSequence: 7 }].map(
+      (options) => {
+        const result = bench.log.appendAsLeader(testBatch(options), client, () => expect.unreachable());
+        return result.kind === "refused" ? result.error : result.kind;
+      },
+    );
+    expect(errors).toEqual([
+      ErrorCode.MESSAGE_TOO_LARGE,
+      ErrorCode.RECORD_LIST_TOO_LARGE,
+      ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
+    ]);
     expect([bench.log.endOffset, bench.log.segments.length]).toEqual([1, 1]);
   });
 
   test("no whole batch is no error, and nothing is appended", () => {
     const bench = new LogBench();
-    expect(bench.log.appendAsLeader(testBatch().subarray(0, 70), client, ignore)).toMatchObject({ kind: "appended", firstOffset: -1, lastOffset: -1 });
+    expect(bench.log.appendAsLeader(testBatch().subarray(0, 70), client, ignore)).toMatchObject({
+      kind: "appended",
+      firstOffset: -1,
+      lastOffset: -1,
+    });
     expect(bench.log.endOffset).toBe(0);
   });
 });
@@ -183,7 +203,8 @@ describe("writing", () => {
     const bench = new LogBench({ flushMessages: 1 });
     bench.node.disk.inject = (call) => (call.operation === "sync" ? "EIO" : undefined);
     const errors: unknown[] = [];
-    for (let index = 0; index < 2; index++) bench.log.appendAsLeader(testBatch(), client, (error) => errors.push(errorCode(error)));
+    for (let index = 0; index < 2; index++)
+      bench.log.appendAsLeader(testBatch(), client, (error) => errors.push(errorCode(error)));
     await bench.run(100);
     expect([errors, bench.context.ioErrors.length]).toEqual([["EIO", "EIO"], 1]);
     await expect(bench.settle(bench.log.truncateTo(0))).rejects.toThrow("failed");
@@ -194,20 +215,29 @@ describe("writing", () => {
     bench.append();
     bench.node.disk.inject = (call) => (call.operation === "write" ? "EIO" : undefined);
     const errors: (Error | undefined)[] = [];
-    for (let index = 0; index < 2; index++) bench.log.appendAsLeader(testBatch({ bytes: size === "large" ? 100_000 : 10 }), client, (error) => errors.push(error));
+    for (let index = 0; index < 2; index++)
+      bench.log.appendAsLeader(testBatch({ bytes: size === "large" ? 100_000 : 10 }), client, (error) =>
+        errors.push(error),
+      );
     await bench.run(100);
     // The second is refused: not even the first one's index entry could be written.
     expect(errors.map(errorCode)).toEqual(["EIO"]);
     expect(bench.context.ioErrors).toHaveLength(1);
-    expect(bench.log.appendAsLeader(testBatch(), client, ignore)).toMatchObject({ error: ErrorCode.KAFKA_STORAGE_ERROR });
-    expect(bench.log.readTail({ offset: 0, maxBytes: 1, maxOffset: 1, minOneMessage: true })).toMatchObject({ error: ErrorCode.KAFKA_STORAGE_ERROR });
+    expect(bench.log.appendAsLeader(testBatch(), client, ignore)).toMatchObject({
+      error: ErrorCode.KAFKA_STORAGE_ERROR,
+    });
+    expect(bench.log.readTail({ offset: 0, maxBytes: 1, maxOffset: 1, minOneMessage: true })).toMatchObject({
+      error: ErrorCode.KAFKA_STORAGE_ERROR,
+    });
   });
 
   test("a disk that is full when a segment is rolled fails the log", () => {
     const bench = new LogBench({ segmentBytes: 300 });
     bench.append({ bytes: 100 });
     bench.node.disk.inject = (call) => (call.operation === "open" ? "ENOSPC" : undefined);
-    expect(bench.log.appendAsLeader(testBatch({ bytes: 200 }), client, ignore)).toMatchObject({ error: ErrorCode.KAFKA_STORAGE_ERROR });
+    expect(bench.log.appendAsLeader(testBatch({ bytes: 200 }), client, ignore)).toMatchObject({
+      error: ErrorCode.KAFKA_STORAGE_ERROR,
+    });
     expect(bench.context.ioErrors).toHaveLength(1);
   });
 });
@@ -310,21 +340,27 @@ describe("a follower", () => {
     expect(bench.log.endOffsetForEpoch(5)).toEqual({ epoch: 5, endOffset: 21 });
   });
 
-  test.each([0, 1024 * 1024])("is read on over gaps, within a segment and between two, with a tail of %i bytes", async (tailBytesMax) => {
-    const bench = new LogBench({ segmentBytes: 3 * testBatch().length }, { tailBytesMax });
-    for (const baseOffset of [0, 10, 20, 35, 36, 50, 70]) bench.replicate({ baseOffset });
-    expect(bench.log.segments.map((segment) => segment.baseOffset)).toEqual([0, 35, 70]);
-    for (const limits of [{ maxBytes: 1 }, {}]) {
-      const offsets: number[] = [];
-      for (let offset = 0; offset < bench.log.endOffset; offset = (offsets.at(-1) ?? Infinity) + 1) offsets.push(...(await bench.read(offset, limits)).map(([, last]) => last));
-      expect(offsets).toEqual([0, 10, 20, 35, 36, 50, 70]);
-    }
-  });
+  test.each([0, 1024 * 1024])(
+    "is read on over gaps, within a segment and between two, with a tail of %i bytes",
+    async (tailBytesMax) => {
+      const bench = new LogBench({ segmentBytes: 3 * testBatch().length }, { tailBytesMax });
+      for (const baseOffset of [0, 10, 20, 35, 36, 50, 70]) bench.replicate({ baseOffset });
+      expect(bench.log.segments.map((segment) => segment.baseOffset)).toEqual([0, 35, 70]);
+      for (const limits of [{ maxBytes: 1 }, {}]) {
+        const offsets: number[] = [];
+        for (let offset = 0; offset < bench.log.endOffset; offset = (offsets.at(-1) ?? Infinity) + 1)
+          offsets.push(...(await bench.read(offset, limits)).map(([, last]) => last));
+        expect(offsets).toEqual([0, 10, 20, 35, 36, 50, 70]);
+      }
+    },
+  );
 
   test("spreads what it is sent over segments, and says when all of it is written", async () => {
     const bench = new LogBench({ segmentBytes: 1000 });
     let done = 0;
-    const batches = Array.from({ length: 40 }, (_, index) => testBatch({ baseOffset: index, bytes: 100, leaderEpoch: 0 }));
+    const batches = Array.from({ length: 40 }, (_, index) =>
+      testBatch({ baseOffset: index, bytes: 100, leaderEpoch: 0 }),
+    );
     bench.log.appendAsFollower(Buffer.concat(batches), () => done++);
     expect([bench.log.segments.length, done]).toEqual([8, 1]);
     expect((await bench.readAll()).length).toBe(40);
@@ -333,12 +369,21 @@ describe("a follower", () => {
   test("refuses what begins below its end, and what is damaged or out of order", () => {
     const bench = new LogBench();
     bench.replicate({ baseOffset: 0, count: 5 });
-    expect(bench.replicate({ baseOffset: 3, count: 5 })).toEqual({ kind: "out-of-place", firstOffset: 3, lastOffset: 7 });
-    expect(bench.replicate({ baseOffset: 3 }, { baseOffset: 9, count: 2 })).toEqual({ kind: "out-of-place", firstOffset: 3, lastOffset: 10 });
+    expect(bench.replicate({ baseOffset: 3, count: 5 })).toEqual({
+      kind: "out-of-place",
+      firstOffset: 3,
+      lastOffset: 7,
+    });
+    expect(bench.replicate({ baseOffset: 3 }, { baseOffset: 9, count: 2 })).toEqual({
+      kind: "out-of-place",
+      firstOffset: 3,
+      lastOffset: 10,
+    });
     const damaged = testBatch({ baseOffset: 5 });
     damaged[70] = 99;
     const shuffled = Buffer.concat([testBatch({ baseOffset: 9 }), testBatch({ baseOffset: 8 })]);
-    for (const bytes of [damaged, shuffled]) expect(bench.log.appendAsFollower(bytes, ignore)).toMatchObject({ error: ErrorCode.CORRUPT_MESSAGE });
+    for (const bytes of [damaged, shuffled])
+      expect(bench.log.appendAsFollower(bytes, ignore)).toMatchObject({ error: ErrorCode.CORRUPT_MESSAGE });
     expect(bench.log.endOffset).toBe(5);
   });
 
@@ -355,7 +400,11 @@ describe("transactions", () => {
   test("readers of committed records stop at the oldest open one, and are told what was aborted", () => {
     const bench = new LogBench();
     const marker = (producerId: number, committed: boolean): number =>
-      bench.appendBytes(buildEndTxnMarker(producerId, 0, { committed, coordinatorEpoch: 0, timestamp: 1000 }), 0, "coordinator");
+      bench.appendBytes(
+        buildEndTxnMarker(producerId, 0, { committed, coordinatorEpoch: 0, timestamp: 1000 }),
+        0,
+        "coordinator",
+      );
     const stable = (): number => {
       bench.log.setHighWatermark(bench.log.endOffset);
       return bench.log.lastStableOffset;
@@ -369,7 +418,9 @@ describe("transactions", () => {
     expect(marker(2, true)).toBe(4);
     expect(bench.log.lastStableOffset).toBe(1);
     expect(stable()).toBe(5);
-    expect(bench.log.abortedTransactions(0, 5)).toEqual([{ producerId: 1, firstOffset: 0, lastOffset: 3, lastStableOffset: 1 }]);
+    expect(bench.log.abortedTransactions(0, 5)).toEqual([
+      { producerId: 1, firstOffset: 0, lastOffset: 3, lastStableOffset: 1 },
+    ]);
     expect(bench.log.abortedTransactions(4, 5)).toEqual([]);
   });
 });
@@ -379,7 +430,11 @@ describe("offsets", () => {
     const bench = new LogBench();
     bench.append({ count: 10 });
     expect([bench.log.setHighWatermark(99), bench.log.setHighWatermark(4)]).toEqual([10, 4]);
-    expect([bench.log.advanceHighWatermark(3), bench.log.advanceHighWatermark(4), bench.log.advanceHighWatermark(7)]).toEqual([false, false, true]);
+    expect([
+      bench.log.advanceHighWatermark(3),
+      bench.log.advanceHighWatermark(4),
+      bench.log.advanceHighWatermark(7),
+    ]).toEqual([false, false, true]);
     expect(() => bench.log.advanceHighWatermark(11)).toThrow("behind the end");
   });
 
@@ -407,7 +462,9 @@ describe("a lower limit for indexes", () => {
     await bench.reopen({ clean: true, config: { ...defaultLogConfig, segmentIndexBytes: 48 } });
     await bench.settle(bench.log.close());
     await bench.reopen({ clean: true });
-    expect(await bench.settle(bench.log.segments[0]?.indexBytes() ?? Promise.reject(new Error("a segment")))).toEqual(bytes);
+    expect(await bench.settle(bench.log.segments[0]?.indexBytes() ?? Promise.reject(new Error("a segment")))).toEqual(
+      bytes,
+    );
   });
 });
 
@@ -415,7 +472,15 @@ describe("truncation", () => {
   const filled = (): LogBench => {
     const bench = new LogBench({ segmentBytes: 1000, indexIntervalBytes: 100 });
     for (let index = 0; index < 40; index++) {
-      bench.append({ count: 2, bytes: 40, timestamp: 1000 + 10 * index, leaderEpoch: Math.floor(index / 10), producerId: 7, producerEpoch: 0, baseSequence: 2 * index });
+      bench.append({
+        count: 2,
+        bytes: 40,
+        timestamp: 1000 + 10 * index,
+        leaderEpoch: Math.floor(index / 10),
+        producerId: 7,
+        producerEpoch: 0,
+        baseSequence: 2 * index,
+      });
     }
     return bench;
   };
@@ -430,7 +495,9 @@ describe("truncation", () => {
       // Batches of two go whole.
       const end = offset - (offset % 2);
       expect([bench.log.endOffset, bench.log.highWatermark, bench.log.writtenOffset]).toEqual([end, 0, end]);
-      expect(bench.append({ producerId: 7, producerEpoch: 0, baseSequence: end, timestamp: 5000, leaderEpoch: 9 })).toBe(end);
+      expect(
+        bench.append({ producerId: 7, producerEpoch: 0, baseSequence: end, timestamp: 5000, leaderEpoch: 9 }),
+      ).toBe(end);
       expect(bench.log.endOffsetForEpoch(8)?.endOffset).toBe(end);
       expect(await bench.settle(bench.log.offsetForTimestamp(4000))).toMatchObject({ offset: end });
       await bench.settle(bench.log.close());
@@ -444,7 +511,11 @@ describe("truncation", () => {
     bench.replicate({ baseOffset: 0 });
     bench.replicate({ baseOffset: 1 }, { baseOffset: 2 }, { baseOffset: 3 });
     await bench.settle(bench.log.truncateTo(3));
-    const kept = [[0, 0], [1, 1], [2, 2]];
+    const kept = [
+      [0, 0],
+      [1, 1],
+      [2, 2],
+    ];
     expect(await bench.readAll()).toEqual(kept);
     bench.replicate({ baseOffset: 3, leaderEpoch: 1 });
     expect(await bench.readAll()).toEqual([...kept, [3, 3]]);
@@ -478,7 +549,8 @@ describe("truncation", () => {
   test("forgets what producers did in the dropped part: their numbers go on from the kept one", async () => {
     const bench = filled();
     await bench.settle(bench.log.truncateTo(50));
-    const append = (baseSequence: number) => bench.log.appendAsLeader(testBatch({ producerId: 7, producerEpoch: 0, baseSequence }), client, ignore);
+    const append = (baseSequence: number) =>
+      bench.log.appendAsLeader(testBatch({ producerId: 7, producerEpoch: 0, baseSequence }), client, ignore);
     expect(append(60)).toMatchObject({ error: ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER });
     expect(append(50)).toMatchObject({ kind: "appended", duplicate: false });
   });
@@ -518,7 +590,9 @@ describe("truncation", () => {
   test("refuses appends while it runs, and lets them in again", async () => {
     const bench = filled();
     const truncation = bench.log.truncateTo(50);
-    expect(bench.log.appendAsLeader(testBatch(), client, ignore)).toMatchObject({ error: ErrorCode.NOT_LEADER_OR_FOLLOWER });
+    expect(bench.log.appendAsLeader(testBatch(), client, ignore)).toMatchObject({
+      error: ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    });
     await bench.settle(truncation);
     expect(bench.append()).toBe(50);
   });
@@ -538,7 +612,12 @@ describe("truncation", () => {
     const bench = new LogBench();
     bench.replicate({ baseOffset: 100, count: 10, leaderEpoch: 1 });
     await bench.settle(bench.log.truncateFullyAndStartAt(1000));
-    expect([bench.log.startOffset, bench.log.endOffset, bench.log.highWatermark, bench.log.latestEpoch]).toEqual([1000, 1000, 1000, undefined]);
+    expect([bench.log.startOffset, bench.log.endOffset, bench.log.highWatermark, bench.log.latestEpoch]).toEqual([
+      1000,
+      1000,
+      1000,
+      undefined,
+    ]);
     bench.replicate({ baseOffset: 1000 });
     expect(await bench.readAll()).toEqual([[1000, 1000]]);
     await bench.settle(bench.log.truncateTo(500));
@@ -617,15 +696,22 @@ describe("retention", () => {
   });
 
   test("readers of a segment that goes finish, or read what is left", async () => {
-    const bench = new LogBench({ segmentBytes: 1000, retentionBytes: 1, fileDeleteDelayMs: 0 }, { tailBytesMax: 0, cacheBytesMax: 0 });
+    const bench = new LogBench(
+      { segmentBytes: 1000, retentionBytes: 1, fileDeleteDelayMs: 0 },
+      { tailBytesMax: 0, cacheBytesMax: 0 },
+    );
     for (let index = 0; index < 40; index++) bench.append({ bytes: 100 });
     bench.log.setHighWatermark(40);
-    const reads = Array.from({ length: 20 }, (_, index) => bench.log.read({ offset: index, maxBytes: 1000, maxOffset: 40, minOneMessage: true }));
+    const reads = Array.from({ length: 20 }, (_, index) =>
+      bench.log.read({ offset: index, maxBytes: 1000, maxOffset: 40, minOneMessage: true }),
+    );
     const deletion = bench.log.deleteOldSegments();
     const results = await bench.settle(Promise.all(reads));
     await bench.settle(deletion);
     await bench.run(1000);
-    expect(results.every((result) => result.kind === "read" || result.error === ErrorCode.OFFSET_OUT_OF_RANGE)).toBe(true);
+    expect(results.every((result) => result.kind === "read" || result.error === ErrorCode.OFFSET_OUT_OF_RANGE)).toBe(
+      true,
+    );
     expect(bench.context.ioErrors).toEqual([]);
     expect(bench.node.resources.files.filter((path) => path.includes("00000000000000000000"))).toEqual([]);
   });
@@ -633,7 +719,10 @@ describe("retention", () => {
 
 describe("lookups by time", () => {
   test("find the first record, by offset, that is not older, for any timestamps, from memory and from files", async () => {
-    const batches = fc.array(fc.array(fc.integer({ min: 0, max: 60 }), { minLength: 1, maxLength: 3 }), { minLength: 1, maxLength: 25 });
+    const batches = fc.array(fc.array(fc.integer({ min: 0, max: 60 }), { minLength: 1, maxLength: 3 }), {
+      minLength: 1,
+      maxLength: 25,
+    });
     await fc.assert(
       fc.asyncProperty(batches, fc.nat(30), async (all, start) => {
         const bench = new LogBench({ segmentBytes: 600, indexIntervalBytes: 150 }, { cacheBytesMax: 0 });
@@ -642,7 +731,8 @@ describe("lookups by time", () => {
           // The batches of `testBatch` count up by a millisecond.
           const [timestamp = 0] = timestamps;
           const offset = bench.append({ count: timestamps.length, timestamp });
-          for (let index = 0; index < timestamps.length; index++) records.push({ offset: offset + index, timestamp: timestamp + index });
+          for (let index = 0; index < timestamps.length; index++)
+            records.push({ offset: offset + index, timestamp: timestamp + index });
         }
         bench.log.setHighWatermark(bench.log.endOffset);
         bench.log.advanceStartOffset(Math.min(start, bench.log.endOffset));
@@ -652,7 +742,9 @@ describe("lookups by time", () => {
           expect(found && { offset: found.offset, timestamp: found.timestamp }).toEqual(expected);
         }
         const max = Math.max(...records.map((record) => record.timestamp));
-        expect((await bench.settle(bench.log.offsetOfMaxTimestamp()))?.offset).toBe(records.find((record) => record.timestamp === max)?.offset);
+        expect((await bench.settle(bench.log.offsetOfMaxTimestamp()))?.offset).toBe(
+          records.find((record) => record.timestamp === max)?.offset,
+        );
       }),
       { numRuns: 60 },
     );
@@ -663,11 +755,19 @@ describe("lookups by time", () => {
     const message = { magic: 1, codec: Codec.none, appendTime: false, key: null, value: Buffer.from("v") } as const;
     for (let first = 0; first < 20; first += 2) {
       const inner = [0, 1].map((offset) => legacyMessage({ ...message, offset, timestamp: 1000 + first + offset }));
-      const wrapper = legacyMessage({ ...message, offset: first + 1, codec: Codec.gzip, timestamp: 1001 + first, value: compress(Codec.gzip, Buffer.concat(inner), 1) });
+      const wrapper = legacyMessage({
+        ...message,
+        offset: first + 1,
+        codec: Codec.gzip,
+        timestamp: 1001 + first,
+        value: compress(Codec.gzip, Buffer.concat(inner), 1),
+      });
       expect(bench.log.appendAsFollower(wrapper, ignore)).toMatchObject({ kind: "appended" });
     }
     for (let offset = 0; offset < 20; offset++) {
-      expect(await bench.settle(bench.log.offsetForTimestamp(1000 + offset))).toMatchObject({ offset: offset - (offset % 2) });
+      expect(await bench.settle(bench.log.offsetForTimestamp(1000 + offset))).toMatchObject({
+        offset: offset - (offset % 2),
+      });
     }
   });
 

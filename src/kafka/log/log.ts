@@ -3,17 +3,38 @@ import { closeAll } from "../../lib/close-all.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { syncFile } from "../../host/durable-file.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { NO_PRODUCER_ID, NO_TIMESTAMP, batchBaseOffset, batchProducerId, setBatchPlace, setBatchTimestamp } from "../records/batch.ts";
+import {
+  NO_PRODUCER_ID,
+  NO_TIMESTAMP,
+  batchBaseOffset,
+  batchProducerId,
+  setBatchPlace,
+  setBatchTimestamp,
+} from "../records/batch.ts";
 import { checkReplicated, refused, type Refusal } from "../records/validate.ts";
 import type { EpochEnd } from "./leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
-import { segmentOptions, type Appended, type LeaderAppend, type LogContext, type LogParts, type LogPath, type OutOfPlace } from "./log-context.ts";
+import {
+  segmentOptions,
+  type Appended,
+  type LeaderAppend,
+  type LogContext,
+  type LogParts,
+  type LogPath,
+  type OutOfPlace,
+} from "./log-context.ts";
 import { LogEnd } from "./log-end.ts";
 import { LogReader, type LogRead, type TimestampOffset } from "./log-reader.ts";
 import { partitionName } from "./names.ts";
 import { replayProducers } from "./producer-replay.ts";
 import { ProducerState, type ProducerEntry } from "./producer-state.ts";
-import { deletableSegments, oldestSnapshotNeeded, retentionRules, type RetentionRule, type RetentionView } from "./retention.ts";
+import {
+  deletableSegments,
+  oldestSnapshotNeeded,
+  retentionRules,
+  type RetentionRule,
+  type RetentionView,
+} from "./retention.ts";
 import { SegmentBin } from "./segment-bin.ts";
 import { swapSegments } from "./segment-swap.ts";
 import { Segment, SegmentGone } from "./segment.ts";
@@ -115,7 +136,9 @@ export class PartitionLog {
   }
 
   get lastStableOffset(): number {
-    return this.#firstUnstableOffset === undefined ? this.#highWatermark : Math.min(this.#firstUnstableOffset, this.#highWatermark);
+    return this.#firstUnstableOffset === undefined
+      ? this.#highWatermark
+      : Math.min(this.#firstUnstableOffset, this.#highWatermark);
   }
 
   /** All below is durable. */
@@ -185,11 +208,15 @@ export class PartitionLog {
     if (valid.kind === "refused") return valid;
     if (valid.kind === "empty") return this.#repeated(-1, -1, NO_TIMESTAMP, false, onWritten);
     if (valid.size > config.segmentBytes) {
-      return refused(ErrorCode.RECORD_LIST_TOO_LARGE, `A batch of ${valid.size} bytes is larger than segment.bytes, ${config.segmentBytes}.`);
+      return refused(
+        ErrorCode.RECORD_LIST_TOO_LARGE,
+        `A batch of ${valid.size} bytes is larger than segment.bytes, ${config.segmentBytes}.`,
+      );
     }
     if (batchProducerId(records, 0) > NO_PRODUCER_ID) {
       const verdict = this.#end.producers.check(records, 0, valid.size, append.origin);
-      if (verdict?.kind === "duplicate") return this.#repeated(verdict.firstOffset, verdict.lastOffset, verdict.timestamp, true, onWritten);
+      if (verdict?.kind === "duplicate")
+        return this.#repeated(verdict.firstOffset, verdict.lastOffset, verdict.timestamp, true, onWritten);
       if (verdict !== undefined) return verdict;
     }
     const batch = valid.size === records.length ? records : records.subarray(0, valid.size);
@@ -208,11 +235,22 @@ export class PartitionLog {
     if (checked.size === 0) return this.#repeated(-1, -1, NO_TIMESTAMP, false, onWritten);
     const firstOffset = batchBaseOffset(records, 0);
     if (firstOffset < this.endOffset) return { kind: "out-of-place", firstOffset, lastOffset: checked.lastOffset };
-    return this.#append(checked.size === records.length ? records : records.subarray(0, checked.size), this.#context.clock.wallMs(), NO_TIMESTAMP, onWritten);
+    return this.#append(
+      checked.size === records.length ? records : records.subarray(0, checked.size),
+      this.#context.clock.wallMs(),
+      NO_TIMESTAMP,
+      onWritten,
+    );
   }
 
   /** Nothing to write: done as soon as all that came before is written. */
-  #repeated(firstOffset: number, lastOffset: number, logAppendTime: number, duplicate: boolean, onWritten: WriteDone): Appended {
+  #repeated(
+    firstOffset: number,
+    lastOffset: number,
+    logAppendTime: number,
+    duplicate: boolean,
+    onWritten: WriteDone,
+  ): Appended {
     this.#end.queue.afterWritten(this.#end.segments.active, onWritten);
     return { kind: "appended", firstOffset, lastOffset, logAppendTime, logStartOffset: this.#startOffset, duplicate };
   }
@@ -226,12 +264,21 @@ export class PartitionLog {
       return refused(ErrorCode.KAFKA_STORAGE_ERROR, `The disk failed under ${this.#directory.path}.`);
     }
     this.#refreshUnstable();
-    return { kind: "appended", firstOffset, lastOffset: this.endOffset - 1, logAppendTime, logStartOffset: this.#startOffset, duplicate: false };
+    return {
+      kind: "appended",
+      firstOffset,
+      lastOffset: this.endOffset - 1,
+      logAppendTime,
+      logStartOffset: this.#startOffset,
+      duplicate: false,
+    };
   }
 
   #unusable(): Refusal | undefined {
     if (this.#state !== "open") return this.#notOpen();
-    return this.#exclusive === undefined ? undefined : refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is being truncated.`);
+    return this.#exclusive === undefined
+      ? undefined
+      : refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is being truncated.`);
   }
 
   #notOpen(): Refusal {
@@ -250,14 +297,20 @@ export class PartitionLog {
 
   /** Moves the high watermark if that is forwards. True: it moved. */
   advanceHighWatermark(offset: number): boolean {
-    assert(offset <= this.endOffset, `the high watermark ${offset} of ${this.name} lies behind the end ${this.endOffset}`);
+    assert(
+      offset <= this.endOffset,
+      `the high watermark ${offset} of ${this.name} lies behind the end ${this.endOffset}`,
+    );
     return offset > this.#highWatermark && this.setHighWatermark(offset) === offset;
   }
 
   /** DeleteRecords, or the leader's start: what is below `offset` is gone. Refused above the high watermark. */
   advanceStartOffset(offset: number): Refusal | undefined {
     if (offset > this.#highWatermark) {
-      return refused(ErrorCode.OFFSET_OUT_OF_RANGE, `The log of ${this.name} cannot start at ${offset}: the high watermark is ${this.#highWatermark}.`);
+      return refused(
+        ErrorCode.OFFSET_OUT_OF_RANGE,
+        `The log of ${this.name} cannot start at ${offset}: the high watermark is ${this.#highWatermark}.`,
+      );
     }
     if (offset > this.#startOffset) this.#moveStart(offset);
     return undefined;
@@ -340,7 +393,10 @@ export class PartitionLog {
     if (this.#state !== "open") return this.#notOpen();
     return offset >= this.#startOffset && offset <= this.endOffset
       ? undefined
-      : refused(ErrorCode.OFFSET_OUT_OF_RANGE, `Offset ${offset} is not in ${this.name}, which holds ${this.#startOffset} to ${this.endOffset}.`);
+      : refused(
+          ErrorCode.OFFSET_OUT_OF_RANGE,
+          `Offset ${offset} is not in ${this.name}, which holds ${this.#startOffset} to ${this.endOffset}.`,
+        );
   }
 
   /** Aborted transactions that overlap [from, to), for readers of committed records; perhaps more, never fewer. */
@@ -363,7 +419,9 @@ export class PartitionLog {
   /** ListOffsets 0: where segments begin that were last written at or before `timestamp` (-1 any, -2 the first), newest first. */
   async segmentOffsetsBefore(timestamp: number, countMax: number): Promise<number[]> {
     const log = { start: this.#startOffset, end: this.endOffset };
-    const offsets = await this.guarded(() => this.#reader.segmentOffsetsBefore(timestamp, log, this.#context.clock.wallMs()));
+    const offsets = await this.guarded(() =>
+      this.#reader.segmentOffsetsBefore(timestamp, log, this.#context.clock.wallMs()),
+    );
     return (offsets ?? []).slice(0, countMax);
   }
 
@@ -498,7 +556,12 @@ export class PartitionLog {
     const replaced = await this.guarded(() =>
       cleaned.use(async () => {
         const { segments } = this.#end;
-        if (!this.isOpen || truncations !== this.#truncations || sources.some((source) => source.active || !segments.all.includes(source))) return false;
+        if (
+          !this.isOpen ||
+          truncations !== this.#truncations ||
+          sources.some((source) => source.active || !segments.all.includes(source))
+        )
+          return false;
         return swapSegments(this.#context.disk, this.#directory, cleaned, {
           isOpen: () => this.isOpen,
           exchange: () => {
@@ -518,14 +581,21 @@ export class PartitionLog {
 
   /** Deletes old segments as the topic's retention and the log's start ask. Returns how many. */
   async deleteOldSegments(): Promise<number> {
-    const rules = (await this.guarded(() => retentionRules(this.config, this.#retentionView(), this.#context.clock.wallMs()))) ?? [];
+    const rules =
+      (await this.guarded(() => retentionRules(this.config, this.#retentionView(), this.#context.clock.wallMs()))) ??
+      [];
     let count = 0;
     for (const rule of rules) count += this.#deleteBy(rule);
     return count;
   }
 
   #retentionView(): RetentionView {
-    return { segments: this.#end.segments, startOffset: this.#startOffset, highWatermark: this.#highWatermark, endOffset: this.endOffset };
+    return {
+      segments: this.#end.segments,
+      startOffset: this.#startOffset,
+      highWatermark: this.#highWatermark,
+      endOffset: this.endOffset,
+    };
   }
 
   #deleteBy(rule: RetentionRule): number {
@@ -546,7 +616,11 @@ export class PartitionLog {
   /** Takes segments out of the log; their files are removed after file.delete.delay.ms. */
   #deleteSegments(gone: readonly Segment[], why: string): void {
     if (gone.length === 0) return;
-    this.#context.log.info("segments deleted", { log: this.name, why, baseOffsets: gone.map((segment) => segment.baseOffset) });
+    this.#context.log.info("segments deleted", {
+      log: this.name,
+      why,
+      baseOffsets: gone.map((segment) => segment.baseOffset),
+    });
     this.#end.segments.remove(gone);
     this.#bin.throwAway(gone, this.config.fileDeleteDelayMs);
   }
@@ -611,7 +685,9 @@ export class PartitionLog {
   };
 
   #unusableError(): OperationalError {
-    return new OperationalError("ERR_LOG_STORAGE", `The log in ${this.#directory.path} is ${this.#state}`, { cause: this.#failure });
+    return new OperationalError("ERR_LOG_STORAGE", `The log in ${this.#directory.path} is ${this.#state}`, {
+      cause: this.#failure,
+    });
   }
 
   /** Awaits I/O on the log's files; an error of the disk makes the log fail, and the result undefined, as a segment that was deleted meanwhile does. */

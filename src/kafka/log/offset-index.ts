@@ -42,7 +42,10 @@ export class OffsetIndex {
   append(offset: number, position: number): void {
     assert(!this.isFull, `the offset index of segment ${this.baseOffset} is full`);
     assert(fitsSegment(this.baseOffset, offset), `offset ${offset} does not fit segment ${this.baseOffset}`);
-    assert(this.table.count === 0 || offset > this.lastOffset, `offset ${offset} is not above ${this.lastOffset} in the index of segment ${this.baseOffset}`);
+    assert(
+      this.table.count === 0 || offset > this.lastOffset,
+      `offset ${offset} is not above ${this.lastOffset} in the index of segment ${this.baseOffset}`,
+    );
     assert(position > 0, "an entry of an offset index must not point to position 0");
     const at = this.table.append();
     this.table.bytes.writeInt32BE(offset - this.baseOffset, at);

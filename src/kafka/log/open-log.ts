@@ -53,7 +53,10 @@ export function createLog(context: LogContext, options: NewLogOptions): Partitio
   const directory: LogPath = { path: `${options.logDirectory}/${options.name}` };
   context.disk.makeDirectorySync(directory.path);
   if (exists(context, `${directory.path}/${segmentFileName(0, "log")}`)) {
-    throw new OperationalError("ERR_LOG_EXISTS", `${directory.path} holds a log already, which was not there when this broker started. Restart the broker to load it, or move it away`);
+    throw new OperationalError(
+      "ERR_LOG_EXISTS",
+      `${directory.path} holds a log already, which was not there when this broker started. Restart the broker to load it, or move it away`,
+    );
   }
   const segment = Segment.create(segmentOptions(context, directory, options.config, 0));
   return new PartitionLog(context, {
@@ -140,7 +143,12 @@ class LogOpening {
     epochs.truncateFromEnd(endOffset);
     epochs.truncateFromStart(startOffset);
     if (epochs.changed) {
-      await replaceTextFile(this.#context.disk, this.#directory.path, LEADER_EPOCH_FILE, formatLeaderEpochs(epochs.entries));
+      await replaceTextFile(
+        this.#context.disk,
+        this.#directory.path,
+        LEADER_EPOCH_FILE,
+        formatLeaderEpochs(epochs.entries),
+      );
       epochs.changed = false;
     }
     await active.knowFirstTimestamp();
@@ -177,7 +185,10 @@ class LogOpening {
     if (cleaned.length === 0 && swaps.length === 0) return files.filter((file) => file.stage === "live");
     // A replacement is complete only when all of its files have left the stage `.cleaned`, the first one last.
     for (const swap of swaps) {
-      const isAlive = swap.kind !== "log" && swap.offset < firstCleaned && !swaps.some((one) => one.kind === "log" && one.offset === swap.offset);
+      const isAlive =
+        swap.kind !== "log" &&
+        swap.offset < firstCleaned &&
+        !swaps.some((one) => one.kind === "log" && one.offset === swap.offset);
       // Its `.log` is in place already and this index not: all of them are built anew, this one above all.
       if (isAlive) await this.#forgetIndex(swap.offset);
       if (swap.kind !== "log" || swap.offset >= firstCleaned) await disk.remove(this.#path(swap, ".swap"));
@@ -228,14 +239,18 @@ class LogOpening {
     const damaged: Segment[] = [];
     for (const [baseOffset, kinds] of kindsOf) {
       if (!kinds.has("log")) {
-        for (const kind of ["index", "timeindex", "txnindex"] as const) if (kinds.has(kind)) await disk.remove(this.#path({ offset: baseOffset, kind }));
+        for (const kind of ["index", "timeindex", "txnindex"] as const)
+          if (kinds.has(kind)) await disk.remove(this.#path({ offset: baseOffset, kind }));
         continue;
       }
       const sizeBytes = (await disk.stat(this.#path({ offset: baseOffset, kind: "log" })))?.size ?? 0;
-      const segment = new Segment(segmentOptions(this.#context, this.#directory, this.#options.config, baseOffset, sizeBytes));
+      const segment = new Segment(
+        segmentOptions(this.#context, this.#directory, this.#options.config, baseOffset, sizeBytes),
+      );
       this.segmentsSeen.push(segment);
       if (kinds.has("txnindex")) await segment.loadTxns();
-      if (!kinds.has("timeindex")) await (await disk.open(this.#path({ offset: baseOffset, kind: "timeindex" }), "write")).close();
+      if (!kinds.has("timeindex"))
+        await (await disk.open(this.#path({ offset: baseOffset, kind: "timeindex" }), "write")).close();
       const problem = kinds.has("index") ? segment.txns.problem(baseOffset) : "there is no offset index";
       if (problem === undefined) continue;
       damaged.push(segment);
@@ -254,7 +269,8 @@ class LogOpening {
     const [first] = segments.from(this.#options.recoveryPoint);
     if (first === undefined) return undefined;
     const previous = segments.all[segments.all.indexOf(first) - 1];
-    const trusted = previous === undefined || damaged.includes(previous) || (await isComplete(previous, this.#options.config));
+    const trusted =
+      previous === undefined || damaged.includes(previous) || (await isComplete(previous, this.#options.config));
     return trusted ? first.baseOffset : previous.baseOffset;
   }
 
@@ -283,13 +299,23 @@ class LogOpening {
    */
   #follows(next: Segment, endOffset: number, cut: boolean): boolean {
     if (next.baseOffset === endOffset || (!cut && this.#options.config.cleanupPolicy.includes("compact"))) return true;
-    this.#context.log.warn("a log ends in front of missing records", { log: this.#directory.path, endOffset, nextSegment: next.baseOffset });
+    this.#context.log.warn("a log ends in front of missing records", {
+      log: this.#directory.path,
+      endOffset,
+      nextSegment: next.baseOffset,
+    });
     return false;
   }
 
   async #producersAt(offset: number, log: Rebuild): Promise<ProducerState> {
     const state = new ProducerState();
-    await replayProducers(this.#context, { state, snapshots: log.snapshots, segments: log.segments, startOffset: log.startOffset, upTo: Math.max(offset, log.startOffset) });
+    await replayProducers(this.#context, {
+      state,
+      snapshots: log.snapshots,
+      segments: log.segments,
+      startOffset: log.startOffset,
+      upTo: Math.max(offset, log.startOffset),
+    });
     state.endOffset = offset;
     return state;
   }
@@ -298,30 +324,51 @@ class LogOpening {
    * Reads the segment's batches, builds its indexes from them and cuts it behind the last good one. True: it was cut.
    * Below `durableTo` a wrong checksum is no torn write, and no reason to give up what was committed behind it.
    */
-  #rebuild(segment: Segment, producers: ProducerState, epochs: LeaderEpochs | undefined, durableTo = 0): Promise<boolean> {
+  #rebuild(
+    segment: Segment,
+    producers: ProducerState,
+    epochs: LeaderEpochs | undefined,
+    durableTo = 0,
+  ): Promise<boolean> {
     const rebuild = (): Promise<boolean> => this.#rebuildNow(segment, producers, epochs, durableTo);
     return segment.sizeBytes === 0 ? rebuild() : this.#options.recoveries.run(rebuild);
   }
 
-  async #rebuildNow(segment: Segment, producers: ProducerState, epochs: LeaderEpochs | undefined, durableTo: number): Promise<boolean> {
+  async #rebuildNow(
+    segment: Segment,
+    producers: ProducerState,
+    epochs: LeaderEpochs | undefined,
+    durableTo: number,
+  ): Promise<boolean> {
     const sizeBytes = segment.sizeBytes;
     let lastOffset = segment.baseOffset - 1;
     let problem: string | undefined;
     segment.startRecovery();
     await segment.use(async (file) => {
-      const scan = await scanBatches(file, 0, sizeBytes, { bodies: "all", windowBytes: WINDOW_BYTES }, (buffer, at, size) => {
-        const next = batchLastOffset(buffer, at);
-        const isWhole = batchChecksumHolds(buffer, at, size);
-        if (!isWhole && next >= durableTo) problem = "its checksum does not hold";
-        else if (next <= lastOffset || next < batchBaseOffset(buffer, at)) problem = `its offset ${next} follows ${lastOffset}`;
-        if (problem !== undefined) return true;
-        if (!isWhole) this.#context.log.error("a batch that was durable is damaged, and readers will refuse it: make this replica anew from a whole one", { log: this.#directory.path, lastOffset: next });
-        if (!fitsSegment(segment.baseOffset, next)) throw this.#overflow(segment.baseOffset, next);
-        lastOffset = next;
-        segment.note(buffer, at, size);
-        takeIn(segment, producers, epochs, buffer, at, size);
-        return false;
-      });
+      const scan = await scanBatches(
+        file,
+        0,
+        sizeBytes,
+        { bodies: "all", windowBytes: WINDOW_BYTES },
+        (buffer, at, size) => {
+          const next = batchLastOffset(buffer, at);
+          const isWhole = batchChecksumHolds(buffer, at, size);
+          if (!isWhole && next >= durableTo) problem = "its checksum does not hold";
+          else if (next <= lastOffset || next < batchBaseOffset(buffer, at))
+            problem = `its offset ${next} follows ${lastOffset}`;
+          if (problem !== undefined) return true;
+          if (!isWhole)
+            this.#context.log.error(
+              "a batch that was durable is damaged, and readers will refuse it: make this replica anew from a whole one",
+              { log: this.#directory.path, lastOffset: next },
+            );
+          if (!fitsSegment(segment.baseOffset, next)) throw this.#overflow(segment.baseOffset, next);
+          lastOffset = next;
+          segment.note(buffer, at, size);
+          takeIn(segment, producers, epochs, buffer, at, size);
+          return false;
+        },
+      );
       if (scan.reason === "corrupt") problem = "its size or format is impossible";
       if (scan.reason === "cut") problem = "it is cut off";
       await segment.finishRecovery(sizeBytes);
@@ -346,7 +393,10 @@ class LogOpening {
 
   async #dropWhatEndsBelow(startOffset: number, segments: SegmentList): Promise<void> {
     if (segments.all.length === 0 || (await segments.active.nextOffset()) >= startOffset) return;
-    this.#context.log.warn("a log that ends below its start is emptied: segments are missing", { log: this.#directory.path, startOffset });
+    this.#context.log.warn("a log that ends below its start is emptied: segments are missing", {
+      log: this.#directory.path,
+      startOffset,
+    });
     const gone = segments.all;
     segments.remove(gone);
     for (const segment of gone) await this.#remove(segment);
@@ -354,10 +404,16 @@ class LogOpening {
 
   async #remove(segment: Segment): Promise<void> {
     await segment.close();
-    for (const kind of ["log", "index", "timeindex", "txnindex"] as const) await this.#context.disk.remove(this.#path({ offset: segment.baseOffset, kind }));
+    for (const kind of ["log", "index", "timeindex", "txnindex"] as const)
+      await this.#context.disk.remove(this.#path({ offset: segment.baseOffset, kind }));
   }
 
-  async #finalProducers(segments: SegmentList, snapshots: SnapshotFiles, startOffset: number, endOffset: number): Promise<ProducerState> {
+  async #finalProducers(
+    segments: SegmentList,
+    snapshots: SnapshotFiles,
+    startOffset: number,
+    endOffset: number,
+  ): Promise<ProducerState> {
     const state = new ProducerState();
     if (this.#options.clean && snapshots.offsets.length === 0) {
       // Written before producers had state: there is nothing to find, and nothing shall be searched for next time.
@@ -381,7 +437,14 @@ interface Rebuild {
   readonly startOffset: number;
 }
 
-function takeIn(segment: Segment, producers: ProducerState, epochs: LeaderEpochs | undefined, buffer: Buffer, at: number, size: number): void {
+function takeIn(
+  segment: Segment,
+  producers: ProducerState,
+  epochs: LeaderEpochs | undefined,
+  buffer: Buffer,
+  at: number,
+  size: number,
+): void {
   if (batchMagic(buffer, at) >= 2) {
     const epoch = batchLeaderEpoch(buffer, at);
     if (epochs !== undefined && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, batchBaseOffset(buffer, at));
@@ -403,9 +466,16 @@ function isComplete(segment: Segment, config: LogConfig): Promise<boolean> {
     if (offsetIndex.untrimmed || timeIndex.untrimmed) return false;
     const start = offsetIndex.positionFor(offsetIndex.lastOffset);
     let complete = true;
-    const scan = await scanBatches(file, start, segment.sizeBytes, { bodies: "none", windowBytes: WINDOW_BYTES }, (buffer, at, _size, position) => {
-      if (batchMaxTimestamp(buffer, at) > timeIndex.lastTimestamp || position - start > config.indexIntervalBytes) complete = false;
-    });
+    const scan = await scanBatches(
+      file,
+      start,
+      segment.sizeBytes,
+      { bodies: "none", windowBytes: WINDOW_BYTES },
+      (buffer, at, _size, position) => {
+        if (batchMaxTimestamp(buffer, at) > timeIndex.lastTimestamp || position - start > config.indexIntervalBytes)
+          complete = false;
+      },
+    );
     return complete && scan.reason === "end";
   });
 }

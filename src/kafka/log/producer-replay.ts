@@ -32,13 +32,19 @@ export async function replayProducers(context: LogContext, replay: Replay): Prom
     if (from === segment.baseOffset && newest.includes(segment)) snapshots.take(state);
     if (start === undefined) continue;
     await segment.use((file) =>
-      scanBatches(file, start, segment.writtenBytes, { bodies: "control", windowBytes: WINDOW_BYTES }, (buffer, at, size) => {
-        const lastOffset = batchLastOffset(buffer, at);
-        if (lastOffset >= upTo) return true;
-        if (batchProducerId(buffer, at) > NO_PRODUCER_ID) state.apply(buffer, at, size);
-        state.endOffset = lastOffset + 1;
-        return false;
-      }),
+      scanBatches(
+        file,
+        start,
+        segment.writtenBytes,
+        { bodies: "control", windowBytes: WINDOW_BYTES },
+        (buffer, at, size) => {
+          const lastOffset = batchLastOffset(buffer, at);
+          if (lastOffset >= upTo) return true;
+          if (batchProducerId(buffer, at) > NO_PRODUCER_ID) state.apply(buffer, at, size);
+          state.endOffset = lastOffset + 1;
+          return false;
+        },
+      ),
     );
   }
   state.endOffset = upTo;

@@ -46,7 +46,12 @@ export function decodeSnapshot(bytes: Buffer): ProducerEntry[] | undefined {
 function decodeEntry(bytes: Buffer, at: number): ProducerEntry {
   const lastOffset = readInt64(bytes, at + 14);
   const timestamp = readInt64(bytes, at + 26);
-  const newest = { lastSequence: bytes.readInt32BE(at + 10), lastOffset, offsetDelta: bytes.readInt32BE(at + 22), timestamp };
+  const newest = {
+    lastSequence: bytes.readInt32BE(at + 10),
+    lastOffset,
+    offsetDelta: bytes.readInt32BE(at + 22),
+    timestamp,
+  };
   return {
     producerId: readInt64(bytes, at),
     epoch: bytes.readInt16BE(at + 8),

@@ -19,12 +19,23 @@ interface Step {
 class Producers {
   readonly state = new ProducerState();
 
-  data({ pid = 1, epoch = 0, sequence = 0, count = 1, transactional = false, timestamp = 1000 }: Step, origin: "client" | "coordinator" = "client"): number | string {
+  data(
+    { pid = 1, epoch = 0, sequence = 0, count = 1, transactional = false, timestamp = 1000 }: Step,
+    origin: "client" | "coordinator" = "client",
+  ): number | string {
     const records = Array.from({ length: count }, () => ({ key: null, value: Buffer.from("v"), timestamp }));
-    return this.#append(buildBatch(records, { producerId: pid, producerEpoch: epoch, baseSequence: sequence, transactional }), count, origin);
+    return this.#append(
+      buildBatch(records, { producerId: pid, producerEpoch: epoch, baseSequence: sequence, transactional }),
+      count,
+      origin,
+    );
   }
 
-  marker(committed: boolean, { pid = 1, epoch = 0, timestamp = 1000 }: Step = {}, coordinatorEpoch = 0): number | string {
+  marker(
+    committed: boolean,
+    { pid = 1, epoch = 0, timestamp = 1000 }: Step = {},
+    coordinatorEpoch = 0,
+  ): number | string {
     return this.#append(buildEndTxnMarker(pid, epoch, { committed, coordinatorEpoch, timestamp }), 1, "coordinator");
   }
 
@@ -32,7 +43,8 @@ class Producers {
 
   #append(batch: Buffer, count: number, origin: "client" | "coordinator"): number | string {
     const verdict = this.state.check(batch, 0, batch.length, origin);
-    if (verdict !== undefined) return verdict.kind === "duplicate" ? `duplicate of ${verdict.firstOffset}` : verdict.error;
+    if (verdict !== undefined)
+      return verdict.kind === "duplicate" ? `duplicate of ${verdict.firstOffset}` : verdict.error;
     const offset = this.state.endOffset;
     setBatchPlace(batch, 0, offset, 0);
     this.completed = this.state.apply(batch, 0, batch.length);
@@ -142,7 +154,13 @@ describe("transactions", () => {
     log.marker(false, { pid: 1 });
     expect(log.completed).toEqual({ producerId: 1, firstOffset: 0, lastOffset: 2, aborted: true, lastStableOffset: 1 });
     log.marker(true, { pid: 2 });
-    expect(log.completed).toEqual({ producerId: 2, firstOffset: 1, lastOffset: 3, aborted: false, lastStableOffset: 4 });
+    expect(log.completed).toEqual({
+      producerId: 2,
+      firstOffset: 1,
+      lastOffset: 3,
+      aborted: false,
+      lastStableOffset: 4,
+    });
     log.marker(false, { pid: 9 });
     expect(log.completed).toEqual({ producerId: 9, firstOffset: 4, lastOffset: 4, aborted: true, lastStableOffset: 5 });
   });
@@ -170,7 +188,14 @@ describe("snapshots", () => {
     const log = filled();
     const entries = decodeSnapshot(encodeSnapshot(log.state.producers));
     expect(entries).toEqual([
-      { producerId: 1, epoch: 2, batches: [{ lastSequence: 4, lastOffset: 4, offsetDelta: 1, timestamp: 1235 }], coordinatorEpoch: -1, lastTimestamp: 1235, currentTxnFirstOffset: 3 },
+      {
+        producerId: 1,
+        epoch: 2,
+        batches: [{ lastSequence: 4, lastOffset: 4, offsetDelta: 1, timestamp: 1235 }],
+        coordinatorEpoch: -1,
+        lastTimestamp: 1235,
+        currentTxnFirstOffset: 3,
+      },
       { producerId: 2, epoch: 1, batches: [], coordinatorEpoch: 4, lastTimestamp: 99, currentTxnFirstOffset: -1 },
     ]);
     const again = new Producers();
@@ -188,6 +213,7 @@ describe("snapshots", () => {
       damaged[at] = (damaged[at] as number) ^ 1;
       expect(decodeSnapshot(damaged), `byte ${at}`).toBeUndefined();
     }
-    for (let length = 0; length < bytes.length; length++) expect(decodeSnapshot(bytes.subarray(0, length))).toBeUndefined();
+    for (let length = 0; length < bytes.length; length++)
+      expect(decodeSnapshot(bytes.subarray(0, length))).toBeUndefined();
   });
 });

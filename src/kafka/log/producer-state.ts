@@ -113,7 +113,10 @@ export class ProducerState {
       if (duplicate !== undefined) return duplicate;
     }
     if (epoch < entry.epoch) {
-      return refused(ErrorCode.INVALID_PRODUCER_EPOCH, `Producer ${producerId} writes with epoch ${epoch}, but epoch ${entry.epoch} was seen.`);
+      return refused(
+        ErrorCode.INVALID_PRODUCER_EPOCH,
+        `Producer ${producerId} writes with epoch ${epoch}, but epoch ${entry.epoch} was seen.`,
+      );
     }
     if (batchIsControl(batch, at)) {
       const marker = readEndTxnMarker(batch, at, size);
@@ -152,7 +155,13 @@ export class ProducerState {
     this.#open.delete(firstOffset);
     this.#unreplicated.push({ firstOffset, lastOffset: offset });
     const [oldestOpen] = this.#open.keys();
-    return { producerId, firstOffset, lastOffset: offset, aborted: !marker.committed, lastStableOffset: oldestOpen ?? offset + 1 };
+    return {
+      producerId,
+      firstOffset,
+      lastOffset: offset,
+      aborted: !marker.committed,
+      lastStableOffset: oldestOpen ?? offset + 1,
+    };
   }
 
   #applyData(entry: ProducerEntry, batch: Buffer, at: number): void {
@@ -161,7 +170,12 @@ export class ProducerState {
     setEpoch(entry, batchProducerEpoch(batch, at));
     if (entry.batches.length === REMEMBERED_BATCHES) entry.batches.shift();
     const timestamp = batchMaxTimestamp(batch, at);
-    entry.batches.push({ lastSequence: batchLastSequence(batch, at), lastOffset, offsetDelta: lastOffset - firstOffset, timestamp });
+    entry.batches.push({
+      lastSequence: batchLastSequence(batch, at),
+      lastOffset,
+      offsetDelta: lastOffset - firstOffset,
+      timestamp,
+    });
     entry.lastTimestamp = timestamp;
     if (batchIsTransactional(batch, at) && entry.currentTxnFirstOffset === NO_OFFSET) {
       entry.currentTxnFirstOffset = firstOffset;
@@ -207,7 +221,8 @@ export class ProducerState {
     const open: OpenTxn[] = [];
     for (const entry of entries) {
       this.#producers.set(entry.producerId, entry);
-      if (entry.currentTxnFirstOffset !== NO_OFFSET) open.push({ producerId: entry.producerId, firstOffset: entry.currentTxnFirstOffset });
+      if (entry.currentTxnFirstOffset !== NO_OFFSET)
+        open.push({ producerId: entry.producerId, firstOffset: entry.currentTxnFirstOffset });
     }
     open.sort((a, b) => a.firstOffset - b.firstOffset);
     for (const txn of open) {
@@ -222,7 +237,14 @@ export function isExpired(entry: ProducerEntry, wallMs: number, expirationMs: nu
 }
 
 function emptyEntry(producerId: number): ProducerEntry {
-  return { producerId, epoch: NO_PRODUCER_EPOCH, batches: [], coordinatorEpoch: -1, lastTimestamp: NO_TIMESTAMP, currentTxnFirstOffset: NO_OFFSET };
+  return {
+    producerId,
+    epoch: NO_PRODUCER_EPOCH,
+    batches: [],
+    coordinatorEpoch: -1,
+    lastTimestamp: NO_TIMESTAMP,
+    currentTxnFirstOffset: NO_OFFSET,
+  };
 }
 
 /** Sequences begin anew with an epoch. */
@@ -238,7 +260,12 @@ function findDuplicate(entry: ProducerEntry, batch: Buffer, at: number): Duplica
   const lastSequence = batchLastSequence(batch, at);
   for (const one of entry.batches) {
     if (one.lastSequence === lastSequence && addToSequence(one.lastSequence, -one.offsetDelta) === firstSequence) {
-      return { kind: "duplicate", firstOffset: one.lastOffset - one.offsetDelta, lastOffset: one.lastOffset, timestamp: one.timestamp };
+      return {
+        kind: "duplicate",
+        firstOffset: one.lastOffset - one.offsetDelta,
+        lastOffset: one.lastOffset,
+        timestamp: one.timestamp,
+      };
     }
   }
   return undefined;

@@ -38,7 +38,9 @@ async function appendAll(log: PartitionLog, sizes: readonly number[]): Promise<v
   const appended = sizes.map(
     (bytes) =>
       new Promise<void>((resolve, reject) => {
-        log.appendAsLeader(testBatch({ bytes }), { leaderEpoch: 0, origin: "client" }, (error) => (error === undefined ? resolve() : reject(error)));
+        log.appendAsLeader(testBatch({ bytes }), { leaderEpoch: 0, origin: "client" }, (error) =>
+          error === undefined ? resolve() : reject(error),
+        );
       }),
   );
   await Promise.all(appended);
@@ -47,7 +49,12 @@ async function appendAll(log: PartitionLog, sizes: readonly number[]): Promise<v
 async function lastOffsets(log: PartitionLog): Promise<number[]> {
   const offsets: number[] = [];
   while (offsets.length < log.endOffset) {
-    const read = await log.read({ offset: offsets.length, maxBytes: 100_000, maxOffset: log.endOffset, minOneMessage: true });
+    const read = await log.read({
+      offset: offsets.length,
+      maxBytes: 100_000,
+      maxOffset: log.endOffset,
+      minOneMessage: true,
+    });
     if (read.kind === "refused" || read.bytes === 0) break;
     offsets.push(...offsetsIn(Buffer.concat(read.chunks)).map(([, last]) => last));
   }
@@ -81,7 +88,11 @@ test("small and large batches, over segments, a clean stop and a crash, on this 
 
 test("a compaction on this machine's disk keeps the last record of a key and the age of its segment, and a start finds nothing to do", async () => {
   const cleaner = { backoffMs: 15_000, dedupeBufferBytes: 1024 * 1024, ioBufferLoadFactor: 0.9, ioBufferBytes: 65_536 };
-  const compacted: Partial<LogManagerOptions> = { cleaner, isCompacted: () => true, configOf: () => ({ ...defaultLogConfig, segmentBytes: 100_000, cleanupPolicy: ["compact"], fileDeleteDelayMs: 0 }) };
+  const compacted: Partial<LogManagerOptions> = {
+    cleaner,
+    isCompacted: () => true,
+    configOf: () => ({ ...defaultLogConfig, segmentBytes: 100_000, cleanupPolicy: ["compact"], fileDeleteDelayMs: 0 }),
+  };
   const first = await open(compacted);
   const log = await first.getOrCreate("t", 0);
   await appendAll(
@@ -94,13 +105,22 @@ test("a compaction on this machine's disk keeps the last record of a key and the
   expect(files.length).toBe(4);
   for (const name of files.slice(0, -1)) utimesSync(join(log.directory, name), 1_600_000_000, 1_600_000_000);
   expect(await first.cleaner?.cleanOnce()).toBe(true);
-  expect([log.segments.slice(0, -1).map((segment) => segment.sizeBytes > 0), log.endOffset]).toEqual([[false, false, true], 300]);
+  expect([log.segments.slice(0, -1).map((segment) => segment.sizeBytes > 0), log.endOffset]).toEqual([
+    [false, false, true],
+    300,
+  ]);
   for (const name of files.slice(0, -1)) expect(statSync(join(log.directory, name)).mtimeMs).toBe(1_600_000_000_000);
   await first.close();
-  expect(readFileSync(join(directory, "cleaner-offset-checkpoint"), "utf8")).toBe(`0\n1\nt 0 ${log.segments.at(-1)?.baseOffset}\n`);
+  expect(readFileSync(join(directory, "cleaner-offset-checkpoint"), "utf8")).toBe(
+    `0\n1\nt 0 ${log.segments.at(-1)?.baseOffset}\n`,
+  );
 
   const second = await open(compacted);
-  expect([second.get("t", 0)?.endOffset, second.get("t", 0)?.segments.length, await second.cleaner?.cleanOnce()]).toEqual([300, 4, false]);
+  expect([
+    second.get("t", 0)?.endOffset,
+    second.get("t", 0)?.segments.length,
+    await second.cleaner?.cleanOnce(),
+  ]).toEqual([300, 4, false]);
   expect(readdirSync(log.directory).filter((name) => /\.(cleaned|swap)$/.test(name))).toEqual([]);
   await second.close();
 });

@@ -12,13 +12,19 @@ const name = (offset: number, kind: string): string => `${String(offset).padStar
 async function meaning(bench: LogBench): Promise<object> {
   const { log } = bench;
   const times = [];
-  for (let timestamp = 900; timestamp < 1400; timestamp += 50) times.push(await bench.settle(log.offsetForTimestamp(timestamp)));
+  for (let timestamp = 900; timestamp < 1400; timestamp += 50)
+    times.push(await bench.settle(log.offsetForTimestamp(timestamp)));
   return {
     batches: await bench.readAll(),
     end: log.endOffset,
     epochs: Array.from({ length: 8 }, (_, epoch) => log.endOffsetForEpoch(epoch)),
     aborted: log.abortedTransactions(0, log.endOffset),
-    producers: [...log.producers.values()].map(({ batches, ...entry }) => ({ ...entry, newest: batches.map((batch) => [batch.lastSequence, batch.lastOffset, batch.offsetDelta]).at(-1) })).toSorted((a, b) => a.producerId - b.producerId),
+    producers: [...log.producers.values()]
+      .map(({ batches, ...entry }) => ({
+        ...entry,
+        newest: batches.map((batch) => [batch.lastSequence, batch.lastOffset, batch.offsetDelta]).at(-1),
+      }))
+      .toSorted((a, b) => a.producerId - b.producerId),
     times,
   };
 }
@@ -28,9 +34,21 @@ function filled(config: Partial<LogConfig> = {}): LogBench {
   const bench = new LogBench({ segmentBytes: 1500, indexIntervalBytes: 200, ...config });
   for (let index = 0; index < 60; index++) {
     const producerId = index % 3;
-    const options: TestBatch = { bytes: 60, timestamp: 1000 + ((index * 7) % 40) + 5 * index, producerId, producerEpoch: 0, baseSequence: Math.floor(index / 3), transactional: producerId === 2 };
+    const options: TestBatch = {
+      bytes: 60,
+      timestamp: 1000 + ((index * 7) % 40) + 5 * index,
+      producerId,
+      producerEpoch: 0,
+      baseSequence: Math.floor(index / 3),
+      transactional: producerId === 2,
+    };
     bench.append({ ...options, leaderEpoch: Math.floor(index / 15) });
-    if (index % 10 === 9) bench.appendBytes(buildEndTxnMarker(2, 0, { committed: index % 20 === 9, coordinatorEpoch: 1, timestamp: 1000 + index }), Math.floor(index / 15), "coordinator");
+    if (index % 10 === 9)
+      bench.appendBytes(
+        buildEndTxnMarker(2, 0, { committed: index % 20 === 9, coordinatorEpoch: 1, timestamp: 1000 + index }),
+        Math.floor(index / 15),
+        "coordinator",
+      );
   }
   return bench;
 }
@@ -94,7 +112,10 @@ describe("a log that was not closed", () => {
       await bench.reopen({ clean: false });
       const expected = [...before.filter(([, last]) => last < base), ...kept];
       expect([damage, await bench.readAll()]).toEqual([damage, expected]);
-      expect([...bench.files().keys()].filter((file) => file.endsWith(".log"))).toEqual([name(0, "log"), name(base, "log")]);
+      expect([...bench.files().keys()].filter((file) => file.endsWith(".log"))).toEqual([
+        name(0, "log"),
+        name(base, "log"),
+      ]);
       bench.append({ timestamp: 5000 });
       expect((await bench.readAll()).length).toBe(expected.length + 1);
     }
@@ -114,7 +135,9 @@ describe("a log that was not closed", () => {
     };
     await bench.reopen({ clean: false, recoveryPoint });
     // The segment in front of the recovery point is looked at, for it may have been completed after the last flush.
-    const older = bench.log.segments.slice(0, -3).map((segment) => `${bench.directory}/${name(segment.baseOffset, "log")}`);
+    const older = bench.log.segments
+      .slice(0, -3)
+      .map((segment) => `${bench.directory}/${name(segment.baseOffset, "log")}`);
     expect(older.filter((path) => read.has(path))).toEqual([]);
     bench.node.disk.inject = undefined;
     expect(await meaning(bench)).toEqual(before);
@@ -146,8 +169,14 @@ describe("a log that was not closed", () => {
   });
 
   test("holds messages of the old formats", async () => {
-    const v0 = Buffer.from("0000000000000014000000162356c1370000000000036b65790000000576616c7565000000000000001500000014a6f2489d0000ffffffff000000067365636f6e64", "hex");
-    const v1 = Buffer.from("00000000000000160000001efa8f80f5010000000174876e8000000000036b65790000000576616c7565", "hex");
+    const v0 = Buffer.from(
+      "0000000000000014000000162356c1370000000000036b65790000000576616c7565000000000000001500000014a6f2489d0000ffffffff000000067365636f6e64",
+      "hex",
+    );
+    const v1 = Buffer.from(
+      "00000000000000160000001efa8f80f5010000000174876e8000000000036b65790000000576616c7565",
+      "hex",
+    );
     for (const [bytes, expected] of [
       [Buffer.concat([v0, v1]), [20, 21, 22]],
       [Buffer.concat([v0, v1.subarray(0, -1), Buffer.from([0])]), [20, 21]],
@@ -158,7 +187,9 @@ describe("a log that was not closed", () => {
       bench.write(name(0, "log"), bytes);
       await bench.reopen({ clean: false });
       expect((await bench.readAll()).map(([, last]) => last)).toEqual(expected);
-      expect(await bench.settle(bench.log.offsetForTimestamp(1))).toEqual(expected.length === 3 ? { offset: 22, timestamp: 1_600_000_000_000, leaderEpoch: undefined } : undefined);
+      expect(await bench.settle(bench.log.offsetForTimestamp(1))).toEqual(
+        expected.length === 3 ? { offset: 22, timestamp: 1_600_000_000_000, leaderEpoch: undefined } : undefined,
+      );
     }
   });
 });
@@ -195,7 +226,15 @@ describe("a log that was closed", () => {
     const before = await meaning(bench);
     await bench.settle(bench.log.close());
     const files = [...bench.files().keys()];
-    for (const file of [name(7, "index"), name(7, "timeindex"), name(0, "log.deleted"), name(0, "log.cleaned"), name(0, "index.cleaned"), name(5, "log.swap")]) bench.write(file, Buffer.alloc(20));
+    for (const file of [
+      name(7, "index"),
+      name(7, "timeindex"),
+      name(0, "log.deleted"),
+      name(0, "log.cleaned"),
+      name(0, "index.cleaned"),
+      name(5, "log.swap"),
+    ])
+      bench.write(file, Buffer.alloc(20));
     await bench.reopen({ clean: true });
     expect([...bench.files().keys()]).toEqual(files);
     expect(await meaning(bench)).toEqual(before);
@@ -222,7 +261,11 @@ describe("a log that was closed", () => {
       await bench.settle(bench.log.close());
       const files = new Map([...bench.files().keys()].map((file) => [file, bench.content(file)]));
       const base = bench.log.segments.find((segment) => segment.txns.table.count > 0)?.baseOffset ?? -1;
-      for (const kind of left) bench.node.host.disk.renameSync(`${bench.directory}/${name(base, kind)}`, `${bench.directory}/${name(base, kind)}.swap`);
+      for (const kind of left)
+        bench.node.host.disk.renameSync(
+          `${bench.directory}/${name(base, kind)}`,
+          `${bench.directory}/${name(base, kind)}.swap`,
+        );
       await bench.reopen({ clean: true });
       expect(await meaning(bench)).toEqual(before);
       await bench.settle(bench.log.close());
@@ -246,7 +289,12 @@ describe("a log that was closed", () => {
       const merged = Buffer.concat([bench.content(name(0, "log")), bench.content(name(base, "log"))]);
       bench.write(`${name(0, "log")}.${stage === "cleaned" ? "cleaned" : "swap"}`, merged);
       bench.write(`${name(0, "index")}.${stage === "swap" ? "swap" : "cleaned"}`, Buffer.alloc(8));
-      if (old !== "") for (const kind of ["log", "index", "timeindex"]) bench.node.host.disk.renameSync(`${bench.directory}/${name(0, kind)}`, `${bench.directory}/${name(0, kind)}${old}`);
+      if (old !== "")
+        for (const kind of ["log", "index", "timeindex"])
+          bench.node.host.disk.renameSync(
+            `${bench.directory}/${name(0, kind)}`,
+            `${bench.directory}/${name(0, kind)}${old}`,
+          );
       await bench.reopen({ clean: true });
       expect([stage, old, bench.log.segments[0]?.sizeBytes === merged.length]).toEqual([stage, old, completed]);
       expect(await bench.readAll()).toEqual(before);
@@ -257,7 +305,8 @@ describe("a log that was closed", () => {
   test("from a broker without producer state gets empty snapshots instead of a search", async () => {
     const bench = filled();
     await bench.settle(bench.log.close());
-    for (const file of bench.files().keys()) if (file.endsWith(".snapshot")) bench.node.host.disk.removeSync(`${bench.directory}/${file}`);
+    for (const file of bench.files().keys())
+      if (file.endsWith(".snapshot")) bench.node.host.disk.removeSync(`${bench.directory}/${file}`);
     await bench.reopen({ clean: true });
     expect(bench.log.producers.size).toBe(0);
     expect([...bench.files().keys()].filter((file) => file.endsWith(".snapshot"))).toHaveLength(3);
@@ -294,7 +343,13 @@ function appendDrawn(bench: LogBench, model: Model, prng: Prng, sequences: Map<n
   const count = large ? 1 : prng.between(1, 4);
   const bytes = large ? prng.between(60_000, 90_000) : prng.between(1, 300);
   const baseSequence = sequences.get(producerId) ?? 0;
-  const options: TestBatch = { count, bytes, timestamp: prng.between(1000, 1400), leaderEpoch: prng.below(3), ...(producerId < 0 ? {} : { producerId, producerEpoch: 0, baseSequence, transactional: producerId === 2 }) };
+  const options: TestBatch = {
+    count,
+    bytes,
+    timestamp: prng.between(1000, 1400),
+    leaderEpoch: prng.below(3),
+    ...(producerId < 0 ? {} : { producerId, producerEpoch: 0, baseSequence, transactional: producerId === 2 }),
+  };
   if (producerId >= 0) sequences.set(producerId, baseSequence + count);
   const batch = testBatch(options);
   const first = bench.appendBytes(batch, bench.log.latestEpoch ?? 0);
@@ -307,7 +362,7 @@ function appendDrawn(bench: LogBench, model: Model, prng: Prng, sequences: Map<n
 
 async function storedBatches(log: PartitionLog, bench: LogBench): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  for (let offset = log.startOffset; offset < log.endOffset; ) {
+  for (let offset = log.startOffset; offset < log.endOffset;) {
     const read = await bench.settle(log.read({ offset, maxBytes: 1e6, maxOffset: log.endOffset, minOneMessage: true }));
     if (read.kind === "refused" || read.bytes === 0) break;
     chunks.push(...read.chunks);
@@ -319,11 +374,24 @@ async function storedBatches(log: PartitionLog, bench: LogBench): Promise<Buffer
 /** Lives of one log, each ended by a crash in the midst of whatever was going on. */
 async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<void> {
   const prng = new Prng(seed).fork("plan");
-  const bench = new LogBench({ segmentBytes: 100_000, indexIntervalBytes: prng.pick([0, 500, 4096]), preallocate: prng.chance(1, 4), fileDeleteDelayMs: 100 }, { seed, tailBytesMax: prng.pick([0, 50_000]), cacheBytesMax: prng.pick([0, 100_000]) });
+  const bench = new LogBench(
+    {
+      segmentBytes: 100_000,
+      indexIntervalBytes: prng.pick([0, 500, 4096]),
+      preallocate: prng.chance(1, 4),
+      fileDeleteDelayMs: 100,
+    },
+    { seed, tailBytesMax: prng.pick([0, 50_000]), cacheBytesMax: prng.pick([0, 100_000]) },
+  );
   for (const path of ["/", bench.logDirectory]) await bench.settle(bench.node.host.disk.syncDirectory(path));
   const model: Model = { batches: [], durable: 0 };
   for (let life = 0; life < 3; life++) {
-    const sequences = new Map([...bench.log.producers.values()].map((entry) => [entry.producerId, (entry.batches.at(-1)?.lastSequence ?? -1) + 1]));
+    const sequences = new Map(
+      [...bench.log.producers.values()].map((entry) => [
+        entry.producerId,
+        (entry.batches.at(-1)?.lastSequence ?? -1) + 1,
+      ]),
+    );
     bench.written.length = 0;
     bench.context.saveRecoveryPoints = () => {
       model.durable = bench.log.recoveryPoint;
@@ -348,7 +416,8 @@ async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<v
           model.batches = batches.filter((batch) => batch.last < offset);
           bench.written.splice(0, Infinity, ...bench.written.filter((first) => first < bench.log.endOffset));
           sequences.clear();
-          for (const entry of bench.log.producers.values()) sequences.set(entry.producerId, (entry.batches.at(-1)?.lastSequence ?? -1) + 1);
+          for (const entry of bench.log.producers.values())
+            sequences.set(entry.producerId, (entry.batches.at(-1)?.lastSequence ?? -1) + 1);
           truncating = undefined;
         };
         void truncate();
@@ -357,7 +426,10 @@ async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<v
         await bench.run(prng.below(5));
       }
     }
-    const written = Math.max(0, ...bench.written.map((first) => (model.batches.find((batch) => batch.first === first)?.last ?? -1) + 1));
+    const written = Math.max(
+      0,
+      ...bench.written.map((first) => (model.batches.find((batch) => batch.first === first)?.last ?? -1) + 1),
+    );
     const survives = crash === "kill" && truncating === undefined ? written : model.durable;
     bench.node[crash]();
     bench.node.start();
@@ -436,10 +508,16 @@ describe("crashes", () => {
   });
 
   test("a killed process: the log keeps every batch that was told to be written, and stays a beginning of what was appended", async () => {
-    for (const seed of seeds) await liveThrough(seed, "kill").catch((error: unknown) => Promise.reject(new Error(`seed ${seed}`, { cause: error })));
+    for (const seed of seeds)
+      await liveThrough(seed, "kill").catch((error: unknown) =>
+        Promise.reject(new Error(`seed ${seed}`, { cause: error })),
+      );
   });
 
   test("a loss of power: the log keeps every batch below its recovery point, and stays a beginning of what was appended", async () => {
-    for (const seed of seeds) await liveThrough(seed, "powerLoss").catch((error: unknown) => Promise.reject(new Error(`seed ${seed}`, { cause: error })));
+    for (const seed of seeds)
+      await liveThrough(seed, "powerLoss").catch((error: unknown) =>
+        Promise.reject(new Error(`seed ${seed}`, { cause: error })),
+      );
   });
 });

@@ -23,7 +23,11 @@ export function deletableSegments(view: RetentionView, rule: RetentionRule): rea
   const { all } = view.segments;
   const kept = all.findIndex((segment) => {
     const next = view.segments.after(segment);
-    return (next?.baseOffset ?? view.endOffset) > view.highWatermark || (next === undefined && segment.sizeBytes === 0) || !rule.unwanted(segment);
+    return (
+      (next?.baseOffset ?? view.endOffset) > view.highWatermark ||
+      (next === undefined && segment.sizeBytes === 0) ||
+      !rule.unwanted(segment)
+    );
   });
   return kept < 0 ? all : all.slice(0, kept);
 }
@@ -60,6 +64,7 @@ export async function retentionRules(config: LogConfig, view: RetentionView, wal
  * Source: Log.minSnapshotsOffsetToRetain.
  */
 export function oldestSnapshotNeeded(segments: SegmentList, recoveryPoint: number): number {
-  const before = (offset: number): number => segments.all.findLast((segment) => segment.baseOffset < offset)?.baseOffset ?? offset;
+  const before = (offset: number): number =>
+    segments.all.findLast((segment) => segment.baseOffset < offset)?.baseOffset ?? offset;
   return Math.min(before(recoveryPoint), before(segments.active.baseOffset));
 }

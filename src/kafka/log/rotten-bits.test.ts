@@ -19,34 +19,48 @@ function bench(): LogBench {
 async function serve(log: LogBench): Promise<string[]> {
   const outcomes: string[] = [];
   const asked = async (question: Promise<unknown>): Promise<void> => {
-    outcomes.push(await log.settle(question).then(() => "answered", (error: unknown) => errorCode(error) ?? `no code: ${String(error)}`));
+    outcomes.push(
+      await log.settle(question).then(
+        () => "answered",
+        (error: unknown) => errorCode(error) ?? `no code: ${String(error)}`,
+      ),
+    );
   };
   for (let offset = 0; offset <= log.log.endOffset; offset++) {
-    for (const maxBytes of [1, 200, 100_000]) for (const minOneMessage of [true, false]) await asked(log.log.read({ offset, maxBytes, maxOffset: log.log.endOffset, minOneMessage }));
+    for (const maxBytes of [1, 200, 100_000])
+      for (const minOneMessage of [true, false])
+        await asked(log.log.read({ offset, maxBytes, maxOffset: log.log.endOffset, minOneMessage }));
   }
   for (const timestamp of [0, 1500, 100_000]) await asked(log.log.offsetForTimestamp(timestamp));
   return outcomes;
 }
 
-test.each([0, 1])("of batch %i of a closed segment, whichever bit of its header it is, every question is answered or refused by name, and other segments are served as ever", async (batch) => {
-  const content = bench().content(SEGMENT);
-  const sizeBytes = declaredBatchSize(content, 0, content.length);
-  const problems: string[] = [];
-  let changed = 0;
-  for (let bit = 0; bit < 8 * BATCH_HEADER_BYTES; bit++) {
-    const log = bench();
-    const before = (await log.readAll()).join();
-    const rotten = Buffer.from(content);
-    const byte = batch * sizeBytes + (bit >> 3);
-    rotten.writeUInt8(rotten.readUInt8(byte) ^ (1 << (bit & 7)), byte);
-    log.write(SEGMENT, rotten);
-    problems.push(...(await serve(log)).filter((outcome) => outcome.startsWith("no code")), ...log.context.ioErrors.map(String), ...log.world.failures.map(({ reason }) => String(reason)));
-    const { endOffset } = log.log;
-    const last = (await log.read(endOffset - 2)).join();
-    if (last !== `${endOffset - 2},${endOffset - 1}`) problems.push(`bit ${bit}: the last segment reads ${last}`);
-    if ((await log.readAll()).join() !== before) changed += 1;
-  }
-  expect(problems).toEqual([]);
-  // Of the size, the format, or the offsets.
-  expect(changed).toBeGreaterThan(50);
-});
+test.each([0, 1])(
+  "of batch %i of a closed segment, whichever bit of its header it is, every question is answered or refused by name, and other segments are served as ever",
+  async (batch) => {
+    const content = bench().content(SEGMENT);
+    const sizeBytes = declaredBatchSize(content, 0, content.length);
+    const problems: string[] = [];
+    let changed = 0;
+    for (let bit = 0; bit < 8 * BATCH_HEADER_BYTES; bit++) {
+      const log = bench();
+      const before = (await log.readAll()).join();
+      const rotten = Buffer.from(content);
+      const byte = batch * sizeBytes + (bit >> 3);
+      rotten.writeUInt8(rotten.readUInt8(byte) ^ (1 << (bit & 7)), byte);
+      log.write(SEGMENT, rotten);
+      problems.push(
+        ...(await serve(log)).filter((outcome) => outcome.startsWith("no code")),
+        ...log.context.ioErrors.map(String),
+        ...log.world.failures.map(({ reason }) => String(reason)),
+      );
+      const { endOffset } = log.log;
+      const last = (await log.read(endOffset - 2)).join();
+      if (last !== `${endOffset - 2},${endOffset - 1}`) problems.push(`bit ${bit}: the last segment reads ${last}`);
+      if ((await log.readAll()).join() !== before) changed += 1;
+    }
+    expect(problems).toEqual([]);
+    // Of the size, the format, or the offsets.
+    expect(changed).toBeGreaterThan(50);
+  },
+);

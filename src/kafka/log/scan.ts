@@ -18,11 +18,17 @@ export interface ScanResult {
 }
 
 /** Walks the batches of file[start, end), of any format, through one window of memory. */
-export async function scanBatches(file: File, start: number, end: number, options: ScanOptions, visit: BatchVisitor): Promise<ScanResult> {
+export async function scanBatches(
+  file: File,
+  start: number,
+  end: number,
+  options: ScanOptions,
+  visit: BatchVisitor,
+): Promise<ScanResult> {
   let window = Buffer.allocUnsafe(Math.max(BATCH_HEADER_BYTES, Math.min(options.windowBytes, end - start)));
   let windowAt = start;
   let filled = 0;
-  for (let position = start; ; ) {
+  for (let position = start; ;) {
     const at = position - windowAt;
     const size = at < filled ? declaredBatchSize(window, at, filled) : 0;
     if (size < 0) return { position, reason: "corrupt" };

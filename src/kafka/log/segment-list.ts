@@ -43,7 +43,10 @@ export class SegmentList {
   }
 
   add(segment: Segment): void {
-    assert(segment.baseOffset > (this.#segments.at(-1)?.baseOffset ?? -1), `segment ${segment.baseOffset} is added behind ${this.#segments.at(-1)?.baseOffset}`);
+    assert(
+      segment.baseOffset > (this.#segments.at(-1)?.baseOffset ?? -1),
+      `segment ${segment.baseOffset} is added behind ${this.#segments.at(-1)?.baseOffset}`,
+    );
     this.#segments = [...this.#segments, segment];
   }
 
@@ -53,8 +56,13 @@ export class SegmentList {
 
   /** `by` stands in the place of neighbours, with the base offset of the first of them. */
   replace(gone: readonly Segment[], by: Segment): void {
-    assert(gone[0]?.baseOffset === by.baseOffset, `segment ${by.baseOffset} takes the place of one that begins at ${gone[0]?.baseOffset}`);
-    this.#segments = this.#segments.flatMap((segment) => (segment === gone[0] ? by : gone.includes(segment) ? [] : segment));
+    assert(
+      gone[0]?.baseOffset === by.baseOffset,
+      `segment ${by.baseOffset} takes the place of one that begins at ${gone[0]?.baseOffset}`,
+    );
+    this.#segments = this.#segments.flatMap((segment) =>
+      segment === gone[0] ? by : gone.includes(segment) ? [] : segment,
+    );
   }
 
   #countTo(offset: number): number {

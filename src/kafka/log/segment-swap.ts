@@ -15,7 +15,12 @@ export interface SwapSteps {
  * The caller keeps truncation, retention and the close away. False: the log was given up before the exchange.
  * Source: Log.replaceSegments.
  */
-export async function swapSegments(disk: Disk, directory: { readonly path: string }, cleaned: Segment, steps: SwapSteps): Promise<boolean> {
+export async function swapSegments(
+  disk: Disk,
+  directory: { readonly path: string },
+  cleaned: Segment,
+  steps: SwapSteps,
+): Promise<boolean> {
   cleaned.moveTo("swap");
   await disk.syncDirectory(directory.path);
   if (!steps.isOpen()) return false;

@@ -184,7 +184,10 @@ export class Segment implements Cached {
   async #load(): Promise<void> {
     const { disk, config } = this.#options;
     if (this.#indexes === undefined) {
-      const [offsets, times] = await Promise.all([readEntries(disk, this.#path("index")), readEntries(disk, this.#path("timeindex"))]);
+      const [offsets, times] = await Promise.all([
+        readEntries(disk, this.#path("index")),
+        readEntries(disk, this.#path("timeindex")),
+      ]);
       this.#indexes ??= {
         offsets: new OffsetIndex(this.baseOffset, config.segmentIndexBytes, offsets),
         times: new TimeIndex(this.baseOffset, config.segmentIndexBytes, times),
@@ -218,9 +221,16 @@ export class Segment implements Cached {
   }
 
   /** The greatest timestamp of the batches in front of `position`, where the first batch at or above `offset` begins. */
-  maxTimestampBefore(offset: number, position: number): Promise<{ readonly timestamp: number; readonly offset: number }> {
+  maxTimestampBefore(
+    offset: number,
+    position: number,
+  ): Promise<{ readonly timestamp: number; readonly offset: number }> {
     return this.use(async (file) => {
-      const kept = new TimeIndex(this.baseOffset, this.timeIndex.maxBytes, Buffer.from(this.timeIndex.table.bytes.subarray(0, this.timeIndex.table.sizeBytes)));
+      const kept = new TimeIndex(
+        this.baseOffset,
+        this.timeIndex.maxBytes,
+        Buffer.from(this.timeIndex.table.bytes.subarray(0, this.timeIndex.table.sizeBytes)),
+      );
       kept.truncateTo(offset);
       let max = { timestamp: kept.lastTimestamp, offset: kept.lastOffset };
       const start = this.offsetIndex.positionFor(kept.lastOffset);
@@ -247,7 +257,9 @@ export class Segment implements Cached {
   }
 
   indexBytes(): Promise<{ readonly offsets: number; readonly times: number }> {
-    return this.use(() => Promise.resolve({ offsets: this.offsetIndex.table.sizeBytes, times: this.timeIndex.table.sizeBytes }));
+    return this.use(() =>
+      Promise.resolve({ offsets: this.offsetIndex.table.sizeBytes, times: this.timeIndex.table.sizeBytes }),
+    );
   }
 
   /** The transactions of `.txnindex`, for a segment that has such a file. */
@@ -261,11 +273,17 @@ export class Segment implements Cached {
     return this.use(async (file) => {
       let found: BatchPlace | undefined;
       const start = this.offsetIndex.positionFor(offset);
-      await scanBatches(file, start, this.writtenBytes, { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES }, (buffer, at, sizeBytes, position) => {
-        if (batchLastOffset(buffer, at) < offset) return false;
-        found = { position, sizeBytes, baseOffset: batchBaseOffset(buffer, at) };
-        return true;
-      });
+      await scanBatches(
+        file,
+        start,
+        this.writtenBytes,
+        { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES },
+        (buffer, at, sizeBytes, position) => {
+          if (batchLastOffset(buffer, at) < offset) return false;
+          found = { position, sizeBytes, baseOffset: batchBaseOffset(buffer, at) };
+          return true;
+        },
+      );
       return found;
     });
   }
@@ -275,9 +293,15 @@ export class Segment implements Cached {
     return this.use(async (file) => {
       let next = this.baseOffset;
       const start = this.offsetIndex.positionFor(this.offsetIndex.lastOffset);
-      await scanBatches(file, start, this.writtenBytes, { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES }, (buffer, at) => {
-        next = batchLastOffset(buffer, at) + 1;
-      });
+      await scanBatches(
+        file,
+        start,
+        this.writtenBytes,
+        { bodies: "none", windowBytes: LOCATE_WINDOW_BYTES },
+        (buffer, at) => {
+          next = batchLastOffset(buffer, at) + 1;
+        },
+      );
       return next;
     });
   }
@@ -322,14 +346,23 @@ export class Segment implements Cached {
   /** Cuts off what was preallocated and not used; nothing may be on its way to the file. */
   trim(): void {
     if (!this.#preallocated) return;
-    assert(this.sizeBytes === this.writtenBytes, `segment ${this.baseOffset} is trimmed while bytes are on their way to it`);
+    assert(
+      this.sizeBytes === this.writtenBytes,
+      `segment ${this.baseOffset} is trimmed while bytes are on their way to it`,
+    );
     this.#preallocated = false;
     this.file.truncateSync(this.sizeBytes);
     this.unsynced = true;
   }
 
   /** Whether the next batch must go to a new segment. */
-  mustRollBefore(batchBytes: number, lastOffset: number, maxTimestamp: number, wallMs: number, config: LogConfig): boolean {
+  mustRollBefore(
+    batchBytes: number,
+    lastOffset: number,
+    maxTimestamp: number,
+    wallMs: number,
+    config: LogConfig,
+  ): boolean {
     if (this.sizeBytes > config.segmentBytes - batchBytes) return true;
     if (this.offsetIndex.isFull || this.timeIndex.isFull || !fitsSegment(this.baseOffset, lastOffset)) return true;
     if (this.sizeBytes === 0) return false;
@@ -343,18 +376,24 @@ export class Segment implements Cached {
   note(buffer: Buffer, at: number, size: number): void {
     const lastOffset = batchLastOffset(buffer, at);
     const timestamp = batchMaxTimestamp(buffer, at);
-    if (!fitsSegment(this.baseOffset, lastOffset)) assert(false, `offset ${lastOffset} does not fit segment ${this.baseOffset}`);
+    if (!fitsSegment(this.baseOffset, lastOffset))
+      assert(false, `offset ${lastOffset} does not fit segment ${this.baseOffset}`);
     const position = this.sizeBytes;
     if (position === 0) this.firstTimestamp = timestamp;
     if (timestamp > this.maxTimestamp) {
       this.#maxTimestamp = timestamp;
       this.#offsetOfMaxTimestamp = lastOffset;
     }
-    if (this.#bytesSinceEntry > this.#options.config.indexIntervalBytes && !this.offsetIndex.isFull && !this.timeIndex.isFull) {
+    if (
+      this.#bytesSinceEntry > this.#options.config.indexIntervalBytes &&
+      !this.offsetIndex.isFull &&
+      !this.timeIndex.isFull
+    ) {
       this.offsetIndex.append(lastOffset, position);
       this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp);
       this.#bytesSinceEntry = 0;
-      if (this.offsetIndex.table.count === 1 || this.offsetIndex.table.unpersistedBytes >= INDEX_WRITE_BYTES) this.#writeIndexes();
+      if (this.offsetIndex.table.count === 1 || this.offsetIndex.table.unpersistedBytes >= INDEX_WRITE_BYTES)
+        this.#writeIndexes();
     }
     this.#bytesSinceEntry += size;
     this.sizeBytes += size;
@@ -422,7 +461,10 @@ export class Segment implements Cached {
    * are those of the records that stay. Nothing may be on its way to the file.
    */
   truncate(offset: number, position: number, maxTimestamp: number, offsetOfMaxTimestamp: number, wallMs: number): void {
-    assert(this.sizeBytes === this.writtenBytes, `segment ${this.baseOffset} is cut while bytes are on their way to it`);
+    assert(
+      this.sizeBytes === this.writtenBytes,
+      `segment ${this.baseOffset} is cut while bytes are on their way to it`,
+    );
     this.offsetIndex.truncateTo(offset);
     this.timeIndex.truncateTo(offset);
     this.txns.truncateTo(offset);
@@ -497,7 +539,9 @@ export class Segment implements Cached {
    * first, and last where it comes alive, for live indexes without it are not looked at.
    */
   moveTo(stage: SegmentStage): void {
-    const kinds: SegmentFileKind[] = this.#hasTxnFile ? ["log", "index", "timeindex", "txnindex"] : ["log", "index", "timeindex"];
+    const kinds: SegmentFileKind[] = this.#hasTxnFile
+      ? ["log", "index", "timeindex", "txnindex"]
+      : ["log", "index", "timeindex"];
     if (stage === "live") kinds.reverse();
     for (const kind of kinds) this.#options.disk.renameSync(this.#path(kind), this.#path(kind, stage));
     this.stage = stage;
@@ -512,7 +556,8 @@ export class Segment implements Cached {
   /** Removes the files, once nobody reads them, of a segment that is out of its log or never came into it. */
   async remove(): Promise<void> {
     await this.close();
-    for (const kind of ["log", "index", "timeindex", "txnindex"] as const) await this.#options.disk.remove(this.#path(kind));
+    for (const kind of ["log", "index", "timeindex", "txnindex"] as const)
+      await this.#options.disk.remove(this.#path(kind));
   }
 
   /** Closes the files for good, once nobody reads them, without writing anything. */

@@ -39,7 +39,13 @@ export class SnapshotFiles {
   }
 
   /** Resets `state` to the newest intact snapshot in (logStart, upTo], or to nothing known at `logStart`. Damaged ones are removed. */
-  async load(state: ProducerState, logStart: number, upTo: number, wallMs: number, expirationMs: number): Promise<void> {
+  async load(
+    state: ProducerState,
+    logStart: number,
+    upTo: number,
+    wallMs: number,
+    expirationMs: number,
+  ): Promise<void> {
     for (const offset of this.#offsets.toReversed()) {
       if (offset > upTo || offset <= logStart) continue;
       const entries = decodeSnapshot(await this.#disk.readFile(this.#path(offset)));

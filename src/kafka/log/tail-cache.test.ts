@@ -100,7 +100,10 @@ describe("the memory of a tail", () => {
     });
     const chunks = read(0)?.chunks ?? [];
     expect(Buffer.concat(chunks).equals(Buffer.concat(sent))).toBe(true);
-    const keptAlive = [...new Set(chunks.map(({ buffer }) => buffer))].reduce((sum, { byteLength }) => sum + byteLength, 0);
+    const keptAlive = [...new Set(chunks.map(({ buffer }) => buffer))].reduce(
+      (sum, { byteLength }) => sum + byteLength,
+      0,
+    );
     expect(keptAlive).toBeLessThan(1.1 * sent.length * small.length);
   });
 
@@ -114,7 +117,9 @@ describe("the memory of a tail", () => {
     written();
     expect(pool.freeBytes).toBeGreaterThanOrEqual(20 * BATCH.length);
     tail.startOffset = 0;
-    expect(tail.read({ offset: 0, maxBytes: 1e6, maxOffset: 1, minOneMessage: true })?.chunks[0]?.equals(BATCH)).toBe(true);
+    expect(tail.read({ offset: 0, maxBytes: 1e6, maxOffset: 1, minOneMessage: true })?.chunks[0]?.equals(BATCH)).toBe(
+      true,
+    );
     expect(read(0)).toBeDefined();
   });
 });

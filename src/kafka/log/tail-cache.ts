@@ -145,10 +145,16 @@ export class TailCache {
       const first = chunks.length === 0;
       if (!first && entry.bytes.length > maxBytes - bytes) break;
       const whole = !first && entry.lastOffset < maxOffset;
-      const range = whole ? { start: 0, end: entry.bytes.length, nextOffset: entry.lastOffset + 1 } : batchRange(entry.bytes, limits);
+      const range = whole
+        ? { start: 0, end: entry.bytes.length, nextOffset: entry.lastOffset + 1 }
+        : batchRange(entry.bytes, limits);
       if (range.end > range.start) {
         this.#budget.buffers.retain(entry.bytes);
-        chunks.push(range.start === 0 && range.end === entry.bytes.length ? entry.bytes : entry.bytes.subarray(range.start, range.end));
+        chunks.push(
+          range.start === 0 && range.end === entry.bytes.length
+            ? entry.bytes
+            : entry.bytes.subarray(range.start, range.end),
+        );
         bytes += range.end - range.start;
         nextOffset = range.nextOffset;
       }
@@ -226,7 +232,7 @@ export function batchRange(bytes: Buffer, limits: ReadLimits): BatchRange {
   let start = 0;
   let end = 0;
   let nextOffset = limits.offset;
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const size = declaredBatchSize(bytes, at, bytes.length);
     const left = bytes.length - at;
     if (size <= 0 || left < Math.min(size, BATCH_HEADER_BYTES)) break;
@@ -237,7 +243,8 @@ export function batchRange(bytes: Buffer, limits: ReadLimits): BatchRange {
     } else {
       const fits = at + size - start <= limits.maxBytes;
       if (!fits && end > start) break;
-      if (!fits && !limits.minOneMessage) return { start, end: Math.min(start + limits.maxBytes, bytes.length), nextOffset };
+      if (!fits && !limits.minOneMessage)
+        return { start, end: Math.min(start + limits.maxBytes, bytes.length), nextOffset };
       if (left < size) break;
       end = at + size;
       nextOffset = lastOffset + 1;

@@ -55,7 +55,11 @@ export interface TestBatch extends BatchOptions {
 }
 
 export function testBatch({ count = 1, bytes = 10, timestamp = 1_000, ...options }: TestBatch = {}): Buffer {
-  const records = Array.from({ length: count }, (_, index) => ({ key: Buffer.from(`k${index}`), value: Buffer.alloc(bytes, index), timestamp: timestamp + index }));
+  const records = Array.from({ length: count }, (_, index) => ({
+    key: Buffer.from(`k${index}`),
+    value: Buffer.alloc(bytes, index),
+    timestamp: timestamp + index,
+  }));
   return buildBatch(records, options);
 }
 
@@ -78,7 +82,13 @@ export class LogBench {
     this.#config = { ...defaultLogConfig, ...config };
     this.#limits = limits;
     this.context = testContext(this.node.host, limits);
-    this.log = createLog(this.context, { topic: "t", partition: 0, logDirectory: this.logDirectory, name: "t-0", config: this.#config });
+    this.log = createLog(this.context, {
+      topic: "t",
+      partition: 0,
+      logDirectory: this.logDirectory,
+      name: "t-0",
+      config: this.#config,
+    });
   }
 
   /** Appends as a leader; the batch's first offset. */
@@ -108,7 +118,9 @@ export class LogBench {
 
   /** [first, last] of every whole batch that a read returns. */
   async read(offset: number, limits: Partial<ReadLimits> = {}): Promise<[number, number][]> {
-    const read = await this.settle(this.log.read({ offset, maxBytes: 1e6, maxOffset: this.log.endOffset, minOneMessage: true, ...limits }));
+    const read = await this.settle(
+      this.log.read({ offset, maxBytes: 1e6, maxOffset: this.log.endOffset, minOneMessage: true, ...limits }),
+    );
     if (read.kind === "refused") throw new Error(read.message);
     return offsetsIn(Buffer.concat(read.chunks, read.bytes));
   }
@@ -169,7 +181,11 @@ export class LogBench {
 
 export function offsetsIn(bytes: Buffer): [number, number][] {
   const offsets: [number, number][] = [];
-  for (let at = 0, size = wholeBatchSize(bytes, 0, bytes.length); size > 0; size = wholeBatchSize(bytes, at, bytes.length)) {
+  for (
+    let at = 0, size = wholeBatchSize(bytes, 0, bytes.length);
+    size > 0;
+    size = wholeBatchSize(bytes, at, bytes.length)
+  ) {
     offsets.push([batchBaseOffset(bytes, at), batchLastOffset(bytes, at)]);
     at += size;
   }

@@ -48,7 +48,10 @@ export class TimeIndex {
     if (timestamp <= this.lastTimestamp) return;
     assert(closing || !this.isFull, `the time index of segment ${this.baseOffset} is full`);
     assert(fitsSegment(this.baseOffset, offset), `offset ${offset} does not fit segment ${this.baseOffset}`);
-    assert(offset >= this.lastOffset, `offset ${offset} is below ${this.lastOffset} in the time index of segment ${this.baseOffset}`);
+    assert(
+      offset >= this.lastOffset,
+      `offset ${offset} is below ${this.lastOffset} in the time index of segment ${this.baseOffset}`,
+    );
     const at = this.table.append();
     writeInt64(this.table.bytes, timestamp, at);
     this.table.bytes.writeInt32BE(offset - this.baseOffset, at + 8);

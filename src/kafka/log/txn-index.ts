@@ -29,13 +29,17 @@ export class TxnIndex {
   problem(baseOffset: number): string | undefined {
     for (let slot = 0; slot < this.table.count; slot++) {
       if (this.table.bytes.readInt16BE(slot * ENTRY_BYTES) !== VERSION) return "an entry has a version other than 0";
-      if (this.#lastOffset(slot) < baseOffset) return `an aborted transaction ends at ${this.#lastOffset(slot)}, before the segment`;
+      if (this.#lastOffset(slot) < baseOffset)
+        return `an aborted transaction ends at ${this.#lastOffset(slot)}, before the segment`;
     }
     return undefined;
   }
 
   append(txn: AbortedTxn): void {
-    assert(this.table.count === 0 || txn.lastOffset > this.#lastOffset(this.table.count - 1), "aborted transactions must be added in the order of their markers");
+    assert(
+      this.table.count === 0 || txn.lastOffset > this.#lastOffset(this.table.count - 1),
+      "aborted transactions must be added in the order of their markers",
+    );
     const at = this.table.append();
     const { bytes } = this.table;
     bytes.writeInt16BE(VERSION, at);

@@ -42,7 +42,13 @@ export class WriteQueue {
   #draining: Promise<void> | undefined;
   #slow = false;
 
-  constructor(options: { writtenOffset: number; clock: Clock; times: LogTimes; tasks: TaskGroup; onFailure: (error: Error) => void }) {
+  constructor(options: {
+    writtenOffset: number;
+    clock: Clock;
+    times: LogTimes;
+    tasks: TaskGroup;
+    onFailure: (error: Error) => void;
+  }) {
     this.writtenOffset = options.writtenOffset;
     this.#clock = options.clock;
     this.#times = options.times;
@@ -142,7 +148,8 @@ export class WriteQueue {
     let count = 0;
     let bytes = 0;
     for (const queued of this.#queue) {
-      if (queued.segment !== this.#queue[0]?.segment || (count > 0 && bytes + queued.bytes.length > GATHERED_BYTES_MAX)) break;
+      if (queued.segment !== this.#queue[0]?.segment || (count > 0 && bytes + queued.bytes.length > GATHERED_BYTES_MAX))
+        break;
       count++;
       bytes += queued.bytes.length;
     }

@@ -68,7 +68,11 @@ export class RequestMetrics {
     const name = purpose ?? api.name;
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
-    const made = new ApiMetrics(api.request.versions.last, this.#bounds, purpose === undefined ? undefined : this.of(api, undefined));
+    const made = new ApiMetrics(
+      api.request.versions.last,
+      this.#bounds,
+      purpose === undefined ? undefined : this.of(api, undefined),
+    );
     this.#byName.set(name, made);
     return made;
   }

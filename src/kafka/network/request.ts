@@ -27,7 +27,10 @@ export type Reply<A extends Api> = Input<A["response"]> | typeof noResponse | ty
  */
 export type Returns<A extends Api> = (answer: Input<A["response"]>, apiVersion: number, hasLeft: boolean) => void;
 
-export type Handler<A extends Api> = (request: Decoded<A["request"]>, context: RequestContext) => Reply<A> | Promise<Reply<A>>;
+export type Handler<A extends Api> = (
+  request: Decoded<A["request"]>,
+  context: RequestContext,
+) => Reply<A> | Promise<Reply<A>>;
 
 /** What a request is for, where its API serves several purposes: the name that it is measured under too. */
 export type Purpose<A extends Api> = (request: Decoded<A["request"]>) => string;

@@ -23,7 +23,15 @@ afterEach(async () => {
 async function serve(routes: readonly Route[], limits?: Pick<ServerOptions, "quotas">): Promise<Server> {
   const server = new Server(
     host,
-    { listenerName: "PLAINTEXT", host: "127.0.0.1", port: 0, requestBytesMax: 1000, idleMsMax: 0, connectionsMax: 100, ...limits },
+    {
+      listenerName: "PLAINTEXT",
+      host: "127.0.0.1",
+      port: 0,
+      requestBytesMax: 1000,
+      idleMsMax: 0,
+      connectionsMax: 100,
+      ...limits,
+    },
     routes,
   );
   await server.bind();
@@ -33,12 +41,20 @@ async function serve(routes: readonly Route[], limits?: Pick<ServerOptions, "quo
 }
 
 async function connect(server: Server): Promise<BrokerConnection> {
-  const connection = await BrokerConnection.connect(host, { host: "127.0.0.1", port: server.port, clientId: "test", connectTimeoutMs: 1000, requestTimeoutMs: 10_000 });
+  const connection = await BrokerConnection.connect(host, {
+    host: "127.0.0.1",
+    port: server.port,
+    clientId: "test",
+    connectTimeoutMs: 1000,
+    requestTimeoutMs: 10_000,
+  });
   closing.push(() => connection.close());
   return connection;
 }
 
-async function raw(server: Server): Promise<{ connection: Connection; received: () => string; closed: Promise<unknown> }> {
+async function raw(
+  server: Server,
+): Promise<{ connection: Connection; received: () => string; closed: Promise<unknown> }> {
   const connection = await host.net.connect({ host: "127.0.0.1", port: server.port, timeoutMs: 1000 });
   closing.push(() => connection.destroy());
   let received = "";
@@ -48,7 +64,10 @@ async function raw(server: Server): Promise<{ connection: Connection; received: 
   return { connection, received: () => received, closed };
 }
 
-const versions = route(apiVersions, (_request, context) => ({ errorCode: context.apiVersion > 3 ? 35 : 0, apiKeys: [{ apiKey: 18, minVersion: 0, maxVersion: 3 }] }));
+const versions = route(apiVersions, (_request, context) => ({
+  errorCode: context.apiVersion > 3 ? 35 : 0,
+  apiKeys: [{ apiKey: 18, minVersion: 0, maxVersion: 3 }],
+}));
 const noTopics = { topics: [], includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false };
 
 describe("order", () => {
@@ -94,7 +113,9 @@ describe("order", () => {
       ),
     ]);
     const connection = await connect(server);
-    const answers = await Promise.all([1, 2, 3].map((timeoutMs) => connection.send(produce, 3, { acks: 1, timeoutMs, topicData: [] })));
+    const answers = await Promise.all(
+      [1, 2, 3].map((timeoutMs) => connection.send(produce, 3, { acks: 1, timeoutMs, topicData: [] })),
+    );
     expect(begun).toEqual([1, 2, 3]);
     expect(answers.map((answer) => answer.throttleTimeMs)).toEqual([1, 2, 3]);
   });
@@ -115,7 +136,9 @@ describe("order", () => {
       ),
     ]);
     const connection = await connect(server);
-    const asked = [3, 2, 2, 3, 4].map((version, index) => connection.send(produce, version, { acks: 1, timeoutMs: index + 1, topicData: [] }));
+    const asked = [3, 2, 2, 3, 4].map((version, index) =>
+      connection.send(produce, version, { acks: 1, timeoutMs: index + 1, topicData: [] }),
+    );
     const beginsWith = async (...expected: readonly number[]): Promise<void> => {
       await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
       expect(begun).toEqual(expected);
@@ -147,10 +170,16 @@ test("a listener whose name or address comes late, as on a machine that is start
     connect: (options) => late.net.connect(options),
     listen: (options, accept) => {
       const code = codes.shift();
-      return code === undefined ? late.net.listen(options, accept) : Promise.reject(new OperationalError(code, "not there yet"));
+      return code === undefined
+        ? late.net.listen(options, accept)
+        : Promise.reject(new OperationalError(code, "not there yet"));
     },
   };
-  const server = new Server({ ...late, net }, { listenerName: "PLAINTEXT", host: "broker", port: 9092, requestBytesMax: 1000, idleMsMax: 0, connectionsMax: 9 }, [versions]);
+  const server = new Server(
+    { ...late, net },
+    { listenerName: "PLAINTEXT", host: "broker", port: 9092, requestBytesMax: 1000, idleMsMax: 0, connectionsMax: 9 },
+    [versions],
+  );
   await world.settle(server.bind());
   expect(world.nowMs).toBeGreaterThan(2000);
   await world.settle(late.net.connect({ host: "broker", port: 9092, timeoutMs: 1000 }));
@@ -191,11 +220,15 @@ describe("what can't be served", () => {
       versions,
       route(produce, ({ timeoutMs }) => {
         begun.push(timeoutMs);
-        return begun.length > 1 ? { responses: [] } : new Promise((resolve) => (answerFirst = () => resolve({ responses: [] })));
+        return begun.length > 1
+          ? { responses: [] }
+          : new Promise((resolve) => (answerFirst = () => resolve({ responses: [] })));
       }),
     ]);
     const connection = await connect(server);
-    const answers = [1, 2, 3].map((timeoutMs) => connection.send(produce, 3, { acks: 1, timeoutMs, topicData: [] }).catch(() => undefined));
+    const answers = [1, 2, 3].map((timeoutMs) =>
+      connection.send(produce, 3, { acks: 1, timeoutMs, topicData: [] }).catch(() => undefined),
+    );
     await vi.waitFor(() => expect(begun).toEqual([1]));
     connection.close();
     await Promise.all(answers);
@@ -209,7 +242,10 @@ describe("what can't be served", () => {
 
   test("a connection is forgotten though all that its last request gets is that it be closed, and it is closed", async () => {
     let answer = (): void => undefined;
-    const server = await serve([versions, route(metadata, () => new Promise((resolve) => (answer = () => resolve(closeConnection))))]);
+    const server = await serve([
+      versions,
+      route(metadata, () => new Promise((resolve) => (answer = () => resolve(closeConnection)))),
+    ]);
     const connection = await connect(server);
     const lost = connection.send(metadata, 9, noTopics).catch(() => undefined);
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
@@ -230,7 +266,9 @@ describe("what can't be served", () => {
       route(produce, () => Promise.resolve(closeConnection)),
     ]);
     await expect((await connect(server)).send(metadata, 9, noTopics)).rejects.toMatchObject({ code: "ECONNRESET" });
-    await expect((await connect(server)).send(produce, 3, { acks: 0, timeoutMs: 1, topicData: [] })).rejects.toMatchObject({ code: "ECONNRESET" });
+    await expect(
+      (await connect(server)).send(produce, 3, { acks: 0, timeoutMs: 1, topicData: [] }),
+    ).rejects.toMatchObject({ code: "ECONNRESET" });
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
   });
 
@@ -269,7 +307,18 @@ describe("what can't be served", () => {
   });
 
   test("before it processes requests a server takes in no more than a connection may hold", async () => {
-    const server = new Server(host, { listenerName: "PLAINTEXT", host: "127.0.0.1", port: 0, requestBytesMax: 1 << 20, idleMsMax: 0, connectionsMax: 9 }, [versions]);
+    const server = new Server(
+      host,
+      {
+        listenerName: "PLAINTEXT",
+        host: "127.0.0.1",
+        port: 0,
+        requestBytesMax: 1 << 20,
+        idleMsMax: 0,
+        connectionsMax: 9,
+      },
+      [versions],
+    );
     await server.bind();
     closing.push(() => server.close());
     const { connection } = await raw(server);
@@ -292,15 +341,33 @@ describe("what can't be served", () => {
     const [broker, client] = [world.addNode("broker").host, world.addNode("client").host];
     const answers: (() => void)[] = [];
     let begun = 0;
-    const slow = route(produce, () => (begun++, new Promise((resolve) => answers.push(() => resolve({ responses: [] })))), { pipelinedFrom: 3 });
-    const server = new Server(broker, { listenerName: "PLAINTEXT", host: undefined, port: 9092, requestBytesMax: 2 << 20, idleMsMax: 0, connectionsMax: 9 }, [slow]);
+    const slow = route(
+      produce,
+      () => (begun++, new Promise((resolve) => answers.push(() => resolve({ responses: [] })))),
+      { pipelinedFrom: 3 },
+    );
+    const server = new Server(
+      broker,
+      {
+        listenerName: "PLAINTEXT",
+        host: undefined,
+        port: 9092,
+        requestBytesMax: 2 << 20,
+        idleMsMax: 0,
+        connectionsMax: 9,
+      },
+      [slow],
+    );
     await world.settle(server.bind());
     server.process();
     const connection = await world.settle(client.net.connect({ host: "broker", port: 9092, timeoutMs: 1000 }));
     connection.start({ data: () => undefined, close: () => undefined });
     const header = { requestApiKey: produce.key, requestApiVersion: 3, correlationId: 1, clientId: null };
     const topicData = [{ name: "t", partitionData: [{ index: 0, records: [Buffer.alloc(1 << 20)] }] }];
-    const request = encodeFrame({ schema: requestHeader, version: requestHeaderVersion(produce, 3), value: header }, { schema: produce.request, version: 3, value: { acks: -1, timeoutMs: 1, topicData } });
+    const request = encodeFrame(
+      { schema: requestHeader, version: requestHeaderVersion(produce, 3), value: header },
+      { schema: produce.request, version: 3, value: { acks: -1, timeoutMs: 1, topicData } },
+    );
     for (let sent = 0; sent < 40; sent++) for (const chunk of request) connection.write(chunk);
     await world.run({ forMs: 10_000 });
     expect(begun).toBe(16);
@@ -330,9 +397,25 @@ describe("what can't be served", () => {
 
 describe("memory that is lent", () => {
   const records = Buffer.alloc(50_000, 7);
-  const producing = { transactionalId: null, acks: 1, timeoutMs: 1000, topicData: [{ name: "t", partitionData: [{ index: 0, records: [records] }] }] };
+  const producing = {
+    transactionalId: null,
+    acks: 1,
+    timeoutMs: 1000,
+    topicData: [{ name: "t", partitionData: [{ index: 0, records: [records] }] }],
+  };
   const serveLarge = async (one: Route): Promise<BrokerConnection> => {
-    const server = new Server(host, { listenerName: "PLAINTEXT", host: "127.0.0.1", port: 0, requestBytesMax: 1_000_000, idleMsMax: 0, connectionsMax: 100 }, [one]);
+    const server = new Server(
+      host,
+      {
+        listenerName: "PLAINTEXT",
+        host: "127.0.0.1",
+        port: 0,
+        requestBytesMax: 1_000_000,
+        idleMsMax: 0,
+        connectionsMax: 100,
+      },
+      [one],
+    );
     await server.bind();
     server.process();
     closing.push(() => server.close());
@@ -346,7 +429,8 @@ describe("memory that is lent", () => {
         route(
           produce,
           ({ topicData }) => {
-            for (const { partitionData } of topicData) for (const part of partitionData) if (part.records?.[0] !== undefined) seen.add(part.records[0].buffer);
+            for (const { partitionData } of topicData)
+              for (const part of partitionData) if (part.records?.[0] !== undefined) seen.add(part.records[0].buffer);
             return { responses: [] };
           },
           { returnsFrame },
@@ -360,7 +444,12 @@ describe("memory that is lent", () => {
   test("what an answer was lent is told of once, too, where its connection is closed before it could leave", async () => {
     const told: boolean[] = [];
     let answer = (): void => undefined;
-    const server = await serve([versions, route(fetch, () => new Promise((resolve) => (answer = () => resolve({ responses: [] }))), { returns: (_answer, _version, hasLeft) => told.push(hasLeft) })]);
+    const server = await serve([
+      versions,
+      route(fetch, () => new Promise((resolve) => (answer = () => resolve({ responses: [] }))), {
+        returns: (_answer, _version, hasLeft) => told.push(hasLeft),
+      }),
+    ]);
     const connection = await connect(server);
     const request = { maxWaitMs: 0, minBytes: 0, topics: [], forgottenTopicsData: [] };
     const lost = connection.send(fetch, 11, request).catch(() => undefined);
@@ -382,7 +471,11 @@ describe("memory that is lent", () => {
         fetch,
         () => {
           lent = buffers.copyOf(records);
-          return { responses: [{ topic: "t", partitions: [{ partitionIndex: 0, errorCode: 0, highWatermark: 1, records: [lent] }] }] };
+          return {
+            responses: [
+              { topic: "t", partitions: [{ partitionIndex: 0, errorCode: 0, highWatermark: 1, records: [lent] }] },
+            ],
+          };
         },
         {
           returns: ({ responses }) => {
@@ -394,7 +487,12 @@ describe("memory that is lent", () => {
     );
     for (let times = 0; times < 5; times++) {
       const before = freeBytes();
-      const { responses } = await connection.send(fetch, 11, { maxWaitMs: 0, minBytes: 0, topics: [], forgottenTopicsData: [] });
+      const { responses } = await connection.send(fetch, 11, {
+        maxWaitMs: 0,
+        minBytes: 0,
+        topics: [],
+        forgottenTopicsData: [],
+      });
       expect(Buffer.concat(responses[0]?.partitions[0]?.records ?? []).equals(records)).toBe(true);
       expect(freeBytes()).toBeGreaterThanOrEqual(times === 0 ? before + records.length : before);
     }

@@ -71,7 +71,11 @@ export class Server {
 
   /** Binds the port, for whose address it waits a minute at most; connections wait until `process`. */
   async bind(): Promise<void> {
-    this.#listener = await listenPatiently(this.#host, { host: this.#options.host, port: this.#options.port }, (connection) => this.#accept(connection));
+    this.#listener = await listenPatiently(
+      this.#host,
+      { host: this.#options.host, port: this.#options.port },
+      (connection) => this.#accept(connection),
+    );
     this.#scheduleIdleCheck();
   }
 
@@ -91,7 +95,11 @@ export class Server {
     const { quotas, connectionsMax } = this.#options;
     const { remoteHost } = connection;
     if (this.#connections.size >= connectionsMax || quotas?.take(remoteHost) === false) {
-      this.#log.info("too many connections, closing the newest", { from: remoteHost, open: this.#connections.size, openFromThere: quotas?.countOf(remoteHost) });
+      this.#log.info("too many connections, closing the newest", {
+        from: remoteHost,
+        open: this.#connections.size,
+        openFromThere: quotas?.countOf(remoteHost),
+      });
       connection.destroy();
       return;
     }
@@ -234,7 +242,10 @@ class ServerConnection {
       this.#pendingBytes += frame.length;
     });
     this.#advance();
-    if (!readable) this.#refuse(`a request of ${this.#decoder.refusedLength} bytes, where socket.request.max.bytes is ${this.#options.requestBytesMax}`);
+    if (!readable)
+      this.#refuse(
+        `a request of ${this.#decoder.refusedLength} bytes, where socket.request.max.bytes is ${this.#options.requestBytesMax}`,
+      );
   }
 
   /** Begins what may be begun, sends what may be sent, and pauses the socket while too much is undone. */
@@ -251,7 +262,10 @@ class ServerConnection {
       this.#finish();
       return;
     }
-    const full = this.#pending.length >= PENDING_FRAMES_MAX || this.#pendingBytes > PENDING_BYTES_MAX || this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX;
+    const full =
+      this.#pending.length >= PENDING_FRAMES_MAX ||
+      this.#pendingBytes > PENDING_BYTES_MAX ||
+      this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX;
     if (full === this.#paused) return;
     this.#paused = full;
     if (full) this.#options.connection.pause();
@@ -262,9 +276,17 @@ class ServerConnection {
     if (this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) return false;
     if (this.#slots.length === 0) return true;
     const frame = this.#pending[0];
-    if (frame === undefined || frame.length < 4 || this.#slots.length >= PENDING_FRAMES_MAX || this.#begunBytes >= PENDING_BYTES_MAX) return false;
+    if (
+      frame === undefined ||
+      frame.length < 4 ||
+      this.#slots.length >= PENDING_FRAMES_MAX ||
+      this.#begunBytes >= PENDING_BYTES_MAX
+    )
+      return false;
     const route = this.#options.routes.get(frame.readInt16BE(0));
-    return route !== undefined && frame.readInt16BE(2) >= route.pipelinedFrom && this.#slots.every((slot) => slot.pipelined);
+    return (
+      route !== undefined && frame.readInt16BE(2) >= route.pipelinedFrom && this.#slots.every((slot) => slot.pipelined)
+    );
   }
 
   /** False: the connection is being closed. */
@@ -279,7 +301,8 @@ class ServerConnection {
     if (route === undefined) return this.#refuse(`API key ${apiKey}, which this broker does not serve`);
     const { api, versions } = route;
     const supported = version >= versions.first && version <= versions.last;
-    if (!supported && api.key !== API_VERSIONS) return this.#refuse(`${api.name} version ${version}, where ${versions.first} to ${versions.last} are served`);
+    if (!supported && api.key !== API_VERSIONS)
+      return this.#refuse(`${api.name} version ${version}, where ${versions.first} to ${versions.last} are served`);
     const header = requestHeader.read(reader, supported ? requestHeaderVersion(api, version) : 2);
     if (reader.bad) return this.#refuse(`a header that can't be read (${api.name} version ${version})`);
     const body = supported ? api.request.read(reader, version) : undefined;
@@ -295,7 +318,8 @@ class ServerConnection {
     };
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
     const slot = new Slot(route, version, metrics, receivedMs, begunMs);
-    const answered = (reply: Reply<Api>, completedMs: number): void => this.#complete(slot, frame, header.correlationId, supported ? version : 0, reply, completedMs);
+    const answered = (reply: Reply<Api>, completedMs: number): void =>
+      this.#complete(slot, frame, header.correlationId, supported ? version : 0, reply, completedMs);
     this.#slots.push(slot);
     this.#begunBytes += frame.length;
     if (this.#isClosed && !slot.pipelined) this.#dropPending();
@@ -304,7 +328,9 @@ class ServerConnection {
       const reply = route.handle(body ?? {}, context);
       slot.handledMs = clock.monotonicMs();
       if (reply instanceof Promise) {
-        reply.then((value) => answered(value, clock.monotonicMs())).catch((error: unknown) => this.#fail(api, toError(error)));
+        reply
+          .then((value) => answered(value, clock.monotonicMs()))
+          .catch((error: unknown) => this.#fail(api, toError(error)));
       } else {
         answered(reply, slot.handledMs);
       }
@@ -314,14 +340,27 @@ class ServerConnection {
     return !this.#ended;
   }
 
-  #complete(slot: Slot, frame: Buffer, correlationId: number, version: number, reply: Reply<Api>, completedMs: number): void {
+  #complete(
+    slot: Slot,
+    frame: Buffer,
+    correlationId: number,
+    version: number,
+    reply: Reply<Api>,
+    completedMs: number,
+  ): void {
     slot.completedMs = completedMs;
     this.idleSince = completedMs;
     this.#begunBytes -= frame.length;
     const { route } = slot;
     if (route.returnsFrame) this.#options.host.buffers.release(frame);
-    if (route.returns !== undefined && typeof reply !== "symbol") slot.left = this.#lend((hasLeft) => route.returns?.(reply, version, hasLeft));
-    slot.chunks = reply === noResponse ? [] : reply === closeConnection ? reply : encodeResponse(route.api, version, correlationId, reply);
+    if (route.returns !== undefined && typeof reply !== "symbol")
+      slot.left = this.#lend((hasLeft) => route.returns?.(reply, version, hasLeft));
+    slot.chunks =
+      reply === noResponse
+        ? []
+        : reply === closeConnection
+          ? reply
+          : encodeResponse(route.api, version, correlationId, reply);
     const { host, connection } = this.#options;
     // What waits behind another has been encoded before.
     let sendingMs = completedMs;
@@ -331,7 +370,8 @@ class ServerConnection {
         this.#end();
         return;
       }
-      for (const [index, chunk] of first.chunks.entries()) connection.write(chunk, index === first.chunks.length - 1 ? first.left : undefined);
+      for (const [index, chunk] of first.chunks.entries())
+        connection.write(chunk, index === first.chunks.length - 1 ? first.left : undefined);
       const sentMs = host.clock.monotonicMs();
       first.metrics.answered(first, sendingMs, sentMs);
       sendingMs = sentMs;
@@ -357,14 +397,19 @@ class ServerConnection {
   /** What a handler did not foresee. A broken invariant stops the node, anything else only this connection. */
   #fail(api: Api, error: Error): void {
     if (error instanceof AssertionFailure) this.#options.host.fail(error);
-    this.#options.log.error("a request failed, closing its connection", { api: api.name, connection: this.#options.id, error });
+    this.#options.log.error("a request failed, closing its connection", {
+      api: api.name,
+      connection: this.#options.id,
+      error,
+    });
     this.#ended = true;
     this.#options.connection.destroy();
     if (this.#isClosed) this.#finish();
   }
 
   #refuse(what: string): false {
-    if (!this.#ended) this.#options.log.warn(`closing a connection that sent ${what}`, { connection: this.#options.id });
+    if (!this.#ended)
+      this.#options.log.warn(`closing a connection that sent ${what}`, { connection: this.#options.id });
     this.#ended = true;
     this.#dropPending();
     if (this.#slots.length === 0) this.#options.connection.end();
@@ -387,7 +432,12 @@ class ServerConnection {
 
 const API_VERSIONS = 18;
 
-function encodeResponse(api: Api, version: number, correlationId: number, body: Input<Api["response"]>): readonly Buffer[] {
+function encodeResponse(
+  api: Api,
+  version: number,
+  correlationId: number,
+  body: Input<Api["response"]>,
+): readonly Buffer[] {
   return encodeFrame(
     { schema: responseHeader, version: responseHeaderVersion(api, version), value: { correlationId } },
     { schema: api.response, version, value: body },

@@ -1,14 +1,28 @@
 import { expect, test } from "vitest";
-import { decodeAssignment, decodeSubscription, encodeAssignment, encodeSubscription, subscribedTopics } from "./consumer-protocol.ts";
+import {
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+  encodeSubscription,
+  subscribedTopics,
+} from "./consumer-protocol.ts";
 
 // Made by ConsumerProtocol.serializeSubscription and serializeAssignment of Kafka's Java client 2.7.1.
-const JAVA_SUBSCRIPTION_1 = Buffer.from("00010000000100036f6e65ffffffff0000000100036f6e65000000020000000000000001", "hex");
+const JAVA_SUBSCRIPTION_1 = Buffer.from(
+  "00010000000100036f6e65ffffffff0000000100036f6e65000000020000000000000001",
+  "hex",
+);
 const JAVA_ASSIGNMENT_1 = Buffer.from("00010000000100036f6e6500000002000000000000000100000003616263", "hex");
 
 test("a subscription has its version in front and the bytes of Kafka's own", () => {
   const subscription = { topics: ["one"], ownedPartitions: [{ topic: "one", partitions: [0, 1] }] };
   expect(encodeSubscription(subscription, 1)).toEqual(JAVA_SUBSCRIPTION_1);
-  expect(decodeSubscription(JAVA_SUBSCRIPTION_1)).toEqual({ ...subscription, userData: null, generationId: -1, rackId: null });
+  expect(decodeSubscription(JAVA_SUBSCRIPTION_1)).toEqual({
+    ...subscription,
+    userData: null,
+    generationId: -1,
+    rackId: null,
+  });
 });
 
 test("an assignment has its version in front and the bytes of Kafka's own", () => {
@@ -19,7 +33,12 @@ test("an assignment has its version in front and the bytes of Kafka's own", () =
 
 test("every version reads back what it can hold", () => {
   for (let version = 0; version <= 3; version++) {
-    const back = decodeSubscription(encodeSubscription({ topics: ["a", "b"], userData: Buffer.of(1), ownedPartitions: [], generationId: 7, rackId: "r" }, version));
+    const back = decodeSubscription(
+      encodeSubscription(
+        { topics: ["a", "b"], userData: Buffer.of(1), ownedPartitions: [], generationId: 7, rackId: "r" },
+        version,
+      ),
+    );
     expect(back?.topics).toEqual(["a", "b"]);
     expect(back?.generationId).toBe(version >= 2 ? 7 : -1);
     expect(back?.rackId).toBe(version >= 3 ? "r" : null);

@@ -10,24 +10,37 @@ import { Writer } from "../../codec/writer.ts";
  * version's fields; a newer version than ours is read as our newest, since later ones only add at the end.
  * Source: clients/…/consumer/internals/ConsumerProtocol.java and the two ConsumerProtocol*.json at 3.8.0.
  */
-const consumerSubscription = message("ConsumerProtocolSubscription", { versions: "0-3", flexible: "none" }, {
-  topics: list("0+", string),
-  userData: bytes("0+", { nullable: "0+", default: null }),
-  ownedPartitions: array("1+", "TopicPartition", {
-    topic: string("1+"),
-    partitions: list("1+", int32),
-  }, { default: [] }),
-  generationId: int32("2+", { default: -1 }),
-  rackId: string("3+", { nullable: "3+", default: null }),
-});
+const consumerSubscription = message(
+  "ConsumerProtocolSubscription",
+  { versions: "0-3", flexible: "none" },
+  {
+    topics: list("0+", string),
+    userData: bytes("0+", { nullable: "0+", default: null }),
+    ownedPartitions: array(
+      "1+",
+      "TopicPartition",
+      {
+        topic: string("1+"),
+        partitions: list("1+", int32),
+      },
+      { default: [] },
+    ),
+    generationId: int32("2+", { default: -1 }),
+    rackId: string("3+", { nullable: "3+", default: null }),
+  },
+);
 
-const consumerAssignment = message("ConsumerProtocolAssignment", { versions: "0-3", flexible: "none" }, {
-  assignedPartitions: array("0+", "TopicPartition", {
-    topic: string("0+"),
-    partitions: list("0+", int32),
-  }),
-  userData: bytes("0+", { nullable: "0+", default: null }),
-});
+const consumerAssignment = message(
+  "ConsumerProtocolAssignment",
+  { versions: "0-3", flexible: "none" },
+  {
+    assignedPartitions: array("0+", "TopicPartition", {
+      topic: string("0+"),
+      partitions: list("0+", int32),
+    }),
+    userData: bytes("0+", { nullable: "0+", default: null }),
+  },
+);
 
 export type ConsumerSubscription = Decoded<typeof consumerSubscription>;
 export type ConsumerAssignment = Decoded<typeof consumerAssignment>;

@@ -1,16 +1,24 @@
 import { int16, int32, message, string } from "../../codec/notation.ts";
 import type { Api } from "./api.ts";
 
-export const requestHeader = message("RequestHeader", { versions: "0-2", flexible: "2+" }, {
-  requestApiKey: int16("0+"),
-  requestApiVersion: int16("0+"),
-  correlationId: int32("0+"),
-  clientId: string("1+", { nullable: "1+", flexible: "none", default: null }),
-});
+export const requestHeader = message(
+  "RequestHeader",
+  { versions: "0-2", flexible: "2+" },
+  {
+    requestApiKey: int16("0+"),
+    requestApiVersion: int16("0+"),
+    correlationId: int32("0+"),
+    clientId: string("1+", { nullable: "1+", flexible: "none", default: null }),
+  },
+);
 
-export const responseHeader = message("ResponseHeader", { versions: "0-1", flexible: "1+" }, {
-  correlationId: int32("0+"),
-});
+export const responseHeader = message(
+  "ResponseHeader",
+  { versions: "0-1", flexible: "1+" },
+  {
+    correlationId: int32("0+"),
+  },
+);
 
 const API_VERSIONS = 18;
 const CONTROLLED_SHUTDOWN = 7;

@@ -17,7 +17,11 @@ export const toOffset = (value: number): Offset => value as Offset;
 function id<T extends number>(kind: "int32" | "int64" | "timestamp") {
   const plain = scalar<number>(kind);
   return <const O extends FieldOptions<number>>(versions: string, options?: O) =>
-    plain(versions, options) as Field<T, number, O extends { readonly default: unknown } ? true : O extends { readonly tag: number } ? true : false>;
+    plain(versions, options) as Field<
+      T,
+      number,
+      O extends { readonly default: unknown } ? true : O extends { readonly tag: number } ? true : false
+    >;
 }
 
 export const brokerId = id<BrokerId>("int32");

@@ -42,13 +42,25 @@ export class BatchBuilder {
   }
 
   /** Offset deltas must rise. `timestamp` is in milliseconds since the epoch, -1 for none. */
-  add(offsetDelta: number, timestamp: number, key: Buffer | null, value: Buffer | null, headers: readonly HeaderToWrite[] = NO_HEADERS): void {
+  add(
+    offsetDelta: number,
+    timestamp: number,
+    key: Buffer | null,
+    value: Buffer | null,
+    headers: readonly HeaderToWrite[] = NO_HEADERS,
+  ): void {
     if (this.count === 0) this.#firstTimestamp = timestamp;
     this.count++;
     this.#lastOffsetDelta = offsetDelta;
     this.#maxTimestamp = Math.max(this.#maxTimestamp, timestamp);
     const timestampDelta = timestamp - this.#firstTimestamp;
-    let length = 1 + varintLength(timestampDelta) + varintLength(offsetDelta) + fieldLength(key) + fieldLength(value) + varintLength(headers.length);
+    let length =
+      1 +
+      varintLength(timestampDelta) +
+      varintLength(offsetDelta) +
+      fieldLength(key) +
+      fieldLength(value) +
+      varintLength(headers.length);
     for (const header of headers) {
       const keyLength = Buffer.byteLength(header.key);
       length += varintLength(keyLength) + keyLength + fieldLength(header.value);
@@ -72,7 +84,11 @@ export class BatchBuilder {
   /** What `header` does not say follows from the records, or is none; the codec is the builder's. */
   finish(header: Partial<Omit<BatchHeader, "codec">> = {}): Buffer {
     let batch = Buffer.from(this.#buffer.subarray(0, this.#end));
-    if (this.#codec !== Codec.none) batch = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), compress(this.#codec, batch.subarray(BATCH_HEADER_BYTES), 2)]);
+    if (this.#codec !== Codec.none)
+      batch = Buffer.concat([
+        batch.subarray(0, BATCH_HEADER_BYTES),
+        compress(this.#codec, batch.subarray(BATCH_HEADER_BYTES), 2),
+      ]);
     writeBatchHeader(batch, 0, batch.length, {
       baseOffset: 0,
       leaderEpoch: NO_LEADER_EPOCH,

@@ -102,7 +102,9 @@ export function batchMaxTimestamp(buffer: Buffer, at: number): number {
 }
 
 function attributes(buffer: Buffer, at: number): number {
-  return batchMagic(buffer, at) < 2 ? buffer.readUInt8(at + LEGACY_ATTRIBUTES_AT) : buffer.readUInt16BE(at + ATTRIBUTES_AT);
+  return batchMagic(buffer, at) < 2
+    ? buffer.readUInt8(at + LEGACY_ATTRIBUTES_AT)
+    : buffer.readUInt16BE(at + ATTRIBUTES_AT);
 }
 
 /** A number of `Codec`, or one that no codec has. */
@@ -169,7 +171,13 @@ export function setBatchPlace(buffer: Buffer, at: number, baseOffset: number, le
 }
 
 /** Sets the timestamp type and the max timestamp of a v2 batch; computes the checksum anew only where one of them changes. */
-export function setBatchTimestamp(buffer: Buffer, at: number, size: number, type: TimestampType, maxTimestamp: number): void {
+export function setBatchTimestamp(
+  buffer: Buffer,
+  at: number,
+  size: number,
+  type: TimestampType,
+  maxTimestamp: number,
+): void {
   if (batchTimestampType(buffer, at) === type && batchMaxTimestamp(buffer, at) === maxTimestamp) return;
   const others = attributes(buffer, at) & (CODEC_MASK | TRANSACTIONAL_BIT | CONTROL_BIT);
   buffer.writeInt16BE(type === "LogAppendTime" ? others | LOG_APPEND_TIME_BIT : others, at + ATTRIBUTES_AT);

@@ -22,8 +22,12 @@ export interface BatchOptions {
 }
 
 /** A v2 batch of at least one record, for writers inside the broker. */
-export function buildBatch(records: readonly RecordToWrite[], { codec = Codec.none, ...header }: BatchOptions = {}): Buffer {
+export function buildBatch(
+  records: readonly RecordToWrite[],
+  { codec = Codec.none, ...header }: BatchOptions = {},
+): Buffer {
   const builder = new BatchBuilder(codec);
-  for (const [delta, record] of records.entries()) builder.add(delta, record.timestamp, record.key, record.value, record.headers);
+  for (const [delta, record] of records.entries())
+    builder.add(delta, record.timestamp, record.key, record.value, record.headers);
   return builder.finish(header);
 }

@@ -13,8 +13,10 @@ const ALL = Object.entries(Codec);
 const MIB = 1024 * 1024;
 const limits = { magic: 2, bytesMax: 64 * MIB };
 /** Equality of large buffers without a difference of large buffers. */
-const expectSame = (back: Buffer | string, bytes: Buffer): void => expect(Buffer.isBuffer(back) ? back.equals(bytes) : back).toBe(true);
-const text = (bytes: number): Buffer => Buffer.from("a line of a log that compresses well, and another\n".repeat(Math.ceil(bytes / 50))).subarray(0, bytes);
+const expectSame = (back: Buffer | string, bytes: Buffer): void =>
+  expect(Buffer.isBuffer(back) ? back.equals(bytes) : back).toBe(true);
+const text = (bytes: number): Buffer =>
+  Buffer.from("a line of a log that compresses well, and another\n".repeat(Math.ceil(bytes / 50))).subarray(0, bytes);
 
 test("xxHash32 gives what its specification says of short inputs", () => {
   expect(xxhash32(Buffer.alloc(0))).toBe(0x02cc_5d05);
@@ -37,7 +39,8 @@ describe("each codec", () => {
     }
 
     test(`${name}: one byte more than the bound is refused`, () => {
-      for (const size of [100, 300_000]) expect(decompress(codec, compress(codec, text(size), 2), { magic: 2, bytesMax: size - 1 })).toBe("too large");
+      for (const size of [100, 300_000])
+        expect(decompress(codec, compress(codec, text(size), 2), { magic: 2, bytesMax: size - 1 })).toBe("too large");
     });
   }
 
@@ -56,14 +59,19 @@ describe("each codec", () => {
     test(`${name}: anything gives a value, bounded, and never throws`, () => {
       const packed = compress(codec, text(5000), 1);
       fc.assert(
-        fc.property(fc.integer({ min: 0, max: packed.length }), fc.uint8Array({ maxLength: 60 }), fc.boolean(), (at, noise, cut) => {
-          const damaged = cut ? Buffer.concat([packed.subarray(0, at), noise]) : Buffer.from(packed);
-          if (!cut) damaged.set(noise.subarray(0, packed.length - at), at);
-          for (const magic of [0, 1]) {
-            const back = decompress(codec, damaged, { magic, bytesMax: 10_000 });
-            if (typeof back !== "string") expect(back.length).toBeLessThanOrEqual(10_000);
-          }
-        }),
+        fc.property(
+          fc.integer({ min: 0, max: packed.length }),
+          fc.uint8Array({ maxLength: 60 }),
+          fc.boolean(),
+          (at, noise, cut) => {
+            const damaged = cut ? Buffer.concat([packed.subarray(0, at), noise]) : Buffer.from(packed);
+            if (!cut) damaged.set(noise.subarray(0, packed.length - at), at);
+            for (const magic of [0, 1]) {
+              const back = decompress(codec, damaged, { magic, bytesMax: 10_000 });
+              if (typeof back !== "string") expect(back.length).toBeLessThanOrEqual(10_000);
+            }
+          },
+        ),
         { numRuns: 300 },
       );
     });
@@ -78,9 +86,17 @@ describe("each codec", () => {
 });
 
 describe("what others write", () => {
-  const lz4 = (bytes: Buffer, ...flags: string[]): Buffer => execFileSync("lz4", ["-c", "-q", ...flags], { input: bytes, maxBuffer: 100 * MIB });
+  const lz4 = (bytes: Buffer, ...flags: string[]): Buffer =>
+    execFileSync("lz4", ["-c", "-q", ...flags], { input: bytes, maxBuffer: 100 * MIB });
 
-  for (const flags of [["-B4"], ["-B7", "-9"], ["-BD", "-B4"], ["-BX", "-B4"], ["--content-size", "-B5"], ["--no-frame-crc"]]) {
+  for (const flags of [
+    ["-B4"],
+    ["-B7", "-9"],
+    ["-BD", "-B4"],
+    ["-BX", "-B4"],
+    ["--content-size", "-B5"],
+    ["--no-frame-crc"],
+  ]) {
     test(`LZ4 as the lz4 command writes it with ${flags.join(" ")}`, () => {
       const bytes = text(1_000_000);
       let packed: Buffer;
@@ -105,7 +121,11 @@ describe("what others write", () => {
   });
 
   test("LZ4 in format 0 has the checksum that Kafka's old clients computed, over the magic number too; in format 1 the right one", () => {
-    for (const [magic, checksum] of [[0, oldDescriptorChecksum], [1, descriptorChecksum], [2, descriptorChecksum]] as const) {
+    for (const [magic, checksum] of [
+      [0, oldDescriptorChecksum],
+      [1, descriptorChecksum],
+      [2, descriptorChecksum],
+    ] as const) {
       const packed = compress(Codec.lz4, text(100), magic);
       const frame = walkLz4Frame(packed);
       expect(packed[frame?.checksumAt ?? 0]).toBe(checksum(packed, frame?.checksumAt ?? 0));
@@ -145,7 +165,10 @@ describe("what others write", () => {
   });
 
   test("gzip: members one behind the other read as one", () => {
-    expectSame(decompress(Codec.gzip, Buffer.concat([gzipSync(text(1000)), gzipSync(text(10))]), limits), Buffer.concat([text(1000), text(10)]));
+    expectSame(
+      decompress(Codec.gzip, Buffer.concat([gzipSync(text(1000)), gzipSync(text(10))]), limits),
+      Buffer.concat([text(1000), text(10)]),
+    );
   });
 
   test("zstd: frames one behind the other, and one to be skipped", () => {

@@ -53,7 +53,6 @@ function unpack(codec: number, bytes: Buffer, { magic, bytesMax }: UnpackLimits)
   }
 }
 
-
 function unpackSnappy(bytes: Buffer, bytesMax: number): Buffer | "too large" | "corrupt" {
   const blocks = snappyBlocks(bytes);
   if (blocks === undefined) return "corrupt";
@@ -64,7 +63,9 @@ function unpackSnappy(bytes: Buffer, bytesMax: number): Buffer | "too large" | "
     total += length;
     if (total > bytesMax) return "too large";
   }
-  const unpacked = blocks.map(({ start, end }) => snappy().uncompressSync(bytes.subarray(start, end), { asBuffer: true }) as Buffer);
+  const unpacked = blocks.map(
+    ({ start, end }) => snappy().uncompressSync(bytes.subarray(start, end), { asBuffer: true }) as Buffer,
+  );
   return unpacked.length === 1 ? (unpacked[0] as Buffer) : Buffer.concat(unpacked);
 }
 
@@ -103,7 +104,8 @@ const ZSTD_LEVEL = 3;
 
 function packSnappy(bytes: Buffer): Buffer {
   const blocks: Buffer[] = [];
-  for (let at = 0; at < bytes.length; at += XERIAL_BLOCK_BYTES) blocks.push(snappy().compressSync(bytes.subarray(at, at + XERIAL_BLOCK_BYTES)));
+  for (let at = 0; at < bytes.length; at += XERIAL_BLOCK_BYTES)
+    blocks.push(snappy().compressSync(bytes.subarray(at, at + XERIAL_BLOCK_BYTES)));
   return frameSnappy(blocks);
 }
 

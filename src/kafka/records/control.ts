@@ -39,5 +39,10 @@ export function buildEndTxnMarker(producerId: number, producerEpoch: number, mar
   key.writeInt16BE(marker.committed ? COMMIT : ABORT, 2);
   const value = Buffer.alloc(VALUE_BYTES);
   value.writeInt32BE(marker.coordinatorEpoch, 2);
-  return buildBatch([{ key, value, timestamp: marker.timestamp }], { producerId, producerEpoch, transactional: true, control: true });
+  return buildBatch([{ key, value, timestamp: marker.timestamp }], {
+    producerId,
+    producerEpoch,
+    transactional: true,
+    control: true,
+  });
 }

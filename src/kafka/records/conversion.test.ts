@@ -2,7 +2,22 @@ import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { Codec, batchBaseOffset, batchChecksumHolds, batchCodec, batchLastOffset, batchLastOffsetDelta, batchMagic, batchMaxTimestamp, batchProducerId, batchRecordCount, batchTimestampType, setBatchPlace, setBatchTimestamp, wholeBatchSize } from "./batch.ts";
+import {
+  Codec,
+  batchBaseOffset,
+  batchChecksumHolds,
+  batchCodec,
+  batchLastOffset,
+  batchLastOffsetDelta,
+  batchMagic,
+  batchMaxTimestamp,
+  batchProducerId,
+  batchRecordCount,
+  batchTimestampType,
+  setBatchPlace,
+  setBatchTimestamp,
+  wholeBatchSize,
+} from "./batch.ts";
 import { BatchBuilder } from "./batch-builder.ts";
 import { buildBatch, type BatchOptions, type RecordToWrite } from "./build.ts";
 import { compress, decompress } from "./compression.ts";
@@ -14,7 +29,9 @@ import { RecordReader } from "./record-reader.ts";
 import { RecordsValidator } from "./validate.ts";
 
 /** See record-reader.test.ts. */
-const golden = JSON.parse(readFileSync(new URL("../../../test/golden/legacy-records.json", import.meta.url), "utf8")) as Record<string, string>;
+const golden = JSON.parse(
+  readFileSync(new URL("../../../test/golden/legacy-records.json", import.meta.url), "utf8"),
+) as Record<string, string>;
 const stored = (name: string): Buffer => Buffer.from(golden[name] ?? "", "base64");
 const LIMITS: ConversionLimits = { bytesMax: 1_000_000, unpackedBytesMax: 10_000_000 };
 
@@ -36,12 +53,18 @@ interface Seen {
 function readAll(bytes: Buffer): Seen[] {
   const reader = new RecordReader();
   const seen: Seen[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = wholeBatchSize(bytes, at, bytes.length);
     expect(size).toBeGreaterThan(0);
     expect(batchChecksumHolds(bytes, at, size)).toBe(true);
     reader.open(bytes, at, size, LIMITS.unpackedBytesMax);
-    while (reader.next()) seen.push({ offset: reader.offset, timestamp: reader.timestamp, key: reader.key()?.toString() ?? null, value: reader.value()?.toString() ?? null });
+    while (reader.next())
+      seen.push({
+        offset: reader.offset,
+        timestamp: reader.timestamp,
+        key: reader.key()?.toString() ?? null,
+        value: reader.value()?.toString() ?? null,
+      });
     expect(reader.problem).toBeUndefined();
     at += size;
   }
@@ -59,7 +82,9 @@ interface Down extends ConversionLimits {
 }
 
 function down(chunks: Buffer | readonly Buffer[], to: Partial<Down> = {}): Buffer | ErrorCode {
-  const { result } = run(downConvert(Buffer.isBuffer(chunks) ? [chunks] : chunks, { magic: 1, fetchOffset: 0, ...LIMITS, ...to }));
+  const { result } = run(
+    downConvert(Buffer.isBuffer(chunks) ? [chunks] : chunks, { magic: 1, fetchOffset: 0, ...LIMITS, ...to }),
+  );
   if (result.kind === "refused") return result.error;
   const bytes = Buffer.concat(result.chunks);
   expect(result.bytes).toBe(bytes.length);
@@ -71,10 +96,20 @@ function nextOffset(chunks: readonly Buffer[], to: Partial<Down> = {}): number {
   return result.kind === "messages" ? result.nextOffset : -1;
 }
 
-const offsets = (bytes: Buffer | ErrorCode): number[] | ErrorCode => (Buffer.isBuffer(bytes) ? readAll(bytes).map(({ offset }) => offset) : bytes);
+const offsets = (bytes: Buffer | ErrorCode): number[] | ErrorCode =>
+  Buffer.isBuffer(bytes) ? readAll(bytes).map(({ offset }) => offset) : bytes;
 
 function message(magic: LegacyMagic, fields: Partial<LegacyMessage> = {}): Buffer {
-  return legacyMessage({ magic, offset: 0, codec: Codec.none, timestamp: 1000, appendTime: false, key: null, value: Buffer.from("v"), ...fields });
+  return legacyMessage({
+    magic,
+    offset: 0,
+    codec: Codec.none,
+    timestamp: 1000,
+    appendTime: false,
+    key: null,
+    value: Buffer.from("v"),
+    ...fields,
+  });
 }
 
 function wrapper(magic: LegacyMagic, inner: Buffer, fields: Partial<LegacyMessage> = {}): Buffer {
@@ -94,18 +129,28 @@ describe("what old producers send", () => {
       if (!Buffer.isBuffer(batch)) throw new Error(`refused: ${batch}`);
       const before = readAll(stored(name));
       expect(readAll(batch)).toEqual(before.map((record, offset) => ({ ...record, offset })));
-      expect([batchMagic(batch, 0), batchCodec(batch, 0), batchBaseOffset(batch, 0), batchLastOffsetDelta(batch, 0), batchRecordCount(batch, 0), batchProducerId(batch, 0), batchTimestampType(batch, 0)]).toEqual([
-        2,
-        batchCodec(stored(name), 0),
-        0,
-        before.length - 1,
-        before.length,
-        -1,
-        "CreateTime",
-      ]);
+      expect([
+        batchMagic(batch, 0),
+        batchCodec(batch, 0),
+        batchBaseOffset(batch, 0),
+        batchLastOffsetDelta(batch, 0),
+        batchRecordCount(batch, 0),
+        batchProducerId(batch, 0),
+        batchTimestampType(batch, 0),
+      ]).toEqual([2, batchCodec(stored(name), 0), 0, before.length - 1, before.length, -1, "CreateTime"]);
       expect(batchMaxTimestamp(batch, 0)).toBe(Math.max(...before.map(({ timestamp }) => timestamp)));
-      const rules = { origin: "client", maxMessageBytes: 1e6, compacted: false, timestampType: "CreateTime", timestampDifferenceMaxMs: 2 ** 53 } as const;
-      expect(new RecordsValidator().validate(batch, rules, 0)).toMatchObject({ kind: "batch", size: batch.length, recordCount: before.length });
+      const rules = {
+        origin: "client",
+        maxMessageBytes: 1e6,
+        compacted: false,
+        timestampType: "CreateTime",
+        timestampDifferenceMaxMs: 2 ** 53,
+      } as const;
+      expect(new RecordsValidator().validate(batch, rules, 0)).toMatchObject({
+        kind: "batch",
+        size: batch.length,
+        recordCount: before.length,
+      });
     }, 10_000);
   }
 
@@ -185,9 +230,14 @@ describe("what old producers send", () => {
 });
 
 /** A stored batch; records at the given deltas. */
-function batchAt(baseOffset: number, deltas: readonly number[], { codec = Codec.none, last }: { readonly codec?: number; readonly last?: number } = {}): Buffer {
+function batchAt(
+  baseOffset: number,
+  deltas: readonly number[],
+  { codec = Codec.none, last }: { readonly codec?: number; readonly last?: number } = {},
+): Buffer {
   const builder = new BatchBuilder(codec);
-  for (const delta of deltas) builder.add(delta, 1000 + delta, Buffer.from(`k${delta}`), Buffer.from(`value ${baseOffset + delta}`));
+  for (const delta of deltas)
+    builder.add(delta, 1000 + delta, Buffer.from(`k${delta}`), Buffer.from(`value ${baseOffset + delta}`));
   return builder.finish({ baseOffset, leaderEpoch: 3, ...(last === undefined ? {} : { lastOffsetDelta: last }) });
 }
 
@@ -197,7 +247,10 @@ describe("what old consumers get", () => {
   for (const name of Object.keys(golden).filter((one) => one.includes("down to"))) {
     test(`${name}: as Java converts it`, () => {
       const [, from = "", magic, fetchOffset] = /^(.*) down to (\d) from (\d+)$/.exec(name) ?? [];
-      const [ours, theirs] = [down(stored(from), { magic: Number(magic) as LegacyMagic, fetchOffset: Number(fetchOffset) }), stored(name)];
+      const [ours, theirs] = [
+        down(stored(from), { magic: Number(magic) as LegacyMagic, fetchOffset: Number(fetchOffset) }),
+        stored(name),
+      ];
       if (!Buffer.isBuffer(ours)) throw new Error(`refused: ${ours}`);
       expect(readAll(ours)).toEqual(readAll(theirs));
       // Encoders differ in what they pack, not in what is packed.
@@ -207,19 +260,28 @@ describe("what old consumers get", () => {
 
   test("packed batches in log append time: wrapper and messages have the time and say so, as Java's have", () => {
     for (const codec of ["gzip", "lz4"]) {
-      expect(unwrapped(down(stored(`v2 ${codec} append time`)) as Buffer)).toEqual(unwrapped(stored(`v1 ${codec} append time`)));
+      expect(unwrapped(down(stored(`v2 ${codec} append time`)) as Buffer)).toEqual(
+        unwrapped(stored(`v1 ${codec} append time`)),
+      );
     }
   });
 
   test("records of a plain batch below the fetch offset are left out, of a packed one none is", () => {
     for (const codec of CODECS) {
       const chunks = [batchAt(10, [0, 1, 2, 3], { codec }), batchAt(14, [0, 1], { codec })];
-      for (const magic of [0, 1] as const) expect(offsets(down(chunks, { magic, fetchOffset: 12 }))).toEqual(codec === Codec.none ? [12, 13, 14, 15] : [10, 11, 12, 13, 14, 15]);
+      for (const magic of [0, 1] as const)
+        expect(offsets(down(chunks, { magic, fetchOffset: 12 }))).toEqual(
+          codec === Codec.none ? [12, 13, 14, 15] : [10, 11, 12, 13, 14, 15],
+        );
     }
   });
 
   test("gaps of compacted batches stay", () => {
-    for (const codec of CODECS) for (const magic of [0, 1] as const) expect(offsets(down(batchAt(100, [2, 5, 9], { codec, last: 12 }), { magic, fetchOffset: 100 }))).toEqual([102, 105, 109]);
+    for (const codec of CODECS)
+      for (const magic of [0, 1] as const)
+        expect(offsets(down(batchAt(100, [2, 5, 9], { codec, last: 12 }), { magic, fetchOffset: 100 }))).toEqual([
+          102, 105, 109,
+        ]);
   });
 
   test("a batch whose records behind the fetch offset were all compacted away is skipped, packed or not", () => {
@@ -265,22 +327,44 @@ describe("what old consumers get", () => {
   });
 
   test("messages of old formats stay as they are, but for format 1 where only 0 is known", () => {
-    const [zero, one, two] = [message(0, { offset: 0 }), wrapper(1, Buffer.concat([message(1, { offset: 0 }), message(1, { offset: 1 })]), { offset: 2 }), batchAt(3, [0])];
+    const [zero, one, two] = [
+      message(0, { offset: 0 }),
+      wrapper(1, Buffer.concat([message(1, { offset: 0 }), message(1, { offset: 1 })]), { offset: 2 }),
+      batchAt(3, [0]),
+    ];
     const both = down([zero, one, two], { magic: 1 }) as Buffer;
     expect(both.subarray(0, zero.length + one.length)).toEqual(Buffer.concat([zero, one]));
-    expect(readAll(both).map(({ offset, timestamp }) => [offset, timestamp])).toEqual([[0, -1], [1, 1000], [2, 1000], [3, 1000]]);
+    expect(readAll(both).map(({ offset, timestamp }) => [offset, timestamp])).toEqual([
+      [0, -1],
+      [1, 1000],
+      [2, 1000],
+      [3, 1000],
+    ]);
     const old = down([zero, one, two], { magic: 0 }) as Buffer;
-    expect(readAll(old).map(({ offset, timestamp }) => [offset, timestamp])).toEqual([[0, -1], [1, -1], [2, -1], [3, -1]]);
+    expect(readAll(old).map(({ offset, timestamp }) => [offset, timestamp])).toEqual([
+      [0, -1],
+      [1, -1],
+      [2, -1],
+      [3, -1],
+    ]);
     expect(unwrapped(old).map(({ magic }) => magic)).toEqual([0, 0, 0]);
   });
 
   test("is needed where a batch of a later format is among what is stored, wherever it is", () => {
     const [zero, one, two] = [message(0), message(1), batchAt(3, [0])];
-    expect([needsDownConversion([zero, zero], 0), needsDownConversion([zero, one], 0), needsDownConversion([zero, one], 1), needsDownConversion([Buffer.concat([one, two])], 1), needsDownConversion([], 0)]).toEqual([false, true, false, true, false]);
+    expect([
+      needsDownConversion([zero, zero], 0),
+      needsDownConversion([zero, one], 0),
+      needsDownConversion([zero, one], 1),
+      needsDownConversion([Buffer.concat([one, two])], 1),
+      needsDownConversion([], 0),
+    ]).toEqual([false, true, false, true, false]);
   });
 
   test("headers are left out", () => {
-    const batch = buildBatch([{ key: null, value: Buffer.from("v"), timestamp: 7, headers: [{ key: "h", value: Buffer.from("x") }] }]);
+    const batch = buildBatch([
+      { key: null, value: Buffer.from("v"), timestamp: 7, headers: [{ key: "h", value: Buffer.from("x") }] },
+    ]);
     expect(down(batch)).toEqual(message(1, { timestamp: 7 }));
   });
 
@@ -289,8 +373,18 @@ describe("what old consumers get", () => {
     const one = message(1, { timestamp: 1000, key: Buffer.from("k0"), value: Buffer.from("value 0") }).length;
 
     test("is passed by the message that reaches it, and by no other", () => {
-      for (const [bytesMax, count] of [[0, 1], [1, 1], [one, 1], [one + 1, 2], [2 * one, 2], [4 * one + 1, 5], [1e6, 5]] as const) {
-        expect(offsets(down([plain, batchAt(5, [0])], { bytesMax })), `limit ${bytesMax}`).toHaveLength(bytesMax === 1e6 ? 6 : count);
+      for (const [bytesMax, count] of [
+        [0, 1],
+        [1, 1],
+        [one, 1],
+        [one + 1, 2],
+        [2 * one, 2],
+        [4 * one + 1, 5],
+        [1e6, 5],
+      ] as const) {
+        expect(offsets(down([plain, batchAt(5, [0])], { bytesMax })), `limit ${bytesMax}`).toHaveLength(
+          bytesMax === 1e6 ? 6 : count,
+        );
       }
     });
 
@@ -308,15 +402,24 @@ describe("what old consumers get", () => {
 });
 
 /** Of each message or wrapper all that Java's and ours must have in common: bytes of messages, fields and unpacked bytes of wrappers. */
-function unwrapped(bytes: Buffer): { magic: number; offset: number; codec: number; timestamp: number; type: string; hc: number | undefined; content: string }[] {
+function unwrapped(bytes: Buffer): {
+  magic: number;
+  offset: number;
+  codec: number;
+  timestamp: number;
+  type: string;
+  hc: number | undefined;
+  content: string;
+}[] {
   const seen: ReturnType<typeof unwrapped> = [];
   const fields = new LegacyFields();
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = wholeBatchSize(bytes, at, bytes.length);
     const [magic, codec] = [batchMagic(bytes, at), batchCodec(bytes, at)];
     fields.read(bytes, at, size);
     const packed = bytes.subarray(fields.valueAt, fields.valueAt + Math.max(0, fields.valueLength));
-    const content = codec === Codec.none ? bytes.subarray(at, at + size) : decompress(codec, packed, { magic, bytesMax: 1e6 });
+    const content =
+      codec === Codec.none ? bytes.subarray(at, at + size) : decompress(codec, packed, { magic, bytesMax: 1e6 });
     seen.push({
       magic,
       offset: batchLastOffset(bytes, at),
@@ -333,20 +436,34 @@ function unwrapped(bytes: Buffer): { magic: number; offset: number; codec: numbe
 }
 
 describe("there and back", () => {
-  const bytesOrNull = fc.option(fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)), { nil: null });
-  const records: fc.Arbitrary<RecordToWrite[]> = fc.array(fc.record({ key: bytesOrNull, value: bytesOrNull, timestamp: fc.integer({ min: -1, max: 2 ** 40 }) }), { minLength: 1, maxLength: 20 });
+  const bytesOrNull = fc.option(
+    fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)),
+    { nil: null },
+  );
+  const records: fc.Arbitrary<RecordToWrite[]> = fc.array(
+    fc.record({ key: bytesOrNull, value: bytesOrNull, timestamp: fc.integer({ min: -1, max: 2 ** 40 }) }),
+    { minLength: 1, maxLength: 20 },
+  );
 
   test("a batch of any codec through either old format keeps keys, values, order and (in format 1) times", () => {
     fc.assert(
-      fc.property(records, fc.constantFrom(...CODECS), fc.constantFrom(0 as const, 1 as const), fc.nat(2 ** 40), (written, codec, magic, baseOffset) => {
-        const batch = buildBatch(written, { codec, baseOffset });
-        const old = down(batch, { magic, fetchOffset: baseOffset });
-        if (!Buffer.isBuffer(old)) throw new Error(`refused: ${old}`);
-        expect(readAll(old).map(({ offset }) => offset)).toEqual(written.map((_, index) => baseOffset + index));
-        const back = up(old);
-        if (!Buffer.isBuffer(back)) throw new Error(`refused: ${back}`);
-        expect(readAll(back)).toEqual(readAll(buildBatch(written)).map((record) => (magic === 0 ? { ...record, timestamp: -1 } : record)));
-      }),
+      fc.property(
+        records,
+        fc.constantFrom(...CODECS),
+        fc.constantFrom(0 as const, 1 as const),
+        fc.nat(2 ** 40),
+        (written, codec, magic, baseOffset) => {
+          const batch = buildBatch(written, { codec, baseOffset });
+          const old = down(batch, { magic, fetchOffset: baseOffset });
+          if (!Buffer.isBuffer(old)) throw new Error(`refused: ${old}`);
+          expect(readAll(old).map(({ offset }) => offset)).toEqual(written.map((_, index) => baseOffset + index));
+          const back = up(old);
+          if (!Buffer.isBuffer(back)) throw new Error(`refused: ${back}`);
+          expect(readAll(back)).toEqual(
+            readAll(buildBatch(written)).map((record) => (magic === 0 ? { ...record, timestamp: -1 } : record)),
+          );
+        },
+      ),
       { numRuns: 300 },
     );
   });
@@ -355,16 +472,21 @@ describe("there and back", () => {
 test("anything at all gives a value, in time and without a throw", () => {
   const names = Object.keys(golden).filter((name) => !name.includes("of 700"));
   fc.assert(
-    fc.property(fc.constantFrom(...names), fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }), fc.constantFrom(0 as const, 1 as const), (name, noise, magic) => {
-      const bytes = stored(name);
-      for (const [at, byte] of noise) bytes[at % bytes.length] = byte;
-      // The checksum made good, so that what is behind it is reached.
-      const size = wholeBatchSize(bytes, 0, bytes.length);
-      if (size > 0 && batchMagic(bytes, 0) < 2) sealed(bytes.subarray(0, size));
-      else if (size > 0) bytes.writeUInt32BE(crc32c(bytes, 21, size), 17);
-      expect(run(upConvert(bytes, LIMITS)).steps).toBeLessThan(10);
-      expect(run(downConvert([bytes], { magic, fetchOffset: 20, ...LIMITS })).steps).toBeLessThan(10);
-    }),
+    fc.property(
+      fc.constantFrom(...names),
+      fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 4 }),
+      fc.constantFrom(0 as const, 1 as const),
+      (name, noise, magic) => {
+        const bytes = stored(name);
+        for (const [at, byte] of noise) bytes[at % bytes.length] = byte;
+        // The checksum made good, so that what is behind it is reached.
+        const size = wholeBatchSize(bytes, 0, bytes.length);
+        if (size > 0 && batchMagic(bytes, 0) < 2) sealed(bytes.subarray(0, size));
+        else if (size > 0) bytes.writeUInt32BE(crc32c(bytes, 21, size), 17);
+        expect(run(upConvert(bytes, LIMITS)).steps).toBeLessThan(10);
+        expect(run(downConvert([bytes], { magic, fetchOffset: 20, ...LIMITS })).steps).toBeLessThan(10);
+      },
+    ),
     { numRuns: 3000 },
   );
 });
@@ -382,7 +504,10 @@ describe("steps", () => {
   });
 
   test("down: of a large packed batch come several wrappers, each packed in a step of its own, all in one answer, none of them below the fetch offset", () => {
-    const batch = buildBatch(Array.from({ length: 1500 }, (_, timestamp): RecordToWrite => ({ key: null, value, timestamp })), { codec: Codec.gzip });
+    const batch = buildBatch(
+      Array.from({ length: 1500 }, (_, timestamp): RecordToWrite => ({ key: null, value, timestamp })),
+      { codec: Codec.gzip },
+    );
     for (const magic of [0, 1] as const) {
       const all = down(batch, { magic, ...LARGE, bytesMax: 1 }) as Buffer;
       expect(offsets(all)).toEqual(Array.from({ length: 1500 }, (_, offset) => offset));
@@ -390,13 +515,18 @@ describe("steps", () => {
       for (let at = 0; at < all.length; at += wholeBatchSize(all, at, all.length)) ends.push(batchLastOffset(all, at));
       expect(ends).toHaveLength(2);
       const second = (ends[0] ?? 0) + 1;
-      expect(offsets(down(batch, { magic, ...LARGE, fetchOffset: second }))).toEqual(Array.from({ length: 1500 - second }, (_, index) => second + index));
+      expect(offsets(down(batch, { magic, ...LARGE, fetchOffset: second }))).toEqual(
+        Array.from({ length: 1500 - second }, (_, index) => second + index),
+      );
     }
   });
 
   test("down: likewise", () => {
     for (const codec of CODECS) {
-      const batch = buildBatch(Array.from({ length: 1024 }, (_, timestamp): RecordToWrite => ({ key: null, value, timestamp })), { codec } satisfies BatchOptions);
+      const batch = buildBatch(
+        Array.from({ length: 1024 }, (_, timestamp): RecordToWrite => ({ key: null, value, timestamp })),
+        { codec } satisfies BatchOptions,
+      );
       setBatchTimestamp(batch, 0, batch.length, "LogAppendTime", 5000);
       expect(run(downConvert([batch], { magic: 1, fetchOffset: 0, ...LARGE })).steps).toBeGreaterThanOrEqual(8);
     }

@@ -13,7 +13,14 @@ import {
 } from "./batch.ts";
 import { BatchBuilder } from "./batch-builder.ts";
 import { compress, decompress } from "./compression.ts";
-import { LegacyFields, legacyMessage, legacyMessageBytes, writeLegacyMessage, type LegacyMagic, type LegacyMessage } from "./legacy.ts";
+import {
+  LegacyFields,
+  legacyMessage,
+  legacyMessageBytes,
+  writeLegacyMessage,
+  type LegacyMagic,
+  type LegacyMessage,
+} from "./legacy.ts";
 import { RecordReader } from "./record-reader.ts";
 import { refused, type NoBatch, type Refusal } from "./validate.ts";
 
@@ -58,7 +65,10 @@ class Pace {
  * clients never got inner offsets right. A cut message at the end is ignored.
  * Source: LogValidator.validateMessagesAndAssignOffsets, Log.analyzeAndValidateRecords.
  */
-export function* upConvert(records: Buffer, limits: ConversionLimits): Generator<undefined, { readonly kind: "batch"; readonly batch: Buffer } | NoBatch | Refusal> {
+export function* upConvert(
+  records: Buffer,
+  limits: ConversionLimits,
+): Generator<undefined, { readonly kind: "batch"; readonly batch: Buffer } | NoBatch | Refusal> {
   const size = wholeBatchSize(records, 0, records.length);
   if (size === 0) return { kind: "empty" };
   const pace = new Pace();
@@ -72,11 +82,19 @@ export function* upConvert(records: Buffer, limits: ConversionLimits): Generator
     if (pace.spend(unpacked.length)) yield;
     messages = unpacked;
   }
-  const problem = yield* addMessages(builder, messages, { magic: outer.magic, wrapped: outer.codec !== Codec.none }, pace);
+  const problem = yield* addMessages(
+    builder,
+    messages,
+    { magic: outer.magic, wrapped: outer.codec !== Codec.none },
+    pace,
+  );
   if (problem !== undefined) return problem;
-  if (builder.unpackedBytes > limits.unpackedBytesMax) return tooLarge(`The messages make a batch of ${builder.unpackedBytes} bytes`, limits.unpackedBytesMax);
+  if (builder.unpackedBytes > limits.unpackedBytesMax)
+    return tooLarge(`The messages make a batch of ${builder.unpackedBytes} bytes`, limits.unpackedBytesMax);
   const batch = builder.finish();
-  return batch.length > limits.bytesMax ? tooLarge(`The messages make a batch of ${batch.length} bytes`, limits.bytesMax) : { kind: "batch", batch };
+  return batch.length > limits.bytesMax
+    ? tooLarge(`The messages make a batch of ${batch.length} bytes`, limits.bytesMax)
+    : { kind: "batch", batch };
 }
 
 interface Outer {
@@ -96,13 +114,18 @@ function* checkMessages(records: Buffer, messageBytesMax: number, pace: Pace): G
   let at = 0;
   for (;;) {
     const size = wholeBatchSize(records, at, records.length);
-    if (size === 0) return codec !== Codec.none && count > 1 ? invalid("A wrapper must be alone in its message set.") : { kind: "messages", magic, codec, size: at };
+    if (size === 0)
+      return codec !== Codec.none && count > 1
+        ? invalid("A wrapper must be alone in its message set.")
+        : { kind: "messages", magic, codec, size: at };
     if (size < 0) return corrupt("A message has an impossible size or format number.");
     if (size > messageBytesMax) return tooLarge(`A message of ${size} bytes`, messageBytesMax);
     if (!batchChecksumHolds(records, at, size)) return corrupt("The checksum of a message does not hold.");
     if (count === 0) magic = batchMagic(records, at);
-    if (batchMagic(records, at) !== magic) return invalid(`A message of format ${batchMagic(records, at)} follows one of format ${magic}.`);
-    if (batchCodec(records, at) > Codec.lz4) return invalid(`A message of format ${magic} can't have the codec ${batchCodec(records, at)}.`);
+    if (batchMagic(records, at) !== magic)
+      return invalid(`A message of format ${batchMagic(records, at)} follows one of format ${magic}.`);
+    if (batchCodec(records, at) > Codec.lz4)
+      return invalid(`A message of format ${magic} can't have the codec ${batchCodec(records, at)}.`);
     if (magic === 1 && batchTimestampType(records, at) === "LogAppendTime") {
       return refused(ErrorCode.INVALID_TIMESTAMP, "A producer must not set the timestamp type to LogAppendTime.");
     }
@@ -115,25 +138,41 @@ function* checkMessages(records: Buffer, messageBytesMax: number, pace: Pace): G
 
 function unpackWrapper(wrapper: Buffer, codec: number, bytesMax: number): Buffer | Refusal {
   const fields = new LegacyFields();
-  if (!fields.read(wrapper, 0, wrapper.length) || fields.valueLength < 0) return invalid("A wrapper holds no messages.");
-  const unpacked = decompress(codec, wrapper.subarray(fields.valueAt, fields.valueAt + fields.valueLength), { magic: batchMagic(wrapper, 0), bytesMax });
+  if (!fields.read(wrapper, 0, wrapper.length) || fields.valueLength < 0)
+    return invalid("A wrapper holds no messages.");
+  const unpacked = decompress(codec, wrapper.subarray(fields.valueAt, fields.valueAt + fields.valueLength), {
+    magic: batchMagic(wrapper, 0),
+    bytesMax,
+  });
   if (unpacked === "too large") return tooLarge("A wrapper unpacks to more bytes", bytesMax);
   return unpacked === "corrupt" ? corrupt(`A wrapper can't be unpacked with codec ${codec}.`) : unpacked;
 }
 
 /** Wrapped messages have not been checked yet. */
-function* addMessages(builder: BatchBuilder, messages: Buffer, { magic, wrapped }: { readonly magic: number; readonly wrapped: boolean }, pace: Pace): Generator<undefined, Refusal | undefined> {
+function* addMessages(
+  builder: BatchBuilder,
+  messages: Buffer,
+  { magic, wrapped }: { readonly magic: number; readonly wrapped: boolean },
+  pace: Pace,
+): Generator<undefined, Refusal | undefined> {
   const fields = new LegacyFields();
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const size = wholeBatchSize(messages, at, messages.length);
     if (size === 0) return builder.count === 0 ? invalid("A wrapper holds no messages.") : undefined;
     if (size < 0) return corrupt("A wrapped message has an impossible size or format number.");
-    if (batchMagic(messages, at) !== magic) return invalid(`A wrapper of format ${magic} holds a message of format ${batchMagic(messages, at)}.`);
+    if (batchMagic(messages, at) !== magic)
+      return invalid(`A wrapper of format ${magic} holds a message of format ${batchMagic(messages, at)}.`);
     if (wrapped && batchCodec(messages, at) !== Codec.none) return invalid("A wrapper holds a wrapper.");
-    if (wrapped && !batchChecksumHolds(messages, at, size)) return corrupt("The checksum of a wrapped message does not hold.");
+    if (wrapped && !batchChecksumHolds(messages, at, size))
+      return corrupt("The checksum of a wrapped message does not hold.");
     if (!fields.read(messages, at, size)) return corrupt("A message's key or value is longer than the message.");
     const timestamp = batchMaxTimestamp(messages, at);
-    builder.add(builder.count, timestamp, slice(messages, fields.keyAt, fields.keyLength), slice(messages, fields.valueAt, fields.valueLength));
+    builder.add(
+      builder.count,
+      timestamp,
+      slice(messages, fields.keyAt, fields.keyLength),
+      slice(messages, fields.valueAt, fields.valueLength),
+    );
     at += size;
     if (pace.spend(size)) yield;
   }
@@ -158,7 +197,7 @@ function tooLarge(what: string, bytesMax: number): Refusal {
 /** Whether a consumer that knows formats up to `toMagic` can't read what is stored: whole batches, in chunks of such. */
 export function needsDownConversion(chunks: readonly Buffer[], toMagic: LegacyMagic): boolean {
   for (const chunk of chunks) {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const size = wholeBatchSize(chunk, at, chunk.length);
       if (size <= 0) break;
       if (batchMagic(chunk, at) > toMagic) return true;
@@ -184,10 +223,13 @@ export function* downConvert(
   const pace = new Pace();
   let nextOffset = to.fetchOffset;
   for (const chunk of chunks) {
-    for (let at = 0; !out.full; ) {
+    for (let at = 0; !out.full;) {
       const size = wholeBatchSize(chunk, at, chunk.length);
       if (size === 0) break;
-      const problem = size < 0 ? unreadable("a batch of an impossible size or format number") : yield* convertBatch(chunk, at, size, to, { out, reader, pace });
+      const problem =
+        size < 0
+          ? unreadable("a batch of an impossible size or format number")
+          : yield* convertBatch(chunk, at, size, to, { out, reader, pace });
       if (problem !== undefined) return out.bytes === 0 ? problem : out.finish(nextOffset);
       nextOffset = batchLastOffset(chunk, at) + 1;
       at += size;
@@ -215,7 +257,8 @@ function* convertBatch(
     return undefined;
   }
   const codec = batchCodec(chunk, at);
-  if (codec === Codec.zstd) return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, "Consumers of this version can't read zstd.");
+  if (codec === Codec.zstd)
+    return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, "Consumers of this version can't read zstd.");
   // What is rewritten gets a checksum of its own, under which damage would be hidden.
   if (!batchChecksumHolds(chunk, at, size)) return unreadable("a batch whose checksum does not hold");
   reader.open(chunk, at, size, to.unpackedBytesMax);
@@ -224,12 +267,30 @@ function* convertBatch(
     // Of a batch that compaction has cut at its end nothing may be left for this consumer.
     if (lastOffset < to.fetchOffset) return;
     const timestamp = appendTime ? batchMaxTimestamp(chunk, at) : maxTimestamp;
-    out.keep(legacyMessage({ magic: to.magic, offset: lastOffset, codec, timestamp, appendTime, key: null, value: compress(codec, messages.bytes, to.magic) }));
+    out.keep(
+      legacyMessage({
+        magic: to.magic,
+        offset: lastOffset,
+        codec,
+        timestamp,
+        appendTime,
+        key: null,
+        value: compress(codec, messages.bytes, to.magic),
+      }),
+    );
   };
   let wrapper = codec === Codec.none ? undefined : new Wrapper(to.magic);
   // All of a packed batch, whatever the limit: to go on in its midst would be to unpack it again.
   while ((wrapper !== undefined || !out.full) && reader.next()) {
-    const message = { magic: to.magic, offset: reader.offset, codec: Codec.none, timestamp: reader.timestamp, appendTime, key: reader.key(), value: reader.value() };
+    const message = {
+      magic: to.magic,
+      offset: reader.offset,
+      codec: Codec.none,
+      timestamp: reader.timestamp,
+      appendTime,
+      key: reader.key(),
+      value: reader.value(),
+    };
     if (wrapper !== undefined) wrapper.add(message);
     else if (message.offset >= to.fetchOffset) out.add(message);
     if (wrapper !== undefined && wrapper.messages.length >= WRAPPED_BYTES_MAX) {

@@ -6,7 +6,9 @@ const NATIVE_BYTES_MIN = 300;
 
 /** CRC-32C (Castagnoli) of bytes[start, end), unsigned: the checksum of v2 batches and of producer snapshots. */
 export function crc32c(bytes: Buffer, start = 0, end = bytes.length): number {
-  return end - start < NATIVE_BYTES_MIN ? slicingBy8(castagnoli, bytes, start, end) : nativeCrc32c(bytes.subarray(start, end));
+  return end - start < NATIVE_BYTES_MIN
+    ? slicingBy8(castagnoli, bytes, start, end)
+    : nativeCrc32c(bytes.subarray(start, end));
 }
 
 /** CRC-32 (IEEE) of bytes[start, end), unsigned: the checksum of v0 and v1 messages. */
@@ -37,7 +39,11 @@ function slicingBy8(table: Int32Array, bytes: Buffer, start: number, end: number
   let at = start;
   for (; at + 8 <= end; at += 8) {
     const low =
-      crc ^ ((bytes[at] as number) | ((bytes[at + 1] as number) << 8) | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24));
+      crc ^
+      ((bytes[at] as number) |
+        ((bytes[at + 1] as number) << 8) |
+        ((bytes[at + 2] as number) << 16) |
+        ((bytes[at + 3] as number) << 24));
     crc =
       (table[0x700 | (low & 0xff)] as number) ^
       (table[0x600 | ((low >>> 8) & 0xff)] as number) ^

@@ -63,7 +63,8 @@ export class RecordCursor {
   /** Moves to the next record; false at the end and where `problem` tells what is wrong. */
   next(): boolean {
     if (this.#remaining <= 0) {
-      if (this.problem === undefined && this.#position !== this.#end) this.problem = "bytes are left behind the last record";
+      if (this.problem === undefined && this.#position !== this.#end)
+        this.problem = "bytes are left behind the last record";
       return false;
     }
     this.#remaining--;
@@ -90,7 +91,13 @@ export class RecordCursor {
     const valueAt = (at += varintBytes(buffer, at));
     if (valueLength > 0) at += valueLength;
     if (at !== bodyEnd - 1 || buffer[at] !== 0) return false;
-    if (timestampDelta === NOT_SHORT || offsetDelta === NOT_SHORT || keyLength === NOT_SHORT || valueLength === NOT_SHORT) return false;
+    if (
+      timestampDelta === NOT_SHORT ||
+      offsetDelta === NOT_SHORT ||
+      keyLength === NOT_SHORT ||
+      valueLength === NOT_SHORT
+    )
+      return false;
     this.#timestampDelta = timestampDelta;
     this.offsetDelta = offsetDelta;
     this.keyLength = keyLength;
@@ -106,7 +113,8 @@ export class RecordCursor {
   #nextAny(): boolean {
     const length = this.#varint();
     const bodyAt = this.#position;
-    if (length < BODY_BYTES_MIN || length > this.#end - bodyAt) return this.#fail("a record is longer or shorter than its batch allows");
+    if (length < BODY_BYTES_MIN || length > this.#end - bodyAt)
+      return this.#fail("a record is longer or shorter than its batch allows");
     this.#position++;
     this.#timestampDelta = this.#varlong();
     this.offsetDelta = this.#varint();
@@ -164,7 +172,10 @@ export class RecordCursor {
   headers(): { readonly key: string; readonly value: Buffer | null }[] {
     const recordEnd = this.#position;
     this.#position = this.headersAt;
-    const headers = Array.from({ length: this.headerCount }, () => ({ key: this.#bytes()?.toString() ?? "", value: this.#bytes() }));
+    const headers = Array.from({ length: this.headerCount }, () => ({
+      key: this.#bytes()?.toString() ?? "",
+      value: this.#bytes(),
+    }));
     this.#position = recordEnd;
     return headers;
   }

@@ -12,7 +12,9 @@ import { RecordReader } from "./record-reader.ts";
  * by kafka-python 2.0.2 (LegacyRecordBatchBuilder) and by librdkafka 2.0.2 (what kcat sent to a broker that said it was
  * 0.8.2 or 0.10.0). In base64.
  */
-const golden = JSON.parse(readFileSync(new URL("../../../test/golden/legacy-records.json", import.meta.url), "utf8")) as Record<string, string>;
+const golden = JSON.parse(
+  readFileSync(new URL("../../../test/golden/legacy-records.json", import.meta.url), "utf8"),
+) as Record<string, string>;
 
 interface Seen {
   readonly offset: number;
@@ -25,12 +27,17 @@ interface Seen {
 function readAll(bytes: Buffer, unpackedBytesMax = 1_000_000): (Seen | { readonly problem: string })[] {
   const reader = new RecordReader();
   const seen: (Seen | { readonly problem: string })[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = wholeBatchSize(bytes, at, bytes.length);
     if (size <= 0) return [...seen, { problem: `a batch of ${size} bytes` }];
     reader.open(bytes, at, size, unpackedBytesMax);
     while (reader.next()) {
-      seen.push({ offset: reader.offset, timestamp: reader.timestamp, key: reader.key()?.toString() ?? null, value: reader.value()?.toString() ?? null });
+      seen.push({
+        offset: reader.offset,
+        timestamp: reader.timestamp,
+        key: reader.key()?.toString() ?? null,
+        value: reader.value()?.toString() ?? null,
+      });
     }
     if (reader.problem !== undefined) seen.push({ problem: reader.problem.kind });
     at += size;
@@ -51,27 +58,44 @@ function expected(name: string): Seen[] {
   const down = /down to (\d) from (\d+)/.exec(name);
   const format = down === null ? magic : Number(down[1]);
   if (name.startsWith("librdkafka")) {
-    return Array.from({ length: 40 }, (_, i) => ({ offset: name.startsWith("librdkafka v1 ") ? i : 0, timestamp: -2, key: `k${i}`, value: `value number ${i} of a log that compresses well` }));
+    return Array.from({ length: 40 }, (_, i) => ({
+      offset: name.startsWith("librdkafka v1 ") ? i : 0,
+      timestamp: -2,
+      key: `k${i}`,
+      value: `value number ${i} of a log that compresses well`,
+    }));
   }
   const records = name.includes("of 700")
-    ? Array.from({ length: 700 }, (_, i) => ({ offset: i, timestamp: 1_600_000_000_000 + i, key: `k${i}`, value: `value number ${i} of a log that compresses well` }))
-    : four.map((record) => ({ ...record, offset: name.startsWith("kafka-python") ? record.offset - 20 : record.offset }));
+    ? Array.from({ length: 700 }, (_, i) => ({
+        offset: i,
+        timestamp: 1_600_000_000_000 + i,
+        key: `k${i}`,
+        value: `value number ${i} of a log that compresses well`,
+      }))
+    : four.map((record) => ({
+        ...record,
+        offset: name.startsWith("kafka-python") ? record.offset - 20 : record.offset,
+      }));
   return records
     .filter(({ offset }) => down === null || /v2 none/.exec(name) === null || offset >= Number(down[2]))
-    .map((record) => ({ ...record, timestamp: format === 0 ? -1 : name.includes("append time") ? 1_700_000_000_000 : record.timestamp }));
+    .map((record) => ({
+      ...record,
+      timestamp: format === 0 ? -1 : name.includes("append time") ? 1_700_000_000_000 : record.timestamp,
+    }));
 }
 
 describe("what others wrote", () => {
   for (const [name, text] of Object.entries(golden)) {
     test(`${name} is read`, () => {
       const bytes = Buffer.from(text, "base64");
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const size = wholeBatchSize(bytes, at, bytes.length);
         expect(batchChecksumHolds(bytes, at, size)).toBe(true);
         at += size;
       }
       // librdkafka gives its messages the time of the run, and in format 0 offsets that mean nothing.
-      if (name.startsWith("librdkafka")) expect(readAll(bytes)).toMatchObject(expected(name).map(({ key, value }) => ({ key, value })));
+      if (name.startsWith("librdkafka"))
+        expect(readAll(bytes)).toMatchObject(expected(name).map(({ key, value }) => ({ key, value })));
       else expect(readAll(bytes)).toEqual(expected(name));
     });
   }
@@ -80,16 +104,33 @@ describe("what others wrote", () => {
     for (const magic of [0, 1] as const) {
       for (const appendTime of magic === 0 ? [false] : [false, true]) {
         const written = four.map(({ offset, timestamp, key, value }) =>
-          message(magic, { offset, timestamp: appendTime ? 1_700_000_000_000 : timestamp, appendTime, key: key === null ? null : Buffer.from(key), value: value === null ? null : Buffer.from(value) }),
+          message(magic, {
+            offset,
+            timestamp: appendTime ? 1_700_000_000_000 : timestamp,
+            appendTime,
+            key: key === null ? null : Buffer.from(key),
+            value: value === null ? null : Buffer.from(value),
+          }),
         );
-        expect(Buffer.concat(written).toString("base64")).toBe(golden[`v${magic} none${appendTime ? " append time" : ""}`]);
+        expect(Buffer.concat(written).toString("base64")).toBe(
+          golden[`v${magic} none${appendTime ? " append time" : ""}`],
+        );
       }
     }
   });
 });
 
 function message(magic: LegacyMagic, fields: Partial<LegacyMessage> = {}): Buffer {
-  return legacyMessage({ magic, offset: 0, codec: Codec.none, timestamp: 1000, appendTime: false, key: null, value: Buffer.from("v"), ...fields });
+  return legacyMessage({
+    magic,
+    offset: 0,
+    codec: Codec.none,
+    timestamp: 1000,
+    appendTime: false,
+    key: null,
+    value: Buffer.from("v"),
+    ...fields,
+  });
 }
 
 /** A wrapper of `inner` at `offset`. */
@@ -97,8 +138,10 @@ function wrapper(magic: LegacyMagic, offset: number, inner: Buffer, fields: Part
   return message(magic, { offset, codec: Codec.gzip, value: compress(Codec.gzip, inner, magic), ...fields });
 }
 
-const inner = (magic: LegacyMagic, ...offsets: readonly number[]): Buffer => Buffer.concat(offsets.map((offset) => message(magic, { offset, timestamp: 1000 + offset })));
-const offsets = (bytes: Buffer): unknown[] => readAll(bytes).map((seen) => ("problem" in seen ? seen.problem : seen.offset));
+const inner = (magic: LegacyMagic, ...offsets: readonly number[]): Buffer =>
+  Buffer.concat(offsets.map((offset) => message(magic, { offset, timestamp: 1000 + offset })));
+const offsets = (bytes: Buffer): unknown[] =>
+  readAll(bytes).map((seen) => ("problem" in seen ? seen.problem : seen.offset));
 
 describe("a wrapper", () => {
   test("of format 1 has the offset of its last message, from which the others count, gaps and all", () => {
@@ -119,9 +162,13 @@ describe("a wrapper", () => {
   });
 
   test("in log append time gives its time to every message of format 1", () => {
-    const times = readAll(wrapper(1, 2, Buffer.concat([inner(1, 0, 1), inner(0, 2)]), { appendTime: true, timestamp: 5555 }));
+    const times = readAll(
+      wrapper(1, 2, Buffer.concat([inner(1, 0, 1), inner(0, 2)]), { appendTime: true, timestamp: 5555 }),
+    );
     expect(times.map((seen) => "timestamp" in seen && seen.timestamp)).toEqual([5555, 5555, -1]);
-    expect(readAll(wrapper(1, 1, inner(1, 0, 1), { timestamp: 5555 })).map((seen) => "timestamp" in seen && seen.timestamp)).toEqual([1000, 1001]);
+    expect(
+      readAll(wrapper(1, 1, inner(1, 0, 1), { timestamp: 5555 })).map((seen) => "timestamp" in seen && seen.timestamp),
+    ).toEqual([1000, 1001]);
   });
 
   test("may hold messages of the other format, as some logs do", () => {
@@ -139,7 +186,9 @@ describe("a wrapper", () => {
     expect(offsets(wrapper(1, 5, Buffer.alloc(0)))).toEqual(["corrupt"]);
     expect(offsets(wrapper(1, 5, inner(1, 0).subarray(0, 20)))).toEqual(["corrupt"]);
     expect(offsets(wrapper(1, 5, Buffer.concat([inner(1, 0), wrapper(1, 1, inner(1, 0))])))).toEqual([4, "corrupt"]);
-    expect(offsets(message(1, { codec: Codec.zstd, value: compress(Codec.zstd, inner(1, 0), 1) }))).toEqual(["corrupt"]);
+    expect(offsets(message(1, { codec: Codec.zstd, value: compress(Codec.zstd, inner(1, 0), 1) }))).toEqual([
+      "corrupt",
+    ]);
   });
 
   test("that holds a v2 batch, or what no message begins with, is corrupt there", () => {
@@ -156,8 +205,16 @@ describe("a wrapper", () => {
 });
 
 test("a message whose key or value does not fit it is corrupt", () => {
-  for (const [magic, keyAt] of [[0, 18], [1, 26]] as const) {
-    for (const [at, length] of [[keyAt, 3], [keyAt, 0x7fff_ffff], [keyAt + 4, 2], [keyAt + 4, 0x7fff_ffff]] as const) {
+  for (const [magic, keyAt] of [
+    [0, 18],
+    [1, 26],
+  ] as const) {
+    for (const [at, length] of [
+      [keyAt, 3],
+      [keyAt, 0x7fff_ffff],
+      [keyAt + 4, 2],
+      [keyAt + 4, 0x7fff_ffff],
+    ] as const) {
       const bytes = message(magic, { key: null });
       bytes.writeInt32BE(length, at);
       expect(offsets(bytes), `${length} at ${at}`).toEqual(["corrupt"]);
@@ -217,23 +274,40 @@ test("one reader opened again and again keeps nothing of what it read before", (
   expect([reader.next(), reader.offset, reader.timestamp]).toEqual([true, 105, 1000]);
   const plain = message(1, { offset: 7, timestamp: 3 });
   reader.open(plain, 0, plain.length, 1000);
-  expect([reader.next(), reader.offset, reader.timestamp, reader.next(), reader.problem]).toEqual([true, 7, 3, false, undefined]);
+  expect([reader.next(), reader.offset, reader.timestamp, reader.next(), reader.problem]).toEqual([
+    true,
+    7,
+    3,
+    false,
+    undefined,
+  ]);
   const batch = buildBatch([{ key: null, value: null, timestamp: 9 }]);
   setBatchPlace(batch, 0, 40, 0);
   reader.open(batch, 0, batch.length, 1000);
-  expect([reader.next(), reader.offset, reader.timestamp, reader.next(), reader.problem]).toEqual([true, 40, 9, false, undefined]);
+  expect([reader.next(), reader.offset, reader.timestamp, reader.next(), reader.problem]).toEqual([
+    true,
+    40,
+    9,
+    false,
+    undefined,
+  ]);
 });
 
 test("anything at all gives records or a problem, in time and without a throw", () => {
   const names = Object.keys(golden).filter((name) => !name.includes("of 700"));
   fc.assert(
-    fc.property(fc.constantFrom(...names), fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 6 }), fc.boolean(), (name, noise, sealed) => {
-      const bytes = Buffer.from(golden[name] ?? "", "base64");
-      for (const [at, byte] of noise) bytes[at % bytes.length] = byte;
-      // Sealed: the outside is sound, only what is in it isn't.
-      if (sealed) Buffer.from(golden[name] ?? "", "base64").copy(bytes, 0, 0, 18);
-      expect(readAll(bytes).length).toBeLessThan(1000);
-    }),
+    fc.property(
+      fc.constantFrom(...names),
+      fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 6 }),
+      fc.boolean(),
+      (name, noise, sealed) => {
+        const bytes = Buffer.from(golden[name] ?? "", "base64");
+        for (const [at, byte] of noise) bytes[at % bytes.length] = byte;
+        // Sealed: the outside is sound, only what is in it isn't.
+        if (sealed) Buffer.from(golden[name] ?? "", "base64").copy(bytes, 0, 0, 18);
+        expect(readAll(bytes).length).toBeLessThan(1000);
+      },
+    ),
     { numRuns: 2000 },
   );
 });

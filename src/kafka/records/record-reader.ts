@@ -68,7 +68,9 @@ export class RecordReader {
   /** Milliseconds since the epoch, -1 where there is none. */
   get timestamp(): number {
     if (this.#v2) return this.#cursor.timestamp;
-    return batchMagic(this.#buffer, this.#messageAt) === 0 ? NO_TIMESTAMP : (this.#appendTime ?? batchMaxTimestamp(this.#buffer, this.#messageAt));
+    return batchMagic(this.#buffer, this.#messageAt) === 0
+      ? NO_TIMESTAMP
+      : (this.#appendTime ?? batchMaxTimestamp(this.#buffer, this.#messageAt));
   }
 
   /** Null, or a view of its bytes. */
@@ -122,17 +124,28 @@ export class RecordReader {
     }
     const magic = batchMagic(bytes, at);
     if (codec > Codec.lz4) return this.#fail("corrupt", `a message of format ${magic} can't have the codec ${codec}`);
-    if (!this.#fields.read(bytes, at, size) || this.#fields.valueLength < 0) return this.#fail("corrupt", "a wrapper holds no messages");
-    const messages = this.#unpack(codec, bytes.subarray(this.#fields.valueAt, this.#fields.valueAt + this.#fields.valueLength), magic, bytesMax);
+    if (!this.#fields.read(bytes, at, size) || this.#fields.valueLength < 0)
+      return this.#fail("corrupt", "a wrapper holds no messages");
+    const messages = this.#unpack(
+      codec,
+      bytes.subarray(this.#fields.valueAt, this.#fields.valueAt + this.#fields.valueLength),
+      magic,
+      bytesMax,
+    );
     if (messages === undefined) return;
     const last = lastMessage(messages);
     if (last < 0) return this.#fail("corrupt", "a wrapper holds no messages");
     const offset = batchBaseOffset(bytes, at);
     if (magic === 1 && offset !== 0) {
       this.#baseOffset = offset - batchBaseOffset(messages, last);
-      if (this.#baseOffset < 0) return this.#fail("corrupt", `a wrapper at offset ${offset} holds messages up to ${batchBaseOffset(messages, last)}`);
+      if (this.#baseOffset < 0)
+        return this.#fail(
+          "corrupt",
+          `a wrapper at offset ${offset} holds messages up to ${batchBaseOffset(messages, last)}`,
+        );
     }
-    if (batchTimestampType(bytes, at) === "LogAppendTime" && magic === 1) this.#appendTime = batchMaxTimestamp(bytes, at);
+    if (batchTimestampType(bytes, at) === "LogAppendTime" && magic === 1)
+      this.#appendTime = batchMaxTimestamp(bytes, at);
     this.#buffer = messages;
     this.#end = messages.length;
   }
@@ -176,7 +189,7 @@ function view(bytes: Buffer, at: number, length: number): Buffer | null {
 /** Where the last whole message begins; -1 where there is none. */
 function lastMessage(messages: Buffer): number {
   let last = -1;
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const size = wholeBatchSize(messages, at, messages.length);
     if (size <= 0) return last;
     last = at;

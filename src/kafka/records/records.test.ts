@@ -44,7 +44,8 @@ const golden = {
     "0000000000000064000000420000000902fe1008cd00300000000000000174876e81f400000174876e81f40000000000000fa00003ffffffff000000012000000008000000010c00000000001100",
   abort:
     "00000000000000640000004200000009020a2ede8500300000000000000174876e81f400000174876e81f40000000000000fa00003ffffffff000000012000000008000000000c00000000001100",
-  emptied: "0000000000000032000000310000000902e9554279001000000009ffffffffffffffff00000174876e80000000000000000fa000030000000c00000000",
+  emptied:
+    "0000000000000032000000310000000902e9554279001000000009ffffffffffffffff00000174876e80000000000000000fa000030000000c00000000",
   v1: "00000000000000140000001efa8f80f5010000000174876e8000000000036b65790000000576616c756500000000000000150000001c65bde986010000000174876e807bffffffff000000067365636f6e64",
   v1gzip:
     "00000000000000150000005fc50a5ca9010100000174876e807bffffffff000000491f8b08000000000000ff63608003b95ffd0d5f19810cc692f6bc06900873766a2590622d4bcc294d85aa02299049ddfbb20daeb2fa3f1000396cc5a9c9f97929009553df3352000000",
@@ -207,7 +208,14 @@ describe("records", () => {
   test("built batches are Apache's, byte for byte", () => {
     expect(buildBatch(three, { leaderEpoch: 5 }).toString("hex")).toBe(golden.v2);
     expect(
-      buildBatch(three, { baseOffset: 7, leaderEpoch: 9, producerId: 4000, producerEpoch: 3, baseSequence: 2 ** 31 - 2, transactional: true }).toString("hex"),
+      buildBatch(three, {
+        baseOffset: 7,
+        leaderEpoch: 9,
+        producerId: 4000,
+        producerEpoch: 3,
+        baseSequence: 2 ** 31 - 2,
+        transactional: true,
+      }).toString("hex"),
     ).toBe(golden.v2transactional);
   });
 
@@ -250,7 +258,15 @@ describe("records", () => {
         const byte = from[at + index];
         if (byte === undefined) return undefined;
         value |= BigInt(byte & 0x7f) << BigInt(7 * index);
-        if (byte < 0x80) return { value: Number(bytesMax === 5 ? BigInt.asIntN(32, (BigInt.asUintN(32, value) >> 1n) ^ -(value & 1n)) : (value >> 1n) ^ -(value & 1n)), next: at + index + 1 };
+        if (byte < 0x80)
+          return {
+            value: Number(
+              bytesMax === 5
+                ? BigInt.asIntN(32, (BigInt.asUintN(32, value) >> 1n) ^ -(value & 1n))
+                : (value >> 1n) ^ -(value & 1n),
+            ),
+            next: at + index + 1,
+          };
       }
       return undefined;
     };
@@ -293,18 +309,38 @@ describe("records", () => {
       header.writeInt32BE(count, 57);
       const records: (readonly number[])[] = [];
       cursor.openSection(header, 0, section, 0, section.length);
-      while (cursor.next()) records.push([cursor.timestamp - 1_600_000_000_000, cursor.offsetDelta, cursor.keyLength, cursor.valueLength, cursor.headerCount]);
+      while (cursor.next())
+        records.push([
+          cursor.timestamp - 1_600_000_000_000,
+          cursor.offsetDelta,
+          cursor.keyLength,
+          cursor.valueLength,
+          cursor.headerCount,
+        ]);
       return cursor.problem === undefined ? records : undefined;
     };
     const field = fc.option(fc.uint8Array({ maxLength: 100 }).map((data) => Buffer.from(data)));
-    const record = fc.record({ key: field, value: field, timestamp: fc.integer({ min: 0, max: 20_000 }), headers: fc.array(fc.record({ key: fc.constant("h"), value: field }), { maxLength: 1 }) });
-    const edit = fc.record({ at: fc.nat(400), byte: fc.oneof(fc.nat(255), fc.constantFrom(0, 1, 2, 0x7f, 0x80, 0x81, 0xff)) });
+    const record = fc.record({
+      key: field,
+      value: field,
+      timestamp: fc.integer({ min: 0, max: 20_000 }),
+      headers: fc.array(fc.record({ key: fc.constant("h"), value: field }), { maxLength: 1 }),
+    });
+    const edit = fc.record({
+      at: fc.nat(400),
+      byte: fc.oneof(fc.nat(255), fc.constantFrom(0, 1, 2, 0x7f, 0x80, 0x81, 0xff)),
+    });
     fc.assert(
-      fc.property(fc.array(record, { minLength: 1, maxLength: 6 }), fc.array(edit, { maxLength: 3 }), fc.integer({ min: -1, max: 1 }), (records, edits, more) => {
-        const section = buildBatch(records).subarray(61);
-        for (const { at, byte } of edits) if (at < section.length) section[at] = byte;
-        expect(look(section, records.length + more)).toEqual(decode(section, records.length + more));
-      }),
+      fc.property(
+        fc.array(record, { minLength: 1, maxLength: 6 }),
+        fc.array(edit, { maxLength: 3 }),
+        fc.integer({ min: -1, max: 1 }),
+        (records, edits, more) => {
+          const section = buildBatch(records).subarray(61);
+          for (const { at, byte } of edits) if (at < section.length) section[at] = byte;
+          expect(look(section, records.length + more)).toEqual(decode(section, records.length + more));
+        },
+      ),
       { numRuns: 3000 },
     );
   });
@@ -315,7 +351,9 @@ describe("records", () => {
         const batch = Buffer.concat([bytes("v2").subarray(0, 61), data]);
         batch.writeInt32BE(count, 57);
         const { records, problem } = readAll(batch);
-        expect(records.length <= Math.max(0, count) && (problem !== undefined || records.length === Math.max(0, count))).toBe(true);
+        expect(
+          records.length <= Math.max(0, count) && (problem !== undefined || records.length === Math.max(0, count)),
+        ).toBe(true);
       }),
       { numRuns: 2000 },
     );
@@ -351,7 +389,8 @@ describe("validation of what is produced", () => {
     timestampType: "CreateTime",
     timestampDifferenceMaxMs: 2 ** 63,
   };
-  const validate = (records: Buffer, rules: Partial<ProduceRules> = {}) => validator.validate(records, { ...lax, ...rules }, now);
+  const validate = (records: Buffer, rules: Partial<ProduceRules> = {}) =>
+    validator.validate(records, { ...lax, ...rules }, now);
   const error = (records: Buffer, rules: Partial<ProduceRules> = {}): number | string => {
     const result = validate(records, rules);
     return result.kind === "refused" ? result.error : result.kind;
@@ -396,7 +435,12 @@ describe("validation of what is produced", () => {
     expect(error(bytes("v2gzip"))).toBe(ErrorCode.INVALID_RECORD);
     const placed = bytes("v2gzip");
     setBatchPlace(placed, 0, 0, -1);
-    expect(validate(placed)).toEqual({ kind: "batch", size: placed.length, recordCount: 3, maxTimestamp: 1_600_000_000_123 });
+    expect(validate(placed)).toEqual({
+      kind: "batch",
+      size: placed.length,
+      recordCount: 3,
+      maxTimestamp: 1_600_000_000_123,
+    });
   });
 
   test("a compressed batch whose header lacks the greatest timestamp is unpacked for it, as old versions of Sarama write them", () => {
@@ -433,7 +477,10 @@ describe("validation of what is produced", () => {
   });
 
   test("a compacted topic names the records without a key", () => {
-    expect(validate(bytes("v2"), { compacted: true })).toMatchObject({ error: ErrorCode.INVALID_RECORD, recordErrors: [{ batchIndex: 1 }] });
+    expect(validate(bytes("v2"), { compacted: true })).toMatchObject({
+      error: ErrorCode.INVALID_RECORD,
+      recordErrors: [{ batchIndex: 1 }],
+    });
   });
 
   test("timestamps too far from now are named, -1 is allowed, and a topic with LogAppendTime takes any", () => {
@@ -442,7 +489,9 @@ describe("validation of what is produced", () => {
       recordErrors: [{ batchIndex: 0 }, { batchIndex: 2 }],
     });
     expect(error(bytes("v2"), { timestampDifferenceMaxMs: 900, timestampType: "LogAppendTime" })).toBe("batch");
-    expect(error(buildBatch([{ key: null, value: null, timestamp: -1 }]), { timestampDifferenceMaxMs: 0 })).toBe("batch");
+    expect(error(buildBatch([{ key: null, value: null, timestamp: -1 }]), { timestampDifferenceMaxMs: 0 })).toBe(
+      "batch",
+    );
     const placed = bytes("v2gzip");
     setBatchPlace(placed, 0, 0, -1);
     expect(error(placed, { timestampDifferenceMaxMs: 900 })).toBe(ErrorCode.INVALID_TIMESTAMP);
@@ -451,7 +500,10 @@ describe("validation of what is produced", () => {
   test("producers may not claim LogAppendTime", () => {
     const claims = bytes("v2appendTime");
     setBatchPlace(claims, 0, 0, -1);
-    expect(validate(claims)).toMatchObject({ error: ErrorCode.INVALID_TIMESTAMP, recordErrors: [{ batchIndex: 0 }, { batchIndex: 1 }, { batchIndex: 2 }] });
+    expect(validate(claims)).toMatchObject({
+      error: ErrorCode.INVALID_TIMESTAMP,
+      recordErrors: [{ batchIndex: 0 }, { batchIndex: 1 }, { batchIndex: 2 }],
+    });
   });
 
   test("old formats are refused as unsupported, and damaged ones as corrupt", () => {
@@ -463,7 +515,10 @@ describe("validation of what is produced", () => {
   });
 
   test("arbitrary bytes never throw", () => {
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), (data) => void validate(Buffer.from(data))), { numRuns: 2000 });
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 200 }), (data) => void validate(Buffer.from(data))),
+      { numRuns: 2000 },
+    );
   });
 
   test("a produce request from version 3 on holds one v2 batch, and zstd only from 7 on", () => {

@@ -63,7 +63,9 @@ export interface NoBatch {
 }
 
 export function refused(error: ErrorCode, message: string, recordErrors?: readonly RecordError[]): Refusal {
-  return recordErrors === undefined ? { kind: "refused", error, message } : { kind: "refused", error, message, recordErrors };
+  return recordErrors === undefined
+    ? { kind: "refused", error, message }
+    : { kind: "refused", error, message, recordErrors };
 }
 
 /**
@@ -74,16 +76,26 @@ export function checkProduceFormat(records: Buffer, apiVersion: number): Refusal
   if (apiVersion < 3) return undefined;
   const size = wholeBatchSize(records, 0, records.length);
   if (size < 0) return corruptHeader();
-  if (size === 0) return refused(ErrorCode.INVALID_RECORD, `A produce request of version ${apiVersion} must hold a record batch.`);
+  if (size === 0)
+    return refused(ErrorCode.INVALID_RECORD, `A produce request of version ${apiVersion} must hold a record batch.`);
   if (batchMagic(records, 0) !== 2) {
-    return refused(ErrorCode.INVALID_RECORD, `A produce request of version ${apiVersion} must hold batches of format 2, not ${batchMagic(records, 0)}.`);
+    return refused(
+      ErrorCode.INVALID_RECORD,
+      `A produce request of version ${apiVersion} must hold batches of format 2, not ${batchMagic(records, 0)}.`,
+    );
   }
   if (apiVersion < 7 && batchCodec(records, 0) === Codec.zstd) {
-    return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, `A produce request of version ${apiVersion} must not use zstd.`);
+    return refused(
+      ErrorCode.UNSUPPORTED_COMPRESSION_TYPE,
+      `A produce request of version ${apiVersion} must not use zstd.`,
+    );
   }
   return wholeBatchSize(records, size, records.length) === 0
     ? undefined
-    : refused(ErrorCode.INVALID_RECORD, `A produce request of version ${apiVersion} must hold one record batch a partition.`);
+    : refused(
+        ErrorCode.INVALID_RECORD,
+        `A produce request of version ${apiVersion} must hold one record batch a partition.`,
+      );
 }
 
 function corruptHeader(): Refusal {
@@ -94,16 +106,26 @@ function corruptHeader(): Refusal {
  * Bytes of the whole batches that a leader sent, the first `size` of them to be appended; a cut-off one may follow.
  * `lastOffset` is -1 where there is none. Their checksums must hold and their offsets rise. Source: Log.analyzeAndValidateRecords, for followers.
  */
-export function checkReplicated(records: Buffer): { readonly kind: "batches"; readonly size: number; readonly lastOffset: number } | Refusal {
+export function checkReplicated(
+  records: Buffer,
+): { readonly kind: "batches"; readonly size: number; readonly lastOffset: number } | Refusal {
   let lastOffset = -1;
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     const size = wholeBatchSize(records, at, records.length);
     if (size === 0) return { kind: "batches", size: at, lastOffset };
     if (size < 0) return corruptHeader();
-    if (!batchChecksumHolds(records, at, size)) return refused(ErrorCode.CORRUPT_MESSAGE, "The checksum of a record batch does not hold.");
+    if (!batchChecksumHolds(records, at, size))
+      return refused(ErrorCode.CORRUPT_MESSAGE, "The checksum of a record batch does not hold.");
     const next = batchLastOffset(records, at);
-    if (batchBaseOffset(records, at) <= lastOffset || next < batchBaseOffset(records, at) || !Number.isSafeInteger(next)) {
-      return refused(ErrorCode.CORRUPT_MESSAGE, `A batch of offsets ${batchBaseOffset(records, at)} to ${next} follows ${lastOffset}.`);
+    if (
+      batchBaseOffset(records, at) <= lastOffset ||
+      next < batchBaseOffset(records, at) ||
+      !Number.isSafeInteger(next)
+    ) {
+      return refused(
+        ErrorCode.CORRUPT_MESSAGE,
+        `A batch of offsets ${batchBaseOffset(records, at)} to ${next} follows ${lastOffset}.`,
+      );
     }
     lastOffset = next;
     at += size;
@@ -128,27 +150,38 @@ export class RecordsValidator {
     const intact = this.#checkIntact(records, rules);
     if (intact !== undefined) return intact;
     if (batchMagic(records, 0) < 2) {
-      return refused(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT, `Messages of format ${batchMagic(records, 0)} are not accepted; write format 2.`);
+      return refused(
+        ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
+        `Messages of format ${batchMagic(records, 0)} are not accepted; write format 2.`,
+      );
     }
     if (wholeBatchSize(records, size, records.length) !== 0) {
       return refused(ErrorCode.INVALID_RECORD, "There is more than one record batch.");
     }
     const header = checkHeader(records, rules);
     if (header !== undefined) return header;
-    return batchCodec(records, 0) === Codec.none ? this.#walk(records, size, rules, wallMs) : believe(records, size, rules, wallMs);
+    return batchCodec(records, 0) === Codec.none
+      ? this.#walk(records, size, rules, wallMs)
+      : believe(records, size, rules, wallMs);
   }
 
   /** Size, checksum and base offset of every batch. */
   #checkIntact(records: Buffer, rules: ProduceRules): Refusal | undefined {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const size = wholeBatchSize(records, at, records.length);
       if (size === 0) return undefined;
       if (size < 0) return corruptHeader();
       if (rules.origin === "client" && batchMagic(records, at) === 2 && batchBaseOffset(records, at) !== 0) {
-        return refused(ErrorCode.INVALID_RECORD, `The base offset of a produced batch must be 0, not ${batchBaseOffset(records, at)}.`);
+        return refused(
+          ErrorCode.INVALID_RECORD,
+          `The base offset of a produced batch must be 0, not ${batchBaseOffset(records, at)}.`,
+        );
       }
       if (size > rules.maxMessageBytes) {
-        return refused(ErrorCode.MESSAGE_TOO_LARGE, `A batch of ${size} bytes is larger than max.message.bytes, ${rules.maxMessageBytes}.`);
+        return refused(
+          ErrorCode.MESSAGE_TOO_LARGE,
+          `A batch of ${size} bytes is larger than max.message.bytes, ${rules.maxMessageBytes}.`,
+        );
       }
       if (!batchChecksumHolds(records, at, size)) {
         return refused(ErrorCode.CORRUPT_MESSAGE, "The checksum of a record batch does not hold.");
@@ -167,19 +200,28 @@ export class RecordsValidator {
     let count = 0;
     for (; record.next(); count++) {
       if (record.offsetDelta !== count) {
-        return refused(ErrorCode.INVALID_RECORD, `Record ${count} of the batch has the offset delta ${record.offsetDelta}.`);
+        return refused(
+          ErrorCode.INVALID_RECORD,
+          `Record ${count} of the batch has the offset delta ${record.offsetDelta}.`,
+        );
       }
       if (rules.compacted && record.keyLength < 0) {
         (errors ??= []).push({ batchIndex: count, message: "A compacted topic takes no record without a key." });
       } else if (!ownTime || !timestampAllowed(record.timestamp, rules, wallMs)) {
         badTime = true;
-        (errors ??= []).push({ batchIndex: count, message: ownTime ? outOfRange(record.timestamp, rules, wallMs) : APPEND_TIME_REFUSED });
+        (errors ??= []).push({
+          batchIndex: count,
+          message: ownTime ? outOfRange(record.timestamp, rules, wallMs) : APPEND_TIME_REFUSED,
+        });
       } else if (record.timestamp > maxTimestamp) {
         maxTimestamp = record.timestamp;
       }
     }
-    if (record.problem !== undefined) return refused(ErrorCode.INVALID_RECORD, `The batch cannot be read: ${record.problem}.`);
-    return errors === undefined ? { kind: "batch", size, recordCount: count, maxTimestamp } : refuseRecords(errors, badTime);
+    if (record.problem !== undefined)
+      return refused(ErrorCode.INVALID_RECORD, `The batch cannot be read: ${record.problem}.`);
+    return errors === undefined
+      ? { kind: "batch", size, recordCount: count, maxTimestamp }
+      : refuseRecords(errors, badTime);
   }
 }
 
@@ -192,11 +234,17 @@ function checkHeader(records: Buffer, rules: ProduceRules): Refusal | undefined 
   if (!Number.isSafeInteger(producerId)) return refused(ErrorCode.INVALID_RECORD, "The producer id is beyond 2^53.");
   if (rules.origin !== "client") return undefined;
   if (count <= 0 || count !== batchLastOffsetDelta(records, 0) + 1) {
-    return refused(ErrorCode.INVALID_RECORD, `The batch says ${count} records and a last offset delta of ${batchLastOffsetDelta(records, 0)}.`);
+    return refused(
+      ErrorCode.INVALID_RECORD,
+      `The batch says ${count} records and a last offset delta of ${batchLastOffsetDelta(records, 0)}.`,
+    );
   }
   if (batchIsControl(records, 0)) return refused(ErrorCode.INVALID_RECORD, "Clients may not write control records.");
   if (producerId > NO_PRODUCER_ID && batchBaseSequence(records, 0) < 0) {
-    return refused(ErrorCode.INVALID_RECORD, `Producer ${producerId} sent the sequence number ${batchBaseSequence(records, 0)}.`);
+    return refused(
+      ErrorCode.INVALID_RECORD,
+      `Producer ${producerId} sent the sequence number ${batchBaseSequence(records, 0)}.`,
+    );
   }
   return undefined;
 }
@@ -207,9 +255,11 @@ function believe(records: Buffer, size: number, rules: ProduceRules, wallMs: num
   const told = batchMaxTimestamp(records, 0);
   // Some clients leave it out: their records would make no segment younger, and retention delete them too early.
   const maxTimestamp = told < first ? greatestTimestamp(records, size, first) : told;
-  if (batchTimestampType(records, 0) === "LogAppendTime") return refuseRecords([{ batchIndex: 0, message: APPEND_TIME_REFUSED }], true);
+  if (batchTimestampType(records, 0) === "LogAppendTime")
+    return refuseRecords([{ batchIndex: 0, message: APPEND_TIME_REFUSED }], true);
   for (const timestamp of [first, maxTimestamp]) {
-    if (!timestampAllowed(timestamp, rules, wallMs)) return refuseRecords([{ batchIndex: 0, message: outOfRange(timestamp, rules, wallMs) }], true);
+    if (!timestampAllowed(timestamp, rules, wallMs))
+      return refuseRecords([{ batchIndex: 0, message: outOfRange(timestamp, rules, wallMs) }], true);
   }
   return { kind: "batch", size, recordCount: batchRecordCount(records, 0), maxTimestamp };
 }
@@ -224,7 +274,12 @@ function greatestTimestamp(records: Buffer, size: number, atLeast: number): numb
 }
 
 function timestampAllowed(timestamp: number, rules: ProduceRules, wallMs: number): boolean {
-  return rules.timestampType === "LogAppendTime" || timestamp === NO_TIMESTAMP || rules.timestampDifferenceMaxMs === longMax || Math.abs(timestamp - wallMs) <= rules.timestampDifferenceMaxMs;
+  return (
+    rules.timestampType === "LogAppendTime" ||
+    timestamp === NO_TIMESTAMP ||
+    rules.timestampDifferenceMaxMs === longMax ||
+    Math.abs(timestamp - wallMs) <= rules.timestampDifferenceMaxMs
+  );
 }
 
 const APPEND_TIME_REFUSED = "A producer must not set the timestamp type to LogAppendTime.";

@@ -7,7 +7,10 @@ import { Acknowledgements } from "./acknowledgements.ts";
 function bench() {
   const acknowledgements = new Acknowledgements();
   const settled: string[] = [];
-  const add = (offset: number): (() => void) => acknowledgements.add(offset, (error) => settled.push(error === ErrorCode.NONE ? `${offset}` : `${offset}!${error}`));
+  const add = (offset: number): (() => void) =>
+    acknowledgements.add(offset, (error) =>
+      settled.push(error === ErrorCode.NONE ? `${offset}` : `${offset}!${error}`),
+    );
   return { acknowledgements, settled, add };
 }
 

@@ -37,13 +37,19 @@ export class Acknowledgements {
 
   /** Settles with NONE all that need no more than `offset`. */
   reached(offset: number): void {
-    for (let next = this.#waiting[this.#head]; next !== undefined && next.requiredOffset <= offset; next = this.#waiting[this.#head]) this.#settleFirst(next, ErrorCode.NONE);
+    for (
+      let next = this.#waiting[this.#head];
+      next !== undefined && next.requiredOffset <= offset;
+      next = this.#waiting[this.#head]
+    )
+      this.#settleFirst(next, ErrorCode.NONE);
     if (this.#head * 2 > this.#waiting.length) this.#compact();
   }
 
   /** Settles all with why the high watermark will not get there. */
   drop(error: ErrorCode): void {
-    for (let next = this.#waiting[this.#head]; next !== undefined; next = this.#waiting[this.#head]) this.#settleFirst(next, error);
+    for (let next = this.#waiting[this.#head]; next !== undefined; next = this.#waiting[this.#head])
+      this.#settleFirst(next, error);
     this.#compact();
   }
 

@@ -17,7 +17,11 @@ function stage() {
   };
   for (let record = 0; record < 4; record++) append(partition);
   for (const broker of [2, 3]) fetched(broker, 0);
-  const remove = (offset: number, more: Partial<DeleteRecordsOptions> = {}, from: Partition = partition): Outcome<RecordsDeleted> =>
+  const remove = (
+    offset: number,
+    more: Partial<DeleteRecordsOptions> = {},
+    from: Partition = partition,
+  ): Outcome<RecordsDeleted> =>
     Outcome.of(
       deleteRecordsOf(from, {
         offset,
@@ -87,7 +91,9 @@ test("offsets behind the high watermark and below -1 are out of range", async ()
   append(partition);
   const outcomes = [remove(5), remove(-2)];
   await bench.run(10);
-  expect(outcomes.map(({ value }) => value)).toEqual([1, 2].map(() => ({ error: ErrorCode.OFFSET_OUT_OF_RANGE, lowWatermark: -1 })));
+  expect(outcomes.map(({ value }) => value)).toEqual(
+    [1, 2].map(() => ({ error: ErrorCode.OFFSET_OUT_OF_RANGE, lowWatermark: -1 })),
+  );
   expect(partition.log.startOffset).toBe(0);
 });
 
@@ -104,5 +110,7 @@ test("a broker that does not lead, or ceases to while it waits, says so", async 
   partition.become({ leader: 2, leaderEpoch: 1, isr: [1, 2, 3], replicas: [1, 2, 3], zkVersion: 1 });
   const later = remove(3);
   await bench.run(10);
-  expect([outcome.value, later.value]).toEqual([1, 2].map(() => ({ error: ErrorCode.NOT_LEADER_OR_FOLLOWER, lowWatermark: -1 })));
+  expect([outcome.value, later.value]).toEqual(
+    [1, 2].map(() => ({ error: ErrorCode.NOT_LEADER_OR_FOLLOWER, lowWatermark: -1 })),
+  );
 });

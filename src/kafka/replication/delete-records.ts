@@ -24,7 +24,10 @@ export interface RecordsDeleted {
  * though they will. Segments go with the next retention. Source: ReplicaManager.deleteRecords,
  * Partition.deleteRecordsOnLeader, DelayedDeleteRecords.
  */
-export function deleteRecordsOf(partition: Partition, options: DeleteRecordsOptions): RecordsDeleted | Promise<RecordsDeleted> {
+export function deleteRecordsOf(
+  partition: Partition,
+  options: DeleteRecordsOptions,
+): RecordsDeleted | Promise<RecordsDeleted> {
   const refusal = refusalOf(partition, options.offset);
   if (refusal !== undefined) return failed(refusal);
   const requiredOffset = options.offset === -1 ? partition.log.highWatermark : options.offset;
@@ -47,7 +50,9 @@ export function deleteRecordsOf(partition: Partition, options: DeleteRecordsOpti
       const reached = lowWatermark();
       return reached >= requiredOffset && settle({ error: ErrorCode.NONE, lowWatermark: reached });
     };
-    const timer = options.timers.after(options.timeoutMs, () => settle({ error: ErrorCode.REQUEST_TIMED_OUT, lowWatermark: atFirst }));
+    const timer = options.timers.after(options.timeoutMs, () =>
+      settle({ error: ErrorCode.REQUEST_TIMED_OUT, lowWatermark: atFirst }),
+    );
     const unwatch = partition.watch((change) => {
       if (change === "followerStart" || change === "role") look();
     });

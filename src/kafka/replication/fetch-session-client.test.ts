@@ -141,7 +141,10 @@ describe("an incremental request", () => {
   });
 
   test("is followed by a full one that closes the session where the answer names a partition outside it, or one twice", () => {
-    for (const names of [["a", "x"], ["a", "a"]]) {
+    for (const names of [
+      ["a", "x"],
+      ["a", "a"],
+    ]) {
       const bench = Bench.open();
       bench.build();
       expect(bench.session.answered(0, 7, names)).toBe(false);
@@ -186,5 +189,7 @@ describe("errors", () => {
 });
 
 test("epochs count on to the last, and then from 1", () => {
-  expect([nextSessionEpoch(1), nextSessionEpoch(0x7fff_fffe), nextSessionEpoch(0x7fff_ffff)]).toEqual([2, 0x7fff_ffff, 1]);
+  expect([nextSessionEpoch(1), nextSessionEpoch(0x7fff_fffe), nextSessionEpoch(0x7fff_ffff)]).toEqual([
+    2, 0x7fff_ffff, 1,
+  ]);
 });

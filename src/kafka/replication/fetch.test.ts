@@ -8,10 +8,29 @@ const BATCH_BYTES = testBatch().length;
 const LONG_MS = 10_000;
 
 /** A consumer's fetch, of one partition or more. */
-function start(bench: PartitionBench, targets: readonly Partial<FetchTarget>[], options: Partial<FetchOptions> = {}): Promise<readonly Fetched[]> {
+function start(
+  bench: PartitionBench,
+  targets: readonly Partial<FetchTarget>[],
+  options: Partial<FetchOptions> = {},
+): Promise<readonly Fetched[]> {
   return fetchFrom(
-    targets.map((target) => ({ partition: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, fetchOffset: 0, currentLeaderEpoch: -1, lastFetchedEpoch: -1, maxBytes: 1e6, ...target })),
-    { bound: "highWatermark", leaderOnly: true, minBytes: 1, maxBytes: 1e6, maxWaitMs: 0, firstBatch: "whole once", ...options },
+    targets.map((target) => ({
+      partition: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      fetchOffset: 0,
+      currentLeaderEpoch: -1,
+      lastFetchedEpoch: -1,
+      maxBytes: 1e6,
+      ...target,
+    })),
+    {
+      bound: "highWatermark",
+      leaderOnly: true,
+      minBytes: 1,
+      maxBytes: 1e6,
+      maxWaitMs: 0,
+      firstBatch: "whole once",
+      ...options,
+    },
     bench.node.host.timers,
   );
 }
@@ -19,10 +38,17 @@ function start(bench: PartitionBench, targets: readonly Partial<FetchTarget>[], 
 /** First offsets of what was read, the error, or where to truncate. */
 function told({ error, chunks, diverging }: Fetched): string {
   if (error !== ErrorCode.NONE) return `error ${error}`;
-  return diverging === undefined ? offsetsIn(Buffer.concat(chunks)).map(([first]) => first).join(" ") : `diverges ${diverging.epoch} ${diverging.endOffset}`;
+  return diverging === undefined
+    ? offsetsIn(Buffer.concat(chunks))
+        .map(([first]) => first)
+        .join(" ")
+    : `diverges ${diverging.epoch} ${diverging.endOffset}`;
 }
 
-async function read(bench: PartitionBench, ...[targets, options]: [Parameters<typeof start>[1], Parameters<typeof start>[2]?]): Promise<string[]> {
+async function read(
+  bench: PartitionBench,
+  ...[targets, options]: [Parameters<typeof start>[1], Parameters<typeof start>[2]?]
+): Promise<string[]> {
   return (await bench.settle(start(bench, targets, options))).map(told);
 }
 
@@ -49,10 +75,23 @@ describe("a consumer", () => {
     append(partition, { count: 2 });
     partition.become({ leader: 1, leaderEpoch: 5, isr: [1], replicas: [1], zkVersion: 0 });
     append(partition, { count: 3 });
-    const [diverging] = await bench.settle(start(bench, [{ partition, fetchOffset: 3, lastFetchedEpoch: 4 }], { maxWaitMs: LONG_MS, minBytes: 1e6 }));
-    expect(diverging).toMatchObject({ error: ErrorCode.NONE, bytes: 0, chunks: [], highWatermark: 5, logStartOffset: 0, diverging: { epoch: 2, endOffset: 2 } });
-    expect(await read(bench, [{ partition, fetchOffset: 3, lastFetchedEpoch: 6 }], { maxWaitMs: LONG_MS })).toEqual(["error 1"]);
-    expect(await read(bench, [{ partition, fetchOffset: 2, lastFetchedEpoch: 2 }], { maxWaitMs: LONG_MS })).toEqual(["2"]);
+    const [diverging] = await bench.settle(
+      start(bench, [{ partition, fetchOffset: 3, lastFetchedEpoch: 4 }], { maxWaitMs: LONG_MS, minBytes: 1e6 }),
+    );
+    expect(diverging).toMatchObject({
+      error: ErrorCode.NONE,
+      bytes: 0,
+      chunks: [],
+      highWatermark: 5,
+      logStartOffset: 0,
+      diverging: { epoch: 2, endOffset: 2 },
+    });
+    expect(await read(bench, [{ partition, fetchOffset: 3, lastFetchedEpoch: 6 }], { maxWaitMs: LONG_MS })).toEqual([
+      "error 1",
+    ]);
+    expect(await read(bench, [{ partition, fetchOffset: 2, lastFetchedEpoch: 2 }], { maxWaitMs: LONG_MS })).toEqual([
+      "2",
+    ]);
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
@@ -60,9 +99,15 @@ describe("a consumer", () => {
     const bench = new PartitionBench();
     const partition = bench.create();
     partition.become({ leader: 2, leaderEpoch: 3, isr: [2], replicas: [1, 2], zkVersion: 0 });
-    const records = Buffer.concat([testBatch({ baseOffset: 0, leaderEpoch: 1 }), testBatch({ baseOffset: 1, leaderEpoch: 2 })]);
+    const records = Buffer.concat([
+      testBatch({ baseOffset: 0, leaderEpoch: 1 }),
+      testBatch({ baseOffset: 1, leaderEpoch: 2 }),
+    ]);
     partition.appendAsFollower(3, { records, highWatermark: 2, logStartOffset: 0 }, () => undefined);
-    const waiting = start(bench, [{ partition, fetchOffset: 2, lastFetchedEpoch: 2 }], { maxWaitMs: LONG_MS, leaderOnly: false });
+    const waiting = start(bench, [{ partition, fetchOffset: 2, lastFetchedEpoch: 2 }], {
+      maxWaitMs: LONG_MS,
+      leaderOnly: false,
+    });
     await bench.run(10);
     await bench.settle(partition.truncate(3, 1));
     expect((await bench.settle(waiting)).map(told)).toEqual(["error 1"]);
@@ -104,7 +149,11 @@ test("a response that is full touches no file, and still tells of an offset that
     if (operation === "read") opened.push(path);
     return undefined;
   };
-  expect(await read(bench, [{ partition: first }, { partition: second }, { partition: second, fetchOffset: 3 }], { maxBytes: 1 })).toEqual(["0", "", "error 1"]);
+  expect(
+    await read(bench, [{ partition: first }, { partition: second }, { partition: second, fetchOffset: 3 }], {
+      maxBytes: 1,
+    }),
+  ).toEqual(["0", "", "error 1"]);
   expect(opened.length).toBeGreaterThan(0);
   expect(opened.filter((path) => path.includes("/u-0/"))).toEqual([]);
 });
@@ -117,5 +166,11 @@ test("the first batch comes whole: of all partitions, or of each until the respo
   expect(await read(bench, targets)).toEqual(["0", "", ""]);
   expect(await read(bench, targets, { firstBatch: "whole each" })).toEqual(["0", "0", "0"]);
   expect(await read(bench, targets, { firstBatch: "whole each", maxBytes: 2 * BATCH_BYTES })).toEqual(["0", "0", ""]);
-  expect(await read(bench, targets.map((target) => ({ ...target, maxBytes: 2 * BATCH_BYTES })), { firstBatch: "whole each" })).toEqual(["0 1", "0 1", "0 1"]);
+  expect(
+    await read(
+      bench,
+      targets.map((target) => ({ ...target, maxBytes: 2 * BATCH_BYTES })),
+      { firstBatch: "whole each" },
+    ),
+  ).toEqual(["0 1", "0 1", "0 1"]);
 });

@@ -53,17 +53,31 @@ export interface Fetched {
 }
 
 export function failedFetch(error: ErrorCode): Fetched {
-  return { error, highWatermark: -1, lastStableOffset: -1, logStartOffset: -1, chunks: [], bytes: 0, abortedTransactions: null, diverging: undefined };
+  return {
+    error,
+    highWatermark: -1,
+    lastStableOffset: -1,
+    logStartOffset: -1,
+    chunks: [],
+    bytes: 0,
+    abortedTransactions: null,
+    diverging: undefined,
+  };
 }
 
 /**
  * Reads from the partitions in their order; where that gives fewer than `minBytes`, no error and no divergence, waits
  * for more, at most `maxWaitMs`, and reads once more. Source: ReplicaManager.fetchMessages, DelayedFetch.
  */
-export async function fetchFrom(targets: readonly FetchTarget[], options: FetchOptions, timers: Timers): Promise<readonly Fetched[]> {
+export async function fetchFrom(
+  targets: readonly FetchTarget[],
+  options: FetchOptions,
+  timers: Timers,
+): Promise<readonly Fetched[]> {
   const first = await readAll(targets, options);
   const bytes = first.reduce((sum, fetched) => sum + fetched.bytes, 0);
-  if (options.maxWaitMs <= 0 || targets.length === 0 || bytes >= minBytesOf(options) || first.some(isUrgent)) return first;
+  if (options.maxWaitMs <= 0 || targets.length === 0 || bytes >= minBytesOf(options) || first.some(isUrgent))
+    return first;
   await untilWorthReading(targets, options, timers);
   return readAll(targets, options);
 }
@@ -83,7 +97,12 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
   let minOneMessage = true;
   const results: Fetched[] = [];
   for (const target of targets) {
-    const fetched = await readPartition(target.partition, target, { bound: options.bound, leaderOnly: options.leaderOnly, maxBytes: room, minOneMessage });
+    const fetched = await readPartition(target.partition, target, {
+      bound: options.bound,
+      leaderOnly: options.leaderOnly,
+      maxBytes: room,
+      minOneMessage,
+    });
     room = Math.max(0, room - fetched.bytes);
     if (fetched.bytes > 0) minOneMessage = options.firstBatch === "whole each" && room > 0;
     results.push(fetched);
@@ -92,7 +111,11 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
 }
 
 /** Reads at most what is asked for and has room, but for a first batch that may be larger. Source: Partition.readRecords. */
-export async function readPartition(partition: Partition | ErrorCode, asked: FetchAsked, options: ReadOptions): Promise<Fetched> {
+export async function readPartition(
+  partition: Partition | ErrorCode,
+  asked: FetchAsked,
+  options: ReadOptions,
+): Promise<Fetched> {
   if (typeof partition === "number") return failedFetch(partition);
   const { fetchOffset, currentLeaderEpoch } = asked;
   const maxBytes = Math.min(asked.maxBytes, options.maxBytes);
@@ -115,11 +138,22 @@ export async function readPartition(partition: Partition | ErrorCode, asked: Fet
   });
   if (diverging !== undefined) return found([], 0, []);
   // The response is full: no file is touched to say how little there is room for.
-  if (maxBytes <= 0 && !options.minOneMessage) return fetchOffset >= logStartOffset && fetchOffset <= log.endOffset ? found([], 0, []) : failedFetch(ErrorCode.OFFSET_OUT_OF_RANGE);
-  const limits = { offset: fetchOffset, maxBytes, maxOffset: partition.boundOf(options.bound), minOneMessage: options.minOneMessage };
+  if (maxBytes <= 0 && !options.minOneMessage)
+    return fetchOffset >= logStartOffset && fetchOffset <= log.endOffset
+      ? found([], 0, [])
+      : failedFetch(ErrorCode.OFFSET_OUT_OF_RANGE);
+  const limits = {
+    offset: fetchOffset,
+    maxBytes,
+    maxOffset: partition.boundOf(options.bound),
+    minOneMessage: options.minOneMessage,
+  };
   const read = log.readTail(limits) ?? (await log.read(limits));
   if (read.kind === "refused") return failedFetch(read.error);
-  const aborted = options.bound === "lastStableOffset" ? log.abortedTransactions(fetchOffset, Math.max(fetchOffset, read.nextOffset)) : [];
+  const aborted =
+    options.bound === "lastStableOffset"
+      ? log.abortedTransactions(fetchOffset, Math.max(fetchOffset, read.nextOffset))
+      : [];
   // A batch that did not fit is of no use to a client that may expect whole ones.
   return read.nextOffset === fetchOffset ? found([], 0, aborted) : found(read.chunks, read.bytes, aborted);
 }
@@ -145,7 +179,9 @@ function untilWorthReading(targets: readonly FetchTarget[], options: FetchOption
         if (!over && isWorthReading(targets, options)) finish();
       });
     };
-    const stops = targets.map(({ partition }) => (typeof partition === "number" ? () => undefined : partition.watch(look)));
+    const stops = targets.map(({ partition }) =>
+      typeof partition === "number" ? () => undefined : partition.watch(look),
+    );
     // Something may have come while the first read waited for a file.
     look();
   });
@@ -162,10 +198,18 @@ function isWorthReading(targets: readonly FetchTarget[], options: FetchOptions):
 }
 
 /** Bytes that a read would give; Infinity where it should not wait: it would give an error, a divergence or more than is counted. */
-export function availableTo(partition: Partition | ErrorCode, asked: FetchAsked, { bound, leaderOnly }: Pick<FetchOptions, "bound" | "leaderOnly">): number {
+export function availableTo(
+  partition: Partition | ErrorCode,
+  asked: FetchAsked,
+  { bound, leaderOnly }: Pick<FetchOptions, "bound" | "leaderOnly">,
+): number {
   if (typeof partition === "number") return Infinity;
   const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = asked;
-  if (partition.check({ currentLeaderEpoch, leaderOnly }) !== ErrorCode.NONE || partition.divergence(lastFetchedEpoch, fetchOffset) !== undefined) return Infinity;
+  if (
+    partition.check({ currentLeaderEpoch, leaderOnly }) !== ErrorCode.NONE ||
+    partition.divergence(lastFetchedEpoch, fetchOffset) !== undefined
+  )
+    return Infinity;
   const { log } = partition;
   if (fetchOffset < log.startOffset || fetchOffset > log.endOffset) return Infinity;
   const until = partition.boundOf(bound);

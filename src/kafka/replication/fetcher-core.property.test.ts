@@ -44,8 +44,12 @@ class Broker {
     this.id = id;
     this.cluster = cluster;
     this.node = cluster.world.addNode(`broker${id}`);
-    this.server = new ModelLeader((name) => this.#led(name), (name, replicaId, offset) => this.#acknowledged(name, replicaId, offset));
-    for (const name of NAMES) this.parts.set(name, { replica: this.#replica(name, new ModelLog()), leader: -1, epoch: -1, ends: new Map() });
+    this.server = new ModelLeader(
+      (name) => this.#led(name),
+      (name, replicaId, offset) => this.#acknowledged(name, replicaId, offset),
+    );
+    for (const name of NAMES)
+      this.parts.set(name, { replica: this.#replica(name, new ModelLog()), leader: -1, epoch: -1, ends: new Map() });
     this.begin(this.node.host);
   }
 
@@ -63,8 +67,21 @@ class Broker {
   begin(host: Host): void {
     this.host = host;
     const tasks = new TaskGroup((error) => host.fail(error));
-    const rules = { replicaId: this.id, maxWaitMs: 500, minBytes: 1, maxBytes: 1000, partitionMaxBytes: 100, backoffMs: 50 };
-    this.fetchers = new ReplicaFetchers({ host, tasks, rules, fetchersPerLeader: 2, open: (leader) => this.cluster.open(this, leader) });
+    const rules = {
+      replicaId: this.id,
+      maxWaitMs: 500,
+      minBytes: 1,
+      maxBytes: 1000,
+      partitionMaxBytes: 100,
+      backoffMs: 50,
+    };
+    this.fetchers = new ReplicaFetchers({
+      host,
+      tasks,
+      rules,
+      fetchersPerLeader: 2,
+      open: (leader) => this.cluster.open(this, leader),
+    });
   }
 
   /** The process dies: what is not written is lost, the checkpointed high watermark is an older one. */
@@ -78,7 +95,9 @@ class Broker {
       const { log } = part.replica;
       part.replica.die();
       log.truncateTo(log.writtenOffset);
-      log.setHighWatermark(log.startOffset + this.cluster.prng.below(Math.max(1, log.highWatermark - log.startOffset + 1)));
+      log.setHighWatermark(
+        log.startOffset + this.cluster.prng.below(Math.max(1, log.highWatermark - log.startOffset + 1)),
+      );
       this.parts.set(name, { replica: this.#replica(name, log), leader: -1, epoch: -1, ends: new Map() });
     }
   }
@@ -179,7 +198,11 @@ class Cluster {
         });
       });
     return {
-      send: async <A extends Api>(api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]>> => {
+      send: async <A extends Api>(
+        api: A,
+        version: number,
+        request: Input<A["request"]>,
+      ): Promise<Decoded<A["response"]>> => {
         await pass();
         const answer = server.answer(api, version, request);
         // A fetch that brings nothing waits.
@@ -241,7 +264,10 @@ class Cluster {
       for (const broker of this.brokers) {
         const { log } = broker.part(name).replica;
         if (offset < log.startOffset) continue;
-        assert(log.batches.some((batch) => batch.id === id) && log.writtenOffset >= offset + count, `${name}: ${offset} is committed, and broker ${broker.id} does not have it`);
+        assert(
+          log.batches.some((batch) => batch.id === id) && log.writtenOffset >= offset + count,
+          `${name}: ${offset} is committed, and broker ${broker.id} does not have it`,
+        );
       }
     }
   }
@@ -249,7 +275,8 @@ class Cluster {
   dropped(name: string, batches: readonly ModelBatch[]): void {
     this.removed += batches.length;
     const known = must(this.#committed.get(name), name);
-    for (const { offset, id } of batches) assert(known.get(offset) !== id, `${name}: the committed batch at ${offset} is truncated`);
+    for (const { offset, id } of batches)
+      assert(known.get(offset) !== id, `${name}: the committed batch at ${offset} is truncated`);
   }
 
   checkOffsets(): void {
@@ -258,7 +285,10 @@ class Cluster {
         let at = broker.part(name).replica.log.startOffset;
         for (const batch of broker.part(name).replica.log.batches) {
           // The log may start within its first batch.
-          assert(batch.offset === at || (batch.offset < at && batch.offset + batch.count > at), `${name} on broker ${broker.id} goes from ${at} to ${batch.offset}`);
+          assert(
+            batch.offset === at || (batch.offset < at && batch.offset + batch.count > at),
+            `${name} on broker ${broker.id} goes from ${at} to ${batch.offset}`,
+          );
           at = batch.offset + batch.count;
         }
         assert(broker.part(name).replica.log.endOffset === at, `${name} on broker ${broker.id} ends behind ${at}`);
@@ -285,7 +315,8 @@ class Cluster {
   moveStart(name: string): void {
     const broker = this.brokers.find(({ id, parts }) => parts.get(name)?.leader === id);
     const log = broker?.part(name).replica.log;
-    if (log !== undefined && log.highWatermark > log.startOffset) log.setStart(log.startOffset + 1 + this.prng.below(log.highWatermark - log.startOffset));
+    if (log !== undefined && log.highWatermark > log.startOffset)
+      log.setStart(log.startOffset + 1 + this.prng.below(log.highWatermark - log.startOffset));
   }
 
   finishWrites(): void {
@@ -316,7 +347,13 @@ class Cluster {
       const { log } = this.broker(leader).part(name).replica;
       return this.brokers.every((broker) => {
         const { replica, ...part } = broker.part(name);
-        return part.leader === leader && part.epoch === epoch && replica.log.endOffset === log.endOffset && replica.log.highWatermark === log.endOffset && replica.log.startOffset >= log.startOffset;
+        return (
+          part.leader === leader &&
+          part.epoch === epoch &&
+          replica.log.endOffset === log.endOffset &&
+          replica.log.highWatermark === log.endOffset &&
+          replica.log.startOffset >= log.startOffset
+        );
       });
     });
   }
@@ -349,7 +386,8 @@ async function run(seed: number): Promise<Cluster> {
     const [first, ...others] = logs.map(({ batches }) => batches.filter((batch) => batch.offset + batch.count > start));
     for (const batches of others) expect(batches).toEqual(first);
   }
-  for (const broker of cluster.brokers) expect(broker.node.log.lines().filter((line) => line.includes("partition failed"))).toEqual([]);
+  for (const broker of cluster.brokers)
+    expect(broker.node.log.lines().filter((line) => line.includes("partition failed"))).toEqual([]);
   return cluster;
 }
 

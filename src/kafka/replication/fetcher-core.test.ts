@@ -5,12 +5,26 @@ import { fetch, fetchResponse } from "../protocol/messages/fetch.ts";
 import { listOffsets, listOffsetsResponse } from "../protocol/messages/list-offsets.ts";
 import { offsetForLeaderEpoch, offsetForLeaderEpochResponse } from "../protocol/messages/offset-for-leader-epoch.ts";
 import { FetcherCore, type FetcherStep, type Followed } from "./fetcher-core.ts";
-import { ModelLeader, ModelLog, ModelReplica, encodeBatches, overWire, type ModelBatch, type ModelLed } from "./testing/replica-model.ts";
+import {
+  ModelLeader,
+  ModelLog,
+  ModelReplica,
+  encodeBatches,
+  overWire,
+  type ModelBatch,
+  type ModelLed,
+} from "./testing/replica-model.ts";
 
 const rules = { replicaId: 2, maxWaitMs: 500, minBytes: 1, maxBytes: 1000, partitionMaxBytes: 100, backoffMs: 50 };
 
 type StepOf<K extends FetcherStep["kind"]> = Extract<FetcherStep, { kind: K }>;
-type Answer = Partial<{ errorCode: number; highWatermark: number; logStartOffset: number; batches: readonly ModelBatch[]; records: Buffer[] | null }>;
+type Answer = Partial<{
+  errorCode: number;
+  highWatermark: number;
+  logStartOffset: number;
+  batches: readonly ModelBatch[];
+  records: Buffer[] | null;
+}>;
 
 let ids = 0;
 
@@ -97,35 +111,65 @@ class Bench {
 
 function epochsOf(name: string, answer: { leaderEpoch?: number; endOffset?: number; errorCode?: number } | undefined) {
   const [topic = "", partition = ""] = name.split("-");
-  return overWire(offsetForLeaderEpochResponse, 3, { topics: answer === undefined ? [] : [{ topic, partitions: [{ partition: Number(partition), errorCode: 0, ...answer }] }] });
+  return overWire(offsetForLeaderEpochResponse, 3, {
+    topics:
+      answer === undefined ? [] : [{ topic, partitions: [{ partition: Number(partition), errorCode: 0, ...answer }] }],
+  });
 }
 
 function offsetsOf(name: string, answer: { offset?: number; errorCode?: number } | undefined) {
   const [topic = "", partition = ""] = name.split("-");
-  return overWire(listOffsetsResponse, 5, { topics: answer === undefined ? [] : [{ name: topic, partitions: [{ partitionIndex: Number(partition), errorCode: 0, oldStyleOffsets: [], ...answer }] }] });
+  return overWire(listOffsetsResponse, 5, {
+    topics:
+      answer === undefined
+        ? []
+        : [
+            {
+              name: topic,
+              partitions: [{ partitionIndex: Number(partition), errorCode: 0, oldStyleOffsets: [], ...answer }],
+            },
+          ],
+  });
 }
 
 function fetchOf(answers: Readonly<Record<string, Answer>>, top: { errorCode?: number; sessionId?: number }) {
   const responses = Object.entries(answers).map(([name, answer]) => {
     const [topic = "", partition = ""] = name.split("-");
-    const { errorCode = 0, highWatermark = 0, logStartOffset = 0, batches = [], records = [encodeBatches(batches)] } = answer;
-    return { topic, partitions: [{ partitionIndex: Number(partition), errorCode, highWatermark, logStartOffset, records }] };
+    const {
+      errorCode = 0,
+      highWatermark = 0,
+      logStartOffset = 0,
+      batches = [],
+      records = [encodeBatches(batches)],
+    } = answer;
+    return {
+      topic,
+      partitions: [{ partitionIndex: Number(partition), errorCode, highWatermark, logStartOffset, records }],
+    };
   });
   return overWire(fetchResponse, 12, { ...top, responses });
 }
 
 /** What a request names, as `topic-partition@offset`. */
 function namesIn(step: StepOf<"fetch">): string[] {
-  return step.request.topics.flatMap(({ topic, partitions }) => partitions.map(({ partition, fetchOffset }) => `${topic}-${partition}@${fetchOffset}`));
+  return step.request.topics.flatMap(({ topic, partitions }) =>
+    partitions.map(({ partition, fetchOffset }) => `${topic}-${partition}@${fetchOffset}`),
+  );
 }
 
 function forgottenIn(step: StepOf<"fetch">): string[] {
-  return step.request.forgottenTopicsData.flatMap(({ topic, partitions }) => partitions.map((partition) => `${topic}-${partition}`));
+  return step.request.forgottenTopicsData.flatMap(({ topic, partitions }) =>
+    partitions.map((partition) => `${topic}-${partition}`),
+  );
 }
 
 describe("truncation", () => {
   /** Follows with this log in epoch 9, and is told this end: where the log is cut, and what comes next. */
-  async function told(log: ModelLog, highWatermark: number, answer: { leaderEpoch: number; endOffset: number }): Promise<[number | undefined, string]> {
+  async function told(
+    log: ModelLog,
+    highWatermark: number,
+    answer: { leaderEpoch: number; endOffset: number },
+  ): Promise<[number | undefined, string]> {
     const bench = new Bench();
     log.setHighWatermark(highWatermark);
     const replica = bench.follow(new ModelReplica("t", 0, log), 9);
@@ -163,7 +207,10 @@ describe("truncation", () => {
   });
 
   test("where the leader knows no end, goes to the high watermark that there was at the beginning", async () => {
-    expect(await told(logOf([1, 2], [1, 2], [1, 2]), 4, { leaderEpoch: -1, endOffset: -1 })).toEqual([4, "fetch t-0@4"]);
+    expect(await told(logOf([1, 2], [1, 2], [1, 2]), 4, { leaderEpoch: -1, endOffset: -1 })).toEqual([
+      4,
+      "fetch t-0@4",
+    ]);
   });
 
   test("where the leader knows no epoch, goes to its end or stays at the own", async () => {
@@ -210,7 +257,12 @@ describe("truncation", () => {
     await bench.local();
     expect(replica.calls).toEqual(["truncate 4", "truncate 2", "truncate 2"]);
     expect(namesIn(bench.step("fetch"))).toEqual(["t-0@2"]);
-    expect(bench.said()).toEqual(["asks for an older leader epoch", "truncated", "asks for an older leader epoch", "truncated"]);
+    expect(bench.said()).toEqual([
+      "asks for an older leader epoch",
+      "truncated",
+      "asks for an older leader epoch",
+      "truncated",
+    ]);
   });
 
   test("falls back to the last intermediate truncation where a later answer knows no end", async () => {
@@ -250,7 +302,11 @@ describe("truncation", () => {
     await bench.local();
     expect(log.highWatermark).toBe(2);
     expect(bench.core.messages).toMatchObject([
-      { level: "warn", message: "truncates below the high watermark", fields: { partition: "t-0", to: 2, highWatermark: 4 } },
+      {
+        level: "warn",
+        message: "truncates below the high watermark",
+        fields: { partition: "t-0", to: 2, highWatermark: 4 },
+      },
       { level: "info", message: "truncated", fields: { partition: "t-0", from: 4, to: 2, removed: 2 } },
     ]);
   });
@@ -258,7 +314,11 @@ describe("truncation", () => {
   test("fenced, a partition is given up; after any other error, or none, it is asked for again when the backoff is over", () => {
     const bench = new Bench();
     bench.follow(new ModelReplica("t", 0, logOf([1, 2])), 9);
-    for (const answer of [{ errorCode: ErrorCode.KAFKA_STORAGE_ERROR }, { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }, undefined]) {
+    for (const answer of [
+      { errorCode: ErrorCode.KAFKA_STORAGE_ERROR },
+      { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR },
+      undefined,
+    ]) {
       bench.epochs("t-0", answer);
       expect(bench.step("idle").untilMs).toBe(bench.nowMs + 50);
       bench.nowMs += 50;
@@ -271,7 +331,13 @@ describe("truncation", () => {
   test("a leader that has not heard of it yet is asked again soon, and less and less often, up to the backoff; once it has served, soon again", async () => {
     const bench = new Bench();
     bench.follow(new ModelReplica("t", 0, logOf([1, 2])), 9);
-    const answers = [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.UNKNOWN_LEADER_EPOCH];
+    const answers = [
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      ErrorCode.NOT_LEADER_OR_FOLLOWER,
+      ErrorCode.UNKNOWN_LEADER_EPOCH,
+      ErrorCode.UNKNOWN_LEADER_EPOCH,
+      ErrorCode.UNKNOWN_LEADER_EPOCH,
+    ];
     for (const [index, errorCode] of answers.entries()) {
       bench.epochs("t-0", { errorCode });
       const pauseMs = Math.min(10 * 2 ** index, 50);
@@ -279,7 +345,10 @@ describe("truncation", () => {
       bench.nowMs += pauseMs;
     }
     // Moments of it are nothing to be told of.
-    expect(bench.said()).toEqual(["the leader does not serve this partition, trying again", "the leader does not serve this partition, trying again"]);
+    expect(bench.said()).toEqual([
+      "the leader does not serve this partition, trying again",
+      "the leader does not serve this partition, trying again",
+    ]);
     bench.epochs("t-0", { leaderEpoch: 1, endOffset: 2 });
     await bench.local();
     bench.step("fetch");
@@ -352,14 +421,18 @@ describe("histories", () => {
     const leader = logOf([0, 1], [0, 1]);
     const log = copyOf(leader, 2);
     log.setHighWatermark(1);
-    expect(await catchUp(new Bench(), new ModelReplica("t", 0, log), { log: leader, epoch: 0 })).toEqual(["truncate 2"]);
+    expect(await catchUp(new Bench(), new ModelReplica("t", 0, log), { log: leader, epoch: 0 })).toEqual([
+      "truncate 2",
+    ]);
   });
 
   test("KIP-101, scenario 2: a log that went another way from the same offset on is cut there", async () => {
     const leader = logOf([0, 1], [1, 1]);
     const log = copyOf(leader, 1);
     log.append({ offset: 1, count: 1, epoch: 0, id: ids++ });
-    expect(await catchUp(new Bench(), new ModelReplica("t", 0, log), { log: leader, epoch: 1 })).toEqual(["truncate 1"]);
+    expect(await catchUp(new Bench(), new ModelReplica("t", 0, log), { log: leader, epoch: 1 })).toEqual([
+      "truncate 1",
+    ]);
   });
 
   test("KIP-279: epochs that the two logs do not share are passed one by one, and no record of them stays", async () => {
@@ -368,7 +441,10 @@ describe("histories", () => {
     const log = copyOf(leader, 2);
     for (const epoch of [3, 5]) log.append({ offset: log.endOffset, count: 2, epoch, id: ids++ });
     log.setHighWatermark(8);
-    expect(await catchUp(new Bench(), new ModelReplica("t", 0, log), { log: leader, epoch: 6 })).toEqual(["truncate 6", "truncate 4"]);
+    expect(await catchUp(new Bench(), new ModelReplica("t", 0, log), { log: leader, epoch: 6 })).toEqual([
+      "truncate 6",
+      "truncate 4",
+    ]);
   });
 
   test("an old leader that comes back longer, after an unclean election, ends with the new leader's log", async () => {
@@ -384,7 +460,10 @@ describe("histories", () => {
     const leader = logOf([0, 5], [0, 5], [0, 5]);
     leader.setHighWatermark(15);
     leader.setStart(10);
-    expect(await catchUp(new Bench(), new ModelReplica("t", 0, logOf([0, 5])), { log: leader, epoch: 0 })).toEqual(["truncate 5", "restart 10"]);
+    expect(await catchUp(new Bench(), new ModelReplica("t", 0, logOf([0, 5])), { log: leader, epoch: 0 })).toEqual([
+      "truncate 5",
+      "restart 10",
+    ]);
   });
 });
 
@@ -406,7 +485,21 @@ describe("a fetch", () => {
       isolationLevel: 0,
       sessionId: 0,
       sessionEpoch: 0,
-      topics: [{ topic: "t", partitions: [{ partition: 1, currentLeaderEpoch: 7, fetchOffset: 4, lastFetchedEpoch: -1, logStartOffset: 2, partitionMaxBytes: 100 }] }],
+      topics: [
+        {
+          topic: "t",
+          partitions: [
+            {
+              partition: 1,
+              currentLeaderEpoch: 7,
+              fetchOffset: 4,
+              lastFetchedEpoch: -1,
+              logStartOffset: 2,
+              partitionMaxBytes: 100,
+            },
+          ],
+        },
+      ],
       forgottenTopicsData: [],
       rackId: "",
     });
@@ -424,7 +517,11 @@ describe("a fetch", () => {
     bench.core.unreachable(bench.nowMs);
     bench.nowMs += 50;
     const full = bench.step("fetch");
-    expect([full.request.sessionId, full.request.sessionEpoch, namesIn(full)]).toEqual([9, 0, ["u-0@0", "t-1@0", "t-0@3"]]);
+    expect([full.request.sessionId, full.request.sessionEpoch, namesIn(full)]).toEqual([
+      9,
+      0,
+      ["u-0@0", "t-1@0", "t-0@3"],
+    ]);
   });
 
   test("brings a high watermark and a start without records too", async () => {
@@ -433,9 +530,14 @@ describe("a fetch", () => {
     await bench.fetching(replica);
     bench.step("fetch");
     bench.fetched({ "t-0": { batches: [{ offset: 0, count: 3, epoch: 0, id: 1 }] } });
-    for (const [records, highWatermark, logStartOffset] of [[[], 2, 1], [null, 3, 2]] as const) {
+    for (const [records, highWatermark, logStartOffset] of [
+      [[], 2, 1],
+      [null, 3, 2],
+    ] as const) {
       bench.step("fetch");
-      expect(bench.fetched({ "t-0": { records: records as Buffer[] | null, highWatermark, logStartOffset } })).toEqual(["t-0"]);
+      expect(bench.fetched({ "t-0": { records: records as Buffer[] | null, highWatermark, logStartOffset } })).toEqual([
+        "t-0",
+      ]);
       expect([replica.log.highWatermark, replica.log.startOffset]).toEqual([highWatermark, logStartOffset]);
     }
     // The start is the log's own, and the session hears of it.
@@ -466,20 +568,23 @@ describe("a fetch", () => {
     [ErrorCode.CORRUPT_MESSAGE, 50],
     [ErrorCode.UNKNOWN_SERVER_ERROR, 50],
   ] as const;
-  test.each(delaying.map(([code, pauseMs]) => [errorName(code), code, pauseMs] as const))("answered %s: the partition leaves the session, and comes back when the pause is over, for which no fetch of the others waits", async (_name, errorCode, pauseMs) => {
-    const bench = new Bench();
-    await bench.fetching(new ModelReplica("t", 0), new ModelReplica("t", 1));
-    bench.step("fetch");
-    bench.fetched({ "t-0": { errorCode } });
-    const without = bench.step("fetch");
-    expect([namesIn(without), forgottenIn(without), without.request.maxWaitMs]).toEqual([[], ["t-0"], pauseMs]);
-    bench.nowMs += pauseMs - 1;
-    bench.fetched({});
-    expect(namesIn(bench.step("fetch"))).toEqual([]);
-    bench.nowMs += 1;
-    bench.fetched({});
-    expect(namesIn(bench.step("fetch"))).toEqual(["t-0@0"]);
-  });
+  test.each(delaying.map(([code, pauseMs]) => [errorName(code), code, pauseMs] as const))(
+    "answered %s: the partition leaves the session, and comes back when the pause is over, for which no fetch of the others waits",
+    async (_name, errorCode, pauseMs) => {
+      const bench = new Bench();
+      await bench.fetching(new ModelReplica("t", 0), new ModelReplica("t", 1));
+      bench.step("fetch");
+      bench.fetched({ "t-0": { errorCode } });
+      const without = bench.step("fetch");
+      expect([namesIn(without), forgottenIn(without), without.request.maxWaitMs]).toEqual([[], ["t-0"], pauseMs]);
+      bench.nowMs += pauseMs - 1;
+      bench.fetched({});
+      expect(namesIn(bench.step("fetch"))).toEqual([]);
+      bench.nowMs += 1;
+      bench.fetched({});
+      expect(namesIn(bench.step("fetch"))).toEqual(["t-0@0"]);
+    },
+  );
 
   test("answered FENCED_LEADER_EPOCH: the partition is given up until it is followed in another epoch", async () => {
     const bench = new Bench();
@@ -518,7 +623,10 @@ describe("a fetch", () => {
       await bench.fetching(replica);
       bench.step("fetch");
       replica.refusal = refusal;
-      const [first] = bench.core.fetched(fetchOf({ "t-0": { batches: [{ offset: 0, count: 1, epoch: 0, id: 1 }] } }, { sessionId: 9 }), bench.nowMs);
+      const [first] = bench.core.fetched(
+        fetchOf({ "t-0": { batches: [{ offset: 0, count: 1, epoch: 0, id: 1 }] } }, { sessionId: 9 }),
+        bench.nowMs,
+      );
       const { followed, data } = must(first, "data");
       const outcome = replica.appendAsFollower(0, data, () => undefined);
       bench.core.appended(followed, refusal === undefined ? "failed" : (outcome as never), bench.nowMs);
@@ -527,7 +635,10 @@ describe("a fetch", () => {
   });
 
   test("that is not answered pauses all for the backoff, which is 10 ms at least", async () => {
-    for (const [backoffMs, pauseMs] of [[50, 50], [0, 10]] as const) {
+    for (const [backoffMs, pauseMs] of [
+      [50, 50],
+      [0, 10],
+    ] as const) {
       const bench = new Bench(backoffMs);
       await bench.fetching(new ModelReplica("t", 0));
       bench.step("fetch");
@@ -597,7 +708,11 @@ describe("out of range", () => {
     const { bench, replica } = await outOfRange(logOf([0, 2], [0, 2]));
     expect(bench.said()).toEqual(["fetch offset out of range"]);
     const { request } = bench.offsets("t-0", { offset: 2 });
-    expect(request).toEqual({ replicaId: 2, isolationLevel: 0, topics: [{ name: "t", partitions: [{ partitionIndex: 0, currentLeaderEpoch: 4, timestamp: -1 }] }] });
+    expect(request).toEqual({
+      replicaId: 2,
+      isolationLevel: 0,
+      topics: [{ name: "t", partitions: [{ partitionIndex: 0, currentLeaderEpoch: 4, timestamp: -1 }] }],
+    });
     await bench.local();
     expect(replica.calls).toEqual(["truncate 2"]);
     expect(namesIn(bench.step("fetch"))).toEqual(["t-0@2"]);
@@ -644,7 +759,11 @@ describe("out of range", () => {
 
   test("errors delay, FENCED_LEADER_EPOCH gives up", async () => {
     const { bench } = await outOfRange(logOf([0, 2]));
-    for (const [answer, pauseMs] of [[{ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 10], [{ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }, 50], [undefined, 50]] as const) {
+    for (const [answer, pauseMs] of [
+      [{ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 10],
+      [{ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }, 50],
+      [undefined, 50],
+    ] as const) {
       bench.offsets("t-0", answer);
       if (answer?.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
         expect(forgottenIn(bench.step("fetch"))).toEqual(["t-0"]);
@@ -667,7 +786,9 @@ describe("out of range", () => {
     bench.step("fetch");
     bench.nowMs += 50;
     bench.fetched({ "t-1": { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE } });
-    const asked = bench.step("offsets").request.topics[0]?.partitions.map(({ partitionIndex, timestamp }) => `${partitionIndex}: ${timestamp}`);
+    const asked = bench
+      .step("offsets")
+      .request.topics[0]?.partitions.map(({ partitionIndex, timestamp }) => `${partitionIndex}: ${timestamp}`);
     expect(asked?.toSorted()).toEqual(["0: -2", "1: -1"]);
   });
 });
@@ -692,7 +813,9 @@ describe("assignments", () => {
     bench.epochs("t-0", { leaderEpoch: -1, endOffset: -1 });
     await bench.local();
     expect([replica.calls.at(-1), replica.watchers]).toEqual(["truncate 4", 1]);
-    expect(bench.step("fetch").request.topics[0]?.partitions).toMatchObject([{ currentLeaderEpoch: 5, fetchOffset: 4 }]);
+    expect(bench.step("fetch").request.topics[0]?.partitions).toMatchObject([
+      { currentLeaderEpoch: 5, fetchOffset: 4 },
+    ]);
   });
 
   test("an answer to the assignment before counts for nothing, though it names the same offset", async () => {
@@ -708,7 +831,9 @@ describe("assignments", () => {
     expect(bench.fetched({ "t-0": { batches: [{ offset: 0, count: 1, epoch: 0, id: 1 }] } })).toEqual([]);
     expect(bench.fetched({ "t-0": { errorCode: ErrorCode.FENCED_LEADER_EPOCH } })).toEqual([]);
     expect([bench.core.size, replica.log.endOffset]).toEqual([1, 0]);
-    expect(bench.step("fetch").request.topics[0]?.partitions).toMatchObject([{ currentLeaderEpoch: 1, fetchOffset: 0 }]);
+    expect(bench.step("fetch").request.topics[0]?.partitions).toMatchObject([
+      { currentLeaderEpoch: 1, fetchOffset: 0 },
+    ]);
 
     function followedOf(on: Bench): Followed {
       return must(on.step("truncate").truncations[0], "a truncation").followed;
@@ -746,7 +871,11 @@ describe("assignments", () => {
     bench.fetched({ "t-0": { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE } });
     const offsets = bench.step("offsets");
     bench.follow(replica, 3);
-    bench.core.offsetsAnswered(offsets.asked, offsetsOf("t-0", { errorCode: ErrorCode.FENCED_LEADER_EPOCH }), bench.nowMs);
+    bench.core.offsetsAnswered(
+      offsets.asked,
+      offsetsOf("t-0", { errorCode: ErrorCode.FENCED_LEADER_EPOCH }),
+      bench.nowMs,
+    );
     expect(bench.step("epochs").request.topics[0]?.partitions).toMatchObject([{ currentLeaderEpoch: 3 }]);
   });
 

@@ -5,7 +5,10 @@ import { partitionName } from "../log/names.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import type { fetchRequest, fetchResponse } from "../protocol/messages/fetch.ts";
 import type { listOffsetsRequest, listOffsetsResponse } from "../protocol/messages/list-offsets.ts";
-import type { offsetForLeaderEpochRequest, offsetForLeaderEpochResponse } from "../protocol/messages/offset-for-leader-epoch.ts";
+import type {
+  offsetForLeaderEpochRequest,
+  offsetForLeaderEpochResponse,
+} from "../protocol/messages/offset-for-leader-epoch.ts";
 import { FetchSessionClient } from "./fetch-session-client.ts";
 import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts";
 
@@ -18,7 +21,11 @@ const BACKOFF_MS_MIN = 10;
 const UNUSED_MAX = 3;
 const EMPTY = Buffer.alloc(0);
 /** Of a leader that has not heard of it yet: the controller tells all replicas at once. It will within moments, so that the first pauses are short. */
-const NOT_YET_LEADER: ReadonlySet<number> = new Set([ErrorCode.UNKNOWN_LEADER_EPOCH, ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]);
+const NOT_YET_LEADER: ReadonlySet<number> = new Set([
+  ErrorCode.UNKNOWN_LEADER_EPOCH,
+  ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+]);
 
 /** What every fetcher of a broker asks with: replica.fetch.* and the broker's id. */
 export interface FetcherRules {
@@ -58,8 +65,16 @@ export type FetcherStep =
   | { readonly kind: "idle"; readonly untilMs: number }
   | { readonly kind: "truncate"; readonly truncations: readonly Truncation[] }
   | { readonly kind: "restart"; readonly followed: Followed; readonly offset: number }
-  | { readonly kind: "epochs"; readonly asked: readonly Followed[]; readonly request: Input<typeof offsetForLeaderEpochRequest> }
-  | { readonly kind: "offsets"; readonly asked: readonly Followed[]; readonly request: Input<typeof listOffsetsRequest> }
+  | {
+      readonly kind: "epochs";
+      readonly asked: readonly Followed[];
+      readonly request: Input<typeof offsetForLeaderEpochRequest>;
+    }
+  | {
+      readonly kind: "offsets";
+      readonly asked: readonly Followed[];
+      readonly request: Input<typeof listOffsetsRequest>;
+    }
   | { readonly kind: "fetch"; readonly request: Input<typeof fetchRequest> };
 
 /** How an append ended; a `restart` has been carried out, and the append repeated, before the core is told. */
@@ -136,7 +151,15 @@ export class FetcherCore {
     const before = this.#byName.get(name);
     if (before?.replica === replica && before.leaderEpoch === leaderEpoch) return;
     this.unfollow(name);
-    const followed: Followed = { name, replica, leaderEpoch, phase: "truncating", offset: replica.log.highWatermark, delayedUntilMs: 0, refusals: 0 };
+    const followed: Followed = {
+      name,
+      replica,
+      leaderEpoch,
+      phase: "truncating",
+      offset: replica.log.highWatermark,
+      delayedUntilMs: 0,
+      refusals: 0,
+    };
     this.#byName.set(name, followed);
     const unwatch = replica.watch((change) => {
       if (change === "logStart" && this.#isFetched(followed)) this.#want(followed);
@@ -165,7 +188,14 @@ export class FetcherCore {
   /** Order: local work, epochs, offsets, fetch. Nothing else may be asked before the step is told as done. */
   next(nowMs: number): FetcherStep {
     this.#endDelays(nowMs);
-    return this.#localWork() ?? this.#pause(nowMs) ?? this.#askEpochs() ?? this.#askOffsets() ?? this.#askRecords(nowMs) ?? this.#idle();
+    return (
+      this.#localWork() ??
+      this.#pause(nowMs) ??
+      this.#askEpochs() ??
+      this.#askOffsets() ??
+      this.#askRecords(nowMs) ??
+      this.#idle()
+    );
   }
 
   #endDelays(nowMs: number): void {
@@ -237,10 +267,24 @@ export class FetcherCore {
     // Whose delay ends does not wait for records of others.
     const maxWaitMs = Math.min(this.#rules.maxWaitMs, Math.ceil(this.#delaysEndMs - nowMs));
     const { sessionId, epoch, send, forget } = this.#session.build();
-    const forgottenTopicsData = byTopic(forget.map(({ followed }) => followed)).map(([topic, partitions]) => ({ topic, partitions: partitions.map(({ replica }) => replica.partition) }));
+    const forgottenTopicsData = byTopic(forget.map(({ followed }) => followed)).map(([topic, partitions]) => ({
+      topic,
+      partitions: partitions.map(({ replica }) => replica.partition),
+    }));
     return {
       kind: "fetch",
-      request: { replicaId, maxWaitMs, minBytes, maxBytes, isolationLevel: 0, sessionId, sessionEpoch: epoch, topics: this.#inOrder(send), forgottenTopicsData, rackId: "" },
+      request: {
+        replicaId,
+        maxWaitMs,
+        minBytes,
+        maxBytes,
+        isolationLevel: 0,
+        sessionId,
+        sessionEpoch: epoch,
+        topics: this.#inOrder(send),
+        forgottenTopicsData,
+        rackId: "",
+      },
     };
   }
 
@@ -274,7 +318,8 @@ export class FetcherCore {
     }
     // Batches are dropped whole: the log may end below what was asked for.
     const end = followed.replica.log.endOffset;
-    if (end < endOffset) this.#say("info", "truncated", followed, { from: endOffset, to: end, removed: endOffset - end });
+    if (end < endOffset)
+      this.#say("info", "truncated", followed, { from: endOffset, to: end, removed: endOffset - end });
     followed.offset = end;
     this.#enter(followed, complete ? "fetching" : "truncating");
   }
@@ -288,8 +333,16 @@ export class FetcherCore {
     this.#fetchFromEnd(followed);
   }
 
-  epochsAnswered(asked: readonly Followed[], response: Decoded<typeof offsetForLeaderEpochResponse>, nowMs: number): void {
-    const answers = new Map(response.topics.flatMap(({ topic, partitions }) => partitions.map((answer) => [partitionName(topic, answer.partition), answer] as const)));
+  epochsAnswered(
+    asked: readonly Followed[],
+    response: Decoded<typeof offsetForLeaderEpochResponse>,
+    nowMs: number,
+  ): void {
+    const answers = new Map(
+      response.topics.flatMap(({ topic, partitions }) =>
+        partitions.map((answer) => [partitionName(topic, answer.partition), answer] as const),
+      ),
+    );
     for (const followed of asked) {
       if (!this.isCurrent(followed)) continue;
       const answer = answers.get(followed.name);
@@ -301,7 +354,10 @@ export class FetcherCore {
   #truncateBy(followed: Followed, { leaderEpoch, endOffset }: EpochAnswer): void {
     const { log } = followed.replica;
     if (endOffset === UNDEFINED) {
-      this.#say("warn", "the leader knows no epoch as old as the log's latest", followed, { latestEpoch: log.latestEpoch, to: followed.offset });
+      this.#say("warn", "the leader knows no epoch as old as the log's latest", followed, {
+        latestEpoch: log.latestEpoch,
+        to: followed.offset,
+      });
       this.#truncateTo(followed, followed.offset, true);
       return;
     }
@@ -319,7 +375,8 @@ export class FetcherCore {
   /** At the log's end too: leader epochs in which nobody wrote are forgotten. */
   #truncateTo(followed: Followed, offset: number, complete: boolean): void {
     const { highWatermark, endOffset } = followed.replica.log;
-    if (offset < highWatermark) this.#say("warn", "truncates below the high watermark", followed, { to: offset, highWatermark });
+    if (offset < highWatermark)
+      this.#say("warn", "truncates below the high watermark", followed, { to: offset, highWatermark });
     this.#leave(followed);
     this.#truncations.push({ followed, offset, complete, endOffset });
   }
@@ -327,7 +384,11 @@ export class FetcherCore {
   // ---- out of range
 
   offsetsAnswered(asked: readonly Followed[], response: Decoded<typeof listOffsetsResponse>, nowMs: number): void {
-    const answers = new Map(response.topics.flatMap(({ name, partitions }) => partitions.map((answer) => [partitionName(name, answer.partitionIndex), answer] as const)));
+    const answers = new Map(
+      response.topics.flatMap(({ name, partitions }) =>
+        partitions.map((answer) => [partitionName(name, answer.partitionIndex), answer] as const),
+      ),
+    );
     for (const followed of asked) {
       if (!this.isCurrent(followed)) continue;
       const answer = answers.get(followed.name);
@@ -342,7 +403,10 @@ export class FetcherCore {
       if (offset < end) this.#truncateTo(followed, offset, true);
       else this.#enter(followed, "behind");
     } else if (offset > end) {
-      this.#say("warn", "the log ends before its leader's starts, and starts anew there", followed, { from: end, to: offset });
+      this.#say("warn", "the log ends before its leader's starts, and starts anew there", followed, {
+        from: end,
+        to: offset,
+      });
       this.#leave(followed);
       this.#restarts.push({ followed, offset });
     } else {
@@ -353,9 +417,14 @@ export class FetcherCore {
   // ---- fetches
 
   /** What is to be appended, in order. */
-  fetched(response: Decoded<typeof fetchResponse>, nowMs: number): { readonly followed: Followed; readonly data: FollowerData }[] {
+  fetched(
+    response: Decoded<typeof fetchResponse>,
+    nowMs: number,
+  ): { readonly followed: Followed; readonly data: FollowerData }[] {
     const { errorCode, sessionId, responses } = response;
-    const answers = responses.flatMap(({ topic, partitions }) => partitions.map((answer) => [partitionName(topic, answer.partitionIndex), answer] as const));
+    const answers = responses.flatMap(({ topic, partitions }) =>
+      partitions.map((answer) => [partitionName(topic, answer.partitionIndex), answer] as const),
+    );
     const names = answers.map(([name]) => name);
     if (!this.#session.answered(errorCode, sessionId, names)) {
       this.#unused(errorCode, nowMs);
@@ -379,7 +448,11 @@ export class FetcherCore {
 
   #unused(errorCode: number, nowMs: number): void {
     this.#unusedInRow++;
-    this.messages.push({ level: "info", message: "fetch session refused", fields: { error: errorCode === ErrorCode.NONE ? "partitions" : errorName(errorCode), inRow: this.#unusedInRow } });
+    this.messages.push({
+      level: "info",
+      message: "fetch session refused",
+      fields: { error: errorCode === ErrorCode.NONE ? "partitions" : errorName(errorCode), inRow: this.#unusedInRow },
+    });
     if (this.#unusedInRow % UNUSED_MAX === 0) this.#pauseFrom(nowMs);
   }
 
@@ -391,7 +464,10 @@ export class FetcherCore {
       this.#fetchFromEnd(followed);
     } else if (outcome.kind === "refused") {
       if (outcome.error === ErrorCode.CORRUPT_MESSAGE) {
-        this.#say("error", "the leader sent damaged records", followed, { offset: followed.offset, problem: outcome.message });
+        this.#say("error", "the leader sent damaged records", followed, {
+          offset: followed.offset,
+          problem: outcome.message,
+        });
         this.#delay(followed, nowMs, this.#backoffMs);
       } else {
         this.#fail(followed, outcome.message);
@@ -408,7 +484,11 @@ export class FetcherCore {
   // ---- changes of state
 
   /** The leader answered for this partition without an error; else it is delayed, or fenced and gone. */
-  #served<A extends { readonly errorCode: number }>(followed: Followed, answer: A | undefined, nowMs: number): answer is A {
+  #served<A extends { readonly errorCode: number }>(
+    followed: Followed,
+    answer: A | undefined,
+    nowMs: number,
+  ): answer is A {
     if (answer?.errorCode === ErrorCode.NONE) {
       followed.refusals = 0;
       return true;
@@ -417,9 +497,16 @@ export class FetcherCore {
       this.#say("info", "fenced by its leader", followed, { leaderEpoch: followed.leaderEpoch });
       this.unfollow(followed.name);
     } else {
-      const pauseMs = answer !== undefined && NOT_YET_LEADER.has(answer.errorCode) ? Math.min(BACKOFF_MS_MIN * 2 ** followed.refusals, this.#backoffMs) : this.#backoffMs;
+      const pauseMs =
+        answer !== undefined && NOT_YET_LEADER.has(answer.errorCode)
+          ? Math.min(BACKOFF_MS_MIN * 2 ** followed.refusals, this.#backoffMs)
+          : this.#backoffMs;
       const error = answer === undefined ? "no answer" : errorName(answer.errorCode);
-      if (pauseMs === this.#backoffMs) this.#say("warn", "the leader does not serve this partition, trying again", followed, { phase: followed.phase, error });
+      if (pauseMs === this.#backoffMs)
+        this.#say("warn", "the leader does not serve this partition, trying again", followed, {
+          phase: followed.phase,
+          error,
+        });
       followed.refusals++;
       this.#delay(followed, nowMs, pauseMs);
     }
@@ -436,7 +523,11 @@ export class FetcherCore {
   }
 
   #want(followed: Followed): void {
-    this.#session.set(followed.name, { followed, offset: followed.offset, logStartOffset: followed.replica.log.startOffset });
+    this.#session.set(followed.name, {
+      followed,
+      offset: followed.offset,
+      logStartOffset: followed.replica.log.startOffset,
+    });
   }
 
   #enter(followed: Followed, phase: Followed["phase"]): void {

@@ -2,7 +2,13 @@ import { describe, expect, test, vi } from "vitest";
 import { offsetsIn, testBatch } from "../log/testing.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Fetched } from "./fetch.ts";
-import { epochAfter, FollowerSessions, type FollowerFetch, type FollowerFetched, type FollowerPartition } from "./follower-sessions.ts";
+import {
+  epochAfter,
+  FollowerSessions,
+  type FollowerFetch,
+  type FollowerFetched,
+  type FollowerPartition,
+} from "./follower-sessions.ts";
 import { Partition } from "./partition.ts";
 import { append, LAG_MS, Outcome, PartitionBench } from "./testing/partition-bench.ts";
 
@@ -41,8 +47,20 @@ class Bench extends PartitionBench {
   }
 
   /** Begins a fetch of broker 2, without a session unless told otherwise. */
-  start(partitions: Readonly<Record<string, Asked>>, request: Request = {}, forgotten: readonly string[] = []): Promise<FollowerFetched> {
-    const asked = Object.entries(partitions).map(([name, one]) => ({ ...split(name), currentLeaderEpoch: 0, fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, maxBytes: BIG, ...one }));
+  start(
+    partitions: Readonly<Record<string, Asked>>,
+    request: Request = {},
+    forgotten: readonly string[] = [],
+  ): Promise<FollowerFetched> {
+    const asked = Object.entries(partitions).map(([name, one]) => ({
+      ...split(name),
+      currentLeaderEpoch: 0,
+      fetchOffset: 0,
+      lastFetchedEpoch: -1,
+      logStartOffset: 0,
+      maxBytes: BIG,
+      ...one,
+    }));
     return this.sessions.fetch({
       replicaId: 2,
       clientId: "broker-2-fetcher-0",
@@ -57,12 +75,24 @@ class Bench extends PartitionBench {
     });
   }
 
-  async fetch(...args: Parameters<Bench["start"]>): Promise<{ error: ErrorCode; id: number; told: Record<string, string> }> {
+  async fetch(
+    ...args: Parameters<Bench["start"]>
+  ): Promise<{ error: ErrorCode; id: number; told: Record<string, string> }> {
     return Bench.read(await this.settle(this.start(...args)));
   }
 
-  static read({ errorCode, sessionId, partitions }: FollowerFetched): { error: ErrorCode; id: number; told: Record<string, string> } {
-    return { error: errorCode, id: sessionId, told: Object.fromEntries(partitions.map(({ topic, partition, fetched }) => [`${topic}-${partition}`, told(fetched)])) };
+  static read({ errorCode, sessionId, partitions }: FollowerFetched): {
+    error: ErrorCode;
+    id: number;
+    told: Record<string, string>;
+  } {
+    return {
+      error: errorCode,
+      id: sessionId,
+      told: Object.fromEntries(
+        partitions.map(({ topic, partition, fetched }) => [`${topic}-${partition}`, told(fetched)]),
+      ),
+    };
   }
 
   /** A session of these partitions, at epoch 1. */
@@ -85,8 +115,16 @@ class FollowerSession {
     this.#request = request;
   }
 
-  start(partitions: Readonly<Record<string, Asked>> = {}, request: Request = {}, forgotten: readonly string[] = []): Promise<FollowerFetched> {
-    return this.#bench.start(partitions, { sessionId: this.id, sessionEpoch: this.#epoch++, ...this.#request, ...request }, forgotten);
+  start(
+    partitions: Readonly<Record<string, Asked>> = {},
+    request: Request = {},
+    forgotten: readonly string[] = [],
+  ): Promise<FollowerFetched> {
+    return this.#bench.start(
+      partitions,
+      { sessionId: this.id, sessionEpoch: this.#epoch++, ...this.#request, ...request },
+      forgotten,
+    );
   }
 
   async fetch(...args: Parameters<FollowerSession["start"]>): Promise<Record<string, string>> {
@@ -144,9 +182,12 @@ describe("sessions", () => {
       [{ sessionId: id, sessionEpoch: 1, clientId: "broker-2-fetcher-1" }, ErrorCode.FETCH_SESSION_ID_NOT_FOUND],
       [{ sessionId: id, sessionEpoch: 1, replicaId: 3 }, ErrorCode.FETCH_SESSION_ID_NOT_FOUND],
     ];
-    for (const [request, error] of refused) expect(await bench.fetch({ "t-0": {} }, request)).toEqual({ error, id: 0, told: {} });
+    for (const [request, error] of refused)
+      expect(await bench.fetch({ "t-0": {} }, request)).toEqual({ error, id: 0, told: {} });
     expect((await bench.fetch({}, { sessionId: id, sessionEpoch: 1 })).error).toBe(ErrorCode.NONE);
-    expect((await bench.fetch({}, { sessionId: id, sessionEpoch: 1 })).error).toBe(ErrorCode.INVALID_FETCH_SESSION_EPOCH);
+    expect((await bench.fetch({}, { sessionId: id, sessionEpoch: 1 })).error).toBe(
+      ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+    );
   });
 
   test("after the greatest epoch comes 1", () => {
@@ -162,7 +203,9 @@ describe("sessions", () => {
     expect(bench.sessions.size).toBe(3);
     await bench.session({ "t-0": {} });
     expect(bench.sessions.size).toBe(3);
-    expect((await bench.fetch({}, { sessionId: first.id, sessionEpoch: 1 })).error).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
+    expect((await bench.fetch({}, { sessionId: first.id, sessionEpoch: 1 })).error).toBe(
+      ErrorCode.FETCH_SESSION_ID_NOT_FOUND,
+    );
   });
 
   test("one that is left without partitions is gone, and so is one that the follower closes", async () => {
@@ -191,7 +234,10 @@ describe("sessions", () => {
     expect([without.id, without.told, bench.sessions.size]).toEqual([0, { "t-0": "[] hw 0 from 0" }, 2]);
     expect(waiting.map(({ value }) => value)).toEqual(["waiting", "waiting"]);
     await bench.run(1000);
-    expect(waiting.map(({ value }) => value !== "waiting" && value.errorCode)).toEqual([ErrorCode.NONE, ErrorCode.NONE]);
+    expect(waiting.map(({ value }) => value !== "waiting" && value.errorCode)).toEqual([
+      ErrorCode.NONE,
+      ErrorCode.NONE,
+    ]);
   });
 
   test("without slots there are none", async () => {
@@ -210,7 +256,10 @@ describe("sessions", () => {
     const renewed = await bench.session({ "t-0": {} });
     await bench.run(0);
     expect(old.value).toMatchObject({ errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, partitions: [] });
-    const waits = [renewed.start({}, { maxWaitMs: 10_000 }), bench.start({ "t-0": {} }, { replicaId: 3, maxWaitMs: 10_000 })].map((promise) => Outcome.of(promise));
+    const waits = [
+      renewed.start({}, { maxWaitMs: 10_000 }),
+      bench.start({ "t-0": {} }, { replicaId: 3, maxWaitMs: 10_000 }),
+    ].map((promise) => Outcome.of(promise));
     await bench.run(10);
     bench.sessions.close();
     await bench.run(0);
@@ -435,7 +484,9 @@ describe("what is answered", () => {
       expect(await session.fetch()).toEqual({});
     }
     append(t);
-    expect(await session.fetch({ "t-0": { currentLeaderEpoch: 4, fetchOffset: 1 } })).toEqual({ "t-0": "[] hw 1 from 0" });
+    expect(await session.fetch({ "t-0": { currentLeaderEpoch: 4, fetchOffset: 1 } })).toEqual({
+      "t-0": "[] hw 1 from 0",
+    });
     t.log.advanceStartOffset(1);
     expect(await session.fetch({ "t-0": { currentLeaderEpoch: 4 } })).toEqual({ "t-0": "error 1" });
     t.become({ leader: 2, leaderEpoch: 5, isr: [2], replicas: [1, 2], zkVersion: 0 });
@@ -456,7 +507,9 @@ describe("what is answered", () => {
     expect(await session.fetch({ "t-0": asked }, { maxWaitMs: 10_000 })).toEqual({ "t-0": "diverges 2 1" });
     expect(t.log.highWatermark).toBe(1);
     expect(await session.fetch({}, { maxWaitMs: 10_000 })).toEqual({ "t-0": "diverges 2 1" });
-    expect(await session.fetch({ "t-0": { ...asked, fetchOffset: 1, lastFetchedEpoch: 2 } })).toEqual({ "t-0": "[1] hw 1 from 0" });
+    expect(await session.fetch({ "t-0": { ...asked, fetchOffset: 1, lastFetchedEpoch: 2 } })).toEqual({
+      "t-0": "[1] hw 1 from 0",
+    });
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
@@ -531,28 +584,49 @@ describe("what is answered", () => {
     // The first answer held the first of each, as far as it went.
     const answers = [];
     for (let count = 0; count < 4; count++) answers.push(await session.fetch());
-    const reads = answers.map((answer) => Object.entries(answer).filter(([, text]) => !text.startsWith("[]")).map(([name, text]) => `${name} ${text}`));
-    expect(reads).toEqual([["u-0 [0 1] hw 0 from 0"], ["v-0 [0 1] hw 0 from 0"], ["t-0 [0 1] hw 0 from 0"], ["u-0 [0 1] hw 0 from 0"]]);
+    const reads = answers.map((answer) =>
+      Object.entries(answer)
+        .filter(([, text]) => !text.startsWith("[]"))
+        .map(([name, text]) => `${name} ${text}`),
+    );
+    expect(reads).toEqual([
+      ["u-0 [0 1] hw 0 from 0"],
+      ["v-0 [0 1] hw 0 from 0"],
+      ["t-0 [0 1] hw 0 from 0"],
+      ["u-0 [0 1] hw 0 from 0"],
+    ]);
   });
 
-  test.each(["busy", "idle"])("a batch that comes only as the first of an answer has its turn, though %s partitions grow while files are read", async (growing) => {
-    const bench = new Bench({ tailBytesMax: 0 });
-    const [busy, idle, large] = [bench.led({ isr: [1, 2] }, "busy"), bench.led({ isr: [1, 2] }, "idle"), bench.led({ isr: [1, 2] }, "large")];
-    const session = await bench.session({ "busy-0": {}, "idle-0": {}, "large-0": { maxBytes: 1 } });
-    append(busy);
-    append(large);
-    const reading = session.start();
-    append(growing === "busy" ? busy : idle);
-    await bench.settle(reading);
-    expect(await session.fetch()).toMatchObject({ "large-0": "[0] hw 0 from 0" });
-  });
+  test.each(["busy", "idle"])(
+    "a batch that comes only as the first of an answer has its turn, though %s partitions grow while files are read",
+    async (growing) => {
+      const bench = new Bench({ tailBytesMax: 0 });
+      const [busy, idle, large] = [
+        bench.led({ isr: [1, 2] }, "busy"),
+        bench.led({ isr: [1, 2] }, "idle"),
+        bench.led({ isr: [1, 2] }, "large"),
+      ];
+      const session = await bench.session({ "busy-0": {}, "idle-0": {}, "large-0": { maxBytes: 1 } });
+      append(busy);
+      append(large);
+      const reading = session.start();
+      append(growing === "busy" ? busy : idle);
+      await bench.settle(reading);
+      expect(await session.fetch()).toMatchObject({ "large-0": "[0] hw 0 from 0" });
+    },
+  );
 
   test("the first batch comes whole, however large; a limit of its own binds each partition", async () => {
     const bench = new Bench();
     const [t, u] = [bench.led(), bench.led({}, "u")];
     for (const partition of [t, u]) for (let count = 0; count < 3; count++) append(partition);
-    expect((await bench.fetch({ "t-0": {}, "u-0": {} }, { maxBytes: 1 })).told).toEqual({ "t-0": "[0] hw 3 from 0", "u-0": "[] hw 3 from 0" });
-    expect((await bench.fetch({ "t-0": { maxBytes: BATCH_BYTES }, "u-0": { maxBytes: 2 * BATCH_BYTES } })).told).toEqual({ "t-0": "[0] hw 3 from 0", "u-0": "[0 1] hw 3 from 0" });
+    expect((await bench.fetch({ "t-0": {}, "u-0": {} }, { maxBytes: 1 })).told).toEqual({
+      "t-0": "[0] hw 3 from 0",
+      "u-0": "[] hw 3 from 0",
+    });
+    expect(
+      (await bench.fetch({ "t-0": { maxBytes: BATCH_BYTES }, "u-0": { maxBytes: 2 * BATCH_BYTES } })).told,
+    ).toEqual({ "t-0": "[0] hw 3 from 0", "u-0": "[0 1] hw 3 from 0" });
   });
 
   test("a full response does not hide that an offset is out of range", async () => {
@@ -560,7 +634,10 @@ describe("what is answered", () => {
     const [t, u] = [bench.led(), bench.led({}, "u")];
     append(t);
     append(u);
-    expect((await bench.fetch({ "t-0": {}, "u-0": { fetchOffset: 2 } }, { maxBytes: 1 })).told).toEqual({ "t-0": "[0] hw 1 from 0", "u-0": "error 1" });
+    expect((await bench.fetch({ "t-0": {}, "u-0": { fetchOffset: 2 } }, { maxBytes: 1 })).told).toEqual({
+      "t-0": "[0] hw 1 from 0",
+      "u-0": "error 1",
+    });
   });
 
   test("a change of the high watermark or of the start is told once", async () => {
@@ -604,7 +681,9 @@ describe("the wait", () => {
     await bench.run(100);
     expect(outcome.value).toBe("waiting");
     await bench.run(150);
-    expect(outcome.value === "waiting" ? outcome.value : Bench.read(outcome.value).told).toEqual({ "t-0": "[0] hw 0 from 0" });
+    expect(outcome.value === "waiting" ? outcome.value : Bench.read(outcome.value).told).toEqual({
+      "t-0": "[0] hw 0 from 0",
+    });
   });
 
   test("tells at its end what was new when it began, though that was no reason to answer", async () => {
@@ -622,7 +701,10 @@ describe("the wait", () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2, 3] });
     append(t);
-    const [second, third] = [await bench.session({ "t-0": { fetchOffset: 1 } }), await bench.session({ "t-0": {} }, { replicaId: 3, clientId: "broker-3" })];
+    const [second, third] = [
+      await bench.session({ "t-0": { fetchOffset: 1 } }),
+      await bench.session({ "t-0": {} }, { replicaId: 3, clientId: "broker-3" }),
+    ];
     const outcome = Outcome.of(second.start({}, { maxWaitMs: 300 }));
     await bench.run(10);
     await third.fetch({ "t-0": { fetchOffset: 1 } });
@@ -630,7 +712,9 @@ describe("the wait", () => {
     await bench.run(200);
     expect(outcome.value).toBe("waiting");
     await bench.run(200);
-    expect(outcome.value === "waiting" ? outcome.value : Bench.read(outcome.value).told).toEqual({ "t-0": "[] hw 1 from 0" });
+    expect(outcome.value === "waiting" ? outcome.value : Bench.read(outcome.value).told).toEqual({
+      "t-0": "[] hw 1 from 0",
+    });
   });
 
   test("ends with a change of the part that this broker plays", async () => {
@@ -657,7 +741,10 @@ describe("the wait", () => {
     const session = await bench.session({ "t-0": {}, "u-0": {} });
     const waiting = session.start({}, { minBytes: 2 * BATCH_BYTES, maxWaitMs: 10_000 });
     append(u);
-    expect(Bench.read(await bench.settle(waiting)).told).toEqual({ "t-0": "[0] hw 1 from 0", "u-0": "[0] hw 0 from 0" });
+    expect(Bench.read(await bench.settle(waiting)).told).toEqual({
+      "t-0": "[0] hw 1 from 0",
+      "u-0": "[0] hw 0 from 0",
+    });
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 });

@@ -143,7 +143,8 @@ export class FollowerSessions {
     this.#acknowledge(session);
     try {
       const results = await this.#serve(session, request);
-      if (results === undefined) return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: session.id, partitions: [] };
+      if (results === undefined)
+        return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: session.id, partitions: [] };
       return { errorCode: ErrorCode.NONE, sessionId: session.id, partitions: toldOf(results, isFull) };
     } finally {
       if (this.#transient.delete(session)) for (const entry of session.entries.values()) entry.unwatch();
@@ -166,7 +167,8 @@ export class FollowerSessions {
         expected.untilMs = untilMs;
       }
     }
-    for (const session of [...this.#sessions.values(), ...this.#transient]) if (replicaIds.includes(session.replicaId)) session.wait?.finish();
+    for (const session of [...this.#sessions.values(), ...this.#transient])
+      if (replicaIds.includes(session.replicaId)) session.wait?.finish();
   }
 
   /** Ends all waits and forgets all sessions. */
@@ -183,7 +185,17 @@ export class FollowerSessions {
     if (before !== undefined) this.#drop(before);
     const lasts = sessionEpoch === INITIAL_EPOCH && partitions.length > 0 && this.#makeRoom();
     const id = lasts ? this.#newId() : NO_SESSION;
-    const session: Session = { id, owner, replicaId, epoch: 1, clock: { ms: Number.NEGATIVE_INFINITY }, entries: new Map(), dirty: new Set(), state: "answering", wait: undefined };
+    const session: Session = {
+      id,
+      owner,
+      replicaId,
+      epoch: 1,
+      clock: { ms: Number.NEGATIVE_INFINITY },
+      entries: new Map(),
+      dirty: new Set(),
+      state: "answering",
+      wait: undefined,
+    };
     if (lasts) {
       this.#sessions.set(id, session);
       this.#byOwner.set(owner, session);
@@ -196,7 +208,8 @@ export class FollowerSessions {
   /** The session that the request names, or the error of its whole response. */
   #goOn({ replicaId, clientId, sessionId, sessionEpoch }: FollowerFetch): Session | ErrorCode {
     const session = this.#sessions.get(sessionId);
-    if (session === undefined || session.owner !== ownerOf(replicaId, clientId)) return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
+    if (session === undefined || session.owner !== ownerOf(replicaId, clientId))
+      return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
     // Nobody who waits for an answer asks again in the same session.
     if (session.epoch !== sessionEpoch || session.state !== "idle") return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
     session.epoch = epochAfter(sessionEpoch);
@@ -240,7 +253,8 @@ export class FollowerSessions {
     const expected = this.#expected.get(replicaId);
     if (expected === undefined) return;
     for (const { topic, partition } of partitions) expected.names.delete(partitionName(topic, partition));
-    if (expected.names.size === 0 || expected.untilMs < this.#options.clock.monotonicMs()) this.#expected.delete(replicaId);
+    if (expected.names.size === 0 || expected.untilMs < this.#options.clock.monotonicMs())
+      this.#expected.delete(replicaId);
   }
 
   /** What the request says of its partitions: how far the follower is, where the leader can tell. */
@@ -253,7 +267,12 @@ export class FollowerSessions {
       const { asked, found } = entry;
       if (typeof found === "number") continue;
       entry.isAcknowledged = isSound(found, asked);
-      if (entry.isAcknowledged) entry.isStranger = !found.fetchedBy(replicaId, { fetchOffset: asked.fetchOffset, logStartOffset: asked.logStartOffset, clock });
+      if (entry.isAcknowledged)
+        entry.isStranger = !found.fetchedBy(replicaId, {
+          fetchOffset: asked.fetchOffset,
+          logStartOffset: asked.logStartOffset,
+          clock,
+        });
       else found.fetchEnded(replicaId, clock);
     }
     clock.ms = this.#options.clock.monotonicMs();
@@ -281,14 +300,19 @@ export class FollowerSessions {
     }
     if (isDue || bytes >= minBytes) return first;
     for (const entry of first.keys()) session.dirty.add(entry);
-    const maxWaitMs = this.#expected.has(session.replicaId) ? Math.min(request.maxWaitMs, WAIT_MS_MAX_WHILE_EXPECTED) : request.maxWaitMs;
+    const maxWaitMs = this.#expected.has(session.replicaId)
+      ? Math.min(request.maxWaitMs, WAIT_MS_MAX_WHILE_EXPECTED)
+      : request.maxWaitMs;
     await this.#untilWorthReading(session, { minBytes, maxWaitMs });
     // Not one more acknowledgement: what the follower has was known when it asked.
     return isGone(session) ? undefined : readDirty(session, request.maxBytes);
   }
 
   /** Resolves when a read would give `minBytes` or an error, when the time is over, or the session gone. */
-  #untilWorthReading(session: Session, { minBytes, maxWaitMs }: { readonly minBytes: number; readonly maxWaitMs: number }): Promise<void> {
+  #untilWorthReading(
+    session: Session,
+    { minBytes, maxWaitMs }: { readonly minBytes: number; readonly maxWaitMs: number },
+  ): Promise<void> {
     const { timers } = this.#options;
     return new Promise((resolve) => {
       const marked = new Set<Entry>();
@@ -341,7 +365,19 @@ function update(session: Session, { partitions, forgotten }: FollowerFetch): voi
   for (const asked of partitions) {
     const name = partitionName(asked.topic, asked.partition);
     let entry = session.entries.get(name);
-    if (entry === undefined) session.entries.set(name, (entry = { asked, found: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, unwatch: nothing, isStranger: false, isAcknowledged: false, sentHighWatermark: -1, sentLogStart: -1 }));
+    if (entry === undefined)
+      session.entries.set(
+        name,
+        (entry = {
+          asked,
+          found: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+          unwatch: nothing,
+          isStranger: false,
+          isAcknowledged: false,
+          sentHighWatermark: -1,
+          sentLogStart: -1,
+        }),
+      );
     entry.asked = asked;
     session.dirty.add(entry);
   }
@@ -371,7 +407,11 @@ function onChange({ dirty, wait }: Session, entry: Entry, change: PartitionChang
 /** Whether what is asked for can be told; where not, the read will say why. */
 function isSound(partition: Partition, asked: FollowerPartition): boolean {
   const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = asked;
-  if (partition.check({ currentLeaderEpoch, leaderOnly: true }) !== ErrorCode.NONE || partition.divergence(lastFetchedEpoch, fetchOffset) !== undefined) return false;
+  if (
+    partition.check({ currentLeaderEpoch, leaderOnly: true }) !== ErrorCode.NONE ||
+    partition.divergence(lastFetchedEpoch, fetchOffset) !== undefined
+  )
+    return false;
   return fetchOffset >= partition.log.startOffset && fetchOffset <= partition.log.endOffset;
 }
 
@@ -392,7 +432,12 @@ async function readDirty(session: Session, maxBytes: number): Promise<Map<Entry,
     session.dirty.delete(entry);
     const { asked, found, isStranger } = entry;
     const { bound, leaderOnly } = FROM_LEADER;
-    const fetched = await readPartition(found, asked, { bound, leaderOnly, maxBytes: isStranger ? 0 : room, minOneMessage: minOneMessage && !isStranger });
+    const fetched = await readPartition(found, asked, {
+      bound,
+      leaderOnly,
+      maxBytes: isStranger ? 0 : room,
+      minOneMessage: minOneMessage && !isStranger,
+    });
     if (isGone(session)) return undefined;
     if (fetched.bytes > 0) minOneMessage = false;
     room = Math.max(0, room - fetched.bytes);
@@ -410,14 +455,19 @@ function requeue(session: Session, results: ReadonlyMap<Entry, Fetched>): void {
   const { dirty } = session;
   const changed = [...dirty];
   dirty.clear();
-  for (const [entry, fetched] of results) if (fetched.bytes === 0 && mustLookAgain(session, entry, fetched)) dirty.add(entry);
+  for (const [entry, fetched] of results)
+    if (fetched.bytes === 0 && mustLookAgain(session, entry, fetched)) dirty.add(entry);
   for (const entry of changed) if ((results.get(entry)?.bytes ?? 0) === 0) dirty.add(entry);
   for (const [entry, fetched] of results) if (fetched.bytes > 0) dirty.add(entry);
 }
 
 /** There is more to read, or the follower's next fetch, though nothing has changed, may keep it in the ISR or bring it there. */
 function mustLookAgain({ replicaId }: Session, { asked, found, isAcknowledged }: Entry, fetched: Fetched): boolean {
-  return isUrgent(fetched) || !isAcknowledged || (typeof found !== "number" && (asked.fetchOffset < found.log.endOffset || found.mayJoin(replicaId)));
+  return (
+    isUrgent(fetched) ||
+    !isAcknowledged ||
+    (typeof found !== "number" && (asked.fetchOffset < found.log.endOffset || found.mayJoin(replicaId)))
+  );
 }
 
 /** Which of what was read the follower is told, noted as told. */
@@ -425,7 +475,11 @@ function toldOf(results: ReadonlyMap<Entry, Fetched>, isFull: boolean): Follower
   const told: { topic: string; partition: number; fetched: Fetched }[] = [];
   for (const [entry, fetched] of results) {
     const { asked, sentHighWatermark, sentLogStart } = entry;
-    const isNews = fetched.bytes > 0 || isUrgent(fetched) || fetched.highWatermark !== sentHighWatermark || fetched.logStartOffset !== sentLogStart;
+    const isNews =
+      fetched.bytes > 0 ||
+      isUrgent(fetched) ||
+      fetched.highWatermark !== sentHighWatermark ||
+      fetched.logStartOffset !== sentLogStart;
     if (!isFull && !isNews) continue;
     // After an error, whatever comes next is news.
     entry.sentHighWatermark = fetched.highWatermark;

@@ -25,7 +25,19 @@ interface Sent {
 function responseOf(partitions: Readonly<Record<string, Answer>>, errorCode: ErrorCode = ErrorCode.NONE): Response {
   const topics = Object.entries(partitions).map(([name, { error, isr = [], zkVersion = 0 }]) => {
     const [topic, index] = name.split("-");
-    return { name: topic ?? "", partitions: [{ partitionIndex: Number(index), errorCode: error, leaderId: 1, leaderEpoch: 5, isr, currentIsrVersion: zkVersion }] };
+    return {
+      name: topic ?? "",
+      partitions: [
+        {
+          partitionIndex: Number(index),
+          errorCode: error,
+          leaderId: 1,
+          leaderEpoch: 5,
+          isr,
+          currentIsrVersion: zkVersion,
+        },
+      ],
+    };
   });
   return { throttleTimeMs: 0, errorCode, topics } as unknown as Response;
 }
@@ -40,9 +52,16 @@ class Bench {
 
   constructor() {
     const { timers, log, clock } = this.node.host;
-    const send: (api: typeof alterIsr, version: number, request: Request, isElsewhere: (response: Response) => boolean) => Promise<Response> = (api, version, request, isElsewhere) => {
+    const send: (
+      api: typeof alterIsr,
+      version: number,
+      request: Request,
+      isElsewhere: (response: Response) => boolean,
+    ) => Promise<Response> = (api, version, request, isElsewhere) => {
       expect(api).toBe(alterIsr);
-      return new Promise((resolve, reject) => this.sent.push({ atMs: clock.monotonicMs(), version, request, isElsewhere, resolve, reject }));
+      return new Promise((resolve, reject) =>
+        this.sent.push({ atMs: clock.monotonicMs(), version, request, isElsewhere, resolve, reject }),
+      );
     };
     const controller = { send } as unknown as ToController;
     const tasks = new TaskGroup((error) => this.failures.push(error));
@@ -50,7 +69,9 @@ class Bench {
   }
 
   /** A leader with what it was told; it says `again` to errors. */
-  subject(name: string): IsrSubject & { readonly told: [IsrProposal, IsrAnswer][]; onDecided: (() => void) | undefined } {
+  subject(
+    name: string,
+  ): IsrSubject & { readonly told: [IsrProposal, IsrAnswer][]; onDecided: (() => void) | undefined } {
     const [topic = "", index] = name.split("-");
     const told: [IsrProposal, IsrAnswer][] = [];
     return {
@@ -74,7 +95,11 @@ class Bench {
 
   /** What the last request asks for, by partition. */
   get asked(): Record<string, readonly number[]> {
-    return Object.fromEntries(this.last.request.topics.flatMap(({ name, partitions }) => partitions.map(({ partitionIndex, newIsr }) => [`${name}-${partitionIndex}`, newIsr])));
+    return Object.fromEntries(
+      this.last.request.topics.flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex, newIsr }) => [`${name}-${partitionIndex}`, newIsr]),
+      ),
+    );
   }
 
   run(ms: number): Promise<void> {
@@ -141,7 +166,11 @@ test("an error of the whole answer leaves everything to be sent again, after 50 
   bench.updates.propose(subject, proposal([1, 2]));
   await bench.run(60);
   bench.brokerEpoch = 99;
-  for (const error of [ErrorCode.STALE_BROKER_EPOCH, ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.CLUSTER_AUTHORIZATION_FAILED]) {
+  for (const error of [
+    ErrorCode.STALE_BROKER_EPOCH,
+    ErrorCode.UNKNOWN_SERVER_ERROR,
+    ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  ]) {
     const before = bench.last;
     bench.last.resolve(responseOf({}, error));
     await bench.run(60);
@@ -157,7 +186,9 @@ test("what the answer lacks is sent again, what it holds is decided", async () =
   bench.updates.propose(there, proposal([1, 2]));
   bench.updates.propose(missing, proposal([1, 3]));
   await bench.run(60);
-  bench.last.resolve(responseOf({ "t-0": { error: ErrorCode.NONE, isr: [1, 2], zkVersion: 4 }, "v-9": { error: ErrorCode.NONE } }));
+  bench.last.resolve(
+    responseOf({ "t-0": { error: ErrorCode.NONE, isr: [1, 2], zkVersion: 4 }, "v-9": { error: ErrorCode.NONE } }),
+  );
   await bench.run(60);
   expect([there.told.length, missing.told.length, bench.asked]).toEqual([1, 0, { "t-1": [1, 3] }]);
 });
@@ -169,7 +200,9 @@ test("what its leader wants to repeat is sent again, unless it has proposed some
   bench.updates.propose(renews, proposal([1, 3]));
   renews.onDecided = () => bench.updates.propose(renews, proposal([1], 8));
   await bench.run(60);
-  bench.last.resolve(responseOf({ "t-0": { error: ErrorCode.UNKNOWN_SERVER_ERROR }, "t-1": { error: ErrorCode.UNKNOWN_SERVER_ERROR } }));
+  bench.last.resolve(
+    responseOf({ "t-0": { error: ErrorCode.UNKNOWN_SERVER_ERROR }, "t-1": { error: ErrorCode.UNKNOWN_SERVER_ERROR } }),
+  );
   await bench.run(60);
   expect(repeats.told).toEqual([[proposal([1, 2]), { kind: "error", error: ErrorCode.UNKNOWN_SERVER_ERROR }]]);
   expect(bench.asked).toEqual({ "t-0": [1, 2], "t-1": [1] });
@@ -207,8 +240,12 @@ test("an answer is not a controller's where it says so, as a whole or of a parti
   await bench.run(60);
   const { isElsewhere } = bench.last;
   expect(isElsewhere(responseOf({}, ErrorCode.NOT_CONTROLLER))).toBe(true);
-  expect(isElsewhere(responseOf({ "t-0": { error: ErrorCode.NONE }, "t-1": { error: ErrorCode.NOT_CONTROLLER } }))).toBe(true);
-  expect(isElsewhere(responseOf({ "t-0": { error: ErrorCode.INVALID_UPDATE_VERSION } }, ErrorCode.STALE_BROKER_EPOCH))).toBe(false);
+  expect(
+    isElsewhere(responseOf({ "t-0": { error: ErrorCode.NONE }, "t-1": { error: ErrorCode.NOT_CONTROLLER } })),
+  ).toBe(true);
+  expect(
+    isElsewhere(responseOf({ "t-0": { error: ErrorCode.INVALID_UPDATE_VERSION } }, ErrorCode.STALE_BROKER_EPOCH)),
+  ).toBe(false);
 });
 
 test("once closed nothing is sent, and a way that closes too is no failure; before that it is", async () => {

@@ -78,7 +78,12 @@ export class IsrUpdates implements IsrPort {
     const brokerEpoch = this.#options.brokerEpoch();
     const items = [...this.#pending].map(([subject, proposal]) => ({ subject, proposal }));
     try {
-      const response = await controller.send(alterIsr, VERSION, { brokerId, brokerEpoch, topics: topicsOf(items) }, isNoController);
+      const response = await controller.send(
+        alterIsr,
+        VERSION,
+        { brokerId, brokerEpoch, topics: topicsOf(items) },
+        isNoController,
+      );
       this.#sending = false;
       this.#onResponse(items, response);
     } catch (error) {
@@ -99,7 +104,10 @@ export class IsrUpdates implements IsrPort {
       if (this.#pending.get(subject) !== proposal) continue;
       const answer = answers.get(partitionName(subject.topic, subject.partition));
       if (answer === undefined) {
-        log.warn("ISR change sent again", { partition: partitionName(subject.topic, subject.partition), error: "the controller's answer lacks it" });
+        log.warn("ISR change sent again", {
+          partition: partitionName(subject.topic, subject.partition),
+          error: "the controller's answer lacks it",
+        });
         continue;
       }
       this.#pending.delete(subject);
@@ -115,7 +123,12 @@ function topicsOf(items: readonly Item[]): TopicData[] {
   for (const { subject, proposal } of items) {
     let topic = topics.get(subject.topic);
     if (topic === undefined) topics.set(subject.topic, (topic = { name: subject.topic, partitions: [] }));
-    topic.partitions.push({ partitionIndex: subject.partition, leaderEpoch: proposal.leaderEpoch, newIsr: proposal.isr.map(toBrokerId), currentIsrVersion: proposal.zkVersion });
+    topic.partitions.push({
+      partitionIndex: subject.partition,
+      leaderEpoch: proposal.leaderEpoch,
+      newIsr: proposal.isr.map(toBrokerId),
+      currentIsrVersion: proposal.zkVersion,
+    });
   }
   return [...topics.values()];
 }
@@ -124,7 +137,10 @@ function answersOf({ topics }: Response): Map<string, IsrAnswer> {
   const answers = new Map<string, IsrAnswer>();
   for (const { name, partitions } of topics) {
     for (const { partitionIndex, errorCode, leaderEpoch, isr, currentIsrVersion } of partitions) {
-      const answer: IsrAnswer = errorCode === ErrorCode.NONE ? { kind: "state", leaderEpoch, isr, zkVersion: currentIsrVersion } : { kind: "error", error: errorCode as ErrorCode };
+      const answer: IsrAnswer =
+        errorCode === ErrorCode.NONE
+          ? { kind: "state", leaderEpoch, isr, zkVersion: currentIsrVersion }
+          : { kind: "error", error: errorCode as ErrorCode };
       answers.set(partitionName(name, partitionIndex), answer);
     }
   }
@@ -133,5 +149,8 @@ function answersOf({ topics }: Response): Map<string, IsrAnswer> {
 
 /** A broker that is not the controller says so of everything; some say it of each partition. */
 function isNoController({ errorCode, topics }: Response): boolean {
-  return errorCode === ErrorCode.NOT_CONTROLLER || topics.some(({ partitions }) => partitions.some((partition) => partition.errorCode === ErrorCode.NOT_CONTROLLER));
+  return (
+    errorCode === ErrorCode.NOT_CONTROLLER ||
+    topics.some(({ partitions }) => partitions.some((partition) => partition.errorCode === ErrorCode.NOT_CONTROLLER))
+  );
 }

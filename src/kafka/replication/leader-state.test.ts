@@ -8,7 +8,17 @@ const LAG = 100;
 const HOUR = 3_600_000;
 
 function leader(isr: readonly number[], options: Partial<LeaderStateOptions> = {}): LeaderState {
-  return new LeaderState({ localId: 1, epoch: toLeaderEpoch(5), epochStartOffset: 0, zkVersion: 7, replicas: [1, 2, 3], isr, endOffset: 0, nowMs: 0, ...options });
+  return new LeaderState({
+    localId: 1,
+    epoch: toLeaderEpoch(5),
+    epochStartOffset: 0,
+    zkVersion: 7,
+    replicas: [1, 2, 3],
+    isr,
+    endOffset: 0,
+    nowMs: 0,
+    ...options,
+  });
 }
 
 /** A follower's session that fetches one partition. */
@@ -24,7 +34,13 @@ class Session {
 
   /** A fetch that names the partition, or finds it changed. */
   fetch(fetchOffset: number, leaderEndOffset: number, nowMs: number): boolean {
-    const moved = this.#state.fetched(this.#broker, { fetchOffset, logStartOffset: 0, leaderEndOffset, clock: this.clock, nowMs });
+    const moved = this.#state.fetched(this.#broker, {
+      fetchOffset,
+      logStartOffset: 0,
+      leaderEndOffset,
+      clock: this.clock,
+      nowMs,
+    });
     this.clock.ms = nowMs;
     return moved;
   }
@@ -262,7 +278,13 @@ describe("a change of the ISR", () => {
   });
 
   test("is sent again after an error that may pass, and stays pending after one that will not", () => {
-    for (const error of [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.INVALID_UPDATE_VERSION, ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.INVALID_REQUEST]) {
+    for (const error of [
+      ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      ErrorCode.FENCED_LEADER_EPOCH,
+      ErrorCode.INVALID_UPDATE_VERSION,
+      ErrorCode.UNKNOWN_SERVER_ERROR,
+      ErrorCode.INVALID_REQUEST,
+    ]) {
       const state = leader([1, 2, 3]);
       const shrink = must(state.shrink(9, HOUR, LAG));
       const isFinal = [3, 74, 95].includes(error);

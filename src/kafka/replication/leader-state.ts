@@ -46,7 +46,11 @@ export interface FollowerFetchState {
 }
 
 /** After these the controller will not take the proposal, however often it is repeated. Source: Partition.handleAlterIsrResponse. */
-const FINAL = new Set<ErrorCode>([ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.INVALID_UPDATE_VERSION]);
+const FINAL = new Set<ErrorCode>([
+  ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  ErrorCode.FENCED_LEADER_EPOCH,
+  ErrorCode.INVALID_UPDATE_VERSION,
+]);
 
 /**
  * A leader's view of its partition's replicas in one leader epoch: who is in sync, how far each has come, how far all
@@ -67,7 +71,17 @@ export class LeaderState {
   /** Committed and proposed ones. */
   #counted: ReadonlySet<number>;
 
-  constructor({ localId, epoch, epochStartOffset, zkVersion, replicas, isr, endOffset, nowMs, previous }: LeaderStateOptions) {
+  constructor({
+    localId,
+    epoch,
+    epochStartOffset,
+    zkVersion,
+    replicas,
+    isr,
+    endOffset,
+    nowMs,
+    previous,
+  }: LeaderStateOptions) {
     this.epoch = epoch;
     this.epochStartOffset = epochStartOffset;
     this.#isr = isr;
@@ -119,7 +133,9 @@ export class LeaderState {
 
   /** A follower that is not in the ISR, or is being left out. */
   mayJoin(broker: number): boolean {
-    return this.#followers.has(broker) && !(this.#isr.includes(broker) && (this.#pending?.isr.includes(broker) ?? true));
+    return (
+      this.#followers.has(broker) && !(this.#isr.includes(broker) && (this.#pending?.isr.includes(broker) ?? true))
+    );
   }
 
   /**
@@ -131,7 +147,8 @@ export class LeaderState {
     if (follower === undefined) return false;
     follower.caughtUpMs = caughtUpOf(follower);
     if (fetchOffset >= leaderEndOffset) follower.caughtUpMs = nowMs;
-    else if (fetchOffset >= follower.leaderEndThen) follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.clock.ms);
+    else if (fetchOffset >= follower.leaderEndThen)
+      follower.caughtUpMs = Math.max(follower.caughtUpMs, follower.clock.ms);
     const moved = fetchOffset !== follower.logEndOffset;
     follower.logStartOffset = logStartOffset;
     follower.logEndOffset = fetchOffset;
@@ -148,7 +165,8 @@ export class LeaderState {
   /** The lowest of `ownStart` and the log starts of followers that are alive. Source: Partition.lowWatermarkIfLeader. */
   lowWatermark(ownStart: number, isAlive: (broker: number) => boolean): number {
     let lowest = ownStart;
-    for (const [id, { logStartOffset }] of this.#followers) if (logStartOffset < lowest && isAlive(id)) lowest = logStartOffset;
+    for (const [id, { logStartOffset }] of this.#followers)
+      if (logStartOffset < lowest && isAlive(id)) lowest = logStartOffset;
     return lowest;
   }
 
@@ -201,7 +219,13 @@ export class LeaderState {
   /** To leave a member out that lacks what is committed: it has lost it, with its power or its disk, and must not be elected before it has it again. */
   loss(broker: number, highWatermark: number): IsrProposal | undefined {
     const follower = this.#followers.get(broker);
-    if (this.#pending !== undefined || follower === undefined || follower.logEndOffset >= highWatermark || !this.#isr.includes(broker)) return undefined;
+    if (
+      this.#pending !== undefined ||
+      follower === undefined ||
+      follower.logEndOffset >= highWatermark ||
+      !this.#isr.includes(broker)
+    )
+      return undefined;
     return (this.#pending = this.#proposal(this.#isr.filter((one) => one !== broker)));
   }
 
@@ -235,7 +259,12 @@ export class LeaderState {
 
   #isToJoin(broker: number, highWatermark: number): boolean {
     const follower = this.#followers.get(broker);
-    return follower !== undefined && !this.#counted.has(broker) && follower.logEndOffset >= highWatermark && follower.logEndOffset >= this.epochStartOffset;
+    return (
+      follower !== undefined &&
+      !this.#counted.has(broker) &&
+      follower.logEndOffset >= highWatermark &&
+      follower.logEndOffset >= this.epochStartOffset
+    );
   }
 
   #expand(brokers: readonly number[]): IsrProposal {
@@ -251,5 +280,7 @@ export class LeaderState {
 
 /** Whoever had all when it was last looked at had it still at its session's last fetch, or that would have looked again. */
 function caughtUpOf(follower: Follower): number {
-  return follower.logEndOffset >= follower.leaderEndThen ? Math.max(follower.caughtUpMs, follower.clock.ms) : follower.caughtUpMs;
+  return follower.logEndOffset >= follower.leaderEndThen
+    ? Math.max(follower.caughtUpMs, follower.clock.ms)
+    : follower.caughtUpMs;
 }

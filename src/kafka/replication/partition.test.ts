@@ -8,8 +8,20 @@ import { append, FollowerClock, LAG_MS, Outcome, PartitionBench, SLOW_BYTES } fr
 
 const NEVER = 1e9;
 
-function produce(bench: PartitionBench, partition: Partition, { inSyncMin = 1, timeoutMs = NEVER, bytes = 10 } = {}): Outcome<Produced> {
-  return Outcome.of(produceTo(partition, testBatch({ bytes }), { acks: -1, timeoutMs, origin: "client" }, () => inSyncMin, bench.node.host.timers));
+function produce(
+  bench: PartitionBench,
+  partition: Partition,
+  { inSyncMin = 1, timeoutMs = NEVER, bytes = 10 } = {},
+): Outcome<Produced> {
+  return Outcome.of(
+    produceTo(
+      partition,
+      testBatch({ bytes }),
+      { acks: -1, timeoutMs, origin: "client" },
+      () => inSyncMin,
+      bench.node.host.timers,
+    ),
+  );
 }
 
 /** The code of a produce's outcome. */
@@ -151,7 +163,9 @@ describe("a leader's ISR", () => {
     new FollowerClock(bench, 2).fetch(partition, 0);
     const proposal = bench.proposed.get(partition);
     if (proposal === undefined) throw new Error("nothing is proposed");
-    expect(partition.isrDecided({ ...proposal }, { kind: "error", error: ErrorCode.UNKNOWN_SERVER_ERROR })).toBe("done");
+    expect(partition.isrDecided({ ...proposal }, { kind: "error", error: ErrorCode.UNKNOWN_SERVER_ERROR })).toBe(
+      "done",
+    );
     expect(bench.node.log.lines().join("\n")).not.toContain("ISR change");
     expect(partition.isrDecided(proposal, { kind: "error", error: ErrorCode.UNKNOWN_SERVER_ERROR })).toBe("again");
     expect(bench.node.log.lines().at(-1)).toContain("ISR change sent again");
@@ -163,8 +177,10 @@ describe("a leader's ISR", () => {
   test("is of no interest to one that leads no more: what was proposed is withdrawn, and an answer to it ignored", () => {
     const bench = new PartitionBench();
     for (const end of [
-      (partition: Partition) => partition.become({ leader: 2, leaderEpoch: 1, isr: [2], replicas: [1, 2, 3], zkVersion: 5 }),
-      (partition: Partition) => partition.become({ leader: 1, leaderEpoch: 1, isr: [1], replicas: [1, 2, 3], zkVersion: 5 }),
+      (partition: Partition) =>
+        partition.become({ leader: 2, leaderEpoch: 1, isr: [2], replicas: [1, 2, 3], zkVersion: 5 }),
+      (partition: Partition) =>
+        partition.become({ leader: 1, leaderEpoch: 1, isr: [1], replicas: [1, 2, 3], zkVersion: 5 }),
       (partition: Partition) => partition.stop(ErrorCode.KAFKA_STORAGE_ERROR),
     ]) {
       const partition = bench.led({}, "t", bench.partitions.size);
@@ -261,7 +277,11 @@ describe("a produce with acks=all", () => {
     gone.stop(ErrorCode.KAFKA_STORAGE_ERROR);
     outcomes.push(produce(bench, lost));
     await bench.run(0);
-    expect(outcomes.map(code)).toEqual([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.NOT_LEADER_OR_FOLLOWER]);
+    expect(outcomes.map(code)).toEqual([
+      ErrorCode.NOT_LEADER_OR_FOLLOWER,
+      ErrorCode.KAFKA_STORAGE_ERROR,
+      ErrorCode.NOT_LEADER_OR_FOLLOWER,
+    ]);
   });
 
   test("is given up when its time is over, and only it", async () => {
@@ -302,7 +322,17 @@ describe("a leader's epoch", () => {
     partition.become({ leader: 1, leaderEpoch: 5, isr: [1], replicas: [1], zkVersion: 1 });
     append(partition, { count: 2 });
     // The reader's last epoch, its offset.
-    const asked = [[-1, 99], [5, 4], [5, 5], [5, 6], [2, 3], [2, 4], [4, 3], [4, 1], [6, 1]] as const;
+    const asked = [
+      [-1, 99],
+      [5, 4],
+      [5, 5],
+      [5, 6],
+      [2, 3],
+      [2, 4],
+      [4, 3],
+      [4, 1],
+      [6, 1],
+    ] as const;
     expect(asked.map(([epoch, offset]) => partition.divergence(epoch, offset))).toEqual([
       undefined,
       undefined,
@@ -320,7 +350,12 @@ describe("a leader's epoch", () => {
 describe("a follower", () => {
   const LEADER = { leader: 2, leaderEpoch: 3, isr: [2], replicas: [1, 2], zkVersion: 0 };
 
-  function follower(): { bench: PartitionBench; partition: Partition; take: (batches: TestBatch[], highWatermark: number, logStartOffset?: number, epoch?: number) => FollowerAppended; written: (Error | undefined)[] } {
+  function follower(): {
+    bench: PartitionBench;
+    partition: Partition;
+    take: (batches: TestBatch[], highWatermark: number, logStartOffset?: number, epoch?: number) => FollowerAppended;
+    written: (Error | undefined)[];
+  } {
     const bench = new PartitionBench();
     const partition = bench.create();
     partition.become(LEADER);
@@ -330,7 +365,11 @@ describe("a follower", () => {
       partition,
       written,
       take: (batches, highWatermark, logStartOffset = 0, epoch = 3) =>
-        partition.appendAsFollower(epoch, { records: Buffer.concat(batches.map((batch) => testBatch(batch))), highWatermark, logStartOffset }, (error) => written.push(error)),
+        partition.appendAsFollower(
+          epoch,
+          { records: Buffer.concat(batches.map((batch) => testBatch(batch))), highWatermark, logStartOffset },
+          (error) => written.push(error),
+        ),
     };
   }
 
@@ -380,9 +419,16 @@ describe("a follower", () => {
     take([{ baseOffset: 0, count: 4 }], 4);
     const damaged = testBatch({ baseOffset: 4 });
     damaged[70] = 99;
-    expect(partition.appendAsFollower(3, { records: damaged, highWatermark: 5, logStartOffset: 2 }, () => undefined)).toMatchObject({ error: ErrorCode.CORRUPT_MESSAGE });
-    expect(take([{ baseOffset: 3, count: 4 }], 5, 2)).toMatchObject({ kind: "refused", error: ErrorCode.UNKNOWN_SERVER_ERROR });
-    expect([partition.log.endOffset, partition.log.highWatermark, partition.log.startOffset, written.length]).toEqual([4, 4, 0, 1]);
+    expect(
+      partition.appendAsFollower(3, { records: damaged, highWatermark: 5, logStartOffset: 2 }, () => undefined),
+    ).toMatchObject({ error: ErrorCode.CORRUPT_MESSAGE });
+    expect(take([{ baseOffset: 3, count: 4 }], 5, 2)).toMatchObject({
+      kind: "refused",
+      error: ErrorCode.UNKNOWN_SERVER_ERROR,
+    });
+    expect([partition.log.endOffset, partition.log.highWatermark, partition.log.startOffset, written.length]).toEqual([
+      4, 4, 0, 1,
+    ]);
   });
 
   test("begins anew where the leader's start lies within a batch, and only there", async () => {
@@ -397,7 +443,13 @@ describe("a follower", () => {
 
   test("drops what its leader lacks, and an epoch of its own in which nobody wrote", async () => {
     const { bench, partition, take } = follower();
-    take([{ baseOffset: 0, count: 2, leaderEpoch: 2 }, { baseOffset: 2, count: 2, leaderEpoch: 3 }], 4);
+    take(
+      [
+        { baseOffset: 0, count: 2, leaderEpoch: 2 },
+        { baseOffset: 2, count: 2, leaderEpoch: 3 },
+      ],
+      4,
+    );
     await bench.settle(partition.truncate(3, 2));
     expect([partition.log.endOffset, partition.log.highWatermark, partition.log.latestEpoch]).toEqual([2, 2, 2]);
   });
@@ -427,7 +479,8 @@ describe("who watches", () => {
     partition.become({ leader: 2, leaderEpoch: 0, isr: [2], replicas: [1, 2], zkVersion: 0 });
     const changes: PartitionChange[] = [];
     const stop = partition.watch((change) => changes.push(change));
-    const take = (records: Buffer, highWatermark: number, logStartOffset: number) => partition.appendAsFollower(0, { records, highWatermark, logStartOffset }, () => undefined);
+    const take = (records: Buffer, highWatermark: number, logStartOffset: number) =>
+      partition.appendAsFollower(0, { records, highWatermark, logStartOffset }, () => undefined);
     take(testBatch({ baseOffset: 0, count: 3 }), 0, 0);
     expect(changes.splice(0)).toEqual(["end"]);
     take(Buffer.alloc(0), 3, 2);
@@ -445,11 +498,22 @@ describe("who watches", () => {
 test("a partition says what it is: nothing, a leader, a follower, stopped", () => {
   const bench = new PartitionBench();
   const partition = bench.create();
-  const state = () => [partition.isRunning, partition.isLeader, partition.leaderId, partition.leaderEpoch, partition.inSync, partition.check({ currentLeaderEpoch: -1, leaderOnly: true })];
+  const state = () => [
+    partition.isRunning,
+    partition.isLeader,
+    partition.leaderId,
+    partition.leaderEpoch,
+    partition.inSync,
+    partition.check({ currentLeaderEpoch: -1, leaderOnly: true }),
+  ];
   expect(state()).toEqual([false, false, -1, -1, [], ErrorCode.NOT_LEADER_OR_FOLLOWER]);
   partition.become({ leader: 1, leaderEpoch: 1, isr: [2, 1], replicas: [1, 2], zkVersion: 0 });
   expect(state()).toEqual([true, true, 1, 1, [2, 1], ErrorCode.NONE]);
-  expect([0, 1, 2].map((currentLeaderEpoch) => partition.check({ currentLeaderEpoch, leaderOnly: true }))).toEqual([ErrorCode.FENCED_LEADER_EPOCH, ErrorCode.NONE, ErrorCode.UNKNOWN_LEADER_EPOCH]);
+  expect([0, 1, 2].map((currentLeaderEpoch) => partition.check({ currentLeaderEpoch, leaderOnly: true }))).toEqual([
+    ErrorCode.FENCED_LEADER_EPOCH,
+    ErrorCode.NONE,
+    ErrorCode.UNKNOWN_LEADER_EPOCH,
+  ]);
   partition.become({ leader: 2, leaderEpoch: 2, isr: [2], replicas: [1, 2], zkVersion: 0 });
   expect(state()).toEqual([true, false, 2, 2, [], ErrorCode.NOT_LEADER_OR_FOLLOWER]);
   partition.stop(ErrorCode.KAFKA_STORAGE_ERROR);

@@ -12,7 +12,16 @@ import { refused, type Refusal } from "../records/validate.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 import { LeaderState, type FetchClock } from "./leader-state.ts";
 import { BrokerTraffic, PartitionTraffic } from "./traffic.ts";
-import type { FollowedReplica, FollowerAppended, FollowerData, IsrAnswer, IsrPort, IsrProposal, IsrSubject, PartitionChange } from "./ports.ts";
+import type {
+  FollowedReplica,
+  FollowerAppended,
+  FollowerData,
+  IsrAnswer,
+  IsrPort,
+  IsrProposal,
+  IsrSubject,
+  PartitionChange,
+} from "./ports.ts";
 
 /** What the controller decided for a partition (one entry of LeaderAndIsr). */
 export interface Leadership {
@@ -36,7 +45,10 @@ export interface PartitionOptions {
 }
 
 /** `stopped`: not begun yet, or ended; `error` is what whoever asks is told. */
-type Role = { readonly kind: "stopped"; readonly error: ErrorCode } | { readonly kind: "leader"; readonly state: LeaderState } | { readonly kind: "follower"; readonly leader: number };
+type Role =
+  | { readonly kind: "stopped"; readonly error: ErrorCode }
+  | { readonly kind: "leader"; readonly state: LeaderState }
+  | { readonly kind: "follower"; readonly leader: number };
 
 /** Who reads: a consumer up to the high watermark, or to what no open transaction may take back; a replica to the end. */
 export type ReadBound = "highWatermark" | "lastStableOffset" | "end";
@@ -127,7 +139,10 @@ export class Partition implements FollowedReplica, IsrSubject {
    * leader keeps what it knows of its followers and the produces that wait.
    */
   become(leadership: Leadership): void {
-    assert(leadership.leaderEpoch > this.#leaderEpoch, `${this.log.name} goes from leader epoch ${this.#leaderEpoch} to ${leadership.leaderEpoch}`);
+    assert(
+      leadership.leaderEpoch > this.#leaderEpoch,
+      `${this.log.name} goes from leader epoch ${this.#leaderEpoch} to ${leadership.leaderEpoch}`,
+    );
     // In an epoch that this broker has not heard of followers may have truncated.
     const previous = leadership.leaderEpoch === this.#leaderEpoch + 1 ? this.#state : undefined;
     const epoch = toLeaderEpoch(leadership.leaderEpoch);
@@ -139,7 +154,17 @@ export class Partition implements FollowedReplica, IsrSubject {
       // Even without data: followers with records of other epochs must learn from it where to truncate.
       this.log.assignEpoch(epoch, epochStartOffset);
       const { replicas, zkVersion } = leadership;
-      const state = new LeaderState({ localId, epoch, epochStartOffset, zkVersion, replicas, isr: leadership.isr, endOffset: this.log.writtenOffset, nowMs: clock.monotonicMs(), previous });
+      const state = new LeaderState({
+        localId,
+        epoch,
+        epochStartOffset,
+        zkVersion,
+        replicas,
+        isr: leadership.isr,
+        endOffset: this.log.writtenOffset,
+        nowMs: clock.monotonicMs(),
+        previous,
+      });
       this.#role = { kind: "leader", state };
       this.#advance();
     } else {
@@ -194,11 +219,22 @@ export class Partition implements FollowedReplica, IsrSubject {
    * Appends a produced batch. `onWritten` is called once where it is appended: the records are in the page cache, or
    * the disk has failed.
    */
-  append(records: Buffer, options: Pick<LeaderAppend, "origin"> & { readonly inSyncMin: number }, onWritten: (error: ErrorCode) => void): Appended | Refusal {
+  append(
+    records: Buffer,
+    options: Pick<LeaderAppend, "origin"> & { readonly inSyncMin: number },
+    onWritten: (error: ErrorCode) => void,
+  ): Appended | Refusal {
     const state = this.#state;
-    if (state === undefined) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `Broker ${this.#options.localId} does not lead ${this.log.name}.`);
+    if (state === undefined)
+      return refused(
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+        `Broker ${this.#options.localId} does not lead ${this.log.name}.`,
+      );
     if (state.inSyncCount < options.inSyncMin) {
-      return refused(ErrorCode.NOT_ENOUGH_REPLICAS, `${this.log.name} has ${state.inSyncCount} in-sync replicas, and min.insync.replicas is ${options.inSyncMin}.`);
+      return refused(
+        ErrorCode.NOT_ENOUGH_REPLICAS,
+        `${this.log.name} has ${state.inSyncCount} in-sync replicas, and min.insync.replicas is ${options.inSyncMin}.`,
+      );
     }
     return this.log.appendAsLeader(records, { leaderEpoch: this.#leaderEpoch, origin: options.origin }, (failure) => {
       if (failure === undefined) {
@@ -211,7 +247,8 @@ export class Partition implements FollowedReplica, IsrSubject {
 
   /** Calls `settle` when all in-sync replicas have what is below `requiredOffset`. Returns the function that gives up. */
   acknowledge(requiredOffset: number, settle: (error: ErrorCode) => void): () => void {
-    if (this.isLeader && this.log.highWatermark < requiredOffset) return this.#acknowledgements.add(requiredOffset, settle);
+    if (this.isLeader && this.log.highWatermark < requiredOffset)
+      return this.#acknowledgements.add(requiredOffset, settle);
     settle(this.isLeader ? ErrorCode.NONE : ErrorCode.NOT_LEADER_OR_FOLLOWER);
     return () => undefined;
   }
@@ -220,12 +257,21 @@ export class Partition implements FollowedReplica, IsrSubject {
    * A follower asks for what comes at `fetchOffset`: it has all before. To be called in the turn of its request, before
    * the clock of its session is set. False: it is no replica of this partition, or this broker does not lead.
    */
-  fetchedBy(broker: number, fetch: { readonly fetchOffset: number; readonly logStartOffset: number; readonly clock: FetchClock }): boolean {
+  fetchedBy(
+    broker: number,
+    fetch: { readonly fetchOffset: number; readonly logStartOffset: number; readonly clock: FetchClock },
+  ): boolean {
     const state = this.#state;
     if (state === undefined || !state.isFollower(broker)) return false;
     const startBefore = state.logStartOf(broker);
     const { fetchOffset, logStartOffset, clock } = fetch;
-    const moved = state.fetched(broker, { fetchOffset, logStartOffset, clock, leaderEndOffset: this.log.writtenOffset, nowMs: this.#options.clock.monotonicMs() });
+    const moved = state.fetched(broker, {
+      fetchOffset,
+      logStartOffset,
+      clock,
+      leaderEndOffset: this.log.writtenOffset,
+      nowMs: this.#options.clock.monotonicMs(),
+    });
     this.#propose(state.loss(broker, this.log.highWatermark) ?? state.expansion(broker, this.log.highWatermark));
     if (moved) this.#advance();
     if (logStartOffset !== startBefore) this.#wake("followerStart");
@@ -280,7 +326,14 @@ export class Partition implements FollowedReplica, IsrSubject {
     const { isr, logger } = this.#options;
     const { highWatermark, endOffset } = this.log;
     const shrinks = proposal.isr.length < this.inSyncCount;
-    logger.info(shrinks ? "ISR shrinks" : "ISR expands", { partition: this.log.name, from: this.inSync, to: proposal.isr, leaderEpoch: this.#leaderEpoch, highWatermark, endOffset });
+    logger.info(shrinks ? "ISR shrinks" : "ISR expands", {
+      partition: this.log.name,
+      from: this.inSync,
+      to: proposal.isr,
+      leaderEpoch: this.#leaderEpoch,
+      highWatermark,
+      endOffset,
+    });
     isr.propose(this, proposal);
   }
 
@@ -301,9 +354,17 @@ export class Partition implements FollowedReplica, IsrSubject {
    * left where the own high watermark does not reach it yet. CORRUPT_MESSAGE where the bytes are damaged.
    * Source: ReplicaFetcherThread.processPartitionData.
    */
-  appendAsFollower(epoch: number, { records, highWatermark, logStartOffset }: FollowerData, onWritten: WriteDone): FollowerAppended {
+  appendAsFollower(
+    epoch: number,
+    { records, highWatermark, logStartOffset }: FollowerData,
+    onWritten: WriteDone,
+  ): FollowerAppended {
     const { log } = this;
-    if (!this.#follows(epoch)) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `Broker ${this.#options.localId} does not follow ${log.name} in leader epoch ${epoch}.`);
+    if (!this.#follows(epoch))
+      return refused(
+        ErrorCode.NOT_LEADER_OR_FOLLOWER,
+        `Broker ${this.#options.localId} does not follow ${log.name} in leader epoch ${epoch}.`,
+      );
     const appended = records.length === 0 ? NOTHING : log.appendAsFollower(records, onWritten);
     if (appended.kind === "refused") return appended;
     if (appended.kind === "out-of-place") return this.#outOfPlace(appended);
@@ -321,7 +382,10 @@ export class Partition implements FollowedReplica, IsrSubject {
   #outOfPlace({ firstOffset, lastOffset }: OutOfPlace): FollowerAppended {
     const { startOffset, endOffset, name } = this.log;
     if (startOffset === endOffset && lastOffset >= endOffset) return { kind: "restart", at: firstOffset };
-    return refused(ErrorCode.UNKNOWN_SERVER_ERROR, `The leader of ${name} sent offset ${firstOffset} where ${endOffset} is next.`);
+    return refused(
+      ErrorCode.UNKNOWN_SERVER_ERROR,
+      `The leader of ${name} sent offset ${firstOffset} where ${endOffset} is next.`,
+    );
   }
 
   /** Drops what is at and above `offset`, and leader epochs without records. Rejects with ERR_NOT_FOLLOWER, or as the log does. */
@@ -344,7 +408,10 @@ export class Partition implements FollowedReplica, IsrSubject {
 
   #mustFollow(epoch: number): void {
     if (this.#follows(epoch)) return;
-    throw new OperationalError("ERR_NOT_FOLLOWER", `${this.log.name} is not followed in leader epoch ${epoch} any more: nothing is truncated`);
+    throw new OperationalError(
+      "ERR_NOT_FOLLOWER",
+      `${this.log.name} is not followed in leader epoch ${epoch} any more: nothing is truncated`,
+    );
   }
 
   #wake(change: PartitionChange): void {

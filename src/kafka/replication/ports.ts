@@ -18,7 +18,11 @@ export interface FollowerData {
 }
 
 /** `restart`: the log is empty and the first batch begins at `at`, below its end: call `restartAt`, then append again. */
-export type FollowerAppended = { readonly kind: "appended" } | { readonly kind: "nothing" } | { readonly kind: "restart"; readonly at: number } | Refusal;
+export type FollowerAppended =
+  | { readonly kind: "appended" }
+  | { readonly kind: "nothing" }
+  | { readonly kind: "restart"; readonly at: number }
+  | Refusal;
 
 /** A replica that follows; `epoch` must be the one in force, else it is refused (NOT_LEADER_OR_FOLLOWER). Partition implements it. */
 export interface FollowedReplica {
@@ -35,7 +39,10 @@ export interface FollowedReplica {
 
 /** The fetchers of a broker. */
 export interface Followers {
-  follow(leader: number, replicas: readonly { readonly replica: FollowedReplica; readonly leaderEpoch: number }[]): void;
+  follow(
+    leader: number,
+    replicas: readonly { readonly replica: FollowedReplica; readonly leaderEpoch: number }[],
+  ): void;
   /** `topic-partition`. Resolves when no truncation or append of them is under way; from the call on none begins. */
   unfollow(names: Iterable<string>): Promise<void>;
   closeIdle(): void;
@@ -51,7 +58,12 @@ export interface IsrProposal {
 
 export type IsrAnswer =
   | { readonly kind: "error"; readonly error: ErrorCode }
-  | { readonly kind: "state"; readonly leaderEpoch: number; readonly isr: readonly number[]; readonly zkVersion: number };
+  | {
+      readonly kind: "state";
+      readonly leaderEpoch: number;
+      readonly isr: readonly number[];
+      readonly zkVersion: number;
+    };
 
 /** A partition whose leader asks. */
 export interface IsrSubject {
@@ -67,5 +79,10 @@ export interface IsrPort {
 
 /** Repeats until a controller has answered; rejects only when closed. */
 export interface ToController {
-  send<A extends Api>(api: A, version: number, request: Input<A["request"]>, isElsewhere: (response: Decoded<A["response"]>) => boolean): Promise<Decoded<A["response"]>>;
+  send<A extends Api>(
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+    isElsewhere: (response: Decoded<A["response"]>) => boolean,
+  ): Promise<Decoded<A["response"]>>;
 }

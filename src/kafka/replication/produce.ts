@@ -50,14 +50,23 @@ export function failedProduce(error: ErrorCode, message: string | null = null, l
 }
 
 function refusedProduce(refusal: Refusal, logStartOffset: number): Produced {
-  return { ...failedProduce(refusal.error, refusal.message, WITHOUT_LOG_START.has(refusal.error) ? -1 : logStartOffset), recordErrors: refusal.recordErrors ?? [] };
+  return {
+    ...failedProduce(refusal.error, refusal.message, WITHOUT_LOG_START.has(refusal.error) ? -1 : logStartOffset),
+    recordErrors: refusal.recordErrors ?? [],
+  };
 }
 
 /**
  * Appends to one partition, in this very turn, and resolves when `acks` is met. Source: ReplicaManager.appendRecords,
  * DelayedProduce.
  */
-export function produceTo(partition: Partition, records: Buffer, options: ProduceOptions, inSyncMin: InSyncMin, timers: Timers): Produced | Promise<Produced> {
+export function produceTo(
+  partition: Partition,
+  records: Buffer,
+  options: ProduceOptions,
+  inSyncMin: InSyncMin,
+  timers: Timers,
+): Produced | Promise<Produced> {
   let settle: ((written: ErrorCode) => void) | undefined;
   let written: ErrorCode | undefined;
   const minimum = options.acks === -1 ? inSyncMin(partition) : 0;
@@ -66,7 +75,10 @@ export function produceTo(partition: Partition, records: Buffer, options: Produc
     settle?.(error);
   });
   if (appended.kind === "refused") {
-    partition.traffic.refused(appended.error === ErrorCode.MESSAGE_TOO_LARGE ? records.length : 0, !EXPECTED.has(appended.error));
+    partition.traffic.refused(
+      appended.error === ErrorCode.MESSAGE_TOO_LARGE ? records.length : 0,
+      !EXPECTED.has(appended.error),
+    );
     return refusedProduce(appended, partition.log.startOffset);
   }
   const messages = appended.duplicate || appended.firstOffset < 0 ? 0 : appended.lastOffset - appended.firstOffset + 1;
@@ -77,7 +89,14 @@ export function produceTo(partition: Partition, records: Buffer, options: Produc
   });
 }
 
-function afterWrite(partition: Partition, appended: Appended, error: ErrorCode, options: ProduceOptions, inSyncMin: InSyncMin, timers: Timers): Produced | Promise<Produced> {
+function afterWrite(
+  partition: Partition,
+  appended: Appended,
+  error: ErrorCode,
+  options: ProduceOptions,
+  inSyncMin: InSyncMin,
+  timers: Timers,
+): Produced | Promise<Produced> {
   if (error !== ErrorCode.NONE) return failedProduce(error);
   const done: Produced = {
     error: ErrorCode.NONE,
@@ -88,7 +107,10 @@ function afterWrite(partition: Partition, appended: Appended, error: ErrorCode, 
     logStartOffset: appended.logStartOffset,
   };
   if (options.acks !== -1) return done;
-  const replicated = (): Produced => (partition.countedCount >= inSyncMin(partition) ? done : failedProduce(ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, null, appended.logStartOffset));
+  const replicated = (): Produced =>
+    partition.countedCount >= inSyncMin(partition)
+      ? done
+      : failedProduce(ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, null, appended.logStartOffset);
   const requiredOffset = appended.lastOffset + 1;
   if (partition.isLeader && partition.log.highWatermark >= requiredOffset) return replicated();
   return new Promise((resolve) => {

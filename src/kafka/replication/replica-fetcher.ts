@@ -10,7 +10,14 @@ import { fetch } from "../protocol/messages/fetch.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import { offsetForLeaderEpoch } from "../protocol/messages/offset-for-leader-epoch.ts";
 import { refused } from "../records/validate.ts";
-import { FetcherCore, type Followed, type FetcherRules, type FetcherStep, type FollowerOutcome, type Truncation } from "./fetcher-core.ts";
+import {
+  FetcherCore,
+  type Followed,
+  type FetcherRules,
+  type FetcherStep,
+  type FollowerOutcome,
+  type Truncation,
+} from "./fetcher-core.ts";
 import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts";
 
 /** What inter.broker.protocol.version 2.7 uses. */
@@ -114,10 +121,14 @@ export class ReplicaFetcher {
         await this.#restart(step.followed, step.offset);
         break;
       case "epochs":
-        await this.#exchange(offsetForLeaderEpoch, versions.offsetForLeaderEpoch, step.request, (response) => this.#core.epochsAnswered(step.asked, response, this.#nowMs));
+        await this.#exchange(offsetForLeaderEpoch, versions.offsetForLeaderEpoch, step.request, (response) =>
+          this.#core.epochsAnswered(step.asked, response, this.#nowMs),
+        );
         break;
       case "offsets":
-        await this.#exchange(listOffsets, versions.listOffsets, step.request, (response) => this.#core.offsetsAnswered(step.asked, response, this.#nowMs));
+        await this.#exchange(listOffsets, versions.listOffsets, step.request, (response) =>
+          this.#core.offsetsAnswered(step.asked, response, this.#nowMs),
+        );
         break;
       case "fetch":
         await this.#exchange(fetch, versions.fetch, step.request, (response) => this.#append(response));
@@ -127,7 +138,10 @@ export class ReplicaFetcher {
 
   #sleep(untilMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const timer = untilMs === Infinity ? undefined : this.#options.host.timers.after(Math.max(0, untilMs - this.#nowMs), () => this.#wake?.());
+      const timer =
+        untilMs === Infinity
+          ? undefined
+          : this.#options.host.timers.after(Math.max(0, untilMs - this.#nowMs), () => this.#wake?.());
       this.#wake = () => {
         this.#wake = undefined;
         timer?.cancel();
@@ -138,14 +152,23 @@ export class ReplicaFetcher {
 
   // ---- the leader
 
-  async #exchange<A extends Api>(api: A, version: number, request: Input<A["request"]>, answered: (response: Decoded<A["response"]>) => void | Promise<void>): Promise<void> {
+  async #exchange<A extends Api>(
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+    answered: (response: Decoded<A["response"]>) => void | Promise<void>,
+  ): Promise<void> {
     const response = await this.#send(api, version, request);
     if (response === undefined) this.#core.unreachable(this.#nowMs);
     else await answered(response);
   }
 
   /** Undefined: no answer. The next link is opened to where the leader is known to be then. */
-  async #send<A extends Api>(api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]> | undefined> {
+  async #send<A extends Api>(
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+  ): Promise<Decoded<A["response"]> | undefined> {
     this.#link ??= this.#options.open();
     if (this.#link === undefined) {
       this.#heard(false, { api: api.name, error: "its address is not known" });
@@ -176,13 +199,19 @@ export class ReplicaFetcher {
   #truncate(truncation: Truncation): Promise<void> {
     const { followed, offset } = truncation;
     return this.#work(followed, async () => {
-      this.#core.truncated(truncation, await this.#outcome(followed, () => followed.replica.truncate(followed.leaderEpoch, offset)));
+      this.#core.truncated(
+        truncation,
+        await this.#outcome(followed, () => followed.replica.truncate(followed.leaderEpoch, offset)),
+      );
     });
   }
 
   #restart(followed: Followed, offset: number): Promise<void> {
     return this.#work(followed, async () => {
-      this.#core.restarted(followed, await this.#outcome(followed, () => followed.replica.restartAt(followed.leaderEpoch, offset)));
+      this.#core.restarted(
+        followed,
+        await this.#outcome(followed, () => followed.replica.restartAt(followed.leaderEpoch, offset)),
+      );
     });
   }
 
@@ -217,12 +246,23 @@ export class ReplicaFetcher {
       return;
     }
     const { appended, written } = this.#tryAppend(followed, data);
-    this.#tell(followed, appended.kind === "restart" ? refused(ErrorCode.UNKNOWN_SERVER_ERROR, `the log began anew at ${at}, and again can't take what begins at ${appended.at}`) : appended);
+    this.#tell(
+      followed,
+      appended.kind === "restart"
+        ? refused(
+            ErrorCode.UNKNOWN_SERVER_ERROR,
+            `the log began anew at ${at}, and again can't take what begins at ${appended.at}`,
+          )
+        : appended,
+    );
     await written;
   }
 
   /** `written`: undefined where nothing is left to be written. A write that fails is told to the core. */
-  #tryAppend(followed: Followed, data: FollowerData): { appended: FollowerAppended; written: Promise<void> | undefined } {
+  #tryAppend(
+    followed: Followed,
+    data: FollowerData,
+  ): { appended: FollowerAppended; written: Promise<void> | undefined } {
     let done = false;
     let resolve: (() => void) | undefined;
     let failure: Error | undefined;
@@ -268,7 +308,8 @@ export class ReplicaFetcher {
   }
 
   #report(): void {
-    for (const { level, message, fields } of this.#core.messages.splice(0)) this.#log[level](message, { leader: this.#options.leader, ...fields });
+    for (const { level, message, fields } of this.#core.messages.splice(0))
+      this.#log[level](message, { leader: this.#options.leader, ...fields });
   }
 }
 

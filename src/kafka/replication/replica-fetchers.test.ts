@@ -47,14 +47,25 @@ class Bench {
   constructor(fetchersPerLeader = 1) {
     const { host } = this.node;
     this.tasks = new TaskGroup((error) => host.fail(error));
-    this.fetchers = new ReplicaFetchers({ host, tasks: this.tasks, rules, fetchersPerLeader, open: (leader, fetcher) => this.#open(leader, fetcher) });
+    this.fetchers = new ReplicaFetchers({
+      host,
+      tasks: this.tasks,
+      rules,
+      fetchersPerLeader,
+      open: (leader, fetcher) => this.#open(leader, fetcher),
+    });
   }
 
   leader(id: number): LeaderSpec {
     const known = this.leaders.get(id);
     if (known !== undefined) return known;
     const led = new Map<string, ModelLed>();
-    const spec: LeaderSpec = { delayMs: 10, reachable: "yes", led, leader: new ModelLeader((name) => led.get(name) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) };
+    const spec: LeaderSpec = {
+      delayMs: 10,
+      reachable: "yes",
+      led,
+      leader: new ModelLeader((name) => led.get(name) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
+    };
     this.leaders.set(id, spec);
     return spec;
   }
@@ -83,7 +94,11 @@ class Bench {
     const pending = new Set<(error: Error) => void>();
     const { timers } = this.node.host;
     return {
-      send: async <A extends Api>(api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]>> => {
+      send: async <A extends Api>(
+        api: A,
+        version: number,
+        request: Input<A["request"]>,
+      ): Promise<Decoded<A["response"]>> => {
         this.sent.push(`${id}/${fetcher} ${api.name}`);
         this.underWay++;
         try {
@@ -236,8 +251,18 @@ describe("a fetcher", () => {
         expect(replica.unfinished > 0 ? bench.sent.length : length).toBe(length);
         replica.finish();
       }
-      expect(replica.calls.slice(0, 5)).toEqual(["truncate 0", "restart 15", "append 10,20 hw 30 start 15", "restart 10", "append 10,20 hw 30 start 15"]);
-      expect([replica.log.batches, replica.log.highWatermark, replica.log.writtenOffset]).toEqual([led.batches, 30, 30]);
+      expect(replica.calls.slice(0, 5)).toEqual([
+        "truncate 0",
+        "restart 15",
+        "append 10,20 hw 30 start 15",
+        "restart 10",
+        "append 10,20 hw 30 start 15",
+      ]);
+      expect([replica.log.batches, replica.log.highWatermark, replica.log.writtenOffset]).toEqual([
+        led.batches,
+        30,
+        30,
+      ]);
       replica.slow = false;
       await bench.close();
     }
@@ -497,7 +522,10 @@ describe("over a network", () => {
         const { correlationId, clientId } = requestHeader.read(reader, requestHeaderVersion(api, version));
         clientIds.add(clientId);
         const value = leader.answer(api, version, api.request.read(reader, version));
-        const chunks = encodeFrame({ schema: responseHeader, version: responseHeaderVersion(api, version), value: { correlationId } }, { schema: api.response, version, value });
+        const chunks = encodeFrame(
+          { schema: responseHeader, version: responseHeaderVersion(api, version), value: { correlationId } },
+          { schema: api.response, version, value },
+        );
         host.timers.after(50, () => {
           for (const chunk of chunks) connection.write(chunk);
         });
@@ -522,7 +550,14 @@ describe("over a network", () => {
       tasks,
       rules,
       fetchersPerLeader: 1,
-      open: (_leader, fetcher) => new BrokerLink(follower.host, { host: machine.address, port, clientId: `broker-2-fetcher-${fetcher}`, connectTimeoutMs: 1000, requestTimeoutMs: 1000 }),
+      open: (_leader, fetcher) =>
+        new BrokerLink(follower.host, {
+          host: machine.address,
+          port,
+          clientId: `broker-2-fetcher-${fetcher}`,
+          connectTimeoutMs: 1000,
+          requestTimeoutMs: 1000,
+        }),
     });
     const replica = new ModelReplica("t", 0);
     fetchers.follow(1, [{ replica, leaderEpoch: 0 }]);

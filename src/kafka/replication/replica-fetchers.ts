@@ -41,7 +41,10 @@ export class ReplicaFetchers implements Followers {
     return this.#running.size;
   }
 
-  follow(leader: number, replicas: readonly { readonly replica: FollowedReplica; readonly leaderEpoch: number }[]): void {
+  follow(
+    leader: number,
+    replicas: readonly { readonly replica: FollowedReplica; readonly leaderEpoch: number }[],
+  ): void {
     if (this.#closed) return;
     for (const { replica, leaderEpoch } of replicas) {
       const { topic, partition } = replica;

@@ -16,7 +16,13 @@ type LeaderAndIsr = Decoded<typeof leaderAndIsrRequest>;
 type StopReplica = Decoded<typeof stopReplicaRequest>;
 
 /** One partition of LeaderAndIsr; broker 1 leads 1, 2 and 3 in epoch 0 unless told otherwise. */
-type State = { readonly leader?: number; readonly leaderEpoch?: number; readonly isr?: readonly number[]; readonly replicas?: readonly number[]; readonly isNew?: boolean };
+type State = {
+  readonly leader?: number;
+  readonly leaderEpoch?: number;
+  readonly isr?: readonly number[];
+  readonly replicas?: readonly number[];
+  readonly isNew?: boolean;
+};
 
 function split(name: string): { topicName: string; partitionIndex: number } {
   const at = name.lastIndexOf("-");
@@ -26,12 +32,29 @@ function split(name: string): { topicName: string; partitionIndex: number } {
 function leaderAndIsrOf(partitions: Readonly<Record<string, State>>, controllerEpoch: number): LeaderAndIsr {
   const topicStates = Object.entries(partitions).map(([name, state]) => {
     const { topicName, partitionIndex } = split(name);
-    return { topicName, partitionStates: [{ partitionIndex, leader: 1, leaderEpoch: 0, isr: [1], replicas: [1, 2, 3], zkVersion: 0, isNew: true, ...state }] };
+    return {
+      topicName,
+      partitionStates: [
+        {
+          partitionIndex,
+          leader: 1,
+          leaderEpoch: 0,
+          isr: [1],
+          replicas: [1, 2, 3],
+          zkVersion: 0,
+          isNew: true,
+          ...state,
+        },
+      ],
+    };
   });
   return { controllerEpoch, topicStates } as unknown as LeaderAndIsr;
 }
 
-function stopReplicaOf(partitions: Readonly<Record<string, { readonly leaderEpoch: number; readonly deletePartition?: boolean }>>, controllerEpoch: number): StopReplica {
+function stopReplicaOf(
+  partitions: Readonly<Record<string, { readonly leaderEpoch: number; readonly deletePartition?: boolean }>>,
+  controllerEpoch: number,
+): StopReplica {
   const topicStates = Object.entries(partitions).map(([name, state]) => {
     const { topicName, partitionIndex } = split(name);
     return { topicName, partitionStates: [{ partitionIndex, deletePartition: true, ...state }] };
@@ -56,7 +79,11 @@ class Bench {
     this.node = this.world.addNode("broker");
   }
 
-  static async open(options: Partial<ReplicaManagerOptions> = {}, disk: Partial<DiskOptions> = {}, directories: readonly string[] = ["/d", "/e"]): Promise<Bench> {
+  static async open(
+    options: Partial<ReplicaManagerOptions> = {},
+    disk: Partial<DiskOptions> = {},
+    directories: readonly string[] = ["/d", "/e"],
+  ): Promise<Bench> {
     const bench = new Bench(disk);
     const { host } = bench.node;
     bench.logs = await bench.settle(
@@ -75,9 +102,16 @@ class Bench {
       brokerId: 1,
       logs: bench.logs,
       lagMsMax: LAG_MS,
-      isr: { propose: ({ topic, partition }, { isr }) => bench.calls.push(`propose ${topic}-${partition} [${isr.join(" ")}]`), withdraw: () => undefined },
+      isr: {
+        propose: ({ topic, partition }, { isr }) =>
+          bench.calls.push(`propose ${topic}-${partition} [${isr.join(" ")}]`),
+        withdraw: () => undefined,
+      },
       followers: {
-        follow: (leader, replicas) => bench.calls.push(`follow ${leader}: ${replicas.map(({ replica, leaderEpoch }) => `${replica.topic}-${replica.partition}@${leaderEpoch}`).join(" ")}`),
+        follow: (leader, replicas) =>
+          bench.calls.push(
+            `follow ${leader}: ${replicas.map(({ replica, leaderEpoch }) => `${replica.topic}-${replica.partition}@${leaderEpoch}`).join(" ")}`,
+          ),
         unfollow: async (names) => {
           bench.calls.push(`unfollow ${[...names].join(" ")}`);
           if (bench.held) await new Promise<void>((resolve) => (bench.release = resolve));
@@ -101,19 +135,30 @@ class Bench {
     return this.world.run({ forMs: ms });
   }
 
-  start(partitions: Readonly<Record<string, State>>, controllerEpoch = 0): ReturnType<ReplicaManager["becomeLeaderOrFollower"]> {
+  start(
+    partitions: Readonly<Record<string, State>>,
+    controllerEpoch = 0,
+  ): ReturnType<ReplicaManager["becomeLeaderOrFollower"]> {
     return this.manager.becomeLeaderOrFollower(leaderAndIsrOf(partitions, controllerEpoch));
   }
 
   /** The answer to LeaderAndIsr: its code, or those of the partitions. */
   async become(...args: Parameters<Bench["start"]>): Promise<unknown> {
     const answer = await this.settle(this.start(...args));
-    return typeof answer === "number" ? answer : Object.fromEntries(answer.map(({ topicName, partitionIndex, errorCode }) => [`${topicName}-${partitionIndex}`, errorCode]));
+    return typeof answer === "number"
+      ? answer
+      : Object.fromEntries(
+          answer.map(({ topicName, partitionIndex, errorCode }) => [`${topicName}-${partitionIndex}`, errorCode]),
+        );
   }
 
   async stop(partitions: Parameters<typeof stopReplicaOf>[0], controllerEpoch = 0): Promise<unknown> {
     const answer = await this.settle(this.manager.stopReplicas(stopReplicaOf(partitions, controllerEpoch)));
-    return typeof answer === "number" ? answer : Object.fromEntries(answer.map(({ topicName, partitionIndex, errorCode }) => [`${topicName}-${partitionIndex}`, errorCode]));
+    return typeof answer === "number"
+      ? answer
+      : Object.fromEntries(
+          answer.map(({ topicName, partitionIndex, errorCode }) => [`${topicName}-${partitionIndex}`, errorCode]),
+        );
   }
 
   /** The partition, or the code. */
@@ -141,14 +186,28 @@ class Bench {
 describe("LeaderAndIsr", () => {
   test("makes leaders and followers: the settings are known first, and nothing is followed any more", async () => {
     const bench = await Bench.open();
-    expect(await bench.become({ "u-0": { leader: 2, leaderEpoch: 3 }, "t-0": {}, "t-1": { leader: 3 }, "v-0": { leader: 2, leaderEpoch: 4 }, "w-0": { leader: -1 } })).toEqual({
+    expect(
+      await bench.become({
+        "u-0": { leader: 2, leaderEpoch: 3 },
+        "t-0": {},
+        "t-1": { leader: 3 },
+        "v-0": { leader: 2, leaderEpoch: 4 },
+        "w-0": { leader: -1 },
+      }),
+    ).toEqual({
       "u-0": ErrorCode.NONE,
       "t-0": ErrorCode.NONE,
       "t-1": ErrorCode.NONE,
       "v-0": ErrorCode.NONE,
       "w-0": ErrorCode.NONE,
     });
-    expect(bench.takeCalls()).toEqual(["settings of u t v w", "unfollow u-0 t-0 t-1 v-0 w-0", "follow 2: u-0@3 v-0@4", "follow 3: t-1@0", "closeIdle"]);
+    expect(bench.takeCalls()).toEqual([
+      "settings of u t v w",
+      "unfollow u-0 t-0 t-1 v-0 w-0",
+      "follow 2: u-0@3 v-0@4",
+      "follow 3: t-1@0",
+      "closeIdle",
+    ]);
     expect(["u-0", "t-0", "t-1", "w-0"].map((name) => bench.partition(name).leaderId)).toEqual([2, 1, 3, -1]);
     expect(bench.partition("t-0").isLeader).toBe(true);
     await bench.become({ "t-0": { leaderEpoch: 1 } });
@@ -158,7 +217,14 @@ describe("LeaderAndIsr", () => {
   test("answers for every partition: those of this epoch or an older one stay, those that are not assigned here are not made", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leaderEpoch: 5 }, "t-1": { leaderEpoch: 5 } });
-    expect(await bench.become({ "t-0": { leader: 2, leaderEpoch: 5 }, "t-1": { leader: 2, leaderEpoch: 4 }, "u-0": { replicas: [2, 3] }, "t-2": {} })).toEqual({
+    expect(
+      await bench.become({
+        "t-0": { leader: 2, leaderEpoch: 5 },
+        "t-1": { leader: 2, leaderEpoch: 4 },
+        "u-0": { replicas: [2, 3] },
+        "t-2": {},
+      }),
+    ).toEqual({
       "t-0": ErrorCode.STALE_CONTROLLER_EPOCH,
       "t-1": ErrorCode.STALE_CONTROLLER_EPOCH,
       "u-0": ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -176,7 +242,12 @@ describe("LeaderAndIsr", () => {
     expect(await bench.become({ "t-0": {} }, 4)).toEqual({ "t-0": ErrorCode.NONE });
     expect(await bench.become({ "t-1": {} }, 3)).toBe(ErrorCode.STALE_CONTROLLER_EPOCH);
     expect(await bench.stop({ "t-0": { leaderEpoch: -1 } }, 3)).toBe(ErrorCode.STALE_CONTROLLER_EPOCH);
-    expect([bench.manager.acceptsController(3), bench.manager.acceptsController(4), bench.manager.acceptsController(5), bench.manager.acceptsController(4)]).toEqual([false, true, true, false]);
+    expect([
+      bench.manager.acceptsController(3),
+      bench.manager.acceptsController(4),
+      bench.manager.acceptsController(5),
+      bench.manager.acceptsController(4),
+    ]).toEqual([false, true, true, false]);
   });
 
   test("changes a part only when nothing of the old one is under way", async () => {
@@ -185,7 +256,11 @@ describe("LeaderAndIsr", () => {
     bench.held = true;
     const outcome = Outcome.of(bench.start({ "t-0": { leaderEpoch: 1 } }));
     await bench.run(1000);
-    expect([outcome.value, bench.partition("t-0").leaderId, bench.partition("t-0").leaderEpoch]).toEqual(["waiting", 2, 0]);
+    expect([outcome.value, bench.partition("t-0").leaderId, bench.partition("t-0").leaderEpoch]).toEqual([
+      "waiting",
+      2,
+      0,
+    ]);
     bench.release?.();
     await bench.run(1);
     expect([bench.partition("t-0").isLeader, bench.partition("t-0").leaderEpoch]).toEqual([true, 1]);
@@ -201,8 +276,14 @@ describe("LeaderAndIsr", () => {
     bench.held = false;
     bench.manager.onDirectoryFailed(["t-0"]);
     release?.();
-    expect(await bench.settle(answer)).toMatchObject([{ errorCode: ErrorCode.KAFKA_STORAGE_ERROR }, { errorCode: ErrorCode.NONE }]);
-    expect(bench.takeCalls().filter((call) => call.startsWith("follow"))).toEqual(["follow 2: t-0@0 t-1@0", "follow 3: t-1@1"]);
+    expect(await bench.settle(answer)).toMatchObject([
+      { errorCode: ErrorCode.KAFKA_STORAGE_ERROR },
+      { errorCode: ErrorCode.NONE },
+    ]);
+    expect(bench.takeCalls().filter((call) => call.startsWith("follow"))).toEqual([
+      "follow 2: t-0@0 t-1@0",
+      "follow 3: t-1@1",
+    ]);
     expect(bench.find("t-0")).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
   });
 
@@ -218,7 +299,11 @@ describe("LeaderAndIsr", () => {
     expect([first.value, second.value, third.value]).toEqual(["waiting", "waiting", "waiting"]);
     bench.release?.();
     await bench.run(1000);
-    expect([first.value, second.value, third.value]).toMatchObject([[{ errorCode: ErrorCode.NONE }], [{ errorCode: ErrorCode.NONE }], [{ errorCode: ErrorCode.NONE }]]);
+    expect([first.value, second.value, third.value]).toMatchObject([
+      [{ errorCode: ErrorCode.NONE }],
+      [{ errorCode: ErrorCode.NONE }],
+      [{ errorCode: ErrorCode.NONE }],
+    ]);
     expect(bench.find("t-0")).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   });
 
@@ -234,7 +319,10 @@ describe("LeaderAndIsr", () => {
 
   test("without the settings of its topics changes nothing, and can be repeated", async () => {
     let works = false;
-    const bench = await Bench.open({ beforeCreate: () => (works ? Promise.resolve() : Promise.reject(new OperationalError("ERR_ZOOKEEPER", "no session"))) });
+    const bench = await Bench.open({
+      beforeCreate: () =>
+        works ? Promise.resolve() : Promise.reject(new OperationalError("ERR_ZOOKEEPER", "no session")),
+    });
     await expect(bench.become({ "t-0": {} })).rejects.toMatchObject({ code: "ERR_ZOOKEEPER" });
     expect([bench.find("t-0"), bench.logs.get("t", 0)]).toEqual([ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, undefined]);
     works = true;
@@ -244,15 +332,22 @@ describe("LeaderAndIsr", () => {
   test("that makes followers while the broker is on its way out fetches from nobody", async () => {
     const bench = await Bench.open();
     bench.manager.beginShutdown();
-    expect(await bench.become({ "t-0": { leader: 2 }, "t-1": {} })).toEqual({ "t-0": ErrorCode.NONE, "t-1": ErrorCode.NONE });
-    expect([bench.partition("t-0").leaderId, bench.takeCalls()]).toEqual([2, ["settings of t", "unfollow t-0 t-1", "closeIdle"]]);
+    expect(await bench.become({ "t-0": { leader: 2 }, "t-1": {} })).toEqual({
+      "t-0": ErrorCode.NONE,
+      "t-1": ErrorCode.NONE,
+    });
+    expect([bench.partition("t-0").leaderId, bench.takeCalls()]).toEqual([
+      2,
+      ["settings of t", "unfollow t-0 t-1", "closeIdle"],
+    ]);
   });
 });
 
 describe("a disk that fails", () => {
   test("while a log is made in its directory: the log is made in the other", async () => {
     const bench = await Bench.open();
-    bench.node.disk.inject = ({ operation, path }) => (operation === "syncDirectory" && path.startsWith("/d") ? "EIO" : undefined);
+    bench.node.disk.inject = ({ operation, path }) =>
+      operation === "syncDirectory" && path.startsWith("/d") ? "EIO" : undefined;
     expect(await bench.become({ "t-0": {} })).toEqual({ "t-0": ErrorCode.NONE });
     expect([bench.partition("t-0").log.logDirectory, bench.partition("t-0").isLeader]).toEqual(["/e", true]);
   });
@@ -260,11 +355,17 @@ describe("a disk that fails", () => {
   test("once a log is made, while another is: the first is offline, and the other is made elsewhere", async () => {
     const bench = await Bench.open();
     let syncs = 0;
-    bench.node.disk.inject = ({ operation, path }) => (operation === "syncDirectory" && path === "/d" && ++syncs === 2 ? "EIO" : undefined);
+    bench.node.disk.inject = ({ operation, path }) =>
+      operation === "syncDirectory" && path === "/d" && ++syncs === 2 ? "EIO" : undefined;
     // Of three logs two lie in the first directory.
-    const codes = Object.entries((await bench.become({ "t-0": {}, "t-1": {}, "t-2": {} })) as Record<string, ErrorCode>);
+    const codes = Object.entries(
+      (await bench.become({ "t-0": {}, "t-1": {}, "t-2": {} })) as Record<string, ErrorCode>,
+    );
     const [offline, ...others] = codes.toSorted(([, left], [, right]) => right - left);
-    expect([offline?.[1], others.map(([, error]) => error)]).toEqual([ErrorCode.KAFKA_STORAGE_ERROR, [ErrorCode.NONE, ErrorCode.NONE]]);
+    expect([offline?.[1], others.map(([, error]) => error)]).toEqual([
+      ErrorCode.KAFKA_STORAGE_ERROR,
+      [ErrorCode.NONE, ErrorCode.NONE],
+    ]);
     expect(bench.manager.partitions.map(({ log }) => log.logDirectory)).toEqual(["/e", "/e"]);
     const name = offline?.[0] ?? "";
     expect(bench.find(name)).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
@@ -277,7 +378,8 @@ describe("a disk that fails", () => {
     await bench.become({ "x-0": {}, "x-1": {} });
     const answer = bench.start({ "t-0": {} });
     await bench.run(50);
-    bench.node.disk.inject = ({ operation, path }) => (operation === "write" && path.startsWith("/d") ? "EIO" : undefined);
+    bench.node.disk.inject = ({ operation, path }) =>
+      operation === "write" && path.startsWith("/d") ? "EIO" : undefined;
     expect(() => append(bench.partition("x-0"))).not.toThrow();
     expect(bench.find("x-0")).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
     expect(await bench.settle(answer)).toMatchObject([{ errorCode: ErrorCode.KAFKA_STORAGE_ERROR }]);
@@ -288,7 +390,10 @@ describe("a disk that fails", () => {
     const bench = await Bench.open();
     bench.node.disk.inject = ({ path }) => (path.startsWith("/d") ? "EIO" : undefined);
     await bench.become({ "t-0": {} });
-    expect(await bench.become({ "t-1": { isNew: false }, "t-2": {} })).toEqual({ "t-1": ErrorCode.KAFKA_STORAGE_ERROR, "t-2": ErrorCode.NONE });
+    expect(await bench.become({ "t-1": { isNew: false }, "t-2": {} })).toEqual({
+      "t-1": ErrorCode.KAFKA_STORAGE_ERROR,
+      "t-2": ErrorCode.NONE,
+    });
     expect(bench.find("t-1")).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
   });
 
@@ -312,7 +417,14 @@ describe("StopReplica", () => {
     const names = ["a-0", "b-0", "c-0", "d-0", "e-0"] as const;
     await bench.become(Object.fromEntries(names.map((name) => [name, { leaderEpoch: 5 }])));
     bench.takeCalls();
-    const answer = await bench.stop({ "a-0": { leaderEpoch: 4 }, "b-0": { leaderEpoch: 5 }, "c-0": { leaderEpoch: 6 }, "d-0": { leaderEpoch: -1 }, "e-0": { leaderEpoch: -2 }, "x-0": { leaderEpoch: 0 } });
+    const answer = await bench.stop({
+      "a-0": { leaderEpoch: 4 },
+      "b-0": { leaderEpoch: 5 },
+      "c-0": { leaderEpoch: 6 },
+      "d-0": { leaderEpoch: -1 },
+      "e-0": { leaderEpoch: -2 },
+      "x-0": { leaderEpoch: 0 },
+    });
     expect(answer).toEqual({
       "a-0": ErrorCode.FENCED_LEADER_EPOCH,
       "b-0": ErrorCode.FENCED_LEADER_EPOCH,
@@ -323,14 +435,23 @@ describe("StopReplica", () => {
     });
     expect(bench.takeCalls()).toEqual(["unfollow c-0 d-0 e-0 x-0", "closeIdle"]);
     expect(bench.manager.partitions.map(({ topic }) => topic).toSorted()).toEqual(["a", "b"]);
-    expect(names.map((name) => bench.logs.get(name[0] ?? "", 0) !== undefined)).toEqual([true, true, false, false, false]);
+    expect(names.map((name) => bench.logs.get(name[0] ?? "", 0) !== undefined)).toEqual([
+      true,
+      true,
+      false,
+      false,
+      false,
+    ]);
   });
 
   test("without deletion leaves the log, and the epoch in force", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leader: 2, leaderEpoch: 5 } });
     expect(await bench.stop({ "t-0": { leaderEpoch: 6, deletePartition: false } })).toEqual({ "t-0": ErrorCode.NONE });
-    expect([bench.partition("t-0").isRunning, bench.partition("t-0").check({ currentLeaderEpoch: -1, leaderOnly: false })]).toEqual([false, ErrorCode.NOT_LEADER_OR_FOLLOWER]);
+    expect([
+      bench.partition("t-0").isRunning,
+      bench.partition("t-0").check({ currentLeaderEpoch: -1, leaderOnly: false }),
+    ]).toEqual([false, ErrorCode.NOT_LEADER_OR_FOLLOWER]);
     expect(await bench.become({ "t-0": { leaderEpoch: 5 } })).toEqual({ "t-0": ErrorCode.STALE_CONTROLLER_EPOCH });
     expect(await bench.become({ "t-0": { leaderEpoch: 6 } })).toEqual({ "t-0": ErrorCode.NONE });
     expect(bench.partition("t-0").isLeader).toBe(true);
@@ -349,7 +470,11 @@ describe("StopReplica", () => {
     bench.held = true;
     const outcome = Outcome.of(bench.manager.stopReplicas(stopReplicaOf({ "t-0": { leaderEpoch: -2 } }, 0)));
     await bench.run(1000);
-    expect([outcome.value, bench.partition("t-0").isRunning, bench.logs.get("t", 0) === undefined]).toEqual(["waiting", true, false]);
+    expect([outcome.value, bench.partition("t-0").isRunning, bench.logs.get("t", 0) === undefined]).toEqual([
+      "waiting",
+      true,
+      false,
+    ]);
     bench.release?.();
     await bench.run(1000);
     expect(bench.find("t-0")).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
@@ -387,8 +512,26 @@ test("followers' fetches find the partitions, and their errors", async () => {
   const bench = await Bench.open();
   await bench.become({ "t-0": {} });
   append(bench.partition("t-0"));
-  const asked = (topic: string) => ({ topic, partition: 0, currentLeaderEpoch: 0, fetchOffset: 0, lastFetchedEpoch: -1, logStartOffset: 0, maxBytes: 1e6 });
-  const request = { replicaId: 2, clientId: "f", sessionId: 0, sessionEpoch: 0, minBytes: 1, maxBytes: 1e6, maxWaitMs: 0, partitions: [asked("t"), asked("u")], forgotten: [] };
+  const asked = (topic: string) => ({
+    topic,
+    partition: 0,
+    currentLeaderEpoch: 0,
+    fetchOffset: 0,
+    lastFetchedEpoch: -1,
+    logStartOffset: 0,
+    maxBytes: 1e6,
+  });
+  const request = {
+    replicaId: 2,
+    clientId: "f",
+    sessionId: 0,
+    sessionEpoch: 0,
+    minBytes: 1,
+    maxBytes: 1e6,
+    maxWaitMs: 0,
+    partitions: [asked("t"), asked("u")],
+    forgotten: [],
+  };
   const { partitions } = await bench.settle(bench.manager.sessions.fetch(request));
   expect(partitions.map(({ topic, fetched }) => [topic, fetched.error, fetched.bytes > 0])).toEqual([
     ["t", ErrorCode.NONE, true],
@@ -397,7 +540,11 @@ test("followers' fetches find the partitions, and their errors", async () => {
 });
 
 describe("whoever asked is told in the turn in which a partition's part changes", () => {
-  type Role = readonly [name: string, leaderEpoch: number | undefined, asItIs: ErrorCode | "leads" | "follows" | "stopped"];
+  type Role = readonly [
+    name: string,
+    leaderEpoch: number | undefined,
+    asItIs: ErrorCode | "leads" | "follows" | "stopped",
+  ];
 
   async function listening(): Promise<{ readonly bench: Bench; readonly takeRoles: () => Role[] }> {
     const roles: Role[] = [];
@@ -405,7 +552,11 @@ describe("whoever asked is told in the turn in which a partition's part changes"
       onRole: (topic, partition, leaderEpoch) => {
         const found = bench.find(`${topic}-${partition}`);
         const running = typeof found !== "number" && found.isRunning ? "follows" : "stopped";
-        roles.push([`${topic}-${partition}`, leaderEpoch, typeof found === "number" ? found : found.isLeader ? "leads" : running]);
+        roles.push([
+          `${topic}-${partition}`,
+          leaderEpoch,
+          typeof found === "number" ? found : found.isLeader ? "leads" : running,
+        ]);
       },
     });
     return { bench, takeRoles: () => roles.splice(0) };
@@ -414,7 +565,10 @@ describe("whoever asked is told in the turn in which a partition's part changes"
   test("by LeaderAndIsr: newly leading, leading on, following; not where nothing changes", async () => {
     const { bench, takeRoles } = await listening();
     await bench.become({ "t-0": { leaderEpoch: 4 }, "t-1": { leader: 2 }, "u-0": { replicas: [2, 3] } });
-    expect(takeRoles()).toEqual([["t-0", 4, "leads"], ["t-1", undefined, "follows"]]);
+    expect(takeRoles()).toEqual([
+      ["t-0", 4, "leads"],
+      ["t-1", undefined, "follows"],
+    ]);
     await bench.become({ "t-0": { leaderEpoch: 5, isr: [1, 2] }, "t-1": { leader: 2 } });
     expect(takeRoles()).toEqual([["t-0", 5, "leads"]]);
     await bench.become({ "t-0": { leader: 3, leaderEpoch: 6 } });
@@ -425,15 +579,24 @@ describe("whoever asked is told in the turn in which a partition's part changes"
     const { bench, takeRoles } = await listening();
     await bench.become({ "t-0": {}, "t-1": {} });
     takeRoles();
-    await bench.stop({ "t-0": { leaderEpoch: -1, deletePartition: false }, "t-1": { leaderEpoch: -2 }, "x-0": { leaderEpoch: -2 } });
-    expect(takeRoles()).toEqual([["t-0", undefined, "stopped"], ["t-1", undefined, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION]]);
+    await bench.stop({
+      "t-0": { leaderEpoch: -1, deletePartition: false },
+      "t-1": { leaderEpoch: -2 },
+      "x-0": { leaderEpoch: -2 },
+    });
+    expect(takeRoles()).toEqual([
+      ["t-0", undefined, "stopped"],
+      ["t-1", undefined, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+    ]);
   });
 
   test("by a disk that fails, and by the end; before whatever waits for an append hears of it", async () => {
     const { bench, takeRoles } = await listening();
     await bench.become({ "t-0": { isr: [1, 2] }, "t-1": {} });
     takeRoles();
-    const waiting = Outcome.of(new Promise((resolve) => bench.partition("t-0").acknowledge(append(bench.partition("t-0")), resolve)));
+    const waiting = Outcome.of(
+      new Promise((resolve) => bench.partition("t-0").acknowledge(append(bench.partition("t-0")), resolve)),
+    );
     bench.manager.onDirectoryFailed(["t-0"]);
     expect([takeRoles(), waiting.value]).toEqual([[["t-0", undefined, ErrorCode.KAFKA_STORAGE_ERROR]], "waiting"]);
     await bench.settle(bench.manager.close());
@@ -456,6 +619,9 @@ test("the end settles what waits, closes the fetchers and leaves no timer; a req
   expect([settled, bench.takeCalls()]).toEqual([[ErrorCode.NOT_LEADER_OR_FOLLOWER], ["close"]]);
   bench.release?.();
   await bench.run(10 * LAG_MS);
-  expect(late.value).toMatchObject([{ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
+  expect(late.value).toMatchObject([
+    { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER },
+    { errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER },
+  ]);
   expect([partition.isLeader, bench.takeCalls()]).toEqual([false, ["closeIdle"]]);
 });

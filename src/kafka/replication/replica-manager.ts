@@ -80,7 +80,13 @@ export class ReplicaManager {
     this.#options = options;
     this.#log = host.log.child("replication");
     this.#tasks = new TaskGroup((error) => host.fail(error));
-    this.sessions = new FollowerSessions({ slots: sessions.slots, random: host.random, clock: host.clock, timers: host.timers, find: (topic, partition) => this.find(topic, partition) });
+    this.sessions = new FollowerSessions({
+      slots: sessions.slots,
+      random: host.random,
+      clock: host.clock,
+      timers: host.timers,
+      find: (topic, partition) => this.find(topic, partition),
+    });
   }
 
   /** The partition, or why this broker can't be asked for it. */
@@ -88,7 +94,9 @@ export class ReplicaManager {
     const found = this.#partitions.get(partitionName(topic, partition));
     if (found === "offline") return ErrorCode.KAFKA_STORAGE_ERROR;
     if (found !== undefined) return found;
-    return this.#options.isKnown(topic, partition) ? ErrorCode.NOT_LEADER_OR_FOLLOWER : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+    return this.#options.isKnown(topic, partition)
+      ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+      : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
 
   get partitions(): readonly Partition[] {
@@ -157,12 +165,20 @@ export class ReplicaManager {
       await this.#options.followers.unfollow(changing.map((item) => item.name));
       this.#becomeAll(changing);
       this.#options.followers.closeIdle();
-      return items.map(({ topic, state, error }) => ({ topicName: topic, partitionIndex: state.partitionIndex, errorCode: error }));
+      return items.map(({ topic, state, error }) => ({
+        topicName: topic,
+        partitionIndex: state.partitionIndex,
+        errorCode: error,
+      }));
     });
   }
 
   async #createMissing(items: readonly Item<PartitionState>[]): Promise<void> {
-    const missing = new Map(items.filter((item) => !this.#partitions.has(item.name) && this.#isAssigned(item)).map((item) => [item.name, item]));
+    const missing = new Map(
+      items
+        .filter((item) => !this.#partitions.has(item.name) && this.#isAssigned(item))
+        .map((item) => [item.name, item]),
+    );
     if (missing.size === 0) return;
     // Without ZooKeeper this rejects, and the controller asks again: nothing is wrong with the disk.
     await this.#options.beforeCreate([...new Set([...missing.values()].map((item) => item.topic))]);
@@ -176,7 +192,20 @@ export class ReplicaManager {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
       // Its directory may have failed since it was made.
       const isThere = logs.get(topic, state.partitionIndex) === log;
-      this.#partitions.set(name, isThere ? new Partition({ localId: brokerId, log, clock: host.clock, logger: this.#log, lagMsMax, isr, traffic: this.traffic }) : "offline");
+      this.#partitions.set(
+        name,
+        isThere
+          ? new Partition({
+              localId: brokerId,
+              log,
+              clock: host.clock,
+              logger: this.#log,
+              lagMsMax,
+              isr,
+              traffic: this.traffic,
+            })
+          : "offline",
+      );
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
       this.#log.error(`the log of ${name} can't be used`, { error: toError(thrown) });
@@ -209,7 +238,11 @@ export class ReplicaManager {
       const { leader, leaderEpoch, replicas } = item.state;
       partition.become(item.state);
       this.#tellRole(partition);
-      if (leader === brokerId) this.sessions.expect(item.name, replicas.filter((id) => id !== brokerId));
+      if (leader === brokerId)
+        this.sessions.expect(
+          item.name,
+          replicas.filter((id) => id !== brokerId),
+        );
       if (leader < 0 || leader === brokerId) continue;
       const others = followed.get(leader);
       if (others === undefined) followed.set(leader, [{ replica: partition, leaderEpoch }]);
@@ -237,7 +270,11 @@ export class ReplicaManager {
         this.#partitions.set(item.name, "offline");
       });
       followers.closeIdle();
-      return items.map(({ topic, state, error }) => ({ topicName: topic, partitionIndex: state.partitionIndex, errorCode: error }));
+      return items.map(({ topic, state, error }) => ({
+        topicName: topic,
+        partitionIndex: state.partitionIndex,
+        errorCode: error,
+      }));
     });
   }
 
@@ -245,7 +282,9 @@ export class ReplicaManager {
     const partition = this.#partitions.get(name);
     if (partition === "offline") return ErrorCode.KAFKA_STORAGE_ERROR;
     const unconditional = leaderEpoch === EPOCH_DURING_DELETE || leaderEpoch === NO_EPOCH;
-    return partition !== undefined && !unconditional && leaderEpoch <= partition.leaderEpoch ? ErrorCode.FENCED_LEADER_EPOCH : ErrorCode.NONE;
+    return partition !== undefined && !unconditional && leaderEpoch <= partition.leaderEpoch
+      ? ErrorCode.FENCED_LEADER_EPOCH
+      : ErrorCode.NONE;
   }
 
   /** True: its log is to be deleted. It may be there without a partition: the controller had no chance to tell of it before the topic went. */
@@ -257,7 +296,11 @@ export class ReplicaManager {
       return false;
     }
     if (state.deletePartition) this.#partitions.delete(name);
-    if (partition !== undefined) this.#stopPartition(partition, state.deletePartition ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    if (partition !== undefined)
+      this.#stopPartition(
+        partition,
+        state.deletePartition ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NOT_LEADER_OR_FOLLOWER,
+      );
     return state.deletePartition;
   }
 
@@ -278,8 +321,15 @@ export class ReplicaManager {
   }
 }
 
-function itemsOf<S extends { readonly partitionIndex: number }>(topics: readonly { readonly topicName: string; readonly partitionStates: readonly S[] }[]): Item<S>[] {
+function itemsOf<S extends { readonly partitionIndex: number }>(
+  topics: readonly { readonly topicName: string; readonly partitionStates: readonly S[] }[],
+): Item<S>[] {
   return topics.flatMap(({ topicName, partitionStates }) =>
-    partitionStates.map((state) => ({ topic: topicName, name: partitionName(topicName, state.partitionIndex), state, error: ErrorCode.NONE })),
+    partitionStates.map((state) => ({
+      topic: topicName,
+      name: partitionName(topicName, state.partitionIndex),
+      state,
+      error: ErrorCode.NONE,
+    })),
   );
 }

@@ -53,7 +53,10 @@ export class PartitionTraffic {
   }
 
   appended(messages: number, bytes: number): void {
-    const { topic, broker: { all } } = this;
+    const {
+      topic,
+      broker: { all },
+    } = this;
     topic.produceRequests++;
     all.produceRequests++;
     topic.messagesIn += messages;
@@ -64,7 +67,10 @@ export class PartitionTraffic {
 
   /** `bytes` is how much was too large; `failed` says that nobody expects such a refusal. */
   refused(bytes: number, failed: boolean): void {
-    const { topic, broker: { all } } = this;
+    const {
+      topic,
+      broker: { all },
+    } = this;
     topic.produceRequests++;
     all.produceRequests++;
     topic.bytesRejected += bytes;
@@ -75,7 +81,10 @@ export class PartitionTraffic {
   }
 
   fetched(bytes: number, failed: boolean): void {
-    const { topic, broker: { all } } = this;
+    const {
+      topic,
+      broker: { all },
+    } = this;
     topic.fetchRequests++;
     all.fetchRequests++;
     topic.bytesOut += bytes;

@@ -36,7 +36,9 @@ const maxVersion = "max_version";
 export function encodeBrokerRegistration(broker: BrokerRegistration, timestampMs: number): Buffer {
   const plaintext = broker.endpoints.find((endpoint) => endpoint.securityProtocol === "PLAINTEXT");
   return encodeJson({
-    listener_security_protocol_map: Object.fromEntries(broker.endpoints.map((endpoint) => [endpoint.listenerName, endpoint.securityProtocol])),
+    listener_security_protocol_map: Object.fromEntries(
+      broker.endpoints.map((endpoint) => [endpoint.listenerName, endpoint.securityProtocol]),
+    ),
     endpoints: broker.endpoints.map(formatEndpoint),
     ...(broker.rack === null ? {} : { rack: broker.rack }),
     jmx_port: broker.jmxPort,
@@ -56,7 +58,17 @@ export function decodeBrokerRegistration(id: number, data: Buffer | null): Broke
   if (version < 1) throw badZnode(path, `registration version ${version} is not known`);
   return {
     id,
-    endpoints: version === 1 ? [{ listenerName: "PLAINTEXT", host: json.text("host"), port: json.int("port"), securityProtocol: "PLAINTEXT" }] : decodeEndpoints(path, json),
+    endpoints:
+      version === 1
+        ? [
+            {
+              listenerName: "PLAINTEXT",
+              host: json.text("host"),
+              port: json.int("port"),
+              securityProtocol: "PLAINTEXT",
+            },
+          ]
+        : decodeEndpoints(path, json),
     rack: json.has("rack") ? json.text("rack") : null,
     jmxPort: json.has("jmx_port") ? json.int("jmx_port") : -1,
     features: json.has("features") ? decodeFeatures(json.object("features"), minVersion, maxVersion) : new Map(),
@@ -64,7 +76,9 @@ export function decodeBrokerRegistration(id: number, data: Buffer | null): Broke
 }
 
 function decodeEndpoints(path: string, json: ZnodeObject): Endpoint[] {
-  const protocols = json.has("listener_security_protocol_map") ? json.object("listener_security_protocol_map") : undefined;
+  const protocols = json.has("listener_security_protocol_map")
+    ? json.object("listener_security_protocol_map")
+    : undefined;
   return json.texts("endpoints").map((text) => {
     const match = /^(.*):\/\/\[?([0-9a-zA-Z\-%._:]*)\]?:(-?[0-9]+)$/.exec(text);
     if (match === null) throw badZnode(path, `"${text}" is not an endpoint`);
@@ -81,10 +95,16 @@ function formatEndpoint(endpoint: Endpoint): string {
   return `${endpoint.listenerName}://${host}:${endpoint.port}`;
 }
 
-export function encodeFeatures(features: ReadonlyMap<string, VersionRange>, min: string, max: string): Record<string, Record<string, number>> {
+export function encodeFeatures(
+  features: ReadonlyMap<string, VersionRange>,
+  min: string,
+  max: string,
+): Record<string, Record<string, number>> {
   return Object.fromEntries([...features].map(([name, range]) => [name, { [min]: range.min, [max]: range.max }]));
 }
 
 export function decodeFeatures(json: ZnodeObject, min: string, max: string): Map<string, VersionRange> {
-  return new Map(json.keys().map((name) => [name, { min: json.object(name).int(min), max: json.object(name).int(max) }]));
+  return new Map(
+    json.keys().map((name) => [name, { min: json.object(name).int(min), max: json.object(name).int(max) }]),
+  );
 }

@@ -40,13 +40,22 @@ export const producerIdBlockSize = 1000;
 
 /** /latest_producer_id_block, whose bounds are strings. */
 export function encodeProducerIdBlock(block: ProducerIdBlock): Buffer {
-  return encodeJson({ version: 1, broker: block.brokerId, block_start: String(block.first), block_end: String(block.last) });
+  return encodeJson({
+    version: 1,
+    broker: block.brokerId,
+    block_start: String(block.first),
+    block_end: String(block.last),
+  });
 }
 
 export function decodeProducerIdBlock(data: Buffer | null): ProducerIdBlock {
   const path = paths.producerIdBlock;
   const json = decodeJson(path, data);
-  return { brokerId: json.int("broker"), first: decimal(path, json.text("block_start")), last: decimal(path, json.text("block_end")) };
+  return {
+    brokerId: json.int("broker"),
+    first: decimal(path, json.text("block_start")),
+    last: decimal(path, json.text("block_end")),
+  };
 }
 
 /** /feature: the cluster's finalized feature versions (KIP-584). Source: ZkData.scala, FeatureZNode. */
@@ -59,7 +68,11 @@ const minLevel = "min_version_level";
 const maxLevel = "max_version_level";
 
 export function encodeFeatureZnode(znode: FeatureZnode): Buffer {
-  return encodeJson({ version: 1, status: znode.enabled ? 1 : 0, features: encodeFeatures(znode.features, minLevel, maxLevel) });
+  return encodeJson({
+    version: 1,
+    status: znode.enabled ? 1 : 0,
+    features: encodeFeatures(znode.features, minLevel, maxLevel),
+  });
 }
 
 export function decodeFeatureZnode(data: Buffer | null): FeatureZnode {
@@ -72,6 +85,7 @@ export function decodeFeatureZnode(data: Buffer | null): FeatureZnode {
 
 function decimal(path: string, text: string): number {
   const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) throw badZnode(path, `"${text}" is not a whole number below 2^53`);
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
+    throw badZnode(path, `"${text}" is not a whole number below 2^53`);
   return value;
 }

@@ -42,6 +42,7 @@ export function decodeConfigChange(path: string, data: Buffer | null): ConfigEnt
   const entityPath = json.text("entity_path");
   const slash = entityPath.indexOf("/");
   const type = configEntityTypes.find((known) => known === entityPath.slice(0, Math.max(slash, 0)));
-  if (type === undefined || slash + 1 === entityPath.length) throw json.bad("entity_path", `one of ${configEntityTypes.join(", ")}, a slash and a name`);
+  if (type === undefined || slash + 1 === entityPath.length)
+    throw json.bad("entity_path", `one of ${configEntityTypes.join(", ")}, a slash and a name`);
   return { type, name: entityPath.slice(slash + 1) };
 }

@@ -75,7 +75,8 @@ export class ZnodeObject {
 
   texts(key: string): string[] {
     const value = this.#get(key);
-    if (!Array.isArray(value) || !value.every((item): item is string => typeof item === "string")) throw this.bad(key, "a list of strings");
+    if (!Array.isArray(value) || !value.every((item): item is string => typeof item === "string"))
+      throw this.bad(key, "a list of strings");
     return value;
   }
 

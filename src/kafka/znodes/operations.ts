@@ -1,13 +1,35 @@
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { encodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
-import { decodeClusterId, decodeProducerIdBlock, encodeClusterId, encodeProducerIdBlock, producerIdBlockSize, type ProducerIdBlock } from "./cluster.ts";
+import {
+  decodeClusterId,
+  decodeProducerIdBlock,
+  encodeClusterId,
+  encodeProducerIdBlock,
+  producerIdBlockSize,
+  type ProducerIdBlock,
+} from "./cluster.ts";
 import { decodeConfig, encodeConfig, encodeConfigChange, type ConfigEntity, type EntityConfig } from "./config.ts";
 import { badZnode } from "./json.ts";
 import { checkPath } from "./names.ts";
 import { encodeLogDirEvent } from "./notifications.ts";
 import { paths, persistentPaths } from "./paths.ts";
-import { ask, askCurrent, askOne, create, exists, expectCode, getChildren, getData, remove, setData, ZkCode, type Step, type ZkReply, type ZkRequest } from "./requests.ts";
+import {
+  ask,
+  askCurrent,
+  askOne,
+  create,
+  exists,
+  expectCode,
+  getChildren,
+  getData,
+  remove,
+  setData,
+  ZkCode,
+  type Step,
+  type ZkReply,
+  type ZkRequest,
+} from "./requests.ts";
 import { decodeTopic } from "./topic.ts";
 
 /** Steps that every broker takes, controller or not. Source: core/src/main/scala/kafka/zk/KafkaZkClient.scala. */
@@ -18,7 +40,11 @@ export function* createWithParents(path: string, data: Buffer | null): Step<numb
   const reply = expectCode(request, yield* askOne(request), ZkCode.NODE_EXISTS, ZkCode.NO_NODE);
   if (reply.code !== ZkCode.NO_NODE) return reply.code;
   const parent = path.slice(0, path.lastIndexOf("/"));
-  if (parent === "") throw new OperationalError("ERR_ZOOKEEPER", `ZooKeeper has no root to create ${path} in; create the chroot of zookeeper.connect`);
+  if (parent === "")
+    throw new OperationalError(
+      "ERR_ZOOKEEPER",
+      `ZooKeeper has no root to create ${path} in; create the chroot of zookeeper.connect`,
+    );
   yield* createWithParents(parent, null);
   return expectCode(request, yield* askOne(request), ZkCode.NODE_EXISTS).code;
 }
@@ -27,7 +53,9 @@ export function* createWithParents(path: string, data: Buffer | null): Step<numb
 export function* createPersistentPaths(): Step<void> {
   const wanted = [...new Set(persistentPaths.flatMap(withParents))];
   const looked = yield wanted.map((path) => exists(path));
-  const missing = wanted.filter((path, index) => expectCode(exists(path), must(looked[index], path), ZkCode.NO_NODE).code === ZkCode.NO_NODE);
+  const missing = wanted.filter(
+    (path, index) => expectCode(exists(path), must(looked[index], path), ZkCode.NO_NODE).code === ZkCode.NO_NODE,
+  );
   const made = yield* ask(missing.map((path) => create(path, null)));
   for (const [index, path] of missing.entries()) {
     // Without the chroot, say: what creates one by one tells what is wrong.
@@ -75,7 +103,10 @@ export interface Session {
 export function* registerBroker(broker: BrokerRegistration, timestampMs: number, session: Session): Step<number> {
   const path = paths.broker(broker.id);
   // The czxid comes with setData's stat, which is why the znode is created without data first.
-  const multi: ZkRequest = { op: "multi", ops: [create(path, null, "ephemeral"), setData(path, encodeBrokerRegistration(broker, timestampMs), 0)] };
+  const multi: ZkRequest = {
+    op: "multi",
+    ops: [create(path, null, "ephemeral"), setData(path, encodeBrokerRegistration(broker, timestampMs), 0)],
+  };
   for (;;) {
     const reply = expectCode(multi, yield* askOne(multi), ZkCode.NODE_EXISTS);
     if (reply.code === ZkCode.OK) return must(reply.results[1]?.stat, `stat of ${path}`).czxid;
@@ -85,7 +116,10 @@ export function* registerBroker(broker: BrokerRegistration, timestampMs: number,
     const stat = must(existing.stat, `stat of ${path}`);
     if (stat.ephemeralOwner === session.id) return stat.czxid;
     if (!session.earlier.includes(stat.ephemeralOwner)) {
-      throw new OperationalError("ERR_BROKER_ID_IN_USE", `broker ${broker.id} is registered by another process (${path}); stop that one, or wait until its session has ended`);
+      throw new OperationalError(
+        "ERR_BROKER_ID_IN_USE",
+        `broker ${broker.id} is registered by another process (${path}); stop that one, or wait until its session has ended`,
+      );
     }
     const removal = remove(path);
     expectCode(removal, yield* askOne(removal), ZkCode.NO_NODE);
@@ -129,9 +163,12 @@ export function* readConfig(entity: ConfigEntity): Step<EntityConfig> {
  * with later ones, and says that nothing is to be written by undefined. `current` throws ERR_ZNODE where they can't be
  * read: who keeps nothing of them need not ask.
  */
-export function* changeConfig(entity: ConfigEntity, change: (current: () => EntityConfig) => EntityConfig | undefined): Step<void> {
+export function* changeConfig(
+  entity: ConfigEntity,
+  change: (current: () => EntityConfig) => EntityConfig | undefined,
+): Step<void> {
   const path = paths.config(entity.type, entity.name);
-  for (let written: Buffer | undefined; ; ) {
+  for (let written: Buffer | undefined; ;) {
     const read = getData(path);
     const found = expectCode(read, yield* askOne(read), ZkCode.NO_NODE);
     // A write of ours whose reply was lost.
@@ -199,8 +236,12 @@ export function* isAnyToldOf(topics: readonly string[]): Step<boolean> {
 }
 
 /** Those that have no state znode by now: deleted, or still without a first leader. */
-export function* withoutState<P extends { readonly topic: string; readonly partition: number }>(partitions: readonly P[]): Step<P[]> {
-  const replies = yield* askCurrent(partitions.map(({ topic, partition }) => exists(paths.partitionState(topic, partition))));
+export function* withoutState<P extends { readonly topic: string; readonly partition: number }>(
+  partitions: readonly P[],
+): Step<P[]> {
+  const replies = yield* askCurrent(
+    partitions.map(({ topic, partition }) => exists(paths.partitionState(topic, partition))),
+  );
   return partitions.filter((_, index) => replies[index]?.code === ZkCode.NO_NODE);
 }
 

@@ -14,14 +14,22 @@ export type ZkWrite =
   | { readonly op: "setData"; readonly path: string; readonly data: Buffer | null; readonly version: number }
   | { readonly op: "delete"; readonly path: string; readonly version: number };
 
-export type ZkRead = { readonly op: "getData" | "exists" | "getChildren"; readonly path: string; readonly watch: boolean };
+export type ZkRead = {
+  readonly op: "getData" | "exists" | "getChildren";
+  readonly path: string;
+  readonly watch: boolean;
+};
 
 export type ZkCheck = { readonly op: "check"; readonly path: string; readonly version: number };
 
 /** What the same session reads next is no older than this. */
 export type ZkSync = { readonly op: "sync"; readonly path: string };
 
-export type ZkRequest = ZkRead | ZkWrite | ZkSync | { readonly op: "multi"; readonly ops: readonly (ZkWrite | ZkCheck)[] };
+export type ZkRequest =
+  | ZkRead
+  | ZkWrite
+  | ZkSync
+  | { readonly op: "multi"; readonly ops: readonly (ZkWrite | ZkCheck)[] };
 
 export interface ZkStat {
   /** Of the znode's creation. */
@@ -65,8 +73,18 @@ export const anyVersion = -1;
 export const getData = (path: string, watch = false): ZkRequest => ({ op: "getData", path, watch });
 export const exists = (path: string, watch = false): ZkRequest => ({ op: "exists", path, watch });
 export const getChildren = (path: string, watch = false): ZkRequest => ({ op: "getChildren", path, watch });
-export const create = (path: string, data: Buffer | null, mode: CreateMode = "persistent"): ZkWrite => ({ op: "create", path, data, mode });
-export const setData = (path: string, data: Buffer | null, version = anyVersion): ZkWrite => ({ op: "setData", path, data, version });
+export const create = (path: string, data: Buffer | null, mode: CreateMode = "persistent"): ZkWrite => ({
+  op: "create",
+  path,
+  data,
+  mode,
+});
+export const setData = (path: string, data: Buffer | null, version = anyVersion): ZkWrite => ({
+  op: "setData",
+  path,
+  data,
+  version,
+});
 export const remove = (path: string, version = anyVersion): ZkWrite => ({ op: "delete", path, version });
 
 /** Replies to a batch, which must not be empty on the wire. */
@@ -87,9 +105,15 @@ export function* askOne(request: ZkRequest): Step<ZkReply> {
 
 /** ERR_ZOOKEEPER: a reply that the request has no use for. */
 export function unexpected(request: ZkRequest, reply: ZkReply): OperationalError {
-  const where = request.op === "multi" ? request.ops.map((op) => `${op.op} ${op.path}`).join(", ") : `${request.op} ${request.path}`;
+  const where =
+    request.op === "multi"
+      ? request.ops.map((op) => `${op.op} ${op.path}`).join(", ")
+      : `${request.op} ${request.path}`;
   const name = Object.entries(ZkCode).find(([, code]) => code === reply.code)?.[0] ?? String(reply.code);
-  return new OperationalError("ERR_ZOOKEEPER", `ZooKeeper answered ${name} to ${where}; look at its log and at the znode's ACL`);
+  return new OperationalError(
+    "ERR_ZOOKEEPER",
+    `ZooKeeper answered ${name} to ${where}; look at its log and at the znode's ACL`,
+  );
 }
 
 /** Throws ERR_ZOOKEEPER unless the code is OK or one of `also`. */

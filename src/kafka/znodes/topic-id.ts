@@ -13,7 +13,10 @@ export function topicId(clusterId: string, topic: string, topicCzxid: number, re
   const given = rest["topic_id"];
   if (typeof given === "string" && /^[A-Za-z0-9_-]{21}[AQgw]$/.test(given) && !reserved.includes(given)) return given;
   for (let attempt = 0; ; attempt++) {
-    const bytes = createHash("sha256").update(JSON.stringify([clusterId, topic, topicCzxid, attempt])).digest().subarray(0, 16);
+    const bytes = createHash("sha256")
+      .update(JSON.stringify([clusterId, topic, topicCzxid, attempt]))
+      .digest()
+      .subarray(0, 16);
     bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x40;
     bytes[8] = ((bytes[8] ?? 0) & 0x3f) | 0x80;
     const id = bytes.toString("base64url");

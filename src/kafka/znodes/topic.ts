@@ -57,7 +57,10 @@ export function decodeTopic(topic: string, data: Buffer | null): TopicZnode {
   const replicas = json.has("partitions") ? json.object("partitions") : undefined;
   const partitions = (replicas?.keys() ?? []).map((key): [number, ReplicaAssignment] => {
     if (!/^\d{1,10}$/.test(key) || Number(key) > 0x7fff_ffff) throw badZnode(path, `"${key}" is not a partition`);
-    return [Number(key), { replicas: replicas?.ints(key) ?? [], adding: replicasOf(adding, key), removing: replicasOf(removing, key) }];
+    return [
+      Number(key),
+      { replicas: replicas?.ints(key) ?? [], adding: replicasOf(adding, key), removing: replicasOf(removing, key) },
+    ];
   });
   return { partitions: new Map(partitions.toSorted(([a], [b]) => a - b)), rest };
 }
@@ -79,7 +82,13 @@ export interface LeaderAndIsr {
 
 /** Source: ZkData.scala, TopicPartitionStateZNode. */
 export function encodePartitionState(state: Omit<LeaderAndIsr, "zkVersion">): Buffer {
-  return encodeJson({ controller_epoch: state.controllerEpoch, leader: state.leader, version: 1, leader_epoch: state.leaderEpoch, isr: state.isr });
+  return encodeJson({
+    controller_epoch: state.controllerEpoch,
+    leader: state.leader,
+    version: 1,
+    leader_epoch: state.leaderEpoch,
+    isr: state.isr,
+  });
 }
 
 export function decodePartitionState(path: string, data: Buffer | null, zkVersion: number): LeaderAndIsr {

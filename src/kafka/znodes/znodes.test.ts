@@ -4,20 +4,54 @@ import { errorCode } from "../../lib/error.ts";
 import { ZooKeeperModel } from "../controller/testing/zookeeper-model.ts";
 import { decodeBrokerRegistration, encodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
 import {
-  decodeClusterId, decodeController, decodeControllerEpoch, decodeFeatureZnode, decodeProducerIdBlock, encodeClusterId, encodeController, encodeControllerEpoch, encodeFeatureZnode, encodeProducerIdBlock,
+  decodeClusterId,
+  decodeController,
+  decodeControllerEpoch,
+  decodeFeatureZnode,
+  decodeProducerIdBlock,
+  encodeClusterId,
+  encodeController,
+  encodeControllerEpoch,
+  encodeFeatureZnode,
+  encodeProducerIdBlock,
 } from "./cluster.ts";
 import { ConfigChangeReader } from "./config-changes.ts";
 import { decodeConfig, decodeConfigChange, encodeConfig, encodeConfigChange } from "./config.ts";
 import { desanitizeName, sanitizeName } from "./names.ts";
-import { decodeIsrChange, decodeLogDirEvent, decodePreferredElection, encodeIsrChange, encodeLogDirEvent, encodePreferredElection } from "./notifications.ts";
 import {
-  announceConfigChange, announceLogDirFailure, changeConfig, countPartitions, createOrGetClusterId, createPersistentPaths, generateBrokerId, isAnyToldOf, queueTopicDeletion, readConsumerOffset, registerBroker,
-  takeProducerIdBlock, writeConsumerOffset,
+  decodeIsrChange,
+  decodeLogDirEvent,
+  decodePreferredElection,
+  encodeIsrChange,
+  encodeLogDirEvent,
+  encodePreferredElection,
+} from "./notifications.ts";
+import {
+  announceConfigChange,
+  announceLogDirFailure,
+  changeConfig,
+  countPartitions,
+  createOrGetClusterId,
+  createPersistentPaths,
+  generateBrokerId,
+  isAnyToldOf,
+  queueTopicDeletion,
+  readConsumerOffset,
+  registerBroker,
+  takeProducerIdBlock,
+  writeConsumerOffset,
 } from "./operations.ts";
 import { brokerOfPath, paths, persistentPaths, topicOfPath } from "./paths.ts";
 import { create, setData, type Step, type ZkRequest } from "./requests.ts";
 import { topicId } from "./topic-id.ts";
-import { decodePartitionState, decodeTopic, encodePartitionState, encodeTopic, isBeingReassigned, targetReplicas } from "./topic.ts";
+import {
+  decodePartitionState,
+  decodeTopic,
+  encodePartitionState,
+  encodeTopic,
+  isBeingReassigned,
+  targetReplicas,
+} from "./topic.ts";
 
 const text = (value: string | object): Buffer => Buffer.from(typeof value === "string" ? value : JSON.stringify(value));
 const json = (data: Buffer): unknown => JSON.parse(data.toString());
@@ -57,7 +91,14 @@ describe("a broker's registration", () => {
     });
     const secure = { ...broker, endpoints: broker.endpoints.slice(0, 1), rack: null, features: new Map() };
     expect(json(encodeBrokerRegistration(secure, 12))).toEqual({
-      version: 5, host: null, port: -1, endpoints: ["INTERNAL://[::1]:9093"], jmx_port: -1, timestamp: "12", listener_security_protocol_map: { INTERNAL: "SASL_SSL" }, features: {},
+      version: 5,
+      host: null,
+      port: -1,
+      endpoints: ["INTERNAL://[::1]:9093"],
+      jmx_port: -1,
+      timestamp: "12",
+      listener_security_protocol_map: { INTERNAL: "SASL_SSL" },
+      features: {},
     });
     expect(decodeBrokerRegistration(3, encodeBrokerRegistration(broker, 12))).toEqual(broker);
     expect(decodeBrokerRegistration(3, encodeBrokerRegistration(secure, 12))).toEqual(secure);
@@ -67,15 +108,35 @@ describe("a broker's registration", () => {
     const plaintext = { listenerName: "PLAINTEXT", host: "localhost", port: 9092, securityProtocol: "PLAINTEXT" };
     const common = { jmx_port: 9999, timestamp: "2233345666" };
     const read = (value: object): BrokerRegistration => decodeBrokerRegistration(1, text({ ...common, ...value }));
-    expect(read({ version: 1, host: "localhost", port: 9092 })).toMatchObject({ endpoints: [plaintext], rack: null, jmxPort: 9999 });
-    expect(read({ version: 2, host: "x", port: 1, endpoints: ["PLAINTEXT://localhost:9092", "ssl://host1:9093"] }).endpoints).toEqual([
-      plaintext,
-      { listenerName: "SSL", host: "host1", port: 9093, securityProtocol: "SSL" },
-    ]);
-    expect(read({ version: 3, host: "x", port: 1, endpoints: ["PLAINTEXT://:9092"], rack: "dc1" })).toMatchObject({ rack: "dc1", endpoints: [{ host: "" }] });
-    const four = { version: 4, host: "x", port: 1, endpoints: ["client://host1:9092"], listener_security_protocol_map: { CLIENT: "SSL" }, rack: null };
-    expect(read(four)).toMatchObject({ rack: null, endpoints: [{ listenerName: "CLIENT", securityProtocol: "SSL" }], features: new Map() });
-    expect(read({ ...four, version: 5, features: { feature: { min_version: 1, first_active_version: 2, max_version: 3 } } }).features).toEqual(new Map([["feature", { min: 1, max: 3 }]]));
+    expect(read({ version: 1, host: "localhost", port: 9092 })).toMatchObject({
+      endpoints: [plaintext],
+      rack: null,
+      jmxPort: 9999,
+    });
+    expect(
+      read({ version: 2, host: "x", port: 1, endpoints: ["PLAINTEXT://localhost:9092", "ssl://host1:9093"] }).endpoints,
+    ).toEqual([plaintext, { listenerName: "SSL", host: "host1", port: 9093, securityProtocol: "SSL" }]);
+    expect(read({ version: 3, host: "x", port: 1, endpoints: ["PLAINTEXT://:9092"], rack: "dc1" })).toMatchObject({
+      rack: "dc1",
+      endpoints: [{ host: "" }],
+    });
+    const four = {
+      version: 4,
+      host: "x",
+      port: 1,
+      endpoints: ["client://host1:9092"],
+      listener_security_protocol_map: { CLIENT: "SSL" },
+      rack: null,
+    };
+    expect(read(four)).toMatchObject({
+      rack: null,
+      endpoints: [{ listenerName: "CLIENT", securityProtocol: "SSL" }],
+      features: new Map(),
+    });
+    expect(
+      read({ ...four, version: 5, features: { feature: { min_version: 1, first_active_version: 2, max_version: 3 } } })
+        .features,
+    ).toEqual(new Map([["feature", { min: 1, max: 3 }]]));
   });
 
   test.each([
@@ -92,39 +153,83 @@ describe("a broker's registration", () => {
 
 describe("a topic's znode", () => {
   test("is written in version 2, partitions by number, and read in versions 1 to 3", () => {
-    const partitions = new Map([[1, { replicas: [3, 1, 2], adding: [3], removing: [2] }], [0, { replicas: [1], adding: [], removing: [] }]]);
-    expect(encodeTopic({ partitions, rest: {} }).toString()).toBe('{"version":2,"partitions":{"0":[1],"1":[3,1,2]},"adding_replicas":{"1":[3]},"removing_replicas":{"1":[2]}}');
+    const partitions = new Map([
+      [1, { replicas: [3, 1, 2], adding: [3], removing: [2] }],
+      [0, { replicas: [1], adding: [], removing: [] }],
+    ]);
+    expect(encodeTopic({ partitions, rest: {} }).toString()).toBe(
+      '{"version":2,"partitions":{"0":[1],"1":[3,1,2]},"adding_replicas":{"1":[3]},"removing_replicas":{"1":[2]}}',
+    );
     expect(decodeTopic("t", encodeTopic({ partitions, rest: {} })).partitions).toEqual(partitions);
-    expect(decodeTopic("t", text({ version: 1, partitions: { 10: [1], 9: [2] } })).partitions).toEqual(new Map([[9, { replicas: [2], adding: [], removing: [] }], [10, { replicas: [1], adding: [], removing: [] }]]));
+    expect(decodeTopic("t", text({ version: 1, partitions: { 10: [1], 9: [2] } })).partitions).toEqual(
+      new Map([
+        [9, { replicas: [2], adding: [], removing: [] }],
+        [10, { replicas: [1], adding: [], removing: [] }],
+      ]),
+    );
     expect(targetReplicas({ replicas: [3, 1, 2], adding: [3], removing: [2] })).toEqual([3, 1]);
-    expect([isBeingReassigned({ replicas: [1], adding: [], removing: [] }), isBeingReassigned({ replicas: [1, 2], adding: [], removing: [2] })]).toEqual([false, true]);
+    expect([
+      isBeingReassigned({ replicas: [1], adding: [], removing: [] }),
+      isBeingReassigned({ replicas: [1, 2], adding: [], removing: [2] }),
+    ]).toEqual([false, true]);
   });
 
   test("keeps what it does not know when it is written again", () => {
-    const data = text({ version: 3, topic_id: "Zm9vYmFyYmF6cXV4cXV1eA", partitions: { 0: [1] }, adding_replicas: {}, removing_replicas: {}, "__proto__": { a: 1 }, later: [{ b: null }] });
+    const data = text({
+      version: 3,
+      topic_id: "Zm9vYmFyYmF6cXV4cXV1eA",
+      partitions: { 0: [1] },
+      adding_replicas: {},
+      removing_replicas: {},
+      __proto__: { a: 1 },
+      later: [{ b: null }],
+    });
     const { rest, partitions } = decodeTopic("t", data);
-    expect(json(encodeTopic({ partitions: new Map([...partitions, [1, { replicas: [2], adding: [], removing: [] }]]), rest }))).toEqual({
+    expect(
+      json(
+        encodeTopic({ partitions: new Map([...partitions, [1, { replicas: [2], adding: [], removing: [] }]]), rest }),
+      ),
+    ).toEqual({
       ...(json(data) as object),
       partitions: { 0: [1], 1: [2] },
     });
   });
 
-  test.each(["", "{", "[]", '"x"', "null", '{"partitions":[]}', '{"partitions":{"-1":[1]}}', '{"partitions":{"0":["1"]}}', '{"partitions":{"0":[1.5]}}', '{"partitions":{"99999999999":[1]}}', '{"partitions":{},"adding_replicas":3}'])(
-    "that holds %s is an operational failure that names it",
-    (data) => {
-      expect(failureOf(() => decodeTopic("orders", text(data)))).toContain("ERR_ZNODE znode /brokers/topics/orders: ");
-    },
-  );
+  test.each([
+    "",
+    "{",
+    "[]",
+    '"x"',
+    "null",
+    '{"partitions":[]}',
+    '{"partitions":{"-1":[1]}}',
+    '{"partitions":{"0":["1"]}}',
+    '{"partitions":{"0":[1.5]}}',
+    '{"partitions":{"99999999999":[1]}}',
+    '{"partitions":{},"adding_replicas":3}',
+  ])("that holds %s is an operational failure that names it", (data) => {
+    expect(failureOf(() => decodeTopic("orders", text(data)))).toContain("ERR_ZNODE znode /brokers/topics/orders: ");
+  });
 });
 
 test("a partition's state carries the znode's version as its token", () => {
   const path = paths.partitionState("t", 4);
   const state = { leader: -1, leaderEpoch: 7, isr: [3, 1], controllerEpoch: 2 };
   expect(path).toBe("/brokers/topics/t/partitions/4/state");
-  expect(json(encodePartitionState(state))).toEqual({ controller_epoch: 2, leader: -1, version: 1, leader_epoch: 7, isr: [3, 1] });
+  expect(json(encodePartitionState(state))).toEqual({
+    controller_epoch: 2,
+    leader: -1,
+    version: 1,
+    leader_epoch: 7,
+    isr: [3, 1],
+  });
   expect(decodePartitionState(path, encodePartitionState(state), 5)).toEqual({ ...state, zkVersion: 5 });
-  expect(decodePartitionState(path, text({ ...(json(encodePartitionState(state)) as object), leader_recovery_state: 0 }), 5)).toEqual({ ...state, zkVersion: 5 });
-  expect(failureOf(() => decodePartitionState(path, text({ leader: 1 }), 5))).toBe(`ERR_ZNODE znode ${path}: no "leader_epoch"; correct the znode or remove it`);
+  expect(
+    decodePartitionState(path, text({ ...(json(encodePartitionState(state)) as object), leader_recovery_state: 0 }), 5),
+  ).toEqual({ ...state, zkVersion: 5 });
+  expect(failureOf(() => decodePartitionState(path, text({ leader: 1 }), 5))).toBe(
+    `ERR_ZNODE znode ${path}: no "leader_epoch"; correct the znode or remove it`,
+  );
 });
 
 test("the znodes of the cluster and the controller", () => {
@@ -137,34 +242,65 @@ test("the znodes of the cluster and the controller", () => {
   const block = { brokerId: 1, first: 2000, last: 2999 };
   expect(json(encodeProducerIdBlock(block))).toEqual({ version: 1, broker: 1, block_start: "2000", block_end: "2999" });
   expect(decodeProducerIdBlock(encodeProducerIdBlock(block))).toEqual(block);
-  expect(failureOf(() => decodeProducerIdBlock(text({ broker: 1, block_start: "0", block_end: "9223372036854775807" })))).toContain("/latest_producer_id_block");
+  expect(
+    failureOf(() => decodeProducerIdBlock(text({ broker: 1, block_start: "0", block_end: "9223372036854775807" }))),
+  ).toContain("/latest_producer_id_block");
   const feature = { enabled: true, features: new Map([["f", { min: 1, max: 2 }]]) };
-  expect(json(encodeFeatureZnode(feature))).toEqual({ version: 1, status: 1, features: { f: { min_version_level: 1, max_version_level: 2 } } });
+  expect(json(encodeFeatureZnode(feature))).toEqual({
+    version: 1,
+    status: 1,
+    features: { f: { min_version_level: 1, max_version_level: 2 } },
+  });
   expect(decodeFeatureZnode(encodeFeatureZnode(feature))).toEqual(feature);
-  for (const bad of [{ version: 0, status: 1, features: {} }, { version: 1, status: 2, features: {} }, { version: 1, status: 1 }]) expect(failureOf(() => decodeFeatureZnode(text(bad)))).toContain("/feature");
+  for (const bad of [
+    { version: 0, status: 1, features: {} },
+    { version: 1, status: 2, features: {} },
+    { version: 1, status: 1 },
+  ])
+    expect(failureOf(() => decodeFeatureZnode(text(bad)))).toContain("/feature");
 });
 
 test("configurations and the announcement of their changes", () => {
-  const config = new Map([["a", "1"], ["__proto__", "2"]]);
+  const config = new Map([
+    ["a", "1"],
+    ["__proto__", "2"],
+  ]);
   expect(encodeConfig(config).toString()).toBe('{"version":1,"config":{"a":"1","__proto__":"2"}}');
   expect(decodeConfig("/config/topics/t", encodeConfig(config))).toEqual(config);
-  for (const nothing of [null, text(""), text("{}"), text('{"version":1,"config":null}')]) expect(decodeConfig("/config/topics/t", nothing)).toEqual(new Map());
+  for (const nothing of [null, text(""), text("{}"), text('{"version":1,"config":null}')])
+    expect(decodeConfig("/config/topics/t", nothing)).toEqual(new Map());
   expect(failureOf(() => decodeConfig("/config/topics/t", text('{"config":{"a":1}}')))).toContain("/config/topics/t");
   const entity = { type: "users", name: "u%40x/clients/<default>" } as const;
   expect(encodeConfigChange(entity).toString()).toBe('{"version":2,"entity_path":"users/u%40x/clients/<default>"}');
   expect(decodeConfigChange("/c", encodeConfigChange(entity))).toEqual(entity);
-  expect(decodeConfigChange("/c", text('{"version":1,"entity_type":"topics","entity_name":"t"}'))).toEqual({ type: "topics", name: "t" });
-  for (const bad of ['{"version":1,"entity_type":"users","entity_name":"u"}', '{"version":2,"entity_path":"topics"}', '{"version":2,"entity_path":"topics/"}', '{"version":2,"entity_path":"/t"}', '{"version":3}']) {
+  expect(decodeConfigChange("/c", text('{"version":1,"entity_type":"topics","entity_name":"t"}'))).toEqual({
+    type: "topics",
+    name: "t",
+  });
+  for (const bad of [
+    '{"version":1,"entity_type":"users","entity_name":"u"}',
+    '{"version":2,"entity_path":"topics"}',
+    '{"version":2,"entity_path":"topics/"}',
+    '{"version":2,"entity_path":"/t"}',
+    '{"version":3}',
+  ]) {
     expect(failureOf(() => decodeConfigChange("/c", text(bad)))).toContain("ERR_ZNODE znode /c: ");
   }
 });
 
 test("notifications and the preferred election name partitions", () => {
-  const partitions = [{ topic: "a", partition: 1 }, { topic: "b", partition: 0 }];
-  expect(encodeIsrChange(partitions).toString()).toBe('{"version":1,"partitions":[{"topic":"a","partition":1},{"topic":"b","partition":0}]}');
+  const partitions = [
+    { topic: "a", partition: 1 },
+    { topic: "b", partition: 0 },
+  ];
+  expect(encodeIsrChange(partitions).toString()).toBe(
+    '{"version":1,"partitions":[{"topic":"a","partition":1},{"topic":"b","partition":0}]}',
+  );
   expect(decodeIsrChange("/n", encodeIsrChange(partitions))).toEqual(partitions);
   expect(decodePreferredElection(encodePreferredElection(partitions))).toEqual(partitions);
-  expect(failureOf(() => decodeIsrChange("/n", text('{"partitions":[{"topic":"a"}]}')))).toBe('ERR_ZNODE znode /n: no "partitions[0].partition"; correct the znode or remove it');
+  expect(failureOf(() => decodeIsrChange("/n", text('{"partitions":[{"topic":"a"}]}')))).toBe(
+    'ERR_ZNODE znode /n: no "partitions[0].partition"; correct the znode or remove it',
+  );
   expect(encodeLogDirEvent(4).toString()).toBe('{"version":1,"broker":4,"event":1}');
   expect(decodeLogDirEvent("/n", encodeLogDirEvent(4))).toBe(4);
 });
@@ -186,8 +322,16 @@ describe("names", () => {
   });
 
   test("of brokers and topics are found in paths", () => {
-    expect([brokerOfPath("/brokers/ids/12"), brokerOfPath("/brokers/ids/x"), brokerOfPath("/brokers/ids")]).toEqual([12, undefined, undefined]);
-    expect([topicOfPath("/brokers/topics/a.b"), topicOfPath("/brokers/topics"), topicOfPath("/brokers/topics/t/partitions")]).toEqual(["a.b", undefined, undefined]);
+    expect([brokerOfPath("/brokers/ids/12"), brokerOfPath("/brokers/ids/x"), brokerOfPath("/brokers/ids")]).toEqual([
+      12,
+      undefined,
+      undefined,
+    ]);
+    expect([
+      topicOfPath("/brokers/topics/a.b"),
+      topicOfPath("/brokers/topics"),
+      topicOfPath("/brokers/topics/t/partitions"),
+    ]).toEqual(["a.b", undefined, undefined]);
   });
 });
 
@@ -212,12 +356,23 @@ describe("a topic's id", () => {
   test("is the znode's own where it has one, but for reserved ids and what is no id", () => {
     const derived = topicId("a", "orders", 1, {});
     expect(topicId("a", "orders", 1, { topic_id: "Zm9vYmFyYmF6cXV4cXV1eA" })).toBe("Zm9vYmFyYmF6cXV4cXV1eA");
-    for (const given of ["AAAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAAAQ", "short", "Zm9vYmFyYmF6cXV4cXV1eB", 5, null]) expect(topicId("a", "orders", 1, { topic_id: given })).toBe(derived);
+    for (const given of [
+      "AAAAAAAAAAAAAAAAAAAAAA",
+      "AAAAAAAAAAAAAAAAAAAAAQ",
+      "short",
+      "Zm9vYmFyYmF6cXV4cXV1eB",
+      5,
+      null,
+    ])
+      expect(topicId("a", "orders", 1, { topic_id: given })).toBe(derived);
   });
 });
 
 describe("steps", () => {
-  function world(): { zk: ZooKeeperModel; run: <T>(step: Step<T>, session?: ReturnType<ZooKeeperModel["connect"]>) => T } {
+  function world(): {
+    zk: ZooKeeperModel;
+    run: <T>(step: Step<T>, session?: ReturnType<ZooKeeperModel["connect"]>) => T;
+  } {
     const zk = new ZooKeeperModel();
     const run = <T>(step: Step<T>, session?: ReturnType<ZooKeeperModel["connect"]>): T => {
       let result = step.next();
@@ -252,13 +407,23 @@ describe("steps", () => {
 
   test("register a broker: data in version 1, the czxid as epoch, an old session's znode replaced, another's respected", () => {
     const { zk, run } = world();
-    const [first, second, thief] = [zk.connect(() => undefined), zk.connect(() => undefined), zk.connect(() => undefined)];
+    const [first, second, thief] = [
+      zk.connect(() => undefined),
+      zk.connect(() => undefined),
+      zk.connect(() => undefined),
+    ];
     const epoch = run(registerBroker(broker, 1, { id: first.id, earlier: [] }), first);
-    expect([epoch, zk.version(paths.broker(1)), zk.owner(paths.broker(1))]).toEqual([zk.czxid(paths.broker(1)), 1, first.id]);
+    expect([epoch, zk.version(paths.broker(1)), zk.owner(paths.broker(1))]).toEqual([
+      zk.czxid(paths.broker(1)),
+      1,
+      first.id,
+    ]);
     expect(run(registerBroker(broker, 1, { id: first.id, earlier: [] }), first)).toBe(epoch);
     expect(run(registerBroker(broker, 1, { id: second.id, earlier: [first.id] }), second)).toBeGreaterThan(epoch);
     expect(zk.owner(paths.broker(1))).toBe(second.id);
-    expect(failureOf(() => run(registerBroker(broker, 1, { id: thief.id, earlier: [] }), thief))).toContain("ERR_BROKER_ID_IN_USE");
+    expect(failureOf(() => run(registerBroker(broker, 1, { id: thief.id, earlier: [] }), thief))).toContain(
+      "ERR_BROKER_ID_IN_USE",
+    );
   });
 
   test("take producer ids in blocks that follow each other; a block that somebody else has taken is skipped", () => {
@@ -271,7 +436,12 @@ describe("steps", () => {
     let result = step.next([read]);
     while (result.done !== true) result = step.next(result.value.map((request) => zk.apply(request)));
     expect(result.value).toEqual({ brokerId: 2, first: 2000, last: 2999 });
-    zk.apply(setData(paths.producerIdBlock, encodeProducerIdBlock({ brokerId: 1, first: 0, last: Number.MAX_SAFE_INTEGER - 5 })));
+    zk.apply(
+      setData(
+        paths.producerIdBlock,
+        encodeProducerIdBlock({ brokerId: 1, first: 0, last: Number.MAX_SAFE_INTEGER - 5 }),
+      ),
+    );
     expect(failureOf(() => run(takeProducerIdBlock(1)))).toContain("no producer ids are left");
   });
 
@@ -299,7 +469,11 @@ describe("steps", () => {
   test("know of which topics the controller tells brokers: those with a leader that are to stay, as of this moment", () => {
     const { zk, run } = world();
     for (const path of [paths.topic("new"), paths.topic("led"), paths.partitions("led")]) zk.apply(create(path, null));
-    expect([run(isAnyToldOf([])), run(isAnyToldOf(["new", "gone"])), run(isAnyToldOf(["new", "led"]))]).toEqual([false, false, true]);
+    expect([run(isAnyToldOf([])), run(isAnyToldOf(["new", "gone"])), run(isAnyToldOf(["new", "led"]))]).toEqual([
+      false,
+      false,
+      true,
+    ]);
     zk.lag();
     zk.apply(create(paths.deleteTopic("led"), null));
     expect(run(isAnyToldOf(["new", "led"]))).toBe(false);
@@ -329,11 +503,16 @@ describe("steps", () => {
     const { zk, run } = world();
     const path = paths.consumerOffset("g", "t", 0);
     // Both are told that there is no znode; each then goes on behind the other.
-    for (const order of [["4", "5"], ["5", "4"]]) {
+    for (const order of [
+      ["4", "5"],
+      ["5", "4"],
+    ]) {
       zk.apply({ op: "delete", path, version: -1 });
       const steps = order.map((offset) => writeConsumerOffset("g", "t", 0, Number(offset)));
       const asked = steps.map((step) => step.next());
-      const told = asked.map((result) => (result.done === true ? [] : result.value.map((request) => zk.apply(request))));
+      const told = asked.map((result) =>
+        result.done === true ? [] : result.value.map((request) => zk.apply(request)),
+      );
       for (const [index, step] of steps.entries()) {
         let result = step.next(told[index] ?? []);
         while (result.done !== true) result = step.next(result.value.map((request) => zk.apply(request)));
@@ -352,7 +531,9 @@ describe("steps", () => {
     run(writeConsumerOffset("g", "t", 0, 1));
     for (const bad of ["", "x", "1.5", " 1", "1e3", "9007199254740992"]) {
       zk.apply(setData("/consumers/g/offsets/t/0", text(bad)));
-      expect(failureOf(() => run(readConsumerOffset("g", "t", 0)))).toContain("ERR_ZNODE znode /consumers/g/offsets/t/0");
+      expect(failureOf(() => run(readConsumerOffset("g", "t", 0)))).toContain(
+        "ERR_ZNODE znode /consumers/g/offsets/t/0",
+      );
     }
     zk.apply(setData("/consumers/g/offsets/t/0", text("-7")));
     expect(run(readConsumerOffset("g", "t", 0))).toBe(-7);
@@ -368,7 +549,10 @@ describe("steps", () => {
     zk.apply(setData(paths.config("topics", "orders"), encodeConfig(new Map([["retention.ms", "2"]]))));
     run(announceConfigChange({ type: "brokers", name: "<default>" }));
     expect(run(reader.read(zk.nowMs), session)).toEqual({
-      changes: [{ entity: orders, config: new Map([["retention.ms", "2"]]) }, { entity: { type: "brokers", name: "<default>" }, config: new Map() }],
+      changes: [
+        { entity: orders, config: new Map([["retention.ms", "2"]]) },
+        { entity: { type: "brokers", name: "<default>" }, config: new Map() },
+      ],
       errors: [],
     });
     expect(run(reader.read(zk.nowMs), session).changes).toEqual([]);
@@ -376,7 +560,10 @@ describe("steps", () => {
     zk.apply(create(paths.newConfigChange, text("not json"), "persistentSequential"));
     expect(fired).toEqual([paths.configChanges]);
     const { changes, errors } = run(reader.read(zk.nowMs + 1), session);
-    expect([changes, errors.map((error) => error.message)]).toEqual([[], [`znode ${paths.configChanges}/config_change_0000000002: not JSON; correct the znode or remove it`]]);
+    expect([changes, errors.map((error) => error.message)]).toEqual([
+      [],
+      [`znode ${paths.configChanges}/config_change_0000000002: not JSON; correct the znode or remove it`],
+    ]);
     expect(zk.children(paths.configChanges)).toEqual(["config_change_0000000002"]);
   });
 });

@@ -2,7 +2,15 @@ import { assertNever } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { firstFailure, type Outcome, type ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { checkOp, createOp, deleteOp, setDataOp } from "../../zookeeper/client/operations.ts";
-import { CreateFlag, ErrorCode, EventType, OpCode, type MultiOp, type MultiResult, type Stat } from "../../zookeeper/client/vocabulary.ts";
+import {
+  CreateFlag,
+  ErrorCode,
+  EventType,
+  OpCode,
+  type MultiOp,
+  type MultiResult,
+  type Stat,
+} from "../../zookeeper/client/vocabulary.ts";
 import type { CreateMode, Step, ZkCheck, ZkReply, ZkRequest, ZkStat, ZkWrite } from "./requests.ts";
 
 export interface ZnodeEvent {
@@ -39,7 +47,11 @@ export class ZooKeeperSession {
   }
 
   /** Each watch that a request has left fires once. Returns what ends it. */
-  listen(listener: { watch(event: ZnodeEvent): void; sessionExpired(): void; sessionStarted(sessionId: bigint): void }): () => void {
+  listen(listener: {
+    watch(event: ZnodeEvent): void;
+    sessionExpired(): void;
+    sessionStarted(sessionId: bigint): void;
+  }): () => void {
     const watcher = (event: ZnodeEvent): void => listener.watch(event);
     this.#watchers.add(watcher);
     const stop = this.client.listen({
@@ -57,17 +69,29 @@ export class ZooKeeperSession {
   async #one(request: ZkRequest): Promise<ZkReply> {
     switch (request.op) {
       case "getData":
-        return reply(await this.client.getData(request.path, this.#watcher(request.watch)), ({ data, stat }) => ({ data, stat: statOf(stat) }));
+        return reply(await this.client.getData(request.path, this.#watcher(request.watch)), ({ data, stat }) => ({
+          data,
+          stat: statOf(stat),
+        }));
       case "exists":
-        return reply(await this.client.exists(request.path, this.#watcher(request.watch)), (stat) => ({ stat: statOf(stat) }));
+        return reply(await this.client.exists(request.path, this.#watcher(request.watch)), (stat) => ({
+          stat: statOf(stat),
+        }));
       case "getChildren":
-        return reply(await this.client.getChildren(request.path, this.#watcher(request.watch)), ({ children }) => ({ children }));
+        return reply(await this.client.getChildren(request.path, this.#watcher(request.watch)), ({ children }) => ({
+          children,
+        }));
       case "sync":
         return reply(await this.client.sync(request.path), () => ({}));
       case "create":
-        return reply(await this.client.create(request.path, request.data, { flags: CREATE_FLAGS[request.mode] }), (path) => ({ path }));
+        return reply(
+          await this.client.create(request.path, request.data, { flags: CREATE_FLAGS[request.mode] }),
+          (path) => ({ path }),
+        );
       case "setData":
-        return reply(await this.client.setData(request.path, request.data, request.version), (stat) => ({ stat: statOf(stat) }));
+        return reply(await this.client.setData(request.path, request.data, request.version), (stat) => ({
+          stat: statOf(stat),
+        }));
       case "delete":
         return reply(await this.client.delete(request.path, request.version), () => ({}));
       case "multi":
@@ -158,5 +182,11 @@ function multiOp(op: ZkWrite | ZkCheck): MultiOp {
 }
 
 function statOf(stat: Stat): ZkStat {
-  return { czxid: stat.czxid, mzxid: stat.mzxid, ctime: stat.ctime, version: stat.version, ephemeralOwner: stat.ephemeralOwner };
+  return {
+    czxid: stat.czxid,
+    mzxid: stat.mzxid,
+    ctime: stat.ctime,
+    version: stat.version,
+    ephemeralOwner: stat.ephemeralOwner,
+  };
 }

@@ -2,22 +2,39 @@ import { describe, expect, expectTypeOf, test } from "vitest";
 import { errorCode } from "../error.ts";
 import { parseProperties } from "../properties.ts";
 import type { ConfigValues } from "./key.ts";
-import { boolean, camelCase, className, double, int, javaDouble, list, listOf, long, longMax, oneOf, password, required, Secret, short, string } from "./key.ts";
+import {
+  boolean,
+  camelCase,
+  className,
+  double,
+  int,
+  javaDouble,
+  list,
+  listOf,
+  long,
+  longMax,
+  oneOf,
+  password,
+  required,
+  Secret,
+  short,
+  string,
+} from "./key.ts";
 import { ConfigError, ConfigReading, nearest } from "./read.ts";
 
 const table = {
   "node.id": int(required, { doc: "The node's number", min: 0 }),
   "max.bytes": long(longMax, { doc: "The most bytes" }),
   "idle.ms": long(null, { doc: "Idle time" }),
-  "copies": short(3, { doc: "Copies", min: 1, max: 9 }),
-  "ratio": double(0.5, { doc: "A ratio", min: 0, max: 1 }),
-  "enabled": boolean(true, { doc: "Whether to" }),
-  "kind": oneOf(["fast", "slow"], "fast", { doc: "Which kind" }),
-  "policy": listOf(["delete", "compact"], ["delete"], { doc: "Policies" }),
-  "names": list([], { doc: "Names" }),
-  "rack": string(null, { doc: "The rack" }),
-  "reporter": className(null, { doc: "A reporter", noEffect: "classes can't be loaded" }),
-  "guard": string("", { doc: "A guard", refused: "there is no guard" }),
+  copies: short(3, { doc: "Copies", min: 1, max: 9 }),
+  ratio: double(0.5, { doc: "A ratio", min: 0, max: 1 }),
+  enabled: boolean(true, { doc: "Whether to" }),
+  kind: oneOf(["fast", "slow"], "fast", { doc: "Which kind" }),
+  policy: listOf(["delete", "compact"], ["delete"], { doc: "Policies" }),
+  names: list([], { doc: "Names" }),
+  rack: string(null, { doc: "The rack" }),
+  reporter: className(null, { doc: "A reporter", noEffect: "classes can't be loaded" }),
+  guard: string("", { doc: "A guard", refused: "there is no guard" }),
   "key.password": password({ doc: "A password" }),
 };
 
@@ -51,11 +68,21 @@ test("infers camel-case names and types from the table", () => {
 test("gives defaults for what is not set and trims what is", () => {
   const { values, problems } = read("node.id = 7 \npolicy=delete , compact\nenabled= FALSE\nnames=\nmax.bytes=+5");
   expect(problems).toEqual([]);
-  expect(values).toMatchObject({ nodeId: 7, maxBytes: 5, idleMs: undefined, copies: 3, enabled: false, policy: ["delete", "compact"], names: [] });
+  expect(values).toMatchObject({
+    nodeId: 7,
+    maxBytes: 5,
+    idleMs: undefined,
+    copies: 3,
+    enabled: false,
+    policy: ["delete", "compact"],
+    names: [],
+  });
 });
 
 test("reports every bad value of a file at once, each with file, line, key, value and what is allowed", () => {
-  const { problems } = read("copies=0\n\nratio=1.5\nenabled=yes\nkind=Fast\npolicy=delete,purge\nmax.bytes=1e3\nidle.ms=12345678901234567890");
+  const { problems } = read(
+    "copies=0\n\nratio=1.5\nenabled=yes\nkind=Fast\npolicy=delete,purge\nmax.bytes=1e3\nidle.ms=12345678901234567890",
+  );
   expect(messages(problems)).toEqual([
     "node.properties: node.id is missing, expected a whole number from 0 to 2147483647: The node's number",
     "node.properties:7: max.bytes=1e3: expected a whole number from -9223372036854775808 to 9223372036854775807",
@@ -98,7 +125,9 @@ test("warns about a key without effect and refuses one that can't be honoured, u
 test("a check of several keys quotes those that are set and stays silent where one of them is already wrong", () => {
   const reading = read("node.id=1\ncopies=4\nidle.ms=9");
   reading.expect(false, ["copies", "idle.ms", "rack"], "copies must not exceed idle.ms");
-  expect(messages(reading.problems)).toEqual(["node.properties:2: copies=4, node.properties:3: idle.ms=9: copies must not exceed idle.ms"]);
+  expect(messages(reading.problems)).toEqual([
+    "node.properties:2: copies=4, node.properties:3: idle.ms=9: copies must not exceed idle.ms",
+  ]);
   const wrong = read("node.id=1\ncopies=x");
   wrong.expect(false, ["copies", "idle.ms"], "copies must not exceed idle.ms");
   expect(wrong.problems).toHaveLength(1);

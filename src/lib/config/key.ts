@@ -10,7 +10,9 @@ export type ConfigValues<T extends ConfigTable> = {
 };
 
 /** "log.retention.ms" → "logRetentionMs". */
-export type CamelCase<K extends string> = K extends `${infer Head}.${infer Tail}` ? `${Head}${Capitalize<CamelCase<Tail>>}` : K;
+export type CamelCase<K extends string> = K extends `${infer Head}.${infer Tail}`
+  ? `${Head}${Capitalize<CamelCase<Tail>>}`
+  : K;
 
 export function camelCase(key: string): string {
   return key.replace(/\.(.)/g, (_dot, letter: string) => letter.toUpperCase());
@@ -83,7 +85,8 @@ export function configKey<T, D extends T | null | Required>(
 ): Defaulted<T, D> {
   return {
     type,
-    default: fallback === null || fallback === required ? undefined : { value: fallback as T, text: show(fallback as T) },
+    default:
+      fallback === null || fallback === required ? undefined : { value: fallback as T, text: show(fallback as T) },
     required: fallback === required,
     allowed,
     parse: (text) => parse(text.trim()),
@@ -148,7 +151,9 @@ function integer<D extends number | null | Required>(
 
 export function double<D extends number | null | Required>(fallback: D, facts: RangeFacts): Defaulted<number, D> {
   const { min = -Number.MAX_VALUE, max = Number.MAX_VALUE } = facts;
-  const bounds = [facts.min === undefined ? "" : ` from ${min}`, facts.max === undefined ? "" : ` up to ${max}`].join("");
+  const bounds = [facts.min === undefined ? "" : ` from ${min}`, facts.max === undefined ? "" : ` up to ${max}`].join(
+    "",
+  );
   const parse = (text: string): Setting<number> | undefined => {
     if (!/^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?[dDfF]?$/.test(text)) return undefined;
     const value = Number.parseFloat(text);
@@ -181,7 +186,11 @@ export function className<D extends string | null | Required>(fallback: D, facts
   return plainText("class", fallback, facts);
 }
 
-function plainText<D extends string | null | Required>(type: ConfigType, fallback: D, facts: StringFacts): Defaulted<string, D> {
+function plainText<D extends string | null | Required>(
+  type: ConfigType,
+  fallback: D,
+  facts: StringFacts,
+): Defaulted<string, D> {
   const { check } = facts;
   const parse = (value: string): Setting<string> | undefined =>
     check === undefined || check.test(value) ? { value, text: value } : undefined;
@@ -207,13 +216,23 @@ export interface ListFacts extends KeyFacts {
 }
 
 /** Comma-separated texts; the white space around a comma is dropped, an empty value is the empty list. */
-export function list<D extends readonly string[] | null | Required>(fallback: D, facts: ListFacts): Defaulted<readonly string[], D> {
+export function list<D extends readonly string[] | null | Required>(
+  fallback: D,
+  facts: ListFacts,
+): Defaulted<readonly string[], D> {
   const { check } = facts;
   const parse = (value: string): Setting<readonly string[]> | undefined => {
     const items = value === "" ? [] : value.split(/\s*,\s*/);
     return check === undefined || check.test(items) ? { value: items, text: items.join(",") } : undefined;
   };
-  return configKey<readonly string[], D>("list", fallback, check?.allowed ?? "a comma-separated list", parse, (items) => items.join(","), facts);
+  return configKey<readonly string[], D>(
+    "list",
+    fallback,
+    check?.allowed ?? "a comma-separated list",
+    parse,
+    (items) => items.join(","),
+    facts,
+  );
 }
 
 /** A list whose items are all among `options`. */
@@ -227,11 +246,25 @@ export function listOf<const O extends string, D extends readonly NoInfer<O>[] |
     const known = items.flatMap((item) => options.find((option) => option === item) ?? []);
     return known.length === items.length ? { value: known, text: known.join(",") } : undefined;
   };
-  return configKey<readonly O[], D>("list", fallback, `a comma-separated list of ${options.join(", ")}`, parse, (items) => items.join(","), facts);
+  return configKey<readonly O[], D>(
+    "list",
+    fallback,
+    `a comma-separated list of ${options.join(", ")}`,
+    parse,
+    (items) => items.join(","),
+    facts,
+  );
 }
 
 export function password(facts: KeyFacts): ConfigKey<Secret | undefined> {
-  return configKey<Secret, null>("password", null, "any text", (value) => ({ value: new Secret(value), text: value }), () => hidden, facts);
+  return configKey<Secret, null>(
+    "password",
+    null,
+    "any text",
+    (value) => ({ value: new Secret(value), text: value }),
+    () => hidden,
+    facts,
+  );
 }
 
 export const hidden = "[hidden]";

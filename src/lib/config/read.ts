@@ -53,7 +53,10 @@ export class ConfigReading<T extends ConfigTable> {
       const near = nearest(property.key, Object.keys(table));
       const fate = options.unknown?.(property.key) ?? "it is ignored";
       const hint = near === undefined ? "" : `; did you mean ${near}?`;
-      this.warnings.push({ keys: [property.key], message: `${placeOf(property)}: unknown key ${property.key}: ${fate}${hint}` });
+      this.warnings.push({
+        keys: [property.key],
+        message: `${placeOf(property)}: unknown key ${property.key}: ${fate}${hint}`,
+      });
     }
     this.values = values as ConfigValues<T>;
   }
@@ -93,7 +96,11 @@ export class ConfigReading<T extends ConfigTable> {
   #read(key: string, spec: ConfigKey<unknown>): unknown {
     const property = this.#properties.get(key);
     if (property === undefined) {
-      if (spec.required) this.problems.push({ keys: [key], message: `${this.#origin}: ${key} is missing, expected ${spec.allowed}: ${spec.doc}` });
+      if (spec.required)
+        this.problems.push({
+          keys: [key],
+          message: `${this.#origin}: ${key} is missing, expected ${spec.allowed}: ${spec.doc}`,
+        });
       return spec.default?.value;
     }
     const setting = spec.parse(property.value);
@@ -103,7 +110,10 @@ export class ConfigReading<T extends ConfigTable> {
     }
     if (setting.warning !== undefined) this.warn(property, setting.warning);
     if (setting.text !== spec.default?.text) {
-      const only = spec.default === undefined || spec.default.text === "" ? "can't be set" : `only ${spec.default.text} is possible`;
+      const only =
+        spec.default === undefined || spec.default.text === ""
+          ? "can't be set"
+          : `only ${spec.default.text} is possible`;
       if (spec.effect === "refused") this.fault(property, `${only}: ${spec.reason}`);
       if (spec.effect === "no effect") this.warn(property, `has no effect: ${spec.reason}`);
     }
@@ -111,7 +121,9 @@ export class ConfigReading<T extends ConfigTable> {
   }
 
   #quote(property: Property): string {
-    const secret = Object.entries(this.#table).some(([name, spec]) => spec.type === "password" && `.${property.key}`.endsWith(`.${name}`));
+    const secret = Object.entries(this.#table).some(
+      ([name, spec]) => spec.type === "password" && `.${property.key}`.endsWith(`.${name}`),
+    );
     return `${property.key}=${secret ? hidden : property.value}`;
   }
 }

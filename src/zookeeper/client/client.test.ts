@@ -9,7 +9,16 @@ import { decodeConnectRequest, sessionPassword, type ConnectRequest } from "../p
 import { ErrorCode } from "../protocol/errors.ts";
 import { NO_SESSION, sessionId, zxid } from "../protocol/ids.ts";
 import { EventType, OpCode, Xid } from "../protocol/op-codes.ts";
-import { authPacket, connectResponse, pathRecord, replyHeader, requestHeader, setWatches, statResponse, watcherEvent } from "../protocol/records.ts";
+import {
+  authPacket,
+  connectResponse,
+  pathRecord,
+  replyHeader,
+  requestHeader,
+  setWatches,
+  statResponse,
+  watcherEvent,
+} from "../protocol/records.ts";
 import { ZooKeeperClient, type ZooKeeperClientOptions } from "./client.ts";
 
 const session = { id: sessionId(0x1234_5678n), password: sessionPassword(sessionId(0x1234_5678n)) };
@@ -56,7 +65,14 @@ class Peer {
 
   accept(answer: { readonly timeOut?: number; readonly id?: bigint } = {}): void {
     const id = sessionId(answer.id ?? session.id);
-    this.raw(connectResponse.encode({ protocolVersion: 0, timeOut: answer.timeOut ?? 6000, sessionId: id, passwd: sessionPassword(id) }));
+    this.raw(
+      connectResponse.encode({
+        protocolVersion: 0,
+        timeOut: answer.timeOut ?? 6000,
+        sessionId: id,
+        passwd: sessionPassword(id),
+      }),
+    );
   }
 
   reply(xid: number, options: { readonly zxid?: number; readonly err?: number; readonly body?: Buffer } = {}): void {
@@ -92,7 +108,10 @@ interface Scene {
 }
 
 /** Two scripted members and a client that has started. `onFrame` sees each frame once it is noted. */
-async function scene(options: Partial<ZooKeeperClientOptions> = {}, onFrame: (peer: Peer) => void = () => undefined): Promise<Scene> {
+async function scene(
+  options: Partial<ZooKeeperClientOptions> = {},
+  onFrame: (peer: Peer) => void = () => undefined,
+): Promise<Scene> {
   const world = new World({ seed: 7, net: { splitsPerMille: 300 } });
   const [home, ...nodes] = [world.addNode("home"), world.addNode("z1"), world.addNode("z2")];
   const peers: Peer[] = [];
@@ -116,14 +135,32 @@ async function scene(options: Partial<ZooKeeperClientOptions> = {}, onFrame: (pe
 }
 
 const noStat = statResponse.encode({
-  stat: { czxid: zxid(1), mzxid: zxid(1), ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0, ephemeralOwner: 0n, dataLength: 0, numChildren: 0, pzxid: zxid(1) },
+  stat: {
+    czxid: zxid(1),
+    mzxid: zxid(1),
+    ctime: 0,
+    mtime: 0,
+    version: 0,
+    cversion: 0,
+    aversion: 0,
+    ephemeralOwner: 0n,
+    dataLength: 0,
+    numChildren: 0,
+    pzxid: zxid(1),
+  },
 });
 
 describe("connecting", () => {
   test("asks for a session, takes the timeout that is granted and pings after a third of it", async () => {
     const { client, peer, until, world } = await scene();
     const first = await peer(0);
-    expect(first.connect).toMatchObject({ protocolVersion: 0, lastZxidSeen: 0, timeOut: 9000, sessionId: NO_SESSION, readOnly: false });
+    expect(first.connect).toMatchObject({
+      protocolVersion: 0,
+      lastZxidSeen: 0,
+      timeOut: 9000,
+      sessionId: NO_SESSION,
+      readOnly: false,
+    });
     first.accept({ timeOut: 6000 });
     await until(() => client.state === "connected");
     expect([client.session?.id, client.sessionTimeoutMs]).toEqual([session.id, 6000]);
@@ -203,16 +240,27 @@ describe("requests", () => {
     await until(() => client.state === "connected");
     const answers = Promise.all([client.create("/a", null), client.exists("/b"), client.delete("/c", 4)]);
     await until(() => first.requests.length === 3);
-    expect(first.requests.map((request) => [request.xid, request.type])).toEqual([[1, OpCode.create], [2, OpCode.exists], [3, OpCode.delete]]);
+    expect(first.requests.map((request) => [request.xid, request.type])).toEqual([
+      [1, OpCode.create],
+      [2, OpCode.exists],
+      [3, OpCode.delete],
+    ]);
     first.reply(1, { body: pathRecord.encode({ path: "/a" }) });
     first.reply(2, { err: ErrorCode.noNode });
     first.reply(3, { err: ErrorCode.badVersion });
-    expect(await world.settle(answers)).toEqual([{ ok: true, value: "/a" }, { ok: false, code: ErrorCode.noNode }, { ok: false, code: ErrorCode.badVersion }]);
+    expect(await world.settle(answers)).toEqual([
+      { ok: true, value: "/a" },
+      { ok: false, code: ErrorCode.noNode },
+      { ok: false, code: ErrorCode.badVersion },
+    ]);
   });
 
   test("that no member would take are refused at once: sent, they would end one connection after the other", async () => {
     const { client, world } = await scene();
-    expect(await world.settle(client.setData("/large", Buffer.alloc(1 << 20)))).toEqual({ ok: false, code: ErrorCode.badArguments });
+    expect(await world.settle(client.setData("/large", Buffer.alloc(1 << 20)))).toEqual({
+      ok: false,
+      code: ErrorCode.badArguments,
+    });
   });
 
   test("wait where more than the allowed number are under way", async () => {
@@ -245,7 +293,8 @@ describe("requests", () => {
     const second = await peer(1);
     second.accept();
     expect(await world.settle(answers)).toEqual(paths.map(() => ({ ok: true, value: undefined })));
-    const asked = (member: Peer): (string | undefined)[] => member.of(OpCode.delete).map(({ body }) => pathRecord.decode(body)?.path);
+    const asked = (member: Peer): (string | undefined)[] =>
+      member.of(OpCode.delete).map(({ body }) => pathRecord.decode(body)?.path);
     expect([asked(first), asked(second)]).toEqual([paths.slice(0, 7), paths.slice(5)]);
   });
 
@@ -354,7 +403,11 @@ describe("the end of a session", () => {
     first.accept();
     await until(() => client.state === "connected");
     const told: string[] = [];
-    client.listen({ disconnected: () => told.push("disconnected"), expired: () => told.push("expired"), connected: (now, resumed) => told.push(`connected ${now.id} ${resumed}`) });
+    client.listen({
+      disconnected: () => told.push("disconnected"),
+      expired: () => told.push("expired"),
+      connected: (now, resumed) => told.push(`connected ${now.id} ${resumed}`),
+    });
     const watched = client.exists("/a", () => told.push("watch"));
     await until(() => first.requests.length === 1);
     first.reply(1, { err: ErrorCode.noNode });

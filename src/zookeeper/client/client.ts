@@ -169,7 +169,10 @@ export class ZooKeeperClient {
         stop();
         resolve(connected);
       };
-      const stop = this.listen({ connected: () => settle(true), disconnected: () => this.#state !== "connecting" && settle(false) });
+      const stop = this.listen({
+        connected: () => settle(true),
+        disconnected: () => this.#state !== "connecting" && settle(false),
+      });
     });
   }
 
@@ -199,8 +202,17 @@ export class ZooKeeperClient {
     await this.#tasks.settled();
   }
 
-  create(path: string, data: Buffer | null, options?: { readonly flags?: CreateFlag; readonly acl?: readonly AclEntry[] }): Promise<Outcome<string>> {
-    const body = createRequest.encode({ path: this.#full(path), data, acl: options?.acl ?? OPEN_ACL, flags: options?.flags ?? CreateFlag.persistent });
+  create(
+    path: string,
+    data: Buffer | null,
+    options?: { readonly flags?: CreateFlag; readonly acl?: readonly AclEntry[] },
+  ): Promise<Outcome<string>> {
+    const body = createRequest.encode({
+      path: this.#full(path),
+      data,
+      acl: options?.acl ?? OPEN_ACL,
+      flags: options?.flags ?? CreateFlag.persistent,
+    });
     return this.#request(OpCode.create, body, (reader) => this.#relative(pathRecord.read(reader).path));
   }
 
@@ -210,7 +222,11 @@ export class ZooKeeperClient {
   }
 
   setData(path: string, data: Buffer | null, version = -1): Promise<Outcome<Stat>> {
-    return this.#request(OpCode.setData, setDataRequest.encode({ path: this.#full(path), data, version }), (reader) => statResponse.read(reader).stat);
+    return this.#request(
+      OpCode.setData,
+      setDataRequest.encode({ path: this.#full(path), data, version }),
+      (reader) => statResponse.read(reader).stat,
+    );
   }
 
   /** A watch is set whether the node is there or not. */
@@ -227,16 +243,24 @@ export class ZooKeeperClient {
   }
 
   getACL(path: string): Promise<Outcome<Decoded<typeof getACLResponse>>> {
-    return this.#request(OpCode.getACL, pathRecord.encode({ path: this.#full(path) }), (reader) => getACLResponse.read(reader));
+    return this.#request(OpCode.getACL, pathRecord.encode({ path: this.#full(path) }), (reader) =>
+      getACLResponse.read(reader),
+    );
   }
 
   setACL(path: string, acl: readonly AclEntry[], version = -1): Promise<Outcome<Stat>> {
-    return this.#request(OpCode.setACL, setACLRequest.encode({ path: this.#full(path), acl, version }), (reader) => statResponse.read(reader).stat);
+    return this.#request(
+      OpCode.setACL,
+      setACLRequest.encode({ path: this.#full(path), acl, version }),
+      (reader) => statResponse.read(reader).stat,
+    );
   }
 
   /** Later reads see everything that was committed before it. */
   sync(path: string): Promise<Outcome<string>> {
-    return this.#request(OpCode.sync, pathRecord.encode({ path: this.#full(path) }), (reader) => this.#relative(pathRecord.read(reader).path));
+    return this.#request(OpCode.sync, pathRecord.encode({ path: this.#full(path) }), (reader) =>
+      this.#relative(pathRecord.read(reader).path),
+    );
   }
 
   /** All or nothing. The outcome is ok where the server answered; `firstFailure` tells whether it was done. */
@@ -244,13 +268,17 @@ export class ZooKeeperClient {
     const writer = new Writer();
     writeMulti(
       writer,
-      operations.map((operation) => ({ ...operation, record: { ...operation.record, path: this.#full(operation.record.path) } }) as MultiOp),
+      operations.map(
+        (operation) =>
+          ({ ...operation, record: { ...operation.record, path: this.#full(operation.record.path) } }) as MultiOp,
+      ),
     );
     return this.#request(OpCode.multi, writer.finishBuffer(), (reader) => {
       const results = readMultiResults(reader);
       if (results === undefined) reader.fail();
       for (const result of results ?? []) {
-        if (result.type === OpCode.create || result.type === OpCode.create2) result.record.path = this.#relative(result.record.path);
+        if (result.type === OpCode.create || result.type === OpCode.create2)
+          result.record.path = this.#relative(result.record.path);
       }
       return results ?? [];
     });
@@ -279,13 +307,24 @@ export class ZooKeeperClient {
     return relative === "" ? "/" : relative;
   }
 
-  #read<T>(type: OpCode, path: string, kind: WatchKind, watcher: Watcher | undefined, decode: (reader: Reader) => T): Promise<Outcome<T>> {
+  #read<T>(
+    type: OpCode,
+    path: string,
+    kind: WatchKind,
+    watcher: Watcher | undefined,
+    decode: (reader: Reader) => T,
+  ): Promise<Outcome<T>> {
     const full = this.#full(path);
     const body = readRequest.encode({ path: full, watch: watcher !== undefined });
     return this.#request(type, body, decode, watcher === undefined ? undefined : { path: full, kind, watcher });
   }
 
-  #request<T>(type: OpCode, body: Buffer, decode: (reader: Reader) => T, watch?: PendingRequest["watch"]): Promise<Outcome<T>> {
+  #request<T>(
+    type: OpCode,
+    body: Buffer,
+    decode: (reader: Reader) => T,
+    watch?: PendingRequest["watch"],
+  ): Promise<Outcome<T>> {
     return new Promise((resolve) => {
       const fail = (code: ErrorCode): void => resolve({ ok: false, code });
       if (this.#state === "closed") return fail(ErrorCode.connectionLoss);
@@ -353,17 +392,23 @@ export class ZooKeeperClient {
     }
     let established = false;
     await new Promise<void>((resolve) => {
-      const link = new Link(this.#host, connection, { sessionMs: () => this.#timeoutMs, welcomeMs: attemptMs }, {
-        frame: (frame) => {
-          if (established) return this.#receive(frame);
-          established = this.#handshake(frame, link, server);
-          return established;
+      const link = new Link(
+        this.#host,
+        connection,
+        { sessionMs: () => this.#timeoutMs, welcomeMs: attemptMs },
+        {
+          frame: (frame) => {
+            if (established) return this.#receive(frame);
+            established = this.#handshake(frame, link, server);
+            return established;
+          },
+          ended: (reason) => {
+            if (this.#isWanted())
+              this.#log.debug(`the connection to ZooKeeper at ${server.host}:${server.port} ended: ${reason}`);
+            resolve();
+          },
         },
-        ended: (reason) => {
-          if (this.#isWanted()) this.#log.debug(`the connection to ZooKeeper at ${server.host}:${server.port} ended: ${reason}`);
-          resolve();
-        },
-      });
+      );
       this.#link = link;
       link.start(this.#connectRequest());
     });
@@ -402,11 +447,24 @@ export class ZooKeeperClient {
     this.#session = { id: response.sessionId, password: Buffer.from(response.passwd) };
     this.#timeoutMs = response.timeOut;
     this.#state = "connected";
-    this.#log.info(`connected to ZooKeeper at ${server.host}:${server.port}`, { session: `0x${toHex(response.sessionId)}`, timeoutMs: response.timeOut, resumed });
+    this.#log.info(`connected to ZooKeeper at ${server.host}:${server.port}`, {
+      session: `0x${toHex(response.sessionId)}`,
+      timeoutMs: response.timeOut,
+      resumed,
+    });
     const { digest } = this.#options;
-    if (digest !== undefined) link.send(packet(Xid.auth, OpCode.auth, authPacket.encode({ type: 0, scheme: "digest", auth: Buffer.from(`${digest.user}:${digest.password}`) })));
+    if (digest !== undefined)
+      link.send(
+        packet(
+          Xid.auth,
+          OpCode.auth,
+          authPacket.encode({ type: 0, scheme: "digest", auth: Buffer.from(`${digest.user}:${digest.password}`) }),
+        ),
+      );
     for (const body of this.#watchPackets()) link.send(packet(Xid.setWatches, OpCode.setWatches, body));
-    this.#notify((listener) => listener.connected?.(this.#session ?? { id: NO_SESSION, password: Buffer.alloc(0) }, resumed));
+    this.#notify((listener) =>
+      listener.connected?.(this.#session ?? { id: NO_SESSION, password: Buffer.alloc(0) }, resumed),
+    );
     this.#sendQueued();
     return true;
   }
@@ -415,7 +473,15 @@ export class ZooKeeperClient {
     const packets: Buffer[] = [];
     let [lists, size] = [{ data: [] as string[], exist: [] as string[], child: [] as string[] }, 0];
     const flush = (): void => {
-      if (size > 0) packets.push(setWatches.encode({ relativeZxid: this.#lastZxidSeen, dataWatches: lists.data, existWatches: lists.exist, childWatches: lists.child }));
+      if (size > 0)
+        packets.push(
+          setWatches.encode({
+            relativeZxid: this.#lastZxidSeen,
+            dataWatches: lists.data,
+            existWatches: lists.exist,
+            childWatches: lists.child,
+          }),
+        );
       [lists, size] = [{ data: [], exist: [], child: [] }, 0];
     };
     for (const kind of ["data", "exist", "child"] as const) {
@@ -492,7 +558,8 @@ export class ZooKeeperClient {
   }
 
   #watch(watch: NonNullable<PendingRequest["watch"]>, code: ErrorCode): void {
-    if (code === ErrorCode.ok) this.#watches.add(watch.kind === "exist" ? "data" : watch.kind, watch.path, watch.watcher);
+    if (code === ErrorCode.ok)
+      this.#watches.add(watch.kind === "exist" ? "data" : watch.kind, watch.path, watch.watcher);
     else if (code === ErrorCode.noNode && watch.kind === "exist") this.#watches.add("exist", watch.path, watch.watcher);
   }
 
@@ -532,9 +599,12 @@ export class ZooKeeperClient {
 }
 
 /** Where a multi failed: the operation's place and its code. Undefined where it was done. */
-export function firstFailure(results: readonly MultiResult[]): { readonly index: number; readonly code: ErrorCode } | undefined {
+export function firstFailure(
+  results: readonly MultiResult[],
+): { readonly index: number; readonly code: ErrorCode } | undefined {
   for (const [index, result] of results.entries()) {
-    if (result.type === OpCode.error && result.record.err !== ErrorCode.ok) return { index, code: result.record.err as ErrorCode };
+    if (result.type === OpCode.error && result.record.err !== ErrorCode.ok)
+      return { index, code: result.record.err as ErrorCode };
   }
   return undefined;
 }

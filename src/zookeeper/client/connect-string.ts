@@ -25,9 +25,14 @@ export function parseConnectString(text: string): ConnectString {
       const match = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(server);
       const host = match?.[1] ?? match?.[2];
       const port = Number(match?.[3] ?? DEFAULT_PORT);
-      if (host === undefined || port > 65_535) throw new OperationalError("EINVAL", `"${server}" in the ZooKeeper connect string "${text}" is not host:port`);
+      if (host === undefined || port > 65_535)
+        throw new OperationalError("EINVAL", `"${server}" in the ZooKeeper connect string "${text}" is not host:port`);
       return { host, port };
     });
-  if (servers.length === 0) throw new OperationalError("EINVAL", `the ZooKeeper connect string "${text}" names no server: give host:port[,host:port…][/path]`);
+  if (servers.length === 0)
+    throw new OperationalError(
+      "EINVAL",
+      `the ZooKeeper connect string "${text}" names no server: give host:port[,host:port…][/path]`,
+    );
   return { servers, chroot };
 }

@@ -15,7 +15,11 @@ export type WatchKind = "data" | "exist" | "child";
  * Source: ZooKeeper.ZKWatchManager.
  */
 export class WatchTable {
-  readonly #watchers: Readonly<Record<WatchKind, Map<string, Set<Watcher>>>> = { data: new Map(), exist: new Map(), child: new Map() };
+  readonly #watchers: Readonly<Record<WatchKind, Map<string, Set<Watcher>>>> = {
+    data: new Map(),
+    exist: new Map(),
+    child: new Map(),
+  };
 
   add(kind: WatchKind, path: string, watcher: Watcher): void {
     const watchers = this.#watchers[kind].get(path) ?? new Set();

@@ -43,7 +43,8 @@ export function isQuorum(ensemble: Ensemble, ids: ReadonlySet<number>): boolean 
   const voting = voters(ensemble);
   const { groups } = ensemble;
   if (groups === undefined) return voting.filter((member) => ids.has(member.id)).length > Math.floor(voting.length / 2);
-  const weigh = (members: readonly number[]): number => members.reduce((sum, id) => sum + (groups.weights.get(id) ?? 1), 0);
+  const weigh = (members: readonly number[]): number =>
+    members.reduce((sum, id) => sum + (groups.weights.get(id) ?? 1), 0);
   const weighty = [...groups.members.values()].filter((members) => weigh(members) > 0);
   const won = weighty.filter((members) => weigh(members.filter((id) => ids.has(id))) > Math.floor(weigh(members) / 2));
   return won.length > Math.floor(weighty.length / 2);
@@ -51,9 +52,23 @@ export function isQuorum(ensemble: Ensemble, ids: ReadonlySet<number>): boolean 
 
 /** `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`, IPv6 in brackets; a sentence where it is not. */
 export function parseMember(id: number, text: string): Member | string {
-  const match = /^(?:\[([^\]]+)\]|([^:;[\]]+)):([0-9]+):([0-9]+)(?::([a-zA-Z]+))?(?:;(?:(?:\[([^\]]+)\]|([^:;[\]]+)):)?([0-9]+))?$/.exec(text.trim());
-  if (match === null) return "expected host:port:port, then :participant or :observer and ;clientHost:clientPort or ;clientPort if wanted";
-  const [, hostInBrackets, plainHost, quorum, election, roleText = "participant", clientInBrackets, plainClient, clientPort] = match;
+  const match =
+    /^(?:\[([^\]]+)\]|([^:;[\]]+)):([0-9]+):([0-9]+)(?::([a-zA-Z]+))?(?:;(?:(?:\[([^\]]+)\]|([^:;[\]]+)):)?([0-9]+))?$/.exec(
+      text.trim(),
+    );
+  if (match === null)
+    return "expected host:port:port, then :participant or :observer and ;clientHost:clientPort or ;clientPort if wanted";
+  const [
+    ,
+    hostInBrackets,
+    plainHost,
+    quorum,
+    election,
+    roleText = "participant",
+    clientInBrackets,
+    plainClient,
+    clientPort,
+  ] = match;
   const role = roleText.toLowerCase();
   if (role !== "participant" && role !== "observer") return `${roleText} is no role: expected participant or observer`;
   const member: Member = {
@@ -62,9 +77,13 @@ export function parseMember(id: number, text: string): Member | string {
     quorumPort: Number(quorum),
     electionPort: Number(election),
     role,
-    clientAddress: clientPort === undefined ? undefined : { host: clientInBrackets ?? plainClient ?? "0.0.0.0", port: Number(clientPort) },
+    clientAddress:
+      clientPort === undefined
+        ? undefined
+        : { host: clientInBrackets ?? plainClient ?? "0.0.0.0", port: Number(clientPort) },
   };
-  if (Math.max(member.quorumPort, member.electionPort, member.clientAddress?.port ?? 0) > 65_535) return "a port is at most 65535";
+  if (Math.max(member.quorumPort, member.electionPort, member.clientAddress?.port ?? 0) > 65_535)
+    return "a port is at most 65535";
   if (member.quorumPort === member.electionPort) return "the quorum's port and the election's must differ";
   return member;
 }
@@ -113,7 +132,8 @@ export function readEnsemble(properties: Properties): EnsembleReading {
     const fault = (message: string): number => problems.push({ property, message });
     if (property.key === "version") {
       version = Number.parseInt(property.value, 16);
-      if (!/^[0-9a-fA-F]{1,16}$/.test(property.value) || !Number.isSafeInteger(version)) fault("expected a hexadecimal number");
+      if (!/^[0-9a-fA-F]{1,16}$/.test(property.value) || !Number.isSafeInteger(version))
+        fault("expected a hexadecimal number");
     }
     if (!isEnsembleKey(property.key)) continue;
     const [kind = "", number = ""] = property.key.split(/\.(.*)/s);
@@ -138,11 +158,13 @@ export function readEnsemble(properties: Properties): EnsembleReading {
   if (grouped.size === 0 && weights.size === 0) return { ensemble: { members, groups: undefined, version }, problems };
   for (const property of properties.values()) {
     const group = /^group\.([0-9]+)$/.exec(property.key);
-    const strangers = group === null ? [] : (grouped.get(Number(group[1])) ?? []).filter((id) => countIn(grouped, id) > 1);
+    const strangers =
+      group === null ? [] : (grouped.get(Number(group[1])) ?? []).filter((id) => countIn(grouped, id) > 1);
     if (strangers.length > 0) problems.push({ property, message: `${strangers.join(", ")} is in more than one group` });
     const server = /^server\.([0-9]+)$/.exec(property.key);
     const member = members.find(({ id }) => server !== null && id === Number(server[1]));
-    if (member?.role === "participant" && countIn(grouped, member.id) === 0) problems.push({ property, message: "is in no group, and all voters must be once there is any group or weight" });
+    if (member?.role === "participant" && countIn(grouped, member.id) === 0)
+      problems.push({ property, message: "is in no group, and all voters must be once there is any group or weight" });
   }
   return { ensemble: { members, groups: { members: grouped, weights }, version }, problems };
 }

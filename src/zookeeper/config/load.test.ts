@@ -7,7 +7,9 @@ function disk(files: Record<string, string>): { readFile(path: string): Promise<
   return {
     readFile: (path) => {
       const text = files[path];
-      return text === undefined ? Promise.reject(new OperationalError(path === "/locked" ? "EACCES" : "ENOENT", `no ${path}`)) : Promise.resolve(Buffer.from(text, "latin1"));
+      return text === undefined
+        ? Promise.reject(new OperationalError(path === "/locked" ? "EACCES" : "ENOENT", `no ${path}`))
+        : Promise.resolve(Buffer.from(text, "latin1"));
     },
   };
 }
@@ -15,14 +17,25 @@ function disk(files: Record<string, string>): { readFile(path: string): Promise<
 const servers = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n";
 
 test("reads the file, myid in its dataDir and the file of server lines, whose name holds the version", async () => {
-  const files = { "/zoo.cfg": "dataDir= /d \ninitLimit=1\nsyncLimit=1\ndynamicConfigFile=/zoo.cfg.dynamic.100000002", "/d/myid": "3\n", "/zoo.cfg.dynamic.100000002": servers };
+  const files = {
+    "/zoo.cfg": "dataDir= /d \ninitLimit=1\nsyncLimit=1\ndynamicConfigFile=/zoo.cfg.dynamic.100000002",
+    "/d/myid": "3\n",
+    "/zoo.cfg.dynamic.100000002": servers,
+  };
   const { config } = await loadMemberConfig(disk(files), "/zoo.cfg");
   expect(config).toMatchObject({ myId: 3, ensemble: { version: 0x1_0000_0002 }, self: { host: "c" } });
 });
 
 test("takes what Apache's manual has set for the JVM; the file wins", async () => {
-  const options = readJavaOptions({ KAFKA_OPTS: "-Dfoo=1 -Djute.maxbuffer=8388608 -Dzookeeper.extendedTypesEnabled=true", SERVER_JVMFLAGS: "-Dzookeeper.snapCount=5 -Dzookeeper.dataDir=/x -Xmx1g" });
-  const { config, warnings } = await loadMemberConfig(disk({ "/zoo.cfg": "dataDir=/d\nsnapCount=7" }), "/zoo.cfg", options);
+  const options = readJavaOptions({
+    KAFKA_OPTS: "-Dfoo=1 -Djute.maxbuffer=8388608 -Dzookeeper.extendedTypesEnabled=true",
+    SERVER_JVMFLAGS: "-Dzookeeper.snapCount=5 -Dzookeeper.dataDir=/x -Xmx1g",
+  });
+  const { config, warnings } = await loadMemberConfig(
+    disk({ "/zoo.cfg": "dataDir=/d\nsnapCount=7" }),
+    "/zoo.cfg",
+    options,
+  );
   expect(config).toMatchObject({ juteMaxbuffer: 8_388_608, extendedTypesEnabled: true, snapCount: 7, dataDir: "/d" });
   expect(warnings).toEqual([]);
 });

@@ -8,15 +8,23 @@ import { readMemberConfig, type MemberReading } from "./member-config.ts";
  * ERR_CONFIG_FILE where a file can't be read, ERR_PROPERTIES, or a ConfigError with all there is to mend. `options`:
  * settings made elsewhere, over which the file wins.
  */
-export async function loadMemberConfig(disk: Pick<Disk, "readFile">, path: string, options: Properties = new Map()): Promise<MemberReading> {
+export async function loadMemberConfig(
+  disk: Pick<Disk, "readFile">,
+  path: string,
+  options: Properties = new Map(),
+): Promise<MemberReading> {
   const main = mergeProperties(options, await load(disk, path));
   const dynamicPath = main.get("dynamicConfigFile")?.value.trim();
   const dataDir = main.get("dataDir")?.value.trim();
   return readMemberConfig({
     main,
     origin: path,
-    myId: dataDir === undefined || dataDir === "" ? undefined : (await readIfThere(disk, `${dataDir}/myid`))?.toString("latin1"),
-    dynamic: dynamicPath === undefined ? undefined : { lines: await load(disk, dynamicPath), version: versionOf(dynamicPath) },
+    myId:
+      dataDir === undefined || dataDir === ""
+        ? undefined
+        : (await readIfThere(disk, `${dataDir}/myid`))?.toString("latin1"),
+    dynamic:
+      dynamicPath === undefined ? undefined : { lines: await load(disk, dynamicPath), version: versionOf(dynamicPath) },
   });
 }
 
@@ -28,7 +36,8 @@ function versionOf(path: string): number {
 
 async function load(disk: Pick<Disk, "readFile">, path: string): Promise<Properties> {
   const bytes = await readIfThere(disk, path);
-  if (bytes === undefined) throw new OperationalError("ERR_CONFIG_FILE", `${path} can't be read: there is no such file`);
+  if (bytes === undefined)
+    throw new OperationalError("ERR_CONFIG_FILE", `${path} can't be read: there is no such file`);
   return parseProperties(bytes.toString("latin1"), path);
 }
 
@@ -37,6 +46,8 @@ async function readIfThere(disk: Pick<Disk, "readFile">, path: string): Promise<
     return await disk.readFile(path);
   } catch (thrown) {
     if (errorCode(thrown) === "ENOENT") return undefined;
-    throw new OperationalError("ERR_CONFIG_FILE", `${path} can't be read: ${toError(thrown).message}`, { cause: thrown });
+    throw new OperationalError("ERR_CONFIG_FILE", `${path} can't be read: ${toError(thrown).message}`, {
+      cause: thrown,
+    });
   }
 }

@@ -24,7 +24,14 @@ interface Derived {
   readonly maxSessionTimeout: number;
 }
 
-type Replaced = keyof Derived | "clientPort" | "clientPortAddress" | "peerType" | "syncEnabled" | "observerSyncEnabled" | "dynamicConfigFile";
+type Replaced =
+  | keyof Derived
+  | "clientPort"
+  | "clientPortAddress"
+  | "peerType"
+  | "syncEnabled"
+  | "observerSyncEnabled"
+  | "dynamicConfigFile";
 
 /** A member's settings by camel-case name. Times in ms unless in ticks (`initLimit`, `syncLimit`); `preAllocSize` in KiB. */
 export type MemberConfig = Omit<Values, Replaced> & Derived;
@@ -68,10 +75,15 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
   checkEnsemble(reading, ensemble, mode);
   if (mode === "quorum" && myId !== undefined && problems.length === 0) {
     const known = ensemble.members.map((member) => member.id).join(", ");
-    reading.expect(self !== undefined, ["dataDir"], `${values.dataDir}/myid holds ${myId}, but there is no server.${myId}: the members are ${known}`);
+    reading.expect(
+      self !== undefined,
+      ["dataDir"],
+      `${values.dataDir}/myid holds ${myId}, but there is no server.${myId}: the members are ${known}`,
+    );
   }
   const role = self?.role ?? "participant";
-  if (reading.has("peerType") && role !== values.peerType) reading.warn(main.get("peerType"), `the server line makes this member a ${role}, which holds`);
+  if (reading.has("peerType") && role !== values.peerType)
+    reading.warn(main.get("peerType"), `the server line makes this member a ${role}, which holds`);
 
   const minSessionTimeout = values.minSessionTimeout === -1 ? values.tickTime * 2 : values.minSessionTimeout;
   const maxSessionTimeout = values.maxSessionTimeout === -1 ? values.tickTime * 20 : values.maxSessionTimeout;
@@ -113,8 +125,10 @@ function checkDynamic(reading: Reading, main: Properties, dynamic: Properties): 
     if (isEnsembleKey(property.key)) reading.fault(property, "belongs into the file that dynamicConfigFile names");
   }
   for (const property of dynamic.values()) {
-    if (property.key === "version") reading.fault(property, "the version is the ending of the file's name, not a line in it");
-    else if (!isEnsembleKey(property.key)) reading.fault(property, "only server, group and weight lines may stand here");
+    if (property.key === "version")
+      reading.fault(property, "the version is the ending of the file's name, not a line in it");
+    else if (!isEnsembleKey(property.key))
+      reading.fault(property, "only server, group and weight lines may stand here");
   }
 }
 
@@ -122,14 +136,26 @@ function readMyId(reading: Reading, files: MemberFiles, mode: MemberConfig["mode
   const place = `${reading.values.dataDir}/myid`;
   const text = files.myId?.split(/\r\n|\r|\n/, 1)[0]?.trim();
   if (text === undefined) {
-    reading.expect(mode === "standalone", ["dataDir"], `${place} is missing: it holds this member's number, the N of its server.N line`);
+    reading.expect(
+      mode === "standalone",
+      ["dataDir"],
+      `${place} is missing: it holds this member's number, the N of its server.N line`,
+    );
     return undefined;
   }
   const sound = /^[0-9]{1,15}$/.test(text);
-  reading.expect(sound, ["dataDir"], `${place} holds ${JSON.stringify(text)}, expected this member's number, the N of its server.N line`);
+  reading.expect(
+    sound,
+    ["dataDir"],
+    `${place} holds ${JSON.stringify(text)}, expected this member's number, the N of its server.N line`,
+  );
   const myId = sound ? Number(text) : undefined;
   const extended = reading.values.extendedTypesEnabled;
-  reading.expect(!extended || myId === undefined || myId <= 254, ["extendedTypesEnabled"], `needs a member's number of at most 254, and ${place} holds ${myId}`);
+  reading.expect(
+    !extended || myId === undefined || myId <= 254,
+    ["extendedTypesEnabled"],
+    `needs a member's number of at most 254, and ${place} holds ${myId}`,
+  );
   return myId;
 }
 
@@ -137,26 +163,48 @@ function checkEnsemble(reading: Reading, ensemble: Ensemble, mode: MemberConfig[
   const { values } = reading;
   const voting = voters(ensemble).length;
   const observers = ensemble.members.length - voting;
-  reading.expect(voting > 0 || values.standaloneEnabled, ["standaloneEnabled"], "at least one server line of a participant is needed");
+  reading.expect(
+    voting > 0 || values.standaloneEnabled,
+    ["standaloneEnabled"],
+    "at least one server line of a participant is needed",
+  );
   const lone = mode === "standalone" && observers > 0;
-  reading.expect(!lone, [], `observers need an ensemble to follow, but ${voting === 0 ? "there is no participant" : "one participant alone is standalone"}`);
+  reading.expect(
+    !lone,
+    [],
+    `observers need an ensemble to follow, but ${voting === 0 ? "there is no participant" : "one participant alone is standalone"}`,
+  );
   if (mode === "standalone") {
-    if (voting === 1) reading.warn(undefined, "a single server line: this member stands alone, as without it (standaloneEnabled)");
+    if (voting === 1)
+      reading.warn(undefined, "a single server line: this member stands alone, as without it (standaloneEnabled)");
     return;
   }
   reading.expect(values.initLimit > 0, ["initLimit"], "an ensemble needs it, such as 10");
   reading.expect(values.syncLimit > 0, ["syncLimit"], "an ensemble needs it, such as 5");
-  if (voting <= 2) reading.warn(undefined, `${voting} voting ${voting === 1 ? "member tolerates" : "members tolerate"} no failure: 3 are needed for that`);
-  else if (voting % 2 === 0) reading.warn(undefined, `${voting} voting members tolerate no more failures than ${voting - 1}`);
+  if (voting <= 2)
+    reading.warn(
+      undefined,
+      `${voting} voting ${voting === 1 ? "member tolerates" : "members tolerate"} no failure: 3 are needed for that`,
+    );
+  else if (voting % 2 === 0)
+    reading.warn(undefined, `${voting} voting members tolerate no more failures than ${voting - 1}`);
 }
 
 function readClientAddress(reading: Reading, self: Member | undefined): Address | undefined {
   const { clientPort, clientPortAddress } = reading.values;
-  reading.expect(clientPort > 0 || clientPortAddress === undefined, ["clientPortAddress"], "needs clientPort beside it");
+  reading.expect(
+    clientPort > 0 || clientPortAddress === undefined,
+    ["clientPortAddress"],
+    "needs clientPort beside it",
+  );
   const own = clientPort === 0 ? undefined : { host: clientPortAddress ?? "0.0.0.0", port: clientPort };
   const named = self?.clientAddress;
   if (own === undefined || named === undefined) return named ?? own;
   const same = own.port === named.port && (isEverywhere(own.host) || own.host === named.host);
-  reading.expect(same, ["clientPort", "clientPortAddress"], `differs from this member's server line, which names ${named.host}:${named.port} for clients`);
+  reading.expect(
+    same,
+    ["clientPort", "clientPortAddress"],
+    `differs from this member's server line, which names ${named.host}:${named.port} for clients`,
+  );
   return named;
 }

@@ -17,5 +17,9 @@ const TRANSACTION_EXTRA_BYTES = 512 * 1024;
 
 export function juteLimits(maxBuffer = MAX_BUFFER, extraSize = maxBuffer): JuteLimits {
   const fieldBytesMax = maxBuffer + Math.max(extraSize, EXTRA_SIZE_MIN);
-  return { frameBytesMax: maxBuffer, fieldBytesMax, transactionBytesMax: Math.max(fieldBytesMax, 2 * maxBuffer + TRANSACTION_EXTRA_BYTES) };
+  return {
+    frameBytesMax: maxBuffer,
+    fieldBytesMax,
+    transactionBytesMax: Math.max(fieldBytesMax, 2 * maxBuffer + TRANSACTION_EXTRA_BYTES),
+  };
 }

@@ -23,13 +23,22 @@ export function decodeConnectRequest(body: Buffer): ConnectRequest | undefined {
 }
 
 /** `readOnly` undefined leaves the byte out. */
-export function writeConnectResponse(writer: Writer, response: Input<typeof connectResponse>, readOnly: boolean | undefined): void {
+export function writeConnectResponse(
+  writer: Writer,
+  response: Input<typeof connectResponse>,
+  readOnly: boolean | undefined,
+): void {
   connectResponse.write(writer, response);
   if (readOnly !== undefined) writer.bool(readOnly);
 }
 
 /** What a client with an expired session or a wrong password is told, before its connection is closed. */
-export const INVALID_SESSION: Input<typeof connectResponse> = { protocolVersion: 0, timeOut: 0, sessionId: NO_SESSION, passwd: Buffer.alloc(PASSWORD_BYTES) };
+export const INVALID_SESSION: Input<typeof connectResponse> = {
+  protocolVersion: 0,
+  timeOut: 0,
+  sessionId: NO_SESSION,
+  passwd: Buffer.alloc(PASSWORD_BYTES),
+};
 
 const PASSWORD_SEED = 0xb3415c00n;
 const RANDOM_MULTIPLIER = 0x5deece66dn;
@@ -60,7 +69,7 @@ const CONTAINER_OWNER = 1n << 63n;
  * of the monotonic clock. Source: SessionTrackerImpl.initializeNextSession.
  */
 export function firstSessionId(serverId: number, monotonicMs: number): SessionId {
-  const clock = (BigInt.asUintN(64, BigInt(Math.floor(monotonicMs)) << 24n)) >> 8n;
+  const clock = BigInt.asUintN(64, BigInt(Math.floor(monotonicMs)) << 24n) >> 8n;
   const id = BigInt.asUintN(64, clock | (BigInt(serverId) << 56n));
   return sessionId(id === CONTAINER_OWNER ? id + 1n : id);
 }

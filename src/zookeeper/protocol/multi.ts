@@ -33,13 +33,19 @@ import {
  */
 
 export type MultiOp =
-  | { readonly type: typeof OpCode.create | typeof OpCode.create2 | typeof OpCode.createContainer; readonly record: CreateRequest }
+  | {
+      readonly type: typeof OpCode.create | typeof OpCode.create2 | typeof OpCode.createContainer;
+      readonly record: CreateRequest;
+    }
   | { readonly type: typeof OpCode.createTTL; readonly record: CreateTTLRequest }
   | { readonly type: typeof OpCode.delete; readonly record: DeleteRequest }
   | { readonly type: typeof OpCode.setData; readonly record: SetDataRequest }
   | { readonly type: typeof OpCode.check; readonly record: CheckVersionRequest };
 
-export type MultiReadOp = { readonly type: typeof OpCode.getData | typeof OpCode.getChildren; readonly record: ReadRequest };
+export type MultiReadOp = {
+  readonly type: typeof OpCode.getData | typeof OpCode.getChildren;
+  readonly record: ReadRequest;
+};
 
 /** Results of createTTL and createContainer come as create2. An error of 0 stands for an operation before the one that failed. */
 export type MultiResult =
@@ -50,7 +56,6 @@ export type MultiResult =
   | { readonly type: typeof OpCode.getData; readonly record: Decoded<typeof getDataResponse> }
   | { readonly type: typeof OpCode.getChildren; readonly record: Decoded<typeof getChildrenResponse> }
   | { readonly type: typeof OpCode.error; readonly record: Decoded<typeof errorResponse> };
-
 
 type Schemas<T extends number> = Readonly<Record<T, Schema<Fields>>>;
 
@@ -96,7 +101,12 @@ function readAll<T extends number, E extends Element<T>>(reader: Reader, schemas
   }
 }
 
-function writeAll<T extends number>(writer: Writer, schemas: Schemas<T>, elements: readonly Element<T>[], errOf: (element: Element<T>) => number): void {
+function writeAll<T extends number>(
+  writer: Writer,
+  schemas: Schemas<T>,
+  elements: readonly Element<T>[],
+  errOf: (element: Element<T>) => number,
+): void {
   for (const element of elements) {
     multiHeader.write(writer, { type: element.type, done: false, err: errOf(element) });
     schemas[element.type].write(writer, element.record as Record<string, unknown>);
@@ -126,5 +136,7 @@ export function readMultiResults(reader: Reader): MultiResult[] | undefined {
 }
 
 export function writeMultiResults(writer: Writer, results: readonly MultiResult[]): void {
-  writeAll(writer, RESULTS, results, (result) => (result.type === OpCode.error ? (result.record as { err: number }).err : 0));
+  writeAll(writer, RESULTS, results, (result) =>
+    result.type === OpCode.error ? (result.record as { err: number }).err : 0,
+  );
 }

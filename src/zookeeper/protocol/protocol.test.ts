@@ -4,9 +4,23 @@ import { Reader } from "../../codec/reader.ts";
 import { Writer } from "../../codec/writer.ts";
 import { RecordStream } from "../jute/stream.ts";
 import { juteLimits } from "../jute/limits.ts";
-import { decodeConnectRequest, firstSessionId, isPasswordOf, sessionPassword, writeConnectResponse, INVALID_SESSION } from "./connect.ts";
+import {
+  decodeConnectRequest,
+  firstSessionId,
+  isPasswordOf,
+  sessionPassword,
+  writeConnectResponse,
+  INVALID_SESSION,
+} from "./connect.ts";
 import { counterOf, epochOf, makeZxid, sessionId, toHex, zxid } from "./ids.ts";
-import { decodeMulti, readMultiResults, writeMulti, writeMultiResults, type MultiOp, type MultiResult } from "./multi.ts";
+import {
+  decodeMulti,
+  readMultiResults,
+  writeMulti,
+  writeMultiResults,
+  type MultiOp,
+  type MultiResult,
+} from "./multi.ts";
 import { OpCode } from "./op-codes.ts";
 import { quorumAuthPacket, quorumPacket, QUORUM_AUTH_MAGIC } from "./quorum.ts";
 import { connectRequest, replyHeader, stat, type Stat } from "./records.ts";
@@ -16,7 +30,19 @@ import { decodeTransaction, encodeTransaction, type TxnBody } from "./transactio
 const hex = (spaced: string) => spaced.replaceAll(" ", "");
 const header = { clientId: sessionId(0x0100000000000001n), cxid: 7, zxid: zxid(0x100000002), time: 0x18bcfe56800 };
 const world = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
-const someStat: Stat = { czxid: zxid(1), mzxid: zxid(2), ctime: 3, mtime: 4, version: 5, cversion: 6, aversion: 7, ephemeralOwner: 8n, dataLength: 9, numChildren: 10, pzxid: zxid(11) };
+const someStat: Stat = {
+  czxid: zxid(1),
+  mzxid: zxid(2),
+  ctime: 3,
+  mtime: 4,
+  version: 5,
+  cversion: 6,
+  aversion: 7,
+  ephemeralOwner: 8n,
+  dataLength: 9,
+  numChildren: 10,
+  pzxid: zxid(11),
+};
 
 describe("session passwords and ids", () => {
   test.each([
@@ -49,7 +75,13 @@ test("a zxid is epoch and counter", () => {
 });
 
 describe("connecting", () => {
-  const request = { protocolVersion: 0, lastZxidSeen: zxid(5), timeOut: 30_000, sessionId: sessionId(0n), passwd: Buffer.alloc(16) };
+  const request = {
+    protocolVersion: 0,
+    lastZxidSeen: zxid(5),
+    timeOut: 30_000,
+    sessionId: sessionId(0n),
+    passwd: Buffer.alloc(16),
+  };
 
   test("the readOnly byte is optional, and its absence is known", () => {
     const bytes = connectRequest.encode(request);
@@ -60,10 +92,15 @@ describe("connecting", () => {
   });
 
   test("a reply has 37 bytes with the readOnly byte and 36 without", () => {
-    for (const [readOnly, length] of [[false, 37], [undefined, 36]] as const) {
+    for (const [readOnly, length] of [
+      [false, 37],
+      [undefined, 36],
+    ] as const) {
       const writer = new Writer();
       writeConnectResponse(writer, INVALID_SESSION, readOnly);
-      expect(writer.finishBuffer()).toEqual(Buffer.concat([Buffer.alloc(16), Buffer.from("00000010", "hex"), Buffer.alloc(length - 20)]));
+      expect(writer.finishBuffer()).toEqual(
+        Buffer.concat([Buffer.alloc(16), Buffer.from("00000010", "hex"), Buffer.alloc(length - 20)]),
+      );
     }
   });
 });
@@ -72,20 +109,32 @@ describe("records have the reference's sizes", () => {
   test.each([
     ["Stat", stat.encode(someStat).length, 68],
     ["ReplyHeader", replyHeader.encode({ xid: 1, zxid: zxid(2), err: 0 }).length, 16],
-    ["QuorumPacket with null data and authinfo", quorumPacket.encode({ type: 3, zxid: zxid(1), data: null, authinfo: null }).length, 20],
+    [
+      "QuorumPacket with null data and authinfo",
+      quorumPacket.encode({ type: 3, zxid: zxid(1), data: null, authinfo: null }).length,
+      20,
+    ],
   ])("%s", (_name, length, expected) => {
     expect(length).toBe(expected);
   });
 
   test("the magic of a quorum authentication packet", () => {
-    expect(quorumAuthPacket.encode({ magic: QUORUM_AUTH_MAGIC, status: 0, token: null }).subarray(0, 8).toString("hex")).toBe("5f2435013501edcc");
+    expect(
+      quorumAuthPacket.encode({ magic: QUORUM_AUTH_MAGIC, status: 0, token: null }).subarray(0, 8).toString("hex"),
+    ).toBe("5f2435013501edcc");
   });
 });
 
 const bodies: readonly TxnBody[] = [
   { type: OpCode.create, record: { path: "/a", data: null, acl: world, ephemeral: true, parentCVersion: 1 } },
-  { type: OpCode.create2, record: { path: "/a", data: Buffer.from("x"), acl: null, ephemeral: false, parentCVersion: -1 } },
-  { type: OpCode.createTTL, record: { path: "/t", data: Buffer.alloc(0), acl: world, parentCVersion: 4, ttl: 0xffffffffff } },
+  {
+    type: OpCode.create2,
+    record: { path: "/a", data: Buffer.from("x"), acl: null, ephemeral: false, parentCVersion: -1 },
+  },
+  {
+    type: OpCode.createTTL,
+    record: { path: "/t", data: Buffer.alloc(0), acl: world, parentCVersion: 4, ttl: 0xffffffffff },
+  },
   { type: OpCode.createContainer, record: { path: "/c", data: null, acl: world, parentCVersion: 4 } },
   { type: OpCode.delete, record: { path: "/a" } },
   { type: OpCode.deleteContainer, record: { path: "/a" } },
@@ -108,21 +157,31 @@ const bodies: readonly TxnBody[] = [
 ];
 
 describe("transactions", () => {
-  test.each(bodies.map((body) => [body.type, body] as const))("type %i survives encoding, and bytes after it are ignored", (type, body) => {
-    const { header: whole, payload } = encodeTransaction(header, body);
-    expect(whole.type).toBe(type);
-    const decoded = decodeTransaction(Buffer.concat([payload, Buffer.from("00000002ffffffffffffffff", "hex")]));
-    expect(decoded).toEqual({ header: whole, body, payload });
-  });
+  test.each(bodies.map((body) => [body.type, body] as const))(
+    "type %i survives encoding, and bytes after it are ignored",
+    (type, body) => {
+      const { header: whole, payload } = encodeTransaction(header, body);
+      expect(whole.type).toBe(type);
+      const decoded = decodeTransaction(Buffer.concat([payload, Buffer.from("00000002ffffffffffffffff", "hex")]));
+      expect(decoded).toEqual({ header: whole, body, payload });
+    },
+  );
 
   test("the bytes of a createSession transaction", () => {
     const { payload } = encodeTransaction(header, { type: OpCode.createSession, record: { timeOut: 30_000 } });
-    expect(payload.toString("hex")).toBe(hex("0100000000000001 00000007 0000000100000002 0000018bcfe56800 fffffff6 00007530"));
+    expect(payload.toString("hex")).toBe(
+      hex("0100000000000001 00000007 0000000100000002 0000018bcfe56800 fffffff6 00007530"),
+    );
   });
 
   test("a create of the time before parentCVersion asks for the old counting", () => {
-    const { payload } = encodeTransaction(header, { type: OpCode.create, record: { path: "/a", data: null, acl: world, ephemeral: false, parentCVersion: 9 } });
-    expect(decodeTransaction(payload.subarray(0, -4))?.body).toMatchObject({ record: { path: "/a", parentCVersion: -1 } });
+    const { payload } = encodeTransaction(header, {
+      type: OpCode.create,
+      record: { path: "/a", data: null, acl: world, ephemeral: false, parentCVersion: 9 },
+    });
+    expect(decodeTransaction(payload.subarray(0, -4))?.body).toMatchObject({
+      record: { path: "/a", parentCVersion: -1 },
+    });
   });
 
   test("an unknown type, a bare check and cut bytes are no transaction", () => {
@@ -171,7 +230,9 @@ describe("multi", () => {
     const writer = new Writer();
     writeMultiResults(writer, results);
     const bytes = writer.finishBuffer();
-    expect(bytes.toString("hex").slice(0, 62)).toBe(hex("000000020000000000 0000000d0000000000 ffffffff00ffffff99 ffffff99"));
+    expect(bytes.toString("hex").slice(0, 62)).toBe(
+      hex("000000020000000000 0000000d0000000000 ffffffff00ffffff99 ffffff99"),
+    );
     expect(bytes.subarray(-9).toString("hex")).toBe("ffffffff01ffffffff");
     expect(readMultiResults(new Reader(bytes))).toEqual(results);
   });
@@ -179,7 +240,12 @@ describe("multi", () => {
 
 describe("a stream of records", () => {
   test("gives the same packets however the bytes are cut", () => {
-    const packets = [1, 2, 3].map((n) => ({ type: n, zxid: zxid(n), data: Buffer.alloc(n * 20, n), authinfo: n === 2 ? [{ scheme: "ip", id: "::1" }] : null }));
+    const packets = [1, 2, 3].map((n) => ({
+      type: n,
+      zxid: zxid(n),
+      data: Buffer.alloc(n * 20, n),
+      authinfo: n === 2 ? [{ scheme: "ip", id: "::1" }] : null,
+    }));
     const bytes = Buffer.concat(packets.map((packet) => quorumPacket.encode(packet)));
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }), (sizes) => {
@@ -190,7 +256,8 @@ describe("a stream of records", () => {
           const size = sizes[i % sizes.length] ?? 1;
           stream.push(bytes.subarray(at, at + size));
           at += size;
-          for (let packet = stream.read(quorumPacket); packet !== undefined; packet = stream.read(quorumPacket)) seen.push(packet);
+          for (let packet = stream.read(quorumPacket); packet !== undefined; packet = stream.read(quorumPacket))
+            seen.push(packet);
           taken.push(Buffer.from(stream.takeRead()));
         }
         expect(seen).toEqual(packets);

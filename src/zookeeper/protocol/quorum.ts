@@ -40,8 +40,16 @@ export const quorumPacket = juteRecord("QuorumPacket", {
 });
 export type QuorumPacket = Decoded<typeof quorumPacket>;
 
-export const learnerInfo = juteRecord("LearnerInfo", { serverid: long(), protocolVersion: int(), configVersion: long() });
-export const quorumAuthPacket = juteRecord("QuorumAuthPacket", { magic: longExact(), status: int(), token: buffer({ nullable: true }) });
+export const learnerInfo = juteRecord("LearnerInfo", {
+  serverid: long(),
+  protocolVersion: int(),
+  configVersion: long(),
+});
+export const quorumAuthPacket = juteRecord("QuorumAuthPacket", {
+  magic: longExact(),
+  status: int(),
+  token: buffer({ nullable: true }),
+});
 export const QUORUM_AUTH_MAGIC = -0xa0dbcafecafe1234n;
 export const QuorumAuthStatus = { inProgress: 0, success: 1, error: -1 } as const;
 

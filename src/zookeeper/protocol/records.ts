@@ -1,4 +1,17 @@
-import { boolean, buffer, int, juteRecord, juteScalar, long, longExact, nested, time, ustring, vector, vectorOf } from "../../codec/jute.ts";
+import {
+  boolean,
+  buffer,
+  int,
+  juteRecord,
+  juteScalar,
+  long,
+  longExact,
+  nested,
+  time,
+  ustring,
+  vector,
+  vectorOf,
+} from "../../codec/jute.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { SessionId, Zxid } from "./ids.ts";
 
@@ -51,7 +64,12 @@ export const connectRequest = juteRecord("ConnectRequest", {
   sessionId: sessionIdField(),
   passwd: buffer(nullable),
 });
-export const connectResponse = juteRecord("ConnectResponse", { protocolVersion: int(), timeOut: int(), sessionId: sessionIdField(), passwd: buffer() });
+export const connectResponse = juteRecord("ConnectResponse", {
+  protocolVersion: int(),
+  timeOut: int(),
+  sessionId: sessionIdField(),
+  passwd: buffer(),
+});
 export const requestHeader = juteRecord("RequestHeader", { xid: int(), type: int() });
 export const replyHeader = juteRecord("ReplyHeader", { xid: int(), zxid: zxidField(), err: int() });
 export const multiHeader = juteRecord("MultiHeader", { type: int(), done: boolean(), err: int() });
@@ -73,7 +91,12 @@ export const addWatchRequest = juteRecord("AddWatchRequest", { path: ustring(), 
 export const checkWatchesRequest = juteRecord("CheckWatchesRequest", { path: ustring(), type: int() });
 export const removeWatchesRequest = juteRecord("RemoveWatchesRequest", { path: ustring(), type: int() });
 
-export const createRequest = juteRecord("CreateRequest", { path: ustring(), data: buffer(nullable), acl: vector(acl), flags: int() });
+export const createRequest = juteRecord("CreateRequest", {
+  path: ustring(),
+  data: buffer(nullable),
+  acl: vector(acl),
+  flags: int(),
+});
 export type CreateRequest = Input<typeof createRequest>;
 export const createTTLRequest = juteRecord("CreateTTLRequest", { ...createRequest.fields, ttl: long() });
 export type CreateTTLRequest = Input<typeof createTTLRequest>;
@@ -105,7 +128,10 @@ export const statResponse = juteRecord("StatResponse", { stat: nested(stat) });
 export const create2Response = juteRecord("Create2Response", { path: ustring(), stat: nested(stat) });
 export const getDataResponse = juteRecord("GetDataResponse", { data: buffer(nullable), stat: nested(stat) });
 export const getChildrenResponse = juteRecord("GetChildrenResponse", { children: vectorOf(ustring) });
-export const getChildren2Response = juteRecord("GetChildren2Response", { children: vectorOf(ustring), stat: nested(stat) });
+export const getChildren2Response = juteRecord("GetChildren2Response", {
+  children: vectorOf(ustring),
+  stat: nested(stat),
+});
 export const getACLResponse = juteRecord("GetACLResponse", { acl: vector(acl), stat: nested(stat) });
 export const errorResponse = juteRecord("ErrorResponse", { err: int() });
 export const getAllChildrenNumberResponse = juteRecord("GetAllChildrenNumberResponse", { totalNumber: int() });

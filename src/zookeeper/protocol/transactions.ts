@@ -15,7 +15,13 @@ import { acl, noFields, sessionIdField, zxidField, type NoFields } from "./recor
 const nullable = { nullable: true } as const;
 const aclOf = { path: ustring(), data: buffer(nullable), acl: vector(acl, nullable) };
 
-export const txnHeader = juteRecord("TxnHeader", { clientId: sessionIdField(), cxid: int(), zxid: zxidField(), time: time(), type: int() });
+export const txnHeader = juteRecord("TxnHeader", {
+  clientId: sessionIdField(),
+  cxid: int(),
+  zxid: zxidField(),
+  time: time(),
+  type: int(),
+});
 /** `time` is the leader's wall clock in milliseconds. */
 export type TxnHeader = Readonly<Decoded<typeof txnHeader>>;
 
@@ -56,7 +62,14 @@ interface RecordOf {
 export type TxnType = keyof RecordOf;
 export type TxnRecord<T extends TxnType> = RecordOf[T];
 /** What a multi may hold. 15 comes from leaders of 3.8.2 and later only. */
-export type SubTxnType = Exclude<TxnType, typeof OpCode.multi | typeof OpCode.reconfig | typeof OpCode.setACL | typeof OpCode.createSession | typeof OpCode.closeSession>;
+export type SubTxnType = Exclude<
+  TxnType,
+  | typeof OpCode.multi
+  | typeof OpCode.reconfig
+  | typeof OpCode.setACL
+  | typeof OpCode.createSession
+  | typeof OpCode.closeSession
+>;
 
 /** A record with its type: what a transaction does. */
 export type TxnBody<T extends TxnType = TxnType> = { [K in T]: { readonly type: K; readonly record: RecordOf[K] } }[T];
@@ -89,10 +102,19 @@ const SCHEMAS: Readonly<Record<Exclude<TxnType, typeof OpCode.multi>, Schema<Fie
 };
 
 export function encodeTransaction(header: Omit<TxnHeader, "type">, body: TxnBody): Transaction {
-  const whole: TxnHeader = { clientId: header.clientId, cxid: header.cxid, zxid: header.zxid, time: header.time, type: body.type };
+  const whole: TxnHeader = {
+    clientId: header.clientId,
+    cxid: header.cxid,
+    zxid: header.zxid,
+    time: header.time,
+    type: body.type,
+  };
   const writer = new Writer();
   txnHeader.write(writer, whole);
-  if (body.type === OpCode.multi) multiTxn.write(writer, { txns: body.record.txns.map((sub) => ({ type: sub.type, data: SUB_SCHEMAS[sub.type].encode(sub.record) })) });
+  if (body.type === OpCode.multi)
+    multiTxn.write(writer, {
+      txns: body.record.txns.map((sub) => ({ type: sub.type, data: SUB_SCHEMAS[sub.type].encode(sub.record) })),
+    });
   else SCHEMAS[body.type].write(writer, body.record);
   return { header: whole, body, payload: writer.finishBuffer() };
 }

@@ -13,7 +13,12 @@ export interface Credentials {
 }
 
 /** The ids that the client holds from here on. A digest is not checked: an unknown user's matches nothing. */
-export function authenticate({ scheme, auth, remoteHost, superDigest }: Credentials): readonly Id[] | typeof ErrorCode.authFailed {
+export function authenticate({
+  scheme,
+  auth,
+  remoteHost,
+  superDigest,
+}: Credentials): readonly Id[] | typeof ErrorCode.authFailed {
   if (scheme === "ip") return [{ scheme: "ip", id: remoteHost }];
   if (scheme !== "digest" || auth === null) return ErrorCode.authFailed;
   const id = digestOf(auth.toString("utf8"));

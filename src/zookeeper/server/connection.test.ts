@@ -47,11 +47,26 @@ test("requests that come without waiting for answers are let gather, and lose no
       soon: nothing,
     },
   };
-  const listener = { active: nothing, received: nothing, sent: nothing, connect: nothing, request: (_: unknown, xid: number) => asked.push(xid), command: nothing, refused: nothing, closed: nothing };
+  const listener = {
+    active: nothing,
+    received: nothing,
+    sent: nothing,
+    connect: nothing,
+    request: (_: unknown, xid: number) => asked.push(xid),
+    command: nothing,
+    refused: nothing,
+    closed: nothing,
+  };
   const connection = new ClientConnection(host, socket, listener, { id: 1, frameBytesMax: 1000, timeoutMs: 1000 });
   connection.start();
   const data = (chunk: Buffer): void => must(handlers, "handlers").data(chunk);
-  const connect = connectRequest.encode({ protocolVersion: 0, lastZxidSeen: ZXID_ZERO, timeOut: 0, sessionId: NO_SESSION, passwd: Buffer.alloc(16) });
+  const connect = connectRequest.encode({
+    protocolVersion: 0,
+    lastZxidSeen: ZXID_ZERO,
+    timeOut: 0,
+    sessionId: NO_SESSION,
+    passwd: Buffer.alloc(16),
+  });
   data(Buffer.concat([Buffer.from([0, 0, 0, connect.length]), connect]));
   connection.release(Hold.handshake);
 

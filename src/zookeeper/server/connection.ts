@@ -80,7 +80,12 @@ export class ClientConnection implements Expiring {
   /** Frames that came in while something held the input back. */
   #waiting: Buffer[] = [];
 
-  constructor(host: Pick<Host, "buffers" | "clock" | "timers">, socket: Connection, listener: ConnectionListener, options: { readonly id: WatcherId; readonly frameBytesMax: number; readonly timeoutMs: number }) {
+  constructor(
+    host: Pick<Host, "buffers" | "clock" | "timers">,
+    socket: Connection,
+    listener: ConnectionListener,
+    options: { readonly id: WatcherId; readonly frameBytesMax: number; readonly timeoutMs: number },
+  ) {
     this.#host = host;
     this.#socket = socket;
     this.#listener = listener;
@@ -193,8 +198,13 @@ export class ClientConnection implements Expiring {
     this.#listener.active(this);
     const receivedBefore = this.stats.packetsReceived;
     const frames = this.#phase === "word" || this.#phase === "argument" ? this.#takeFirst(chunk) : chunk;
-    if (frames !== undefined && !this.#decoder.push(frames, (frame) => this.#frame(frame))) this.refuse(`a message of ${this.#decoder.refusedLength} bytes, where jute.maxbuffer is ${this.#frameBytesMax}`);
-    if (this.#phase === "session" && this.#gathering.read(this.stats.packetsReceived - receivedBefore, this.#host.clock.monotonicMs())) this.#letGather();
+    if (frames !== undefined && !this.#decoder.push(frames, (frame) => this.#frame(frame)))
+      this.refuse(`a message of ${this.#decoder.refusedLength} bytes, where jute.maxbuffer is ${this.#frameBytesMax}`);
+    if (
+      this.#phase === "session" &&
+      this.#gathering.read(this.stats.packetsReceived - receivedBefore, this.#host.clock.monotonicMs())
+    )
+      this.#letGather();
   }
 
   #letGather(): void {
@@ -226,7 +236,11 @@ export class ClientConnection implements Expiring {
     this.#phase = "command";
     this.stats.packetsReceived += 1;
     this.#listener.received(this);
-    this.#listener.command(this, word, takesArgument ? first.subarray(WORD_BYTES, WORD_BYTES + ARGUMENT_BYTES) : undefined);
+    this.#listener.command(
+      this,
+      word,
+      takesArgument ? first.subarray(WORD_BYTES, WORD_BYTES + ARGUMENT_BYTES) : undefined,
+    );
   }
 
   #frame(frame: Buffer): void {

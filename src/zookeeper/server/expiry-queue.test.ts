@@ -42,5 +42,10 @@ test("what is overdue goes in the order in which it came due, and what was remov
 
 test("dump tells how many expire when, as Java prints a date", () => {
   const clock = { monotonicMs: () => 5000, wallMs: () => Date.UTC(2026, 10, 22, 10, 49, 7) };
-  expect(describeBuckets("Session", clock, [[6000, ["0x1", "0x2"]]], (id) => id)).toEqual(["Session Sets (1)/(2):", "2 expire at Sun Nov 22 10:49:08 GMT 2026:", "\t0x1", "\t0x2"]);
+  expect(describeBuckets("Session", clock, [[6000, ["0x1", "0x2"]]], (id) => id)).toEqual([
+    "Session Sets (1)/(2):",
+    "2 expire at Sun Nov 22 10:49:08 GMT 2026:",
+    "\t0x1",
+    "\t0x2",
+  ]);
 });

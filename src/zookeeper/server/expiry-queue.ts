@@ -60,11 +60,22 @@ export class ExpiryQueue<T extends Expiring> {
 }
 
 /** As the four-letter word dump shows them. */
-export function describeBuckets<T>(title: string, clock: Clock, buckets: readonly (readonly [expiresAt: number, items: Iterable<T>])[], describe: (item: T) => string): string[] {
+export function describeBuckets<T>(
+  title: string,
+  clock: Clock,
+  buckets: readonly (readonly [expiresAt: number, items: Iterable<T>])[],
+  describe: (item: T) => string,
+): string[] {
   const elapsedToWall = clock.wallMs() - clock.monotonicMs();
   const sets = buckets.map(([expiresAt, items]) => {
     const described = Array.from(items, describe);
-    return { count: described.length, lines: [`${described.length} expire at ${javaDate(expiresAt + elapsedToWall)}:`, ...described.map((text) => `\t${text}`)] };
+    return {
+      count: described.length,
+      lines: [
+        `${described.length} expire at ${javaDate(expiresAt + elapsedToWall)}:`,
+        ...described.map((text) => `\t${text}`),
+      ],
+    };
   });
   const total = sets.reduce((sum, { count }) => sum + count, 0);
   return [`${title} Sets (${sets.length})/(${total}):`, ...sets.flatMap((set) => set.lines)];

@@ -28,7 +28,9 @@ const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n
 const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
   ruok: { answer: () => "imok" },
   isro: { answer: ({ role }) => (role === undefined ? "null" : role.mode === "read-only" ? "ro" : "rw") },
-  envi: { answer: ({ host }) => lines(["Environment:", `zookeeper.version=${SERVER_VERSION}`, `host.name=${host.hostName}`]) },
+  envi: {
+    answer: ({ host }) => lines(["Environment:", `zookeeper.version=${SERVER_VERSION}`, `host.name=${host.hostName}`]),
+  },
   gtmk: { answer: (server) => String(server.traceMask) },
   stmk: {
     answer: (server, argument) => {
@@ -38,10 +40,16 @@ const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
   },
   srvr: { answerServing: (server, role) => versionLines(role) + serverLines(server, role) },
   stat: {
-    answerServing: (server, role) => versionLines(role) + lines(["Clients:", ...Array.from(server.connections().values(), shortConnection), ""]) + serverLines(server, role),
+    answerServing: (server, role) =>
+      versionLines(role) +
+      lines(["Clients:", ...Array.from(server.connections().values(), shortConnection), ""]) +
+      serverLines(server, role),
   },
   cons: { answerServing: (server) => lines([...Array.from(server.connections().values(), longConnection), ""]) },
-  mntr: { answerServing: (server, role) => lines(Object.entries(monitored(server, role)).map(([key, value]) => `zk_${key}\t${value}`)) },
+  mntr: {
+    answerServing: (server, role) =>
+      lines(Object.entries(monitored(server, role)).map(([key, value]) => `zk_${key}\t${value}`)),
+  },
   conf: { answerServing: configuration },
   dirs: {
     answerServing: async ({ host, config }) => {
@@ -76,9 +84,14 @@ export function isFourLetterWord(word: string): boolean {
   return Object.hasOwn(COMMANDS, word);
 }
 
-export function answerCommand(server: ClientServer, word: string, argument: Buffer | undefined): string | Promise<string> {
+export function answerCommand(
+  server: ClientServer,
+  word: string,
+  argument: Buffer | undefined,
+): string | Promise<string> {
   const command = COMMANDS[word];
-  if (command === undefined || !isAllowed(server.config, word)) return `${word} is not executed because it is not in the whitelist.\n`;
+  if (command === undefined || !isAllowed(server.config, word))
+    return `${word} is not executed because it is not in the whitelist.\n`;
   if ("answer" in command) return command.answer(server, argument);
   const { role } = server;
   return role === undefined ? NOT_SERVING : command.answerServing(server, role);
@@ -94,7 +107,10 @@ function lines(text: readonly string[]): string {
 }
 
 function versionLines(role: Role): string {
-  return lines([`Zookeeper version: ${SERVER_VERSION}`, ...(role.mode === "read-only" ? ["READ-ONLY mode; serving only read-only clients"] : [])]);
+  return lines([
+    `Zookeeper version: ${SERVER_VERSION}`,
+    ...(role.mode === "read-only" ? ["READ-ONLY mode; serving only read-only clients"] : []),
+  ]);
 }
 
 function serverLines(server: ClientServer, role: Role): string {
@@ -171,31 +187,46 @@ function longConnection(connection: ClientConnection): string {
 
 async function configuration({ config, host, port }: ClientServer, role: Role): Promise<string> {
   const { snapshots, logs } = await directorySizes(host.disk, config);
-  return lines([
-    `clientPort=${port ?? -1}`,
-    "secureClientPort=-1",
-    `dataDir=${config.dataDir}/version-2`,
-    `dataDirSize=${logs}`,
-    `dataLogDir=${config.dataLogDir}/version-2`,
-    `dataLogSize=${snapshots}`,
-    `tickTime=${config.tickTime}`,
-    `maxClientCnxns=${config.maxClientCnxns}`,
-    `minSessionTimeout=${config.minSessionTimeout}`,
-    `maxSessionTimeout=${config.maxSessionTimeout}`,
-    `serverId=${role.mode === "standalone" ? 0 : (config.myId ?? 0)}`,
-  ]) + (role.mode === "standalone" ? "" : membership(config));
+  return (
+    lines([
+      `clientPort=${port ?? -1}`,
+      "secureClientPort=-1",
+      `dataDir=${config.dataDir}/version-2`,
+      `dataDirSize=${logs}`,
+      `dataLogDir=${config.dataLogDir}/version-2`,
+      `dataLogSize=${snapshots}`,
+      `tickTime=${config.tickTime}`,
+      `maxClientCnxns=${config.maxClientCnxns}`,
+      `minSessionTimeout=${config.minSessionTimeout}`,
+      `maxSessionTimeout=${config.maxSessionTimeout}`,
+      `serverId=${role.mode === "standalone" ? 0 : (config.myId ?? 0)}`,
+    ]) + (role.mode === "standalone" ? "" : membership(config))
+  );
 }
 
 /** Source: QuorumZooKeeperServer.dumpConf. */
 function membership({ initLimit, syncLimit, electionAlg, ensemble, self }: ServerConfig): string {
   const { electionPort, quorumPort, role } = must(self, "a member of an ensemble has a line in it");
-  const own = [`initLimit=${initLimit}`, `syncLimit=${syncLimit}`, `electionAlg=${electionAlg}`, `electionPort=${electionPort}`, `quorumPort=${quorumPort}`, `peerType=${role === "observer" ? 1 : 0}`];
+  const own = [
+    `initLimit=${initLimit}`,
+    `syncLimit=${syncLimit}`,
+    `electionAlg=${electionAlg}`,
+    `electionPort=${electionPort}`,
+    `quorumPort=${quorumPort}`,
+    `peerType=${role === "observer" ? 1 : 0}`,
+  ];
   return lines([...own, "membership: "]) + formatEnsemble(ensemble);
 }
 
 /** In bytes. Apache's 3.5.9 shows each under the other's name, and so do we. */
-async function directorySizes(disk: Disk, directories: { readonly dataDir: string; readonly dataLogDir: string }): Promise<{ readonly snapshots: number; readonly logs: number }> {
-  return { snapshots: await directorySize(disk, `${directories.dataDir}/version-2`), logs: await directorySize(disk, `${directories.dataLogDir}/version-2`) };
+async function directorySizes(
+  disk: Disk,
+  directories: { readonly dataDir: string; readonly dataLogDir: string },
+): Promise<{ readonly snapshots: number; readonly logs: number }> {
+  return {
+    snapshots: await directorySize(disk, `${directories.dataDir}/version-2`),
+    logs: await directorySize(disk, `${directories.dataLogDir}/version-2`),
+  };
 }
 
 async function directorySize(disk: Disk, path: string): Promise<number> {
@@ -214,16 +245,27 @@ function dump(server: ClientServer, role: Role): string {
     `Sessions with Ephemerals (${owners.length}):`,
     ...owners.flatMap((session) => [`0x${toHex(session)}:`, ...tree.ephemeralsOf(session).map((path) => `\t${path}`)]),
     "Connections dump:",
-    ...describeBuckets("Connections", server.host.clock, server.idleConnections(), ({ remoteHost, remotePort, session }) => `ip: /${remoteHost}:${remotePort} sessionId: 0x${toHex(session)}`),
+    ...describeBuckets(
+      "Connections",
+      server.host.clock,
+      server.idleConnections(),
+      ({ remoteHost, remotePort, session }) => `ip: /${remoteHost}:${remotePort} sessionId: 0x${toHex(session)}`,
+    ),
   ]);
 }
 
 function watchesByConnection(server: ClientServer, watches: WatchTable): string[] {
-  return Array.from(watches.watchers()).flatMap(([watcher, paths]) => [sessionOf(server, watcher), ...Array.from(paths, (path) => `\t${path}`)]);
+  return Array.from(watches.watchers()).flatMap(([watcher, paths]) => [
+    sessionOf(server, watcher),
+    ...Array.from(paths, (path) => `\t${path}`),
+  ]);
 }
 
 function watchesByPath(server: ClientServer, watches: WatchTable): string[] {
-  return Array.from(watches.paths()).flatMap(([path, watchers]) => [path, ...Array.from(watchers, (watcher) => `\t${sessionOf(server, watcher)}`)]);
+  return Array.from(watches.paths()).flatMap(([path, watchers]) => [
+    path,
+    ...Array.from(watchers, (watcher) => `\t${sessionOf(server, watcher)}`),
+  ]);
 }
 
 function sessionOf(server: ClientServer, watcher: WatcherId): string {

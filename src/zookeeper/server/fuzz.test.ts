@@ -17,7 +17,12 @@ import { OpCode } from "../protocol/op-codes.ts";
 import * as quorum from "../protocol/quorum.ts";
 import * as records from "../protocol/records.ts";
 import * as transactions from "../protocol/transactions.ts";
-import { decodeInitialMessage, decodeNotification, encodeInitialMessage, encodeNotification } from "../quorum/election/notification.ts";
+import {
+  decodeInitialMessage,
+  decodeNotification,
+  encodeInitialMessage,
+  encodeNotification,
+} from "../quorum/election/notification.ts";
 import { PacketStream } from "../quorum/zab/packets.ts";
 import { LogFileReader, logHeader, putEntry, ENTRY_FRAMING_BYTES } from "../store/log-format.ts";
 import { TreeReader } from "../store/snapshot-format.ts";
@@ -25,7 +30,9 @@ import { DataTree } from "../tree/tree.ts";
 
 /** What ZooKeeper's side reads from clients, members and files: any bytes are a value, or what the decoder says of bytes that it can't read. */
 
-const schemas = [records, quorum, transactions].flatMap((declared) => Object.values(declared).filter((value): value is Schema<Fields> => value instanceof Schema));
+const schemas = [records, quorum, transactions].flatMap((declared) =>
+  Object.values(declared).filter((value): value is Schema<Fields> => value instanceof Schema),
+);
 
 describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, schema]))("%s", (_name, schema) => {
   test("what is written is read back as the plain interpreter reads it, and any bytes are a value or bad", () => {
@@ -54,16 +61,36 @@ describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, sc
 });
 
 const RUNS = { numRuns: 1500, seed: SEED };
-const txn = transactions.encodeTransaction({ clientId: NO_SESSION, cxid: 1, zxid: 1 as Zxid, time: 1 }, { type: OpCode.create, record: { path: "/a", data: Buffer.from("data"), acl: null, ephemeral: false, parentCVersion: 1 } });
+const txn = transactions.encodeTransaction(
+  { clientId: NO_SESSION, cxid: 1, zxid: 1 as Zxid, time: 1 },
+  {
+    type: OpCode.create,
+    record: { path: "/a", data: Buffer.from("data"), acl: null, ephemeral: false, parentCVersion: 1 },
+  },
+);
 
 describe("what clients send", () => {
   test("any bytes are a connect request or a multi, or undefined", () => {
-    const connect = records.connectRequest.encode({ protocolVersion: 0, lastZxidSeen: ZXID_ZERO, timeOut: 1, sessionId: NO_SESSION, passwd: Buffer.alloc(16) });
+    const connect = records.connectRequest.encode({
+      protocolVersion: 0,
+      lastZxidSeen: ZXID_ZERO,
+      timeOut: 1,
+      sessionId: NO_SESSION,
+      passwd: Buffer.alloc(16),
+    });
     const writer = new Writer();
-    writeMulti(writer, [{ type: OpCode.create, record: { path: "/a", data: Buffer.from("x"), acl: [], flags: 0 } }, { type: OpCode.check, record: { path: "/a", version: 1 } }]);
+    writeMulti(writer, [
+      { type: OpCode.create, record: { path: "/a", data: Buffer.from("x"), acl: [], flags: 0 } },
+      { type: OpCode.check, record: { path: "/a", version: 1 } },
+    ]);
     fc.assert(
       fc.property(hostileBytes(fc.constantFrom(connect, writer.finishBuffer())), (input) => {
-        frugally(() => [decodeConnectRequest(input), decodeMulti(input), decodeMultiRead(input), readMultiResults(new Reader(input))]);
+        frugally(() => [
+          decodeConnectRequest(input),
+          decodeMulti(input),
+          decodeMultiRead(input),
+          readMultiResults(new Reader(input)),
+        ]);
       }),
       RUNS,
     );
@@ -72,7 +99,11 @@ describe("what clients send", () => {
 
 describe("what members send", () => {
   test("any bytes on the election port are a notification or a greeting, or said to be none", () => {
-    const notification = encodeNotification("looking", { leader: 1, zxid: 5, round: 1, peerEpoch: 1 }, Buffer.from("server.1=a:1:2"));
+    const notification = encodeNotification(
+      "looking",
+      { leader: 1, zxid: 5, round: 1, peerEpoch: 1 },
+      Buffer.from("server.1=a:1:2"),
+    );
     const greeting = encodeInitialMessage(3, { host: "localhost", port: 3888 });
     fc.assert(
       fc.property(hostileBytes(fc.constantFrom(notification, notification.subarray(4), greeting)), (input) => {
@@ -83,21 +114,39 @@ describe("what members send", () => {
   });
 
   test("any bytes on the quorum port, however they are cut, are packets or ZK_PACKET", () => {
-    const packet = quorum.quorumPacket.encode({ type: quorum.PacketType.followerInfo, zxid: 1 as Zxid, data: quorum.learnerInfo.encode({ serverid: 1, protocolVersion: quorum.QUORUM_PROTOCOL_VERSION, configVersion: 0 }), authinfo: [] });
-    const proposal = quorum.quorumPacket.encode({ type: quorum.PacketType.proposal, zxid: 1 as Zxid, data: txn.payload, authinfo: null });
-    fc.assert(
-      fc.property(hostileBytes(fc.constantFrom(packet, proposal, Buffer.concat([packet, proposal]))), fc.integer({ min: 1, max: 60 }), (input, size) => {
-        for (const packets of [PacketStream.ofLearner(juteLimits()), PacketStream.ofLeader(juteLimits())]) {
-          try {
-            for (let at = 0; at < input.length; at += size) {
-              packets.push(input.subarray(at, at + size));
-              while (packets.next() !== undefined);
-            }
-          } catch (error) {
-            expect(errorCode(error)).toBe("ZK_PACKET");
-          }
-        }
+    const packet = quorum.quorumPacket.encode({
+      type: quorum.PacketType.followerInfo,
+      zxid: 1 as Zxid,
+      data: quorum.learnerInfo.encode({
+        serverid: 1,
+        protocolVersion: quorum.QUORUM_PROTOCOL_VERSION,
+        configVersion: 0,
       }),
+      authinfo: [],
+    });
+    const proposal = quorum.quorumPacket.encode({
+      type: quorum.PacketType.proposal,
+      zxid: 1 as Zxid,
+      data: txn.payload,
+      authinfo: null,
+    });
+    fc.assert(
+      fc.property(
+        hostileBytes(fc.constantFrom(packet, proposal, Buffer.concat([packet, proposal]))),
+        fc.integer({ min: 1, max: 60 }),
+        (input, size) => {
+          for (const packets of [PacketStream.ofLearner(juteLimits()), PacketStream.ofLeader(juteLimits())]) {
+            try {
+              for (let at = 0; at < input.length; at += size) {
+                packets.push(input.subarray(at, at + size));
+                while (packets.next() !== undefined);
+              }
+            } catch (error) {
+              expect(errorCode(error)).toBe("ZK_PACKET");
+            }
+          }
+        },
+      ),
       RUNS,
     );
   });
@@ -124,8 +173,16 @@ describe("what lies in the files", () => {
     const log = Buffer.concat([logHeader(), entry, entry]);
     await fc.assert(
       fc.asyncProperty(hostileBytes(fc.constant(log)), async (input) => {
-        const file = { read: (into: Buffer, position: number) => Promise.resolve(position >= input.length ? 0 : input.copy(into, 0, position)), close: () => Promise.resolve() } as Partial<File> as File;
-        const reader = await LogFileReader.open({ open: () => Promise.resolve(file) } as Partial<Disk> as Disk, "/log.1", { payloadBytesMax: 100_000 });
+        const file = {
+          read: (into: Buffer, position: number) =>
+            Promise.resolve(position >= input.length ? 0 : input.copy(into, 0, position)),
+          close: () => Promise.resolve(),
+        } as Partial<File> as File;
+        const reader = await LogFileReader.open(
+          { open: () => Promise.resolve(file) } as Partial<Disk> as Disk,
+          "/log.1",
+          { payloadBytesMax: 100_000 },
+        );
         let count = 0;
         for (let batch = await reader.next(); batch !== undefined; batch = await reader.next()) count += batch.length;
         expect([count <= 3, reader.end === undefined, reader.position <= input.length]).toEqual([true, false, true]);

@@ -5,7 +5,12 @@ import { Gathering, PAUSE_MS } from "./gathering.ts";
 const TURN_MS = 0.05;
 
 /** A client that sends a request each `eachMs`, of which at most `depth` are not answered: which part of the time they wait. */
-function pausesOf(gathering: Gathering, client: { readonly depth: number; readonly eachMs: number }, fromMs: number, toMs: number): number {
+function pausesOf(
+  gathering: Gathering,
+  client: { readonly depth: number; readonly eachMs: number },
+  fromMs: number,
+  toMs: number,
+): number {
   let pausesMs = 0;
   let passedMs = client.eachMs;
   for (let now = fromMs; now < toMs; now += passedMs) {

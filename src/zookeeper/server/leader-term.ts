@@ -98,7 +98,14 @@ export class LeaderTerm implements LeaderListener, Order {
 
   request(learner: LearnerId, request: ForwardedRequest): void {
     const { sessionId, cxid, type, body, ids } = request;
-    must(this.#primary, "the established leader's primary").submit({ sessionId, cxid, type, body, ids: ids ?? [], owner: learner });
+    must(this.#primary, "the established leader's primary").submit({
+      sessionId,
+      cxid,
+      type,
+      body,
+      ids: ids ?? [],
+      owner: learner,
+    });
   }
 
   ended(): void {
@@ -109,6 +116,13 @@ export class LeaderTerm implements LeaderListener, Order {
   #monitored(): Readonly<Record<string, number>> {
     const { connected, following, waitingSyncs } = this.#leader.learners;
     const { last, min, max } = this.#proposalSizes;
-    return { followers: connected, synced_followers: following, pending_syncs: waitingSyncs, last_proposal_size: last, max_proposal_size: max, min_proposal_size: min };
+    return {
+      followers: connected,
+      synced_followers: following,
+      pending_syncs: waitingSyncs,
+      last_proposal_size: last,
+      max_proposal_size: max,
+      min_proposal_size: min,
+    };
   }
 }

@@ -132,7 +132,10 @@ export class LearnerTerm implements LearnerListener, Role {
 
   describeSessions(): string[] {
     const { sessions } = this.tree;
-    return [`Global Sessions(${sessions.size}):`, ...Array.from(sessions, ([id, timeoutMs]) => `0x${toHex(id)}\t${timeoutMs}ms`)];
+    return [
+      `Global Sessions(${sessions.size}):`,
+      ...Array.from(sessions, ([id, timeoutMs]) => `0x${toHex(id)}\t${timeoutMs}ms`),
+    ];
   }
 
   monitored(): Readonly<Record<string, number>> {

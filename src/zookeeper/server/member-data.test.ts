@@ -16,11 +16,21 @@ test("a member whose disk is full makes room by purging at its start, where it m
   const node = world.addNode("a");
   const open = (settings: string): Promise<MemberData> => {
     const main = parseProperties(`dataDir=/zookeeper\nclientPort=2181\n${settings}`, "zoo.cfg");
-    return MemberData.open(node.host, readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config, nobody);
+    return MemberData.open(
+      node.host,
+      readMemberConfig({ main, origin: "zoo.cfg", myId: undefined, dynamic: undefined }).config,
+      nobody,
+    );
   };
   const data = await world.settle(open(""));
   for (let id = 1; id <= 6; id++) {
-    const transaction = encodeTransaction({ clientId: sessionId(1n), cxid: id, zxid: zxid(id), time: 1 }, { type: OpCode.create, record: { path: `/${id}`, data: Buffer.alloc(10_000, id), acl: OPEN_ACL, ephemeral: false, parentCVersion: -1 } });
+    const transaction = encodeTransaction(
+      { clientId: sessionId(1n), cxid: id, zxid: zxid(id), time: 1 },
+      {
+        type: OpCode.create,
+        record: { path: `/${id}`, data: Buffer.alloc(10_000, id), acl: OPEN_ACL, ephemeral: false, parentCVersion: -1 },
+      },
+    );
     data.database.append(transaction);
     await world.settle(data.database.flushed());
     data.database.apply(transaction);

@@ -66,7 +66,10 @@ async function openWithRoom(host: Host, config: MemberConfig, listener: TreeList
     return await openDatabase(host, config, listener);
   } catch (error) {
     if (errorCode(error) !== "ENOSPC" || config.autopurgePurgeInterval <= 0) throw error;
-    const directories = { snapshots: `${config.dataDir}/${VERSION_DIRECTORY}`, logs: `${config.dataLogDir}/${VERSION_DIRECTORY}` };
+    const directories = {
+      snapshots: `${config.dataDir}/${VERSION_DIRECTORY}`,
+      logs: `${config.dataLogDir}/${VERSION_DIRECTORY}`,
+    };
     const files = await purgeFiles(host.disk, directories, config.autopurgeSnapRetainCount);
     if (files.length === 0) throw error;
     host.log.warn("purged old snapshots and logs, since the disk is full", { files });
@@ -97,7 +100,10 @@ async function lockDirectories(host: Host, config: MemberConfig): Promise<FileLo
     const lock = await host.disk.lock(`${directory}/.lock`);
     if (lock === undefined) {
       await releaseAll(locks);
-      throw new OperationalError("ZK_LOCKED", `${directory} is in use by another ZooKeeper member: stop it first, or give this one its own dataDir and dataLogDir`);
+      throw new OperationalError(
+        "ZK_LOCKED",
+        `${directory} is in use by another ZooKeeper member: stop it first, or give this one its own dataDir and dataLogDir`,
+      );
     }
     locks.push(lock);
   }

@@ -14,26 +14,85 @@ interface Gauge {
 }
 
 const GAUGES: readonly Gauge[] = [
-  { name: "avg_latency", bean: "avgrequestlatency", help: "Mean of the time from a request's arrival to its answer, in whole ms, since the last srst", read: ({ stats }) => stats.latency.average },
+  {
+    name: "avg_latency",
+    bean: "avgrequestlatency",
+    help: "Mean of the time from a request's arrival to its answer, in whole ms, since the last srst",
+    read: ({ stats }) => stats.latency.average,
+  },
   { name: "min_latency", bean: "minrequestlatency", help: "The least of them", read: ({ stats }) => stats.latency.min },
-  { name: "max_latency", bean: "maxrequestlatency", help: "The greatest of them", read: ({ stats }) => stats.latency.max },
-  { name: "packets_received", bean: "packetsreceived", help: "Packets from clients, since the last srst", read: ({ stats }) => stats.packetsReceived },
-  { name: "packets_sent", bean: "packetssent", help: "Packets to clients, since the last srst", read: ({ stats }) => stats.packetsSent },
-  { name: "num_alive_connections", bean: "numaliveconnections", help: "Clients' open connections", read: (server) => server.connections().size },
-  { name: "outstanding_requests", bean: "outstandingrequests", help: "Requests that are not answered yet", read: (server) => server.outstandingRequests },
-  { name: "uptime", help: "For how many ms the member runs", read: ({ host, startedAt }) => Math.round(host.clock.monotonicMs() - startedAt) },
-  { name: "leader_uptime", help: "For how many ms it leads; only the leader has it", read: ({ host, roleSince }, { mode }) => (mode === "leader" ? Math.round(host.clock.monotonicMs() - roleSince) : undefined) },
-  { name: "znode_count", bean: "inmemorydatatree_nodecount", help: "Znodes", read: (_server, { tree }) => tree.nodeCount },
-  { name: "watch_count", bean: "inmemorydatatree_watchcount", help: "Watches of this member's clients", read: (_server, { tree }) => tree.watches.data.size + tree.watches.child.size },
+  {
+    name: "max_latency",
+    bean: "maxrequestlatency",
+    help: "The greatest of them",
+    read: ({ stats }) => stats.latency.max,
+  },
+  {
+    name: "packets_received",
+    bean: "packetsreceived",
+    help: "Packets from clients, since the last srst",
+    read: ({ stats }) => stats.packetsReceived,
+  },
+  {
+    name: "packets_sent",
+    bean: "packetssent",
+    help: "Packets to clients, since the last srst",
+    read: ({ stats }) => stats.packetsSent,
+  },
+  {
+    name: "num_alive_connections",
+    bean: "numaliveconnections",
+    help: "Clients' open connections",
+    read: (server) => server.connections().size,
+  },
+  {
+    name: "outstanding_requests",
+    bean: "outstandingrequests",
+    help: "Requests that are not answered yet",
+    read: (server) => server.outstandingRequests,
+  },
+  {
+    name: "uptime",
+    help: "For how many ms the member runs",
+    read: ({ host, startedAt }) => Math.round(host.clock.monotonicMs() - startedAt),
+  },
+  {
+    name: "leader_uptime",
+    help: "For how many ms it leads; only the leader has it",
+    read: ({ host, roleSince }, { mode }) =>
+      mode === "leader" ? Math.round(host.clock.monotonicMs() - roleSince) : undefined,
+  },
+  {
+    name: "znode_count",
+    bean: "inmemorydatatree_nodecount",
+    help: "Znodes",
+    read: (_server, { tree }) => tree.nodeCount,
+  },
+  {
+    name: "watch_count",
+    bean: "inmemorydatatree_watchcount",
+    help: "Watches of this member's clients",
+    read: (_server, { tree }) => tree.watches.data.size + tree.watches.child.size,
+  },
   { name: "ephemerals_count", help: "Ephemeral znodes", read: (_server, { tree }) => tree.ephemeralCount },
-  { name: "approximate_data_size", help: "Bytes of all paths and data", read: (_server, { tree }) => tree.approximateDataSize },
+  {
+    name: "approximate_data_size",
+    help: "Bytes of all paths and data",
+    read: (_server, { tree }) => tree.approximateDataSize,
+  },
   { name: "global_sessions", help: "Sessions of the ensemble", read: (_server, { tree }) => tree.sessions.size },
-  { name: "learners", help: "Learners connected to this leader", read: (_server, role) => role.monitored()["followers"] },
-  ...["synced_followers", "pending_syncs", "last_proposal_size", "max_proposal_size", "min_proposal_size"].map((name): Gauge => ({
-    name,
-    help: "As mntr has it of a leader",
-    read: (_server, role) => role.monitored()[name],
-  })),
+  {
+    name: "learners",
+    help: "Learners connected to this leader",
+    read: (_server, role) => role.monitored()["followers"],
+  },
+  ...["synced_followers", "pending_syncs", "last_proposal_size", "max_proposal_size", "min_proposal_size"].map(
+    (name): Gauge => ({
+      name,
+      help: "As mntr has it of a leader",
+      read: (_server, role) => role.monitored()[name],
+    }),
+  ),
 ];
 
 /** The state of a ZooKeeper server in numbers has no name of its own. */
@@ -48,7 +107,11 @@ const MODES = ["standalone", "leader", "follower", "observer", "read-only"] as c
  */
 export function memberFamilies(server: ClientServer, database: Database): readonly Family[] {
   const { stats, config, host } = server;
-  const member = (role: Role): string => labels({ memberType: role.mode === "leader" ? "Leader" : role.mode === "standalone" ? "Standalone" : "Follower", replicaId: String(config.myId ?? 1) });
+  const member = (role: Role): string =>
+    labels({
+      memberType: role.mode === "leader" ? "Leader" : role.mode === "standalone" ? "Standalone" : "Follower",
+      replicaId: String(config.myId ?? 1),
+    });
   const names = ({ name, bean, help, read }: Gauge): Family[] => {
     const value = (): number | undefined => (server.role === undefined ? undefined : read(server, server.role));
     const own = single("gauge", name, help, value);
@@ -77,8 +140,12 @@ export function memberFamilies(server: ClientServer, database: Database): readon
   return [
     ...GAUGES.flatMap(names),
     single("gauge", "quorum_size", "Voting members of the ensemble", () => Math.max(1, voters(config.ensemble).length)),
-    single("gauge", "zookeeper_quorumsize", "Voting members of the ensemble", () => Math.max(1, voters(config.ensemble).length)),
-    family("gauge", "odradek_member_state", "1 for the state that the member is in", () => MODES.map((state) => [labels({ state }), Number(server.role?.mode === state)])),
+    single("gauge", "zookeeper_quorumsize", "Voting members of the ensemble", () =>
+      Math.max(1, voters(config.ensemble).length),
+    ),
+    family("gauge", "odradek_member_state", "1 for the state that the member is in", () =>
+      MODES.map((state) => [labels({ state }), Number(server.role?.mode === state)]),
+    ),
     ...counters.map(([name, help, read]) => single("counter", name, help, read)),
     ...summaries.map(([name, help, observed]) => summary(name, help, options, () => [["", observed]])),
   ];

@@ -25,7 +25,10 @@ let closedSessions: SessionId[];
 const [MINE, OTHER] = [sessionId(1n), sessionId(2n)];
 
 beforeEach(() => {
-  const tree = new DataTree({ extendedTypes: false, emulate353Ttl: false }, { watchEvent: () => undefined, quotaExceeded: () => undefined });
+  const tree = new DataTree(
+    { extendedTypes: false, emulate353Ttl: false },
+    { watchEvent: () => undefined, quotaExceeded: () => undefined },
+  );
   const role: Role = {
     mode: "follower",
     tree,
@@ -82,8 +85,21 @@ class Client {
       destroy: nothing,
       reset: nothing,
     };
-    const listener = { active: nothing, received: nothing, sent: nothing, connect: nothing, request: nothing, command: nothing, refused: nothing, closed: nothing };
-    const host = { buffers: new BufferPool(), clock: { monotonicMs: () => 0, wallMs: () => 0 }, timers: { after: () => ({ cancel: nothing }), soon: nothing } };
+    const listener = {
+      active: nothing,
+      received: nothing,
+      sent: nothing,
+      connect: nothing,
+      request: nothing,
+      command: nothing,
+      refused: nothing,
+      closed: nothing,
+    };
+    const host = {
+      buffers: new BufferPool(),
+      clock: { monotonicMs: () => 0, wallMs: () => 0 },
+      timers: { after: () => ({ cancel: nothing }), soon: nothing },
+    };
     this.connection = new ClientConnection(host, socket, listener, { id: 1, frameBytesMax: 1000, timeoutMs: 1000 });
     this.connection.session = session;
   }
@@ -98,7 +114,10 @@ function commit(session: SessionId, cxid: number, body: TxnBody): void {
   pipeline.commit(encodeTransaction({ clientId: session, cxid, zxid: zxid(lastZxid), time: 0 }, body));
 }
 
-const created = (path: string): TxnBody => ({ type: OpCode.create, record: { path, data: null, acl: null, ephemeral: false, parentCVersion: 1 } });
+const created = (path: string): TxnBody => ({
+  type: OpCode.create,
+  record: { path, data: null, acl: null, ephemeral: false, parentCVersion: 1 },
+});
 const failed = (err: ErrorCode): TxnBody => ({ type: OpCode.error, record: { err } });
 const exists = (path: string): Buffer => readRequest.encode({ path, watch: false });
 
@@ -156,7 +175,10 @@ test("a session that has moved is not answered but closed, since the client spea
 test("nor is a multi, whose error would otherwise stand in its answer (ZOOKEEPER-2886)", () => {
   const client = new Client(MINE);
   client.ask(1, OpCode.multi);
-  commit(MINE, 1, { type: OpCode.multi, record: { txns: [{ type: OpCode.error, record: { err: ErrorCode.sessionMoved } }] } });
+  commit(MINE, 1, {
+    type: OpCode.multi,
+    record: { txns: [{ type: OpCode.error, record: { err: ErrorCode.sessionMoved } }] },
+  });
   expect([client.answers, client.ended]).toEqual([[], true]);
 });
 

@@ -35,7 +35,14 @@ export class ClientRequest implements WriteRequest {
   applied: Applied | undefined = undefined;
   next: ClientRequest | undefined = undefined;
 
-  constructor(connection: ClientConnection, operation: Operation, type: number, cxid: number, body: Buffer, receivedAt: number) {
+  constructor(
+    connection: ClientConnection,
+    operation: Operation,
+    type: number,
+    cxid: number,
+    body: Buffer,
+    receivedAt: number,
+  ) {
     this.connection = connection;
     this.operation = operation;
     this.type = type;
@@ -120,7 +127,13 @@ export class RequestPipeline implements Commits {
     this.#options.stats.commits += 1;
     const head = this.#queues.get(header.clientId)?.head;
     // Anything else is another connection's, or made by a member itself: an expiry, a container's end.
-    if (head !== undefined && !head.ready && head.cxid === header.cxid && header.zxid > head.connection.cameAfter && (header.type === head.type || header.type === OpCode.error)) {
+    if (
+      head !== undefined &&
+      !head.ready &&
+      head.cxid === header.cxid &&
+      header.zxid > head.connection.cameAfter &&
+      (header.type === head.type || header.type === OpCode.error)
+    ) {
       head.applied = applied;
       head.ready = true;
       this.#drain(header.clientId);
@@ -190,11 +203,16 @@ export class RequestPipeline implements Commits {
     const { tree } = this.#role;
     switch (operation.kind) {
       case "read":
-        return operation.serve({ tree, policy: this.#options.policy, session: request.sessionId, ids: request.ids, watcher: connection.id }, body, writer);
+        return operation.serve(
+          { tree, policy: this.#options.policy, session: request.sessionId, ids: request.ids, watcher: connection.id },
+          body,
+          writer,
+        );
       case "write": {
         const applied = must(request.applied, "outcome of a committed write");
         // A multi that failed says so in its body, unless its session has moved: then there is no answer at all (ZOOKEEPER-2886).
-        const err = applied.type === OpCode.multi && applied.err !== ErrorCode.sessionMoved ? ErrorCode.ok : applied.err;
+        const err =
+          applied.type === OpCode.multi && applied.err !== ErrorCode.sessionMoved ? ErrorCode.ok : applied.err;
         if (err === ErrorCode.ok) writeReply(request.type, applied, tree, writer);
         return err;
       }

@@ -20,7 +20,15 @@ import { Ticker } from "./ticker.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
-export type PrimaryConfig = Pick<MemberConfig, "globalOutstandingLimit" | "juteMaxbuffer" | "reconfigEnabled" | "tickTime" | "znodeContainerCheckIntervalMs" | "znodeContainerMaxPerMinute">;
+export type PrimaryConfig = Pick<
+  MemberConfig,
+  | "globalOutstandingLimit"
+  | "juteMaxbuffer"
+  | "reconfigEnabled"
+  | "tickTime"
+  | "znodeContainerCheckIntervalMs"
+  | "znodeContainerMaxPerMinute"
+>;
 
 export interface PrimaryOptions {
   readonly mode: "standalone" | "leader";

@@ -70,7 +70,8 @@ export class Proposer {
   /** The transaction is in the tree. */
   applied({ header, body }: Transaction): void {
     this.#environment.state.applied(header.zxid);
-    if (body.type === OpCode.createSession) this.#tracker.add(header.clientId, body.record.timeOut, this.#clock.monotonicMs());
+    if (body.type === OpCode.createSession)
+      this.#tracker.add(header.clientId, body.record.timeOut, this.#clock.monotonicMs());
     else if (body.type === OpCode.closeSession) this.#tracker.remove(header.clientId);
   }
 }

@@ -22,9 +22,17 @@ test("a member whose address comes later than itself waits for it with each of i
       },
     },
   };
-  const main = parseProperties("dataDir=/zk\nclientPort=2181\ninitLimit=10\nsyncLimit=4\npreAllocSize=64\nserver.1=m1:2888:3888\nserver.2=m2:2888:3888\nserver.3=m3:2888:3888", "zoo.cfg");
+  const main = parseProperties(
+    "dataDir=/zk\nclientPort=2181\ninitLimit=10\nsyncLimit=4\npreAllocSize=64\nserver.1=m1:2888:3888\nserver.2=m2:2888:3888\nserver.3=m3:2888:3888",
+    "zoo.cfg",
+  );
   const { config } = readMemberConfig({ main, origin: "zoo.cfg", myId: "1", dynamic: undefined });
   const member = await world.settle(QuorumMember.start(late, config));
-  expect(misses).toEqual(new Map([[2181, 5], [3888, 5]]));
+  expect(misses).toEqual(
+    new Map([
+      [2181, 5],
+      [3888, 5],
+    ]),
+  );
   await world.settle(member.close());
 });

@@ -91,7 +91,13 @@ export class QuorumMember {
     let member: QuorumMember | undefined;
     try {
       const { snapshotDirectory, tree } = data.database;
-      member = new QuorumMember(host, config, data, server, await EpochFiles.load(host.disk, snapshotDirectory, tree.lastZxid));
+      member = new QuorumMember(
+        host,
+        config,
+        data,
+        server,
+        await EpochFiles.load(host.disk, snapshotDirectory, tree.lastZxid),
+      );
       await member.#start();
       return member;
     } catch (error) {
@@ -107,7 +113,13 @@ export class QuorumMember {
 
   get standing(): Standing {
     const { database, epochs } = this.#history;
-    return { mode: this.#server.role?.mode, acceptedEpoch: epochs.accepted, currentEpoch: epochs.current, applied: database.tree.lastZxid, durable: database.lastDurable };
+    return {
+      mode: this.#server.role?.mode,
+      acceptedEpoch: epochs.accepted,
+      currentEpoch: epochs.current,
+      applied: database.tree.lastZxid,
+      durable: database.lastDurable,
+    };
   }
 
   /** What it measures. */
@@ -138,7 +150,11 @@ export class QuorumMember {
     if (clientAddress !== undefined) await this.#server.listen(clientAddress);
     await this.#elector.listen();
     this.#data.keepPurged();
-    this.#host.log.info("a member of an ensemble", { id: this.#self.id, members: this.#config.ensemble.members.map(({ id }) => id), port: this.#server.port });
+    this.#host.log.info("a member of an ensemble", {
+      id: this.#self.id,
+      members: this.#config.ensemble.members.map(({ id }) => id),
+      port: this.#server.port,
+    });
     this.#tasks.run(() => this.#run());
   }
 
@@ -159,7 +175,10 @@ export class QuorumMember {
     const { clock } = this.#host;
     const startMs = clock.monotonicMs();
     stats.elections += 1;
-    const { state, vote } = await this.#elector.elect({ lastZxid: database.tree.lastZxid, currentEpoch: epochs.current });
+    const { state, vote } = await this.#elector.elect({
+      lastZxid: database.tree.lastZxid,
+      currentEpoch: epochs.current,
+    });
     if (this.#closed) return;
     stats.electionTimes.observe(clock.monotonicMs() - startMs);
     this.#watch.elected(vote.leader);
@@ -169,7 +188,8 @@ export class QuorumMember {
   }
 
   async #lead(): Promise<void> {
-    const { ensemble, quorumListenOnAllIPs, snapshotSizeFactor, forceSnapshotSync, leaderMaxConcurrentSnapshots } = this.#config;
+    const { ensemble, quorumListenOnAllIPs, snapshotSizeFactor, forceSnapshotSync, leaderMaxConcurrentSnapshots } =
+      this.#config;
     const term = new LeaderTerm(this.#host, {
       server: this.#server,
       history: this.#history,
@@ -230,7 +250,13 @@ export class QuorumMember {
 
   #quorumOptions() {
     const { tickTime, initLimit, syncLimit, juteMaxbuffer, juteMaxbufferExtrasize } = this.#config;
-    return { self: this.#self, tickMs: tickTime, initLimit, syncLimit, limits: juteLimits(juteMaxbuffer, juteMaxbufferExtrasize) };
+    return {
+      self: this.#self,
+      tickMs: tickTime,
+      initLimit,
+      syncLimit,
+      limits: juteLimits(juteMaxbuffer, juteMaxbufferExtrasize),
+    };
   }
 
   /** Among how many members globalOutstandingLimit is divided. Source: LeaderZooKeeperServer, FollowerZooKeeperServer. */
@@ -249,6 +275,10 @@ export class QuorumMember {
   /** Each member puts into its own tree what it knows. Source: ZKDatabase.initConfigInZKDatabase. */
   #writeConfig(): void {
     const { ensemble } = this.#config;
-    this.#history.database.tree.setConfig(Buffer.from(formatEnsemble(ensemble)), zxid(ensemble.version), this.#host.clock.wallMs());
+    this.#history.database.tree.setConfig(
+      Buffer.from(formatEnsemble(ensemble)),
+      zxid(ensemble.version),
+      this.#host.clock.wallMs(),
+    );
   }
 }

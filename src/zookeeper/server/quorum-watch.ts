@@ -53,11 +53,15 @@ export class QuorumWatch {
   #describe(): string {
     const { self, ensemble } = this.#options;
     const since = new Date(this.#since).toISOString();
-    if (this.#leader !== undefined) return `not serving since ${since}: ${this.#leader === self.id ? "elected to lead, waiting for a quorum to take over this member's history" : `being brought up to date by member ${this.#leader}, which was elected to lead`}`;
+    if (this.#leader !== undefined)
+      return `not serving since ${since}: ${this.#leader === self.id ? "elected to lead, waiting for a quorum to take over this member's history" : `being brought up to date by member ${this.#leader}, which was elected to lead`}`;
     const there = new Set(this.#options.connected());
     const missing = ensemble.members.filter(({ id }) => id !== self.id && !there.has(id));
     const voting = voters(ensemble).length;
-    const whom = missing.length === 0 ? "all members are there, and have not agreed on a leader yet" : `waiting for ${missing.map(({ id, host, electionPort }) => `member ${id} (${host}:${electionPort})`).join(" and ")}`;
+    const whom =
+      missing.length === 0
+        ? "all members are there, and have not agreed on a leader yet"
+        : `waiting for ${missing.map(({ id, host, electionPort }) => `member ${id} (${host}:${electionPort})`).join(" and ")}`;
     return `no quorum since ${since}, ${Math.floor(voting / 2) + 1} of ${voting} voting members are needed: ${whom}`;
   }
 }

@@ -22,7 +22,9 @@ export class Reaper {
   }
 
   start(): void {
-    this.#timer = this.#host.timers.after(this.#options.checkIntervalMs, () => this.#reap(this.#options.tree.expiredNodes(this.#host.clock.wallMs()).values()));
+    this.#timer = this.#host.timers.after(this.#options.checkIntervalMs, () =>
+      this.#reap(this.#options.tree.expiredNodes(this.#host.clock.wallMs()).values()),
+    );
   }
 
   stop(): void {

@@ -22,14 +22,26 @@ class Scene {
   member: StandaloneMember | undefined;
 
   constructor(settings: Readonly<Record<string, string | number>> = {}, mayFail = false) {
-    this.world = new World({ seed: 1, expected: () => mayFail, net: { spikesPerMille: 0, resetsPerMillion: 0 }, disk: { spikesPerMille: 0 } });
+    this.world = new World({
+      seed: 1,
+      expected: () => mayFail,
+      net: { spikesPerMille: 0, resetsPerMillion: 0 },
+      disk: { spikesPerMille: 0 },
+    });
     this.server = this.world.addNode("server");
     this.clients = this.world.addNode("clients");
     this.#settings = settings;
   }
 
   async start(): Promise<void> {
-    const config = memberConfig({ dataDir: "/data", clientPort: PORT, tickTime: 1000, preAllocSize: 64, "4lw.commands.whitelist": "*", ...this.#settings });
+    const config = memberConfig({
+      dataDir: "/data",
+      clientPort: PORT,
+      tickTime: 1000,
+      preAllocSize: 64,
+      "4lw.commands.whitelist": "*",
+      ...this.#settings,
+    });
     this.member = await this.world.settle(StandaloneMember.start(this.server.host, config));
   }
 
@@ -71,7 +83,8 @@ class Scene {
   }
 }
 
-const create = (path: string, flags: CreateFlag = CreateFlag.persistent): Buffer => records.createRequest.encode({ path, data: Buffer.from("x"), acl: OPEN, flags });
+const create = (path: string, flags: CreateFlag = CreateFlag.persistent): Buffer =>
+  records.createRequest.encode({ path, data: Buffer.from("x"), acl: OPEN, flags });
 const read = (path: string, watch = false): Buffer => records.readRequest.encode({ path, watch });
 const set = (path: string): Buffer => records.setDataRequest.encode({ path, data: Buffer.from("y"), version: -1 });
 const remove = (path: string): Buffer => records.deleteRequest.encode({ path, version: -1 });
@@ -111,7 +124,12 @@ describe("the first packet", () => {
   });
 
   test("that makes no sense, or that promises a frame too long or negative, closes the connection", async () => {
-    for (const bytes of [Buffer.from("00000003010203", "hex"), Buffer.from("00100000", "hex"), Buffer.from("ffffffff", "hex"), Buffer.from("abcd")]) {
+    for (const bytes of [
+      Buffer.from("00000003010203", "hex"),
+      Buffer.from("00100000", "hex"),
+      Buffer.from("ffffffff", "hex"),
+      Buffer.from("abcd"),
+    ]) {
       const wire = await scene.open();
       wire.raw(bytes);
       await scene.until(() => wire.closed);
@@ -159,7 +177,11 @@ describe("a session that comes back", () => {
     const first = await scene.connect();
     const id = first.connected?.sessionId ?? NO_SESSION;
     const unknown = sessionId(id + 100n);
-    for (const options of [{ sessionId: id, passwd: Buffer.alloc(16, 1) }, { sessionId: id, passwd: null }, { sessionId: unknown, passwd: sessionPassword(unknown) }]) {
+    for (const options of [
+      { sessionId: id, passwd: Buffer.alloc(16, 1) },
+      { sessionId: id, passwd: null },
+      { sessionId: unknown, passwd: sessionPassword(unknown) },
+    ]) {
       const wire = await scene.connect(options);
       expect(wire.connected).toMatchObject({ timeOut: 0, sessionId: 0n, passwd: Buffer.alloc(16), frameBytes: 37 });
       await scene.until(() => wire.closed);
@@ -191,7 +213,11 @@ describe("a session's end", () => {
   });
 
   test("comes when nothing was heard for the timeout and at most a tick more; pings put it off", async () => {
-    const [silent, pinging, watcher] = [await scene.connect({ timeOut: 4000 }), await scene.connect({ timeOut: 4000 }), await scene.connect({ timeOut: 20_000 })];
+    const [silent, pinging, watcher] = [
+      await scene.connect({ timeOut: 4000 }),
+      await scene.connect({ timeOut: 4000 }),
+      await scene.connect({ timeOut: 20_000 }),
+    ];
     await scene.ask(silent, 1, OpCode.create, create("/silent", CreateFlag.ephemeral));
     await scene.ask(pinging, 1, OpCode.create, create("/pinging", CreateFlag.ephemeral));
     await scene.ask(watcher, 1, OpCode.exists, read("/silent", true));
@@ -275,21 +301,30 @@ describe("a request", () => {
 
   test("to change the ensemble is refused, since there is none", async () => {
     const wire = await scene.connect();
-    const body = records.reconfigRequest.encode({ joiningServers: "server.2=b:1:2", leavingServers: null, newMembers: null, curConfigId: -1 });
+    const body = records.reconfigRequest.encode({
+      joiningServers: "server.2=b:1:2",
+      leavingServers: null,
+      newMembers: null,
+      curConfigId: -1,
+    });
     expect(await scene.ask(wire, 1, OpCode.reconfig, body)).toBe(ErrorCode.reconfigDisabled);
   });
 
   test("waits in the socket while globalOutstandingLimit is exceeded, and none is lost", async () => {
     await restage({ globalOutstandingLimit: 2 });
     const wires = [await scene.connect(), await scene.connect()];
-    for (const [index, wire] of wires.entries()) for (let xid = 1; xid <= 20; xid++) wire.request(xid, OpCode.create, create(`/${index}-${xid}`));
+    for (const [index, wire] of wires.entries())
+      for (let xid = 1; xid <= 20; xid++) wire.request(xid, OpCode.create, create(`/${index}-${xid}`));
     let most = 0;
     for (let round = 0; round < 20; round++) {
       most = Math.max(most, Number(await scene.statistic("outstanding_requests")));
     }
     await scene.until(() => wires.every((wire) => wire.replies.length === 20));
     expect(most).toBeLessThanOrEqual(4);
-    for (const wire of wires) expect(wire.replies.map(({ xid, err }) => err === 0 && xid)).toEqual(Array.from({ length: 20 }, (_, index) => index + 1));
+    for (const wire of wires)
+      expect(wire.replies.map(({ xid, err }) => err === 0 && xid)).toEqual(
+        Array.from({ length: 20 }, (_, index) => index + 1),
+      );
   });
 
   test("of a client that reads nothing waits once 4 MiB are unread, and the answers come when it reads on", async () => {
@@ -312,7 +347,13 @@ describe("hostile bytes", () => {
   test("end in an answer or a closed connection, and never harm the member", async () => {
     const draw = scene.world.prng("hostile");
     const types = [...Object.values(OpCode), 1000];
-    const bodies = [create("/h"), read("/h"), set("/h"), records.setWatches.encode({ relativeZxid: ZXID_ZERO, dataWatches: ["/h"], existWatches: [], childWatches: [] }), records.authPacket.encode({ type: 0, scheme: "digest", auth: null })];
+    const bodies = [
+      create("/h"),
+      read("/h"),
+      set("/h"),
+      records.setWatches.encode({ relativeZxid: ZXID_ZERO, dataWatches: ["/h"], existWatches: [], childWatches: [] }),
+      records.authPacket.encode({ type: 0, scheme: "digest", auth: null }),
+    ];
     for (let round = 0; round < 300; round++) {
       const wire = await scene.open();
       if (round % 3 > 0) wire.connect();
@@ -344,10 +385,15 @@ describe("a disk that fails", () => {
 });
 
 describe("who a client is", () => {
-  const auth = (scheme: string, text: string): Buffer => records.authPacket.encode({ type: 0, scheme, auth: Buffer.from(text) });
+  const auth = (scheme: string, text: string): Buffer =>
+    records.authPacket.encode({ type: 0, scheme, auth: Buffer.from(text) });
   const whoAmI = async (wire: Wire, xid: number): Promise<string[]> => {
     await scene.ask(wire, xid, OpCode.whoAmI);
-    return records.whoAmIResponse.decode(wire.reply(xid)?.body ?? Buffer.alloc(0))?.clientInfo.map(({ authScheme, user }) => `${authScheme}:${user}`) ?? [];
+    return (
+      records.whoAmIResponse
+        .decode(wire.reply(xid)?.body ?? Buffer.alloc(0))
+        ?.clientInfo.map(({ authScheme, user }) => `${authScheme}:${user}`) ?? []
+    );
   };
 
   test("is its address, and each digest that it shows, under whatever xid", async () => {
@@ -376,7 +422,12 @@ describe("who a client is", () => {
     await restage({ "DigestAuthenticationProvider.superDigest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU=" });
     const [owner, other, root] = [await scene.connect(), await scene.connect(), await scene.connect()];
     await scene.ask(owner, -4, OpCode.auth, auth("digest", "ada:secret"));
-    const mine = records.createRequest.encode({ path: "/mine", data: null, acl: [{ perms: 31, id: { scheme: "auth", id: "" } }], flags: 0 });
+    const mine = records.createRequest.encode({
+      path: "/mine",
+      data: null,
+      acl: [{ perms: 31, id: { scheme: "auth", id: "" } }],
+      flags: 0,
+    });
     expect(await scene.ask(owner, 1, OpCode.create, mine)).toBe(ErrorCode.ok);
     expect(await scene.ask(owner, 2, OpCode.getData, read("/mine"))).toBe(ErrorCode.ok);
     expect(await scene.ask(other, 1, OpCode.getData, read("/mine"))).toBe(ErrorCode.noAuth);
@@ -386,7 +437,9 @@ describe("who a client is", () => {
 
   test("is not asked by SASL: an answer without a token, as Apache's where no login is configured", async () => {
     const wire = await scene.connect();
-    expect(await scene.ask(wire, 5, OpCode.sasl, records.saslToken.encode({ token: Buffer.alloc(0) }))).toBe(ErrorCode.ok);
+    expect(await scene.ask(wire, 5, OpCode.sasl, records.saslToken.encode({ token: Buffer.alloc(0) }))).toBe(
+      ErrorCode.ok,
+    );
     expect(records.saslToken.decode(wire.reply(5)?.body ?? Buffer.alloc(0))).toEqual({ token: null });
   });
 });
@@ -398,34 +451,73 @@ describe("watches", () => {
     await scene.ask(wire, 2, OpCode.getChildren, read("/", true));
     await scene.ask(wire, 3, OpCode.create, create("/w"));
     await scene.ask(wire, 4, OpCode.setData, set("/w"));
-    expect(wire.replies.map(({ xid, zxid, body }) => (xid === -1 ? `${describeEvent(body)} at ${zxid}` : xid))).toEqual([1, 2, "1 /w at -1", "4 / at -1", 3, 4]);
+    expect(wire.replies.map(({ xid, zxid, body }) => (xid === -1 ? `${describeEvent(body)} at ${zxid}` : xid))).toEqual(
+      [1, 2, "1 /w at -1", "4 / at -1", 3, 4],
+    );
   });
 
   test("go with their connection, and setWatches tells what was missed before its own answer", async () => {
     const [first, other] = [await scene.connect(), await scene.connect()];
-    for (const [xid, path] of ["/gone", "/changed", "/same"].entries()) await scene.ask(other, xid, OpCode.create, create(path));
+    for (const [xid, path] of ["/gone", "/changed", "/same"].entries())
+      await scene.ask(other, xid, OpCode.create, create(path));
     await scene.ask(first, 1, OpCode.getData, read("/gone", true));
     const seen = first.reply(1)?.zxid ?? 0;
     expect(await scene.statistic("watch_count")).toBe("1");
     first.destroy();
     await scene.pass(100);
     expect(await scene.statistic("watch_count")).toBe("0");
-    for (const [xid, type, body] of [[10, OpCode.delete, remove("/gone")] as const, [11, OpCode.setData, set("/changed")] as const, [12, OpCode.create, create("/made")] as const]) await scene.ask(other, xid, type, body);
+    for (const [xid, type, body] of [
+      [10, OpCode.delete, remove("/gone")] as const,
+      [11, OpCode.setData, set("/changed")] as const,
+      [12, OpCode.create, create("/made")] as const,
+    ])
+      await scene.ask(other, xid, type, body);
     const { sessionId: id, passwd } = first.connected ?? { sessionId: NO_SESSION, passwd: null };
     const second = await scene.connect({ sessionId: id, passwd, lastZxidSeen: seen });
-    const lists = records.setWatches.encode({ relativeZxid: seen as Zxid, dataWatches: ["/gone", "/changed", "/same"], existWatches: ["/made", "/missing"], childWatches: ["/", "/same"] });
+    const lists = records.setWatches.encode({
+      relativeZxid: seen as Zxid,
+      dataWatches: ["/gone", "/changed", "/same"],
+      existWatches: ["/made", "/missing"],
+      childWatches: ["/", "/same"],
+    });
     await scene.ask(second, -8, OpCode.setWatches, lists);
-    expect(second.replies.map(({ xid, body }) => (xid === -1 ? describeEvent(body) : xid))).toEqual(["2 /gone", "3 /changed", "1 /made", "4 /", -8]);
+    expect(second.replies.map(({ xid, body }) => (xid === -1 ? describeEvent(body) : xid))).toEqual([
+      "2 /gone",
+      "3 /changed",
+      "1 /made",
+      "4 /",
+      -8,
+    ]);
     expect(await scene.statistic("watch_count")).toBe("3");
   });
 
   test("that stay tell of every change below, but not to those who may not read it", async () => {
     const [watcher, writer] = [await scene.connect(), await scene.connect()];
-    await scene.ask(watcher, 1, OpCode.addWatch, records.addWatchRequest.encode({ path: "/", mode: AddWatchMode.persistentRecursive }));
+    await scene.ask(
+      watcher,
+      1,
+      OpCode.addWatch,
+      records.addWatchRequest.encode({ path: "/", mode: AddWatchMode.persistentRecursive }),
+    );
     await scene.ask(writer, 1, OpCode.create, create("/a"));
     await scene.ask(writer, 2, OpCode.setData, set("/a"));
-    await scene.ask(writer, -4, OpCode.auth, records.authPacket.encode({ type: 0, scheme: "digest", auth: Buffer.from("ada:secret") }));
-    await scene.ask(writer, 3, OpCode.create, records.createRequest.encode({ path: "/a/secret", data: null, acl: [{ perms: 31, id: { scheme: "auth", id: "" } }], flags: 0 }));
+    await scene.ask(
+      writer,
+      -4,
+      OpCode.auth,
+      records.authPacket.encode({ type: 0, scheme: "digest", auth: Buffer.from("ada:secret") }),
+    );
+    await scene.ask(
+      writer,
+      3,
+      OpCode.create,
+      records.createRequest.encode({
+        path: "/a/secret",
+        data: null,
+        acl: [{ perms: 31, id: { scheme: "auth", id: "" } }],
+        flags: 0,
+      }),
+    );
     await scene.ask(writer, 4, OpCode.create, create("/a/plain"));
     await scene.ask(watcher, 2, OpCode.sync, records.pathRecord.encode({ path: "/" }));
     expect(watcher.events).toEqual(["1 /a", "3 /a", "1 /a/plain"]);
@@ -436,8 +528,14 @@ test("the four-letter words of 150,000 watches are answered with a line for each
   await restage({ "jute.maxbuffer": 4_000_000 });
   const wire = await scene.connect();
   const existWatches = Array.from({ length: 150_000 }, (_, n) => `/n${n}`);
-  await scene.ask(wire, -8, OpCode.setWatches, records.setWatches.encode({ relativeZxid: ZXID_ZERO, dataWatches: [], existWatches, childWatches: [] }));
-  for (const word of ["wchc", "wchp"]) expect((await scene.word(word)).split("\n").length).toBeGreaterThan(existWatches.length);
+  await scene.ask(
+    wire,
+    -8,
+    OpCode.setWatches,
+    records.setWatches.encode({ relativeZxid: ZXID_ZERO, dataWatches: [], existWatches, childWatches: [] }),
+  );
+  for (const word of ["wchc", "wchp"])
+    expect((await scene.word(word)).split("\n").length).toBeGreaterThan(existWatches.length);
 });
 
 describe("nodes that go by themselves", () => {
@@ -450,9 +548,17 @@ describe("nodes that go by themselves", () => {
         wire.request(-2, OpCode.ping);
       }
     };
-    const ttl = records.createTTLRequest.encode({ path: "/ttl", data: null, acl: OPEN, flags: CreateFlag.persistentWithTtl, ttl: 90_000 });
+    const ttl = records.createTTLRequest.encode({
+      path: "/ttl",
+      data: null,
+      acl: OPEN,
+      flags: CreateFlag.persistentWithTtl,
+      ttl: 90_000,
+    });
     expect(await scene.ask(wire, 1, OpCode.createContainer, create("/used", CreateFlag.container))).toBe(ErrorCode.ok);
-    expect(await scene.ask(wire, 2, OpCode.createContainer, create("/unused", CreateFlag.container))).toBe(ErrorCode.ok);
+    expect(await scene.ask(wire, 2, OpCode.createContainer, create("/unused", CreateFlag.container))).toBe(
+      ErrorCode.ok,
+    );
     expect(await scene.ask(wire, 3, OpCode.createTTL, ttl)).toBe(ErrorCode.ok);
     await scene.ask(wire, 4, OpCode.create, create("/used/child"));
     await ping(65_000);
@@ -495,7 +601,9 @@ describe("four-letter words", () => {
     }
     await scene.until(() => wire.closed);
     expect(wire.text).toBe("imok");
-    expect(await scene.word("srvr")).toMatch(/^Zookeeper version: 3\.5\.9-[^,\n]+, built on .+\nLatency min\/avg\/max: \d+\/\d+\/\d+\nReceived: \d+\nSent: \d+\nConnections: 1\nOutstanding: 0\nZxid: 0x0\nMode: standalone\nNode count: 5\n$/);
+    expect(await scene.word("srvr")).toMatch(
+      /^Zookeeper version: 3\.5\.9-[^,\n]+, built on .+\nLatency min\/avg\/max: \d+\/\d+\/\d+\nReceived: \d+\nSent: \d+\nConnections: 1\nOutstanding: 0\nZxid: 0x0\nMode: standalone\nNode count: 5\n$/,
+    );
   });
 
   test("must be in the whitelist", async () => {
@@ -511,12 +619,22 @@ describe("four-letter words", () => {
     await scene.ask(wire, 2, OpCode.getData, read("/e", true));
     const id = `0x${BigInt.asUintN(64, wire.connected?.sessionId ?? 0n).toString(16)}`;
     const connection = `/${scene.clients.address}:\\d+`;
-    expect(await scene.word("cons")).toMatch(new RegExp(`^ ${connection}\\[1\\]\\(queued=0,recved=3,sent=3,sid=${id},lop=GETD,est=\\d+,to=10000,lcxid=0x2,lzxid=0x2,lresp=\\d+,llat=\\d+,minlat=\\d+,avglat=\\d+,maxlat=\\d+\\)\n`));
-    expect(await scene.word("stat")).toMatch(new RegExp(`Clients:\n ${connection}\\[1\\]\\(queued=0,recved=3,sent=3\\)\n`));
+    expect(await scene.word("cons")).toMatch(
+      new RegExp(
+        `^ ${connection}\\[1\\]\\(queued=0,recved=3,sent=3,sid=${id},lop=GETD,est=\\d+,to=10000,lcxid=0x2,lzxid=0x2,lresp=\\d+,llat=\\d+,minlat=\\d+,avglat=\\d+,maxlat=\\d+\\)\n`,
+      ),
+    );
+    expect(await scene.word("stat")).toMatch(
+      new RegExp(`Clients:\n ${connection}\\[1\\]\\(queued=0,recved=3,sent=3\\)\n`),
+    );
     expect(await scene.word("wchs")).toBe("1 connections watching 1 paths\nTotal watches:1\n");
     expect(await scene.word("wchc")).toBe(`${id}\n\t/e\n\n`);
     expect(await scene.word("wchp")).toBe(`/e\n\t${id}\n\n`);
-    expect(await scene.word("dump")).toMatch(new RegExp(`^SessionTracker dump:\nSession Sets \\(1\\)/\\(1\\):\n1 expire at .*:\n\t${id}\nephemeral nodes dump:\nSessions with Ephemerals \\(1\\):\n${id}:\n\t/e\nConnections dump:\n`));
+    expect(await scene.word("dump")).toMatch(
+      new RegExp(
+        `^SessionTracker dump:\nSession Sets \\(1\\)/\\(1\\):\n1 expire at .*:\n\t${id}\nephemeral nodes dump:\nSessions with Ephemerals \\(1\\):\n${id}:\n\t/e\nConnections dump:\n`,
+      ),
+    );
     expect(await scene.word("conf")).toContain("clientPort=2181\nsecureClientPort=-1\ndataDir=/data/version-2\n");
     expect(await scene.word("dirs")).toMatch(/^datadir_size: \d+\nlogdir_size: \d+\n$/);
     expect(await scene.word("envi")).toContain("\nhost.name=server\n");

@@ -193,7 +193,10 @@ export class ClientServer implements ConnectionListener, TreeListener {
   }
 
   refused(connection: ClientConnection, what: string): void {
-    this.#log.warn(`closing a connection that sent ${what}`, { from: `${connection.remoteHost}:${connection.remotePort}`, session: `0x${toHex(connection.session)}` });
+    this.#log.warn(`closing a connection that sent ${what}`, {
+      from: `${connection.remoteHost}:${connection.remotePort}`,
+      session: `0x${toHex(connection.session)}`,
+    });
   }
 
   closed(connection: ClientConnection): void {
@@ -229,18 +232,32 @@ export class ClientServer implements ConnectionListener, TreeListener {
     const { role, pipeline } = serving;
     if (request.lastZxidSeen > role.latestZxid) {
       // Closed without a word: any answer would end the session in the client's eyes.
-      this.#log.info(`${connection.remoteHost} has seen zxid 0x${toHex(request.lastZxidSeen)}, this member only 0x${toHex(role.latestZxid)}: it has to try another one`);
+      this.#log.info(
+        `${connection.remoteHost} has seen zxid 0x${toHex(request.lastZxidSeen)}, this member only 0x${toHex(role.latestZxid)}: it has to try another one`,
+      );
       connection.destroy();
       return;
     }
     connection.knowsReadOnly = request.readOnly !== undefined;
-    connection.timeoutMs = Math.min(Math.max(request.timeOut, this.config.minSessionTimeout), this.config.maxSessionTimeout);
+    connection.timeoutMs = Math.min(
+      Math.max(request.timeOut, this.config.minSessionTimeout),
+      this.config.maxSessionTimeout,
+    );
     this.active(connection);
     if (request.sessionId === NO_SESSION) {
       this.#bind(connection, role.newSession(connection.timeoutMs));
       const body = Buffer.alloc(4);
       body.writeInt32BE(connection.timeoutMs);
-      pipeline.submit(new ClientRequest(connection, createSessionOperation, OpCode.createSession, 0, body, this.host.clock.monotonicMs()));
+      pipeline.submit(
+        new ClientRequest(
+          connection,
+          createSessionOperation,
+          OpCode.createSession,
+          0,
+          body,
+          this.host.clock.monotonicMs(),
+        ),
+      );
       return;
     }
     this.#sessions.get(request.sessionId)?.destroy();
@@ -310,7 +327,12 @@ export class ClientServer implements ConnectionListener, TreeListener {
   #welcome(connection: ClientConnection): void {
     if (!connection.open) return;
     const { session, timeoutMs } = connection;
-    connection.send(connectReply({ protocolVersion: 0, timeOut: timeoutMs, sessionId: session, passwd: sessionPassword(session) }, connection.knowsReadOnly ? false : undefined));
+    connection.send(
+      connectReply(
+        { protocolVersion: 0, timeOut: timeoutMs, sessionId: session, passwd: sessionPassword(session) },
+        connection.knowsReadOnly ? false : undefined,
+      ),
+    );
     connection.release(Hold.handshake);
   }
 
@@ -325,7 +347,12 @@ export class ClientServer implements ConnectionListener, TreeListener {
       connection.refuse("an auth packet that can't be read");
       return;
     }
-    const shown = authenticate({ scheme: packet.scheme, auth: packet.auth, remoteHost: connection.remoteHost, superDigest: this.config.DigestAuthenticationProviderSuperDigest });
+    const shown = authenticate({
+      scheme: packet.scheme,
+      auth: packet.auth,
+      remoteHost: connection.remoteHost,
+      superDigest: this.config.DigestAuthenticationProviderSuperDigest,
+    });
     if (typeof shown === "number") {
       connection.send(plainReply(xid, ZXID_ZERO, shown));
       connection.end();

@@ -63,7 +63,8 @@ export class StandaloneMember {
 
   async #start(host: Host, config: MemberConfig): Promise<void> {
     const { database } = this.#data;
-    for (const session of database.tree.closeUnknownSessions()) host.log.warn("ephemeral znodes of an unknown session are gone", { session: `0x${toHex(session)}` });
+    for (const session of database.tree.closeUnknownSessions())
+      host.log.warn("ephemeral znodes of an unknown session are gone", { session: `0x${toHex(session)}` });
     await database.takeSnapshot();
     this.#server.serve(
       new Primary(host, {

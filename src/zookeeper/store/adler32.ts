@@ -10,7 +10,7 @@ export class Adler32 {
   update(bytes: Buffer, start = 0, end = bytes.length): this {
     let a = this.#a;
     let b = this.#b;
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const stop = Math.min(end, at + RUN_BYTES);
       for (; at < stop; at++) {
         a += bytes[at] as number;

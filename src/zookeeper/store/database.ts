@@ -12,7 +12,15 @@ import type { DataTree } from "../tree/tree.ts";
 import { CommittedWindow } from "./committed-window.ts";
 import { filesFrom, holdsAny, listFiles, VERSION_DIRECTORY, type NumberedFile } from "./file-names.ts";
 import { LogFileReader } from "./log-format.ts";
-import { cutOverlap, dropAfter, purgeFiles, refuseDamage, renewEnd, truncateLogs, type Directories } from "./maintenance.ts";
+import {
+  cutOverlap,
+  dropAfter,
+  purgeFiles,
+  refuseDamage,
+  renewEnd,
+  truncateLogs,
+  type Directories,
+} from "./maintenance.ts";
 import { loadNewestSnapshot, removeUnfinishedSnapshots, writeSnapshot } from "./snapshots.ts";
 import { TransactionLog, type TransactionLogListener, type TransactionLogOptions } from "./transaction-log.ts";
 
@@ -66,7 +74,13 @@ export class Database {
     this.#options = options;
     this.#snapshotDirectory = `${options.dataDir}/${VERSION_DIRECTORY}`;
     this.#logDirectory = `${options.dataLogDir}/${VERSION_DIRECTORY}`;
-    this.#tasks = new TaskGroup((error) => this.#fail("ZK_SNAPSHOT", `a snapshot could not be written to ${this.#snapshotDirectory}: ${plainMessage(error)}. Mend that, then start this member again: nothing that was acknowledged is lost`, error));
+    this.#tasks = new TaskGroup((error) =>
+      this.#fail(
+        "ZK_SNAPSHOT",
+        `a snapshot could not be written to ${this.#snapshotDirectory}: ${plainMessage(error)}. Mend that, then start this member again: nothing that was acknowledged is lost`,
+        error,
+      ),
+    );
     this.#tree = options.newTree();
     this.#log = this.#newLog();
   }
@@ -183,7 +197,11 @@ export class Database {
     }
     this.window.clear();
     await this.#load();
-    if (this.#tree.lastZxid !== zxid) throw new OperationalError("ZK_TRUNCATE", `the log ends at 0x${toHex(this.#tree.lastZxid)} after it was cut at 0x${toHex(zxid)}`);
+    if (this.#tree.lastZxid !== zxid)
+      throw new OperationalError(
+        "ZK_TRUNCATE",
+        `the log ends at 0x${toHex(this.#tree.lastZxid)} after it was cut at 0x${toHex(zxid)}`,
+      );
   }
 
   /** Keeps the newest snapshots, `retain` of them, and the logs that belong to them. Returns the names of what went. */
@@ -194,7 +212,9 @@ export class Database {
   /** Size of the newest snapshot in bytes; 0 where there is none. */
   async newestSnapshotBytes(): Promise<number> {
     const newest = (await listFiles(this.#host.disk, this.#snapshotDirectory, "snapshot")).at(-1);
-    return newest === undefined ? 0 : ((await this.#host.disk.stat(`${this.#snapshotDirectory}/${newest.name}`))?.size ?? 0);
+    return newest === undefined
+      ? 0
+      : ((await this.#host.disk.stat(`${this.#snapshotDirectory}/${newest.name}`))?.size ?? 0);
   }
 
   /** Bytes of the log files from which `readLog(from)` reads; Infinity where they are more than `filesMax`. */
@@ -235,7 +255,10 @@ export class Database {
   #openLog(files: readonly NumberedFile[], index: number, until = Number.MAX_SAFE_INTEGER): Promise<LogFileReader> {
     const { name } = must(files[index], "log file");
     const next = files[index + 1]?.zxid ?? Number.MAX_SAFE_INTEGER;
-    return LogFileReader.open(this.#host.disk, `${this.#logDirectory}/${name}`, { payloadBytesMax: this.#options.limits.transactionBytesMax, until: Math.min(until, next - 1) as Zxid });
+    return LogFileReader.open(this.#host.disk, `${this.#logDirectory}/${name}`, {
+      payloadBytesMax: this.#options.limits.transactionBytesMax,
+      until: Math.min(until, next - 1) as Zxid,
+    });
   }
 
   async #logFilesFrom(from: Zxid): Promise<readonly NumberedFile[]> {
@@ -250,7 +273,12 @@ export class Database {
       },
       rolled: () => this.#snapshotInBackground(),
       synced: (elapsedMs) => this.syncTimes.observe(elapsedMs),
-      failed: (error) => this.#fail("ZK_LOG", `the transaction log in ${this.#logDirectory} could not be written: ${plainMessage(error)}. Mend that, then start this member again: nothing that was acknowledged is lost`, error),
+      failed: (error) =>
+        this.#fail(
+          "ZK_LOG",
+          `the transaction log in ${this.#logDirectory} could not be written: ${plainMessage(error)}. Mend that, then start this member again: nothing that was acknowledged is lost`,
+          error,
+        ),
     };
     return new TransactionLog(this.#host, { ...this.#options, directory: this.#logDirectory }, listener);
   }
@@ -272,7 +300,12 @@ export class Database {
     const { clock } = this.#host;
     const startMs = clock.monotonicMs();
     try {
-      const zxid = await writeSnapshot(this.#host, this.#snapshotDirectory, this.#tree, () => this.#tentative === tentative);
+      const zxid = await writeSnapshot(
+        this.#host,
+        this.#snapshotDirectory,
+        this.#tree,
+        () => this.#tentative === tentative,
+      );
       if (zxid === undefined) {
         this.#host.log.info("gave up a snapshot: what is applied meanwhile may be taken back");
         return undefined;
@@ -292,23 +325,41 @@ export class Database {
   async #prepareDirectories(): Promise<void> {
     const { disk } = this.#host;
     for (const directory of new Set([this.#snapshotDirectory, this.#logDirectory])) {
-      if (!this.#options.autocreate && (await disk.stat(directory)) === undefined) throw new OperationalError("ZK_DATA_DIRECTORY", `${directory} does not exist and zookeeper.datadir.autocreate is false: make it, or restore the data that belongs there`);
+      if (!this.#options.autocreate && (await disk.stat(directory)) === undefined)
+        throw new OperationalError(
+          "ZK_DATA_DIRECTORY",
+          `${directory} does not exist and zookeeper.datadir.autocreate is false: make it, or restore the data that belongs there`,
+        );
       await makeDirectoryDurably(disk, directory);
     }
     if (this.#snapshotDirectory === this.#logDirectory) return;
-    if (await holdsAny(disk, this.#logDirectory, "snapshot")) throw new OperationalError("ZK_DATA_DIRECTORY", `${this.#logDirectory} is for transaction logs, but holds snapshots: check dataDir and dataLogDir`);
-    if (await holdsAny(disk, this.#snapshotDirectory, "log")) throw new OperationalError("ZK_DATA_DIRECTORY", `${this.#snapshotDirectory} is for snapshots, but holds transaction logs: check dataDir and dataLogDir`);
+    if (await holdsAny(disk, this.#logDirectory, "snapshot"))
+      throw new OperationalError(
+        "ZK_DATA_DIRECTORY",
+        `${this.#logDirectory} is for transaction logs, but holds snapshots: check dataDir and dataLogDir`,
+      );
+    if (await holdsAny(disk, this.#snapshotDirectory, "log"))
+      throw new OperationalError(
+        "ZK_DATA_DIRECTORY",
+        `${this.#snapshotDirectory} is for snapshots, but holds transaction logs: check dataDir and dataLogDir`,
+      );
   }
 
   async #load(): Promise<void> {
     const { limits } = this.#options;
     await removeUnfinishedSnapshots(this.#host.disk, this.#snapshotDirectory);
-    const snapshot = await loadNewestSnapshot(this.#host, this.#snapshotDirectory, { fieldBytesMax: limits.fieldBytesMax, newTree: () => this.#options.newTree() });
+    const snapshot = await loadNewestSnapshot(this.#host, this.#snapshotDirectory, {
+      fieldBytesMax: limits.fieldBytesMax,
+      newTree: () => this.#options.newTree(),
+    });
     const logs = await listFiles(this.#host.disk, this.#logDirectory, "log");
     this.#tree = snapshot?.tree ?? this.#options.newTree();
     this.#logStart = this.#tree.lastZxid;
     if (snapshot === undefined && logs.length > 0 && !this.#options.trustEmptySnapshot) {
-      throw new OperationalError("ZK_SNAPSHOT", `${this.#logDirectory} holds transaction logs, but ${this.#snapshotDirectory} no snapshot: data is missing (zookeeper.snapshot.trust.empty=true starts from the logs alone)`);
+      throw new OperationalError(
+        "ZK_SNAPSHOT",
+        `${this.#logDirectory} holds transaction logs, but ${this.#snapshotDirectory} no snapshot: data is missing (zookeeper.snapshot.trust.empty=true starts from the logs alone)`,
+      );
     }
     if (snapshot === undefined && logs.length === 0) {
       await this.takeSnapshot();
@@ -316,7 +367,8 @@ export class Database {
     }
     await this.#replay(logs, snapshot?.damaged ?? []);
     // A killed process may have renamed and not synced: the next loss of power must not take back what is built on here.
-    for (const directory of new Set([this.#snapshotDirectory, this.#logDirectory])) await this.#host.disk.syncDirectory(directory);
+    for (const directory of new Set([this.#snapshotDirectory, this.#logDirectory]))
+      await this.#host.disk.syncDirectory(directory);
   }
 
   /**
@@ -344,12 +396,27 @@ export class Database {
       const { end } = reader;
       const last = index === files.length - 1;
       if (end?.kind === "cut" && !last) cut = true;
-      else if (end !== undefined && end.kind !== "end") await refuseDamage(this.#host, `${this.#logDirectory}/${name}`, { validBytes: reader.position, last, what: end.what, entryBytesMax: this.#options.limits.transactionBytesMax });
-      else if (index === files.length - 2) await cutOverlap(this.#host.disk, `${this.#logDirectory}/${name}`, reader.position);
+      else if (end !== undefined && end.kind !== "end")
+        await refuseDamage(this.#host, `${this.#logDirectory}/${name}`, {
+          validBytes: reader.position,
+          last,
+          what: end.what,
+          entryBytesMax: this.#options.limits.transactionBytesMax,
+        });
+      else if (index === files.length - 2)
+        await cutOverlap(this.#host.disk, `${this.#logDirectory}/${name}`, reader.position);
       if (last) await renewEnd(this.#host.disk, this.#logDirectory, name, reader);
     }
-    for (const zxid of missing) throw new OperationalError("ZK_LOG", `${this.#snapshotDirectory}/snapshot.${toHex(zxid)} is damaged, and the log does not lead there: take this member's data from the others`);
-    this.#host.log.info("loaded the database", { snapshot: `0x${toHex(from)}`, replayed, zxid: `0x${toHex(this.#tree.lastZxid)}` });
+    for (const zxid of missing)
+      throw new OperationalError(
+        "ZK_LOG",
+        `${this.#snapshotDirectory}/snapshot.${toHex(zxid)} is damaged, and the log does not lead there: take this member's data from the others`,
+      );
+    this.#host.log.info("loaded the database", {
+      snapshot: `0x${toHex(from)}`,
+      replayed,
+      zxid: `0x${toHex(this.#tree.lastZxid)}`,
+    });
   }
 
   /** False for what the snapshot, or an entry before it, holds already. */
@@ -359,7 +426,11 @@ export class Database {
     if (zxid <= last) return false;
     if (!follows(last, zxid)) {
       const what = `${this.#logDirectory}/${name}: 0x${toHex(zxid)} follows 0x${toHex(last)}, what was between is missing`;
-      if (incomplete || epochOf(zxid) === epochOf(last)) throw new OperationalError("ZK_LOG", `${what}: restore it, or empty this member's directories so that it takes its data from the others`);
+      if (incomplete || epochOf(zxid) === epochOf(last))
+        throw new OperationalError(
+          "ZK_LOG",
+          `${what}: restore it, or empty this member's directories so that it takes its data from the others`,
+        );
       this.#host.log.warn(what);
       this.#logStart = zxid;
     }

@@ -29,11 +29,16 @@ export class EpochFiles {
     if (epoch > files.current) {
       // A crash between logging what a new leader sent and taking over its epoch: the log holds a prefix of that
       // leader's history, which counts as the history of its last transaction's epoch.
-      if (accepted === undefined || accepted < epoch) throw contradiction(directory, `currentEpoch is ${files.current}, but the last transaction is of epoch ${epoch}`);
+      if (accepted === undefined || accepted < epoch)
+        throw contradiction(
+          directory,
+          `currentEpoch is ${files.current}, but the last transaction is of epoch ${epoch}`,
+        );
       await files.setCurrent(epoch);
     } else if (current === undefined) await files.setCurrent(epoch);
     if (accepted === undefined) await files.setAccepted(epoch);
-    if (files.accepted < files.current) throw contradiction(directory, `acceptedEpoch is ${files.accepted}, below currentEpoch ${files.current}`);
+    if (files.accepted < files.current)
+      throw contradiction(directory, `acceptedEpoch is ${files.accepted}, below currentEpoch ${files.current}`);
     return files;
   }
 
@@ -70,7 +75,11 @@ async function readEpoch(disk: Disk, directory: string, name: string): Promise<n
     throw error;
   }
   const epoch = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(epoch)) throw new OperationalError("ZK_EPOCH", `${path} holds no epoch ("${text}"): restore it, or take this member's data from another one`);
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(epoch))
+    throw new OperationalError(
+      "ZK_EPOCH",
+      `${path} holds no epoch ("${text}"): restore it, or take this member's data from another one`,
+    );
   return epoch;
 }
 

@@ -132,11 +132,15 @@ export class LogFileReader {
     if (this.#end !== undefined || buffer.length - at < ENTRY_HEAD_BYTES) return undefined;
     const length = buffer.readInt32BE(at + 8);
     if (length === 0) this.#end = { kind: "end" };
-    else if (length < 0 || length > this.#options.payloadBytesMax) this.#end = damaged(`an entry claims a length of ${length}`);
+    else if (length < 0 || length > this.#options.payloadBytesMax)
+      this.#end = damaged(`an entry claims a length of ${length}`);
     if (this.#end !== undefined || buffer.length - at < ENTRY_FRAMING_BYTES + length) return undefined;
     const from = at + ENTRY_HEAD_BYTES;
     const payload = buffer.subarray(from, from + length);
-    const txn = buffer.readUInt32BE(at) === 0 && buffer.readUInt32BE(at + 4) === adler32(payload) ? decodeTransaction(payload) : undefined;
+    const txn =
+      buffer.readUInt32BE(at) === 0 && buffer.readUInt32BE(at + 4) === adler32(payload)
+        ? decodeTransaction(payload)
+        : undefined;
     if (txn === undefined) this.#end = damaged("an entry does not match its checksum, or is of an unknown type");
     else if (buffer[from + length] !== CLOSING_BYTE) this.#end = { kind: "cut", what: "an entry has no closing byte" };
     else if (this.#options.until !== undefined && txn.header.zxid > this.#options.until) this.#end = { kind: "end" };

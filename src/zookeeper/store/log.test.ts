@@ -13,7 +13,10 @@ import { TransactionLog, type TransactionLogOptions } from "./transaction-log.ts
 const hex = (spaced: string) => spaced.replaceAll(" ", "");
 
 function setData(id: number, bytes = 10): Transaction {
-  return encodeTransaction({ clientId: sessionId(7n), cxid: id, zxid: zxid(id), time: 1000 + id }, { type: OpCode.setData, record: { path: "/a", data: Buffer.alloc(bytes, id), version: id } });
+  return encodeTransaction(
+    { clientId: sessionId(7n), cxid: id, zxid: zxid(id), time: 1000 + id },
+    { type: OpCode.setData, record: { path: "/a", data: Buffer.alloc(bytes, id), version: id } },
+  );
 }
 
 function range(from: number, to: number, bytes?: number): Transaction[] {
@@ -41,7 +44,19 @@ test("names are hexadecimal, and only those of the reference's form count", asyn
   const names = await world.settle(
     (async () => {
       await node.host.disk.makeDirectory("/d");
-      for (const name of ["log.a", "log.10", "log.2", "snapshot.3", "log.", "log.x", "log.1.gz", "log.1.tmp", "alog.1", "log.fffffffffffff"]) (await node.host.disk.open(`/d/${name}`, "write")).closeSync();
+      for (const name of [
+        "log.a",
+        "log.10",
+        "log.2",
+        "snapshot.3",
+        "log.",
+        "log.x",
+        "log.1.gz",
+        "log.1.tmp",
+        "alog.1",
+        "log.fffffffffffff",
+      ])
+        (await node.host.disk.open(`/d/${name}`, "write")).closeSync();
       return [...(await listFiles(node.host.disk, "/d", "log")), ...(await listFiles(node.host.disk, "/none", "log"))];
     })(),
   );
@@ -69,7 +84,10 @@ describe("reading a log file", () => {
     const file = await disk.open("/log.1", "truncate");
     await file.write([content], 0);
     await file.close();
-    const reader = await LogFileReader.open(disk, "/log.1", { payloadBytesMax: 1_000_000, ...(until === undefined ? {} : { until }) });
+    const reader = await LogFileReader.open(disk, "/log.1", {
+      payloadBytesMax: 1_000_000,
+      ...(until === undefined ? {} : { until }),
+    });
     const seen: Transaction[] = [];
     for (let batch = await reader.next(); batch !== undefined; batch = await reader.next()) seen.push(...batch);
     await reader.close();
@@ -77,7 +95,10 @@ describe("reading a log file", () => {
   }
 
   test("the bytes of a file with one transaction", () => {
-    const { payload } = encodeTransaction({ clientId: sessionId(0x100000000000001n), cxid: 0, zxid: zxid(1), time: 0x18bcfe56800 }, { type: OpCode.createSession, record: { timeOut: 30_000 } });
+    const { payload } = encodeTransaction(
+      { clientId: sessionId(0x100000000000001n), cxid: 0, zxid: zxid(1), time: 0x18bcfe56800 },
+      { type: OpCode.createSession, record: { timeOut: 30_000 } },
+    );
     expect(Buffer.concat([logHeader(), entries([{ payload } as Transaction])]).toString("hex")).toBe(
       hex(`5a4b4c47 00000002 0000000000000000
         00000000 ${adler32(payload).toString(16).padStart(8, "0")} 00000024
@@ -128,7 +149,9 @@ describe("reading a log file", () => {
   test("a type that nobody knows is damage, although its checksum is right", async () => {
     const payload = Buffer.from(setData(2).payload);
     payload.writeInt32BE(99, 28);
-    const { end, seen } = await world.settle(read(Buffer.concat([logHeader(), entries([setData(1), { ...setData(2), payload }])])));
+    const { end, seen } = await world.settle(
+      read(Buffer.concat([logHeader(), entries([setData(1), { ...setData(2), payload }])])),
+    );
     expect([end?.kind, seen.length]).toEqual(["damaged", 1]);
   });
 });
@@ -140,10 +163,20 @@ describe("appending", () => {
   let durable: number[];
   let rolled: number;
   let failed: Error[];
-  const defaults: TransactionLogOptions = { directory: "/log", preallocateBytes: 65_536, snapCount: 1000, forceSync: true, syncWarningMs: 1000 };
+  const defaults: TransactionLogOptions = {
+    directory: "/log",
+    preallocateBytes: 65_536,
+    snapCount: 1000,
+    forceSync: true,
+    syncWarningMs: 1000,
+  };
 
   function open(options: Partial<TransactionLogOptions> = {}): void {
-    log = new TransactionLog(node.host, { ...defaults, ...options }, { durable: (id) => durable.push(id), rolled: () => (rolled += 1), failed: (error) => failed.push(error) });
+    log = new TransactionLog(
+      node.host,
+      { ...defaults, ...options },
+      { durable: (id) => durable.push(id), rolled: () => (rolled += 1), failed: (error) => failed.push(error) },
+    );
   }
 
   async function contents(): Promise<{ name: string; zxids: number[] }[]> {
@@ -152,7 +185,8 @@ describe("appending", () => {
     for (const { name } of await listFiles(disk, "/log", "log")) {
       const reader = await LogFileReader.open(disk, `/log/${name}`, { payloadBytesMax: 10_000_000 });
       const zxids: number[] = [];
-      for (let batch = await reader.next(); batch !== undefined; batch = await reader.next()) zxids.push(...batch.map(({ header }) => header.zxid));
+      for (let batch = await reader.next(); batch !== undefined; batch = await reader.next())
+        zxids.push(...batch.map(({ header }) => header.zxid));
       await reader.close();
       files.push({ name, zxids });
     }
@@ -179,7 +213,9 @@ describe("appending", () => {
     expect(durable).toEqual([50, 70]);
     await world.run({ forMs: 50 });
     expect(durable).toEqual([50, 70]);
-    expect(await world.settle(contents())).toEqual([{ name: "log.1", zxids: range(1, 70).map(({ header }) => header.zxid) }]);
+    expect(await world.settle(contents())).toEqual([
+      { name: "log.1", zxids: range(1, 70).map(({ header }) => header.zxid) },
+    ]);
   });
 
   test("a batch has at most a thousand transactions, or a mebibyte", async () => {

@@ -87,7 +87,8 @@ export class TreeWriter implements TreeWitness {
   /** Matters only where the parent is written and the node is not: while the parent's directory is open. */
   removing(node: Znode): void {
     const directory = this.#open.find((open) => open.node === node.parent);
-    if (directory === undefined || directory.written.has(node) || !this.#isEphemeral(node) || !this.#isOld(node)) return;
+    if (directory === undefined || directory.written.has(node) || !this.#isEphemeral(node) || !this.#isOld(node))
+      return;
     this.#writeNode((this.#late ??= new Writer()), node, childPath(directory.path, node.name));
   }
 
@@ -176,7 +177,13 @@ export class TreeWriter implements TreeWitness {
       ephemeralOwner: node.owner,
       pzxid: stats.pzxid(row),
     });
-    if (node.children !== undefined) this.#open.push({ node, path: path === "" ? ROOT_PATH : path, children: node.children.values(), written: new Set() });
+    if (node.children !== undefined)
+      this.#open.push({
+        node,
+        path: path === "" ? ROOT_PATH : path,
+        children: node.children.values(),
+        written: new Set(),
+      });
   }
 }
 
@@ -302,8 +309,10 @@ export class TreeReader {
     }
     const parent = this.#parentOf(path);
     const name = nameOf(path);
-    if (parent === undefined || name === "" || !path.startsWith("/")) this.#problem = `the znode ${JSON.stringify(path)} has no parent`;
-    else if (parent.children?.get(name) !== undefined) this.#problem = `the znode ${JSON.stringify(path)} stands there twice`;
+    if (parent === undefined || name === "" || !path.startsWith("/"))
+      this.#problem = `the znode ${JSON.stringify(path)} has no parent`;
+    else if (parent.children?.get(name) !== undefined)
+      this.#problem = `the znode ${JSON.stringify(path)} stands there twice`;
     else tree.attach(parent, path, entry.data, shared, entry.ephemeralOwner, entry);
   }
 
@@ -316,4 +325,3 @@ export class TreeReader {
     return node;
   }
 }
-

@@ -42,12 +42,19 @@ export interface LoadedSnapshot {
  * The newest snapshot that can be read, or undefined where there is none that looks complete. ZK_SNAPSHOT where
  * some look complete but none can be read.
  */
-export async function loadNewestSnapshot(host: Host, directory: string, options: { readonly fieldBytesMax: number; newTree(): DataTree }): Promise<LoadedSnapshot | undefined> {
+export async function loadNewestSnapshot(
+  host: Host,
+  directory: string,
+  options: { readonly fieldBytesMax: number; newTree(): DataTree },
+): Promise<LoadedSnapshot | undefined> {
   const candidates: NumberedFile[] = [];
   for (const file of (await listFiles(host.disk, directory, "snapshot")).toReversed()) {
     if (candidates.length === CANDIDATES_MAX) break;
     if (await isComplete(host.disk, `${directory}/${file.name}`)) candidates.push(file);
-    else host.log.warn("a snapshot was not written to its end, an older one is taken", { path: `${directory}/${file.name}` });
+    else
+      host.log.warn("a snapshot was not written to its end, an older one is taken", {
+        path: `${directory}/${file.name}`,
+      });
   }
   for (const [index, { name, zxid }] of candidates.entries()) {
     const path = `${directory}/${name}`;
@@ -57,14 +64,22 @@ export async function loadNewestSnapshot(host: Host, directory: string, options:
     host.log.error("a snapshot is damaged, an older one is tried", { path, problem });
   }
   if (candidates.length === 0) return undefined;
-  throw new OperationalError("ZK_SNAPSHOT", `none of the snapshots in ${directory} can be read: restore them, or empty this member's directories so that it takes its data from the others`);
+  throw new OperationalError(
+    "ZK_SNAPSHOT",
+    `none of the snapshots in ${directory} can be read: restore them, or empty this member's directories so that it takes its data from the others`,
+  );
 }
 
 /**
  * Writes `tree` as it goes on changing; under its name and durable when the promise is fulfilled. Returns the zxid it
  * stands for; undefined, and there is none, where it was no longer `wanted` before all of the tree was written.
  */
-export async function writeSnapshot(host: Host, directory: string, tree: DataTree, wanted: () => boolean): Promise<Zxid | undefined> {
+export async function writeSnapshot(
+  host: Host,
+  directory: string,
+  tree: DataTree,
+  wanted: () => boolean,
+): Promise<Zxid | undefined> {
   const { disk } = host;
   const writer = new TreeWriter(tree);
   const path = `${directory}/${fileName("snapshot", writer.zxid)}`;
@@ -92,7 +107,8 @@ export async function writeSnapshot(host: Host, directory: string, tree: DataTre
 
 /** What a crash left of snapshots in the making. */
 export async function removeUnfinishedSnapshots(disk: Disk, directory: string): Promise<void> {
-  for (const { name } of await disk.readDirectory(directory)) if (/^snapshot\.[0-9a-f]+\.tmp$/.test(name)) await disk.remove(`${directory}/${name}`);
+  for (const { name } of await disk.readDirectory(directory))
+    if (/^snapshot\.[0-9a-f]+\.tmp$/.test(name)) await disk.remove(`${directory}/${name}`);
 }
 
 /** False where it was given up. */
@@ -146,7 +162,13 @@ async function isComplete(disk: Disk, path: string): Promise<boolean> {
 }
 
 /** Returns what is wrong with the file, if anything is. */
-async function load(host: Host, path: string, tree: DataTree, zxid: Zxid, fieldBytesMax: number): Promise<string | undefined> {
+async function load(
+  host: Host,
+  path: string,
+  tree: DataTree,
+  zxid: Zxid,
+  fieldBytesMax: number,
+): Promise<string | undefined> {
   const file = await host.disk.open(path, "read");
   try {
     const head = Buffer.alloc(HEADER_BYTES);
@@ -168,7 +190,11 @@ async function load(host: Host, path: string, tree: DataTree, zxid: Zxid, fieldB
     const copied = rest.copy(tail);
     await file.read(tail.subarray(copied), position);
     if (seal.decode(tail)?.checksum !== checksum.value) return "its checksum does not match";
-    if (reader.unknownAcls > 0) host.log.warn("a snapshot names ACLs that it does not list, replay has to tell them", { path, znodes: reader.unknownAcls });
+    if (reader.unknownAcls > 0)
+      host.log.warn("a snapshot names ACLs that it does not list, replay has to tell them", {
+        path,
+        znodes: reader.unknownAcls,
+      });
     reader.finish(zxid);
     return undefined;
   } finally {

@@ -29,7 +29,8 @@ function serialize(writer: TreeWriter, chunkBytes: number, between: () => void =
 function deserialize(bytes: Buffer, last: Zxid, chunkBytes = 1000): DataTree {
   const tree = newTree();
   const reader = new TreeReader(tree, 100_000);
-  for (let at = 0; at < bytes.length && !reader.done; at += chunkBytes) reader.push(bytes.subarray(at, at + chunkBytes));
+  for (let at = 0; at < bytes.length && !reader.done; at += chunkBytes)
+    reader.push(bytes.subarray(at, at + chunkBytes));
   expect([reader.problem, reader.unknownAcls]).toEqual([undefined, 0]);
   reader.finish(last);
   return tree;
@@ -84,7 +85,11 @@ describe("a tree as bytes", () => {
       log.push(txn);
       applyTransaction(tree, txn);
     };
-    const create = (name: string, ephemeral = false) => apply({ type: OpCode.create, record: { path: `/${name}`, data: null, acl: null, ephemeral, parentCVersion: -1 } });
+    const create = (name: string, ephemeral = false) =>
+      apply({
+        type: OpCode.create,
+        record: { path: `/${name}`, data: null, acl: null, ephemeral, parentCVersion: -1 },
+      });
     for (let n = 0; n < 32_000; n++) create(`n${n}`, n % 10 === 0);
     const writer = new TreeWriter(tree);
     let turn = 0;
@@ -163,7 +168,8 @@ describe("a database", () => {
     }
   }
 
-  const names = async (directory = "/data/zk/version-2") => (await node.host.disk.readDirectory(directory)).map((entry) => entry.name).toSorted();
+  const names = async (directory = "/data/zk/version-2") =>
+    (await node.host.disk.readDirectory(directory)).map((entry) => entry.name).toSorted();
   const settle = <T>(promise: Promise<T>) => world.settle(promise);
   const put = async (path: string, content: Buffer) => {
     const file = await node.host.disk.open(path, "truncate");
@@ -225,7 +231,8 @@ describe("a database", () => {
     const left = await settle(names());
     expect(left.filter((name) => name.startsWith("snapshot."))).toHaveLength(3);
     expect([...gone, ...left].toSorted()).toEqual(files);
-    for (const name of left.filter((file) => file.startsWith("snapshot.")).slice(0, 2)) await settle(node.host.disk.remove(`/data/zk/version-2/${name}`));
+    for (const name of left.filter((file) => file.startsWith("snapshot.")).slice(0, 2))
+      await settle(node.host.disk.remove(`/data/zk/version-2/${name}`));
     expect(dump((await settle(open())).tree)).toEqual(dump(workload.tree));
   });
 
@@ -242,7 +249,8 @@ describe("a database", () => {
     const bytes = await settle(node.host.disk.readFile(newest));
     await settle(put(newest, bytes.subarray(0, -1)));
     expect(dump((await settle(open())).tree)).toEqual(dump(workload.tree));
-    for (const name of ["snapshot.0", "snapshot.a", "snapshot.14"]) await settle(damage(`/data/zk/version-2/${name}`, 20));
+    for (const name of ["snapshot.0", "snapshot.a", "snapshot.14"])
+      await settle(damage(`/data/zk/version-2/${name}`, 20));
     await settle(put(newest, bytes.subarray(0, -1)));
     await expect(settle(open())).rejects.toMatchObject({ code: "ZK_SNAPSHOT" });
   });
@@ -254,13 +262,19 @@ describe("a database", () => {
     const other = workload.at(zxid(8));
     other.lastZxid = makeZxid(1, 0);
     await settle(database.adopt(other));
-    const next = encodeTransaction({ clientId: sessionId(1n), cxid: 1, zxid: makeZxid(1, 1), time: 1 }, { type: OpCode.createSession, record: { timeOut: 5000 } });
+    const next = encodeTransaction(
+      { clientId: sessionId(1n), cxid: 1, zxid: makeZxid(1, 1), time: 1 },
+      { type: OpCode.createSession, record: { timeOut: 5000 } },
+    );
     database.append(next);
     database.apply(next);
     await settle(database.close());
     expect(dump((await settle(open())).tree)).toEqual(dump(other));
     await settle(damage("/data/zk/version-2/snapshot.100000000", 60));
-    await expect(settle(open())).rejects.toMatchObject({ code: "ZK_LOG", message: expect.stringContaining("snapshot.100000000") as unknown });
+    await expect(settle(open())).rejects.toMatchObject({
+      code: "ZK_LOG",
+      message: expect.stringContaining("snapshot.100000000") as unknown,
+    });
   });
 
   test("refuses a log without a snapshot, unless told to trust it", async () => {
@@ -279,14 +293,19 @@ describe("a database", () => {
     await write(database, 3);
     await settle(database.close());
     expect([await settle(names()), await settle(names("/data/log/version-2"))]).toEqual([["snapshot.0"], ["log.1"]]);
-    await expect(settle(open({ dataDir: "/data/log", dataLogDir: "/data/zk" }))).rejects.toMatchObject({ code: "ZK_DATA_DIRECTORY" });
+    await expect(settle(open({ dataDir: "/data/log", dataLogDir: "/data/zk" }))).rejects.toMatchObject({
+      code: "ZK_DATA_DIRECTORY",
+    });
   });
 
   test("refuses a whole transaction that is larger than it may take, at the end of the log too", async () => {
     const database = await settle(open());
     await write(database, 40);
     await settle(database.close());
-    await expect(settle(open({ limits: { ...settings.limits, transactionBytesMax: 20 } }))).rejects.toMatchObject({ code: "ZK_LOG", message: expect.stringContaining("jute.maxbuffer") as unknown });
+    await expect(settle(open({ limits: { ...settings.limits, transactionBytesMax: 20 } }))).rejects.toMatchObject({
+      code: "ZK_LOG",
+      message: expect.stringContaining("jute.maxbuffer") as unknown,
+    });
     expect((await settle(open())).tree.lastZxid).toBe(40);
   });
 
@@ -294,7 +313,9 @@ describe("a database", () => {
     let database = await settle(open({ snapCount: 20 }));
     await write(database, 40);
     await settle(database.close());
-    const logs = (await settle(names())).filter((name) => name.startsWith("log.")).toSorted((a, b) => Number.parseInt(a.slice(4), 16) - Number.parseInt(b.slice(4), 16));
+    const logs = (await settle(names()))
+      .filter((name) => name.startsWith("log."))
+      .toSorted((a, b) => Number.parseInt(a.slice(4), 16) - Number.parseInt(b.slice(4), 16));
     const last = `/data/zk/version-2/${logs.at(-1)}`;
     const whole = await settle(node.host.disk.readFile(last));
     const end = whole.findLastIndex((byte) => byte !== 0) + 1;
@@ -309,10 +330,14 @@ describe("a database", () => {
 
     const far = Buffer.concat([whole.subarray(0, end - 10), Buffer.alloc(4_000_000, 7)]);
     await settle(put(last, far));
-    await expect(settle(open())).rejects.toMatchObject({ code: "ZK_LOG", message: expect.stringContaining(last) as unknown });
+    await expect(settle(open())).rejects.toMatchObject({
+      code: "ZK_LOG",
+      message: expect.stringContaining(last) as unknown,
+    });
     await settle(put(last, whole));
     await settle(damage(`/data/zk/version-2/${logs.at(-2)}`, 100));
-    for (const name of (await settle(names())).filter((file) => file.startsWith("snapshot.") && file !== "snapshot.0")) await settle(node.host.disk.remove(`/data/zk/version-2/${name}`));
+    for (const name of (await settle(names())).filter((file) => file.startsWith("snapshot.") && file !== "snapshot.0"))
+      await settle(node.host.disk.remove(`/data/zk/version-2/${name}`));
     await expect(settle(open())).rejects.toMatchObject({ code: "ZK_LOG" });
   });
 
@@ -384,13 +409,16 @@ describe("a database", () => {
     await write(database, 50);
     const read = async (from: number, until: number) => {
       const seen: number[] = [];
-      for await (const batch of database.readLog(zxid(from), zxid(until))) seen.push(...batch.map((txn) => txn.header.zxid));
+      for await (const batch of database.readLog(zxid(from), zxid(until)))
+        seen.push(...batch.map((txn) => txn.header.zxid));
       return seen;
     };
     const seen = await settle(read(40, 45));
     expect(seen[0]).toBeLessThan(40);
     expect(seen.slice(seen.indexOf(40))).toEqual([40, 41, 42, 43, 44, 45]);
-    expect(await settle(database.logBytesFrom(zxid(40), 100))).toBeLessThan(await settle(database.logBytesFrom(zxid(1), 100)));
+    expect(await settle(database.logBytesFrom(zxid(40), 100))).toBeLessThan(
+      await settle(database.logBytesFrom(zxid(1), 100)),
+    );
     expect(await settle(database.logBytesFrom(zxid(1), 1))).toBe(Infinity);
   });
 
@@ -406,9 +434,12 @@ describe("a database", () => {
   });
 
   async function lastZxidIn(name: string): Promise<number> {
-    const reader = await LogFileReader.open(node.host.disk, `/data/zk/version-2/${name}`, { payloadBytesMax: 1_000_000 });
+    const reader = await LogFileReader.open(node.host.disk, `/data/zk/version-2/${name}`, {
+      payloadBytesMax: 1_000_000,
+    });
     let last = 0;
-    for (let batch = await reader.next(); batch !== undefined; batch = await reader.next()) last = batch.at(-1)?.header.zxid ?? last;
+    for (let batch = await reader.next(); batch !== undefined; batch = await reader.next())
+      last = batch.at(-1)?.header.zxid ?? last;
     await reader.close();
     return last;
   }
@@ -418,7 +449,20 @@ describe("a database", () => {
       world = new World({ seed, expected: () => true });
       node = world.addNode("a");
       const draws = world.prng("faults");
-      const created = (id: number): Transaction => encodeTransaction({ clientId: sessionId(1n), cxid: 1, zxid: zxid(id), time: 1 }, { type: OpCode.create, record: { path: `/${id}`, data: Buffer.alloc(90_000, id), acl: OPEN_ACL, ephemeral: false, parentCVersion: -1 } });
+      const created = (id: number): Transaction =>
+        encodeTransaction(
+          { clientId: sessionId(1n), cxid: 1, zxid: zxid(id), time: 1 },
+          {
+            type: OpCode.create,
+            record: {
+              path: `/${id}`,
+              data: Buffer.alloc(90_000, id),
+              acl: OPEN_ACL,
+              ephemeral: false,
+              parentCVersion: -1,
+            },
+          },
+        );
       let database = await settle(open());
       for (let id = 1; id <= 30; id++) database.append(created(id));
       await settle(database.flushed());
@@ -437,14 +481,21 @@ describe("a database", () => {
           expect(database.tree.lastZxid, `seed ${seed} life ${life}`).toBeGreaterThanOrEqual(read);
           expect(database.tree.find(`/${read}`)?.data).toHaveLength(90_000);
           read = database.tree.lastZxid;
-          const logs = (await settle(names())).filter((name) => name.startsWith("log.")).toSorted((a, b) => Number.parseInt(a.slice(4), 16) - Number.parseInt(b.slice(4), 16));
+          const logs = (await settle(names()))
+            .filter((name) => name.startsWith("log."))
+            .toSorted((a, b) => Number.parseInt(a.slice(4), 16) - Number.parseInt(b.slice(4), 16));
           expect(logs).toHaveLength(2);
           // Nor does Apache's server, which reads each file to its end, find anything twice.
-          expect(await settle(lastZxidIn(must(logs[0], "the first log")))).toBeLessThan(Number.parseInt(must(logs[1], "the second log").slice(4), 16));
+          expect(await settle(lastZxidIn(must(logs[0], "the first log")))).toBeLessThan(
+            Number.parseInt(must(logs[1], "the second log").slice(4), 16),
+          );
           const logged: number[] = [];
-          await settle((async () => {
-            for await (const batch of database.readLog(zxid(1), zxid(read))) logged.push(...batch.map(({ header }) => header.zxid));
-          })());
+          await settle(
+            (async () => {
+              for await (const batch of database.readLog(zxid(1), zxid(read)))
+                logged.push(...batch.map(({ header }) => header.zxid));
+            })(),
+          );
           expect(logged).toEqual(Array.from({ length: read }, (_, index) => index + 1));
         }
         if (draws.chance(1, 2)) node.kill();
@@ -458,9 +509,15 @@ describe("a database", () => {
     await write(database, 60);
     await settle(database.close());
     const files = await settle(names());
-    const logs = files.filter((name) => name.startsWith("log.")).toSorted((a, b) => Number.parseInt(a.slice(4), 16) - Number.parseInt(b.slice(4), 16));
-    for (const name of [...files.filter((file) => file.startsWith("snapshot.") && file !== "snapshot.0"), logs[1]]) await settle(node.host.disk.remove(`/data/zk/version-2/${name}`));
-    await expect(settle(open())).rejects.toMatchObject({ code: "ZK_LOG", message: expect.stringContaining("missing") as unknown });
+    const logs = files
+      .filter((name) => name.startsWith("log."))
+      .toSorted((a, b) => Number.parseInt(a.slice(4), 16) - Number.parseInt(b.slice(4), 16));
+    for (const name of [...files.filter((file) => file.startsWith("snapshot.") && file !== "snapshot.0"), logs[1]])
+      await settle(node.host.disk.remove(`/data/zk/version-2/${name}`));
+    await expect(settle(open())).rejects.toMatchObject({
+      code: "ZK_LOG",
+      message: expect.stringContaining("missing") as unknown,
+    });
   });
 
   describe("after a crash holds every durable transaction and all it had loaded before, and none it was not given, in order", () => {
@@ -472,7 +529,11 @@ describe("a database", () => {
     ] as const)("%s", async (how, seeds) => {
       let torn = 0;
       for (const seed of seeds) {
-        world = new World({ seed, disk: { spikesPerMille: 50, spikeMs: 20, syncMs: how === "kill or power loss" ? [1, 20] : [0.1, 2] }, expected: () => how === "failed sync, then power loss" });
+        world = new World({
+          seed,
+          disk: { spikesPerMille: 50, spikeMs: 20, syncMs: how === "kill or power loss" ? [1, 20] : [0.1, 2] },
+          expected: () => how === "failed sync, then power loss",
+        });
         node = world.addNode("a");
         const { options } = node.disk;
         workload = new Workload(seed);
@@ -481,7 +542,9 @@ describe("a database", () => {
         for (let life = 0; life < 6; life++) {
           if (!node.up) node.start();
           durable = zxid(0);
-          const database = await world.settle(open({ snapCount: 2 + draws.below(60), preallocateBytes: draws.pick([0, 4096, 65_536]) }));
+          const database = await world.settle(
+            open({ snapCount: 2 + draws.below(60), preallocateBytes: draws.pick([0, 4096, 65_536]) }),
+          );
           const last = database.tree.lastZxid;
           expect(last, `seed ${seed} life ${life}`).toBeGreaterThanOrEqual(acknowledged);
           expect(last).toBeLessThanOrEqual(workload.tree.lastZxid);
@@ -494,7 +557,8 @@ describe("a database", () => {
           workload = fork;
           const end = world.nowMs + 5 + draws.below(200);
           const applied = (upTo: Zxid): void => {
-            for (const txn of fork.transactions) if (txn.header.zxid > database.tree.lastZxid && txn.header.zxid <= upTo) database.apply(txn);
+            for (const txn of fork.transactions)
+              if (txn.header.zxid > database.tree.lastZxid && txn.header.zxid <= upTo) database.apply(txn);
           };
           database.listen({
             durable: (id) => {
@@ -575,11 +639,28 @@ describe("epoch files", () => {
 test("a transaction of one byte more than the largest batch still goes", async () => {
   const world = new World({ seed: 9 });
   const node = world.addNode("a");
-  const options: DatabaseOptions = { dataDir: "/d", dataLogDir: "/d", autocreate: true, trustEmptySnapshot: false, limits: juteLimits(2_000_000), preallocateBytes: 65_536, snapCount: 10, forceSync: true, syncWarningMs: 1000, newTree };
+  const options: DatabaseOptions = {
+    dataDir: "/d",
+    dataLogDir: "/d",
+    autocreate: true,
+    trustEmptySnapshot: false,
+    limits: juteLimits(2_000_000),
+    preallocateBytes: 65_536,
+    snapCount: 10,
+    forceSync: true,
+    syncWarningMs: 1000,
+    newTree,
+  };
   let durable = 0;
   const database = await world.settle(Database.open(node.host, options));
   database.listen({ durable: (id) => (durable = id) });
-  const large = encodeTransaction({ clientId: sessionId(1n), cxid: 1, zxid: zxid(1), time: 1 }, { type: OpCode.create, record: { path: "/large", data: Buffer.alloc(1_500_000, 1), acl: OPEN_ACL, ephemeral: false, parentCVersion: -1 } });
+  const large = encodeTransaction(
+    { clientId: sessionId(1n), cxid: 1, zxid: zxid(1), time: 1 },
+    {
+      type: OpCode.create,
+      record: { path: "/large", data: Buffer.alloc(1_500_000, 1), acl: OPEN_ACL, ephemeral: false, parentCVersion: -1 },
+    },
+  );
   database.append(large);
   await world.run({ until: () => durable === 1, withinMs: 1000 });
   database.apply(large);

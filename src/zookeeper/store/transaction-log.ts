@@ -151,8 +151,13 @@ export class TransactionLog {
     }
     const into = length <= this.#batch.length ? this.#batch : Buffer.allocUnsafeSlow(length);
     let end = 0;
-    for (let at = 0; at < count; at++) end = putEntry(into, end, must(this.#pending[at], "pending transaction").payload);
-    return { count, bytes: into.subarray(0, end), last: must(this.#pending[count - 1], "last transaction").header.zxid };
+    for (let at = 0; at < count; at++)
+      end = putEntry(into, end, must(this.#pending[at], "pending transaction").payload);
+    return {
+      count,
+      bytes: into.subarray(0, end),
+      last: must(this.#pending[count - 1], "last transaction").header.zxid,
+    };
   }
 
   async #write(log: OpenLog, bytes: Buffer): Promise<void> {
@@ -174,7 +179,10 @@ export class TransactionLog {
     this.#listener.synced?.(elapsedMs);
     if (elapsedMs <= this.#options.syncWarningMs) return;
     this.#slowSyncs += 1;
-    this.#host.log.warn("syncing the transaction log took long, which every write waits for", { elapsedMs: Math.round(elapsedMs), path: log.file.path });
+    this.#host.log.warn("syncing the transaction log took long, which every write waits for", {
+      elapsedMs: Math.round(elapsedMs),
+      path: log.file.path,
+    });
   }
 
   /** One zero byte at the new end: space without content, so that syncs seldom have to write the file's size. */

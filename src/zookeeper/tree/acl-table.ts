@@ -65,7 +65,13 @@ export class AclTable {
 
 function isOpen(entries: readonly AclEntry[]): boolean {
   const only = entries[0];
-  return entries.length === 1 && only !== undefined && only.perms === OPEN_ACL[0]?.perms && only.id.scheme === "world" && only.id.id === "anyone";
+  return (
+    entries.length === 1 &&
+    only !== undefined &&
+    only.perms === OPEN_ACL[0]?.perms &&
+    only.id.scheme === "world" &&
+    only.id.id === "anyone"
+  );
 }
 
 function keyOf(entries: readonly AclEntry[]): string {

@@ -38,7 +38,11 @@ export function permits(policy: AclPolicy, acl: readonly AclEntry[], perm: numbe
 function matchesAny(policy: AclPolicy, wanted: Id, held: readonly Id[]): boolean {
   const provider = wanted.scheme === null ? undefined : policy.providers.get(wanted.scheme);
   const { id } = wanted;
-  return provider !== undefined && id !== null && held.some((own) => own.scheme === wanted.scheme && own.id !== null && provider.matches(own.id, id));
+  return (
+    provider !== undefined &&
+    id !== null &&
+    held.some((own) => own.scheme === wanted.scheme && own.id !== null && provider.matches(own.id, id))
+  );
 }
 
 /**
@@ -56,14 +60,21 @@ export class AclExpansion {
 }
 
 /** The ACL as it is stored: duplicates dropped, `auth` replaced by the ids held; or why it may not be stored. */
-export function fixAcl(policy: AclPolicy, held: readonly Id[], asked: readonly AclEntry[], expansion: AclExpansion): readonly AclEntry[] | ErrorCode {
+export function fixAcl(
+  policy: AclPolicy,
+  held: readonly Id[],
+  asked: readonly AclEntry[],
+  expansion: AclExpansion,
+): readonly AclEntry[] | ErrorCode {
   const fixed: AclEntry[] = [];
   for (const entry of dropDuplicates(asked)) {
     const { scheme, id } = entry.id;
     if (scheme === null) return ErrorCode.invalidACL;
     if (isWorld(entry.id)) fixed.push(entry);
     else if (scheme === "auth") {
-      const own = held.filter((candidate) => candidate.scheme !== null && policy.providers.get(candidate.scheme)?.authenticated === true);
+      const own = held.filter(
+        (candidate) => candidate.scheme !== null && policy.providers.get(candidate.scheme)?.authenticated === true,
+      );
       if (own.length === 0 || !own.every((heldId) => expansion.take(heldId))) return ErrorCode.invalidACL;
       for (const heldId of own) fixed.push({ perms: entry.perms, id: heldId });
     } else {
@@ -93,7 +104,11 @@ export function digestOf(userAndPassword: string): string {
 
 /** As getACL shows it to those who may not administer the node. */
 export function hideDigests(acl: readonly AclEntry[]): AclEntry[] {
-  return acl.map((entry) => (entry.id.scheme === "digest" ? { perms: entry.perms, id: { scheme: "digest", id: entry.id.id?.replace(/:.*/, ":x") ?? null } } : entry));
+  return acl.map((entry) =>
+    entry.id.scheme === "digest"
+      ? { perms: entry.perms, id: { scheme: "digest", id: entry.id.id?.replace(/:.*/, ":x") ?? null } }
+      : entry,
+  );
 }
 
 export const digestProvider: AuthProvider = {

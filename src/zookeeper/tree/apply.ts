@@ -22,15 +22,32 @@ export interface Applied {
 export type Apply<T extends TxnType> = (tree: DataTree, header: TxnHeader, record: TxnRecord<T>) => Applied;
 
 function outcome(tree: DataTree, type: TxnType, path: string, node: Znode | ErrorCode): Applied {
-  return typeof node === "number" ? failure(type, path, node) : { type, err: ErrorCode.ok, path, stat: tree.statOf(node), results: undefined };
+  return typeof node === "number"
+    ? failure(type, path, node)
+    : { type, err: ErrorCode.ok, path, stat: tree.statOf(node), results: undefined };
 }
 
 function failure(type: TxnType, path: string, err: ErrorCode): Applied {
   return { type, err, path, stat: undefined, results: undefined };
 }
 
-function applyCreate(tree: DataTree, header: TxnHeader, type: TxnType, record: Omit<NewNode, "owner">, owner: bigint): Applied {
-  return outcome(tree, type, record.path, tree.create({ path: record.path, data: record.data, acl: record.acl, owner, parentCVersion: record.parentCVersion }, header.zxid, header.time));
+function applyCreate(
+  tree: DataTree,
+  header: TxnHeader,
+  type: TxnType,
+  record: Omit<NewNode, "owner">,
+  owner: bigint,
+): Applied {
+  return outcome(
+    tree,
+    type,
+    record.path,
+    tree.create(
+      { path: record.path, data: record.data, acl: record.acl, owner, parentCVersion: record.parentCVersion },
+      header.zxid,
+      header.time,
+    ),
+  );
 }
 
 function applyDelete<T extends typeof OpCode.delete | typeof OpCode.deleteContainer>(type: T): Apply<T> {
@@ -38,24 +55,29 @@ function applyDelete<T extends typeof OpCode.delete | typeof OpCode.deleteContai
 }
 
 function applySetData<T extends typeof OpCode.setData | typeof OpCode.reconfig>(type: T): Apply<T> {
-  return (tree, header, record) => outcome(tree, type, record.path, tree.setData(record.path, record.data, record.version, header.zxid, header.time));
+  return (tree, header, record) =>
+    outcome(tree, type, record.path, tree.setData(record.path, record.data, record.version, header.zxid, header.time));
 }
 
 function applyPlainCreate<T extends typeof OpCode.create | typeof OpCode.create2>(type: T): Apply<T> {
-  return (tree, header, record) => applyCreate(tree, header, type, record, record.ephemeral ? header.clientId : NO_OWNER);
+  return (tree, header, record) =>
+    applyCreate(tree, header, type, record, record.ephemeral ? header.clientId : NO_OWNER);
 }
 
 /** One entry a type; the operations' table takes them in. */
 export const APPLY: { readonly [T in TxnType]: Apply<T> } = {
   [OpCode.create]: applyPlainCreate(OpCode.create),
   [OpCode.create2]: applyPlainCreate(OpCode.create2),
-  [OpCode.createTTL]: (tree, header, record) => applyCreate(tree, header, OpCode.createTTL, record, ttlOwner(record.ttl)),
-  [OpCode.createContainer]: (tree, header, record) => applyCreate(tree, header, OpCode.createContainer, record, CONTAINER_OWNER),
+  [OpCode.createTTL]: (tree, header, record) =>
+    applyCreate(tree, header, OpCode.createTTL, record, ttlOwner(record.ttl)),
+  [OpCode.createContainer]: (tree, header, record) =>
+    applyCreate(tree, header, OpCode.createContainer, record, CONTAINER_OWNER),
   [OpCode.delete]: applyDelete(OpCode.delete),
   [OpCode.deleteContainer]: applyDelete(OpCode.deleteContainer),
   [OpCode.setData]: applySetData(OpCode.setData),
   [OpCode.reconfig]: applySetData(OpCode.reconfig),
-  [OpCode.setACL]: (tree, _header, record) => outcome(tree, OpCode.setACL, record.path, tree.setAcl(record.path, record.acl, record.version)),
+  [OpCode.setACL]: (tree, _header, record) =>
+    outcome(tree, OpCode.setACL, record.path, tree.setAcl(record.path, record.acl, record.version)),
   [OpCode.check]: (_tree, _header, record) => failure(OpCode.check, record.path, ErrorCode.ok),
   [OpCode.createSession]: (tree, header, record) => {
     tree.sessions.set(header.clientId, record.timeOut);
@@ -90,7 +112,10 @@ function applyBody<T extends TxnType>(tree: DataTree, header: TxnHeader, body: T
  * Applies a committed transaction, or replays a logged one: a fuzzy snapshot may hold the effects of later ones,
  * so that NodeExists and NoNode are to be expected then and mean nothing.
  */
-export function applyTransaction(tree: DataTree, transaction: { readonly header: TxnHeader; readonly body: TxnBody }): Applied {
+export function applyTransaction(
+  tree: DataTree,
+  transaction: { readonly header: TxnHeader; readonly body: TxnBody },
+): Applied {
   const applied = applyBody(tree, transaction.header, transaction.body);
   if (transaction.header.zxid > tree.lastZxid) tree.lastZxid = transaction.header.zxid;
   return applied;

@@ -25,31 +25,55 @@ describe("what another member passes on for its clients", () => {
   /** Every type that Apache's followers hand to a leader, and some that nobody knows. */
   const types = [...Object.values(OpCode), 2, 20, 77, 1_000_000, -2_147_483_648];
 
-  test.each(types)("a request of type %i becomes a transaction that can be read back and applied, whatever its body holds", (type) => {
-    const { createRequest, createTTLRequest, deleteRequest, setDataRequest, setACLRequest, checkVersionRequest, reconfigRequest } = records;
-    const bodies = [
-      createRequest.encode({ path: "/a", data: null, acl: open, flags: CreateFlag.ephemeral }),
-      createTTLRequest.encode({ path: "/a/b", data: Buffer.from("x"), acl: open, flags: CreateFlag.persistentWithTtl, ttl: 1000 }),
-      deleteRequest.encode({ path: "/a", version: -1 }),
-      setDataRequest.encode({ path: "/a", data: Buffer.from("x"), version: -1 }),
-      setACLRequest.encode({ path: "/a", acl: open, version: -1 }),
-      checkVersionRequest.encode({ path: "/zookeeper", version: 0 }),
-      reconfigRequest.encode({ joiningServers: null, leavingServers: null, newMembers: "", curConfigId: -1 }),
-      multiBody([{ type: OpCode.create, record: { path: "/a", data: null, acl: open, flags: 0 } }, { type: OpCode.check, record: { path: "/a", version: 0 } }]),
-      Buffer.from("/a"),
-      Buffer.alloc(0),
-    ];
-    fc.assert(
-      fc.property(fc.array(hostileBytes(fc.constantFrom(...bodies)), { maxLength: 4 }), fc.boolean(), (drawn, extendedTypes) => {
-        const leader = new Member({ extendedTypes });
-        for (const body of [...bodies, ...drawn]) {
-          const { txn } = leader.write(type, body);
-          expect(decodeTransaction(txn.payload)).toEqual(txn);
-        }
-      }),
-      { numRuns: 20, seed: SEED },
-    );
-  });
+  test.each(types)(
+    "a request of type %i becomes a transaction that can be read back and applied, whatever its body holds",
+    (type) => {
+      const {
+        createRequest,
+        createTTLRequest,
+        deleteRequest,
+        setDataRequest,
+        setACLRequest,
+        checkVersionRequest,
+        reconfigRequest,
+      } = records;
+      const bodies = [
+        createRequest.encode({ path: "/a", data: null, acl: open, flags: CreateFlag.ephemeral }),
+        createTTLRequest.encode({
+          path: "/a/b",
+          data: Buffer.from("x"),
+          acl: open,
+          flags: CreateFlag.persistentWithTtl,
+          ttl: 1000,
+        }),
+        deleteRequest.encode({ path: "/a", version: -1 }),
+        setDataRequest.encode({ path: "/a", data: Buffer.from("x"), version: -1 }),
+        setACLRequest.encode({ path: "/a", acl: open, version: -1 }),
+        checkVersionRequest.encode({ path: "/zookeeper", version: 0 }),
+        reconfigRequest.encode({ joiningServers: null, leavingServers: null, newMembers: "", curConfigId: -1 }),
+        multiBody([
+          { type: OpCode.create, record: { path: "/a", data: null, acl: open, flags: 0 } },
+          { type: OpCode.check, record: { path: "/a", version: 0 } },
+        ]),
+        Buffer.from("/a"),
+        Buffer.alloc(0),
+      ];
+      fc.assert(
+        fc.property(
+          fc.array(hostileBytes(fc.constantFrom(...bodies)), { maxLength: 4 }),
+          fc.boolean(),
+          (drawn, extendedTypes) => {
+            const leader = new Member({ extendedTypes });
+            for (const body of [...bodies, ...drawn]) {
+              const { txn } = leader.write(type, body);
+              expect(decodeTransaction(txn.payload)).toEqual(txn);
+            }
+          },
+        ),
+        { numRuns: 20, seed: SEED },
+      );
+    },
+  );
 
   test("a body longer than this member's own clients may send is refused: what came of it might be too long to be read back", () => {
     const { requestBytesMax } = member.environment;
@@ -62,10 +86,13 @@ describe("a new tree", () => {
   test("has the system's nodes and counts the root twice", () => {
     expect(member.tree.nodeCount).toBe(5);
     expect(member.stat("/zookeeper/config")).toMatchObject({ czxid: 0, aversion: -1, dataLength: 0 });
-    expect(member.tree.find("/zookeeper/config")?.acl.entries).toEqual([{ perms: Perms.read, id: { scheme: "world", id: "anyone" } }]);
+    expect(member.tree.find("/zookeeper/config")?.acl.entries).toEqual([
+      { perms: Perms.read, id: { scheme: "world", id: "anyone" } },
+    ]);
     expect(member.tree.find("")).toBe(member.tree.root);
     expect(member.tree.find("/")).toBe(member.tree.root);
-    for (const none of ["zookeeper", "/zookeeper/", "//zookeeper", "/none", "/zookeeper/none/x"]) expect(member.tree.find(none)).toBeUndefined();
+    for (const none of ["zookeeper", "/zookeeper/", "//zookeeper", "/none", "/zookeeper/none/x"])
+      expect(member.tree.find(none)).toBeUndefined();
   });
 
   test.each(["/", "/zookeeper", "/zookeeper/quota", "/zookeeper/config"])("%s cannot be deleted", (path) => {
@@ -76,7 +103,9 @@ describe("a new tree", () => {
     expect(member.tree.approximateDataSize).toBe("/".length + "/zookeeper/zookeeper/quota/zookeeper/config".length);
     member.create("/abc", { data: "12345" });
     member.set("/abc", "1");
-    expect(member.tree.approximateDataSize).toBe("/".length + "/zookeeper/zookeeper/quota/zookeeper/config".length + 4 + 1);
+    expect(member.tree.approximateDataSize).toBe(
+      "/".length + "/zookeeper/zookeeper/quota/zookeeper/config".length + 4 + 1,
+    );
     member.delete("/abc");
     expect(member.tree.approximateDataSize).toBe("/".length + "/zookeeper/zookeeper/quota/zookeeper/config".length);
   });
@@ -85,7 +114,19 @@ describe("a new tree", () => {
 describe("what each write changes", () => {
   test("create: the node's numbers, and the parent's children, pzxid and cversion", () => {
     expect(member.create("/a", { data: "xyz" }).applied.path).toBe("/a");
-    expect(member.stat("/a")).toEqual({ czxid: 1, mzxid: 1, pzxid: 1, ctime: T0, mtime: T0, version: 0, cversion: 0, aversion: 0, ephemeralOwner: 0n, dataLength: 3, numChildren: 0 });
+    expect(member.stat("/a")).toEqual({
+      czxid: 1,
+      mzxid: 1,
+      pzxid: 1,
+      ctime: T0,
+      mtime: T0,
+      version: 0,
+      cversion: 0,
+      aversion: 0,
+      ephemeralOwner: 0n,
+      dataLength: 3,
+      numChildren: 0,
+    });
     expect(member.stat("/")).toMatchObject({ cversion: 2 * 1 - 2, numChildren: 2, pzxid: 1, mzxid: 0, version: 0 });
   });
 
@@ -102,7 +143,15 @@ describe("what each write changes", () => {
     member.now += 5;
     const { applied } = member.set("/a", "12");
     expect(applied.stat).toEqual(member.stat("/a"));
-    expect(member.stat("/a")).toMatchObject({ version: 1, mzxid: 2, mtime: T0 + 5, ctime: T0, pzxid: 1, cversion: 0, dataLength: 2 });
+    expect(member.stat("/a")).toMatchObject({
+      version: 1,
+      mzxid: 2,
+      mtime: T0 + 5,
+      ctime: T0,
+      pzxid: 1,
+      cversion: 0,
+      dataLength: 2,
+    });
     expect(member.stat("/").pzxid).toBe(1);
   });
 
@@ -110,7 +159,10 @@ describe("what each write changes", () => {
     member.create("/a");
     const before = member.stat("/a");
     member.now += 5;
-    member.setAcl("/a", [{ perms: Perms.all, id: { scheme: "world", id: "anyone" } }, { perms: Perms.read, id: { scheme: "ip", id: "10.0.0.0/8" } }]);
+    member.setAcl("/a", [
+      { perms: Perms.all, id: { scheme: "world", id: "anyone" } },
+      { perms: Perms.read, id: { scheme: "ip", id: "10.0.0.0/8" } },
+    ]);
     expect(member.stat("/a")).toEqual({ ...before, aversion: 1 });
     expect(member.tree.acls.size).toBe(2);
   });
@@ -118,7 +170,9 @@ describe("what each write changes", () => {
   test("null data stays null, empty stays empty", () => {
     member.create("/null", { data: null });
     member.create("/empty", { data: "" });
-    const read = (path: string) => records.getDataResponse.decode(member.read(OpCode.getData, records.readRequest, { path, watch: false }).body)?.data;
+    const read = (path: string) =>
+      records.getDataResponse.decode(member.read(OpCode.getData, records.readRequest, { path, watch: false }).body)
+        ?.data;
     expect(read("/null")).toBeNull();
     expect(read("/empty")).toEqual(Buffer.alloc(0));
     member.set("/empty", null);
@@ -144,7 +198,11 @@ describe("what each write changes", () => {
     expect(member.stat("/p/e").ephemeralOwner).toBe(ALICE);
     const { txn } = member.write(OpCode.closeSession, Buffer.alloc(0));
     expect(txn.payload.length).toBe(32);
-    expect([member.exists("/p/e"), member.exists("/f"), member.exists("/g")]).toEqual([ErrorCode.noNode, ErrorCode.noNode, ErrorCode.ok]);
+    expect([member.exists("/p/e"), member.exists("/f"), member.exists("/g")]).toEqual([
+      ErrorCode.noNode,
+      ErrorCode.noNode,
+      ErrorCode.ok,
+    ]);
     expect(member.stat("/p").pzxid).toBe(txn.header.zxid);
     expect(member.tree.sessions.has(ALICE)).toBe(false);
     expect(member.tree.ephemeralCount).toBe(1);
@@ -181,9 +239,18 @@ describe("sequential names", () => {
   });
 
   test("are numbered in the order of preparing, before anything is applied", () => {
-    const body = records.createRequest.encode({ path: "/n", data: null, acl: open, flags: CreateFlag.persistentSequential });
+    const body = records.createRequest.encode({
+      path: "/n",
+      data: null,
+      acl: open,
+      flags: CreateFlag.persistentSequential,
+    });
     for (let i = 0; i < 3; i++) member.prepare(OpCode.create, body);
-    expect([member.applyNext(), member.applyNext(), member.applyNext()].map(({ applied }) => applied.path)).toEqual(["/n0000000000", "/n0000000001", "/n0000000002"]);
+    expect([member.applyNext(), member.applyNext(), member.applyNext()].map(({ applied }) => applied.path)).toEqual([
+      "/n0000000000",
+      "/n0000000001",
+      "/n0000000002",
+    ]);
     expect(member.state.size).toBe(0);
   });
 });
@@ -191,8 +258,16 @@ describe("sequential names", () => {
 describe("checks", () => {
   test.each<[string, () => ErrorCode, ErrorCode]>([
     ["a flag out of range", () => member.create("/x", { flags: 7 }).err, ErrorCode.badArguments],
-    ["a TTL while TTLs are off", () => member.create("/x", { flags: 5, type: OpCode.createTTL, ttl: 5 }).err, ErrorCode.unimplemented],
-    ["a TTL for a mode without", () => member.create("/x", { type: OpCode.createTTL, ttl: 5 }).err, ErrorCode.badArguments],
+    [
+      "a TTL while TTLs are off",
+      () => member.create("/x", { flags: 5, type: OpCode.createTTL, ttl: 5 }).err,
+      ErrorCode.unimplemented,
+    ],
+    [
+      "a TTL for a mode without",
+      () => member.create("/x", { type: OpCode.createTTL, ttl: 5 }).err,
+      ErrorCode.badArguments,
+    ],
     ["an unknown session", () => member.create("/x", { session: sessionId(9n) }).err, ErrorCode.sessionExpired],
     ["a path without a slash", () => member.create("x").err, ErrorCode.badArguments],
     ["an empty ACL", () => member.create("/x", { acl: [] }).err, ErrorCode.invalidACL],
@@ -206,9 +281,30 @@ describe("checks", () => {
     ["setting what is not there", () => member.set("/x", "").err, ErrorCode.noNode],
     ["setting an invalid path", () => member.set("/x//y", "").err, ErrorCode.badArguments],
     ["an ACL for what is not there", () => member.setAcl("/x", open).err, ErrorCode.noNode],
-    ["a body that does not parse", () => member.write(OpCode.create, Buffer.from("000000", "hex")).err, ErrorCode.marshallingError],
-    ["a null path", () => member.write(OpCode.delete, Buffer.from("ffffffffffffffff", "hex")).err, ErrorCode.marshallingError],
-    ["a reconfiguration where it is off", () => member.write(OpCode.reconfig, records.reconfigRequest.encode({ joiningServers: null, leavingServers: null, newMembers: null, curConfigId: -1 })).err, ErrorCode.reconfigDisabled],
+    [
+      "a body that does not parse",
+      () => member.write(OpCode.create, Buffer.from("000000", "hex")).err,
+      ErrorCode.marshallingError,
+    ],
+    [
+      "a null path",
+      () => member.write(OpCode.delete, Buffer.from("ffffffffffffffff", "hex")).err,
+      ErrorCode.marshallingError,
+    ],
+    [
+      "a reconfiguration where it is off",
+      () =>
+        member.write(
+          OpCode.reconfig,
+          records.reconfigRequest.encode({
+            joiningServers: null,
+            leavingServers: null,
+            newMembers: null,
+            curConfigId: -1,
+          }),
+        ).err,
+      ErrorCode.reconfigDisabled,
+    ],
     ["exists with a NUL", () => member.exists("/a\0"), ErrorCode.badArguments],
   ])("%s", (_name, attempt, expected) => {
     expect(attempt()).toBe(expected);
@@ -238,7 +334,9 @@ describe("checks", () => {
     member.prepare(OpCode.create, records.createRequest.encode({ path: "/a/e", data: null, acl: open, flags: 0 }), BOB);
     member.prepare(OpCode.delete, records.deleteRequest.encode({ path: "/a/e", version: 0 }), BOB);
     member.prepare(OpCode.delete, records.deleteRequest.encode({ path: "/a", version: -1 }), BOB);
-    expect([member.applyNext(), member.applyNext(), member.applyNext(), member.applyNext()].map(({ err }) => err)).toEqual([0, 0, 0, 0]);
+    expect(
+      [member.applyNext(), member.applyNext(), member.applyNext(), member.applyNext()].map(({ err }) => err),
+    ).toEqual([0, 0, 0, 0]);
     expect(member.exists("/a")).toBe(ErrorCode.noNode);
   });
 });
@@ -268,12 +366,21 @@ describe("containers and TTLs", () => {
     expect(member.write(OpCode.deleteContainer, Buffer.from("/used")).err).toBe(ErrorCode.notEmpty);
     member.create("/e", { flags: CreateFlag.ephemeral });
     member.create("/plain");
-    for (const other of ["/e", "/plain"]) expect(member.write(OpCode.deleteContainer, Buffer.from(other)).err).toBe(ErrorCode.badVersion);
+    for (const other of ["/e", "/plain"])
+      expect(member.write(OpCode.deleteContainer, Buffer.from(other)).err).toBe(ErrorCode.badVersion);
     expect(member.tree.expiredNodes(T0 + 1000)).toEqual([]);
   });
 
   test("clients may not ask for what members make, nor for a bare check", () => {
-    for (const type of [OpCode.deleteContainer, OpCode.createSession, OpCode.check, OpCode.error, OpCode.notification, 999]) expect(clientOperation(type)).toBeUndefined();
+    for (const type of [
+      OpCode.deleteContainer,
+      OpCode.createSession,
+      OpCode.check,
+      OpCode.error,
+      OpCode.notification,
+      999,
+    ])
+      expect(clientOperation(type)).toBeUndefined();
     expect(clientOperation(OpCode.closeSession)?.kind).toBe("write");
     expect(clientOperation(OpCode.sync)?.label).toBe("SYNC");
   });
@@ -288,7 +395,13 @@ describe("ACLs", () => {
     member.create("/none2", { acl: only(Perms.all & ~Perms.delete) });
     member.create("/none2/child", { acl: only(0) });
     const refused = ErrorCode.noAuth;
-    expect([member.create("/none/x").err, member.set("/none", "").err, member.setAcl("/none", open).err, member.getData("/none"), member.getChildren("/none")]).toEqual([refused, refused, refused, refused, refused]);
+    expect([
+      member.create("/none/x").err,
+      member.set("/none", "").err,
+      member.setAcl("/none", open).err,
+      member.getData("/none"),
+      member.getChildren("/none"),
+    ]).toEqual([refused, refused, refused, refused, refused]);
     expect(member.exists("/none")).toBe(ErrorCode.ok);
     expect(member.delete("/none2/child").err).toBe(refused);
     expect(member.multi([{ type: OpCode.check, record: { path: "/none", version: -1 } }]).err).toBe(refused);
@@ -311,14 +424,19 @@ describe("ACLs", () => {
     const digest = (id: string): AclEntry[] => [{ perms: Perms.all, id: { scheme: "digest", id } }];
     expect(member.create("/a", { acl: digest("a:\uFFFD\uFFFD") }).err).toBe(ErrorCode.invalidACL);
     member.ids.push({ scheme: "digest", id: "\uFFFD:hash" });
-    expect(member.create("/a", { acl: [{ perms: Perms.all, id: { scheme: "auth", id: "" } }] }).err).toBe(ErrorCode.invalidACL);
+    expect(member.create("/a", { acl: [{ perms: Perms.all, id: { scheme: "auth", id: "" } }] }).err).toBe(
+      ErrorCode.invalidACL,
+    );
     expect(member.create("/a", { acl: digest("ä:hash") }).err).toBe(ErrorCode.ok);
   });
 
   test("`auth` expands to so much in a request and no further", () => {
     const auth: AclEntry[] = [{ perms: Perms.all, id: { scheme: "auth", id: "" } }];
     for (let n = 0; n < 10; n++) member.ids.push({ scheme: "digest", id: `${n}:${"x".repeat(10_000)}` });
-    const create = (path: string): MultiOp => ({ type: OpCode.create, record: { path, data: null, acl: auth, flags: 0 } });
+    const create = (path: string): MultiOp => ({
+      type: OpCode.create,
+      record: { path, data: null, acl: auth, flags: 0 },
+    });
     expect(member.multi([create("/a")]).err).toBe(ErrorCode.ok);
     expect(member.multi([create("/b"), create("/c")]).err).toBe(ErrorCode.invalidACL);
     expect(member.create("/d", { acl: auth }).err).toBe(ErrorCode.ok);
@@ -326,8 +444,14 @@ describe("ACLs", () => {
 
   test("who may read but not administer sees no digest", () => {
     member.ids.push(alice);
-    member.create("/a", { acl: [{ perms: Perms.all, id: alice }, { perms: Perms.read, id: { scheme: "world", id: "anyone" } }] });
-    const shown = () => records.getACLResponse.decode(member.read(OpCode.getACL, records.pathRecord, { path: "/a" }).body)?.acl[0]?.id.id;
+    member.create("/a", {
+      acl: [
+        { perms: Perms.all, id: alice },
+        { perms: Perms.read, id: { scheme: "world", id: "anyone" } },
+      ],
+    });
+    const shown = () =>
+      records.getACLResponse.decode(member.read(OpCode.getACL, records.pathRecord, { path: "/a" }).body)?.acl[0]?.id.id;
     expect(shown()).toBe(alice.id);
     member.ids.pop();
     expect(shown()).toBe("alice:x");
@@ -340,7 +464,10 @@ describe("ACLs", () => {
   });
 
   test("equal ACLs are kept once and forgotten with their last node", () => {
-    const acl: AclEntry[] = [{ perms: Perms.read, id: { scheme: "ip", id: "10.0.0.1" } }, { perms: Perms.all, id: { scheme: "world", id: "anyone" } }];
+    const acl: AclEntry[] = [
+      { perms: Perms.read, id: { scheme: "ip", id: "10.0.0.1" } },
+      { perms: Perms.all, id: { scheme: "world", id: "anyone" } },
+    ];
     const before = member.tree.acls.size;
     member.create("/a", { acl });
     member.create("/b", { acl: [...acl, ...acl] });
@@ -380,20 +507,29 @@ describe("watches", () => {
     member.getChildren("/a", 2);
     member.setAcl("/a", open);
     member.set("/a", "", 7);
-    member.multi([{ type: OpCode.check, record: { path: "/a", version: -1 } }, { type: OpCode.setData, record: { path: "/a", data: null, version: 9 } }]);
+    member.multi([
+      { type: OpCode.check, record: { path: "/a", version: -1 } },
+      { type: OpCode.setData, record: { path: "/a", data: null, version: 9 } },
+    ]);
     expect(member.takeEvents()).toEqual([]);
     member.set("/a", "");
     expect(member.takeEvents()).toEqual(["1 nodeDataChanged /a"]);
   });
 
   test("exists watches what is missing, getData and getChildren do not, and repeating gives one event", () => {
-    expect([member.exists("/a", 1), member.exists("/a", 1), member.getData("/a", 2), member.getChildren("/a", 3)]).toEqual(Array.from({ length: 4 }, () => ErrorCode.noNode));
+    expect([
+      member.exists("/a", 1),
+      member.exists("/a", 1),
+      member.getData("/a", 2),
+      member.getChildren("/a", 3),
+    ]).toEqual(Array.from({ length: 4 }, () => ErrorCode.noNode));
     member.create("/a");
     expect(member.takeEvents()).toEqual(["1 nodeCreated /a"]);
   });
 
   test("persistent watches stay, recursive ones hear of descendants but never of changed children", () => {
-    const add = (path: string, mode: number, watcher: WatcherId) => member.read(OpCode.addWatch, records.addWatchRequest, { path, mode }, watcher);
+    const add = (path: string, mode: number, watcher: WatcherId) =>
+      member.read(OpCode.addWatch, records.addWatchRequest, { path, mode }, watcher);
     expect(records.errorResponse.decode(add("/a", 0, 1).body)).toEqual({ err: 0 });
     add("/a", 1, 2);
     add("/", 1, 3);
@@ -403,10 +539,17 @@ describe("watches", () => {
     member.set("/a/b", "");
     member.delete("/a/b");
     expect(member.takeEvents()).toEqual([
-      "1 nodeCreated /a", "2 nodeCreated /a", "3 nodeCreated /a",
-      "2 nodeCreated /a/b", "3 nodeCreated /a/b", "1 nodeChildrenChanged /a",
-      "2 nodeDataChanged /a/b", "3 nodeDataChanged /a/b",
-      "2 nodeDeleted /a/b", "3 nodeDeleted /a/b", "1 nodeChildrenChanged /a",
+      "1 nodeCreated /a",
+      "2 nodeCreated /a",
+      "3 nodeCreated /a",
+      "2 nodeCreated /a/b",
+      "3 nodeCreated /a/b",
+      "1 nodeChildrenChanged /a",
+      "2 nodeDataChanged /a/b",
+      "3 nodeDataChanged /a/b",
+      "2 nodeDeleted /a/b",
+      "3 nodeDeleted /a/b",
+      "1 nodeChildrenChanged /a",
     ]);
   });
 
@@ -414,14 +557,19 @@ describe("watches", () => {
     member.create("/a");
     member.read(OpCode.addWatch, records.addWatchRequest, { path: "/a", mode: 0 });
     member.getData("/a", 1);
-    const check = (type: number) => member.read(OpCode.checkWatches, records.checkWatchesRequest, { path: "/a", type }).err;
+    const check = (type: number) =>
+      member.read(OpCode.checkWatches, records.checkWatchesRequest, { path: "/a", type }).err;
     expect([1, 2, 3, 4, 5].map(check)).toEqual([ErrorCode.noWatcher, 0, 0, 0, ErrorCode.noWatcher]);
     member.set("/a", "");
     member.set("/a", "");
     expect(member.takeEvents()).toEqual(["1 nodeDataChanged /a", "1 nodeDataChanged /a"]);
     expect([2, 3, 4, 6].map(check)).toEqual([ErrorCode.noWatcher, 0, 0, ErrorCode.marshallingError]);
-    expect(member.read(OpCode.removeWatches, records.removeWatchesRequest, { path: "/a", type: 3 }).err).toBe(ErrorCode.ok);
-    expect(member.read(OpCode.removeWatches, records.removeWatchesRequest, { path: "/a", type: 3 }).err).toBe(ErrorCode.noWatcher);
+    expect(member.read(OpCode.removeWatches, records.removeWatchesRequest, { path: "/a", type: 3 }).err).toBe(
+      ErrorCode.ok,
+    );
+    expect(member.read(OpCode.removeWatches, records.removeWatchesRequest, { path: "/a", type: 3 }).err).toBe(
+      ErrorCode.noWatcher,
+    );
     member.set("/a", "");
     expect(member.takeEvents()).toEqual([]);
   });
@@ -440,14 +588,27 @@ describe("watches", () => {
       persistentRecursiveWatches: ["/r"],
     }).err;
     expect(err).toBe(ErrorCode.ok);
-    expect(member.takeEvents()).toEqual(["1 nodeDeleted /gone", "1 nodeDataChanged /changed", "1 nodeCreated /born", "1 nodeDeleted /gone2", "1 nodeChildrenChanged /children"]);
+    expect(member.takeEvents()).toEqual([
+      "1 nodeDeleted /gone",
+      "1 nodeDataChanged /changed",
+      "1 nodeCreated /born",
+      "1 nodeDeleted /gone2",
+      "1 nodeChildrenChanged /children",
+    ]);
     member.set("/same", "x");
     member.create("/unborn");
     member.create("/quiet/x");
     member.create("/p");
     member.create("/r");
     member.create("/r/s");
-    expect(member.takeEvents()).toEqual(["1 nodeDataChanged /same", "1 nodeCreated /unborn", "1 nodeChildrenChanged /quiet", "1 nodeCreated /p", "1 nodeCreated /r", "1 nodeCreated /r/s"]);
+    expect(member.takeEvents()).toEqual([
+      "1 nodeDataChanged /same",
+      "1 nodeCreated /unborn",
+      "1 nodeChildrenChanged /quiet",
+      "1 nodeCreated /p",
+      "1 nodeCreated /r",
+      "1 nodeCreated /r/s",
+    ]);
   });
 
   test("a connection's watches go with it", () => {
@@ -458,24 +619,43 @@ describe("watches", () => {
       member.read(OpCode.addWatch, records.addWatchRequest, { path: "/", mode: 1 }, watcher);
     }
     member.tree.watches.removeWatcher(1);
-    expect([...member.tree.watches.data.watchers()].map(([watcher, paths]) => [watcher, [...paths]])).toEqual([[2, ["/a", "/"]]]);
-    expect([...member.tree.watches.child.paths()].map(([path, watchers]) => [path, [...watchers]])).toEqual([["/a", [2]]]);
+    expect([...member.tree.watches.data.watchers()].map(([watcher, paths]) => [watcher, [...paths]])).toEqual([
+      [2, ["/a", "/"]],
+    ]);
+    expect([...member.tree.watches.child.paths()].map(([path, watchers]) => [path, [...watchers]])).toEqual([
+      ["/a", [2]],
+    ]);
     member.set("/a", "");
     expect(member.takeEvents()).toEqual(["2 nodeDataChanged /a"]);
   });
 });
 
 describe("multi", () => {
-  const create = (path: string, flags = 0): MultiOp => ({ type: OpCode.create, record: { path, data: null, acl: open, flags } });
+  const create = (path: string, flags = 0): MultiOp => ({
+    type: OpCode.create,
+    record: { path, data: null, acl: open, flags },
+  });
 
   test("operations see each other and share a zxid", () => {
-    const { err, txn, applied } = member.multi([create("/a"), create("/a/b"), { type: OpCode.setData, record: { path: "/a", data: Buffer.from("x"), version: 0 } }, create("/a/n", CreateFlag.persistentSequential), { type: OpCode.delete, record: { path: "/a/b", version: 0 } }]);
+    const { err, txn, applied } = member.multi([
+      create("/a"),
+      create("/a/b"),
+      { type: OpCode.setData, record: { path: "/a", data: Buffer.from("x"), version: 0 } },
+      create("/a/n", CreateFlag.persistentSequential),
+      { type: OpCode.delete, record: { path: "/a/b", version: 0 } },
+    ]);
     expect(err).toBe(ErrorCode.ok);
     expect(member.stat("/a")).toMatchObject({ czxid: 1, mzxid: 1, pzxid: 1, version: 1, numChildren: 1, cversion: 3 });
     const writer = new Writer();
     writeReply(txn.header.type, applied, member.tree, writer);
     const results = readMultiResults(new Reader(writer.finishBuffer()));
-    expect(results?.map(({ type }) => type)).toEqual([OpCode.create, OpCode.create, OpCode.setData, OpCode.create, OpCode.delete]);
+    expect(results?.map(({ type }) => type)).toEqual([
+      OpCode.create,
+      OpCode.create,
+      OpCode.setData,
+      OpCode.create,
+      OpCode.delete,
+    ]);
     expect(results?.[3]).toMatchObject({ record: { path: "/a/n0000000001" } });
     expect(results?.[2]).toMatchObject({ record: { stat: { version: 1, dataLength: 1, numChildren: 1 } } });
   });
@@ -483,12 +663,36 @@ describe("multi", () => {
   test("the first failure undoes all, names the others 0 and -2, and its preparation leaves no trace", () => {
     member.create("/q");
     const before = dump(member.tree) as Record<string, unknown>;
-    const { txn, applied } = member.multi([create("/q/n", CreateFlag.persistentSequential), create("/a"), { type: OpCode.check, record: { path: "/a", version: 4 } }, create("/b")]);
+    const { txn, applied } = member.multi([
+      create("/q/n", CreateFlag.persistentSequential),
+      create("/a"),
+      { type: OpCode.check, record: { path: "/a", version: 4 } },
+      create("/b"),
+    ]);
     expect(txn.header.type).toBe(OpCode.multi);
-    expect(txn.body).toMatchObject({ record: { txns: [{ type: OpCode.create }, { type: OpCode.create }, { type: -1, record: { err: ErrorCode.badVersion } }, { type: -1, record: { err: -2 } }] } });
+    expect(txn.body).toMatchObject({
+      record: {
+        txns: [
+          { type: OpCode.create },
+          { type: OpCode.create },
+          { type: -1, record: { err: ErrorCode.badVersion } },
+          { type: -1, record: { err: -2 } },
+        ],
+      },
+    });
     const writer = new Writer();
     writeReply(OpCode.multi, applied, member.tree, writer);
-    expect(readMultiResults(new Reader(writer.finishBuffer()))?.map(({ type, record }) => [type, (record as { err: number }).err])).toEqual([[-1, 0], [-1, 0], [-1, -103], [-1, -2]]);
+    expect(
+      readMultiResults(new Reader(writer.finishBuffer()))?.map(({ type, record }) => [
+        type,
+        (record as { err: number }).err,
+      ]),
+    ).toEqual([
+      [-1, 0],
+      [-1, 0],
+      [-1, -103],
+      [-1, -2],
+    ]);
     expect(dump(member.tree)).toEqual({ ...before, zxid: 2 });
     expect(member.state.size).toBe(0);
     expect(member.create("/q/n", { flags: CreateFlag.persistentSequential }).applied.path).toBe("/q/n0000000000");
@@ -496,23 +700,44 @@ describe("multi", () => {
 
   test("a failure restores what earlier requests have prepared", () => {
     member.create("/q");
-    const sequential = records.createRequest.encode({ path: "/q/n", data: null, acl: open, flags: CreateFlag.persistentSequential });
+    const sequential = records.createRequest.encode({
+      path: "/q/n",
+      data: null,
+      acl: open,
+      flags: CreateFlag.persistentSequential,
+    });
     member.prepare(OpCode.create, sequential);
-    member.prepare(OpCode.multi, multiBody([create("/q/n", CreateFlag.persistentSequential), { type: OpCode.delete, record: { path: "/none", version: 0 } }]));
+    member.prepare(
+      OpCode.multi,
+      multiBody([
+        create("/q/n", CreateFlag.persistentSequential),
+        { type: OpCode.delete, record: { path: "/none", version: 0 } },
+      ]),
+    );
     member.prepare(OpCode.create, sequential);
-    expect([member.applyNext(), member.applyNext(), member.applyNext()].map(({ applied }) => applied.path)).toEqual(["/q/n0000000000", "", "/q/n0000000001"]);
+    expect([member.applyNext(), member.applyNext(), member.applyNext()].map(({ applied }) => applied.path)).toEqual([
+      "/q/n0000000000",
+      "",
+      "/q/n0000000001",
+    ]);
   });
 
   test("the flag decides what a create makes, and create2 counts as create", () => {
     const record = { path: "/c", data: null, acl: open, flags: CreateFlag.container };
-    const { txn } = member.multi([{ type: OpCode.create2, record }, { type: OpCode.createContainer, record: { ...record, path: "/d", flags: 0 } }]);
+    const { txn } = member.multi([
+      { type: OpCode.create2, record },
+      { type: OpCode.createContainer, record: { ...record, path: "/d", flags: 0 } },
+    ]);
     expect(txn.body).toMatchObject({ record: { txns: [{ type: OpCode.createContainer }, { type: OpCode.create }] } });
   });
 
   test("a multi with a type it may not hold fails as a whole", () => {
     const body = multiBody([create("/a")]);
     body.writeInt32BE(OpCode.setACL, 0);
-    expect(member.write(OpCode.multi, body)).toMatchObject({ err: ErrorCode.marshallingError, txn: { header: { type: OpCode.error } } });
+    expect(member.write(OpCode.multi, body)).toMatchObject({
+      err: ErrorCode.marshallingError,
+      txn: { header: { type: OpCode.error } },
+    });
   });
 
   test("events come operation by operation", () => {
@@ -538,7 +763,10 @@ describe("quotas", () => {
     member.set("/a/c", "1234");
     member.set("/a/b", null);
     expect(usage()).toBe("count=3,bytes=6");
-    expect(member.stat("/zookeeper/quota/a/zookeeper_stats")).toMatchObject({ version: before.version, mzxid: before.mzxid });
+    expect(member.stat("/zookeeper/quota/a/zookeeper_stats")).toMatchObject({
+      version: before.version,
+      mzxid: before.mzxid,
+    });
     expect(member.exceeded).toEqual([]);
     member.create("/a/d");
     expect(member.exceeded).toEqual(["/a"]);
@@ -555,20 +783,52 @@ test("getEphemerals, getAllChildrenNumber and whoAmI", () => {
   member.create("/a");
   member.create("/a/e", { flags: CreateFlag.ephemeral });
   member.create("/f", { flags: CreateFlag.ephemeral });
-  const ephemerals = (prefixPath: string | null) => records.getEphemeralsResponse.decode(member.read(OpCode.getEphemerals, records.getEphemeralsRequest, { prefixPath }).body)?.ephemerals;
+  const ephemerals = (prefixPath: string | null) =>
+    records.getEphemeralsResponse.decode(
+      member.read(OpCode.getEphemerals, records.getEphemeralsRequest, { prefixPath }).body,
+    )?.ephemerals;
   expect([ephemerals(null), ephemerals(" / "), ephemerals("/a")]).toEqual([["/a/e", "/f"], ["/a/e", "/f"], ["/a/e"]]);
-  const count = (path: string) => records.getAllChildrenNumberResponse.decode(member.read(OpCode.getAllChildrenNumber, records.pathRecord, { path }).body)?.totalNumber;
+  const count = (path: string) =>
+    records.getAllChildrenNumberResponse.decode(
+      member.read(OpCode.getAllChildrenNumber, records.pathRecord, { path }).body,
+    )?.totalNumber;
   expect([count("/"), count("/a"), count("/f"), count("/zookeeper")]).toEqual([6, 1, 0, 2]);
   member.ids.push({ scheme: "digest", id: "alice:xyz" });
-  expect(records.whoAmIResponse.decode(member.read(OpCode.whoAmI, records.noFields, {}).body)?.clientInfo).toEqual([{ authScheme: "ip", user: "127.0.0.1" }, { authScheme: "digest", user: "alice" }]);
+  expect(records.whoAmIResponse.decode(member.read(OpCode.whoAmI, records.noFields, {}).body)?.clientInfo).toEqual([
+    { authScheme: "ip", user: "127.0.0.1" },
+    { authScheme: "digest", user: "alice" },
+  ]);
 });
 
 /** A small world, so that operations meet. */
-const anyPath = fc.constantFrom("/a", "/b", "/a/x", "/a/y", "/a/x/z", "/b/x", "/zookeeper/quota/a", "/zookeeper/quota/a/zookeeper_limits", "/zookeeper/quota/a/zookeeper_stats");
-const anyAcl = fc.constantFrom<readonly AclEntry[]>(open, [{ perms: 31, id: { scheme: "ip", id: "127.0.0.1" } }], [{ perms: 29, id: { scheme: "world", id: "anyone" } }]);
-const anyCreate = fc.record({ path: anyPath, data: fc.option(fc.constant(Buffer.from("count=1,bytes=2"))), acl: anyAcl, flags: fc.constantFrom(0, 0, 0, 1, 2, 3) });
+const anyPath = fc.constantFrom(
+  "/a",
+  "/b",
+  "/a/x",
+  "/a/y",
+  "/a/x/z",
+  "/b/x",
+  "/zookeeper/quota/a",
+  "/zookeeper/quota/a/zookeeper_limits",
+  "/zookeeper/quota/a/zookeeper_stats",
+);
+const anyAcl = fc.constantFrom<readonly AclEntry[]>(
+  open,
+  [{ perms: 31, id: { scheme: "ip", id: "127.0.0.1" } }],
+  [{ perms: 29, id: { scheme: "world", id: "anyone" } }],
+);
+const anyCreate = fc.record({
+  path: anyPath,
+  data: fc.option(fc.constant(Buffer.from("count=1,bytes=2"))),
+  acl: anyAcl,
+  flags: fc.constantFrom(0, 0, 0, 1, 2, 3),
+});
 const anyDelete = fc.record({ path: anyPath, version: fc.constantFrom(-1, -1, 0) });
-const anySet = fc.record({ path: anyPath, data: fc.option(fc.constant(Buffer.from("data"))), version: fc.constantFrom(-1, -1, 0, 1) });
+const anySet = fc.record({
+  path: anyPath,
+  data: fc.option(fc.constant(Buffer.from("data"))),
+  version: fc.constantFrom(-1, -1, 0, 1),
+});
 const anyMulti = fc.array(
   fc.oneof(
     anyCreate.map((record): MultiOp => ({ type: OpCode.create, record })),
@@ -578,10 +838,26 @@ const anyMulti = fc.array(
   { maxLength: 3 },
 );
 const anyRequest = fc.oneof(
-  { weight: 6, arbitrary: fc.tuple(fc.constantFrom(OpCode.create, OpCode.create2, OpCode.createContainer), anyCreate).map(([type, record]) => ({ type, body: records.createRequest.encode(record) })) },
-  { weight: 4, arbitrary: anyDelete.map((record) => ({ type: OpCode.delete, body: records.deleteRequest.encode(record) })) },
-  { weight: 3, arbitrary: anySet.map((record) => ({ type: OpCode.setData, body: records.setDataRequest.encode(record) })) },
-  { weight: 2, arbitrary: fc.record({ path: anyPath, acl: anyAcl, version: fc.constant(-1) }).map((record) => ({ type: OpCode.setACL, body: records.setACLRequest.encode(record) })) },
+  {
+    weight: 6,
+    arbitrary: fc
+      .tuple(fc.constantFrom(OpCode.create, OpCode.create2, OpCode.createContainer), anyCreate)
+      .map(([type, record]) => ({ type, body: records.createRequest.encode(record) })),
+  },
+  {
+    weight: 4,
+    arbitrary: anyDelete.map((record) => ({ type: OpCode.delete, body: records.deleteRequest.encode(record) })),
+  },
+  {
+    weight: 3,
+    arbitrary: anySet.map((record) => ({ type: OpCode.setData, body: records.setDataRequest.encode(record) })),
+  },
+  {
+    weight: 2,
+    arbitrary: fc
+      .record({ path: anyPath, acl: anyAcl, version: fc.constant(-1) })
+      .map((record) => ({ type: OpCode.setACL, body: records.setACLRequest.encode(record) })),
+  },
   { weight: 2, arbitrary: anyMulti.map((operations) => ({ type: OpCode.multi, body: multiBody(operations) })) },
   { weight: 1, arbitrary: fc.constant({ type: OpCode.closeSession, body: Buffer.alloc(0) }) },
   { weight: 1, arbitrary: fc.constant({ type: OpCode.createSession, body: Buffer.from("00001000", "hex") }) },
@@ -596,7 +872,11 @@ test("preparing ahead gives the transactions that preparing one by one gives", (
       run.forEach(([{ type, body }, session], at) => {
         const { err } = serial.write(type, body, session);
         // Prepared and applied agree: what prepare lets through succeeds.
-        expect(serial.log.at(-1)?.header.type === OpCode.error || serial.log.at(-1)?.header.type === OpCode.multi || err === ErrorCode.ok).toBe(true);
+        expect(
+          serial.log.at(-1)?.header.type === OpCode.error ||
+            serial.log.at(-1)?.header.type === OpCode.multi ||
+            err === ErrorCode.ok,
+        ).toBe(true);
         ahead.prepare(type, body, session);
         waiting += 1;
         for (; waiting > 0 && applyNow[(at + waiting) % applyNow.length] === true; waiting--) ahead.applyNext();

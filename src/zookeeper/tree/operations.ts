@@ -72,7 +72,11 @@ function write<F extends Fields>(
   };
 }
 
-function serving<F extends Fields>(label: string, request: Schema<F>, answer: (context: ReadContext, request: Decoded<Schema<F>>, writer: Writer) => ErrorCode): ReadOperation {
+function serving<F extends Fields>(
+  label: string,
+  request: Schema<F>,
+  answer: (context: ReadContext, request: Decoded<Schema<F>>, writer: Writer) => ErrorCode,
+): ReadOperation {
   return {
     kind: "read",
     label,
@@ -84,7 +88,12 @@ function serving<F extends Fields>(label: string, request: Schema<F>, answer: (c
   };
 }
 
-function reading<F extends Fields, R extends Fields>(label: string, request: Schema<F>, response: Schema<R>, answer: (context: ReadContext, request: Decoded<Schema<F>>) => Answer<Input<Schema<R>>>): ReadOperation {
+function reading<F extends Fields, R extends Fields>(
+  label: string,
+  request: Schema<F>,
+  response: Schema<R>,
+  answer: (context: ReadContext, request: Decoded<Schema<F>>) => Answer<Input<Schema<R>>>,
+): ReadOperation {
   return serving(label, request, (context, decoded, writer) => {
     const body = answer(context, decoded);
     if (typeof body === "number") return body;
@@ -114,14 +123,19 @@ const createSessionRequest = juteRecord("CreateSessionRequest", { timeOut: int()
 const stat = (applied: Applied) => must(applied.stat, "stat of a successful write");
 const nothing = () => undefined;
 const replyPath = (writer: Writer, applied: Applied) => records.pathRecord.write(writer, { path: applied.path });
-const replyPathAndStat = (writer: Writer, applied: Applied) => records.create2Response.write(writer, { path: applied.path, stat: stat(applied) });
+const replyPathAndStat = (writer: Writer, applied: Applied) =>
+  records.create2Response.write(writer, { path: applied.path, stat: stat(applied) });
 const replyStat = (writer: Writer, applied: Applied) => records.statResponse.write(writer, { stat: stat(applied) });
 
 const replyConfig = (writer: Writer, applied: Applied, tree: DataTree) =>
-  records.getDataResponse.write(writer, { data: tree.dataOf(must(tree.find(applied.path), "configuration's node")), stat: stat(applied) });
+  records.getDataResponse.write(writer, {
+    data: tree.dataOf(must(tree.find(applied.path), "configuration's node")),
+    stat: stat(applied),
+  });
 
 function creating(type: prepare.CreateOp) {
-  return (context: PrepareContext, request: records.CreateRequest & { readonly ttl?: number }) => prepare.prepareCreate(context, type, request, request.ttl ?? -1);
+  return (context: PrepareContext, request: records.CreateRequest & { readonly ttl?: number }) =>
+    prepare.prepareCreate(context, type, request, request.ttl ?? -1);
 }
 
 const TABLE: Readonly<Partial<Record<OpCode, Operation>>> = {
@@ -134,7 +148,13 @@ const TABLE: Readonly<Partial<Record<OpCode, Operation>>> = {
   [OpCode.setACL]: write("SETA", records.setACLRequest, prepare.prepareSetAcl, replyStat),
   [OpCode.check]: write("CHEC", records.checkVersionRequest, prepare.prepareCheck, nothing, "multi"),
   [OpCode.reconfig]: write("RECO", records.reconfigRequest, prepare.prepareReconfig, replyConfig),
-  [OpCode.createSession]: write("SESS", createSessionRequest, (context, request) => prepare.prepareCreateSession(context, request.timeOut), nothing, "server"),
+  [OpCode.createSession]: write(
+    "SESS",
+    createSessionRequest,
+    (context, request) => prepare.prepareCreateSession(context, request.timeOut),
+    nothing,
+    "server",
+  ),
   [OpCode.closeSession]: write("CLOS", records.noFields, prepare.prepareCloseSession, nothing),
   [OpCode.multi]: {
     kind: "write",
@@ -157,9 +177,21 @@ const TABLE: Readonly<Partial<Record<OpCode, Operation>>> = {
   [OpCode.getData]: reading("GETD", records.readRequest, records.getDataResponse, read.getData),
   [OpCode.getChildren]: listing({ stat: false }),
   [OpCode.getChildren2]: listing({ stat: true }),
-  [OpCode.getACL]: reading("GETA", records.pathRecord, records.getACLResponse, (context, { path }) => read.getAcl(context, path)),
-  [OpCode.getAllChildrenNumber]: reading("GETACN", records.pathRecord, records.getAllChildrenNumberResponse, (context, { path }) => read.getAllChildrenNumber(context, path)),
-  [OpCode.getEphemerals]: reading("GETE", records.getEphemeralsRequest, records.getEphemeralsResponse, (context, { prefixPath }) => read.getEphemerals(context, prefixPath)),
+  [OpCode.getACL]: reading("GETA", records.pathRecord, records.getACLResponse, (context, { path }) =>
+    read.getAcl(context, path),
+  ),
+  [OpCode.getAllChildrenNumber]: reading(
+    "GETACN",
+    records.pathRecord,
+    records.getAllChildrenNumberResponse,
+    (context, { path }) => read.getAllChildrenNumber(context, path),
+  ),
+  [OpCode.getEphemerals]: reading(
+    "GETE",
+    records.getEphemeralsRequest,
+    records.getEphemeralsResponse,
+    (context, { prefixPath }) => read.getEphemerals(context, prefixPath),
+  ),
   [OpCode.whoAmI]: reading("HOMI", records.noFields, records.whoAmIResponse, read.whoAmI),
   [OpCode.setWatches]: serving("SETW", records.setWatches, (context, lists) => {
     read.restoreWatches(context, lists);
@@ -173,8 +205,12 @@ const TABLE: Readonly<Partial<Record<OpCode, Operation>>> = {
     const err = read.addWatch(context, path, mode);
     return err === ErrorCode.ok ? { err } : err;
   }),
-  [OpCode.checkWatches]: serving("CHKW", records.checkWatchesRequest, (context, { path, type }) => read.checkWatches(context, path, type)),
-  [OpCode.removeWatches]: serving("REMW", records.removeWatchesRequest, (context, { path, type }) => read.removeWatches(context, path, type)),
+  [OpCode.checkWatches]: serving("CHKW", records.checkWatchesRequest, (context, { path, type }) =>
+    read.checkWatches(context, path, type),
+  ),
+  [OpCode.removeWatches]: serving("REMW", records.removeWatchesRequest, (context, { path, type }) =>
+    read.removeWatches(context, path, type),
+  ),
   [OpCode.multiRead]: { kind: "read", label: "MLTR", from: "client", serve: serveMultiRead },
 
   [OpCode.sync]: other("sync", "SYNC"),
@@ -202,7 +238,12 @@ export interface WriteRequest extends Origin {
  * The transaction of a write, to be applied under `zxid`: what was asked for, or an error transaction with the
  * reason. `wallMs` is the leader's clock, which becomes the times of znodes.
  */
-export function prepareRequest(environment: PrepareEnvironment, request: WriteRequest, zxid: Zxid, wallMs: number): Transaction {
+export function prepareRequest(
+  environment: PrepareEnvironment,
+  request: WriteRequest,
+  zxid: Zxid,
+  wallMs: number,
+): Transaction {
   const prepared = prepareBody(environment, request, zxid);
   const body: TxnBody = typeof prepared === "number" ? { type: OpCode.error, record: { err: prepared } } : prepared;
   return encodeTransaction({ clientId: request.sessionId, cxid: request.cxid, zxid, time: wallMs }, body);
@@ -215,7 +256,9 @@ function prepareBody(environment: PrepareEnvironment, request: WriteRequest, zxi
   if (request.body.length > environment.requestBytesMax) return ErrorCode.marshallingError;
   const reader = new Reader(request.body);
   const decoded = operation.decode(reader);
-  return reader.bad ? ErrorCode.marshallingError : operation.prepare({ environment, origin: request, zxid, expansion: new AclExpansion() }, decoded);
+  return reader.bad
+    ? ErrorCode.marshallingError
+    : operation.prepare({ environment, origin: request, zxid, expansion: new AclExpansion() }, decoded);
 }
 
 /** Writes the body of the reply to an applied write, where `applied.err` is ok; a multi has a body either way. */
@@ -263,7 +306,12 @@ function prepareSub(context: PrepareContext, operation: MultiOp): TxnBody<SubTxn
       return prepare.prepareCreate(context, prepare.createOpOfFlags(operation.record.flags), operation.record, -1);
     case OpCode.createTTL: {
       const type = prepare.createOpOfFlags(operation.record.flags);
-      return prepare.prepareCreate(context, type, operation.record, type === OpCode.createTTL ? operation.record.ttl : -1);
+      return prepare.prepareCreate(
+        context,
+        type,
+        operation.record,
+        type === OpCode.createTTL ? operation.record.ttl : -1,
+      );
     }
     case OpCode.delete:
       return prepare.prepareDelete(context, operation.record);
@@ -302,10 +350,14 @@ function serveMultiRead(context: ReadContext, body: Buffer, writer: Writer): Err
     const asked = { path: record.path, watch: false };
     if (type === OpCode.getData) {
       const answer = read.getData(context, asked);
-      return typeof answer === "number" ? { type: OpCode.error, record: { err: answer } } : { type, record: { data: answer.data, stat: answer.stat } };
+      return typeof answer === "number"
+        ? { type: OpCode.error, record: { err: answer } }
+        : { type, record: { data: answer.data, stat: answer.stat } };
     }
     const answer = read.getChildren(context, asked);
-    return typeof answer === "number" ? { type: OpCode.error, record: { err: answer } } : { type, record: { children: context.tree.childrenOf(answer) } };
+    return typeof answer === "number"
+      ? { type: OpCode.error, record: { err: answer } }
+      : { type, record: { children: context.tree.childrenOf(answer) } };
   });
   writeMultiResults(writer, results);
   return ErrorCode.ok;

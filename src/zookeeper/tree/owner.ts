@@ -30,7 +30,10 @@ export function ownershipOf(owner: bigint, options: OwnerOptions): Ownership {
     const bits = BigInt.asUintN(64, owner);
     if (bits >> 56n === EXTENDED) {
       if (((bits >> 40n) & FEATURE_MASK) === 0n) return "ttl";
-      throw new OperationalError("ZK_UNKNOWN_OWNER", `owner 0x${toHex(owner)} of a znode encodes an extended type that this version does not know`);
+      throw new OperationalError(
+        "ZK_UNKNOWN_OWNER",
+        `owner 0x${toHex(owner)} of a znode encodes an extended type that this version does not know`,
+      );
     }
   }
   return "session";

@@ -1,7 +1,15 @@
 import { ErrorCode } from "../protocol/errors.ts";
 import type { SessionId, Zxid } from "../protocol/ids.ts";
 import { CreateFlag, OpCode, Perms } from "../protocol/op-codes.ts";
-import type { CheckVersionRequest, CreateRequest, DeleteRequest, Id, ReconfigRequest, SetACLRequest, SetDataRequest } from "../protocol/records.ts";
+import type {
+  CheckVersionRequest,
+  CreateRequest,
+  DeleteRequest,
+  Id,
+  ReconfigRequest,
+  SetACLRequest,
+  SetDataRequest,
+} from "../protocol/records.ts";
 import type { TxnBody } from "../protocol/transactions.ts";
 import { fixAcl, permits, type AclExpansion, type AclPolicy } from "./acl.ts";
 import { CONTAINER_OWNER, NO_OWNER, ownershipOf, TTL_MS_MAX, ttlOwner, type OwnerOptions } from "./owner.ts";
@@ -69,10 +77,19 @@ const MODES: Readonly<Record<CreateFlag, CreateMode>> = {
   [CreateFlag.persistentSequentialWithTtl]: { ...PLAIN, sequential: true, ttl: true },
 };
 
-export type CreateOp = typeof OpCode.create | typeof OpCode.create2 | typeof OpCode.createContainer | typeof OpCode.createTTL;
+export type CreateOp =
+  | typeof OpCode.create
+  | typeof OpCode.create2
+  | typeof OpCode.createContainer
+  | typeof OpCode.createTTL;
 
 /** The op code decides what transaction is made, the flag what is checked. */
-export function prepareCreate(context: PrepareContext, type: CreateOp, request: CreateRequest, ttl: number): Prepared<CreateOp> {
+export function prepareCreate(
+  context: PrepareContext,
+  type: CreateOp,
+  request: CreateRequest,
+  ttl: number,
+): Prepared<CreateOp> {
   const { environment, origin, zxid } = context;
   const { state, policy, owners, sessions } = environment;
   const mode = isCreateFlag(request.flags) ? MODES[request.flags] : undefined;
@@ -81,7 +98,9 @@ export function prepareCreate(context: PrepareContext, type: CreateOp, request: 
   if (mode.ttl ? ttl <= 0 || ttl > TTL_MS_MAX : ttl >= 0) return ErrorCode.badArguments;
   // A createTTL that asks for another mode would be logged with a TTL of -1, which no member can apply.
   if (type === OpCode.createTTL && !mode.ttl) return ErrorCode.badArguments;
-  const session = mode.ephemeral ? sessions.checkGlobal(origin.sessionId, origin.owner) : sessions.check(origin.sessionId, origin.owner);
+  const session = mode.ephemeral
+    ? sessions.checkGlobal(origin.sessionId, origin.owner)
+    : sessions.check(origin.sessionId, origin.owner);
   if (session !== ErrorCode.ok) return session;
   if (!hasSlashAndNoNul(request.path)) return ErrorCode.badArguments;
   const acl = fixAcl(policy, origin.ids, request.acl, context.expansion);
@@ -240,4 +259,3 @@ function hasSlashAndNoNul(path: string): boolean {
 function isExpected(expected: number, actual: number): boolean {
   return expected === -1 || expected === actual;
 }
-

@@ -74,9 +74,19 @@ export class PreparedState {
   }
 
   /** What `changes` does not name stays as it is. */
-  change(node: PreparedNode, zxid: Zxid, changes: Partial<Pick<PreparedNode, "version" | "cversion" | "aversion" | "childCount" | "acl">>): void {
+  change(
+    node: PreparedNode,
+    zxid: Zxid,
+    changes: Partial<Pick<PreparedNode, "version" | "cversion" | "aversion" | "childCount" | "acl">>,
+  ): void {
     const { path, owner } = node;
-    const { version = node.version, cversion = node.cversion, aversion = node.aversion, childCount = node.childCount, acl = node.acl } = changes;
+    const {
+      version = node.version,
+      cversion = node.cversion,
+      aversion = node.aversion,
+      childCount = node.childCount,
+      acl = node.acl,
+    } = changes;
     this.put({ path, zxid, deleted: false, version, cversion, aversion, owner, childCount, acl });
   }
 

@@ -2,7 +2,18 @@ import type { Input } from "../../codec/schema.ts";
 import { ErrorCode } from "../protocol/errors.ts";
 import type { SessionId } from "../protocol/ids.ts";
 import { AddWatchMode, EventType, Perms, WatcherType } from "../protocol/op-codes.ts";
-import type { getACLResponse, getAllChildrenNumberResponse, getDataResponse, getEphemeralsResponse, Id, ReadRequest, setWatches, setWatches2, statResponse, whoAmIResponse } from "../protocol/records.ts";
+import type {
+  getACLResponse,
+  getAllChildrenNumberResponse,
+  getDataResponse,
+  getEphemeralsResponse,
+  Id,
+  ReadRequest,
+  setWatches,
+  setWatches2,
+  statResponse,
+  whoAmIResponse,
+} from "../protocol/records.ts";
 import { hideDigests, permits, type AclPolicy } from "./acl.ts";
 import type { Znode } from "./nodes.ts";
 import type { DataTree } from "./tree.ts";
@@ -58,15 +69,24 @@ export function getAcl(context: ReadContext, path: string): Answer<Input<typeof 
   return { acl: permits(policy, entries, Perms.admin, ids) ? entries : hideDigests(entries), stat: tree.statOf(node) };
 }
 
-export function getAllChildrenNumber(context: ReadContext, path: string): Answer<Input<typeof getAllChildrenNumberResponse>> {
+export function getAllChildrenNumber(
+  context: ReadContext,
+  path: string,
+): Answer<Input<typeof getAllChildrenNumberResponse>> {
   const node = readable(context, path, Perms.read);
   return typeof node === "number" ? node : { totalNumber: context.tree.countDescendants(node) };
 }
 
-export function getEphemerals({ tree, session }: ReadContext, prefix: string | null): Input<typeof getEphemeralsResponse> {
+export function getEphemerals(
+  { tree, session }: ReadContext,
+  prefix: string | null,
+): Input<typeof getEphemeralsResponse> {
   const all = tree.ephemeralsOf(session);
   const trimmed = prefix === null ? "" : prefix.trim();
-  return { ephemerals: prefix === null || trimmed === "" || trimmed === "/" ? all : all.filter((path) => path.startsWith(prefix)) };
+  return {
+    ephemerals:
+      prefix === null || trimmed === "" || trimmed === "/" ? all : all.filter((path) => path.startsWith(prefix)),
+  };
 }
 
 export function whoAmI({ policy, ids }: ReadContext): Input<typeof whoAmIResponse> {
@@ -148,7 +168,9 @@ export function checkWatches({ tree, watcher }: ReadContext, path: string, type:
   if (!isWatcherType(type)) return ErrorCode.marshallingError;
   const { data, child } = tree.watches;
   const modes = WATCHER_MODES[type];
-  return data.has(path, watcher, modes.data) || child.has(path, watcher, modes.child) ? ErrorCode.ok : ErrorCode.noWatcher;
+  return data.has(path, watcher, modes.data) || child.has(path, watcher, modes.child)
+    ? ErrorCode.ok
+    : ErrorCode.noWatcher;
 }
 
 export function removeWatches({ tree, watcher }: ReadContext, path: string, type: number): ErrorCode {
@@ -159,4 +181,3 @@ export function removeWatches({ tree, watcher }: ReadContext, path: string, type
   const inChild = child.remove(path, watcher, modes.child);
   return inData || inChild ? ErrorCode.ok : ErrorCode.noWatcher;
 }
-

@@ -8,7 +8,17 @@ import { NameMap } from "./name-map.ts";
 import { packData, packName, StatTable, unpackData, Znode, type StatNumbers } from "./nodes.ts";
 import { NO_OWNER, ownershipOf, sessionOf, ttlMsOf, type OwnerOptions } from "./owner.ts";
 import { CONFIG_PATH, nameOf, parentPath, QUOTA_PATH, ROOT_PATH, SYSTEM_PATH } from "./paths.ts";
-import { formatQuota, LIMITS_NAME, limitsPath, parseQuota, QuotaPaths, quotaTarget, STATS_NAME, statsPath, type QuotaNumbers } from "./quota.ts";
+import {
+  formatQuota,
+  LIMITS_NAME,
+  limitsPath,
+  parseQuota,
+  QuotaPaths,
+  quotaTarget,
+  STATS_NAME,
+  statsPath,
+  type QuotaNumbers,
+} from "./quota.ts";
 import { Watches, type WatcherId, type WatchEvent } from "./watches.ts";
 
 export interface TreeListener {
@@ -36,7 +46,16 @@ export interface NewNode {
 }
 
 const NO_CHILDREN = getChildrenResponse.encode({ children: [] });
-const ZERO_NUMBERS: StatNumbers = { czxid: ZXID_ZERO, mzxid: ZXID_ZERO, pzxid: ZXID_ZERO, ctime: 0, mtime: 0, version: 0, cversion: 0, aversion: 0 };
+const ZERO_NUMBERS: StatNumbers = {
+  czxid: ZXID_ZERO,
+  mzxid: ZXID_ZERO,
+  pzxid: ZXID_ZERO,
+  ctime: 0,
+  mtime: 0,
+  version: 0,
+  cversion: 0,
+  aversion: 0,
+};
 
 /**
  * The data tree: znodes, sessions, who owns what, watches. It changes by transactions only (`operations.ts`), in
@@ -93,7 +112,7 @@ export class DataTree {
     if (path.length <= 1) return path === "" || path === ROOT_PATH ? this.root : undefined;
     if (!path.startsWith("/")) return undefined;
     let node: Znode | undefined = this.root;
-    for (let start = 1; node !== undefined; ) {
+    for (let start = 1; node !== undefined;) {
       const end = path.indexOf("/", start);
       if (end < 0) return node.children?.get(path.slice(start));
       node = node.children?.get(path.slice(start, end));
@@ -171,7 +190,16 @@ export class DataTree {
       if (stats.czxid(existing.row) === zxid) this.#replaceAcl(existing, node.acl);
       return ErrorCode.nodeExists;
     }
-    const child = this.attach(parent, node.path, node.data, this.acls.intern(node.acl), node.owner, { czxid: zxid, mzxid: zxid, pzxid: zxid, ctime: time, mtime: time, version: 0, cversion: 0, aversion: 0 });
+    const child = this.attach(parent, node.path, node.data, this.acls.intern(node.acl), node.owner, {
+      czxid: zxid,
+      mzxid: zxid,
+      pzxid: zxid,
+      ctime: time,
+      mtime: time,
+      version: 0,
+      cversion: 0,
+      aversion: 0,
+    });
     this.#accountForCreation(node.path, parentName, name, child);
     this.watches.created(node.path, zxid, child.acl.entries, parent.acl.entries);
     return child;
@@ -233,7 +261,9 @@ export class DataTree {
 
   /** Containers that have had children and TTL nodes that have outlived theirs, in the order of their making. Source: ContainerManager. */
   expiredNodes(wallMs: number): string[] {
-    return [...this.containers, ...this.ttls].filter((node) => this.#isExpired(node, wallMs)).map((node) => this.pathOf(node));
+    return [...this.containers, ...this.ttls]
+      .filter((node) => this.#isExpired(node, wallMs))
+      .map((node) => this.pathOf(node));
   }
 
   isExpired(path: string, wallMs: number): boolean {
@@ -374,13 +404,15 @@ export class DataTree {
     const used = { count: before.count + count, bytes: before.bytes + bytes };
     this.#putData(node, formatQuota(used));
     const limit = parseQuota(limits.data ?? "");
-    if ((limit.count > -1 && used.count > limit.count) || (limit.bytes > -1 && used.bytes > limit.bytes)) this.#listener.quotaExceeded(quota, used, limit);
+    if ((limit.count > -1 && used.count > limit.count) || (limit.bytes > -1 && used.bytes > limit.bytes))
+      this.#listener.quotaExceeded(quota, used, limit);
   }
 
   #measure(path: string): void {
     const stats = this.find(statsPath(path));
     const top = this.find(path);
-    if (stats !== undefined) this.#putData(stats, formatQuota(top === undefined ? { count: 0, bytes: 0 } : this.#usage(top)));
+    if (stats !== undefined)
+      this.#putData(stats, formatQuota(top === undefined ? { count: 0, bytes: 0 } : this.#usage(top)));
   }
 
   #usage(top: Znode): QuotaNumbers {

@@ -92,12 +92,14 @@ export class WatchTable {
     const here = this.#byPath.get(path);
     if (here !== undefined) {
       fired = new Set(here.keys());
-      for (const [watcher, modes] of here) if ((modes & WatchMode.once) !== 0) this.#keep(path, here, watcher, modes, modes & ~WatchMode.once);
+      for (const [watcher, modes] of here)
+        if ((modes & WatchMode.once) !== 0) this.#keep(path, here, watcher, modes, modes & ~WatchMode.once);
     }
     if (this.#recursive === 0) return fired;
-    for (let above = path; above !== ROOT_PATH; ) {
+    for (let above = path; above !== ROOT_PATH;) {
       above = parentPath(above);
-      for (const [watcher, modes] of this.#byPath.get(above) ?? []) if ((modes & WatchMode.recursive) !== 0) (fired ??= new Set()).add(watcher);
+      for (const [watcher, modes] of this.#byPath.get(above) ?? [])
+        if ((modes & WatchMode.recursive) !== 0) (fired ??= new Set()).add(watcher);
     }
     return fired;
   }

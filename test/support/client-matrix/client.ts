@@ -61,7 +61,10 @@ export class Consumer {
   readonly process: ServerProcess;
 
   /** `start` begins the process with these options; `eventOf` understands its lines. */
-  constructor(start: (options: ServerOptions) => ServerProcess, eventOf: (line: string) => ConsumerEvent | readonly ConsumerEvent[] | undefined) {
+  constructor(
+    start: (options: ServerOptions) => ServerProcess,
+    eventOf: (line: string) => ConsumerEvent | readonly ConsumerEvent[] | undefined,
+  ) {
     this.process = start({ onLine: (line) => [eventOf(line) ?? []].flat().forEach((event) => this.#hear(event)) });
   }
 

@@ -16,7 +16,10 @@ export interface OldClient {
   /** To a topic of one partition; resolves when all are acknowledged, with what they were. */
   produce(topic: string, messages: readonly Message[], codec: Codec): Promise<readonly Written[]>;
   /** So many records of partition 0 from an offset on, fetched in no more than so many bytes. */
-  read(topic: string, options: { readonly from: number; readonly count: number; readonly fetchBytes?: number }): Promise<readonly Seen[]>;
+  read(
+    topic: string,
+    options: { readonly from: number; readonly count: number; readonly fetchBytes?: number },
+  ): Promise<readonly Seen[]>;
 }
 
 export interface FormatSubject {
@@ -76,13 +79,24 @@ export function judgeFormats(name: string, subject: () => FormatSubject, options
       await expectRead({ from: 0, count: BATCH * it.client.codecs.length, fetchBytes: 1000 });
     });
 
-    async function expectRead(wanted: { readonly from: number; readonly count: number; readonly fetchBytes?: number }): Promise<void> {
-      const all = MODERN_CODECS.flatMap((codec) => messagesOf(codec, BATCH)).map((message, offset): Seen => ({ partition: 0, offset, ...message }));
+    async function expectRead(wanted: {
+      readonly from: number;
+      readonly count: number;
+      readonly fetchBytes?: number;
+    }): Promise<void> {
+      const all = MODERN_CODECS.flatMap((codec) => messagesOf(codec, BATCH)).map((message, offset): Seen => ({
+        partition: 0,
+        offset,
+        ...message,
+      }));
       expect(await it.client.read(it.topic, wanted)).toEqual(all.slice(wanted.from, wanted.from + wanted.count));
     }
   });
 }
 
 function messagesOf(codec: Codec, count: number): Message[] {
-  return Array.from({ length: count }, (_, index) => ({ key: `${codec}-${index}`, value: `${index} ${"of many ".repeat(index % 7)}` }));
+  return Array.from({ length: count }, (_, index) => ({
+    key: `${codec}-${index}`,
+    value: `${index} ${"of many ".repeat(index % 7)}`,
+  }));
 }

@@ -38,9 +38,16 @@ export class GroupUnderTest {
   }
 
   /** So many records with keys of their own, spread over the partitions. `repeatable`: in times when neither produce nor commit may get an answer, so that they may be seen again. */
-  async produce(client: ClientUnderTest, count: number, { codec = "none", repeatable = false }: { readonly codec?: Codec; readonly repeatable?: boolean } = {}): Promise<void> {
+  async produce(
+    client: ClientUnderTest,
+    count: number,
+    { codec = "none", repeatable = false }: { readonly codec?: Codec; readonly repeatable?: boolean } = {},
+  ): Promise<void> {
     const from = this.sent.length;
-    const messages = Array.from({ length: count }, (_, index) => ({ key: `key-${from + index}`, value: `${codec}-${from + index}-${"x".repeat(index)}` }));
+    const messages = Array.from({ length: count }, (_, index) => ({
+      key: `key-${from + index}`,
+      value: `${codec}-${from + index}-${"x".repeat(index)}`,
+    }));
     this.sent.push(...messages);
     if (repeatable) for (const { value } of messages) this.#repeatable.add(value);
     await client.produce(this.topic, messages, codec);
@@ -50,7 +57,11 @@ export class GroupUnderTest {
   async shared(withinMs?: number): Promise<void> {
     const shared = (): boolean => {
       const owned = this.members.flatMap(({ assigned }) => [...assigned]);
-      return owned.length === this.partitions && new Set(owned).size === owned.length && this.members.every(({ assigned }) => assigned.size > 0);
+      return (
+        owned.length === this.partitions &&
+        new Set(owned).size === owned.length &&
+        this.members.every(({ assigned }) => assigned.size > 0)
+      );
     };
     await this.#until(`${this.members.length} members share ${this.partitions} partitions`, shared, withinMs);
   }
@@ -58,7 +69,8 @@ export class GroupUnderTest {
   /** Until everything that was sent has been seen; nothing may have been seen twice but what may be repeated. */
   async seenOnce(): Promise<void> {
     await this.#until("all records are seen", () => new Set(this.#seen()).size === this.sent.length);
-    const once = (values: readonly string[]): string[] => values.filter((value) => !this.#repeatable.has(value)).toSorted();
+    const once = (values: readonly string[]): string[] =>
+      values.filter((value) => !this.#repeatable.has(value)).toSorted();
     expect(once(this.#seen())).toEqual(once(this.sent.map(({ value }) => value)));
   }
 
@@ -122,6 +134,9 @@ export class GroupUnderTest {
       const output = member.process.output.split("\n").filter((line) => !line.includes("record"));
       return `--- ${state}, has ${[...member.assigned].join()}, saw ${member.records.length}, errors: ${member.errors.slice(-3).join("; ")}\n${output.slice(-15).join("\n").slice(-2000)}`;
     });
-    return `sent ${this.sent.length}, seen ${seen.length}, ${new Set(seen).size} of them different, missing ${lost.slice(0, 5).map((value) => value.slice(0, 20)).join()}\n${members.join("\n")}`;
+    return `sent ${this.sent.length}, seen ${seen.length}, ${new Set(seen).size} of them different, missing ${lost
+      .slice(0, 5)
+      .map((value) => value.slice(0, 20))
+      .join()}\n${members.join("\n")}`;
   }
 }

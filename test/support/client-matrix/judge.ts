@@ -19,7 +19,11 @@ const RECORDS = 100;
  * that is produced with each of its codecs is seen once; a member is killed, another leaves, and nothing is lost or
  * seen again; what is committed is where the topic ends. `subject` is asked for when the tests run.
  */
-export function judgeClient(name: string, subject: () => Subject, options: { readonly staticMembers?: boolean; readonly cooperativeMembers?: boolean } = {}): void {
+export function judgeClient(
+  name: string,
+  subject: () => Subject,
+  options: { readonly staticMembers?: boolean; readonly cooperativeMembers?: boolean } = {},
+): void {
   describe(name, () => {
     let story: GroupUnderTest;
     let client: ClientUnderTest;
@@ -65,7 +69,8 @@ export function judgeClient(name: string, subject: () => Subject, options: { rea
       const stored = await story.committed();
       await story.stop(story.members[0] as Consumer);
       await eventually("the group is empty", async () => (await story.observer.group(story.group)).state === "Empty");
-      if (client.committed !== undefined) return expect(await client.committed(story.group, story.topic)).toEqual(stored);
+      if (client.committed !== undefined)
+        return expect(await client.committed(story.group, story.topic)).toEqual(stored);
       // A client that can't tell what is stored goes on behind it.
       const returning = story.join(client);
       await story.produce(client, 30);
@@ -74,48 +79,54 @@ export function judgeClient(name: string, subject: () => Subject, options: { rea
       await story.stop(returning);
     });
 
-    test.runIf(options.staticMembers === true)("a static member that stops and comes back within its session gets its partitions back, and the other notices nothing", async () => {
-      const stays = story.join(client, { instanceId: "stays" });
-      const restarts = story.join(client, { instanceId: "restarts" });
-      await story.shared();
-      const [before, assignments] = [[...restarts.assigned], stays.assignments];
-      await story.stop(restarts);
-      const again = story.join(client, { instanceId: "restarts" });
-      await story.shared();
-      await story.produce(client, 30);
-      await story.seenOnce();
-      expect([...again.assigned]).toEqual(before);
-      expect(stays.assignments).toBe(assignments);
-    });
+    test.runIf(options.staticMembers === true)(
+      "a static member that stops and comes back within its session gets its partitions back, and the other notices nothing",
+      async () => {
+        const stays = story.join(client, { instanceId: "stays" });
+        const restarts = story.join(client, { instanceId: "restarts" });
+        await story.shared();
+        const [before, assignments] = [[...restarts.assigned], stays.assignments];
+        await story.stop(restarts);
+        const again = story.join(client, { instanceId: "restarts" });
+        await story.shared();
+        await story.produce(client, 30);
+        await story.seenOnce();
+        expect([...again.assigned]).toEqual(before);
+        expect(stays.assignments).toBe(assignments);
+      },
+    );
 
-    test.runIf(options.cooperativeMembers === true)("cooperative members keep what they have while others join and leave", async () => {
-      const { cluster } = subject();
-      const cooperative = new GroupUnderTest(cluster, { name: `${slug(name)}-cooperative`, partitions: 6 });
-      try {
-        await createTopic(subject(), cooperative.topic, cooperative.partitions);
-        const first = cooperative.join(client, { cooperative: true });
-        await cooperative.shared();
-        await cooperative.produce(client, 60);
-        cooperative.join(client, { cooperative: true });
-        await cooperative.shared();
-        const kept = [...first.assigned];
-        const leaving = cooperative.join(client, { cooperative: true });
-        await cooperative.shared();
-        expect(kept).toEqual(expect.arrayContaining([...first.assigned]));
-        await cooperative.produce(client, 60);
-        await cooperative.seenOnce();
-        await cooperative.committed();
-        const stays = [...first.assigned];
-        await cooperative.stop(leaving);
-        await cooperative.shared(LEAVE_MS_MAX);
-        expect([...first.assigned]).toEqual(expect.arrayContaining(stays));
-        await cooperative.produce(client, 60);
-        await cooperative.seenOnce();
-        await cooperative.committed();
-      } finally {
-        await cooperative.close();
-      }
-    });
+    test.runIf(options.cooperativeMembers === true)(
+      "cooperative members keep what they have while others join and leave",
+      async () => {
+        const { cluster } = subject();
+        const cooperative = new GroupUnderTest(cluster, { name: `${slug(name)}-cooperative`, partitions: 6 });
+        try {
+          await createTopic(subject(), cooperative.topic, cooperative.partitions);
+          const first = cooperative.join(client, { cooperative: true });
+          await cooperative.shared();
+          await cooperative.produce(client, 60);
+          cooperative.join(client, { cooperative: true });
+          await cooperative.shared();
+          const kept = [...first.assigned];
+          const leaving = cooperative.join(client, { cooperative: true });
+          await cooperative.shared();
+          expect(kept).toEqual(expect.arrayContaining([...first.assigned]));
+          await cooperative.produce(client, 60);
+          await cooperative.seenOnce();
+          await cooperative.committed();
+          const stays = [...first.assigned];
+          await cooperative.stop(leaving);
+          await cooperative.shared(LEAVE_MS_MAX);
+          expect([...first.assigned]).toEqual(expect.arrayContaining(stays));
+          await cooperative.produce(client, 60);
+          await cooperative.seenOnce();
+          await cooperative.committed();
+        } finally {
+          await cooperative.close();
+        }
+      },
+    );
   });
 }
 
@@ -160,7 +171,8 @@ export async function judgeFailover(cluster: KafkaCluster, clients: readonly Cli
   const groups: Judged[] = [];
   try {
     const coordinator = await new Observer(cluster).coordinator("failover");
-    for (const client of clients) groups.push({ client, story: await coordinatedBy(cluster, coordinator, `failover-${slug(client.name)}`) });
+    for (const client of clients)
+      groups.push({ client, story: await coordinatedBy(cluster, coordinator, `failover-${slug(client.name)}`) });
     await gather(cluster, groups);
     await outlive(groups, () => coordinator.kill());
     if (coordinator.kind === "apache") await cluster.forgotten(coordinator.id);

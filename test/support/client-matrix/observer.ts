@@ -24,9 +24,14 @@ export class Observer<B extends BrokerAt = BrokerAt> {
     let last = "";
     const found = async (): Promise<B | undefined> => {
       for (const broker of this.#cluster.others()) {
-        const answer = await this.#ask(broker, findCoordinator, 3, { key: group, keyType: 0, coordinatorKeys: [] }).catch((error: unknown) => String(error));
+        const answer = await this.#ask(broker, findCoordinator, 3, {
+          key: group,
+          keyType: 0,
+          coordinatorKeys: [],
+        }).catch((error: unknown) => String(error));
         last = typeof answer === "string" ? answer : `error ${answer.errorCode}`;
-        if (typeof answer !== "string" && answer.errorCode === 0) return this.#cluster.brokers.find(({ id, running }) => id === answer.nodeId && running);
+        if (typeof answer !== "string" && answer.errorCode === 0)
+          return this.#cluster.brokers.find(({ id, running }) => id === answer.nodeId && running);
       }
       return undefined;
     };
@@ -38,21 +43,50 @@ export class Observer<B extends BrokerAt = BrokerAt> {
   /** By partition, without those that nothing is stored for. */
   async committed(group: string, topic: string, partitions: number): Promise<Map<number, number>> {
     const request = { groupId: group, topics: [{ name: topic, partitionIndexes: range(partitions) }], groups: [] };
-    const answer = await this.#retried(`the offsets of ${group}`, () => this.coordinator(group), offsetFetch, 5, request, (response) => response.errorCode);
+    const answer = await this.#retried(
+      `the offsets of ${group}`,
+      () => this.coordinator(group),
+      offsetFetch,
+      5,
+      request,
+      (response) => response.errorCode,
+    );
     const stored = answer.topics[0]?.partitions.filter(({ committedOffset }) => committedOffset >= 0) ?? [];
-    return new Map(stored.toSorted((a, b) => a.partitionIndex - b.partitionIndex).map(({ partitionIndex, committedOffset }) => [partitionIndex, committedOffset]));
+    return new Map(
+      stored
+        .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+        .map(({ partitionIndex, committedOffset }) => [partitionIndex, committedOffset]),
+    );
   }
 
   /** As a client without a group's membership does. */
   async commit(group: string, topic: string, offsets: ReadonlyMap<number, number>): Promise<void> {
-    const partitions = [...offsets].map(([partitionIndex, committedOffset]) => ({ partitionIndex, committedOffset, committedMetadata: "" }));
+    const partitions = [...offsets].map(([partitionIndex, committedOffset]) => ({
+      partitionIndex,
+      committedOffset,
+      committedMetadata: "",
+    }));
     const request = { groupId: group, topics: [{ name: topic, partitions }] };
-    await this.#retried(`a commit for ${group}`, () => this.coordinator(group), offsetCommit, 2, request, (response) => response.topics[0]?.partitions[0]?.errorCode ?? 0);
+    await this.#retried(
+      `a commit for ${group}`,
+      () => this.coordinator(group),
+      offsetCommit,
+      2,
+      request,
+      (response) => response.topics[0]?.partitions[0]?.errorCode ?? 0,
+    );
   }
 
   /** The group's state, and its members' client ids. */
   async group(group: string): Promise<{ readonly state: string; readonly members: readonly string[] }> {
-    const answer = await this.#retried(`what ${group} is`, () => this.coordinator(group), describeGroups, 4, { groups: [group], includeAuthorizedOperations: false }, (response) => response.groups[0]?.errorCode ?? 0);
+    const answer = await this.#retried(
+      `what ${group} is`,
+      () => this.coordinator(group),
+      describeGroups,
+      4,
+      { groups: [group], includeAuthorizedOperations: false },
+      (response) => response.groups[0]?.errorCode ?? 0,
+    );
     const { groupState, members } = answer.groups[0] ?? { groupState: "", members: [] };
     return { state: groupState, members: members.map(({ clientId }) => clientId) };
   }
@@ -66,14 +100,32 @@ export class Observer<B extends BrokerAt = BrokerAt> {
         const layout = asked === undefined ? [] : await this.#cluster.layout(asked, topic);
         return this.#cluster.broker(layout[partition]?.leader ?? -1);
       };
-      const request = { replicaId: -1, isolationLevel: 0, topics: [{ name: topic, partitions: [{ partitionIndex: partition, currentLeaderEpoch: -1, timestamp: -1 }] }] };
-      const answer = await this.#retried(`the end of ${topic}-${partition}`, leader, listOffsets, 5, request, (response) => response.topics[0]?.partitions[0]?.errorCode ?? 0);
+      const request = {
+        replicaId: -1,
+        isolationLevel: 0,
+        topics: [{ name: topic, partitions: [{ partitionIndex: partition, currentLeaderEpoch: -1, timestamp: -1 }] }],
+      };
+      const answer = await this.#retried(
+        `the end of ${topic}-${partition}`,
+        leader,
+        listOffsets,
+        5,
+        request,
+        (response) => response.topics[0]?.partitions[0]?.errorCode ?? 0,
+      );
       ends.set(partition, answer.topics[0]?.partitions[0]?.offset ?? -1);
     }
     return ends;
   }
 
-  async #retried<A extends Api>(what: string, to: () => Promise<B>, api: A, version: number, request: Input<A["request"]>, errorOf: (response: Decoded<A["response"]>) => number): Promise<Decoded<A["response"]>> {
+  async #retried<A extends Api>(
+    what: string,
+    to: () => Promise<B>,
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+    errorOf: (response: Decoded<A["response"]>) => number,
+  ): Promise<Decoded<A["response"]>> {
     let last = "";
     const answered = async (): Promise<Decoded<A["response"]> | undefined> => {
       try {
@@ -93,7 +145,12 @@ export class Observer<B extends BrokerAt = BrokerAt> {
     });
   }
 
-  async #ask<A extends Api>(broker: B, api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]>> {
+  async #ask<A extends Api>(
+    broker: B,
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+  ): Promise<Decoded<A["response"]>> {
     const connection = await this.#cluster.connect(broker);
     try {
       return await connection.send(api, version, request);

@@ -6,10 +6,16 @@ import { describeAcls } from "../../protocol/messages/describe-acls.ts";
 
 /** DescribeAcls, CreateAcls and DeleteAcls, 0 to 3: there is no authorizer, and who asks is told so. Source: KafkaApis.handleDescribeAcls, handleCreateAcls, handleDeleteAcls. */
 export function aclRoutes(): Route[] {
-  const disabled = { errorCode: ErrorCode.SECURITY_DISABLED, errorMessage: "this broker has no authorizer: whoever reaches it may do everything" };
+  const disabled = {
+    errorCode: ErrorCode.SECURITY_DISABLED,
+    errorMessage: "this broker has no authorizer: whoever reaches it may do everything",
+  };
   return [
     route(describeAcls, () => ({ throttleTimeMs: 0, ...disabled, resources: [] })),
     route(createAcls, ({ creations }) => ({ throttleTimeMs: 0, results: creations.map(() => disabled) })),
-    route(deleteAcls, ({ filters }) => ({ throttleTimeMs: 0, filterResults: filters.map(() => ({ ...disabled, matchingAcls: [] })) })),
+    route(deleteAcls, ({ filters }) => ({
+      throttleTimeMs: 0,
+      filterResults: filters.map(() => ({ ...disabled, matchingAcls: [] })),
+    })),
   ];
 }

@@ -17,7 +17,11 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
     const refusal = strangeResource(resources, [ResourceType.topic, ResourceType.broker]);
     const responses: Result[] = [];
     for (const { resourceType, resourceName, configs } of uniqueResources(resources)) {
-      const rules = { replaces: true, topic: (_: unknown, topic: string) => alterTopicSettings(configs, topic), broker: (target: Parameters<typeof alterBrokerSettings>[1]) => alterBrokerSettings(configs, target) };
+      const rules = {
+        replaces: true,
+        topic: (_: unknown, topic: string) => alterTopicSettings(configs, topic),
+        broker: (target: Parameters<typeof alterBrokerSettings>[1]) => alterBrokerSettings(configs, target),
+      };
       const outcome = refusal ?? (await admin.change({ resourceType, resourceName }, rules, validateOnly));
       responses.push({ ...outcome, resourceType, resourceName });
     }

@@ -11,12 +11,22 @@ export function apiVersionsRoute(served: () => readonly Route[]): Route {
   return route(apiVersions, (request, context) => {
     const { versions } = apiVersions.request;
     if (context.apiVersion > versions.last) {
-      return { errorCode: ErrorCode.UNSUPPORTED_VERSION, apiKeys: [{ apiKey: apiVersions.key, minVersion: versions.first, maxVersion: versions.last }] };
+      return {
+        errorCode: ErrorCode.UNSUPPORTED_VERSION,
+        apiKeys: [{ apiKey: apiVersions.key, minVersion: versions.first, maxVersion: versions.last }],
+      };
     }
-    if (context.apiVersion >= 3 && !(SOFTWARE.test(request.clientSoftwareName) && SOFTWARE.test(request.clientSoftwareVersion))) {
+    if (
+      context.apiVersion >= 3 &&
+      !(SOFTWARE.test(request.clientSoftwareName) && SOFTWARE.test(request.clientSoftwareVersion))
+    ) {
       return { errorCode: ErrorCode.INVALID_REQUEST, apiKeys: [] };
     }
-    const apiKeys = served().map(({ api, versions: range }) => ({ apiKey: api.key, minVersion: range.first, maxVersion: range.last }));
+    const apiKeys = served().map(({ api, versions: range }) => ({
+      apiKey: api.key,
+      minVersion: range.first,
+      maxVersion: range.last,
+    }));
     return { errorCode: ErrorCode.NONE, apiKeys: apiKeys.toSorted((a, b) => a.apiKey - b.apiKey) };
   });
 }

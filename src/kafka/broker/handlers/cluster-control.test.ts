@@ -12,16 +12,64 @@ const BROKER_EPOCH = 10;
 const DURING_DELETE = -2;
 
 function led(topicName: string, leader: number, ...indexes: readonly number[]) {
-  return [{ topicName, partitionStates: indexes.map((partitionIndex) => ({ partitionIndex, leader, leaderEpoch: 0, isr: [], replicas: [], offlineReplicas: [] })) }];
+  return [
+    {
+      topicName,
+      partitionStates: indexes.map((partitionIndex) => ({
+        partitionIndex,
+        leader,
+        leaderEpoch: 0,
+        isr: [],
+        replicas: [],
+        offlineReplicas: [],
+      })),
+    },
+  ];
 }
 
-function stage(onGone: (what: unknown) => void = () => undefined, metadata = new MetadataCache(), onRegistrationSeen: () => void = () => undefined) {
-  const replicas = { acceptsController: () => true, becomeLeaderOrFollower: () => Promise.resolve([]), stopReplicas: () => Promise.resolve([]) } as unknown as ReplicaManager;
-  const routes = clusterControlRoutes({ metadata, replicas, brokerEpoch: () => BROKER_EPOCH, onRegistrationSeen, onUpdatesResumed: () => undefined, onTopicGone: onGone, onPartitionsGone: onGone });
-  const routeOf = (key: number): Route => must(routes.find(({ api }) => api.key === key), "route");
-  return (api: { readonly key: number }, controllerId: number, connectionNumber: number, listenerName = "INTERNAL", topicStates: unknown[] = [], brokerEpoch = -1): Promise<unknown> => {
-    const context: RequestContext = { listenerName, clientHost: "", clientId: null, apiVersion: 4, connectionId: "", connectionNumber };
-    return Promise.resolve(routeOf(api.key).handle({ controllerId, controllerEpoch: 1, brokerEpoch, topicStates, liveBrokers: [] }, context));
+function stage(
+  onGone: (what: unknown) => void = () => undefined,
+  metadata = new MetadataCache(),
+  onRegistrationSeen: () => void = () => undefined,
+) {
+  const replicas = {
+    acceptsController: () => true,
+    becomeLeaderOrFollower: () => Promise.resolve([]),
+    stopReplicas: () => Promise.resolve([]),
+  } as unknown as ReplicaManager;
+  const routes = clusterControlRoutes({
+    metadata,
+    replicas,
+    brokerEpoch: () => BROKER_EPOCH,
+    onRegistrationSeen,
+    onUpdatesResumed: () => undefined,
+    onTopicGone: onGone,
+    onPartitionsGone: onGone,
+  });
+  const routeOf = (key: number): Route =>
+    must(
+      routes.find(({ api }) => api.key === key),
+      "route",
+    );
+  return (
+    api: { readonly key: number },
+    controllerId: number,
+    connectionNumber: number,
+    listenerName = "INTERNAL",
+    topicStates: unknown[] = [],
+    brokerEpoch = -1,
+  ): Promise<unknown> => {
+    const context: RequestContext = {
+      listenerName,
+      clientHost: "",
+      clientId: null,
+      apiVersion: 4,
+      connectionId: "",
+      connectionNumber,
+    };
+    return Promise.resolve(
+      routeOf(api.key).handle({ controllerId, controllerEpoch: 1, brokerEpoch, topicStates, liveBrokers: [] }, context),
+    );
   };
 }
 
@@ -49,7 +97,12 @@ test("partitions that are gone are told of together, and a topic once its last o
   const ask = stage((what) => gone.push(what));
   await ask(updateMetadata, 1, 5, "INTERNAL", led("t", 1, 0, 1, 2));
   await ask(updateMetadata, 1, 5, "INTERNAL", led("t", DURING_DELETE, 0, 1));
-  expect(gone).toEqual([[{ topic: "t", partition: 0 }, { topic: "t", partition: 1 }]]);
+  expect(gone).toEqual([
+    [
+      { topic: "t", partition: 0 },
+      { topic: "t", partition: 1 },
+    ],
+  ]);
   await ask(updateMetadata, 1, 5, "INTERNAL", led("t", DURING_DELETE, 2));
   expect(gone.slice(1)).toEqual(["t", [{ topic: "t", partition: 2 }]]);
 });
@@ -57,13 +110,21 @@ test("partitions that are gone are told of together, and a topic once its last o
 test("after a registration, the controller's first word replaces what is known of topics, without the end of anybody's offsets", async () => {
   const seen: unknown[] = [];
   const metadata = new MetadataCache();
-  const ask = stage((what) => seen.push(what), metadata, () => seen.push("registration"));
-  const tell = (topicStates: unknown[], brokerEpoch: number) => ask(updateMetadata, 1, 5, "INTERNAL", topicStates, brokerEpoch);
+  const ask = stage(
+    (what) => seen.push(what),
+    metadata,
+    () => seen.push("registration"),
+  );
+  const tell = (topicStates: unknown[], brokerEpoch: number) =>
+    ask(updateMetadata, 1, 5, "INTERNAL", topicStates, brokerEpoch);
   await tell([...led("gone", 1, 0), ...led("made again", 1, 0, 1)], 10);
   await tell(led("other", 1, 0), 10);
   expect(metadata.topics).toEqual(["gone", "made again", "other"]);
   await tell([...led("made again", 2, 0), ...led("other", 1, 0)], 12);
-  expect([metadata.topics, metadata.partitions("made again").map(({ leader }) => leader)]).toEqual([["made again", "other"], [2]]);
+  expect([metadata.topics, metadata.partitions("made again").map(({ leader }) => leader)]).toEqual([
+    ["made again", "other"],
+    [2],
+  ]);
   expect(seen).toEqual(["registration", "registration"]);
   // The deletion of a topic that waits for this broker is told anew.
   await tell(led("gone", DURING_DELETE, 0), 12);

@@ -80,8 +80,10 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
       (request, context) => {
         if (connections.isLate(request.controllerId, context)) return closeConnection;
         if (isStale(request.brokerEpoch)) return { errorCode: ErrorCode.STALE_BROKER_EPOCH };
-        if (!replicas.acceptsController(request.controllerEpoch)) return { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH };
-        if (request.brokerEpoch > seenEpoch || request.controllerEpoch > seenControllerEpoch) services.onUpdatesResumed();
+        if (!replicas.acceptsController(request.controllerEpoch))
+          return { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH };
+        if (request.brokerEpoch > seenEpoch || request.controllerEpoch > seenControllerEpoch)
+          services.onUpdatesResumed();
         seenControllerEpoch = request.controllerEpoch;
         if (request.brokerEpoch > seenEpoch) {
           seenEpoch = request.brokerEpoch;

@@ -18,9 +18,14 @@ export function badResource(errorMessage: string): ResourceProblem {
 }
 
 /** Why a whole request can't be carried out: it names something other than `allowed`. */
-export function strangeResource(resources: readonly ResourceName[], allowed: readonly number[]): ResourceProblem | undefined {
+export function strangeResource(
+  resources: readonly ResourceName[],
+  allowed: readonly number[],
+): ResourceProblem | undefined {
   const stranger = resources.find(({ resourceType }) => !allowed.includes(resourceType));
-  return stranger === undefined ? undefined : badResource(`resources of type ${stranger.resourceType} have no settings here`);
+  return stranger === undefined
+    ? undefined
+    : badResource(`resources of type ${stranger.resourceType} have no settings here`);
 }
 
 /** A broker's settings are that broker's to tell and to change. Source: AdminManager.getBrokerId, resourceNameToBrokerId. */
@@ -31,5 +36,7 @@ export function notThisBroker(name: string, brokerId: number): ResourceProblem |
 
 /** The last of those that name the same. */
 export function uniqueResources<R extends ResourceName>(resources: readonly R[]): readonly R[] {
-  return [...new Map(resources.map((resource) => [`${resource.resourceType} ${resource.resourceName}`, resource])).values()];
+  return [
+    ...new Map(resources.map((resource) => [`${resource.resourceType} ${resource.resourceName}`, resource])).values(),
+  ];
 }

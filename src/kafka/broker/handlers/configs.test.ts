@@ -28,7 +28,7 @@ const ME = 1;
 async function stage(file = "") {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
-    for (let result = step.next(); ; ) {
+    for (let result = step.next(); ;) {
       if (result.done === true) return result.value;
       result = step.next(result.value.map((request) => zk.apply(request)));
     }
@@ -38,19 +38,52 @@ async function stage(file = "") {
   const world = new World({ seed: 5 });
   const properties = parseProperties(`zookeeper.connect=z\n${file}`, "f");
   const layers = { static: properties, clusterDefault: new Map(), perBroker: new Map() };
-  const settings = new BrokerSettings(ME, { layers, config: readBrokerConfig(properties, "f").config }, world.addNode("settings").host.log);
+  const settings = new BrokerSettings(
+    ME,
+    { layers, config: readBrokerConfig(properties, "f").config },
+    world.addNode("settings").host.log,
+  );
   const metadata = metadataOf([{ id: ME }], { t: [ME] });
   const admin = new ConfigAdmin({ brokerId: ME, metadata, settings, zookeeper });
-  const served = await Served.start([describeConfigsRoute({ brokerId: ME, metadata, settings, zookeeper }), alterConfigsRoute(admin), incrementalAlterConfigsRoute(admin)], world);
-  const stored = (type: "topics" | "brokers", name: string): Record<string, string> => Object.fromEntries(run(readConfig({ type, name })));
-  const store = (type: "topics" | "brokers", name: string, values: Readonly<Record<string, string>>): void => void run(createWithParents(paths.config(type, name), encodeConfig(new Map(Object.entries(values)))));
-  const announced = (): string[] => zk.children(paths.configChanges).map((name) => (zk.json(`${paths.configChanges}/${name}`) as { entity_path: string }).entity_path);
-  const describe = async (version: number, resourceType: number, resourceName: string, configurationKeys: readonly string[] | null, more: Partial<Input<typeof describeConfigs.request>> = {}) => {
-    const { results } = await served.ask(describeConfigs, version, { resources: [{ resourceType, resourceName, configurationKeys }], ...more });
+  const served = await Served.start(
+    [
+      describeConfigsRoute({ brokerId: ME, metadata, settings, zookeeper }),
+      alterConfigsRoute(admin),
+      incrementalAlterConfigsRoute(admin),
+    ],
+    world,
+  );
+  const stored = (type: "topics" | "brokers", name: string): Record<string, string> =>
+    Object.fromEntries(run(readConfig({ type, name })));
+  const store = (type: "topics" | "brokers", name: string, values: Readonly<Record<string, string>>): void =>
+    void run(createWithParents(paths.config(type, name), encodeConfig(new Map(Object.entries(values)))));
+  const announced = (): string[] =>
+    zk
+      .children(paths.configChanges)
+      .map((name) => (zk.json(`${paths.configChanges}/${name}`) as { entity_path: string }).entity_path);
+  const describe = async (
+    version: number,
+    resourceType: number,
+    resourceName: string,
+    configurationKeys: readonly string[] | null,
+    more: Partial<Input<typeof describeConfigs.request>> = {},
+  ) => {
+    const { results } = await served.ask(describeConfigs, version, {
+      resources: [{ resourceType, resourceName, configurationKeys }],
+      ...more,
+    });
     return results[0];
   };
-  const change = async (resourceType: number, resourceName: string, configs: readonly { name: string; configOperation: number; value: string | null }[], validateOnly = false) => {
-    const { responses } = await served.ask(incrementalAlterConfigs, 1, { resources: [{ resourceType, resourceName, configs }], validateOnly });
+  const change = async (
+    resourceType: number,
+    resourceName: string,
+    configs: readonly { name: string; configOperation: number; value: string | null }[],
+    validateOnly = false,
+  ) => {
+    const { responses } = await served.ask(incrementalAlterConfigs, 1, {
+      resources: [{ resourceType, resourceName, configs }],
+      validateOnly,
+    });
     return responses[0];
   };
   const write = (path: string, data: string): void => void zk.apply(setData(path, Buffer.from(data)));
@@ -63,14 +96,21 @@ for (let version = 0; version <= 4; version++) {
   test(`DescribeConfigs ${version}: a topic's setting and where it comes from, as ZooKeeper holds it`, async () => {
     const { store, describe } = await stage("log.retention.ms=7\n");
     store("topics", "t", { "retention.ms": "5" });
-    const result = await describe(version, TOPIC, "t", ["retention.ms"], { ...(version >= 1 && { includeSynonyms: true }), ...(version >= 3 && { includeDocumentation: true }) });
+    const result = await describe(version, TOPIC, "t", ["retention.ms"], {
+      ...(version >= 1 && { includeSynonyms: true }),
+      ...(version >= 3 && { includeDocumentation: true }),
+    });
     expect(result).toMatchObject({ errorCode: 0, errorMessage: null, resourceType: TOPIC, resourceName: "t" });
     expect(result?.configs).toHaveLength(1);
     const [entry] = result?.configs ?? [];
     expect(entry).toMatchObject({ name: "retention.ms", value: "5", readOnly: false, isSensitive: false });
     if (version === 0) expect(entry?.isDefault).toBe(false);
     else expect(entry?.configSource).toBe(1);
-    if (version >= 1) expect(entry?.synonyms.slice(0, 2)).toEqual([{ name: "retention.ms", value: "5", source: 1 }, { name: "log.retention.ms", value: "7", source: 4 }]);
+    if (version >= 1)
+      expect(entry?.synonyms.slice(0, 2)).toEqual([
+        { name: "retention.ms", value: "5", source: 1 },
+        { name: "log.retention.ms", value: "7", source: 4 },
+      ]);
     if (version >= 3) expect(entry).toMatchObject({ configType: 5 });
     if (version >= 3) expect(entry?.documentation).not.toBe("");
   });
@@ -82,14 +122,22 @@ test("DescribeConfigs: without keys, all settings of a topic and of this broker;
   expect((await describe(4, BROKER, "1", []))?.configs.length).toBeGreaterThan(200);
   expect((await describe(4, BROKER, "", null))?.configs).toEqual([]);
   settings.apply("<default>", new Map([["log.retention.ms", "9"]]));
-  expect((await describe(4, BROKER, "", null))?.configs).toMatchObject([{ name: "log.retention.ms", value: "9", configSource: 3 }]);
+  expect((await describe(4, BROKER, "", null))?.configs).toMatchObject([
+    { name: "log.retention.ms", value: "9", configSource: 3 },
+  ]);
   store("topics", "t", {});
-  expect((await describe(4, TOPIC, "t", ["retention.ms"], { includeSynonyms: true }))?.configs).toMatchObject([{ value: "9", configSource: 3 }]);
+  expect((await describe(4, TOPIC, "t", ["retention.ms"], { includeSynonyms: true }))?.configs).toMatchObject([
+    { value: "9", configSource: 3 },
+  ]);
 });
 
 test("DescribeConfigs: another broker's settings, strangers and unknown topics are refused, each as Kafka does; there are no loggers", async () => {
   const { describe } = await stage();
-  expect(await describe(4, BROKER, "2", null)).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage: "this is broker 1: ask broker 2 itself", configs: [] });
+  expect(await describe(4, BROKER, "2", null)).toMatchObject({
+    errorCode: ErrorCode.INVALID_REQUEST,
+    errorMessage: "this is broker 1: ask broker 2 itself",
+    configs: [],
+  });
   expect(await describe(4, BROKER, "x", null)).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
   expect(await describe(4, TOPIC, "u", null)).toMatchObject({ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION });
   expect(await describe(4, TOPIC, "a b", null)).toMatchObject({ errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION });
@@ -108,8 +156,14 @@ for (let version = 0; version <= 2; version++) {
     expect(responses).toEqual([{ errorCode: 0, errorMessage: null, resourceType: TOPIC, resourceName: "t" }]);
     expect(stored("topics", "t")).toEqual({ "retention.ms": "6" });
     expect(announced()).toEqual(["topics/t"]);
-    await served.ask(alterConfigs, version, { ...asked, resources: [{ resourceType: BROKER, resourceName: "1", configs: [{ name: "log.retention.ms", value: "8" }] }] });
-    await served.ask(alterConfigs, version, { ...asked, resources: [{ resourceType: BROKER, resourceName: "", configs: [{ name: "log.retention.ms", value: "9" }] }] });
+    await served.ask(alterConfigs, version, {
+      ...asked,
+      resources: [{ resourceType: BROKER, resourceName: "1", configs: [{ name: "log.retention.ms", value: "8" }] }],
+    });
+    await served.ask(alterConfigs, version, {
+      ...asked,
+      resources: [{ resourceType: BROKER, resourceName: "", configs: [{ name: "log.retention.ms", value: "9" }] }],
+    });
     expect(stored("brokers", "1")).toEqual({ "log.retention.ms": "8" });
     expect(stored("brokers", "<default>")).toEqual({ "log.retention.ms": "9" });
     expect(announced()).toEqual(["topics/t", "brokers/1", "brokers/<default>"]);
@@ -118,8 +172,17 @@ for (let version = 0; version <= 2; version++) {
 
 test("AlterConfigs: nothing is written where it is only to be checked, or can't be", async () => {
   const { served, stored, announced } = await stage();
-  const ask = async (resourceType: number, resourceName: string, name: string, value: string | null, validateOnly = false) => {
-    const { responses } = await served.ask(alterConfigs, 2, { resources: [{ resourceType, resourceName, configs: [{ name, value }] }], validateOnly });
+  const ask = async (
+    resourceType: number,
+    resourceName: string,
+    name: string,
+    value: string | null,
+    validateOnly = false,
+  ) => {
+    const { responses } = await served.ask(alterConfigs, 2, {
+      resources: [{ resourceType, resourceName, configs: [{ name, value }] }],
+      validateOnly,
+    });
     return responses[0]?.errorCode;
   };
   expect(await ask(TOPIC, "t", "retention.ms", "6", true)).toBe(0);
@@ -136,14 +199,20 @@ test("AlterConfigs: nothing is written where it is only to be checked, or can't 
 
 test("settings that can't be read are replaced by AlterConfigs; IncrementalAlterConfigs, which would lose them, says what to do", async () => {
   const { served, store, stored, write, change } = await stage();
-  for (const [type, name, resourceType, resourceName] of [["topics", "t", TOPIC, "t"], ["brokers", "1", BROKER, "1"]] as const) {
+  for (const [type, name, resourceType, resourceName] of [
+    ["topics", "t", TOPIC, "t"],
+    ["brokers", "1", BROKER, "1"],
+  ] as const) {
     const setting = type === "topics" ? "retention.ms" : "log.retention.ms";
     store(type, name, {});
     write(paths.config(type, name), `{"version":1,"config":{"${setting}":5}}`);
     const refused = await change(resourceType, resourceName, [set(setting, "6")]);
     expect(refused).toMatchObject({ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
     expect(refused?.errorMessage).toContain(`znode ${paths.config(type, name)}: `);
-    const { responses } = await served.ask(alterConfigs, 2, { resources: [{ resourceType, resourceName, configs: [{ name: setting, value: "7" }] }], validateOnly: false });
+    const { responses } = await served.ask(alterConfigs, 2, {
+      resources: [{ resourceType, resourceName, configs: [{ name: setting, value: "7" }] }],
+      validateOnly: false,
+    });
     expect(responses).toMatchObject([{ errorCode: 0 }]);
     expect(stored(type, name)).toEqual({ [setting]: "7" });
   }
@@ -151,11 +220,28 @@ test("settings that can't be read are replaced by AlterConfigs; IncrementalAlter
 
 test("IncrementalAlterConfigs: sets, deletes, appends and subtracts; the other settings stay", async () => {
   const { change, stored, store } = await stage();
-  store("topics", "t", { "retention.ms": "5", "segment.bytes": "1000", "leader.replication.throttled.replicas": "0:1,1:1" });
-  expect(await change(TOPIC, "t", [set("max.message.bytes", "77"), { name: "retention.ms", configOperation: 1, value: null }])).toMatchObject({ errorCode: 0 });
-  expect(await change(TOPIC, "t", [{ name: "leader.replication.throttled.replicas", configOperation: 2, value: "2:1" }])).toMatchObject({ errorCode: 0 });
-  expect(await change(TOPIC, "t", [{ name: "leader.replication.throttled.replicas", configOperation: 3, value: "0:1" }])).toMatchObject({ errorCode: 0 });
-  expect(stored("topics", "t")).toEqual({ "segment.bytes": "1000", "leader.replication.throttled.replicas": "1:1,2:1", "max.message.bytes": "77" });
+  store("topics", "t", {
+    "retention.ms": "5",
+    "segment.bytes": "1000",
+    "leader.replication.throttled.replicas": "0:1,1:1",
+  });
+  expect(
+    await change(TOPIC, "t", [
+      set("max.message.bytes", "77"),
+      { name: "retention.ms", configOperation: 1, value: null },
+    ]),
+  ).toMatchObject({ errorCode: 0 });
+  expect(
+    await change(TOPIC, "t", [{ name: "leader.replication.throttled.replicas", configOperation: 2, value: "2:1" }]),
+  ).toMatchObject({ errorCode: 0 });
+  expect(
+    await change(TOPIC, "t", [{ name: "leader.replication.throttled.replicas", configOperation: 3, value: "0:1" }]),
+  ).toMatchObject({ errorCode: 0 });
+  expect(stored("topics", "t")).toEqual({
+    "segment.bytes": "1000",
+    "leader.replication.throttled.replicas": "1:1,2:1",
+    "max.message.bytes": "77",
+  });
 });
 
 test("IncrementalAlterConfigs of brokers rests on what is in ZooKeeper, not on what this broker has heard of", async () => {
@@ -163,16 +249,25 @@ test("IncrementalAlterConfigs of brokers rests on what is in ZooKeeper, not on w
   expect(await change(BROKER, "", [set("log.retention.ms", "9")])).toMatchObject({ errorCode: 0 });
   expect(await change(BROKER, "", [set("log.segment.bytes", "1000")])).toMatchObject({ errorCode: 0 });
   expect(stored("brokers", "<default>")).toEqual({ "log.retention.ms": "9", "log.segment.bytes": "1000" });
-  expect(await change(BROKER, "1", [set("num.io.threads", "100")])).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
+  expect(await change(BROKER, "1", [set("num.io.threads", "100")])).toMatchObject({
+    errorCode: ErrorCode.INVALID_REQUEST,
+  });
   expect(await change(BROKER, "1", [set("num.io.threads", "16")], true)).toMatchObject({ errorCode: 0 });
   expect(stored("brokers", "1")).toEqual({});
 });
 
 test("IncrementalAlterConfigs: one setting twice, a list operation on what is none, and loggers are refused", async () => {
   const { change, stored } = await stage();
-  expect(await change(TOPIC, "t", [set("retention.ms", "1"), set("retention.ms", "2")])).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
-  expect(await change(TOPIC, "t", [{ name: "retention.ms", configOperation: 2, value: "1" }])).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
-  expect(await change(BROKER_LOGGER, "1", [set("kafka", "DEBUG")])).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST, errorMessage: "there is no logger kafka" });
+  expect(await change(TOPIC, "t", [set("retention.ms", "1"), set("retention.ms", "2")])).toMatchObject({
+    errorCode: ErrorCode.INVALID_REQUEST,
+  });
+  expect(await change(TOPIC, "t", [{ name: "retention.ms", configOperation: 2, value: "1" }])).toMatchObject({
+    errorCode: ErrorCode.INVALID_REQUEST,
+  });
+  expect(await change(BROKER_LOGGER, "1", [set("kafka", "DEBUG")])).toMatchObject({
+    errorCode: ErrorCode.INVALID_REQUEST,
+    errorMessage: "there is no logger kafka",
+  });
   expect(await change(16, "c", [])).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
   expect(stored("topics", "t")).toEqual({});
 });

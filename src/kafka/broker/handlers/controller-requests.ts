@@ -10,9 +10,22 @@ import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.
  * answers as one that is not the controller.
  * Source: KafkaApis.handleAlterIsrRequest, handleControlledShutdownRequest.
  */
-export function controllerRoutes(controller: () => Pick<Controller, "alterIsr" | "controlledShutdown"> | undefined): Route[] {
+export function controllerRoutes(
+  controller: () => Pick<Controller, "alterIsr" | "controlledShutdown"> | undefined,
+): Route[] {
   return [
-    route(alterIsr, (request) => controller()?.alterIsr(request) ?? { errorCode: ErrorCode.NOT_CONTROLLER, topics: [] }),
-    route(controlledShutdown, (request) => controller()?.controlledShutdown(request) ?? { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH, remainingPartitions: [] }, { firstVersion: 3 }),
+    route(
+      alterIsr,
+      (request) => controller()?.alterIsr(request) ?? { errorCode: ErrorCode.NOT_CONTROLLER, topics: [] },
+    ),
+    route(
+      controlledShutdown,
+      (request) =>
+        controller()?.controlledShutdown(request) ?? {
+          errorCode: ErrorCode.STALE_CONTROLLER_EPOCH,
+          remainingPartitions: [],
+        },
+      { firstVersion: 3 },
+    ),
   ];
 }

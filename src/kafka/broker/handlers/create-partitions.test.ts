@@ -17,7 +17,7 @@ const BROKERS = [{ id: 1 }, { id: 2 }];
 async function stage({ isController = true } = {}) {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
-    for (let result = step.next(); ; ) {
+    for (let result = step.next(); ;) {
       if (result.done === true) return result.value;
       result = step.next(result.value.map((request) => zk.apply(request)));
     }
@@ -27,8 +27,19 @@ async function stage({ isController = true } = {}) {
   run(createWithParents(paths.topic("t"), encodeTopic({ partitions: new Map([[0, assign([1])]]), rest: {} })));
   const world = new World({ seed: 5 });
   const metadata = metadataOf(BROKERS, { t: [1] });
-  const topics = new TopicAdmin({ host: world.addNode("admin").host, zookeeper, metadata, numPartitions: 1, replicationFactor: 1, controllerTopics: () => [], whenTold: () => Promise.resolve() });
-  const served = await Served.start([createPartitionsRoute({ topics, deleting: () => (isController ? new Set(["gone"]) : undefined) })], world);
+  const topics = new TopicAdmin({
+    host: world.addNode("admin").host,
+    zookeeper,
+    metadata,
+    numPartitions: 1,
+    replicationFactor: 1,
+    controllerTopics: () => [],
+    whenTold: () => Promise.resolve(),
+  });
+  const served = await Served.start(
+    [createPartitionsRoute({ topics, deleting: () => (isController ? new Set(["gone"]) : undefined) })],
+    world,
+  );
   const count = (): number => decodeTopic("t", zk.data(paths.topic("t")) ?? null).partitions.size;
   return { served, metadata, count };
 }
@@ -41,7 +52,11 @@ for (let version = 0; version <= 3; version++) {
     const { world } = served;
     world.after(500, () => tell(metadata, BROKERS, { t: [1, 2, 1] }));
     const before = world.nowMs;
-    const answer = await served.ask(createPartitions, version, { topics: [asked("t")], timeoutMs: 10_000, validateOnly: false });
+    const answer = await served.ask(createPartitions, version, {
+      topics: [asked("t")],
+      timeoutMs: 10_000,
+      validateOnly: false,
+    });
     expect(answer.results).toEqual([{ name: "t", errorCode: 0, errorMessage: null }]);
     expect(world.nowMs - before).toBeGreaterThanOrEqual(500);
     expect(world.nowMs - before).toBeLessThan(2000);
@@ -51,14 +66,22 @@ for (let version = 0; version <= 3; version++) {
 
 test("CreatePartitions: what takes too long is REQUEST_TIMED_OUT, and done all the same", async () => {
   const { served, count } = await stage();
-  expect(await served.ask(createPartitions, 3, { topics: [asked("t", 2)], timeoutMs: 100, validateOnly: false })).toMatchObject({ results: [{ errorCode: ErrorCode.REQUEST_TIMED_OUT }] });
-  expect(await served.ask(createPartitions, 3, { topics: [asked("t", 3)], timeoutMs: 0, validateOnly: false })).toMatchObject({ results: [{ errorCode: ErrorCode.REQUEST_TIMED_OUT }] });
+  expect(
+    await served.ask(createPartitions, 3, { topics: [asked("t", 2)], timeoutMs: 100, validateOnly: false }),
+  ).toMatchObject({ results: [{ errorCode: ErrorCode.REQUEST_TIMED_OUT }] });
+  expect(
+    await served.ask(createPartitions, 3, { topics: [asked("t", 3)], timeoutMs: 0, validateOnly: false }),
+  ).toMatchObject({ results: [{ errorCode: ErrorCode.REQUEST_TIMED_OUT }] });
   expect(count()).toBe(3);
 });
 
 test("CreatePartitions: topics that are named twice, being deleted or unknown fail one by one; a check writes nothing", async () => {
   const { served, count } = await stage();
-  const answer = await served.ask(createPartitions, 3, { topics: [asked("t"), asked("twice"), asked("twice", 4), asked("gone"), asked("unknown")], timeoutMs: 100, validateOnly: true });
+  const answer = await served.ask(createPartitions, 3, {
+    topics: [asked("t"), asked("twice"), asked("twice", 4), asked("gone"), asked("unknown")],
+    timeoutMs: 100,
+    validateOnly: true,
+  });
   expect(answer.results.map(({ name, errorCode }) => [name, errorCode])).toEqual([
     ["t", 0],
     ["twice", ErrorCode.INVALID_REQUEST],
@@ -70,6 +93,8 @@ test("CreatePartitions: topics that are named twice, being deleted or unknown fa
 
 test("CreatePartitions: NOT_CONTROLLER where this broker is not", async () => {
   const { served, count } = await stage({ isController: false });
-  expect(await served.ask(createPartitions, 3, { topics: [asked("t"), asked("gone")], timeoutMs: 100, validateOnly: false })).toMatchObject({ results: [{ errorCode: ErrorCode.NOT_CONTROLLER }, { errorCode: ErrorCode.NOT_CONTROLLER }] });
+  expect(
+    await served.ask(createPartitions, 3, { topics: [asked("t"), asked("gone")], timeoutMs: 100, validateOnly: false }),
+  ).toMatchObject({ results: [{ errorCode: ErrorCode.NOT_CONTROLLER }, { errorCode: ErrorCode.NOT_CONTROLLER }] });
   expect(count()).toBe(1);
 });

@@ -26,13 +26,19 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
 
     const one = async (topic: (typeof topics)[number]): Promise<Result> => {
       const { name } = topic;
-      const failed = (errorCode: ErrorCode, errorMessage: string | null = null): Result => ({ name, errorCode, errorMessage });
+      const failed = (errorCode: ErrorCode, errorMessage: string | null = null): Result => ({
+        name,
+        errorCode,
+        errorMessage,
+      });
       if (deleting === undefined) return failed(ErrorCode.NOT_CONTROLLER);
       if (twice.has(name)) return failed(ErrorCode.INVALID_REQUEST, `topic ${name} is named more than once`);
       if (deleting.has(name)) return failed(ErrorCode.INVALID_TOPIC_EXCEPTION, `topic ${name} is being deleted`);
       const growth = await services.topics.addPartitions(topic, validateOnly);
       if (growth.kind === "refused") return failed(growth.errorCode, growth.message);
-      const done = validateOnly || (timeoutMs > 0 && (await services.topics.whenCreated(name, growth.znode.partitions.size, timeoutMs)));
+      const done =
+        validateOnly ||
+        (timeoutMs > 0 && (await services.topics.whenCreated(name, growth.znode.partitions.size, timeoutMs)));
       return failed(done ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT);
     };
 

@@ -26,15 +26,26 @@ const TOPIC_IDS_FROM = 7;
  */
 export function createTopicsRoute(services: CreateTopicsServices): Route {
   return route(createTopics, async (request, context) => {
-    if (!services.isController()) return { topics: request.topics.map(({ name }) => ({ name, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null })) };
+    if (!services.isController())
+      return {
+        topics: request.topics.map(({ name }) => ({ name, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null })),
+      };
     const outcomes = await services.topics.create(request.topics, request);
 
     const describe = async (outcome: TopicOutcome): Promise<Result> => {
-      if (outcome.kind === "failed") return { name: outcome.name, errorCode: outcome.errorCode, errorMessage: outcome.message, configs: null };
+      if (outcome.kind === "failed")
+        return { name: outcome.name, errorCode: outcome.errorCode, errorMessage: outcome.message, configs: null };
       const { plan } = outcome;
-      const timedOut = !request.validateOnly && (request.timeoutMs <= 0 || !(await services.topics.whenCreated(plan.name, plan.replicas.length, request.timeoutMs)));
-      if (timedOut) return { name: plan.name, errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null, configs: null };
-      const id = context.apiVersion >= TOPIC_IDS_FROM && !request.validateOnly ? await services.topicIds.idOf(plan.name) : undefined;
+      const timedOut =
+        !request.validateOnly &&
+        (request.timeoutMs <= 0 ||
+          !(await services.topics.whenCreated(plan.name, plan.replicas.length, request.timeoutMs)));
+      if (timedOut)
+        return { name: plan.name, errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null, configs: null };
+      const id =
+        context.apiVersion >= TOPIC_IDS_FROM && !request.validateOnly
+          ? await services.topicIds.idOf(plan.name)
+          : undefined;
       return {
         name: plan.name,
         ...(id === undefined ? {} : { topicId: id }),
@@ -42,12 +53,21 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
         errorMessage: null,
         numPartitions: plan.replicas.length,
         replicationFactor: replicationFactorOf(plan),
-        configs: context.apiVersion < CONFIGS_FROM ? [] : describeTopic(services.settings.layers, services.settings.config.topicDefaults, plan.config, { keys: null, synonyms: false, documentation: false }),
+        configs:
+          context.apiVersion < CONFIGS_FROM
+            ? []
+            : describeTopic(services.settings.layers, services.settings.config.topicDefaults, plan.config, {
+                keys: null,
+                synonyms: false,
+                documentation: false,
+              }),
       };
     };
 
     // A topic that is named twice is answered once.
-    const byName = new Map(outcomes.map((outcome) => [outcome.kind === "failed" ? outcome.name : outcome.plan.name, outcome]));
+    const byName = new Map(
+      outcomes.map((outcome) => [outcome.kind === "failed" ? outcome.name : outcome.plan.name, outcome]),
+    );
     return { topics: await Promise.all([...byName.values()].map(describe)) };
   });
 }

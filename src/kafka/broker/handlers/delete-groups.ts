@@ -8,6 +8,9 @@ export function deleteGroupsRoute(groups: Pick<GroupCoordinator, "deleteGroups">
   return route(deleteGroups, (request) => {
     const ids = [...new Set(request.groupsNames)];
     const errors = groups.deleteGroups(ids);
-    return { throttleTimeMs: 0, results: ids.map((groupId, index) => ({ groupId, errorCode: errors[index] ?? ErrorCode.NONE })) };
+    return {
+      throttleTimeMs: 0,
+      results: ids.map((groupId, index) => ({ groupId, errorCode: errors[index] ?? ErrorCode.NONE })),
+    };
   });
 }

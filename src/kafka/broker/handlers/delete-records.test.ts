@@ -11,7 +11,10 @@ async function stage() {
   const partition = bench.led({ isr: [1], replicas: [1] });
   for (let record = 0; record < 3; record++) append(partition);
   const metadata = metadataOf([{ id: 1 }], { t: [1, 2], [GROUP_METADATA_TOPIC]: [1] });
-  const replicas = { find: (topic: string, index: number) => (topic === "t" && index === 0 ? partition : ErrorCode.NOT_LEADER_OR_FOLLOWER) };
+  const replicas = {
+    find: (topic: string, index: number) =>
+      topic === "t" && index === 0 ? partition : ErrorCode.NOT_LEADER_OR_FOLLOWER,
+  };
   const served = await Served.start([deleteRecordsRoute({ metadata, replicas, timers: bench.node.host.timers })]);
   return { served, partition };
 }
@@ -19,8 +22,18 @@ async function stage() {
 for (let version = 0; version <= 2; version++) {
   test(`DeleteRecords ${version}: each partition is answered on its own`, async () => {
     const { served, partition } = await stage();
-    const partitions = [{ partitionIndex: 0, offset: 2 }, { partitionIndex: 1, offset: 2 }, { partitionIndex: 2, offset: 2 }];
-    const answer = await served.ask(deleteRecords, version, { topics: [{ name: "t", partitions }, { name: GROUP_METADATA_TOPIC, partitions: [{ partitionIndex: 0, offset: 0 }] }], timeoutMs: 1000 });
+    const partitions = [
+      { partitionIndex: 0, offset: 2 },
+      { partitionIndex: 1, offset: 2 },
+      { partitionIndex: 2, offset: 2 },
+    ];
+    const answer = await served.ask(deleteRecords, version, {
+      topics: [
+        { name: "t", partitions },
+        { name: GROUP_METADATA_TOPIC, partitions: [{ partitionIndex: 0, offset: 0 }] },
+      ],
+      timeoutMs: 1000,
+    });
     expect(answer.topics).toEqual([
       {
         name: "t",
@@ -30,7 +43,10 @@ for (let version = 0; version <= 2; version++) {
           { partitionIndex: 2, lowWatermark: -1, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION },
         ],
       },
-      { name: GROUP_METADATA_TOPIC, partitions: [{ partitionIndex: 0, lowWatermark: -1, errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION }] },
+      {
+        name: GROUP_METADATA_TOPIC,
+        partitions: [{ partitionIndex: 0, lowWatermark: -1, errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION }],
+      },
     ]);
     expect(partition.log.startOffset).toBe(2);
   });

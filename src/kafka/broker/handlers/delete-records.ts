@@ -21,7 +21,8 @@ export interface DeleteRecordsServices {
 export function deleteRecordsRoute({ metadata, replicas, timers }: DeleteRecordsServices): Route {
   return route(deleteRecords, async ({ topics, timeoutMs }) => {
     const one = (topic: string, partition: number, offset: number): RecordsDeleted | Promise<RecordsDeleted> => {
-      if (metadata.partition(topic, partition) === undefined) return { error: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, lowWatermark: -1 };
+      if (metadata.partition(topic, partition) === undefined)
+        return { error: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, lowWatermark: -1 };
       if (isInternalTopic(topic)) return { error: ErrorCode.INVALID_TOPIC_EXCEPTION, lowWatermark: -1 };
       const found = replicas.find(topic, partition);
       if (typeof found === "number") return { error: found, lowWatermark: -1 };

@@ -28,7 +28,10 @@ const DISABLED_ERROR_FROM = 3;
  */
 export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
   return route(deleteTopics, async (request, context) => {
-    const asked = context.apiVersion >= NAMED_TOPICS_FROM ? request.topics : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
+    const asked =
+      context.apiVersion >= NAMED_TOPICS_FROM
+        ? request.topics
+        : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
     const refusal = refusalOfAll(services, context.apiVersion);
 
     const one = async ({ name, topicId }: (typeof asked)[number]): Promise<Result> => {
@@ -38,7 +41,8 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
       const topic = name ?? services.topicIds.nameOf(topicId);
       if (topic === undefined) return failed(ErrorCode.UNKNOWN_TOPIC_ID);
       if (!services.metadata.hasTopic(topic)) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-      const id = context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
+      const id =
+        context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
       if (!(await services.topics.delete(topic))) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       const done = request.timeoutMs > 0 && (await services.topics.whenDeleted(topic, request.timeoutMs));
       return { name: topic, topicId: id, errorCode: done ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT };

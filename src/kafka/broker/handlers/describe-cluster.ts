@@ -10,10 +10,20 @@ const BROKERS = 1;
  * DescribeCluster, 0 to 1: brokers by the listener that was asked. Only brokers can be asked for: there are no KRaft
  * controllers. Source: KafkaApis.handleDescribeCluster (3.8.0).
  */
-export function describeClusterRoute(services: { readonly clusterId: string; readonly metadata: MetadataCache }): Route {
+export function describeClusterRoute(services: {
+  readonly clusterId: string;
+  readonly metadata: MetadataCache;
+}): Route {
   return route(describeCluster, (request, context) => {
     if (request.endpointType !== BROKERS) {
-      return { throttleTimeMs: 0, errorCode: ErrorCode.UNSUPPORTED_ENDPOINT_TYPE, errorMessage: "This cluster has no controllers to describe: ask for its brokers.", clusterId: "", brokers: [], clusterAuthorizedOperations: NOT_REQUESTED };
+      return {
+        throttleTimeMs: 0,
+        errorCode: ErrorCode.UNSUPPORTED_ENDPOINT_TYPE,
+        errorMessage: "This cluster has no controllers to describe: ask for its brokers.",
+        clusterId: "",
+        brokers: [],
+        clusterAuthorizedOperations: NOT_REQUESTED,
+      };
     }
     return {
       throttleTimeMs: 0,

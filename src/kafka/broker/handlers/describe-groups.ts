@@ -15,7 +15,16 @@ export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">):
   return route(describeGroups, (request) => {
     const describe = (groupId: string): Described => {
       const { error, state, protocolType, protocolName, members } = groups.describe(groupId);
-      if (error !== ErrorCode.NONE) return { errorCode: error, groupId, groupState: "", protocolType: "", protocolData: "", members: [], authorizedOperations: NOT_REQUESTED };
+      if (error !== ErrorCode.NONE)
+        return {
+          errorCode: error,
+          groupId,
+          groupState: "",
+          protocolType: "",
+          protocolData: "",
+          members: [],
+          authorizedOperations: NOT_REQUESTED,
+        };
       const stable = state === "Stable";
       return {
         errorCode: ErrorCode.NONE,

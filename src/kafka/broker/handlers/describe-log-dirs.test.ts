@@ -12,11 +12,20 @@ async function stage() {
   for (const partition of partitions) for (let record = 0; record < 2; record++) append(partition);
   const stray = bench.create("u", 0);
   const logs = {
-    directories: [{ path: "/data", failure: undefined }, { path: "/empty", failure: undefined }, { path: "/broken", failure: new Error("EIO") }],
+    directories: [
+      { path: "/data", failure: undefined },
+      { path: "/empty", failure: undefined },
+      { path: "/broken", failure: new Error("EIO") },
+    ],
     logs: [...partitions, stray].map(({ log }) => log),
     futureLogs: [bench.create("t", 0).log],
   };
-  const replicas = { find: (topic: string, index: number) => (topic === "t" ? (partitions[index] ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) };
+  const replicas = {
+    find: (topic: string, index: number) =>
+      topic === "t"
+        ? (partitions[index] ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+        : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  };
   return { served: await Served.start([describeLogDirsRoute({ logs, replicas })]), size: partitions[0]?.log.sizeBytes };
 }
 

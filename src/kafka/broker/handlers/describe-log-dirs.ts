@@ -20,8 +20,11 @@ type Result = Input<typeof describeLogDirsResponse>["results"][number];
  */
 export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices): Route {
   return route(describeLogDirs, ({ topics }) => {
-    const asked = topics === null ? undefined : new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
-    const found = [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)].filter(({ log }) => asked === undefined || asked.get(log.topic)?.has(log.partition) === true);
+    const asked =
+      topics === null ? undefined : new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
+    const found = [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)].filter(
+      ({ log }) => asked === undefined || asked.get(log.topic)?.has(log.partition) === true,
+    );
     const results = logs.directories.map(({ path, failure }): Result => {
       if (failure !== undefined) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: path, topics: [] };
       const byTopic = new Map<string, Result["topics"][number]["partitions"][number][]>();
@@ -29,15 +32,27 @@ export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices
         if (log.logDirectory !== path) continue;
         const partitions = byTopic.get(log.topic) ?? [];
         byTopic.set(log.topic, partitions);
-        partitions.push({ partitionIndex: log.partition, partitionSize: log.sizeBytes, offsetLag: lagOf(replicas, log, isFuture), isFutureKey: isFuture });
+        partitions.push({
+          partitionIndex: log.partition,
+          partitionSize: log.sizeBytes,
+          offsetLag: lagOf(replicas, log, isFuture),
+          isFutureKey: isFuture,
+        });
       }
-      return { errorCode: ErrorCode.NONE, logDir: path, topics: Array.from(byTopic, ([name, partitions]) => ({ name, partitions })) };
+      return {
+        errorCode: ErrorCode.NONE,
+        logDir: path,
+        topics: Array.from(byTopic, ([name, partitions]) => ({ name, partitions })),
+      };
     });
     return { throttleTimeMs: 0, results };
   });
 }
 
-function describedBy(logs: Iterable<PartitionLog>, isFuture: boolean): { readonly log: PartitionLog; readonly isFuture: boolean }[] {
+function describedBy(
+  logs: Iterable<PartitionLog>,
+  isFuture: boolean,
+): { readonly log: PartitionLog; readonly isFuture: boolean }[] {
   return Array.from(logs, (log) => ({ log, isFuture }));
 }
 

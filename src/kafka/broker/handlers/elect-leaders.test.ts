@@ -17,11 +17,20 @@ async function stage({ isController = true } = {}) {
   const controller = {
     electLeaders: (partitions: readonly NamedPartition[], strategy: string) => {
       strategies.push(strategy);
-      const elected = partitions.map((named): Elected => ({ ...named, outcome: named.topic === "t" && named.partition === 0 ? { kind: "leader", leader: 2 } : { kind: "failed", errorCode: ErrorCode.ELECTION_NOT_NEEDED, message: null } }));
+      const elected = partitions.map((named): Elected => ({
+        ...named,
+        outcome:
+          named.topic === "t" && named.partition === 0
+            ? { kind: "leader", leader: 2 }
+            : { kind: "failed", errorCode: ErrorCode.ELECTION_NOT_NEEDED, message: null },
+      }));
       return Promise.resolve(isController ? elected : undefined);
     },
   };
-  const served = await Served.start([electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => controller })], world);
+  const served = await Served.start(
+    [electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => controller })],
+    world,
+  );
   return { served, metadata, strategies, world };
 }
 
@@ -30,9 +39,19 @@ for (let version = 0; version <= 2; version++) {
     const { served, metadata, strategies, world } = await stage();
     world.after(500, () => tell(metadata, BROKERS, { t: [2, 1], u: [1] }));
     const beganMs = world.nowMs;
-    const answer = await served.ask(electLeaders, version, { electionType: version === 0 ? 0 : 1, topicPartitions: [{ topic: "t", partitions: [0, 1] }], timeoutMs: 10_000 });
+    const answer = await served.ask(electLeaders, version, {
+      electionType: version === 0 ? 0 : 1,
+      topicPartitions: [{ topic: "t", partitions: [0, 1] }],
+      timeoutMs: 10_000,
+    });
     expect(answer.replicaElectionResults).toEqual([
-      { topic: "t", partitionResult: [{ partitionId: 0, errorCode: 0, errorMessage: null }, { partitionId: 1, errorCode: ErrorCode.ELECTION_NOT_NEEDED, errorMessage: null }] },
+      {
+        topic: "t",
+        partitionResult: [
+          { partitionId: 0, errorCode: 0, errorMessage: null },
+          { partitionId: 1, errorCode: ErrorCode.ELECTION_NOT_NEEDED, errorMessage: null },
+        ],
+      },
     ]);
     if (version >= 1) expect(answer.errorCode).toBe(0);
     expect(world.nowMs - beganMs).toBeGreaterThanOrEqual(500);
@@ -44,12 +63,24 @@ for (let version = 0; version <= 2; version++) {
 test("ElectLeaders for all partitions tells of those with an election; one that nobody hears of in time is REQUEST_TIMED_OUT", async () => {
   const { served } = await stage();
   const answer = await served.ask(electLeaders, 2, { electionType: 0, topicPartitions: null, timeoutMs: 100 });
-  expect(answer.replicaElectionResults).toEqual([{ topic: "t", partitionResult: [{ partitionId: 0, errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null }] }]);
+  expect(answer.replicaElectionResults).toEqual([
+    { topic: "t", partitionResult: [{ partitionId: 0, errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null }] },
+  ]);
 });
 
 test("ElectLeaders: NOT_CONTROLLER for each partition elsewhere; an election of no known kind is refused", async () => {
   const { served } = await stage({ isController: false });
-  const answer = await served.ask(electLeaders, 2, { electionType: 0, topicPartitions: [{ topic: "t", partitions: [0] }], timeoutMs: 100 });
-  expect(answer).toMatchObject({ errorCode: 0, replicaElectionResults: [{ partitionResult: [{ errorCode: ErrorCode.NOT_CONTROLLER }] }] });
-  expect(await served.ask(electLeaders, 2, { electionType: 2, topicPartitions: null, timeoutMs: 100 })).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST, replicaElectionResults: [] });
+  const answer = await served.ask(electLeaders, 2, {
+    electionType: 0,
+    topicPartitions: [{ topic: "t", partitions: [0] }],
+    timeoutMs: 100,
+  });
+  expect(answer).toMatchObject({
+    errorCode: 0,
+    replicaElectionResults: [{ partitionResult: [{ errorCode: ErrorCode.NOT_CONTROLLER }] }],
+  });
+  expect(await served.ask(electLeaders, 2, { electionType: 2, topicPartitions: null, timeoutMs: 100 })).toMatchObject({
+    errorCode: ErrorCode.INVALID_REQUEST,
+    replicaElectionResults: [],
+  });
 });

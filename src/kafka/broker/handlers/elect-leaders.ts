@@ -31,22 +31,38 @@ export function electLeadersRoute(services: ElectLeadersServices): Route {
   const { metadata, clock } = services;
   return route(electLeaders, async ({ electionType, topicPartitions, timeoutMs }) => {
     const strategy = STRATEGIES[electionType];
-    if (strategy === undefined) return { throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, replicaElectionResults: [] };
-    const named = topicPartitions?.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
-    const all = named ?? metadata.topics.flatMap((topic) => metadata.partitions(topic).map(({ partition }) => ({ topic, partition })));
+    if (strategy === undefined)
+      return { throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, replicaElectionResults: [] };
+    const named = topicPartitions?.flatMap(({ topic, partitions }) =>
+      partitions.map((partition) => ({ topic, partition })),
+    );
+    const all =
+      named ??
+      metadata.topics.flatMap((topic) => metadata.partitions(topic).map(({ partition }) => ({ topic, partition })));
     const deadlineMs = clock.monotonicMs() + timeoutMs;
     const asked = [...new Map(all.map((one) => [`${one.topic}-${one.partition}`, one])).values()];
     const elected = await services.controller()?.electLeaders(asked, strategy);
-    if (elected === undefined) return answer(asked.map(({ topic, partition }) => ({ topic, partition, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null })));
+    if (elected === undefined)
+      return answer(
+        asked.map(({ topic, partition }) => ({
+          topic,
+          partition,
+          errorCode: ErrorCode.NOT_CONTROLLER,
+          errorMessage: null,
+        })),
+      );
     const waiting = elected.filter(({ outcome }) => outcome.kind === "leader");
     await whenKnown(services, waiting, deadlineMs - clock.monotonicMs());
     const told = elected.map((one) => toldOf(one, isKnown(metadata, one)));
-    return answer(named === undefined ? told.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED) : told);
+    return answer(
+      named === undefined ? told.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED) : told,
+    );
   });
 }
 
 function toldOf({ topic, partition, outcome }: Elected, known: boolean): Told {
-  if (outcome.kind === "failed") return { topic, partition, errorCode: outcome.errorCode, errorMessage: outcome.message };
+  if (outcome.kind === "failed")
+    return { topic, partition, errorCode: outcome.errorCode, errorMessage: outcome.message };
   return { topic, partition, errorCode: known ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT, errorMessage: null };
 }
 
@@ -55,7 +71,11 @@ function isKnown(metadata: MetadataCache, { topic, partition, outcome }: Elected
 }
 
 /** Resolves when this broker knows all the leaders, or after `timeoutMs`. */
-function whenKnown({ metadata, timers }: ElectLeadersServices, elected: readonly Elected[], timeoutMs: number): Promise<void> {
+function whenKnown(
+  { metadata, timers }: ElectLeadersServices,
+  elected: readonly Elected[],
+  timeoutMs: number,
+): Promise<void> {
   const done = (): boolean => elected.every((one) => isKnown(metadata, one));
   if (done() || timeoutMs <= 0) return Promise.resolve();
   return new Promise((resolve) => {
@@ -81,7 +101,11 @@ function answer(told: readonly Told[]): Input<typeof electLeadersResponse> {
   }
   const replicaElectionResults = Array.from(byTopic, ([topic, partitions]) => ({
     topic,
-    partitionResult: partitions.map(({ partition, errorCode, errorMessage }) => ({ partitionId: partition, errorCode, errorMessage })),
+    partitionResult: partitions.map(({ partition, errorCode, errorMessage }) => ({
+      partitionId: partition,
+      errorCode,
+      errorMessage,
+    })),
   }));
   return { throttleTimeMs: 0, errorCode: ErrorCode.NONE, replicaElectionResults };
 }

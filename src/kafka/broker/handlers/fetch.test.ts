@@ -27,7 +27,14 @@ interface Asked {
 }
 
 function request({ replicaId = -1, stateReplicaId = -1, maxBytes = 9000 }: Asked): Decoded<typeof fetchRequest> {
-  const partition = { partition: 1, currentLeaderEpoch: 4, fetchOffset: 7, lastFetchedEpoch: 3, logStartOffset: 2, partitionMaxBytes: 100 };
+  const partition = {
+    partition: 1,
+    currentLeaderEpoch: 4,
+    fetchOffset: 7,
+    lastFetchedEpoch: 3,
+    logStartOffset: 2,
+    partitionMaxBytes: 100,
+  };
   const asked = {
     clusterId: null,
     replicaId,
@@ -67,7 +74,14 @@ async function ask(asked: Asked, apiVersion: number, told: FollowerFetched) {
     configOf: () => ({ compressionType: "producer", messageDownconversionEnable: true }),
     fetchBytesMax: FETCH_BYTES_MAX,
   });
-  const context: RequestContext = { listenerName: "PLAINTEXT", clientHost: "", clientId: "broker-2-fetcher-0", apiVersion, connectionId: "", connectionNumber: 0 };
+  const context: RequestContext = {
+    listenerName: "PLAINTEXT",
+    clientHost: "",
+    clientId: "broker-2-fetcher-0",
+    apiVersion,
+    connectionId: "",
+    connectionNumber: 0,
+  };
   const response = (await handler.handle(request(asked), context)) as Input<typeof fetchResponse>;
   return { fetches, response, bytes: encoded(response, Math.min(apiVersion, 12)) };
 }
@@ -93,15 +107,33 @@ test("a follower's fetch goes to the followers' sessions with all that it says, 
       minBytes: 1,
       maxBytes: FETCH_BYTES_MAX,
       maxWaitMs: 0,
-      partitions: [{ topic: "t", topicId: ZERO_UUID, partition: 1, currentLeaderEpoch: 4, fetchOffset: 7, lastFetchedEpoch: 3, logStartOffset: 2, maxBytes: 100 }],
-      forgotten: [{ topic: "u", partition: 5 }, { topic: "u", partition: 6 }],
+      partitions: [
+        {
+          topic: "t",
+          topicId: ZERO_UUID,
+          partition: 1,
+          currentLeaderEpoch: 4,
+          fetchOffset: 7,
+          lastFetchedEpoch: 3,
+          logStartOffset: 2,
+          maxBytes: 100,
+        },
+      ],
+      forgotten: [
+        { topic: "u", partition: 5 },
+        { topic: "u", partition: 6 },
+      ],
     },
   ]);
   expect(response).toMatchObject({ errorCode: ErrorCode.NONE, sessionId: 12 });
 });
 
 test("the response's own error comes with what the sessions say", async () => {
-  const { response } = await ask({ replicaId: 2 }, 12, { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: 12, partitions: [] });
+  const { response } = await ask({ replicaId: 2 }, 12, {
+    errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH,
+    sessionId: 12,
+    partitions: [],
+  });
   expect(response).toMatchObject({ errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, responses: [] });
 });
 
@@ -117,7 +149,10 @@ test("a consumer's fetch does not reach the followers' sessions", async () => {
 });
 
 test("a follower that asks by topic id is refused, wherever its version puts its own id", async () => {
-  for (const [version, asked] of [[13, { replicaId: 2 }], [15, { stateReplicaId: 2 }]] as const) {
+  for (const [version, asked] of [
+    [13, { replicaId: 2 }],
+    [15, { stateReplicaId: 2 }],
+  ] as const) {
     const { fetches, response } = await ask(asked, version, answer(nothing));
     expect([fetches.length, response.errorCode]).toEqual([0, ErrorCode.INVALID_REQUEST]);
   }

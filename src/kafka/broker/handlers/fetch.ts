@@ -76,13 +76,18 @@ export function fetchRoute(services: FetchServices): Route {
   const answer: Handler<typeof fetch> = async (request, context) => {
     requestsUnderWay += 1;
     try {
-      return replicaIdOf(request) >= 0 ? await fetchAsReplica(services, request, context) : await fetchAsConsumer(request, context);
+      return replicaIdOf(request) >= 0
+        ? await fetchAsReplica(services, request, context)
+        : await fetchAsConsumer(request, context);
     } catch (error) {
       requestsUnderWay -= 1;
       throw error;
     }
   };
-  const fetchAsConsumer = async (request: Request, { apiVersion }: RequestContext): Promise<Input<typeof fetchResponse>> => {
+  const fetchAsConsumer = async (
+    request: Request,
+    { apiVersion }: RequestContext,
+  ): Promise<Input<typeof fetchResponse>> => {
     const byTopicId = apiVersion >= TOPIC_IDS_FROM;
     const begun = services.sessions.begin(
       {
@@ -90,7 +95,9 @@ export function fetchRoute(services: FetchServices): Route {
         sessionEpoch: apiVersion < SESSIONS_FROM ? -1 : request.sessionEpoch,
         byTopicId,
         partitions: partitionsOf(request),
-        forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) => partitions.map((partition) => ({ topic, topicId, partition }))),
+        forgotten: request.forgottenTopicsData.flatMap(({ topic, topicId, partitions }) =>
+          partitions.map((partition) => ({ topic, topicId, partition })),
+        ),
       },
       services.clock.monotonicMs(),
     );
@@ -101,7 +108,11 @@ export function fetchRoute(services: FetchServices): Route {
       bound: request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark",
       leaderOnly: apiVersion < ANY_REPLICA_FROM,
       minBytes: request.minBytes,
-      maxBytes: Math.min(request.maxBytes, services.fetchBytesMax, Math.max(SHARE_BYTES_MIN, Math.floor(ANSWERS_BYTES / requestsUnderWay))),
+      maxBytes: Math.min(
+        request.maxBytes,
+        services.fetchBytesMax,
+        Math.max(SHARE_BYTES_MIN, Math.floor(ANSWERS_BYTES / requestsUnderWay)),
+      ),
       maxWaitMs: request.maxWaitMs,
       firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
     };
@@ -124,7 +135,8 @@ export function fetchRoute(services: FetchServices): Route {
       requestsUnderWay -= 1;
       // Of what was converted one piece may stand for several, or several for one.
       if (apiVersion < BATCHES_FROM || !hasLeft) return;
-      for (const { partitions } of responses) for (const { records } of partitions) for (const chunk of records ?? []) services.buffers.release(chunk);
+      for (const { partitions } of responses)
+        for (const { records } of partitions) for (const chunk of records ?? []) services.buffers.release(chunk);
     },
   });
 }
@@ -132,7 +144,8 @@ export function fetchRoute(services: FetchServices): Route {
 function count(targets: readonly MessageTarget[], fetched: readonly Fetched[]): void {
   for (const [index, { partition }] of targets.entries()) {
     const one = fetched[index];
-    if (one !== undefined && typeof partition !== "number") partition.traffic.fetched(one.bytes, !EXPECTED.has(one.error));
+    if (one !== undefined && typeof partition !== "number")
+      partition.traffic.fetched(one.bytes, !EXPECTED.has(one.error));
   }
 }
 
@@ -142,7 +155,11 @@ export function replicaIdOf(request: Request): number {
 }
 
 /** What makes it an acknowledgement happens in this turn. No broker of inter.broker.protocol.version 2.7 asks by topic id. */
-async function fetchAsReplica({ replicas, fetchBytesMax }: FetchServices, request: Request, context: RequestContext): Promise<Input<typeof fetchResponse>> {
+async function fetchAsReplica(
+  { replicas, fetchBytesMax }: FetchServices,
+  request: Request,
+  context: RequestContext,
+): Promise<Input<typeof fetchResponse>> {
   if (context.apiVersion >= TOPIC_IDS_FROM) return { errorCode: ErrorCode.INVALID_REQUEST, responses: [] };
   const { errorCode, sessionId, partitions } = await replicas.sessions.fetch({
     replicaId: replicaIdOf(request),
@@ -153,37 +170,58 @@ async function fetchAsReplica({ replicas, fetchBytesMax }: FetchServices, reques
     maxBytes: Math.min(request.maxBytes, fetchBytesMax),
     maxWaitMs: request.maxWaitMs,
     partitions: partitionsOf(request),
-    forgotten: request.forgottenTopicsData.flatMap(({ topic, partitions: forgotten }) => forgotten.map((partition) => ({ topic, partition }))),
+    forgotten: request.forgottenTopicsData.flatMap(({ topic, partitions: forgotten }) =>
+      forgotten.map((partition) => ({ topic, partition })),
+    ),
   });
   for (const { fetched } of partitions) replicas.traffic.replicationBytesOut += fetched.bytes;
-  return { errorCode, sessionId, responses: grouped(partitions.map(({ topic, partition, fetched }) => ({ topic, topicId: ZERO_UUID, partition, fetched })), context.apiVersion) };
+  return {
+    errorCode,
+    sessionId,
+    responses: grouped(
+      partitions.map(({ topic, partition, fetched }) => ({ topic, topicId: ZERO_UUID, partition, fetched })),
+      context.apiVersion,
+    ),
+  };
 }
 
 function partitionsOf(request: Request): FetchPartition[] {
   return request.topics.flatMap(({ topic, topicId, partitions }) =>
-    partitions.map(({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, logStartOffset, partitionMaxBytes }) => ({
-      topic,
-      topicId,
-      partition,
-      currentLeaderEpoch,
-      fetchOffset,
-      lastFetchedEpoch,
-      logStartOffset,
-      maxBytes: partitionMaxBytes,
-    })),
+    partitions.map(
+      ({ partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, logStartOffset, partitionMaxBytes }) => ({
+        topic,
+        topicId,
+        partition,
+        currentLeaderEpoch,
+        fetchOffset,
+        lastFetchedEpoch,
+        logStartOffset,
+        maxBytes: partitionMaxBytes,
+      }),
+    ),
   );
 }
 
 function targetOf(services: FetchServices, asked: FetchPartition, apiVersion: number): MessageTarget {
   const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = asked;
-  const target = (partition: MessageTarget["partition"], convertible = true): MessageTarget => ({ partition, fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes, convertible });
+  const target = (partition: MessageTarget["partition"], convertible = true): MessageTarget => ({
+    partition,
+    fetchOffset,
+    currentLeaderEpoch,
+    lastFetchedEpoch,
+    maxBytes,
+    convertible,
+  });
   const topic = asked.topicId === ZERO_UUID ? asked.topic : services.topicIds.nameOf(asked.topicId);
   if (topic === undefined) return target(ErrorCode.UNKNOWN_TOPIC_ID);
-  if (services.metadata.partition(topic, asked.partition) === undefined) return target(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  if (services.metadata.partition(topic, asked.partition) === undefined)
+    return target(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const partition = services.replicas.find(topic, asked.partition);
   if (apiVersion >= ZSTD_FROM || typeof partition === "number") return target(partition);
   const { compressionType, messageDownconversionEnable } = services.configOf(topic);
-  return compressionType === "zstd" ? target(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE) : target(partition, messageDownconversionEnable);
+  return compressionType === "zstd"
+    ? target(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE)
+    : target(partition, messageDownconversionEnable);
 }
 
 function asNews(fetched: Fetched): FetchedPartition {
@@ -197,11 +235,15 @@ function asNews(fetched: Fetched): FetchedPartition {
 }
 
 /** Neighbouring partitions of one topic stand under one heading. */
-function grouped(results: readonly (Pick<FetchPartition, "topic" | "topicId" | "partition"> & { readonly fetched: Fetched })[], apiVersion: number): TopicResponse[] {
+function grouped(
+  results: readonly (Pick<FetchPartition, "topic" | "topicId" | "partition"> & { readonly fetched: Fetched })[],
+  apiVersion: number,
+): TopicResponse[] {
   const topics: { topic: string; topicId: string; partitions: TopicResponse["partitions"][number][] }[] = [];
   for (const { topic, topicId, partition, fetched } of results) {
     let last = topics.at(-1);
-    if (last === undefined || last.topic !== topic || last.topicId !== topicId) topics.push((last = { topic, topicId, partitions: [] }));
+    if (last === undefined || last.topic !== topic || last.topicId !== topicId)
+      topics.push((last = { topic, topicId, partitions: [] }));
     last.partitions.push(describe(partition, fetched, apiVersion));
   }
   return topics;
@@ -209,8 +251,21 @@ function grouped(results: readonly (Pick<FetchPartition, "topic" | "topicId" | "
 
 /** `records` is never null: followers of 2.7.1 break on it. Consumers before STORAGE_ERROR_FROM take an error that they don't know for fatal. */
 function describe(partitionIndex: number, fetched: Fetched, apiVersion: number): TopicResponse["partitions"][number] {
-  const error = fetched.error === ErrorCode.KAFKA_STORAGE_ERROR && apiVersion < STORAGE_ERROR_FROM ? ErrorCode.NOT_LEADER_OR_FOLLOWER : fetched.error;
+  const error =
+    fetched.error === ErrorCode.KAFKA_STORAGE_ERROR && apiVersion < STORAGE_ERROR_FROM
+      ? ErrorCode.NOT_LEADER_OR_FOLLOWER
+      : fetched.error;
   const { highWatermark, lastStableOffset, logStartOffset, abortedTransactions, chunks, diverging } = fetched;
-  const answer = { partitionIndex, errorCode: error, highWatermark, lastStableOffset, logStartOffset, abortedTransactions, records: chunks };
-  return diverging === undefined ? answer : { ...answer, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };
+  const answer = {
+    partitionIndex,
+    errorCode: error,
+    highWatermark,
+    lastStableOffset,
+    logStartOffset,
+    abortedTransactions,
+    records: chunks,
+  };
+  return diverging === undefined
+    ? answer
+    : { ...answer, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };
 }

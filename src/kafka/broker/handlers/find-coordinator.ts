@@ -50,18 +50,26 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     const place = await placeOf(request.keyType);
     const locate = (key: string): Coordinator => {
       if ("errorCode" in place) return nobody(key, place.errorCode, place.message);
-      const { nodeId, what } = "nodeId" in place ? { ...place, what: `broker ${place.nodeId} is not known` } : leaderFor(key, place);
+      const { nodeId, what } =
+        "nodeId" in place ? { ...place, what: `broker ${place.nodeId} is not known` } : leaderFor(key, place);
       const at = endpointOf(metadata, context.listenerName, nodeId);
-      if (at === undefined) return nobody(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, `${what} on listener ${context.listenerName}`);
+      if (at === undefined)
+        return nobody(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, `${what} on listener ${context.listenerName}`);
       return { key, nodeId: at.id, host: at.host, port: at.port, errorCode: ErrorCode.NONE, errorMessage: null };
     };
     if (context.apiVersion < KEYS_FROM) return { ...locate(request.key), coordinators: [] };
     return { ...nobody("", ErrorCode.NONE, null), coordinators: request.coordinatorKeys.map(locate) };
   });
 
-  function leaderFor(key: string, { topic, partitions }: Partitioned): { readonly nodeId: number; readonly what: string } {
+  function leaderFor(
+    key: string,
+    { topic, partitions }: Partitioned,
+  ): { readonly nodeId: number; readonly what: string } {
     const partition = groupPartition(key, partitions);
-    return { nodeId: metadata.partition(topic, partition)?.leader ?? -1, what: `partition ${partition} of ${topic} has no leader` };
+    return {
+      nodeId: metadata.partition(topic, partition)?.leader ?? -1,
+      what: `partition ${partition} of ${topic} has no leader`,
+    };
   }
 
   async function placeOf(keyType: number): Promise<Place> {
@@ -70,21 +78,36 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
       if (keyType === TRANSACTION) return await transactionsPlace();
     } catch (error) {
       // ZooKeeper is out of reach: clients ask again.
-      if (error instanceof OperationalError) return { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, message: error.message };
+      if (error instanceof OperationalError)
+        return { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, message: error.message };
       throw error;
     }
-    return { errorCode: ErrorCode.INVALID_REQUEST, message: `key type ${keyType} is neither a group's (0) nor a transactional id's (1)` };
+    return {
+      errorCode: ErrorCode.INVALID_REQUEST,
+      message: `key type ${keyType} is neither a group's (0) nor a transactional id's (1)`,
+    };
   }
 
   async function groupsPlace(): Promise<Place> {
     const error = await services.offsetsTopic.ensure();
-    const made = error === ErrorCode.NONE || (error === ErrorCode.LEADER_NOT_AVAILABLE && (await services.topics.whenCreated(GROUP_METADATA_TOPIC, 1, MADE_MS_MAX)));
+    const made =
+      error === ErrorCode.NONE ||
+      (error === ErrorCode.LEADER_NOT_AVAILABLE &&
+        (await services.topics.whenCreated(GROUP_METADATA_TOPIC, 1, MADE_MS_MAX)));
     if (made) return { topic: GROUP_METADATA_TOPIC, partitions: await services.offsetsTopic.partitionCount() };
-    return { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, message: error === ErrorCode.LEADER_NOT_AVAILABLE ? `${GROUP_METADATA_TOPIC} is being made` : `${GROUP_METADATA_TOPIC} can't be made yet` };
+    return {
+      errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
+      message:
+        error === ErrorCode.LEADER_NOT_AVAILABLE
+          ? `${GROUP_METADATA_TOPIC} is being made`
+          : `${GROUP_METADATA_TOPIC} can't be made yet`,
+    };
   }
 
   async function transactionsPlace(): Promise<Place> {
-    const partitions = metadata.hasTopic(TRANSACTION_STATE_TOPIC) ? await services.zookeeper.run(countPartitions(TRANSACTION_STATE_TOPIC)) : undefined;
+    const partitions = metadata.hasTopic(TRANSACTION_STATE_TOPIC)
+      ? await services.zookeeper.run(countPartitions(TRANSACTION_STATE_TOPIC))
+      : undefined;
     if (partitions !== undefined && partitions > 0) return { topic: TRANSACTION_STATE_TOPIC, partitions };
     return { nodeId: services.brokerId };
   }

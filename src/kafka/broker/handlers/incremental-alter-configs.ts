@@ -2,9 +2,20 @@ import type { Decoded, Input } from "../../../codec/schema.ts";
 import { changeBrokerSettings, changeTopicSettings } from "../../config/alter.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { incrementalAlterConfigs, type incrementalAlterConfigsRequest, type incrementalAlterConfigsResponse } from "../../protocol/messages/incremental-alter-configs.ts";
+import {
+  incrementalAlterConfigs,
+  type incrementalAlterConfigsRequest,
+  type incrementalAlterConfigsResponse,
+} from "../../protocol/messages/incremental-alter-configs.ts";
 import type { ConfigAdmin } from "../config-admin.ts";
-import { badResource, notThisBroker, ResourceType, strangeResource, uniqueResources, type ResourceProblem } from "./config-resources.ts";
+import {
+  badResource,
+  notThisBroker,
+  ResourceType,
+  strangeResource,
+  uniqueResources,
+  type ResourceProblem,
+} from "./config-resources.ts";
 
 type Asked = Decoded<typeof incrementalAlterConfigsRequest>["resources"][number];
 type Result = Input<typeof incrementalAlterConfigsResponse>["responses"][number];
@@ -20,14 +31,22 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
     const responses: Result[] = [];
     for (const resource of uniqueResources(resources)) {
       const { resourceType, resourceName } = resource;
-      const outcome = refusal ?? (resourceType === ResourceType.brokerLogger ? changeLoggers(resource, admin.brokerId) : await change(admin, resource, validateOnly));
+      const outcome =
+        refusal ??
+        (resourceType === ResourceType.brokerLogger
+          ? changeLoggers(resource, admin.brokerId)
+          : await change(admin, resource, validateOnly));
       responses.push({ ...outcome, resourceType, resourceName });
     }
     return { throttleTimeMs: 0, responses };
   });
 }
 
-function change(admin: ConfigAdmin, { resourceType, resourceName, configs }: Asked, validateOnly: boolean): Promise<ResourceProblem> {
+function change(
+  admin: ConfigAdmin,
+  { resourceType, resourceName, configs }: Asked,
+  validateOnly: boolean,
+): Promise<ResourceProblem> {
   const rules = {
     replaces: false,
     topic: (current: ReadonlyMap<string, string>, topic: string) => changeTopicSettings(current, configs, topic),
@@ -40,5 +59,7 @@ function changeLoggers({ resourceName, configs }: Asked, brokerId: number): Reso
   const problem = notThisBroker(resourceName, brokerId);
   if (problem !== undefined) return problem;
   const [first] = configs;
-  return first === undefined ? { errorCode: ErrorCode.NONE, errorMessage: null } : badResource(`there is no logger ${first.name}`);
+  return first === undefined
+    ? { errorCode: ErrorCode.NONE, errorMessage: null }
+    : badResource(`there is no logger ${first.name}`);
 }

@@ -17,7 +17,12 @@ export function initProducerIdRoute(producerIds: ProducerIds, metadata: Pick<Met
   return route(initProducerId, async (request) => {
     if (request.transactionalId === "") return failed(ErrorCode.INVALID_REQUEST);
     if ((request.producerId === -1) !== (request.producerEpoch === -1)) return failed(ErrorCode.INVALID_REQUEST);
-    if (request.transactionalId !== null) return failed(metadata.hasTopic(TRANSACTION_STATE_TOPIC) ? ErrorCode.COORDINATOR_NOT_AVAILABLE : ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+    if (request.transactionalId !== null)
+      return failed(
+        metadata.hasTopic(TRANSACTION_STATE_TOPIC)
+          ? ErrorCode.COORDINATOR_NOT_AVAILABLE
+          : ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+      );
     try {
       return { errorCode: ErrorCode.NONE, producerId: await producerIds.next(), producerEpoch: 0 };
     } catch (error) {

@@ -40,7 +40,11 @@ export function joinGroupRoute(groups: Pick<GroupCoordinator, "join">): Route {
       leader: result.leaderId,
       skipAssignment: result.skipAssignment,
       memberId: result.memberId,
-      members: result.members.map(({ memberId, instanceId, metadata }) => ({ memberId, groupInstanceId: instanceId, metadata })),
+      members: result.members.map(({ memberId, instanceId, metadata }) => ({
+        memberId,
+        groupInstanceId: instanceId,
+        metadata,
+      })),
     };
   });
 }

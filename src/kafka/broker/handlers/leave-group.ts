@@ -21,7 +21,11 @@ export function leaveGroupRoute(groups: Pick<GroupCoordinator, "leave">): Route 
     if (apiVersion < MEMBERS_FROM) return { errorCode: members[0] ?? ErrorCode.NONE, members: [] };
     return {
       errorCode: ErrorCode.NONE,
-      members: leaving.map(({ memberId, instanceId }, index) => ({ memberId, groupInstanceId: instanceId, errorCode: members[index] ?? ErrorCode.NONE })),
+      members: leaving.map(({ memberId, instanceId }, index) => ({
+        memberId,
+        groupInstanceId: instanceId,
+        errorCode: members[index] ?? ErrorCode.NONE,
+      })),
     };
   });
 }

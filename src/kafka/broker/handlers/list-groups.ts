@@ -12,7 +12,12 @@ export function listGroupsRoute(groups: Pick<GroupCoordinator, "list">): Route {
     const listed = groups.list(request.statesFilter, request.typesFilter);
     return {
       errorCode: listed.error,
-      groups: listed.groups.map(({ groupId, protocolType, state }) => ({ groupId, protocolType, groupState: state, groupType: "classic" })),
+      groups: listed.groups.map(({ groupId, protocolType, state }) => ({
+        groupId,
+        protocolType,
+        groupState: state,
+        groupType: "classic",
+      })),
     };
   });
 }

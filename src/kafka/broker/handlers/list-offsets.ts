@@ -27,13 +27,31 @@ type Answer = Input<typeof listOffsetsResponse>["topics"][number]["partitions"][
 export function listOffsetsRoute(replicas: ReplicaManager): Route {
   return route(listOffsets, async (request, context) => {
     const fromConsumer = request.replicaId === CONSUMER;
-    const bound: ReadBound = !fromConsumer ? "end" : request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
+    const bound: ReadBound = !fromConsumer
+      ? "end"
+      : request.isolationLevel === READ_COMMITTED
+        ? "lastStableOffset"
+        : "highWatermark";
     const leaderOnly = request.replicaId !== DEBUGGING;
-    const twice = repeated(request.topics.flatMap((topic) => topic.partitions.map((partition) => `${topic.name}-${partition.partitionIndex}`)));
+    const twice = repeated(
+      request.topics.flatMap((topic) =>
+        topic.partitions.map((partition) => `${topic.name}-${partition.partitionIndex}`),
+      ),
+    );
 
-    const answer = async (topic: string, asked: (typeof request.topics)[number]["partitions"][number]): Promise<Answer> => {
+    const answer = async (
+      topic: string,
+      asked: (typeof request.topics)[number]["partitions"][number],
+    ): Promise<Answer> => {
       const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = asked;
-      const failed = (errorCode: number): Answer => ({ partitionIndex, errorCode, oldStyleOffsets: [], timestamp: -1, offset: -1, leaderEpoch: -1 });
+      const failed = (errorCode: number): Answer => ({
+        partitionIndex,
+        errorCode,
+        oldStyleOffsets: [],
+        timestamp: -1,
+        offset: -1,
+        leaderEpoch: -1,
+      });
       if (twice.has(`${topic}-${partitionIndex}`) && context.apiVersion > 0) return failed(ErrorCode.INVALID_REQUEST);
       const partition = replicas.find(topic, partitionIndex);
       if (typeof partition === "number") return failed(partition);
@@ -45,12 +63,20 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
       }
       const found = await lookUp(partition, timestamp, bound, fromConsumer);
       if (partition.log.failure !== undefined) return failed(ErrorCode.KAFKA_STORAGE_ERROR);
-      if (found === "not available") return failed(context.apiVersion >= OFFSET_NOT_AVAILABLE_FROM ? ErrorCode.OFFSET_NOT_AVAILABLE : ErrorCode.LEADER_NOT_AVAILABLE);
+      if (found === "not available")
+        return failed(
+          context.apiVersion >= OFFSET_NOT_AVAILABLE_FROM
+            ? ErrorCode.OFFSET_NOT_AVAILABLE
+            : ErrorCode.LEADER_NOT_AVAILABLE,
+        );
       return { ...failed(ErrorCode.NONE), ...found };
     };
 
     const topics = await Promise.all(
-      request.topics.map(async (topic) => ({ name: topic.name, partitions: await Promise.all(topic.partitions.map((asked) => answer(topic.name, asked))) })),
+      request.topics.map(async (topic) => ({
+        name: topic.name,
+        partitions: await Promise.all(topic.partitions.map((asked) => answer(topic.name, asked))),
+      })),
     );
     return { topics };
   });
@@ -59,25 +85,41 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
 type Found = Pick<Answer, "timestamp" | "offset" | "leaderEpoch">;
 
 /** Nothing found is an empty answer. `not available`: a new leader's high watermark has not reached its own epoch yet. */
-async function lookUp(partition: Partition, timestamp: number, bound: ReadBound, fromConsumer: boolean): Promise<Found | "not available"> {
+async function lookUp(
+  partition: Partition,
+  timestamp: number,
+  bound: ReadBound,
+  fromConsumer: boolean,
+): Promise<Found | "not available"> {
   const { log, epochStartOffset } = partition;
   const lagging = fromConsumer && epochStartOffset !== undefined && epochStartOffset > log.highWatermark;
   switch (timestamp) {
     case LATEST:
-      return lagging ? "not available" : { timestamp: -1, offset: partition.boundOf(bound), leaderEpoch: partition.leaderEpoch };
+      return lagging
+        ? "not available"
+        : { timestamp: -1, offset: partition.boundOf(bound), leaderEpoch: partition.leaderEpoch };
     case EARLIEST:
     case EARLIEST_LOCAL:
       return { timestamp: -1, offset: log.startOffset, leaderEpoch: log.startEpoch ?? -1 };
     default: {
-      const found = timestamp === MAX_TIMESTAMP ? await log.offsetOfMaxTimestamp() : await log.offsetForTimestamp(timestamp);
-      if (found !== undefined && found.offset < partition.boundOf(bound)) return { timestamp: found.timestamp, offset: found.offset, leaderEpoch: found.leaderEpoch ?? -1 };
+      const found =
+        timestamp === MAX_TIMESTAMP ? await log.offsetOfMaxTimestamp() : await log.offsetForTimestamp(timestamp);
+      if (found !== undefined && found.offset < partition.boundOf(bound))
+        return { timestamp: found.timestamp, offset: found.offset, leaderEpoch: found.leaderEpoch ?? -1 };
       return lagging ? "not available" : { timestamp: -1, offset: -1, leaderEpoch: -1 };
     }
   }
 }
 
-async function segmentStarts(partition: Partition, timestamp: number, countMax: number, fromConsumer: boolean): Promise<number[]> {
+async function segmentStarts(
+  partition: Partition,
+  timestamp: number,
+  countMax: number,
+  fromConsumer: boolean,
+): Promise<number[]> {
   const offsets = await partition.log.segmentOffsetsBefore(timestamp, countMax);
   const { highWatermark } = partition.log;
-  return fromConsumer && offsets.some((offset) => offset > highWatermark) ? [highWatermark, ...offsets.filter((offset) => offset <= highWatermark)] : offsets;
+  return fromConsumer && offsets.some((offset) => offset > highWatermark)
+    ? [highWatermark, ...offsets.filter((offset) => offset <= highWatermark)]
+    : offsets;
 }

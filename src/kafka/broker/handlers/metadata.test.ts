@@ -52,7 +52,12 @@ async function stage(autoCreateTopics: boolean) {
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
     });
-    return answer.topics.map(({ name, errorCode, isInternal, partitions }) => ({ name, errorCode, isInternal, partitions: partitions.length }));
+    return answer.topics.map(({ name, errorCode, isInternal, partitions }) => ({
+      name,
+      errorCode,
+      isInternal,
+      partitions: partitions.length,
+    }));
   };
   return { cache, made, ids, idsAsked, offsetsTopic, ask, route: must(routes[0], "the route") };
 }
@@ -66,7 +71,9 @@ describe("the topic of groups", () => {
   ])("is made when it is named, with auto.create.topics.enable=%s and %s from the client", async (enabled, allowed) => {
     const { ask, offsetsTopic, made } = await stage(enabled);
     for (const version of [0, 1, 4, 9, 12]) {
-      expect(await ask(version, [OFFSETS], allowed)).toEqual([{ name: OFFSETS, errorCode: ErrorCode.LEADER_NOT_AVAILABLE, isInternal: version > 0, partitions: 0 }]);
+      expect(await ask(version, [OFFSETS], allowed)).toEqual([
+        { name: OFFSETS, errorCode: ErrorCode.LEADER_NOT_AVAILABLE, isInternal: version > 0, partitions: 0 },
+      ]);
     }
     expect([offsetsTopic.asked, made]).toEqual([5, []]);
   });
@@ -74,7 +81,9 @@ describe("the topic of groups", () => {
   test("is INVALID_REPLICATION_FACTOR with too few brokers", async () => {
     const { ask, offsetsTopic } = await stage(true);
     offsetsTopic.answer = ErrorCode.INVALID_REPLICATION_FACTOR;
-    expect(await ask(9, [OFFSETS])).toEqual([{ name: OFFSETS, errorCode: ErrorCode.INVALID_REPLICATION_FACTOR, isInternal: true, partitions: 0 }]);
+    expect(await ask(9, [OFFSETS])).toEqual([
+      { name: OFFSETS, errorCode: ErrorCode.INVALID_REPLICATION_FACTOR, isInternal: true, partitions: 0 },
+    ]);
   });
 
   test("is not made for those who ask for all topics, and is shown with them once it is there", async () => {
@@ -90,23 +99,43 @@ describe("the topic of groups", () => {
 
 test("the topic of transactions is not made, and others only where both sides want it", async () => {
   const { ask, made } = await stage(true);
-  expect(await ask(9, [TRANSACTIONS])).toEqual([{ name: TRANSACTIONS, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: true, partitions: 0 }]);
-  expect(await ask(9, ["t"], false)).toEqual([{ name: "t", errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: false, partitions: 0 }]);
+  expect(await ask(9, [TRANSACTIONS])).toEqual([
+    { name: TRANSACTIONS, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: true, partitions: 0 },
+  ]);
+  expect(await ask(9, ["t"], false)).toEqual([
+    { name: "t", errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: false, partitions: 0 },
+  ]);
   expect(made).toEqual([]);
-  expect(await ask(9, ["t"])).toEqual([{ name: "t", errorCode: ErrorCode.LEADER_NOT_AVAILABLE, isInternal: false, partitions: 0 }]);
+  expect(await ask(9, ["t"])).toEqual([
+    { name: "t", errorCode: ErrorCode.LEADER_NOT_AVAILABLE, isInternal: false, partitions: 0 },
+  ]);
   expect(made).toEqual(["t"]);
   const disabled = await stage(false);
   expect(await disabled.ask(9, ["t"])).toMatchObject([{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }]);
 });
 
 describe("all topics", () => {
-  const context: RequestContext = { listenerName: LISTENER, clientHost: "", clientId: null, apiVersion: 12, connectionId: "", connectionNumber: 0 };
-  const request = { topics: null, allowAutoTopicCreation: false, includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false };
+  const context: RequestContext = {
+    listenerName: LISTENER,
+    clientHost: "",
+    clientId: null,
+    apiVersion: 12,
+    connectionId: "",
+    connectionNumber: 0,
+  };
+  const request = {
+    topics: null,
+    allowAutoTopicCreation: false,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  };
 
   test("are described and encoded once for all who ask in the same way, until the controller tells of something", async () => {
     const { cache, idsAsked, ask, route } = await stage(true);
     tell(cache, BROKERS, { a: [1, 1], b: Array.from({ length: 100 }, () => 1) });
-    const answers = await Promise.all(Array.from({ length: 10 }, () => Promise.resolve(route.handle(request, context))));
+    const answers = await Promise.all(
+      Array.from({ length: 10 }, () => Promise.resolve(route.handle(request, context))),
+    );
     answers.push(await route.handle(request, { ...context, clientId: "another" }));
     expect([new Set(answers).size, idsAsked]).toEqual([1, ["a", "b"]]);
     const bodies = answers.map((answer) => {
@@ -116,7 +145,11 @@ describe("all topics", () => {
     });
     expect(new Set(bodies).size).toBe(1);
     tell(cache, BROKERS, { c: [1] });
-    expect((await ask(12, null)).map(({ name, partitions }) => [name, partitions])).toEqual([["a", 2], ["b", 100], ["c", 1]]);
+    expect((await ask(12, null)).map(({ name, partitions }) => [name, partitions])).toEqual([
+      ["a", 2],
+      ["b", 100],
+      ["c", 1],
+    ]);
     expect(idsAsked).toHaveLength(5);
   });
 
@@ -125,13 +158,26 @@ describe("all topics", () => {
     tell(cache, [{ id: 1 }, { id: 2, listener: "OTHER" }], { t: [1, 2] });
     const leaders = async (changed: Partial<RequestContext>) => {
       const answer = (await route.handle(request, { ...context, ...changed })) as Input<typeof metadata.response>;
-      return answer.topics.flatMap(({ partitions }) => partitions.map(({ leaderId, errorCode }) => [leaderId, errorCode]));
+      return answer.topics.flatMap(({ partitions }) =>
+        partitions.map(({ leaderId, errorCode }) => [leaderId, errorCode]),
+      );
     };
     const [here, there, unknown] = [ErrorCode.NONE, ErrorCode.LISTENER_NOT_FOUND, ErrorCode.LEADER_NOT_AVAILABLE];
-    expect(await leaders({})).toEqual([[1, here], [-1, there]]);
-    expect(await leaders({ listenerName: "OTHER" })).toEqual([[-1, there], [2, here]]);
-    expect(await leaders({ apiVersion: 5 })).toEqual([[1, here], [-1, unknown]]);
-    const operations = (await route.handle({ ...request, includeTopicAuthorizedOperations: true }, context)) as Input<typeof metadata.response>;
+    expect(await leaders({})).toEqual([
+      [1, here],
+      [-1, there],
+    ]);
+    expect(await leaders({ listenerName: "OTHER" })).toEqual([
+      [-1, there],
+      [2, here],
+    ]);
+    expect(await leaders({ apiVersion: 5 })).toEqual([
+      [1, here],
+      [-1, unknown],
+    ]);
+    const operations = (await route.handle({ ...request, includeTopicAuthorizedOperations: true }, context)) as Input<
+      typeof metadata.response
+    >;
     expect(operations.topics[0]?.topicAuthorizedOperations).toBeGreaterThan(0);
   });
 

@@ -54,7 +54,12 @@ export function metadataRoute(services: MetadataServices): Route {
   });
 
   function allTopics(request: Request, context: RequestContext): Promise<Answer> {
-    const key = [context.apiVersion, request.includeTopicAuthorizedOperations, request.includeClusterAuthorizedOperations, context.listenerName].join(" ");
+    const key = [
+      context.apiVersion,
+      request.includeTopicAuthorizedOperations,
+      request.includeClusterAuthorizedOperations,
+      context.listenerName,
+    ].join(" ");
     const known = kept.get(key);
     if (known !== undefined) return known;
     const answer = describeAll(request, context);
@@ -79,7 +84,9 @@ export function metadataRoute(services: MetadataServices): Route {
       }),
       clusterId: services.clusterId,
       controllerId: cache.controllerId ?? -1,
-      topics: request.includeTopicAuthorizedOperations ? topics.map((topic) => ({ ...topic, topicAuthorizedOperations: topicOperations })) : topics,
+      topics: request.includeTopicAuthorizedOperations
+        ? topics.map((topic) => ({ ...topic, topicAuthorizedOperations: topicOperations }))
+        : topics,
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? clusterOperations : NOT_REQUESTED,
     };
   }
@@ -87,13 +94,16 @@ export function metadataRoute(services: MetadataServices): Route {
   async function namedTopics(request: Request, context: RequestContext): Promise<Topic[]> {
     const named = request.topics ?? [];
     const topics: Topic[] = [];
-    const badId = context.apiVersion < LOOK_UP_BY_ID_FROM && named.some((topic) => topic.name === null || topic.topicId !== ZERO_UUID);
+    const badId =
+      context.apiVersion < LOOK_UP_BY_ID_FROM &&
+      named.some((topic) => topic.name === null || topic.topicId !== ZERO_UUID);
     if (!badId) await services.topicIds.learn(named, cache);
     const seen = new Set<string>();
     for (const topic of named) {
       if (badId) topics.push(failedTopic(topic.name ?? "", ErrorCode.INVALID_REQUEST, topic.topicId));
       else if (topic.name === null || topic.topicId !== ZERO_UUID) topics.push(await topicById(topic.topicId, context));
-      else if (!seen.has(topic.name)) topics.push(await topicByName(topic.name, request.allowAutoTopicCreation, context));
+      else if (!seen.has(topic.name))
+        topics.push(await topicByName(topic.name, request.allowAutoTopicCreation, context));
       if (topic.name !== null) seen.add(topic.name);
     }
     return topics;
@@ -105,14 +115,20 @@ export function metadataRoute(services: MetadataServices): Route {
       const outcome = await services.offsetsTopic.ensure();
       return outcome === ErrorCode.NONE ? knownTopic(name, context) : failedTopic(name, outcome);
     }
-    if (!mayCreate || !services.autoCreateTopics || isInternalTopic(name)) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    if (!mayCreate || !services.autoCreateTopics || isInternalTopic(name))
+      return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     const error = await services.createTopic(name);
-    return failedTopic(name, error === ErrorCode.NONE || error === ErrorCode.TOPIC_ALREADY_EXISTS ? ErrorCode.LEADER_NOT_AVAILABLE : error);
+    return failedTopic(
+      name,
+      error === ErrorCode.NONE || error === ErrorCode.TOPIC_ALREADY_EXISTS ? ErrorCode.LEADER_NOT_AVAILABLE : error,
+    );
   }
 
   async function topicById(id: string, context: RequestContext): Promise<Topic> {
     const name = services.topicIds.nameOf(id);
-    return name === undefined || !cache.hasTopic(name) ? failedTopic(null, ErrorCode.UNKNOWN_TOPIC_ID, id) : knownTopic(name, context);
+    return name === undefined || !cache.hasTopic(name)
+      ? failedTopic(null, ErrorCode.UNKNOWN_TOPIC_ID, id)
+      : knownTopic(name, context);
   }
 
   async function knownTopic(name: string, context: RequestContext): Promise<Topic> {
@@ -124,7 +140,8 @@ export function metadataRoute(services: MetadataServices): Route {
   function describePartition(partition: PartitionMetadata, context: RequestContext): Partition {
     const reachable = (id: number): boolean => cache.broker(id)?.endpoints.has(context.listenerName) === true;
     // Version 0 has no way to say that a replica's broker is gone, other than to leave it out with an error.
-    const shown = (ids: PartitionMetadata["isr"]): PartitionMetadata["isr"] => (context.apiVersion === 0 ? ids.filter(reachable) : ids);
+    const shown = (ids: PartitionMetadata["isr"]): PartitionMetadata["isr"] =>
+      context.apiVersion === 0 ? ids.filter(reachable) : ids;
     const { leader, leaderEpoch, replicas, isr, offlineReplicas } = partition;
     const replicaNodes = shown(replicas);
     const isrNodes = shown(isr);
@@ -132,9 +149,21 @@ export function metadataRoute(services: MetadataServices): Route {
     let errorCode: number = ErrorCode.LEADER_NOT_AVAILABLE;
     if (reachable(leader)) {
       leaderId = leader;
-      errorCode = replicaNodes.length < replicas.length || isrNodes.length < isr.length ? ErrorCode.REPLICA_NOT_AVAILABLE : ErrorCode.NONE;
-    } else if (context.apiVersion >= LISTENER_ERRORS_FROM && cache.broker(leader) !== undefined) errorCode = ErrorCode.LISTENER_NOT_FOUND;
-    return { errorCode, partitionIndex: partition.partition, leaderId, leaderEpoch, replicaNodes, isrNodes, offlineReplicas };
+      errorCode =
+        replicaNodes.length < replicas.length || isrNodes.length < isr.length
+          ? ErrorCode.REPLICA_NOT_AVAILABLE
+          : ErrorCode.NONE;
+    } else if (context.apiVersion >= LISTENER_ERRORS_FROM && cache.broker(leader) !== undefined)
+      errorCode = ErrorCode.LISTENER_NOT_FOUND;
+    return {
+      errorCode,
+      partitionIndex: partition.partition,
+      leaderId,
+      leaderEpoch,
+      replicaNodes,
+      isrNodes,
+      offlineReplicas,
+    };
   }
 }
 

@@ -29,9 +29,16 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
     const errors = new Map<string, ErrorCode>();
     const known = new Map<string, CommitPartition>();
     for (const { name, partitions } of request.topics) {
-      for (const { partitionIndex, committedOffset, committedLeaderEpoch, commitTimestamp, committedMetadata } of partitions) {
+      for (const {
+        partitionIndex,
+        committedOffset,
+        committedLeaderEpoch,
+        commitTimestamp,
+        committedMetadata,
+      } of partitions) {
         const key = keyOf(name, partitionIndex);
-        if (services.metadata.partition(name, partitionIndex) === undefined) errors.set(key, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+        if (services.metadata.partition(name, partitionIndex) === undefined)
+          errors.set(key, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
         else {
           known.set(key, {
             topic: name,
@@ -45,12 +52,17 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
       }
     }
     const partitions = [...known.values()];
-    const outcomes = partitions.length === 0 ? [] : await (apiVersion === 0 ? store(request.groupId, partitions) : commit(partitions));
-    for (const [index, key] of [...known.keys()].entries()) errors.set(key, outcomes[index] ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+    const outcomes =
+      partitions.length === 0 ? [] : await (apiVersion === 0 ? store(request.groupId, partitions) : commit(partitions));
+    for (const [index, key] of [...known.keys()].entries())
+      errors.set(key, outcomes[index] ?? ErrorCode.UNKNOWN_SERVER_ERROR);
     return {
       topics: request.topics.map(({ name, partitions: named }) => ({
         name,
-        partitions: named.map(({ partitionIndex }) => ({ partitionIndex, errorCode: errors.get(keyOf(name, partitionIndex)) ?? ErrorCode.UNKNOWN_SERVER_ERROR })),
+        partitions: named.map(({ partitionIndex }) => ({
+          partitionIndex,
+          errorCode: errors.get(keyOf(name, partitionIndex)) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
+        })),
       })),
     };
 

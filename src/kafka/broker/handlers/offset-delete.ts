@@ -19,7 +19,8 @@ export function offsetDeleteRoute(services: OffsetDeleteServices): Route {
     const known = new Map<string, TopicPartition>();
     for (const { name, partitions } of request.topics) {
       for (const { partitionIndex } of partitions) {
-        if (services.metadata.partition(name, partitionIndex) !== undefined) known.set(`${partitionIndex}/${name}`, { topic: name, partition: partitionIndex });
+        if (services.metadata.partition(name, partitionIndex) !== undefined)
+          known.set(`${partitionIndex}/${name}`, { topic: name, partition: partitionIndex });
       }
     }
     const { error, partitions: errors } = services.groups.deleteOffsets(request.groupId, [...known.values()]);
@@ -29,7 +30,10 @@ export function offsetDeleteRoute(services: OffsetDeleteServices): Route {
       errorCode: ErrorCode.NONE,
       topics: request.topics.map(({ name, partitions }) => ({
         name,
-        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, errorCode: outcomes.get(`${partitionIndex}/${name}`) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION })),
+        partitions: partitions.map(({ partitionIndex }) => ({
+          partitionIndex,
+          errorCode: outcomes.get(`${partitionIndex}/${name}`) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+        })),
       })),
     };
   });

@@ -42,17 +42,27 @@ export function offsetFetchRoute(services: OffsetFetchServices): Route {
     const { error, offsets } = services.groups.fetchOffsets(request.groupId, wanted, request.requireStable);
     if (error === ErrorCode.NONE) return { topics: byTopic(offsets), groups: [] };
     if (apiVersion >= GROUP_ERROR_FROM) return { topics: [], errorCode: error, groups: [] };
-    return { topics: byTopic((wanted ?? []).flatMap(({ topic, partitions }) => partitions.map((partition) => nothing(topic, partition, error)))), groups: [] };
+    return {
+      topics: byTopic(
+        (wanted ?? []).flatMap(({ topic, partitions }) =>
+          partitions.map((partition) => nothing(topic, partition, error)),
+        ),
+      ),
+      groups: [],
+    };
   });
 
   function stored(group: string, wanted: Wanted): Promise<FetchedOffset[]> {
     return Promise.all(
       wanted.flatMap(({ topic, partitions }) =>
         partitions.map(async (partition) => {
-          if (services.metadata.partition(topic, partition) === undefined) return nothing(topic, partition, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+          if (services.metadata.partition(topic, partition) === undefined)
+            return nothing(topic, partition, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
           try {
             const offset = await services.zookeeper.run(readConsumerOffset(group, topic, partition));
-            return offset === undefined ? nothing(topic, partition, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) : { ...nothing(topic, partition, ErrorCode.NONE), offset };
+            return offset === undefined
+              ? nothing(topic, partition, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+              : { ...nothing(topic, partition, ErrorCode.NONE), offset };
           } catch (error) {
             if (error instanceof OperationalError) return nothing(topic, partition, ErrorCode.UNKNOWN_SERVER_ERROR);
             throw error;
@@ -63,7 +73,9 @@ export function offsetFetchRoute(services: OffsetFetchServices): Route {
   }
 }
 
-function wantedOf(topics: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null): Wanted | null {
+function wantedOf(
+  topics: readonly { readonly name: string; readonly partitionIndexes: readonly number[] }[] | null,
+): Wanted | null {
   return topics?.map(({ name, partitionIndexes }) => ({ topic: name, partitions: partitionIndexes })) ?? null;
 }
 
@@ -74,7 +86,13 @@ function nothing(topic: string, partition: number, error: ErrorCode): FetchedOff
 function byTopic(offsets: readonly FetchedOffset[]): Topic[] {
   const topics = new Map<string, Topic["partitions"][number][]>();
   for (const { topic, partition, offset, leaderEpoch, metadata, error } of offsets) {
-    const described = { partitionIndex: partition, committedOffset: offset, committedLeaderEpoch: leaderEpoch, metadata, errorCode: error };
+    const described = {
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedLeaderEpoch: leaderEpoch,
+      metadata,
+      errorCode: error,
+    };
     const partitions = topics.get(topic);
     if (partitions === undefined) topics.set(topic, [described]);
     else partitions.push(described);

@@ -18,7 +18,9 @@ export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
         const error = partition.check({ currentLeaderEpoch, leaderOnly: true });
         if (error !== ErrorCode.NONE) return failed(error);
         const end = partition.log.endOffsetForEpoch(leaderEpoch);
-        return end === undefined ? failed(ErrorCode.NONE) : { errorCode: ErrorCode.NONE, partition: index, leaderEpoch: end.epoch, endOffset: end.endOffset };
+        return end === undefined
+          ? failed(ErrorCode.NONE)
+          : { errorCode: ErrorCode.NONE, partition: index, leaderEpoch: end.epoch, endOffset: end.endOffset };
       }),
     })),
   }));

@@ -37,7 +37,9 @@ class Stage {
     const stage = new Stage();
     const { host } = stage.bench.node;
     const shared = {
-      metadata: { partition: (topic: string) => (stage.#partitions.has(topic) ? {} : undefined) } as unknown as MetadataCache,
+      metadata: {
+        partition: (topic: string) => (stage.#partitions.has(topic) ? {} : undefined),
+      } as unknown as MetadataCache,
       replicas: { find: (topic: string) => stage.#partitions.get(topic) } as unknown as ReplicaManager,
       timers: host.timers,
       conversions: stage.conversions,
@@ -50,7 +52,11 @@ class Stage {
         sessions: new FetchSessions({ slots: 10, random: host.random }),
         topicIds: {} as TopicIds,
         clock: host.clock,
-        configOf: (topic) => ({ compressionType: "producer", messageDownconversionEnable: true, ...stage.settings.get(topic) }),
+        configOf: (topic) => ({
+          compressionType: "producer",
+          messageDownconversionEnable: true,
+          ...stage.settings.get(topic),
+        }),
         fetchBytesMax: FETCH_BYTES_MAX,
       }),
     ];
@@ -66,7 +72,15 @@ class Stage {
   connect(): Promise<BrokerConnection> {
     const [, client] = this.bench.world.nodes;
     if (client === undefined) throw new Error("no client");
-    return this.bench.settle(BrokerConnection.connect(client.host, { host: "broker", port: 9092, clientId: "old", connectTimeoutMs: 1000, requestTimeoutMs: 60_000 }));
+    return this.bench.settle(
+      BrokerConnection.connect(client.host, {
+        host: "broker",
+        port: 9092,
+        clientId: "old",
+        connectTimeoutMs: 1000,
+        requestTimeoutMs: 60_000,
+      }),
+    );
   }
 
   get client(): BrokerConnection {
@@ -75,7 +89,10 @@ class Stage {
   }
 
   topic(name: string, config: Partial<LogConfig> = {}): Partition {
-    const partition = this.bench.led({ replicas: [1] }, name, 0, { messageTimestampDifferenceMaxMs: 2 ** 53, ...config });
+    const partition = this.bench.led({ replicas: [1] }, name, 0, {
+      messageTimestampDifferenceMaxMs: 2 ** 53,
+      ...config,
+    });
     this.#partitions.set(name, partition);
     return partition;
   }
@@ -85,14 +102,20 @@ class Stage {
     this.#partitions.set(name, found);
   }
 
-  send(version: number, records: Readonly<Record<string, Buffer>>, acks: -1 | 0 | 1 = 1): Promise<Decoded<typeof produce.response>> {
+  send(
+    version: number,
+    records: Readonly<Record<string, Buffer>>,
+    acks: -1 | 0 | 1 = 1,
+  ): Promise<Decoded<typeof produce.response>> {
     return this.client.send(produce, version, produced(records, acks));
   }
 
   /** [error, base offset] of each topic. */
   async produce(version: number, records: Readonly<Record<string, Buffer>>): Promise<[number, number][]> {
     const { responses } = await this.bench.settle(this.send(version, records));
-    return responses.flatMap((topic) => topic.partitionResponses.map(({ errorCode, baseOffset }): [number, number] => [errorCode, baseOffset]));
+    return responses.flatMap((topic) =>
+      topic.partitionResponses.map(({ errorCode, baseOffset }): [number, number] => [errorCode, baseOffset]),
+    );
   }
 
   async fetch(version: number, from: Readonly<Record<string, number>>, options: Asked = {}): Promise<Answer[]> {
@@ -101,17 +124,27 @@ class Stage {
 
   /** Every batch that the log holds: format and codec, and the records. */
   async stored(partition: Partition): Promise<{ batches: [number, number][]; values: (string | null)[] }> {
-    const read = await this.bench.settle(partition.log.read({ offset: 0, maxBytes: 1e7, maxOffset: partition.log.endOffset, minOneMessage: true }));
+    const read = await this.bench.settle(
+      partition.log.read({ offset: 0, maxBytes: 1e7, maxOffset: partition.log.endOffset, minOneMessage: true }),
+    );
     if (read.kind === "refused") throw new Error(read.message);
     const bytes = Buffer.concat(read.chunks);
     const batches: [number, number][] = [];
-    for (let at = 0; at < bytes.length; at += wholeBatchSize(bytes, at, bytes.length)) batches.push([batchMagic(bytes, at), batchCodec(bytes, at)]);
+    for (let at = 0; at < bytes.length; at += wholeBatchSize(bytes, at, bytes.length))
+      batches.push([batchMagic(bytes, at), batchCodec(bytes, at)]);
     return { batches, values: recordsIn(bytes).map(({ value }) => value) };
   }
 }
 
 function produced(records: Readonly<Record<string, Buffer>>, acks: -1 | 0 | 1 = 1): Input<typeof produce.request> {
-  return { acks, timeoutMs: 1000, topicData: Object.entries(records).map(([name, bytes]) => ({ name, partitionData: [{ index: 0, records: [bytes] }] })) };
+  return {
+    acks,
+    timeoutMs: 1000,
+    topicData: Object.entries(records).map(([name, bytes]) => ({
+      name,
+      partitionData: [{ index: 0, records: [bytes] }],
+    })),
+  };
 }
 
 interface Asked {
@@ -120,8 +153,14 @@ interface Asked {
   readonly maxBytes?: number;
 }
 
-function fetched(from: Readonly<Record<string, number>>, { partitionMaxBytes = 1e6, maxWaitMs = 0, maxBytes = 1e6 }: Asked): Input<typeof fetch.request> {
-  const topics = Object.entries(from).map(([topic, fetchOffset]) => ({ topic, partitions: [{ partition: 0, fetchOffset, partitionMaxBytes }] }));
+function fetched(
+  from: Readonly<Record<string, number>>,
+  { partitionMaxBytes = 1e6, maxWaitMs = 0, maxBytes = 1e6 }: Asked,
+): Input<typeof fetch.request> {
+  const topics = Object.entries(from).map(([topic, fetchOffset]) => ({
+    topic,
+    partitions: [{ partition: 0, fetchOffset, partitionMaxBytes }],
+  }));
   return { maxWaitMs, minBytes: 1, maxBytes, topics, forgottenTopicsData: [] };
 }
 
@@ -139,8 +178,15 @@ function answersOf({ responses }: Decoded<typeof fetch.response>): Answer[] {
       const bytes = Buffer.concat(records ?? []);
       const seen = recordsIn(bytes);
       const magics = new Set<number>();
-      for (let at = 0; at < bytes.length; at += wholeBatchSize(bytes, at, bytes.length)) magics.add(batchMagic(bytes, at));
-      return { error: errorCode, highWatermark, magics: [...magics], offsets: seen.map(({ offset }) => offset), values: seen.map(({ value }) => value) };
+      for (let at = 0; at < bytes.length; at += wholeBatchSize(bytes, at, bytes.length))
+        magics.add(batchMagic(bytes, at));
+      return {
+        error: errorCode,
+        highWatermark,
+        magics: [...magics],
+        offsets: seen.map(({ offset }) => offset),
+        values: seen.map(({ value }) => value),
+      };
     }),
   );
 }
@@ -148,27 +194,52 @@ function answersOf({ responses }: Decoded<typeof fetch.response>): Answer[] {
 function recordsIn(bytes: Buffer): { offset: number; value: string | null }[] {
   const reader = new RecordReader();
   const seen: { offset: number; value: string | null }[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = wholeBatchSize(bytes, at, bytes.length);
     if (size <= 0) throw new Error("a cut or impossible batch");
     reader.open(bytes, at, size, 1e7);
-    while (reader.next()) if (!batchIsControl(bytes, at)) seen.push({ offset: reader.offset, value: reader.value()?.toString() ?? null });
+    while (reader.next())
+      if (!batchIsControl(bytes, at)) seen.push({ offset: reader.offset, value: reader.value()?.toString() ?? null });
     at += size;
   }
   return seen;
 }
 
 function message(magic: LegacyMagic, value: string, fields: Partial<LegacyMessage> = {}): Buffer {
-  return legacyMessage({ magic, offset: 0, codec: Codec.none, timestamp: 1000, appendTime: false, key: null, value: Buffer.from(value), ...fields });
+  return legacyMessage({
+    magic,
+    offset: 0,
+    codec: Codec.none,
+    timestamp: 1000,
+    appendTime: false,
+    key: null,
+    value: Buffer.from(value),
+    ...fields,
+  });
 }
 
 function wrapped(magic: LegacyMagic, codec: number, ...values: readonly string[]): Buffer {
   const inner = Buffer.concat(values.map((value, offset) => message(magic, value, { offset })));
-  return legacyMessage({ magic, offset: values.length - 1, codec, timestamp: 1000, appendTime: false, key: null, value: compress(codec, inner, magic) });
+  return legacyMessage({
+    magic,
+    offset: values.length - 1,
+    codec,
+    timestamp: 1000,
+    appendTime: false,
+    key: null,
+    value: compress(codec, inner, magic),
+  });
 }
 
 function batch(count: number, codec: number = Codec.none, first = 0, bytes = 0): Buffer {
-  return buildBatch(Array.from({ length: count }, (_, i): RecordToWrite => ({ key: null, value: Buffer.from(`${first + i}`.padEnd(bytes)), timestamp: 1000 })), { codec });
+  return buildBatch(
+    Array.from({ length: count }, (_, i): RecordToWrite => ({
+      key: null,
+      value: Buffer.from(`${first + i}`.padEnd(bytes)),
+      timestamp: 1000,
+    })),
+    { codec },
+  );
 }
 
 function control(): Buffer {
@@ -188,11 +259,22 @@ describe("Produce 0 to 2", () => {
       test(`version ${version}: messages and wrappers of format ${magic} are stored in format 2, with their codec`, async () => {
         const stage = await Stage.start();
         const partition = stage.topic("t");
-        expect(await stage.produce(version, { t: Buffer.concat([message(magic, "a"), message(magic, "b")]) })).toEqual([[0, 0]]);
-        for (const [index, codec] of [Codec.gzip, Codec.snappy, Codec.lz4].entries()) expect(await stage.produce(version, { t: wrapped(magic, codec, "c", "d", "e") })).toEqual([[0, 2 + 3 * index]]);
+        expect(await stage.produce(version, { t: Buffer.concat([message(magic, "a"), message(magic, "b")]) })).toEqual([
+          [0, 0],
+        ]);
+        for (const [index, codec] of [Codec.gzip, Codec.snappy, Codec.lz4].entries())
+          expect(await stage.produce(version, { t: wrapped(magic, codec, "c", "d", "e") })).toEqual([
+            [0, 2 + 3 * index],
+          ]);
         expect(await stage.produce(version, { t: batch(1, Codec.zstd) })).toEqual([[0, 11]]);
         expect(await stage.stored(partition)).toEqual({
-          batches: [[2, 0], [2, Codec.gzip], [2, Codec.snappy], [2, Codec.lz4], [2, Codec.zstd]],
+          batches: [
+            [2, 0],
+            [2, Codec.gzip],
+            [2, Codec.snappy],
+            [2, Codec.lz4],
+            [2, Codec.zstd],
+          ],
           values: ["a", "b", "c", "d", "e", "c", "d", "e", "c", "d", "e", "0"],
         });
       });
@@ -224,7 +306,14 @@ describe("Produce 0 to 2", () => {
       unknown: message(1, "a"),
       __consumer_offsets: message(1, "a"),
     });
-    expect(outcomes).toEqual([[0, 0], [ErrorCode.MESSAGE_TOO_LARGE, -1], [ErrorCode.CORRUPT_MESSAGE, -1], [ErrorCode.NOT_LEADER_OR_FOLLOWER, -1], [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1], [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1]]);
+    expect(outcomes).toEqual([
+      [0, 0],
+      [ErrorCode.MESSAGE_TOO_LARGE, -1],
+      [ErrorCode.CORRUPT_MESSAGE, -1],
+      [ErrorCode.NOT_LEADER_OR_FOLLOWER, -1],
+      [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1],
+      [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, -1],
+    ]);
   });
 
   test("not one whole message is nothing, and no error", async () => {
@@ -247,9 +336,18 @@ describe("Produce 0 to 2", () => {
     const stage = await Stage.start();
     const partition = stage.topic("t");
     const slow = wrapped(1, Codec.gzip, ...Array.from({ length: 20 }, () => "s".repeat(50_000)));
-    const sent = [stage.send(2, { t: slow }), stage.send(2, { t: message(0, "a") }), stage.send(9, { t: batch(1) }), stage.send(9, { t: batch(1) }), stage.send(1, { t: slow }), stage.send(3, { t: batch(1) })];
+    const sent = [
+      stage.send(2, { t: slow }),
+      stage.send(2, { t: message(0, "a") }),
+      stage.send(9, { t: batch(1) }),
+      stage.send(9, { t: batch(1) }),
+      stage.send(1, { t: slow }),
+      stage.send(3, { t: batch(1) }),
+    ];
     const answers = await stage.bench.settle(Promise.all(sent));
-    expect(answers.map(({ responses }) => responses[0]?.partitionResponses[0]?.baseOffset)).toEqual([0, 20, 21, 22, 23, 43]);
+    expect(answers.map(({ responses }) => responses[0]?.partitionResponses[0]?.baseOffset)).toEqual([
+      0, 20, 21, 22, 23, 43,
+    ]);
     expect(partition.log.endOffset).toBe(44);
   });
 
@@ -277,21 +375,48 @@ describe("Fetch 0 to 3", () => {
     const stage = await Stage.start();
     write(stage.topic("plain"), batch(5), batch(5, Codec.none, 5));
     write(stage.topic("packed"), batch(5, Codec.gzip), batch(5, Codec.lz4, 5));
-    for (const [version, magic] of [[0, 0], [1, 0], [2, 1], [3, 1]] as const) {
+    for (const [version, magic] of [
+      [0, 0],
+      [1, 0],
+      [2, 1],
+      [3, 1],
+    ] as const) {
       const [plain, packed] = await stage.fetch(version, { plain: 3, packed: 3 });
-      expect(plain).toEqual({ error: 0, highWatermark: 10, magics: [magic], offsets: [3, 4, 5, 6, 7, 8, 9], values: ["3", "4", "5", "6", "7", "8", "9"] });
-      expect(packed).toMatchObject({ error: 0, highWatermark: 10, magics: [magic], offsets: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9] });
+      expect(plain).toEqual({
+        error: 0,
+        highWatermark: 10,
+        magics: [magic],
+        offsets: [3, 4, 5, 6, 7, 8, 9],
+        values: ["3", "4", "5", "6", "7", "8", "9"],
+      });
+      expect(packed).toMatchObject({
+        error: 0,
+        highWatermark: 10,
+        magics: [magic],
+        offsets: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9],
+      });
     }
-    expect(await stage.fetch(4, { plain: 3, packed: 3 })).toMatchObject([{ magics: [2], offsets: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9] }, { magics: [2] }]);
+    expect(await stage.fetch(4, { plain: 3, packed: 3 })).toMatchObject([
+      { magics: [2], offsets: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9] },
+      { magics: [2] },
+    ]);
   });
 
   test("gives each partition a message, however small the limits; in version 3 only the first", async () => {
     const stage = await Stage.start();
-    for (const name of ["t", "u", "v"]) write(stage.topic(name), batch(5, name === "u" ? Codec.gzip : Codec.none, 0, 100), batch(5, Codec.none, 5, 100));
-    for (const version of [0, 1, 2]) expect((await stage.fetch(version, { t: 2, u: 0, v: 9 }, { partitionMaxBytes: 1 })).map(({ offsets }) => offsets)).toEqual([[2], [0, 1, 2, 3, 4], [9]]);
-    expect((await stage.fetch(3, { t: 2, u: 0, v: 9 }, { partitionMaxBytes: 1 })).map(({ offsets }) => offsets)).toEqual([[2], [], []]);
+    for (const name of ["t", "u", "v"])
+      write(stage.topic(name), batch(5, name === "u" ? Codec.gzip : Codec.none, 0, 100), batch(5, Codec.none, 5, 100));
+    for (const version of [0, 1, 2])
+      expect(
+        (await stage.fetch(version, { t: 2, u: 0, v: 9 }, { partitionMaxBytes: 1 })).map(({ offsets }) => offsets),
+      ).toEqual([[2], [0, 1, 2, 3, 4], [9]]);
+    expect(
+      (await stage.fetch(3, { t: 2, u: 0, v: 9 }, { partitionMaxBytes: 1 })).map(({ offsets }) => offsets),
+    ).toEqual([[2], [], []]);
     // A message of 100 bytes takes 134.
-    expect((await stage.fetch(2, { t: 0 }, { partitionMaxBytes: 200 })).map(({ offsets }) => offsets)).toEqual([[0, 1]]);
+    expect((await stage.fetch(2, { t: 0 }, { partitionMaxBytes: 200 })).map(({ offsets }) => offsets)).toEqual([
+      [0, 1],
+    ]);
   });
 
   test("no response is larger than fetch.max.bytes and a batch, of however many partitions", async () => {
@@ -311,7 +436,9 @@ describe("Fetch 0 to 3", () => {
     partition.become({ leader: 1, leaderEpoch: 1, isr: [1], replicas: [1, 2], zkVersion: 0 });
     await stage.bench.run(10);
     stage.host("old", partition);
-    expect(await stage.fetch(0, { old: 0 })).toMatchObject([{ magics: [0], offsets: [0, 1, 2], values: ["a", "b", "c"] }]);
+    expect(await stage.fetch(0, { old: 0 })).toMatchObject([
+      { magics: [0], offsets: [0, 1, 2], values: ["a", "b", "c"] },
+    ]);
     expect(await stage.fetch(2, { old: 1 })).toMatchObject([{ magics: [1], offsets: [1, 2] }]);
     stage.settings.set("old", { messageDownconversionEnable: false });
     expect(await stage.fetch(2, { old: 0 })).toMatchObject([{ magics: [0, 1], offsets: [0, 1, 2] }]);
@@ -322,7 +449,9 @@ describe("Fetch 0 to 3", () => {
     const stage = await Stage.start();
     write(stage.topic("t"), batch(2));
     stage.settings.set("t", { messageDownconversionEnable: false });
-    expect(await stage.fetch(3, { t: 0 })).toMatchObject([{ error: ErrorCode.UNSUPPORTED_VERSION, highWatermark: -1, offsets: [] }]);
+    expect(await stage.fetch(3, { t: 0 })).toMatchObject([
+      { error: ErrorCode.UNSUPPORTED_VERSION, highWatermark: -1, offsets: [] },
+    ]);
     expect(await stage.fetch(3, { t: 2 })).toMatchObject([{ error: 0, offsets: [] }]);
     expect(await stage.fetch(4, { t: 0 })).toMatchObject([{ error: 0, offsets: [0, 1] }]);
   });
@@ -331,7 +460,9 @@ describe("Fetch 0 to 3", () => {
     const stage = await Stage.start();
     write(stage.topic("t"), batch(2), batch(2, Codec.zstd, 2), batch(1, Codec.none, 4));
     expect(await stage.fetch(2, { t: 0 })).toMatchObject([{ error: 0, offsets: [0, 1] }]);
-    expect(await stage.fetch(2, { t: 2 })).toMatchObject([{ error: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, offsets: [] }]);
+    expect(await stage.fetch(2, { t: 2 })).toMatchObject([
+      { error: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, offsets: [] },
+    ]);
     expect(await stage.fetch(4, { t: 2 })).toMatchObject([{ error: 0, offsets: [2, 3, 4] }]);
   });
 
@@ -340,7 +471,10 @@ describe("Fetch 0 to 3", () => {
     const control10 = Array.from({ length: 10 }, control);
     write(stage.topic("t"), ...control10, batch(1, Codec.none, 10));
     write(stage.topic("u"), batch(1));
-    expect((await stage.fetch(2, { t: 0, u: 0 }, { partitionMaxBytes: 100 })).map(({ offsets }) => offsets)).toEqual([[10], [0]]);
+    expect((await stage.fetch(2, { t: 0, u: 0 }, { partitionMaxBytes: 100 })).map(({ offsets }) => offsets)).toEqual([
+      [10],
+      [0],
+    ]);
   });
 
   test("where nothing lies behind what converts to nothing, the consumer waits for it", async () => {
@@ -355,7 +489,9 @@ describe("Fetch 0 to 3", () => {
     expect(waiting.value).toBe("waiting");
     write(partition, batch(1, Codec.none, 3));
     await stage.bench.run(100);
-    expect(waiting.value === "waiting" ? [] : answersOf(waiting.value)).toMatchObject([{ error: 0, offsets: [3], highWatermark: 4 }]);
+    expect(waiting.value === "waiting" ? [] : answersOf(waiting.value)).toMatchObject([
+      { error: 0, offsets: [3], highWatermark: 4 },
+    ]);
     const began = stage.bench.nowMs;
     expect(await stage.fetch(2, { t: 4 }, { maxWaitMs: 3000 })).toMatchObject([{ error: 0, offsets: [] }]);
     expect(stage.bench.nowMs - began).toBeGreaterThanOrEqual(3000);
@@ -369,7 +505,9 @@ describe("Fetch 0 to 3", () => {
     await stage.bench.run(1000);
     partition.become({ leader: 2, leaderEpoch: 1, isr: [2], replicas: [1, 2], zkVersion: 1 });
     await stage.bench.run(1000);
-    expect(waiting.value === "waiting" ? [] : answersOf(waiting.value)).toMatchObject([{ error: 0, offsets: [], highWatermark: 2 }]);
+    expect(waiting.value === "waiting" ? [] : answersOf(waiting.value)).toMatchObject([
+      { error: 0, offsets: [], highWatermark: 2 },
+    ]);
     expect(await stage.fetch(2, { t: 0 })).toMatchObject([{ error: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
   });
 });
@@ -379,14 +517,18 @@ describe("what older consumers can't know", () => {
     const stage = await Stage.start();
     write(stage.topic("t"), batch(1));
     stage.settings.set("t", { compressionType: "zstd" });
-    for (const version of [0, 3, 4, 9]) expect(await stage.fetch(version, { t: 0 })).toMatchObject([{ error: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, offsets: [] }]);
+    for (const version of [0, 3, 4, 9])
+      expect(await stage.fetch(version, { t: 0 })).toMatchObject([
+        { error: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, offsets: [] },
+      ]);
     expect(await stage.fetch(10, { t: 0 })).toMatchObject([{ error: 0, offsets: [0] }]);
   });
 
   test("a storage error is told as NOT_LEADER_OR_FOLLOWER up to version 5", async () => {
     const stage = await Stage.start();
     stage.host("t", ErrorCode.KAFKA_STORAGE_ERROR);
-    for (const version of [0, 3, 4, 5]) expect(await stage.fetch(version, { t: 0 })).toMatchObject([{ error: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
+    for (const version of [0, 3, 4, 5])
+      expect(await stage.fetch(version, { t: 0 })).toMatchObject([{ error: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
     expect(await stage.fetch(6, { t: 0 })).toMatchObject([{ error: ErrorCode.KAFKA_STORAGE_ERROR }]);
   });
 });

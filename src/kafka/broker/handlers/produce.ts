@@ -9,7 +9,13 @@ import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
 import { upConvert } from "../../records/conversion.ts";
 import { checkProduceFormat } from "../../records/validate.ts";
 import type { Partition } from "../../replication/partition.ts";
-import { failedProduce, produceTo, type InSyncMin, type Produced, type ProduceOptions } from "../../replication/produce.ts";
+import {
+  failedProduce,
+  produceTo,
+  type InSyncMin,
+  type Produced,
+  type ProduceOptions,
+} from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { Conversions } from "../conversions.ts";
 import type { MetadataCache } from "../metadata-cache.ts";
@@ -43,11 +49,20 @@ export function produceRoute(services: ProduceServices): Route {
     async (request, context) => {
       const pending = begin(services, request, context);
       const responses = await Promise.all(
-        pending.map(async ({ name, partitions }) => ({ name, partitionResponses: await Promise.all(partitions.map(async ({ index, outcome }) => describe(index, await outcome))) })),
+        pending.map(async ({ name, partitions }) => ({
+          name,
+          partitionResponses: await Promise.all(
+            partitions.map(async ({ index, outcome }) => describe(index, await outcome)),
+          ),
+        })),
       );
       if (request.acks !== 0) return { responses };
       // Nobody reads an answer: closing is the only way to say that something went wrong.
-      return responses.some((topic) => topic.partitionResponses.some((partition) => partition.errorCode !== ErrorCode.NONE)) ? closeConnection : noResponse;
+      return responses.some((topic) =>
+        topic.partitionResponses.some((partition) => partition.errorCode !== ErrorCode.NONE),
+      )
+        ? closeConnection
+        : noResponse;
     },
     // What is appended is held by its log's tail until it is written.
     { pipelinedFrom: BATCHES_FROM, returnsFrame: true },
@@ -64,15 +79,33 @@ interface Pending {
   readonly partitions: readonly { readonly index: number; readonly outcome: Produced | Promise<Produced> }[];
 }
 
-function begin(services: ProduceServices, request: Decoded<typeof produce.request>, context: RequestContext): Pending[] {
+function begin(
+  services: ProduceServices,
+  request: Decoded<typeof produce.request>,
+  context: RequestContext,
+): Pending[] {
   const { acks, timeoutMs } = request;
-  const options = acks === 0 || acks === 1 || acks === -1 ? ({ acks, timeoutMs, origin: "client" } satisfies ProduceOptions) : undefined;
+  const options =
+    acks === 0 || acks === 1 || acks === -1
+      ? ({ acks, timeoutMs, origin: "client" } satisfies ProduceOptions)
+      : undefined;
   const turn: Turn = { converted: Promise.resolve() };
   return request.topicData.map((topic) => ({
     name: topic.name,
     partitions: topic.partitionData.map(({ index, records }) => ({
       index,
-      outcome: produceOne(services, { topic: topic.name, partition: index, records: records?.[0] ?? null, transactional: request.transactionalId !== null }, options, context, turn),
+      outcome: produceOne(
+        services,
+        {
+          topic: topic.name,
+          partition: index,
+          records: records?.[0] ?? null,
+          transactional: request.transactionalId !== null,
+        },
+        options,
+        context,
+        turn,
+      ),
     })),
   }));
 }
@@ -84,30 +117,55 @@ interface Target {
   readonly transactional: boolean;
 }
 
-function produceOne(services: ProduceServices, target: Target, options: ProduceOptions | undefined, context: RequestContext, turn: Turn): Produced | Promise<Produced> {
+function produceOne(
+  services: ProduceServices,
+  target: Target,
+  options: ProduceOptions | undefined,
+  context: RequestContext,
+  turn: Turn,
+): Produced | Promise<Produced> {
   const { topic, partition, records } = target;
-  if (services.metadata.partition(topic, partition) === undefined) return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  if (services.metadata.partition(topic, partition) === undefined)
+    return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   if (target.transactional) return failedProduce(ErrorCode.INVALID_TXN_STATE, "Transactions are not supported yet.");
-  if (records === null) return failedProduce(ErrorCode.INVALID_RECORD, "The request holds no records for the partition.");
+  if (records === null)
+    return failedProduce(ErrorCode.INVALID_RECORD, "The request holds no records for the partition.");
   const malformed = checkProduceFormat(records, context.apiVersion);
   if (malformed !== undefined) return failedProduce(malformed.error, malformed.message);
   if (options === undefined) return failedProduce(ErrorCode.INVALID_REQUIRED_ACKS);
-  if (isInternalTopic(topic) && context.clientId !== ADMIN_CLIENT) return failedProduce(ErrorCode.INVALID_TOPIC_EXCEPTION, `${topic} is an internal topic.`);
+  if (isInternalTopic(topic) && context.clientId !== ADMIN_CLIENT)
+    return failedProduce(ErrorCode.INVALID_TOPIC_EXCEPTION, `${topic} is an internal topic.`);
   const found = services.replicas.find(topic, partition);
   if (typeof found === "number") return failedProduce(found);
-  if (context.apiVersion < BATCHES_FROM && wholeBatchSize(records, 0, records.length) !== 0 && batchMagic(records, 0) < 2) {
+  if (
+    context.apiVersion < BATCHES_FROM &&
+    wholeBatchSize(records, 0, records.length) !== 0 &&
+    batchMagic(records, 0) < 2
+  ) {
     return produceMessages(services, found, records, options, turn);
   }
   return produceTo(found, records, options, services.inSyncMin, services.timers);
 }
 
-async function produceMessages(services: ProduceServices, partition: Partition, records: Buffer, options: ProduceOptions, turn: Turn): Promise<Produced> {
+async function produceMessages(
+  services: ProduceServices,
+  partition: Partition,
+  records: Buffer,
+  options: ProduceOptions,
+  turn: Turn,
+): Promise<Produced> {
   const limits = { bytesMax: partition.log.config.maxMessageBytes, unpackedBytesMax: UNPACKED_BYTES_MAX };
   const converting = turn.converted.then(() => services.conversions.run(upConvert(records, limits)));
   turn.converted = converting;
   const converted = await converting;
   if (converted.kind === "refused") return failedProduce(converted.error, converted.message);
-  return produceTo(partition, converted.kind === "batch" ? converted.batch : NO_BATCH, options, services.inSyncMin, services.timers);
+  return produceTo(
+    partition,
+    converted.kind === "batch" ? converted.batch : NO_BATCH,
+    options,
+    services.inSyncMin,
+    services.timers,
+  );
 }
 
 const NO_BATCH = Buffer.alloc(0);
@@ -119,7 +177,10 @@ function describe(index: number, produced: Produced): PartitionResponse {
     baseOffset: produced.baseOffset,
     logAppendTimeMs: produced.logAppendTime,
     logStartOffset: produced.logStartOffset,
-    recordErrors: produced.recordErrors.map((error) => ({ batchIndex: error.batchIndex, batchIndexErrorMessage: error.message })),
+    recordErrors: produced.recordErrors.map((error) => ({
+      batchIndex: error.batchIndex,
+      batchIndexErrorMessage: error.message,
+    })),
     errorMessage: produced.message,
   };
 }

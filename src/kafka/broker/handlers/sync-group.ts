@@ -12,7 +12,8 @@ const PROTOCOL_FROM = 5;
  */
 export function syncGroupRoute(groups: Pick<GroupCoordinator, "sync">): Route {
   return route(syncGroup, async (request, { apiVersion }) => {
-    if (apiVersion >= PROTOCOL_FROM && (request.protocolType === null || request.protocolName === null)) return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: Buffer.alloc(0) };
+    if (apiVersion >= PROTOCOL_FROM && (request.protocolType === null || request.protocolName === null))
+      return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: Buffer.alloc(0) };
     const result = await groups.sync({
       groupId: request.groupId,
       memberId: request.memberId,
@@ -23,6 +24,11 @@ export function syncGroupRoute(groups: Pick<GroupCoordinator, "sync">): Route {
       assignments: request.assignments,
     });
     if (result === "superseded") return closeConnection;
-    return { errorCode: result.error, protocolType: result.protocolType, protocolName: result.protocolName, assignment: result.assignment };
+    return {
+      errorCode: result.error,
+      protocolType: result.protocolType,
+      protocolName: result.protocolName,
+      assignment: result.assignment,
+    };
   });
 }

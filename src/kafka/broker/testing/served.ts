@@ -21,10 +21,20 @@ export class Served {
 
   static async start(routes: readonly Route[], world: World = new World({ seed: 5 })): Promise<Served> {
     const limits = { requestBytesMax: 1_000_000, idleMsMax: 0, connectionsMax: 10 };
-    const server = new Server(world.addNode("broker").host, { listenerName: LISTENER, host: undefined, port: 9092, ...limits }, routes);
+    const server = new Server(
+      world.addNode("broker").host,
+      { listenerName: LISTENER, host: undefined, port: 9092, ...limits },
+      routes,
+    );
     await world.settle(server.bind());
     server.process();
-    const client = BrokerConnection.connect(world.addNode("client").host, { host: "broker", port: 9092, clientId: "client-7", connectTimeoutMs: 1000, requestTimeoutMs: 60_000 });
+    const client = BrokerConnection.connect(world.addNode("client").host, {
+      host: "broker",
+      port: 9092,
+      clientId: "client-7",
+      connectTimeoutMs: 1000,
+      requestTimeoutMs: 60_000,
+    });
     return new Served(world, await world.settle(client));
   }
 
@@ -40,20 +50,38 @@ export interface TestBroker {
 }
 
 /** A cluster of these brokers with these topics, each partition led by the broker named. */
-export function metadataOf(brokers: readonly TestBroker[], topics: Readonly<Record<string, readonly number[]>>): MetadataCache {
+export function metadataOf(
+  brokers: readonly TestBroker[],
+  topics: Readonly<Record<string, readonly number[]>>,
+): MetadataCache {
   const metadata = new MetadataCache();
   tell(metadata, brokers, topics);
   return metadata;
 }
 
 /** As a controller's UpdateMetadata would. */
-export function tell(metadata: MetadataCache, brokers: readonly TestBroker[], topics: Readonly<Record<string, readonly number[]>>): void {
+export function tell(
+  metadata: MetadataCache,
+  brokers: readonly TestBroker[],
+  topics: Readonly<Record<string, readonly number[]>>,
+): void {
   const request = {
     controllerId: 1,
-    liveBrokers: brokers.map(({ id, listener = LISTENER, rack = null }) => ({ id, rack, endpoints: [{ listener, host: `host${id}`, port: 9000 + id }] })),
+    liveBrokers: brokers.map(({ id, listener = LISTENER, rack = null }) => ({
+      id,
+      rack,
+      endpoints: [{ listener, host: `host${id}`, port: 9000 + id }],
+    })),
     topicStates: Object.entries(topics).map(([topicName, leaders]) => ({
       topicName,
-      partitionStates: leaders.map((leader, partitionIndex) => ({ partitionIndex, leader, leaderEpoch: 0, isr: [leader], replicas: [leader], offlineReplicas: [] })),
+      partitionStates: leaders.map((leader, partitionIndex) => ({
+        partitionIndex,
+        leader,
+        leaderEpoch: 0,
+        isr: [leader],
+        replicas: [leader],
+        offlineReplicas: [],
+      })),
     })),
   };
   metadata.update(request as unknown as Decoded<typeof updateMetadataRequest>);

@@ -4,10 +4,22 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { toBrokerId, toLeaderEpoch } from "../../protocol/ids.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";
 import { encodeIsrChange } from "../../znodes/notifications.ts";
-import { createPersistentPaths, createWithParents, queueTopicDeletion, registerBroker } from "../../znodes/operations.ts";
+import {
+  createPersistentPaths,
+  createWithParents,
+  queueTopicDeletion,
+  registerBroker,
+} from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { create, getData, setData, type Step, type ZkReply, type ZkRequest } from "../../znodes/requests.ts";
-import { assign, decodePartitionState, decodeTopic, encodePartitionState, encodeTopic, type LeaderAndIsr } from "../../znodes/topic.ts";
+import {
+  assign,
+  decodePartitionState,
+  decodeTopic,
+  encodePartitionState,
+  encodeTopic,
+  type LeaderAndIsr,
+} from "../../znodes/topic.ts";
 import { handleEvent } from "../core.ts";
 import type { NamedPartition } from "../elect-leaders.ts";
 import type { Answer, ControlExchange, ControllerEvent, ControlRequest } from "../effects.ts";
@@ -76,7 +88,10 @@ export class ClusterModel {
   onAnswer: (ticket: number, answer: Answer | "refused") => void = () => {};
   readonly #config: Partial<ControllerConfig>;
   #lastTicket = 0;
-  readonly #proposals = new Map<number, { readonly leading: Leading; readonly topic: string; readonly partition: number }>();
+  readonly #proposals = new Map<
+    number,
+    { readonly leading: Leading; readonly topic: string; readonly partition: number }
+  >();
   /** Which session was the controller, by epoch. */
   readonly #controllers = new Map<number, bigint>();
 
@@ -97,7 +112,10 @@ export class ClusterModel {
   }
 
   get controller(): ModelBroker {
-    return must([...this.brokers.values()].find(({ state }) => state.active), "controller");
+    return must(
+      [...this.brokers.values()].find(({ state }) => state.active),
+      "controller",
+    );
   }
 
   start(id: number, rack: string | null = null): ModelBroker {
@@ -113,7 +131,11 @@ export class ClusterModel {
       registration,
       ...this.#config,
     };
-    const broker: ModelBroker = new ModelBroker(id, this.zk.connect((event) => watched(broker, event)), config);
+    const broker: ModelBroker = new ModelBroker(
+      id,
+      this.zk.connect((event) => watched(broker, event)),
+      config,
+    );
     broker.epoch = this.run(registerBroker(registration, 7, { id: broker.session.id, earlier: [] }), broker.session);
     broker.events.push({ kind: "start", sessionId: broker.session.id });
     this.brokers.set(id, broker);
@@ -146,7 +168,10 @@ export class ClusterModel {
 
   growTopic(topic: string, ...replicas: number[][]): void {
     const { partitions, rest } = decodeTopic(topic, this.zk.data(paths.topic(topic)) ?? null);
-    const grown = new Map([...partitions, ...replicas.map((assigned, index) => [partitions.size + index, assign(assigned)] as const)]);
+    const grown = new Map([
+      ...partitions,
+      ...replicas.map((assigned, index) => [partitions.size + index, assign(assigned)] as const),
+    ]);
     this.zk.apply(setData(paths.topic(topic), encodeTopic({ partitions: grown, rest })));
   }
 
@@ -163,14 +188,23 @@ export class ClusterModel {
   /** What a leader does when followers have caught up: writes the ISR and announces it. */
   expandIsr(topic: string, partition: number, isr: readonly number[]): void {
     const state = must(this.partitionState(topic, partition), "state");
-    this.zk.apply(setData(paths.partitionState(topic, partition), encodePartitionState({ ...state, isr }), state.zkVersion));
+    this.zk.apply(
+      setData(paths.partitionState(topic, partition), encodePartitionState({ ...state, isr }), state.zkVersion),
+    );
     this.zk.apply(create(paths.newIsrChange, encodeIsrChange([{ topic, partition }]), "persistentSequential"));
   }
 
   /** A broker asks the controller for ISRs, in the epoch and with the versions that it gives. */
   alterIsr(brokerId: number, asked: readonly AskedIsr[], brokerEpoch = this.broker(brokerId).epoch): number {
-    const topics = [...new Set(asked.map(({ topic }) => topic))].map((name) => ({ name, partitions: asked.filter(({ topic }) => topic === name).map(toAsked) }));
-    return this.#ask((ticket) => ({ kind: "alterIsr", request: { brokerId: toBrokerId(brokerId), brokerEpoch, topics }, ticket }));
+    const topics = [...new Set(asked.map(({ topic }) => topic))].map((name) => ({
+      name,
+      partitions: asked.filter(({ topic }) => topic === name).map(toAsked),
+    }));
+    return this.#ask((ticket) => ({
+      kind: "alterIsr",
+      request: { brokerId: toBrokerId(brokerId), brokerEpoch, topics },
+      ticket,
+    }));
   }
 
   /** A leader asks for an ISR as it knows the partition; where it has asked before and waits, for the same again. */
@@ -178,7 +212,9 @@ export class ClusterModel {
     const leading = this.broker(brokerId).leading.get(`${topic}-${partition}`);
     if (leading === undefined) return undefined;
     leading.proposal ??= isr;
-    const ticket = this.alterIsr(brokerId, [{ topic, partition, leaderEpoch: leading.leaderEpoch, isr: leading.proposal, zkVersion: leading.zkVersion }]);
+    const ticket = this.alterIsr(brokerId, [
+      { topic, partition, leaderEpoch: leading.leaderEpoch, isr: leading.proposal, zkVersion: leading.zkVersion },
+    ]);
     this.#proposals.set(ticket, { leading, topic, partition });
     return ticket;
   }
@@ -296,7 +332,9 @@ export class ClusterModel {
         broker.timers++;
         return;
       case "log":
-        broker.logged.push(`${effect.level} ${effect.message}${effect.fields["error"] instanceof Error ? `: ${effect.fields["error"].message}` : ""}`);
+        broker.logged.push(
+          `${effect.level} ${effect.message}${effect.fields["error"] instanceof Error ? `: ${effect.fields["error"].message}` : ""}`,
+        );
         return;
       default:
         assertNever(effect);
@@ -305,7 +343,13 @@ export class ClusterModel {
 }
 
 export function registrationOf(id: number, rack: string | null = null): BrokerRegistration {
-  return { id, endpoints: [{ listenerName: "PLAINTEXT", host: `host${id}`, port: 9092, securityProtocol: "PLAINTEXT" }], rack, jmxPort: -1, features: new Map() };
+  return {
+    id,
+    endpoints: [{ listenerName: "PLAINTEXT", host: `host${id}`, port: 9092, securityProtocol: "PLAINTEXT" }],
+    rack,
+    jmxPort: -1,
+    features: new Map(),
+  };
 }
 
 /** What a leader asks for. */
@@ -317,14 +361,31 @@ export interface AskedIsr {
   readonly zkVersion: number;
 }
 
-function toAsked({ partition, leaderEpoch, isr, zkVersion }: AskedIsr): (ControllerEvent & { kind: "alterIsr" })["request"]["topics"][number]["partitions"][number] {
-  return { partitionIndex: partition, leaderEpoch: toLeaderEpoch(leaderEpoch), newIsr: isr.map(toBrokerId), currentIsrVersion: zkVersion };
+function toAsked({
+  partition,
+  leaderEpoch,
+  isr,
+  zkVersion,
+}: AskedIsr): (ControllerEvent & { kind: "alterIsr" })["request"]["topics"][number]["partitions"][number] {
+  return {
+    partitionIndex: partition,
+    leaderEpoch: toLeaderEpoch(leaderEpoch),
+    newIsr: isr.map(toBrokerId),
+    currentIsrVersion: zkVersion,
+  };
 }
 
 /** What a leader of 2.7 does with an answer; what is final leaves the proposal where it is. Source: Partition.scala, handleAlterIsrResponse. */
-function learn(leading: Leading, { response }: Answer & { api: "alterIsr" }, { topic, partition }: { readonly topic: string; readonly partition: number }): void {
-  const answered = response.topics.find(({ name }) => name === topic)?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
-  if (answered === undefined || answered.errorCode !== ErrorCode.NONE || answered.leaderEpoch !== leading.leaderEpoch) return;
+function learn(
+  leading: Leading,
+  { response }: Answer & { api: "alterIsr" },
+  { topic, partition }: { readonly topic: string; readonly partition: number },
+): void {
+  const answered = response.topics
+    .find(({ name }) => name === topic)
+    ?.partitions.find(({ partitionIndex }) => partitionIndex === partition);
+  if (answered === undefined || answered.errorCode !== ErrorCode.NONE || answered.leaderEpoch !== leading.leaderEpoch)
+    return;
   const { isr = [], currentIsrVersion = 0 } = answered;
   if (currentIsrVersion <= leading.zkVersion) return;
   leading.isr = isr;
@@ -346,7 +407,12 @@ function forgetResponses(broker: ModelBroker, from: (id: number) => boolean): vo
 function exchangeOf(broker: ModelBroker, request: ControlRequest): ControlExchange {
   broker.received.push(request);
   const { body } = request;
-  const stale = (body.brokerEpoch ?? -1) < broker.epoch ? ErrorCode.STALE_BROKER_EPOCH : body.controllerEpoch < broker.controllerEpoch ? ErrorCode.STALE_CONTROLLER_EPOCH : ErrorCode.NONE;
+  const stale =
+    (body.brokerEpoch ?? -1) < broker.epoch
+      ? ErrorCode.STALE_BROKER_EPOCH
+      : body.controllerEpoch < broker.controllerEpoch
+        ? ErrorCode.STALE_CONTROLLER_EPOCH
+        : ErrorCode.NONE;
   if (stale === ErrorCode.NONE) broker.controllerEpoch = body.controllerEpoch;
   switch (request.api) {
     case "leaderAndIsr": {
@@ -359,10 +425,20 @@ function exchangeOf(broker: ModelBroker, request: ControlRequest): ControlExchan
           const broken = broker.brokenDirs.has(name);
           if (newer && !broken) {
             broker.hosted.set(name, { leaderEpoch: state.leaderEpoch, leader: state.leader });
-            if (state.leader === broker.id) broker.leading.set(name, { leaderEpoch: state.leaderEpoch, isr: state.isr, zkVersion: state.zkVersion, proposal: undefined });
+            if (state.leader === broker.id)
+              broker.leading.set(name, {
+                leaderEpoch: state.leaderEpoch,
+                isr: state.isr,
+                zkVersion: state.zkVersion,
+                proposal: undefined,
+              });
             else broker.leading.delete(name);
           }
-          const errorCode = broken ? ErrorCode.KAFKA_STORAGE_ERROR : newer ? ErrorCode.NONE : ErrorCode.STALE_CONTROLLER_EPOCH;
+          const errorCode = broken
+            ? ErrorCode.KAFKA_STORAGE_ERROR
+            : newer
+              ? ErrorCode.NONE
+              : ErrorCode.STALE_CONTROLLER_EPOCH;
           partitionErrors.push({ topicName, partitionIndex: state.partitionIndex, errorCode });
         }
       }
@@ -373,7 +449,12 @@ function exchangeOf(broker: ModelBroker, request: ControlRequest): ControlExchan
         for (const state of partitionStates) {
           const name = `${topicName}-${state.partitionIndex}`;
           if (state.leader === -2) broker.metadata.delete(name);
-          else broker.metadata.set(name, { leader: state.leader, leaderEpoch: state.leaderEpoch, offlineReplicas: state.offlineReplicas ?? [] });
+          else
+            broker.metadata.set(name, {
+              leader: state.leader,
+              leaderEpoch: state.leaderEpoch,
+              offlineReplicas: state.offlineReplicas ?? [],
+            });
         }
       }
       return { ...request, response: { errorCode: stale } };
@@ -382,8 +463,13 @@ function exchangeOf(broker: ModelBroker, request: ControlRequest): ControlExchan
       for (const { topicName, partitionStates } of request.body.topicStates) {
         for (const { partitionIndex, leaderEpoch = -1 } of partitionStates) {
           const name = `${topicName}-${partitionIndex}`;
-          const acts = leaderEpoch === -2 || leaderEpoch === -1 || leaderEpoch > (broker.hosted.get(name)?.leaderEpoch ?? -1);
-          const refused = broker.brokenDirs.has(name) ? ErrorCode.KAFKA_STORAGE_ERROR : acts ? ErrorCode.NONE : ErrorCode.FENCED_LEADER_EPOCH;
+          const acts =
+            leaderEpoch === -2 || leaderEpoch === -1 || leaderEpoch > (broker.hosted.get(name)?.leaderEpoch ?? -1);
+          const refused = broker.brokenDirs.has(name)
+            ? ErrorCode.KAFKA_STORAGE_ERROR
+            : acts
+              ? ErrorCode.NONE
+              : ErrorCode.FENCED_LEADER_EPOCH;
           const errorCode = stale === ErrorCode.NONE ? refused : stale;
           if (errorCode === ErrorCode.NONE) {
             broker.hosted.delete(name);

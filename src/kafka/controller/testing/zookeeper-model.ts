@@ -17,7 +17,9 @@ const nothing: ZkReply = { code: ZkCode.OK, data: null, stat: undefined, childre
 
 /** What ZooKeeper does with the requests that this project's Kafka makes, in memory: enough to run the controller's steps in tests. */
 export class ZooKeeperModel {
-  #znodes = new Map<string, Znode>([["", { data: null, czxid: 0, mzxid: 0, ctime: 0, version: 0, owner: 0n, made: 0 }]]);
+  #znodes = new Map<string, Znode>([
+    ["", { data: null, czxid: 0, mzxid: 0, ctime: 0, version: 0, owner: 0n, made: 0 }],
+  ]);
   /** What reads see while they lag. */
   #earlier: ReadonlyMap<string, Znode> | undefined;
   readonly #sessions = new Map<bigint, ModelSession>();
@@ -37,7 +39,8 @@ export class ZooKeeperModel {
   expire(session: ModelSession): void {
     this.#sessions.delete(session.id);
     session.alive = false;
-    for (const [path, znode] of this.#znodes) if (znode.owner === session.id) this.#commit([{ op: "delete", path, version: -1 }], 0n);
+    for (const [path, znode] of this.#znodes)
+      if (znode.owner === session.id) this.#commit([{ op: "delete", path, version: -1 }], 0n);
   }
 
   /** As a member that lags: until the next sync reads see what there is now. */
@@ -90,7 +93,9 @@ export class ZooKeeperModel {
 
   children(path: string, znodes: ReadonlyMap<string, Znode> = this.#znodes): string[] {
     const prefix = `${path}/`;
-    return [...znodes.keys()].filter((key) => key.startsWith(prefix) && !key.slice(prefix.length).includes("/")).map((key) => key.slice(prefix.length));
+    return [...znodes.keys()]
+      .filter((key) => key.startsWith(prefix) && !key.slice(prefix.length).includes("/"))
+      .map((key) => key.slice(prefix.length));
   }
 
   #read(request: ZkRequest & { op: "getData" | "exists" | "getChildren" }, session: ModelSession | undefined): ZkReply {
@@ -121,7 +126,9 @@ export class ZooKeeperModel {
       const undone = ops.slice(results.length + 1).map(() => ({ ...nothing, code: ZkCode.RUNTIME_INCONSISTENCY }));
       return { ...nothing, code: reply.code, results: [...done, reply, ...undone] };
     }
-    for (const op of ops) if (op.op === "create" || op.op === "setData") this.onWrite(op.path, op.data, this.#znodes.get(op.path)?.czxid ?? 0);
+    for (const op of ops)
+      if (op.op === "create" || op.op === "setData")
+        this.onWrite(op.path, op.data, this.#znodes.get(op.path)?.czxid ?? 0);
     for (const event of events) for (const session of this.#sessions.values()) session.fire(event);
     return { ...nothing, results };
   }
@@ -156,7 +163,15 @@ export class ZooKeeperModel {
     const path = op.mode === "persistentSequential" ? `${op.path}${String(parent.made).padStart(10, "0")}` : op.path;
     if (this.#znodes.has(path)) return { ...nothing, code: ZkCode.NODE_EXISTS };
     parent.made++;
-    this.#znodes.set(path, { data: op.data, czxid: this.#zxid, mzxid: this.#zxid, ctime: this.nowMs, version: 0, owner: op.mode === "ephemeral" ? owner : 0n, made: 0 });
+    this.#znodes.set(path, {
+      data: op.data,
+      czxid: this.#zxid,
+      mzxid: this.#zxid,
+      ctime: this.nowMs,
+      version: 0,
+      owner: op.mode === "ephemeral" ? owner : 0n,
+      made: 0,
+    });
     events.push({ kind: "created", path }, { kind: "childrenChanged", path: parentOf(path) });
     return { ...nothing, path };
   }
@@ -189,7 +204,13 @@ export class ModelSession {
 }
 
 function statOf(znode: Znode): ZkReply["stat"] {
-  return { czxid: znode.czxid, mzxid: znode.mzxid, ctime: znode.ctime, version: znode.version, ephemeralOwner: znode.owner };
+  return {
+    czxid: znode.czxid,
+    mzxid: znode.mzxid,
+    ctime: znode.ctime,
+    version: znode.version,
+    ephemeralOwner: znode.owner,
+  };
 }
 
 function copyOf(znodes: ReadonlyMap<string, Znode>): Map<string, Znode> {

@@ -4,7 +4,15 @@ import { Deadlines } from "./deadlines.ts";
 import type { Group, Ring } from "./group.ts";
 import type { OffsetEntry } from "./group-offsets.ts";
 import { noBytes, type Member } from "./member.ts";
-import type { CommittedOffset, GroupEffect, GroupProtocol, JoinResult, Now, StoredRecord, SyncResult } from "./types.ts";
+import type {
+  CommittedOffset,
+  GroupEffect,
+  GroupProtocol,
+  JoinResult,
+  Now,
+  StoredRecord,
+  SyncResult,
+} from "./types.ts";
 
 /** The broker's settings that the coordinator keeps to. Source: GroupConfig and OffsetConfig. */
 export interface GroupRules {
@@ -133,7 +141,16 @@ export class GroupContext {
 }
 
 export function joinError(error: ErrorCode, memberId: string): JoinResult {
-  return { error, memberId, generation: -1, protocolType: null, protocolName: null, leaderId: "", skipAssignment: false, members: [] };
+  return {
+    error,
+    memberId,
+    generation: -1,
+    protocolType: null,
+    protocolName: null,
+    leaderId: "",
+    skipAssignment: false,
+    members: [],
+  };
 }
 
 export function syncError(error: ErrorCode): SyncResult {
@@ -144,7 +161,13 @@ export function syncError(error: ErrorCode): SyncResult {
  * Whether the request comes from the member that it names: a static one has one id at a time, and who comes with the
  * one before is fenced. Source: GroupCoordinator.validateCurrentMember at 3.8.0.
  */
-export function checkMember(context: GroupContext, group: Group, memberId: string, instanceId: string | null, api: string): ErrorCode {
+export function checkMember(
+  context: GroupContext,
+  group: Group,
+  memberId: string,
+  instanceId: string | null,
+  api: string,
+): ErrorCode {
   if (instanceId !== null) {
     const current = group.staticMemberId(instanceId);
     if (current === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;

@@ -28,7 +28,11 @@ class Story {
     this.#prng = new Prng(seed);
     const prng = this.#prng;
     const config = { codec: prng.below(5), loadBytes: prng.pick([100, 1000, 100_000]), commitTimeoutMs: 200 };
-    this.bench = new CoordinatorBench({ config, tailBytesMax: prng.pick([0, 2000, 1e6]), partitionCount: () => Promise.resolve(2) });
+    this.bench = new CoordinatorBench({
+      config,
+      tailBytesMax: prng.pick([0, 2000, 1e6]),
+      partitionCount: () => Promise.resolve(2),
+    });
     this.bench.inSyncMin = 2;
     this.#followers = [0, 1].map(() => new FollowerClock(this.bench.partitions, 2));
   }
@@ -82,7 +86,16 @@ class Story {
         break;
       }
       default:
-        this.#ask(() => bench.commit(group, ...Array.from({ length: prng.between(1, 3) }, () => ({ topic: prng.pick(["t", "u"]), partition: prng.below(3), offset: prng.below(1000) }))));
+        this.#ask(() =>
+          bench.commit(
+            group,
+            ...Array.from({ length: prng.between(1, 3) }, () => ({
+              topic: prng.pick(["t", "u"]),
+              partition: prng.below(3),
+              offset: prng.below(1000),
+            })),
+          ),
+        );
     }
   }
 
@@ -126,7 +139,8 @@ class Story {
       const { offsets: offsetsBefore, group: groupBefore } = must(before.get(name), name);
       expect([name, offsets]).toEqual([name, offsetsBefore]);
       // A rebalance is not stored: the next coordinator goes back to the generation before. Nor is a group without members or offsets.
-      const stored = groupBefore.state === "Stable" || (groupBefore.state === "Empty" && groupBefore.protocolType !== "");
+      const stored =
+        groupBefore.state === "Stable" || (groupBefore.state === "Empty" && groupBefore.protocolType !== "");
       if (stored) expect([name, group]).toEqual([name, groupBefore]);
     }
   }
@@ -136,7 +150,9 @@ class Story {
     return new Map(
       GROUPS.map((group) => {
         const { offsets } = coordinator.fetchOffsets(group, null, false);
-        const sorted = offsets.map(({ topic, partition, offset, error }) => `${topic}-${partition}=${offset} ${error}`).toSorted((left, right) => left.localeCompare(right));
+        const sorted = offsets
+          .map(({ topic, partition, offset, error }) => `${topic}-${partition}=${offset} ${error}`)
+          .toSorted((left, right) => left.localeCompare(right));
         return [group, { offsets: sorted, group: coordinator.describe(group) }];
       }),
     );

@@ -19,8 +19,15 @@ const LOADING = NONE;
 function fill(partition: Partition, count: number, metadata = ""): void {
   for (let offset = 0; offset < count; offset++) {
     const committed = { offset, leaderEpoch: -1, metadata, commitWallMs: 0, expireWallMs: undefined };
-    const record = must(encodeRecord({ kind: "offset", groupId: "g", topic: "t", partition: offset % 10, value: committed }), "a record");
-    const appended = partition.append(buildBatch([{ ...record, timestamp: 0 }]), { origin: "coordinator", inSyncMin: 0 }, () => undefined);
+    const record = must(
+      encodeRecord({ kind: "offset", groupId: "g", topic: "t", partition: offset % 10, value: committed }),
+      "a record",
+    );
+    const appended = partition.append(
+      buildBatch([{ ...record, timestamp: 0 }]),
+      { origin: "coordinator", inSyncMin: 0 },
+      () => undefined,
+    );
     assert(appended.kind === "appended", "appended");
   }
 }
@@ -39,12 +46,18 @@ describe("a commit", () => {
     expect([answer.value, bench.offsets("g")]).toEqual([[NONE, NONE], { "t-0": 7, "t-1": 8 }]);
   });
 
-  test.each([0, 1] as const)("with offsets.commit.required.acks %s waits for this broker only, whatever min.insync.replicas says", async (requiredAcks) => {
-    const bench = new Bench({ config: { requiredAcks } });
-    bench.inSyncMin = 3;
-    await bench.own(0, { isr: [1, 2] });
-    expect([await bench.settle(bench.commit("g", { offset: 7 })), bench.offsets("g")]).toEqual([[NONE], { "t-0": 7 }]);
-  });
+  test.each([0, 1] as const)(
+    "with offsets.commit.required.acks %s waits for this broker only, whatever min.insync.replicas says",
+    async (requiredAcks) => {
+      const bench = new Bench({ config: { requiredAcks } });
+      bench.inSyncMin = 3;
+      await bench.own(0, { isr: [1, 2] });
+      expect([await bench.settle(bench.commit("g", { offset: 7 })), bench.offsets("g")]).toEqual([
+        [NONE],
+        { "t-0": 7 },
+      ]);
+    },
+  );
 
   test("that is not written in the turn of its append is answered when it is", async () => {
     const bench = new Bench({ config: { requiredAcks: 1 } });
@@ -53,7 +66,10 @@ describe("a commit", () => {
     const answer = Outcome.of(bench.commit("g", { metadata }, { metadata }, { metadata }, { metadata }));
     expect([bench.partition().log.endOffset, bench.offsets("g")]).toEqual([4, {}]);
     await bench.run(1000);
-    expect([answer.value, bench.offsets("g")]).toEqual([[NONE, NONE, NONE, NONE], { "t-0": 1, "t-1": 1, "t-2": 1, "t-3": 1 }]);
+    expect([answer.value, bench.offsets("g")]).toEqual([
+      [NONE, NONE, NONE, NONE],
+      { "t-0": 1, "t-1": 1, "t-2": 1, "t-3": 1 },
+    ]);
   });
 
   test("is told when offsets.commit.timeout.ms has passed", async () => {
@@ -72,7 +88,9 @@ describe("a commit", () => {
     bench.inSyncMin = 2;
     expect(await bench.settle(bench.commit("g", { offset: 7 }))).toEqual([ErrorCode.COORDINATOR_NOT_AVAILABLE]);
     bench.inSyncMin = 1;
-    expect(await bench.settle(bench.commit("g", { offset: 7, metadata: "x".repeat(0x8000) }))).toEqual([ErrorCode.INVALID_COMMIT_OFFSET_SIZE]);
+    expect(await bench.settle(bench.commit("g", { offset: 7, metadata: "x".repeat(0x8000) }))).toEqual([
+      ErrorCode.INVALID_COMMIT_OFFSET_SIZE,
+    ]);
     expect(bench.partition().log.endOffset).toBe(0);
     bench.partitions.partitions.clear();
     expect(await bench.settle(bench.commit("g", { offset: 7 }))).toEqual([ErrorCode.COORDINATOR_NOT_AVAILABLE]);
@@ -106,7 +124,9 @@ describe("a commit", () => {
     const bench = new Bench({ config: { codec: Codec.lz4 } });
     await bench.own();
     await bench.settle(bench.commit("g", { offset: 7 }));
-    const read = await bench.settle(bench.partition().log.read({ offset: 0, maxBytes: 1e6, maxOffset: 1, minOneMessage: true }));
+    const read = await bench.settle(
+      bench.partition().log.read({ offset: 0, maxBytes: 1e6, maxOffset: 1, minOneMessage: true }),
+    );
     expect(read.kind === "read" && batchCodec(must(read.chunks[0], "a batch"), 0)).toBe(Codec.lz4);
     bench.follow();
     await bench.own();
@@ -126,7 +146,11 @@ describe("before the number of partitions is known", () => {
     bench.follow(1);
     bench.lead(2);
     await bench.run(1000);
-    expect([asked, bench.status(), await bench.settle(bench.commit("g", {}))]).toEqual([1, NOT_COORDINATOR, [NOT_COORDINATOR]]);
+    expect([asked, bench.status(), await bench.settle(bench.commit("g", {}))]).toEqual([
+      1,
+      NOT_COORDINATOR,
+      [NOT_COORDINATOR],
+    ]);
     tell(3);
     await bench.run(100);
     expect([asked, bench.coordinator.core.ownedPartitions]).toEqual([1, [0, 2]]);
@@ -134,7 +158,10 @@ describe("before the number of partitions is known", () => {
 
   test("it is asked for again where that failed, until the end", async () => {
     let asked = 0;
-    const bench = new Bench({ partitionCount: () => (asked++ < 2 ? Promise.reject(new OperationalError("ERR_ZOOKEEPER", "no session")) : Promise.resolve(1)) });
+    const bench = new Bench({
+      partitionCount: () =>
+        asked++ < 2 ? Promise.reject(new OperationalError("ERR_ZOOKEEPER", "no session")) : Promise.resolve(1),
+    });
     bench.lead();
     await bench.run(1500);
     expect([asked, bench.status()]).toEqual([2, NOT_COORDINATOR]);
@@ -144,7 +171,9 @@ describe("before the number of partitions is known", () => {
 
   test("the end asks no more where it was to be asked again", async () => {
     let asked = 0;
-    const bench = new Bench({ partitionCount: () => (asked++, Promise.reject(new OperationalError("ERR_ZOOKEEPER", "no session"))) });
+    const bench = new Bench({
+      partitionCount: () => (asked++, Promise.reject(new OperationalError("ERR_ZOOKEEPER", "no session"))),
+    });
     bench.lead();
     await bench.run(100);
     await bench.settle(bench.coordinator.close());
@@ -176,7 +205,9 @@ describe("loading", () => {
     expect([bench.status(), bench.offsets("g")]).toEqual([LOADING, ErrorCode.COORDINATOR_LOAD_IN_PROGRESS]);
     await bench.run(1000);
     expect(bench.status()).toBe(UNKNOWN_MEMBER_ID);
-    expect(bench.offsets("g")).toEqual(Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`t-${index}`, 190 + index])));
+    expect(bench.offsets("g")).toEqual(
+      Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`t-${index}`, 190 + index])),
+    );
     expect(bench.logged).toContain("groups loaded");
   });
 
@@ -210,7 +241,10 @@ describe("loading", () => {
       };
     }
     await bench.run(1000);
-    expect([reads, bench.coordinator.core.ownedPartitions]).toEqual([["0 begins", "0 ends", "1 begins", "1 ends", "2 begins", "2 ends"], [0, 1, 2]]);
+    expect([reads, bench.coordinator.core.ownedPartitions]).toEqual([
+      ["0 begins", "0 ends", "1 begins", "1 ends", "2 begins", "2 ends"],
+      [0, 1, 2],
+    ]);
   });
 
   test("that is overtaken by a loss of the partition changes nothing; the next begins anew", async () => {
@@ -225,7 +259,10 @@ describe("loading", () => {
     expect(bench.status()).toBe(LOADING);
     await bench.run(1000);
     expect(bench.offsets("g")).toMatchObject({ "t-0": 10, "t-9": 19 });
-    expect(bench.logged.filter((line) => line === "groups loaded" || line === "load given up")).toEqual(["load given up", "groups loaded"]);
+    expect(bench.logged.filter((line) => line === "groups loaded" || line === "load given up")).toEqual([
+      "load given up",
+      "groups loaded",
+    ]);
     bench.follow();
     await bench.run(1000);
     expect(bench.status()).toBe(NOT_COORDINATOR);
@@ -240,7 +277,9 @@ describe("loading", () => {
     await bench.run(1000);
     bench.lead();
     expect([bench.offsets("g"), bench.status()]).toMatchObject([{ "t-0": 10 }, UNKNOWN_MEMBER_ID]);
-    expect(bench.logged.filter((line) => line === "groups loaded" || line === "load given up")).toEqual(["groups loaded"]);
+    expect(bench.logged.filter((line) => line === "groups loaded" || line === "load given up")).toEqual([
+      "groups loaded",
+    ]);
   });
 
   test("reads what is appended while it runs too", async () => {
@@ -276,7 +315,13 @@ describe("loading", () => {
   test("tells of records that it skips", async () => {
     const bench = new Bench();
     bench.lead();
-    bench.partition().append(buildBatch([{ key: Buffer.from([0, 9]), value: null, timestamp: 0 }]), { origin: "coordinator", inSyncMin: 0 }, () => undefined);
+    bench
+      .partition()
+      .append(
+        buildBatch([{ key: Buffer.from([0, 9]), value: null, timestamp: 0 }]),
+        { origin: "coordinator", inSyncMin: 0 },
+        () => undefined,
+      );
     await bench.run(1000);
     expect(bench.logged).toEqual(["records of groups can't be read and are skipped", "groups loaded"]);
   });
@@ -291,9 +336,19 @@ describe("members", () => {
     expect(await bench.settle(bench.sync("g", member))).toMatchObject({ error: NONE, assignment: Buffer.from("all") });
     bench.follow();
     await bench.own();
-    expect(bench.coordinator.describe("g")).toMatchObject({ state: "Stable", members: [{ memberId: member.memberId, assignment: Buffer.from("all") }] });
+    expect(bench.coordinator.describe("g")).toMatchObject({
+      state: "Stable",
+      members: [{ memberId: member.memberId, assignment: Buffer.from("all") }],
+    });
     expect(bench.coordinator.list([], []).groups).toMatchObject([{ groupId: "g", state: "Stable" }]);
-    expect(bench.coordinator.heartbeat({ groupId: "g", memberId: member.memberId, instanceId: null, generation: member.generation })).toBe(NONE);
+    expect(
+      bench.coordinator.heartbeat({
+        groupId: "g",
+        memberId: member.memberId,
+        instanceId: null,
+        generation: member.generation,
+      }),
+    ).toBe(NONE);
   });
 
   test("whose assignment can't be stored are told so, and asked to join again", async () => {
@@ -334,7 +389,9 @@ describe("members", () => {
     const member = await bench.joined("g");
     await bench.settle(bench.sync("g", member));
     await bench.run(900);
-    expect(bench.coordinator.heartbeat({ groupId: "g", memberId: member.memberId, instanceId: null, generation: 1 })).toBe(NONE);
+    expect(
+      bench.coordinator.heartbeat({ groupId: "g", memberId: member.memberId, instanceId: null, generation: 1 }),
+    ).toBe(NONE);
     await bench.run(950);
     expect(bench.coordinator.describe("g").members.length).toBe(1);
     await bench.run(100);
@@ -355,13 +412,18 @@ describe("members", () => {
     const listener = await bench.settle(
       node.host.net.listen({ port: 9092 }, (connection) =>
         connection.start({
-          data: () => heard.push(bench.coordinator.heartbeat({ groupId: "g", memberId: member.memberId, instanceId: null, generation: 1 })),
+          data: () =>
+            heard.push(
+              bench.coordinator.heartbeat({ groupId: "g", memberId: member.memberId, instanceId: null, generation: 1 }),
+            ),
           close: () => undefined,
         }),
       ),
     );
     const client = world.addNode("client");
-    const connection = await bench.settle(client.host.net.connect({ host: node.address, port: listener.port, timeoutMs: 1000 }));
+    const connection = await bench.settle(
+      client.host.net.connect({ host: node.address, port: listener.port, timeoutMs: 1000 }),
+    );
     connection.start({ data: () => undefined, close: () => undefined });
     node.pause();
     // The session's end comes first, and lies in the past when this process goes on.
@@ -391,14 +453,23 @@ describe("members", () => {
     await bench.settle(bench.sync("g", member));
     await bench.settle(bench.commit("h", { offset: 1 }, { offset: 2 }, { offset: 3, topic: "gone", partition: 0 }));
     await bench.settle(bench.commit("i", { offset: 1 }));
-    expect(bench.coordinator.leave("g", [{ memberId: member.memberId, instanceId: null }])).toEqual({ error: NONE, members: [NONE] });
+    expect(bench.coordinator.leave("g", [{ memberId: member.memberId, instanceId: null }])).toEqual({
+      error: NONE,
+      members: [NONE],
+    });
     await bench.run(100);
     expect(bench.coordinator.deleteGroups(["g", "i", "x"])).toEqual([NONE, NONE, ErrorCode.GROUP_ID_NOT_FOUND]);
-    expect(bench.coordinator.deleteOffsets("h", [{ topic: "t", partition: 0 }])).toEqual({ error: NONE, partitions: [NONE] });
+    expect(bench.coordinator.deleteOffsets("h", [{ topic: "t", partition: 0 }])).toEqual({
+      error: NONE,
+      partitions: [NONE],
+    });
     bench.coordinator.partitionsDeleted([{ topic: "gone", partition: 0 }]);
     bench.follow();
     await bench.own();
-    expect([bench.offsets("h"), bench.coordinator.list([], []).groups.map(({ groupId }) => groupId)]).toEqual([{ "t-1": 2 }, ["h"]]);
+    expect([bench.offsets("h"), bench.coordinator.list([], []).groups.map(({ groupId }) => groupId)]).toEqual([
+      { "t-1": 2 },
+      ["h"],
+    ]);
   });
 });
 
@@ -416,7 +487,8 @@ describe("offsets that have expired", () => {
     const bench = new Bench({ partitionCount: () => Promise.resolve(3), config: { retentionCheckMs: 10_000 } });
     for (const index of [0, 1, 2]) await bench.own(index);
     const looked: { partition: number; event: number }[] = [];
-    bench.coordinator.core.expireOffsets = (partition) => looked.push({ partition, event: bench.partitions.world.events }) && 0;
+    bench.coordinator.core.expireOffsets = (partition) =>
+      looked.push({ partition, event: bench.partitions.world.events }) && 0;
     bench.coordinator.start();
     await bench.run(9000);
     expect(looked.map(({ partition }) => partition)).toEqual([0, 1, 2]);
@@ -442,7 +514,10 @@ describe("offsets that have expired", () => {
 
 describe("the end", () => {
   test("answers all that wait, tells the rest that they are elsewhere and leaves nothing behind", async () => {
-    const bench = new Bench({ config: { rules: { ...RULES, initialRebalanceDelayMs: 3000 } }, partitionCount: () => Promise.resolve(1) });
+    const bench = new Bench({
+      config: { rules: { ...RULES, initialRebalanceDelayMs: 3000 } },
+      partitionCount: () => Promise.resolve(1),
+    });
     await bench.own(0, { isr: [1, 2] });
     bench.coordinator.start();
     const join = Outcome.of(bench.join("g"));
@@ -454,7 +529,11 @@ describe("the end", () => {
     bench.partition().stop(ErrorCode.NOT_LEADER_OR_FOLLOWER);
     await bench.run(10);
     expect([commit.value, closed.value]).toEqual([[NOT_COORDINATOR], undefined]);
-    expect([await bench.settle(bench.commit("h", {})), await bench.settle(bench.join("g")), bench.status()]).toMatchObject([[NOT_COORDINATOR], { error: NOT_COORDINATOR }, NOT_COORDINATOR]);
+    expect([
+      await bench.settle(bench.commit("h", {})),
+      await bench.settle(bench.join("g")),
+      bench.status(),
+    ]).toMatchObject([[NOT_COORDINATOR], { error: NOT_COORDINATOR }, NOT_COORDINATOR]);
     bench.coordinator.onRole(0, 9);
     expect(bench.status()).toBe(NOT_COORDINATOR);
     expect(await bench.eventsLeft()).toBe(0);

@@ -16,7 +16,18 @@ import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { GroupCore, type GroupRules } from "./group-core.ts";
 import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
-import type { CommitRequest, GroupEffect, JoinRequest, JoinResult, MemberRef, Now, StoredRecord, SyncRequest, SyncResult, TopicPartition } from "./types.ts";
+import type {
+  CommitRequest,
+  GroupEffect,
+  JoinRequest,
+  JoinResult,
+  MemberRef,
+  Now,
+  StoredRecord,
+  SyncRequest,
+  SyncResult,
+  TopicPartition,
+} from "./types.ts";
 
 export interface GroupConfig {
   readonly rules: GroupRules;
@@ -127,23 +138,34 @@ export class GroupCoordinator {
 
   join(request: Omit<JoinRequest, "memberSuffix">): Promise<JoinResult | "superseded"> {
     const memberSuffix = randomUuidText(this.#options.host.random);
-    return new Promise((settle) => this.#ask({ kind: "joined", settle }, (ticket, now) => this.#core.join({ ...request, memberSuffix }, ticket, now)));
+    return new Promise((settle) =>
+      this.#ask({ kind: "joined", settle }, (ticket, now) =>
+        this.#core.join({ ...request, memberSuffix }, ticket, now),
+      ),
+    );
   }
 
   sync(request: SyncRequest): Promise<SyncResult | "superseded"> {
-    return new Promise((settle) => this.#ask({ kind: "synced", settle }, (ticket, now) => this.#core.sync(request, ticket, now)));
+    return new Promise((settle) =>
+      this.#ask({ kind: "synced", settle }, (ticket, now) => this.#core.sync(request, ticket, now)),
+    );
   }
 
   /** An error for each partition, in the order of the request. */
   commit(request: CommitRequest): Promise<readonly ErrorCode[]> {
-    return new Promise((settle) => this.#ask({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)));
+    return new Promise((settle) =>
+      this.#ask({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)),
+    );
   }
 
   heartbeat(member: MemberRef): ErrorCode {
     return this.#tell((now) => this.#core.heartbeat(member, now));
   }
 
-  leave(groupId: string, members: readonly { readonly memberId: string; readonly instanceId: string | null }[]): ReturnType<GroupCore["leave"]> {
+  leave(
+    groupId: string,
+    members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
+  ): ReturnType<GroupCore["leave"]> {
     return this.#tell((now) => this.#core.leave(groupId, members, now));
   }
 
@@ -244,7 +266,11 @@ export class GroupCoordinator {
       this.#appended(partition, token, typeof found === "number" ? found : ErrorCode.RECORD_LIST_TOO_LARGE, -1);
       return;
     }
-    const waits = { acks: acks === "none" ? 0 : config.requiredAcks, timeoutMs: config.commitTimeoutMs, origin: "coordinator" } as const;
+    const waits = {
+      acks: acks === "none" ? 0 : config.requiredAcks,
+      timeoutMs: config.commitTimeoutMs,
+      origin: "coordinator",
+    } as const;
     const outcome = produceTo(found, batch, waits, inSyncMin, host.timers);
     if (!(outcome instanceof Promise)) {
       this.#appended(partition, token, outcome.error, outcome.baseOffset);
@@ -270,7 +296,8 @@ export class GroupCoordinator {
 
   #appended(partition: number, token: number, error: ErrorCode, baseOffset: number): void {
     if (token !== 0) this.#core.appended(token, error, baseOffset, this.#now());
-    else if (error !== ErrorCode.NONE) this.#log.warn("records of groups are not appended", { partition, error: errorName(error) });
+    else if (error !== ErrorCode.NONE)
+      this.#log.warn("records of groups are not appended", { partition, error: errorName(error) });
     this.#carryOut();
   }
 
@@ -292,7 +319,10 @@ export class GroupCoordinator {
       } catch (thrown) {
         if (errorCode(thrown) === undefined) throw thrown;
         if (this.#closed) return;
-        this.#log.warn(`the number of partitions of ${GROUP_METADATA_TOPIC} is not known, so no group is served here; asked again soon`, { error: toError(thrown) });
+        this.#log.warn(
+          `the number of partitions of ${GROUP_METADATA_TOPIC} is not known, so no group is served here; asked again soon`,
+          { error: toError(thrown) },
+        );
         this.#countTimer = this.#options.host.timers.after(COUNT_RETRY_MS, () => this.#askCount());
       }
     });
@@ -354,7 +384,12 @@ export class GroupCoordinator {
     }
     // What was read is served all the same, as by Apache's broker: the rest counts as never committed.
     if (failure !== undefined) this.#log.error("groups could not be loaded to the end", { partition, failure });
-    if (load.problems > 0) this.#log.warn("records of groups can't be read and are skipped", { partition, records: load.problems, first: load.firstProblem });
+    if (load.problems > 0)
+      this.#log.warn("records of groups can't be read and are skipped", {
+        partition,
+        records: load.problems,
+        first: load.firstProblem,
+      });
     this.#core.loaded(partition, stint.epoch, load.finish(), this.#now());
     this.#carryOut();
   }
@@ -362,8 +397,13 @@ export class GroupCoordinator {
   /** Up to the log's end while this broker leads; what went wrong. */
   async #read(log: PartitionLog, load: GroupLoad, stint: Stint): Promise<string | undefined> {
     try {
-      for (let offset = log.startOffset; this.#leads(stint) && offset < log.endOffset; ) {
-        const read = await log.read({ offset, maxBytes: this.#options.config.loadBytes, maxOffset: log.endOffset, minOneMessage: true });
+      for (let offset = log.startOffset; this.#leads(stint) && offset < log.endOffset;) {
+        const read = await log.read({
+          offset,
+          maxBytes: this.#options.config.loadBytes,
+          maxOffset: log.endOffset,
+          minOneMessage: true,
+        });
         if (read.kind === "refused") return read.message;
         // Compaction may have left nothing below the end.
         if (read.bytes === 0) break;
@@ -381,7 +421,11 @@ export class GroupCoordinator {
   async #feed(load: GroupLoad, chunks: readonly Buffer[]): Promise<void> {
     let stepBytes = 0;
     for (const chunk of chunks) {
-      for (let at = 0, size = wholeBatchSize(chunk, 0, chunk.length); size > 0; size = wholeBatchSize(chunk, at, chunk.length)) {
+      for (
+        let at = 0, size = wholeBatchSize(chunk, 0, chunk.length);
+        size > 0;
+        size = wholeBatchSize(chunk, at, chunk.length)
+      ) {
         load.batch(chunk, at, size);
         at += size;
         stepBytes += size;

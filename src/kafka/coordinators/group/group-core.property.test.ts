@@ -65,13 +65,29 @@ class World {
   constructor(seed: number) {
     this.#prng = new Prng(seed);
     const initialRebalanceDelayMs = this.#prng.pick([0, 0, 500]);
-    this.#core = new GroupCore({ partitionCount: 1, rules: { minSessionTimeoutMs: 100, maxSessionTimeoutMs: 100_000, initialRebalanceDelayMs, maxSize: this.#prng.pick([3, 100]), offsetMetadataCharsMax: 4, offsetsRetentionMs: 20_000 } });
+    this.#core = new GroupCore({
+      partitionCount: 1,
+      rules: {
+        minSessionTimeoutMs: 100,
+        maxSessionTimeoutMs: 100_000,
+        initialRebalanceDelayMs,
+        maxSize: this.#prng.pick([3, 100]),
+        offsetMetadataCharsMax: 4,
+        offsetsRetentionMs: 20_000,
+      },
+    });
     this.#hides = this.#prng.chance(1, 2);
     this.#core.loading(0, this.#epoch);
     this.#core.loaded(0, this.#epoch, [], this.#now);
     for (let client = 0; client < 6; client++) {
       const instanceId = this.#prng.chance(1, 3) ? this.#prng.pick(instances) : null;
-      this.#clients.push({ groupId: this.#prng.pick(groupIds), instanceId, memberId: "", generation: -1, leads: false });
+      this.#clients.push({
+        groupId: this.#prng.pick(groupIds),
+        instanceId,
+        memberId: "",
+        generation: -1,
+        leads: false,
+      });
     }
   }
 
@@ -115,39 +131,96 @@ class World {
   #join(client: Client): void {
     const prng = this.#prng;
     const memberId = prng.chance(1, 10) ? "" : client.memberId;
-    const protocols = prng.pick([["x", "y"], ["y", "x"], ["x"], ["y"], ["x", "x", "y"]]).map((name) => ({ name, metadata: Buffer.from(prng.pick(["a", "b"])) }));
+    const protocols = prng
+      .pick([["x", "y"], ["y", "x"], ["x"], ["y"], ["x", "x", "y"]])
+      .map((name) => ({ name, metadata: Buffer.from(prng.pick(["a", "b"])) }));
     const ticket = this.#ask({ kind: "join", client });
-    this.#core.join({
-      groupId: client.groupId, memberId, instanceId: client.instanceId, clientId: "c", clientHost: "/h", rebalanceTimeoutMs: prng.pick([0, 300, 3000]), sessionTimeoutMs: prng.pick([50, 200, 2000, 2000]),
-      protocolType: prng.chance(1, 20) ? "connect" : "consumer", protocols, requireKnownMemberId: client.instanceId === null && prng.chance(1, 2), supportsSkipping: prng.chance(1, 2), reason: null, memberSuffix: String(ticket),
-    }, ticket, this.#now);
+    this.#core.join(
+      {
+        groupId: client.groupId,
+        memberId,
+        instanceId: client.instanceId,
+        clientId: "c",
+        clientHost: "/h",
+        rebalanceTimeoutMs: prng.pick([0, 300, 3000]),
+        sessionTimeoutMs: prng.pick([50, 200, 2000, 2000]),
+        protocolType: prng.chance(1, 20) ? "connect" : "consumer",
+        protocols,
+        requireKnownMemberId: client.instanceId === null && prng.chance(1, 2),
+        supportsSkipping: prng.chance(1, 2),
+        reason: null,
+        memberSuffix: String(ticket),
+      },
+      ticket,
+      this.#now,
+    );
   }
 
   #sync(client: Client): void {
     const prng = this.#prng;
     const generation = prng.chance(1, 20) ? client.generation - 1 : client.generation;
     const ticket = this.#ask({ kind: "sync", client, generation });
-    const assignments = client.leads ? this.#clients.filter(({ groupId, memberId }) => groupId === client.groupId && memberId !== "").map(({ memberId }) => ({ memberId, assignment: Buffer.from(`${memberId}/${generation}`) })) : [];
-    this.#core.sync({ ...this.#ref(client), generation, protocolType: prng.pick([null, "consumer"]), protocolName: null, assignments }, ticket, this.#now);
+    const assignments = client.leads
+      ? this.#clients
+          .filter(({ groupId, memberId }) => groupId === client.groupId && memberId !== "")
+          .map(({ memberId }) => ({ memberId, assignment: Buffer.from(`${memberId}/${generation}`) }))
+      : [];
+    this.#core.sync(
+      {
+        ...this.#ref(client),
+        generation,
+        protocolType: prng.pick([null, "consumer"]),
+        protocolName: null,
+        assignments,
+      },
+      ticket,
+      this.#now,
+    );
   }
 
   #beat(client: Client): void {
     const error = this.#core.heartbeat(this.#ref(client), this.#now);
     const group = this.#group(client.groupId);
     if (this.#role !== "owned" || error !== ErrorCode.NONE) return;
-    assert(group?.generation === client.generation && group.members.has(client.memberId), "a heartbeat is welcome from members of the generation");
+    assert(
+      group?.generation === client.generation && group.members.has(client.memberId),
+      "a heartbeat is welcome from members of the generation",
+    );
   }
 
   #leave(client: Client): void {
-    this.#core.leave(client.groupId, [this.#prng.chance(1, 3) ? { memberId: "", instanceId: this.#prng.pick(instances) } : { memberId: client.memberId, instanceId: client.instanceId }], this.#now);
+    this.#core.leave(
+      client.groupId,
+      [
+        this.#prng.chance(1, 3)
+          ? { memberId: "", instanceId: this.#prng.pick(instances) }
+          : { memberId: client.memberId, instanceId: client.instanceId },
+      ],
+      this.#now,
+    );
   }
 
   #commit(client: Client): void {
     const prng = this.#prng;
-    const partitions = Array.from({ length: prng.between(1, 3) }, () => ({ topic: prng.pick(topics), partition: prng.below(2), offset: this.#ticket, leaderEpoch: -1, metadata: prng.pick(["", "m", "too long"]), commitWallMs: undefined }));
+    const partitions = Array.from({ length: prng.between(1, 3) }, () => ({
+      topic: prng.pick(topics),
+      partition: prng.below(2),
+      offset: this.#ticket,
+      leaderEpoch: -1,
+      metadata: prng.pick(["", "m", "too long"]),
+      commitWallMs: undefined,
+    }));
     const alone = prng.chance(1, 3);
     const ticket = this.#ask({ kind: "commit", partitions, token: undefined });
-    this.#core.commit({ ...(alone ? { groupId: client.groupId, memberId: "", instanceId: null, generation: -1 } : this.#ref(client)), retentionMs: prng.chance(1, 5) ? 5000 : undefined, partitions }, ticket, this.#now);
+    this.#core.commit(
+      {
+        ...(alone ? { groupId: client.groupId, memberId: "", instanceId: null, generation: -1 } : this.#ref(client)),
+        retentionMs: prng.chance(1, 5) ? 5000 : undefined,
+        partitions,
+      },
+      ticket,
+      this.#now,
+    );
   }
 
   #endAppend(): void {
@@ -157,18 +230,26 @@ class World {
     if (append === undefined) return;
     append.outcome ??= this.#outcomeOf(append);
     this.#ending = append;
-    this.#core.appended(append.token, append.outcome, append.outcome === ErrorCode.NONE ? append.baseOffset : -1, this.#now);
+    this.#core.appended(
+      append.token,
+      append.outcome,
+      append.outcome === ErrorCode.NONE ? append.baseOffset : -1,
+      this.#now,
+    );
   }
 
   #outcomeOf(append: Append): ErrorCode {
     const fails = this.#prng.chance(1, 5);
     if (!fails || (this.#hides && this.#prng.chance(1, 4))) this.#store(append);
-    return fails ? this.#prng.pick([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NOT_ENOUGH_REPLICAS]) : ErrorCode.NONE;
+    return fails
+      ? this.#prng.pick([ErrorCode.NOT_LEADER_OR_FOLLOWER, ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NOT_ENOUGH_REPLICAS])
+      : ErrorCode.NONE;
   }
 
   #store({ records, baseOffset }: Pick<Append, "records" | "baseOffset">): void {
     this.#log.push({ records, baseOffset });
-    for (const record of records) if (record.kind === "offset" && record.value !== null) this.#durable.set(record.value, baseOffset);
+    for (const record of records)
+      if (record.kind === "offset" && record.value !== null) this.#durable.set(record.value, baseOffset);
   }
 
   #pass(ms: number): void {
@@ -269,7 +350,10 @@ class World {
         // Nobody is told an assignment that no log has.
         const group = must(this.#group(request.client.groupId), "the group of an assignment");
         assert(group.state === "Stable", "assignments are told when the group is stable");
-        const isStored = this.#log.some(({ records: [record] }) => record?.kind === "group" && record.groupId === group.id && record.value?.generation === request.generation);
+        const isStored = this.#log.some(
+          ({ records: [record] }) =>
+            record?.kind === "group" && record.groupId === group.id && record.value?.generation === request.generation,
+        );
         assert(isStored, "assignments are told when they are stored");
         return;
       }
@@ -278,7 +362,11 @@ class World {
         if (request.kind !== "commit") throw new Error(`ticket ${effect.ticket} is no commit`);
         assert(effect.errors.length === request.partitions.length, "each partition is told");
         for (const error of effect.errors) this.#see(`committed ${error}`);
-        if (effect.errors.includes(ErrorCode.NONE)) assert(this.#ending?.tickets.includes(effect.ticket) === true && this.#ending.outcome === ErrorCode.NONE, "a commit is acknowledged when it is stored");
+        if (effect.errors.includes(ErrorCode.NONE))
+          assert(
+            this.#ending?.tickets.includes(effect.ticket) === true && this.#ending.outcome === ErrorCode.NONE,
+            "a commit is acknowledged when it is stored",
+          );
       }
     }
   }
@@ -293,8 +381,14 @@ class World {
       const group = must(this.#group(record.groupId), "the group of a record");
       const { generation, leaderId, members, protocolName } = record.value;
       assert(generation === group.generation, "a record is of the generation");
-      assert(members.map(({ memberId }) => memberId).join() === [...group.members.keys()].join(), "a record lists exactly the members");
-      assert(members.length === 0 ? leaderId === null : members.some(({ memberId }) => memberId === leaderId), "a record's leader is a member");
+      assert(
+        members.map(({ memberId }) => memberId).join() === [...group.members.keys()].join(),
+        "a record lists exactly the members",
+      );
+      assert(
+        members.length === 0 ? leaderId === null : members.some(({ memberId }) => memberId === leaderId),
+        "a record's leader is a member",
+      );
       assert((protocolName === null) === (members.length === 0), "a record with members has a protocol");
     }
     if (token === 0) {
@@ -303,7 +397,13 @@ class World {
     }
     // The commit that has just been asked is the one that is appended.
     const last = this.#open.get(this.#ticket);
-    this.#appends.push({ token, records, baseOffset, tickets: last?.kind === "commit" && records[0]?.kind === "offset" ? [this.#ticket] : [], outcome: undefined });
+    this.#appends.push({
+      token,
+      records,
+      baseOffset,
+      tickets: last?.kind === "commit" && records[0]?.kind === "offset" ? [this.#ticket] : [],
+      outcome: undefined,
+    });
   }
 
   #joined(client: Client, result: JoinResult): void {
@@ -315,9 +415,15 @@ class World {
     } else if (result.memberId === "" || result.error === ErrorCode.UNKNOWN_MEMBER_ID) {
       client.memberId = "";
     }
-    assert((result.generation === -1) === (result.error !== ErrorCode.NONE && result.leaderId === ""), "a generation is told with its leader");
+    assert(
+      (result.generation === -1) === (result.error !== ErrorCode.NONE && result.leaderId === ""),
+      "a generation is told with its leader",
+    );
     if (result.members.length === 0) return;
-    assert(result.leaderId === result.memberId && result.members.some(({ memberId }) => memberId === result.memberId), "the leader alone is told the members, itself among them");
+    assert(
+      result.leaderId === result.memberId && result.members.some(({ memberId }) => memberId === result.memberId),
+      "the leader alone is told the members, itself among them",
+    );
   }
 
   #close(ticket: number): Request {
@@ -341,7 +447,8 @@ class World {
     for (const id of groupIds) if (!known.has(id)) this.#generations.delete(id);
     for (const { tickets } of this.#appends) for (const ticket of tickets) waiting.add(ticket);
     for (const ticket of this.#open.keys()) assert(waiting.has(ticket), `ticket ${ticket} waits for something`);
-    if (this.#ticket % 4 === 0 && this.#role === "owned" && !this.#hides && this.#appends.length === 0) this.#compareWithLog();
+    if (this.#ticket % 4 === 0 && this.#role === "owned" && !this.#hides && this.#appends.length === 0)
+      this.#compareWithLog();
   }
 
   #checkGroup(group: Group, tickets: Set<number>): void {
@@ -357,11 +464,22 @@ class World {
         tickets.add(ticket);
       }
       if (joinTicket !== undefined) waiting++;
-      assert(syncTicket === undefined || state === "CompletingRebalance", "assignments are waited for while they are awaited");
+      assert(
+        syncTicket === undefined || state === "CompletingRebalance",
+        "assignments are waited for while they are awaited",
+      );
       // In a stable group a static member waits whose new id is being stored.
-      assert(joinTicket === undefined || state === "PreparingRebalance" || (state === "Stable" && isStatic), "generations are waited for while members join");
-      if (expiresAtMs === Infinity) assert(joinTicket !== undefined || syncTicket !== undefined, "who does not wait for us has a session");
-      else assert(deadline !== undefined && !deadline.cancelled && deadline.atMs <= expiresAtMs, "a session is looked at when it ends");
+      assert(
+        joinTicket === undefined || state === "PreparingRebalance" || (state === "Stable" && isStatic),
+        "generations are waited for while members join",
+      );
+      if (expiresAtMs === Infinity)
+        assert(joinTicket !== undefined || syncTicket !== undefined, "who does not wait for us has a session");
+      else
+        assert(
+          deadline !== undefined && !deadline.cancelled && deadline.atMs <= expiresAtMs,
+          "a session is looked at when it ends",
+        );
       if (instanceId !== null) assert(group.staticMemberId(instanceId) === id, "an instance is its member");
     }
     assert(group.waiting === waiting, "who waits is counted right");
@@ -369,16 +487,28 @@ class World {
       const id = group.staticMemberId(instance);
       assert(id === undefined || members.get(id)?.instanceId === instance, "an instance's member is there");
     }
-    assert(members.size === 0 ? group.leaderId === undefined : members.has(group.leaderId ?? ""), "the leader is a member");
+    assert(
+      members.size === 0 ? group.leaderId === undefined : members.has(group.leaderId ?? ""),
+      "the leader is a member",
+    );
     for (const name of ["x", "y"]) {
       let all = true;
       for (const member of members.values()) all &&= member.protocols.some((protocol) => protocol.name === name);
-      assert(state === "Empty" || group.supports(group.protocolType ?? "", [{ name, metadata: noBytes }]) === all, "protocols are counted right");
+      assert(
+        state === "Empty" || group.supports(group.protocolType ?? "", [{ name, metadata: noBytes }]) === all,
+        "protocols are counted right",
+      );
     }
     assert(state !== "Empty" || members.size === 0, "an empty group is empty");
     assert((group.rebalance !== undefined) === (state === "PreparingRebalance"), "joining ends at some time");
-    assert((group.syncDeadline !== undefined) === group.pendingSync.size > 0, "SyncGroups are waited for as long as some are missing");
-    assert(group.pendingSync.size === 0 || state === "CompletingRebalance" || state === "Stable", "SyncGroups are waited for in a generation");
+    assert(
+      (group.syncDeadline !== undefined) === group.pendingSync.size > 0,
+      "SyncGroups are waited for as long as some are missing",
+    );
+    assert(
+      group.pendingSync.size === 0 || state === "CompletingRebalance" || state === "Stable",
+      "SyncGroups are waited for in a generation",
+    );
     for (const member of group.pendingSync) assert(members.get(member.id) === member, "members are waited for");
     assert(group.generation >= (this.#generations.get(group.id) ?? 0), "generations never fall");
     this.#generations.set(group.id, group.generation);
@@ -388,7 +518,8 @@ class World {
   #checkOffsets(group: Group): void {
     for (const { committed, appendedOffset, underWay } of group.offsets.entries()) {
       assert(committed !== undefined || underWay > 0, "an entry has an offset, or waits for one");
-      if (committed !== undefined) assert(this.#durable.get(committed) === appendedOffset, "offsets are seen when they are stored");
+      if (committed !== undefined)
+        assert(this.#durable.get(committed) === appendedOffset, "offsets are seen when they are stored");
       assert(underWay >= 0 && (underWay === 0 || this.#appends.length > 0), "commits under way are counted right");
     }
   }
@@ -402,15 +533,24 @@ class World {
       let offsets = 0;
       for (const { topic, partition, committed } of group.offsets.entries()) {
         offsets++;
-        assert(loaded?.offsets.some((offset) => offset.topic === topic && offset.partition === partition && offset.committed === committed) === true, "an offset is in the log");
+        assert(
+          loaded?.offsets.some(
+            (offset) => offset.topic === topic && offset.partition === partition && offset.committed === committed,
+          ) === true,
+          "an offset is in the log",
+        );
       }
       assert((loaded?.offsets.length ?? 0) === offsets, "the log has no other offsets");
       if (group.state !== "Stable") continue;
       assert(loaded?.group?.generation === group.generation, "a stable generation is in the log");
       const assignments = Array.from(group.members.values(), ({ assignment }) => assignment.toString());
-      assert(loaded.group.members.map(({ assignment }) => assignment.toString()).join() === assignments.join(), "the assignments are in the log");
+      assert(
+        loaded.group.members.map(({ assignment }) => assignment.toString()).join() === assignments.join(),
+        "the assignments are in the log",
+      );
     }
-    for (const { groupId, offsets, group } of fold.values()) assert(offsets.length === 0 && (group?.members.length ?? 0) === 0, `group ${groupId} of the log is there`);
+    for (const { groupId, offsets, group } of fold.values())
+      assert(offsets.length === 0 && (group?.members.length ?? 0) === 0, `group ${groupId} of the log is there`);
   }
 }
 
@@ -430,12 +570,35 @@ test(`what must hold holds after each of ${steps} operations, for ${seeds} seeds
     }
     for (const [what, times] of world.seen) seen.set(what, (seen.get(what) ?? 0) + times);
   }
-  const { NONE, MEMBER_ID_REQUIRED, FENCED_INSTANCE_ID, NOT_COORDINATOR, REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED } = ErrorCode;
+  const {
+    NONE,
+    MEMBER_ID_REQUIRED,
+    FENCED_INSTANCE_ID,
+    NOT_COORDINATOR,
+    REBALANCE_IN_PROGRESS,
+    ILLEGAL_GENERATION,
+    UNKNOWN_MEMBER_ID,
+    GROUP_MAX_SIZE_REACHED,
+  } = ErrorCode;
   const expected = [
-    "group rebalances", "member failed", "member fenced", "member left", "pending sync overdue", "static member replaced",
-    "group is empty", "group record could not be stored", "commit failed", "offsets expired", "group deleted", "superseded",
-    ...[NONE, MEMBER_ID_REQUIRED, FENCED_INSTANCE_ID, NOT_COORDINATOR, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED].map((error) => `joined ${error}`),
-    ...[NONE, REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION, NOT_COORDINATOR, FENCED_INSTANCE_ID].map((error) => `synced ${error}`),
+    "group rebalances",
+    "member failed",
+    "member fenced",
+    "member left",
+    "pending sync overdue",
+    "static member replaced",
+    "group is empty",
+    "group record could not be stored",
+    "commit failed",
+    "offsets expired",
+    "group deleted",
+    "superseded",
+    ...[NONE, MEMBER_ID_REQUIRED, FENCED_INSTANCE_ID, NOT_COORDINATOR, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED].map(
+      (error) => `joined ${error}`,
+    ),
+    ...[NONE, REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION, NOT_COORDINATOR, FENCED_INSTANCE_ID].map(
+      (error) => `synced ${error}`,
+    ),
     ...[NONE, REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID].map((error) => `committed ${error}`),
   ];
   // The seeds reach what they are for.

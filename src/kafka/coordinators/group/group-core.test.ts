@@ -310,7 +310,17 @@ test("whoever waits is told when the partition goes: a static member whose new i
 });
 
 test("a load that another epoch asked for changes nothing, and what is not led is not unloaded", () => {
-  const core = new GroupCore({ partitionCount: 1, rules: { minSessionTimeoutMs: 6000, maxSessionTimeoutMs: 1_800_000, initialRebalanceDelayMs: 0, maxSize: 10, offsetMetadataCharsMax: 4096, offsetsRetentionMs: 1000 } });
+  const core = new GroupCore({
+    partitionCount: 1,
+    rules: {
+      minSessionTimeoutMs: 6000,
+      maxSessionTimeoutMs: 1_800_000,
+      initialRebalanceDelayMs: 0,
+      maxSize: 10,
+      offsetMetadataCharsMax: 4096,
+      offsetsRetentionMs: 1000,
+    },
+  });
   const now = { ms: 0, wallMs: 0 };
   core.unloaded(0, now);
   core.newEpoch(0, 9);
@@ -334,10 +344,24 @@ test("an outcome that no append waits for is a broken invariant", () => {
   expect(() => script.core.appended(1, ErrorCode.NONE, 0, script.now)).toThrow("append 1 is under way");
 });
 
-const member: StoredMember = { memberId: "m", instanceId: null, clientId: "c", clientHost: "/h", rebalanceTimeoutMs: 60_000, sessionTimeoutMs: 10_000, subscription: Buffer.from("S"), assignment: Buffer.from("A") };
+const member: StoredMember = {
+  memberId: "m",
+  instanceId: null,
+  clientId: "c",
+  clientHost: "/h",
+  rebalanceTimeoutMs: 60_000,
+  sessionTimeoutMs: 10_000,
+  subscription: Buffer.from("S"),
+  assignment: Buffer.from("A"),
+};
 
 function stored(members: readonly StoredMember[], leaderId: string | null = "m"): LoadedGroup {
-  return { groupId: "g", group: { protocolType: "consumer", generation: 7, protocolName: "range", leaderId, stateWallMs: 5, members }, offsets: [], transactional: [] };
+  return {
+    groupId: "g",
+    group: { protocolType: "consumer", generation: 7, protocolName: "range", leaderId, stateWallMs: 5, members },
+    offsets: [],
+    transactional: [],
+  };
 }
 
 test("a group that is larger than group.max.size rebalances when it is loaded", () => {
@@ -348,7 +372,16 @@ test("a group that is larger than group.max.size rebalances when it is loaded", 
 
 test("a record whose leader is no member, or that names a member or an instance twice, gives a group that holds together", () => {
   const script = new GroupScript();
-  script.load([stored([{ ...member, instanceId: "i" }, { ...member, memberId: "n", instanceId: "i" }, { ...member, memberId: "n" }], "gone")]);
+  script.load([
+    stored(
+      [
+        { ...member, instanceId: "i" },
+        { ...member, memberId: "n", instanceId: "i" },
+        { ...member, memberId: "n" },
+      ],
+      "gone",
+    ),
+  ]);
   const text = dedent(`
     describe
       NONE Stable consumer/range

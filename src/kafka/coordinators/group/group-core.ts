@@ -12,7 +12,18 @@ import { deleteGroup, deleteOffsets, expireOffsets, removeDeletedPartitions } fr
 import { onJoinDeadline, onSessionRing, onSyncDeadline, prepareRebalance, removePending } from "./rebalance.ts";
 import { onReplacementStored } from "./static-member.ts";
 import { onAssignmentsStored, syncGroup } from "./sync.ts";
-import type { CommitRequest, FetchedOffset, GroupEffect, JoinRequest, LoadedGroup, MemberRef, Now, StoredMember, SyncRequest, TopicPartition } from "./types.ts";
+import type {
+  CommitRequest,
+  FetchedOffset,
+  GroupEffect,
+  JoinRequest,
+  LoadedGroup,
+  MemberRef,
+  Now,
+  StoredMember,
+  SyncRequest,
+  TopicPartition,
+} from "./types.ts";
 
 export type { GroupRules } from "./context.ts";
 
@@ -80,15 +91,19 @@ export class GroupCore {
     group.offsets.restore(loaded);
     if (loaded.group !== undefined) {
       const protocol = loaded.group.protocolName ?? "";
-      group.restore(loaded.group, loaded.group.members.map((stored) => {
-        const member = new Member(stored);
-        member.protocols = [{ name: protocol, metadata: stored.subscription }];
-        member.assignment = stored.assignment;
-        return member;
-      }));
+      group.restore(
+        loaded.group,
+        loaded.group.members.map((stored) => {
+          const member = new Member(stored);
+          member.protocols = [{ name: protocol, metadata: stored.subscription }];
+          member.assignment = stored.assignment;
+          return member;
+        }),
+      );
     }
     home.groups.set(group.id, group);
-    if (group.members.size > this.#context.rules.maxSize) prepareRebalance(this.#context, group, "the group is larger than group.max.size", now);
+    if (group.members.size > this.#context.rules.maxSize)
+      prepareRebalance(this.#context, group, "the group is larger than group.max.size", now);
     for (const member of group.members.values()) this.#context.restartSession(group, member, now);
     return group;
   }
@@ -114,10 +129,12 @@ export class GroupCore {
   join(request: JoinRequest, ticket: number, now: Now): void {
     const { rules, effects } = this.#context;
     const { groupId, memberId, sessionTimeoutMs } = request;
-    const refuse = (error: ErrorCode): void => void effects.push({ kind: "joined", ticket, result: joinError(error, memberId) });
+    const refuse = (error: ErrorCode): void =>
+      void effects.push({ kind: "joined", ticket, result: joinError(error, memberId) });
     const place = this.#place(groupId, "named");
     if (typeof place === "number") return refuse(place);
-    if (sessionTimeoutMs < rules.minSessionTimeoutMs || sessionTimeoutMs > rules.maxSessionTimeoutMs) return refuse(ErrorCode.INVALID_SESSION_TIMEOUT);
+    if (sessionTimeoutMs < rules.minSessionTimeoutMs || sessionTimeoutMs > rules.maxSessionTimeoutMs)
+      return refuse(ErrorCode.INVALID_SESSION_TIMEOUT);
     const known = place.groups.get(groupId);
     if (known === undefined && memberId !== "") return refuse(ErrorCode.UNKNOWN_MEMBER_ID);
     const group = known ?? newGroup(groupId, place, now);
@@ -126,10 +143,12 @@ export class GroupCore {
   }
 
   sync(request: SyncRequest, ticket: number, now: Now): void {
-    const refuse = (error: ErrorCode): void => void this.#context.effects.push({ kind: "synced", ticket, result: syncError(error) });
+    const refuse = (error: ErrorCode): void =>
+      void this.#context.effects.push({ kind: "synced", ticket, result: syncError(error) });
     const place = this.#place(request.groupId, "named");
     // Old clients don't know that a coordinator loads; the generation that they sync for is lost anyway.
-    if (typeof place === "number") return refuse(place === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : place);
+    if (typeof place === "number")
+      return refuse(place === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : place);
     const group = place.groups.get(request.groupId);
     if (group === undefined) return refuse(ErrorCode.UNKNOWN_MEMBER_ID);
     syncGroup(this.#context, group, request, ticket, now);
@@ -144,11 +163,20 @@ export class GroupCore {
   }
 
   /** `members` in the order of the request; none beside an error of the group. */
-  leave(groupId: string, members: readonly { readonly memberId: string; readonly instanceId: string | null }[], now: Now): { readonly error: ErrorCode; readonly members: readonly ErrorCode[] } {
+  leave(
+    groupId: string,
+    members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
+    now: Now,
+  ): { readonly error: ErrorCode; readonly members: readonly ErrorCode[] } {
     const place = this.#place(groupId, "named");
     if (typeof place === "number") return { error: place, members: [] };
     const group = place.groups.get(groupId);
-    return { error: ErrorCode.NONE, members: members.map((leaving) => (group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : leaveGroup(this.#context, group, leaving, now))) };
+    return {
+      error: ErrorCode.NONE,
+      members: members.map((leaving) =>
+        group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : leaveGroup(this.#context, group, leaving, now),
+      ),
+    };
   }
 
   commit(request: CommitRequest, ticket: number, now: Now): void {
@@ -156,7 +184,8 @@ export class GroupCore {
     const place = this.#place(groupId, "any");
     if (typeof place === "number") return refuseCommit(this.#context, request, ticket, place);
     const known = place.groups.get(groupId);
-    if (known === undefined && generation >= 0) return refuseCommit(this.#context, request, ticket, ErrorCode.ILLEGAL_GENERATION);
+    if (known === undefined && generation >= 0)
+      return refuseCommit(this.#context, request, ticket, ErrorCode.ILLEGAL_GENERATION);
     const group = known ?? newGroup(groupId, place, now);
     commitOffsets(this.#context, group, request, ticket, now);
     if (known === undefined) this.#dropIfUnused(group);
@@ -174,7 +203,13 @@ export class GroupCore {
   }
 
   /** Names of states and types without regard to case; none given means all. While something loads, what is there and an error. */
-  list(states: readonly string[], types: readonly string[]): { readonly error: ErrorCode; readonly groups: readonly { readonly groupId: string; readonly protocolType: string; readonly state: string }[] } {
+  list(
+    states: readonly string[],
+    types: readonly string[],
+  ): {
+    readonly error: ErrorCode;
+    readonly groups: readonly { readonly groupId: string; readonly protocolType: string; readonly state: string }[];
+  } {
     let error: ErrorCode = ErrorCode.NONE;
     const groups: { groupId: string; protocolType: string; state: string }[] = [];
     const wanted = states.map((state) => state.toLowerCase());
@@ -183,7 +218,8 @@ export class GroupCore {
       if (home.state === "loading") error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
       if (none) continue;
       for (const { id, protocolType, state } of home.groups.values()) {
-        if (wanted.length === 0 || wanted.includes(state.toLowerCase())) groups.push({ groupId: id, protocolType: protocolType ?? "", state });
+        if (wanted.length === 0 || wanted.includes(state.toLowerCase()))
+          groups.push({ groupId: id, protocolType: protocolType ?? "", state });
       }
     }
     return { error, groups };
@@ -197,8 +233,21 @@ export class GroupCore {
     if (group === undefined) return { error: ErrorCode.NONE, state: "Dead", ...nothing };
     const { state, protocolType = "", protocolName = "" } = group;
     const members = [...group.members.values()];
-    if (state !== "Stable") return { error: ErrorCode.NONE, state, protocolType, protocolName: "", members: members.map((member) => member.described) };
-    return { error: ErrorCode.NONE, state, protocolType, protocolName, members: members.map((member) => member.stored(protocolName, member.assignment)) };
+    if (state !== "Stable")
+      return {
+        error: ErrorCode.NONE,
+        state,
+        protocolType,
+        protocolName: "",
+        members: members.map((member) => member.described),
+      };
+    return {
+      error: ErrorCode.NONE,
+      state,
+      protocolType,
+      protocolName,
+      members: members.map((member) => member.stored(protocolName, member.assignment)),
+    };
   }
 
   /** In the order of `ids`. */
@@ -212,7 +261,11 @@ export class GroupCore {
   }
 
   /** In the order of `partitions`; none beside an error of the group. */
-  deleteOffsets(groupId: string, partitions: readonly TopicPartition[], _now: Now): { readonly error: ErrorCode; readonly partitions: readonly ErrorCode[] } {
+  deleteOffsets(
+    groupId: string,
+    partitions: readonly TopicPartition[],
+    _now: Now,
+  ): { readonly error: ErrorCode; readonly partitions: readonly ErrorCode[] } {
     const place = this.#place(groupId, "named");
     if (typeof place === "number") return { error: place, partitions: [] };
     const group = place.groups.get(groupId);
@@ -224,7 +277,8 @@ export class GroupCore {
   partitionsDeleted(partitions: readonly TopicPartition[], _now: Now): void {
     if (partitions.length === 0) return;
     const offsets = removeDeletedPartitions(this.#context, this.#homes.values(), partitions);
-    if (offsets > 0) this.#context.log("info", "offsets of deleted partitions removed", { partitions: partitions.length, offsets });
+    if (offsets > 0)
+      this.#context.log("info", "offsets of deleted partitions removed", { partitions: partitions.length, offsets });
   }
 
   /** The outcome of an append, with the log's own error: what members are told of it is decided here. */
@@ -235,7 +289,13 @@ export class GroupCore {
     if (append.kind === "commit") return onCommitStored(context, append, error, baseOffset);
     const { group } = append.kind === "replacement" ? append.replacement : append;
     const told = groupAppendError(error);
-    if (error !== ErrorCode.NONE) context.log("warn", "group record could not be stored", { group: group.id, partition: group.home.partition, error: errorName(error), answer: errorName(told) });
+    if (error !== ErrorCode.NONE)
+      context.log("warn", "group record could not be stored", {
+        group: group.id,
+        partition: group.home.partition,
+        error: errorName(error),
+        answer: errorName(told),
+      });
     switch (append.kind) {
       case "assignments":
         return onAssignmentsStored(context, group, token, append.assignments, told, now);
@@ -272,7 +332,11 @@ export class GroupCore {
           onSessionRing(context, ring.group, ring.member, now);
           break;
         case "pending member":
-          context.log("info", "member failed", { group: ring.group.id, member: ring.memberId, reason: "it never came back with the id that it was given" });
+          context.log("info", "member failed", {
+            group: ring.group.id,
+            member: ring.memberId,
+            reason: "it never came back with the id that it was given",
+          });
           removePending(context, ring.group, ring.memberId, now);
           break;
         case "join":

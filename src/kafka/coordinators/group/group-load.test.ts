@@ -12,17 +12,30 @@ import type { LoadedGroup, LoadedOffset, StoredGroup, StoredRecord } from "./typ
 const WALL_MS = 1_700_000_000_000;
 
 function offset(groupId: string, topic: string, partition: number, committed: number | null): StoredRecord {
-  const value = committed === null ? null : { offset: committed, leaderEpoch: -1, metadata: "", commitWallMs: WALL_MS, expireWallMs: undefined };
+  const value =
+    committed === null
+      ? null
+      : { offset: committed, leaderEpoch: -1, metadata: "", commitWallMs: WALL_MS, expireWallMs: undefined };
   return { kind: "offset", groupId, topic, partition, value };
 }
 
 function group(groupId: string, generation: number | null): StoredRecord {
-  const value: StoredGroup = { protocolType: "consumer", generation: generation ?? 0, protocolName: null, leaderId: null, stateWallMs: WALL_MS, members: [] };
+  const value: StoredGroup = {
+    protocolType: "consumer",
+    generation: generation ?? 0,
+    protocolName: null,
+    leaderId: null,
+    stateWallMs: WALL_MS,
+    members: [],
+  };
   return { kind: "group", groupId, value: generation === null ? null : value };
 }
 
 function recordsOf(records: readonly StoredRecord[]): RecordToWrite[] {
-  return records.map((record) => ({ ...must(encodeRecord(record), "a record that can be written"), timestamp: WALL_MS }));
+  return records.map((record) => ({
+    ...must(encodeRecord(record), "a record that can be written"),
+    timestamp: WALL_MS,
+  }));
 }
 
 /** A log of the offsets topic's partition, written batch after batch. */
@@ -55,12 +68,23 @@ class Story {
     const { endOffset } = this;
     const relative = magic === 1 && codec !== Codec.none;
     const common = { magic, codec: Codec.none, timestamp: WALL_MS, appendTime: false };
-    const messages = recordsOf(records).map(({ key, value }, index) => legacyMessage({ ...common, offset: relative ? index : endOffset + index, key, value }));
+    const messages = recordsOf(records).map(({ key, value }, index) =>
+      legacyMessage({ ...common, offset: relative ? index : endOffset + index, key, value }),
+    );
     if (codec === Codec.none) {
       for (const message of messages) this.#add(message, 1);
       return this;
     }
-    return this.#add(legacyMessage({ ...common, codec, offset: endOffset + records.length - 1, key: null, value: compress(codec, Buffer.concat(messages), magic) }), records.length);
+    return this.#add(
+      legacyMessage({
+        ...common,
+        codec,
+        offset: endOffset + records.length - 1,
+        key: null,
+        value: compress(codec, Buffer.concat(messages), magic),
+      }),
+      records.length,
+    );
   }
 
   #marker(producerId: number, committed: boolean): this {
@@ -78,7 +102,11 @@ class Story {
   load(): GroupLoad {
     const load = new GroupLoad();
     const bytes = Buffer.concat(this.batches);
-    for (let at = 0, size = wholeBatchSize(bytes, 0, bytes.length); size > 0; size = wholeBatchSize(bytes, at, bytes.length)) {
+    for (
+      let at = 0, size = wholeBatchSize(bytes, 0, bytes.length);
+      size > 0;
+      size = wholeBatchSize(bytes, at, bytes.length)
+    ) {
       load.batch(bytes, at, size);
       at += size;
     }
@@ -87,29 +115,52 @@ class Story {
 
   /** As `topic-partition=offset@base`, transactional ones behind the producer's id. */
   told(): Record<string, string> {
-    return Object.fromEntries(this.load().finish().map((loaded) => [loaded.groupId, toldOf(loaded)]));
+    return Object.fromEntries(
+      this.load()
+        .finish()
+        .map((loaded) => [loaded.groupId, toldOf(loaded)]),
+    );
   }
 }
 
 function toldOf({ group: stored, offsets, transactional }: LoadedGroup): string {
-  const place = ({ topic, partition, committed, appendedOffset }: LoadedOffset): string => `${topic}-${partition}=${committed.offset}@${appendedOffset}`;
-  return [...(stored === undefined ? [] : [`generation ${stored.generation}`]), ...offsets.map(place), ...transactional.map((open) => `${open.producerId}:${place(open)}`)].join(" ");
+  const place = ({ topic, partition, committed, appendedOffset }: LoadedOffset): string =>
+    `${topic}-${partition}=${committed.offset}@${appendedOffset}`;
+  return [
+    ...(stored === undefined ? [] : [`generation ${stored.generation}`]),
+    ...offsets.map(place),
+    ...transactional.map((open) => `${open.producerId}:${place(open)}`),
+  ].join(" ");
 }
 
 describe("the last record of a key holds", () => {
   test("for offsets, each with the base offset of its batch", () => {
-    const story = new Story().plain(offset("g", "t", 0, 1), offset("g", "t", 1, 2), offset("h", "t", 0, 3)).plain(offset("h", "u", 0, 5), offset("g", "t", 0, 4));
+    const story = new Story()
+      .plain(offset("g", "t", 0, 1), offset("g", "t", 1, 2), offset("h", "t", 0, 3))
+      .plain(offset("h", "u", 0, 5), offset("g", "t", 0, 4));
     expect(story.told()).toEqual({ g: "t-0=4@3 t-1=2@0", h: "t-0=3@0 u-0=5@3" });
   });
 
   test("for groups, and of the two kinds neither touches the other", () => {
-    const story = new Story().plain(group("g", 1), offset("g", "t", 0, 1)).plain(group("g", 2)).plain(group("h", 7));
+    const story = new Story()
+      .plain(group("g", 1), offset("g", "t", 0, 1))
+      .plain(group("g", 2))
+      .plain(group("h", 7));
     expect(story.told()).toEqual({ g: "generation 2 t-0=1@0", h: "generation 7" });
   });
 
   test("a tombstone too: an offset goes; a group goes, but not its offsets; either may come back", () => {
-    const story = new Story().plain(group("g", 1), offset("g", "t", 0, 1), offset("g", "t", 1, 1), group("h", 1), group("i", 1), offset("i", "t", 0, 1));
-    story.plain(group("g", null), offset("g", "t", 0, null), group("h", null), group("i", null), offset("i", "t", 0, null)).plain(group("i", 3), offset("i", "t", 0, 9));
+    const story = new Story().plain(
+      group("g", 1),
+      offset("g", "t", 0, 1),
+      offset("g", "t", 1, 1),
+      group("h", 1),
+      group("i", 1),
+      offset("i", "t", 0, 1),
+    );
+    story
+      .plain(group("g", null), offset("g", "t", 0, null), group("h", null), group("i", null), offset("i", "t", 0, null))
+      .plain(group("i", 3), offset("i", "t", 0, 9));
     expect(story.told()).toEqual({ g: "t-1=1@0", i: "generation 3 t-0=9@11" });
   });
 });
@@ -118,44 +169,80 @@ describe("batches of every kind are read", () => {
   const records = [offset("g", "t", 0, 1), group("g", 3), offset("g", "t", 1, 2)];
 
   test.each(Object.entries(Codec))("packed with %s, in format 2", (_name, codec) => {
-    expect(new Story().plain(offset("h", "t", 0, 1)).raw(recordsOf(records), { codec }).told()).toEqual({ g: "generation 3 t-0=1@1 t-1=2@1", h: "t-0=1@0" });
+    expect(
+      new Story()
+        .plain(offset("h", "t", 0, 1))
+        .raw(recordsOf(records), { codec })
+        .told(),
+    ).toEqual({ g: "generation 3 t-0=1@1 t-1=2@1", h: "t-0=1@0" });
   });
 
   test.each([0, 1] as const)("messages of format %s", (magic) => {
-    expect(new Story().plain(offset("h", "t", 0, 1)).legacy(magic, Codec.none, ...records).told()).toEqual({ g: "generation 3 t-0=1@1 t-1=2@3", h: "t-0=1@0" });
+    expect(
+      new Story()
+        .plain(offset("h", "t", 0, 1))
+        .legacy(magic, Codec.none, ...records)
+        .told(),
+    ).toEqual({ g: "generation 3 t-0=1@1 t-1=2@3", h: "t-0=1@0" });
   });
 
-  test.each(([0, 1] as const).flatMap((magic) => [Codec.gzip, Codec.snappy, Codec.lz4].map((codec) => [magic, codec] as const)))("wrappers of format %s with codec %s", (magic, codec) => {
-    expect(new Story().plain(offset("h", "t", 0, 1)).legacy(magic, codec, ...records).told()).toEqual({ g: "generation 3 t-0=1@1 t-1=2@1", h: "t-0=1@0" });
+  test.each(
+    ([0, 1] as const).flatMap((magic) => [Codec.gzip, Codec.snappy, Codec.lz4].map((codec) => [magic, codec] as const)),
+  )("wrappers of format %s with codec %s", (magic, codec) => {
+    expect(
+      new Story()
+        .plain(offset("h", "t", 0, 1))
+        .legacy(magic, codec, ...records)
+        .told(),
+    ).toEqual({ g: "generation 3 t-0=1@1 t-1=2@1", h: "t-0=1@0" });
   });
 });
 
 describe("offsets of a transaction", () => {
   test("count from its commit marker on, for all the groups and batches of it", () => {
-    const story = new Story().transactional(7, offset("g", "t", 0, 1), offset("h", "t", 0, 2)).transactional(7, offset("g", "t", 0, 3));
+    const story = new Story()
+      .transactional(7, offset("g", "t", 0, 1), offset("h", "t", 0, 2))
+      .transactional(7, offset("g", "t", 0, 3));
     expect(story.told()).toEqual({ g: "7:t-0=3@2", h: "7:t-0=2@0" });
     expect(story.commits(7).told()).toEqual({ g: "t-0=3@2", h: "t-0=2@0" });
   });
 
   test("are dropped by an abort, and the producer's next transaction begins with none", () => {
-    const story = new Story().plain(offset("g", "t", 0, 1)).transactional(7, offset("g", "t", 0, 2)).aborts(7);
+    const story = new Story()
+      .plain(offset("g", "t", 0, 1))
+      .transactional(7, offset("g", "t", 0, 2))
+      .aborts(7);
     expect(story.told()).toEqual({ g: "t-0=1@0" });
-    expect(story.transactional(7, offset("g", "t", 1, 3)).commits(7).told()).toEqual({ g: "t-0=1@0 t-1=3@3" });
+    expect(
+      story
+        .transactional(7, offset("g", "t", 1, 3))
+        .commits(7)
+        .told(),
+    ).toEqual({ g: "t-0=1@0 t-1=3@3" });
   });
 
   test("do not replace what was committed behind them, though the marker comes later", () => {
-    const story = new Story().transactional(7, offset("g", "t", 0, 1), offset("g", "t", 1, 1)).plain(offset("g", "t", 0, 2)).commits(7);
+    const story = new Story()
+      .transactional(7, offset("g", "t", 0, 1), offset("g", "t", 1, 1))
+      .plain(offset("g", "t", 0, 2))
+      .commits(7);
     expect(story.told()).toEqual({ g: "t-0=2@2 t-1=1@0" });
   });
 
   test("are kept apart by producer, and end each with its own marker", () => {
-    const story = new Story().transactional(7, offset("g", "t", 0, 1)).transactional(8, offset("g", "t", 0, 2), offset("g", "t", 1, 2)).commits(9).commits(8);
+    const story = new Story()
+      .transactional(7, offset("g", "t", 0, 1))
+      .transactional(8, offset("g", "t", 0, 2), offset("g", "t", 1, 2))
+      .commits(9)
+      .commits(8);
     expect(story.told()).toEqual({ g: "t-0=2@1 t-1=2@1 7:t-0=1@0" });
     expect(story.commits(7).told()).toEqual({ g: "t-0=2@1 t-1=2@1" });
   });
 
   test("go with a tombstone of the same transaction only", () => {
-    const story = new Story().plain(offset("g", "t", 0, 1)).transactional(7, offset("g", "t", 0, 2), offset("g", "t", 1, 2), offset("g", "t", 0, null));
+    const story = new Story()
+      .plain(offset("g", "t", 0, 1))
+      .transactional(7, offset("g", "t", 0, 2), offset("g", "t", 1, 2), offset("g", "t", 0, null));
     expect(story.told()).toEqual({ g: "t-0=1@0 7:t-1=2@1" });
     expect(story.plain(offset("g", "t", 1, null)).told()).toEqual({ g: "t-0=1@0 7:t-1=2@1" });
   });
@@ -168,7 +255,12 @@ describe("what can't be read is skipped and counted", () => {
   test("a later broker's key, a value that is cut, a record without a key: the others of the batch count", () => {
     const future = Buffer.from(first.key ?? []);
     future.writeInt16BE(3, 0);
-    const story = new Story().raw([{ ...first, key: future }, { ...first, value: Buffer.from([0]) }, { ...first, key: null }, second]);
+    const story = new Story().raw([
+      { ...first, key: future },
+      { ...first, value: Buffer.from([0]) },
+      { ...first, key: null },
+      second,
+    ]);
     expect(story.told()).toEqual({ g: "t-1=2@0" });
     const load = story.load();
     expect([load.problems, load.firstProblem]).toEqual([3, "at offset 0: a key of version 3"]);

@@ -58,13 +58,15 @@ export class GroupLoad {
     }
     const gathered = this.#gathered(record.groupId);
     if (record.kind === "group") gathered.group = record.value ?? undefined;
-    else if (producerId === undefined) this.#set(gathered.offsets, record.topic, record.partition, record.value, baseOffset);
+    else if (producerId === undefined)
+      this.#set(gathered.offsets, record.topic, record.partition, record.value, baseOffset);
     else this.#set(this.#openOffsets(gathered, producerId), record.topic, record.partition, record.value, baseOffset);
   }
 
   #gathered(groupId: string): Gathered {
     let gathered = this.#groups.get(groupId);
-    if (gathered === undefined) this.#groups.set(groupId, (gathered = { group: undefined, offsets: new Map(), transactional: new Map() }));
+    if (gathered === undefined)
+      this.#groups.set(groupId, (gathered = { group: undefined, offsets: new Map(), transactional: new Map() }));
     return gathered;
   }
 
@@ -77,7 +79,13 @@ export class GroupLoad {
     return offsets;
   }
 
-  #set(offsets: Offsets, named: string, partition: number, committed: CommittedOffset | null, appendedOffset: number): void {
+  #set(
+    offsets: Offsets,
+    named: string,
+    partition: number,
+    committed: CommittedOffset | null,
+    appendedOffset: number,
+  ): void {
     let topic = this.#topics.get(named);
     if (topic === undefined) this.#topics.set(named, (topic = named));
     let partitions = offsets.get(topic);
@@ -103,7 +111,8 @@ export class GroupLoad {
   #commit(gathered: Gathered, producerId: number): void {
     for (const { topic, partition, committed, appendedOffset } of each(gathered.transactional.get(producerId))) {
       const known = gathered.offsets.get(topic)?.get(partition);
-      if (known === undefined || known.appendedOffset < appendedOffset) this.#set(gathered.offsets, topic, partition, committed, appendedOffset);
+      if (known === undefined || known.appendedOffset < appendedOffset)
+        this.#set(gathered.offsets, topic, partition, committed, appendedOffset);
     }
   }
 
@@ -116,7 +125,9 @@ export class GroupLoad {
   finish(): readonly LoadedGroup[] {
     const groups: LoadedGroup[] = [];
     for (const [groupId, { group, offsets, transactional }] of this.#groups) {
-      const open = [...transactional].flatMap(([producerId, of]) => [...each(of)].map((offset) => ({ ...offset, producerId })));
+      const open = [...transactional].flatMap(([producerId, of]) =>
+        [...each(of)].map((offset) => ({ ...offset, producerId })),
+      );
       const loaded = { groupId, group, offsets: [...each(offsets)], transactional: open };
       if (group !== undefined || loaded.offsets.length > 0 || open.length > 0) groups.push(loaded);
     }

@@ -94,7 +94,8 @@ export class GroupOffsets {
     for (const topic of (gone.size < this.#topics.size ? gone : this.#topics).keys()) {
       const partitions = gone.get(topic);
       if (partitions === undefined) continue;
-      for (const entry of this.#topics.get(topic)?.values() ?? []) if (partitions.has(entry.partition)) removed.push(entry);
+      for (const entry of this.#topics.get(topic)?.values() ?? [])
+        if (partitions.has(entry.partition)) removed.push(entry);
     }
     for (const entry of removed) this.#forget(entry);
     return removed;
@@ -120,7 +121,8 @@ export class GroupOffsets {
   }
 
   #isInTransaction(topic: string, partition: number): boolean {
-    for (const open of this.transactional.values()) if (open.some((entry) => entry.topic === topic && entry.partition === partition)) return true;
+    for (const open of this.transactional.values())
+      if (open.some((entry) => entry.topic === topic && entry.partition === partition)) return true;
     return false;
   }
 }

@@ -6,24 +6,59 @@ import { decodeRecord, encodeRecord } from "./group-records.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "./types.ts";
 
 /** What Apache's classes wrote; the file says how. */
-const { records: golden } = JSON.parse(readFileSync(resolve(import.meta.dirname, "../../../../test/golden/group-records.json"), "utf8")) as {
+const { records: golden } = JSON.parse(
+  readFileSync(resolve(import.meta.dirname, "../../../../test/golden/group-records.json"), "utf8"),
+) as {
   readonly records: Readonly<Record<string, { readonly key: string; readonly value: string | null }>>;
 };
 
 const GROUP = "gü-\u{1f600}";
 
 function offset(value: Partial<CommittedOffset> | null): StoredRecord {
-  const whole = { offset: 42, leaderEpoch: -1, metadata: "x", commitWallMs: 1_600_000_000_123, expireWallMs: undefined, ...value };
+  const whole = {
+    offset: 42,
+    leaderEpoch: -1,
+    metadata: "x",
+    commitWallMs: 1_600_000_000_123,
+    expireWallMs: undefined,
+    ...value,
+  };
   return { kind: "offset", groupId: GROUP, topic: "a.topic", partition: 7, value: value === null ? null : whole };
 }
 
 const MEMBERS = [
-  { memberId: "instance-2-bbbb", instanceId: "instance-2", clientId: "", clientHost: "/0:0:0:0:0:0:0:1", rebalanceTimeoutMs: 60_000, sessionTimeoutMs: 6_000, subscription: Buffer.from([0, 1, 2, 3]), assignment: Buffer.alloc(0) },
-  { memberId: "client-1-aaaa", instanceId: null, clientId: "client-1", clientHost: "/10.0.0.1", rebalanceTimeoutMs: 300_000, sessionTimeoutMs: 10_000, subscription: Buffer.from([0, 1, 2, 3]), assignment: Buffer.from([255, 0]) },
+  {
+    memberId: "instance-2-bbbb",
+    instanceId: "instance-2",
+    clientId: "",
+    clientHost: "/0:0:0:0:0:0:0:1",
+    rebalanceTimeoutMs: 60_000,
+    sessionTimeoutMs: 6_000,
+    subscription: Buffer.from([0, 1, 2, 3]),
+    assignment: Buffer.alloc(0),
+  },
+  {
+    memberId: "client-1-aaaa",
+    instanceId: null,
+    clientId: "client-1",
+    clientHost: "/10.0.0.1",
+    rebalanceTimeoutMs: 300_000,
+    sessionTimeoutMs: 10_000,
+    subscription: Buffer.from([0, 1, 2, 3]),
+    assignment: Buffer.from([255, 0]),
+  },
 ];
 
 function group(value: Partial<StoredGroup> | null): StoredRecord {
-  const whole = { protocolType: "consumer", generation: 12, protocolName: "range", leaderId: "client-1-aaaa", stateWallMs: 1_600_000_000_555, members: MEMBERS, ...value };
+  const whole = {
+    protocolType: "consumer",
+    generation: 12,
+    protocolName: "range",
+    leaderId: "client-1-aaaa",
+    stateWallMs: 1_600_000_000_555,
+    members: MEMBERS,
+    ...value,
+  };
   return { kind: "group", groupId: GROUP, value: value === null ? null : whole };
 }
 
@@ -39,8 +74,21 @@ const newest: Record<string, StoredRecord> = {
   "offset-1-expiry-max": offset({ expireWallMs: 2 ** 63 }),
   "group-tombstone": group(null),
   "group-3": group({}),
-  "group-3-empty": group({ generation: 13, protocolName: null, leaderId: null, stateWallMs: 1_600_000_000_666, members: [] }),
-  "group-3-simple": group({ protocolType: "", generation: 0, protocolName: null, leaderId: null, stateWallMs: undefined, members: [] }),
+  "group-3-empty": group({
+    generation: 13,
+    protocolName: null,
+    leaderId: null,
+    stateWallMs: 1_600_000_000_666,
+    members: [],
+  }),
+  "group-3-simple": group({
+    protocolType: "",
+    generation: 0,
+    protocolName: null,
+    leaderId: null,
+    stateWallMs: undefined,
+    members: [],
+  }),
 };
 
 /** What only older brokers write. */
@@ -48,7 +96,10 @@ const older: Record<string, StoredRecord> = {
   "offset-0": offset({ offset: 17, metadata: "old", commitWallMs: 1_400_000_000_000 }),
   "offset-1-no-expiry": offset({ offset: safest, metadata: "méta" }),
   "offset-2": offset({ offset: safest, metadata: "méta" }),
-  "group-0": group({ stateWallMs: undefined, members: dynamic.map((member) => ({ ...member, rebalanceTimeoutMs: member.sessionTimeoutMs })) }),
+  "group-0": group({
+    stateWallMs: undefined,
+    members: dynamic.map((member) => ({ ...member, rebalanceTimeoutMs: member.sessionTimeoutMs })),
+  }),
   "group-1": group({ stateWallMs: undefined, members: dynamic }),
   "group-2": group({ members: dynamic }),
 };
@@ -96,15 +147,23 @@ describe("what can't be read is told, not thrown", () => {
   test("keys of later brokers, and values", () => {
     expect(reasonOf(withVersion(groupKey, 3), groupValue)).toBe("a key of version 3");
     expect(reasonOf(withVersion(groupKey, -1), groupValue)).toBe("a key of version -1");
-    expect(reasonOf(offsetKey, withVersion(offsetValue, 4))).toBe(`the offset of group ${GROUP} for a.topic-7 is of version 4`);
+    expect(reasonOf(offsetKey, withVersion(offsetValue, 4))).toBe(
+      `the offset of group ${GROUP} for a.topic-7 is of version 4`,
+    );
     expect(reasonOf(groupKey, withVersion(groupValue, 4))).toBe(`the value of group ${GROUP} is of version 4`);
   });
 
   test("keys and values that are cut anywhere", () => {
-    for (let length = 0; length < offsetKey.length; length++) expect(reasonOf(offsetKey.subarray(0, length), offsetValue)).not.toBe("none");
-    for (let length = 0; length < groupKey.length; length++) expect(reasonOf(groupKey.subarray(0, length), groupValue)).not.toBe("none");
-    for (const [key, value] of [[offsetKey, offsetValue], [groupKey, groupValue]] as const) {
-      for (let length = 0; length < must(value, "a value").length; length++) expect(reasonOf(key, must(value, "a value").subarray(0, length))).not.toBe("none");
+    for (let length = 0; length < offsetKey.length; length++)
+      expect(reasonOf(offsetKey.subarray(0, length), offsetValue)).not.toBe("none");
+    for (let length = 0; length < groupKey.length; length++)
+      expect(reasonOf(groupKey.subarray(0, length), groupValue)).not.toBe("none");
+    for (const [key, value] of [
+      [offsetKey, offsetValue],
+      [groupKey, groupValue],
+    ] as const) {
+      for (let length = 0; length < must(value, "a value").length; length++)
+        expect(reasonOf(key, must(value, "a value").subarray(0, length))).not.toBe("none");
     }
   });
 
@@ -123,5 +182,6 @@ test("a text that the format can't tell is not written: 32767 bytes are, 32768 a
   for (const name of ["memberId", "instanceId", "clientId", "clientHost"]) {
     expect(encodeRecord(group({ members: [{ ...must(MEMBERS[0], "a member"), [name]: longer }] }))).toBeUndefined();
   }
-  for (const name of ["protocolType", "protocolName", "leaderId"]) expect(encodeRecord(group({ [name]: longer }))).toBeUndefined();
+  for (const name of ["protocolType", "protocolName", "leaderId"])
+    expect(encodeRecord(group({ [name]: longer }))).toBeUndefined();
 });

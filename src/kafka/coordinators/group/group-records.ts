@@ -11,41 +11,57 @@ import type { CommittedOffset, StoredGroup, StoredRecord } from "./types.ts";
  * inter.broker.protocol.version; a broker of that release can read nothing newer.
  * Source: GroupMetadataManager.scala at 2.7.1, OffsetCommitValue.json and GroupMetadataValue.json at 3.8.0.
  */
-const offsetKey = message("OffsetCommitKey", { versions: "0-1", flexible: "none" }, {
-  group: string("0+"),
-  topic: string("0+"),
-  partition: int32("0+"),
-});
+const offsetKey = message(
+  "OffsetCommitKey",
+  { versions: "0-1", flexible: "none" },
+  {
+    group: string("0+"),
+    topic: string("0+"),
+    partition: int32("0+"),
+  },
+);
 
-const groupKey = message("GroupMetadataKey", { versions: "2", flexible: "none" }, {
-  group: string("2+"),
-});
+const groupKey = message(
+  "GroupMetadataKey",
+  { versions: "2", flexible: "none" },
+  {
+    group: string("2+"),
+  },
+);
 
-const offsetValue = message("OffsetCommitValue", { versions: "0-3", flexible: "none" }, {
-  offset: int64("0+"),
-  leaderEpoch: int32("3+", { default: -1 }),
-  metadata: string("0+"),
-  commitTimestamp: timestamp("0+"),
-  expireTimestamp: timestamp("1", { default: -1 }),
-});
+const offsetValue = message(
+  "OffsetCommitValue",
+  { versions: "0-3", flexible: "none" },
+  {
+    offset: int64("0+"),
+    leaderEpoch: int32("3+", { default: -1 }),
+    metadata: string("0+"),
+    commitTimestamp: timestamp("0+"),
+    expireTimestamp: timestamp("1", { default: -1 }),
+  },
+);
 
-const groupValue = message("GroupMetadataValue", { versions: "0-3", flexible: "none" }, {
-  protocolType: string("0+"),
-  generation: int32("0+"),
-  protocol: string("0+", { nullable: "0+" }),
-  leader: string("0+", { nullable: "0+" }),
-  currentStateTimestamp: timestamp("2+", { default: -1 }),
-  members: array("0+", "MemberMetadata", {
-    memberId: string("0+"),
-    groupInstanceId: string("3+", { nullable: "3+", default: null }),
-    clientId: string("0+"),
-    clientHost: string("0+"),
-    rebalanceTimeout: int32("1+", { default: -1 }),
-    sessionTimeout: int32("0+"),
-    subscription: bytes("0+"),
-    assignment: bytes("0+"),
-  }),
-});
+const groupValue = message(
+  "GroupMetadataValue",
+  { versions: "0-3", flexible: "none" },
+  {
+    protocolType: string("0+"),
+    generation: int32("0+"),
+    protocol: string("0+", { nullable: "0+" }),
+    leader: string("0+", { nullable: "0+" }),
+    currentStateTimestamp: timestamp("2+", { default: -1 }),
+    members: array("0+", "MemberMetadata", {
+      memberId: string("0+"),
+      groupInstanceId: string("3+", { nullable: "3+", default: null }),
+      clientId: string("0+"),
+      clientHost: string("0+"),
+      rebalanceTimeout: int32("1+", { default: -1 }),
+      sessionTimeout: int32("0+"),
+      subscription: bytes("0+"),
+      assignment: bytes("0+"),
+    }),
+  },
+);
 
 const OFFSET_KEY_VERSION = 1;
 const GROUP_KEY_VERSION = 2;
@@ -68,14 +84,24 @@ export function encodeRecord(record: StoredRecord): EncodedRecord | undefined {
   if (!textsOf(record).every(fits)) return undefined;
   if (record.kind === "offset") {
     const { groupId, topic, partition, value } = record;
-    return { key: encode(offsetKey, { group: groupId, topic, partition }, OFFSET_KEY_VERSION), value: value === null ? null : encodeOffset(value) };
+    return {
+      key: encode(offsetKey, { group: groupId, topic, partition }, OFFSET_KEY_VERSION),
+      value: value === null ? null : encodeOffset(value),
+    };
   }
-  return { key: encode(groupKey, { group: record.groupId }, GROUP_KEY_VERSION), value: record.value === null ? null : encodeGroup(record.value) };
+  return {
+    key: encode(groupKey, { group: record.groupId }, GROUP_KEY_VERSION),
+    value: record.value === null ? null : encodeGroup(record.value),
+  };
 }
 
 function encodeOffset({ offset, leaderEpoch, metadata, commitWallMs, expireWallMs }: CommittedOffset): Buffer {
   const version = expireWallMs === undefined ? OFFSET_VALUE_VERSION.plain : OFFSET_VALUE_VERSION.expiring;
-  return encode(offsetValue, { offset, leaderEpoch, metadata, commitTimestamp: commitWallMs, expireTimestamp: expireWallMs ?? NO_TIME }, version);
+  return encode(
+    offsetValue,
+    { offset, leaderEpoch, metadata, commitTimestamp: commitWallMs, expireTimestamp: expireWallMs ?? NO_TIME },
+    version,
+  );
 }
 
 function encodeGroup(group: StoredGroup): Buffer {
@@ -90,14 +116,36 @@ function encodeGroup(group: StoredGroup): Buffer {
     assignment: member.assignment,
   }));
   const { protocolType, generation, protocolName, leaderId, stateWallMs } = group;
-  return encode(groupValue, { protocolType, generation, protocol: protocolName, leader: leaderId, currentStateTimestamp: stateWallMs ?? NO_TIME, members }, GROUP_VALUE_VERSION);
+  return encode(
+    groupValue,
+    {
+      protocolType,
+      generation,
+      protocol: protocolName,
+      leader: leaderId,
+      currentStateTimestamp: stateWallMs ?? NO_TIME,
+      members,
+    },
+    GROUP_VALUE_VERSION,
+  );
 }
 
 function textsOf(record: StoredRecord): (string | null)[] {
   if (record.kind === "offset") return [record.groupId, record.topic, record.value?.metadata ?? null];
   const { groupId, value } = record;
   if (value === null) return [groupId];
-  return [groupId, value.protocolType, value.protocolName, value.leaderId, ...value.members.flatMap(({ memberId, instanceId, clientId, clientHost }) => [memberId, instanceId, clientId, clientHost])];
+  return [
+    groupId,
+    value.protocolType,
+    value.protocolName,
+    value.leaderId,
+    ...value.members.flatMap(({ memberId, instanceId, clientId, clientHost }) => [
+      memberId,
+      instanceId,
+      clientId,
+      clientHost,
+    ]),
+  ];
 }
 
 function fits(text: string | null): boolean {
@@ -105,7 +153,10 @@ function fits(text: string | null): boolean {
 }
 
 /** `unknown`: of a version that we do not know, or damaged. Nothing of what it gives is a view of the bytes. */
-export function decodeRecord(key: Buffer, value: Buffer | null): StoredRecord | { readonly kind: "unknown"; readonly reason: string } {
+export function decodeRecord(
+  key: Buffer,
+  value: Buffer | null,
+): StoredRecord | { readonly kind: "unknown"; readonly reason: string } {
   const version = key.length < 2 ? undefined : key.readInt16BE(0);
   if (version === undefined) return unknown("a key without a version");
   if (version === GROUP_KEY_VERSION) return decodeGroup(key, value);
@@ -119,9 +170,16 @@ function decodeOffset(key: Buffer, value: Buffer | null): ReturnType<typeof deco
   const { group: groupId, topic, partition } = place.fields;
   if (value === null) return { kind: "offset", groupId, topic, partition, value: null };
   const decoded = decode(offsetValue, value);
-  if (typeof decoded === "string") return unknown(`the offset of group ${groupId} for ${topic}-${partition} is ${decoded}`);
+  if (typeof decoded === "string")
+    return unknown(`the offset of group ${groupId} for ${topic}-${partition} is ${decoded}`);
   const { offset, leaderEpoch, metadata, commitTimestamp, expireTimestamp } = decoded.fields;
-  const committed = { offset, leaderEpoch, metadata, commitWallMs: commitTimestamp, expireWallMs: expireTimestamp === NO_TIME ? undefined : expireTimestamp };
+  const committed = {
+    offset,
+    leaderEpoch,
+    metadata,
+    commitWallMs: commitTimestamp,
+    expireWallMs: expireTimestamp === NO_TIME ? undefined : expireTimestamp,
+  };
   return { kind: "offset", groupId, topic, partition, value: committed };
 }
 
@@ -160,7 +218,10 @@ function encode<F extends Fields>(schema: Schema<F>, fields: Input<Schema<F>>, v
 }
 
 /** Or what is wrong with the bytes. */
-function decode<F extends Fields>(schema: Schema<F>, encoded: Buffer): { readonly version: number; readonly fields: Decoded<Schema<F>> } | string {
+function decode<F extends Fields>(
+  schema: Schema<F>,
+  encoded: Buffer,
+): { readonly version: number; readonly fields: Decoded<Schema<F>> } | string {
   const reader = new Reader(encoded);
   const version = reader.int16();
   if (reader.bad) return "damaged";

@@ -36,7 +36,12 @@ export type Ring =
  */
 export type Rebalance =
   | { readonly kind: "join"; readonly deadline: Deadline<Ring> }
-  | { readonly kind: "initial"; readonly deadline: Deadline<Ring>; readonly delayMs: number; readonly remainingMs: number };
+  | {
+      readonly kind: "initial";
+      readonly deadline: Deadline<Ring>;
+      readonly delayMs: number;
+      readonly remainingMs: number;
+    };
 
 /**
  * One group: its state, members and offsets. It keeps its own counts right and knows which moves are valid; what
@@ -172,7 +177,10 @@ export class Group {
   }
 
   #insert(member: Member): void {
-    assert(!this.members.has(member.id) && !this.pendingMembers.has(member.id), `member ${member.id} joins group ${this.id} once`);
+    assert(
+      !this.members.has(member.id) && !this.pendingMembers.has(member.id),
+      `member ${member.id} joins group ${this.id} once`,
+    );
     if (member.instanceId !== null) {
       assert(!this.#staticMembers.has(member.instanceId), `instance ${member.instanceId} is in group ${this.id} once`);
       this.#staticMembers.set(member.instanceId, member.id);
@@ -186,7 +194,10 @@ export class Group {
   remove(memberId: string): Member | undefined {
     const member = this.members.get(memberId);
     if (member === undefined) return undefined;
-    assert(member.joinTicket === undefined && member.syncTicket === undefined, `member ${memberId} leaves group ${this.id} without being answered`);
+    assert(
+      member.joinTicket === undefined && member.syncTicket === undefined,
+      `member ${memberId} leaves group ${this.id} without being answered`,
+    );
     this.members.delete(memberId);
     this.#count(member, -1);
     if (member.instanceId !== null) this.#staticMembers.delete(member.instanceId);
@@ -228,7 +239,8 @@ export class Group {
 
   /** Makes a member the leader that has joined. False where nobody has. */
   electJoinedLeader(): boolean {
-    const leader = this.#leaderId === undefined ? undefined : must(this.members.get(this.#leaderId), `leader of group ${this.id}`);
+    const leader =
+      this.#leaderId === undefined ? undefined : must(this.members.get(this.#leaderId), `leader of group ${this.id}`);
     if (leader === undefined) return false;
     if (leader.joinTicket !== undefined) return true;
     for (const member of this.members.values()) {
@@ -272,7 +284,11 @@ export class Group {
   /** What the leader gets, to assign: every member with its metadata for the chosen protocol. */
   memberMetadata(): JoinResult["members"] {
     const protocol = must(this.#protocolName, `protocol of group ${this.id}`);
-    return Array.from(this.members.values(), (member) => ({ memberId: member.id, instanceId: member.instanceId, metadata: member.metadataFor(protocol) }));
+    return Array.from(this.members.values(), (member) => ({
+      memberId: member.id,
+      instanceId: member.instanceId,
+      metadata: member.metadataFor(protocol),
+    }));
   }
 
   /** The group's record, as it is now but for the assignments. */

@@ -294,7 +294,8 @@ test("what a member says when it joins again holds from then on: timeouts and pr
 });
 
 test("a full group takes nobody, but those who are in it may join again", () => {
-  plays(`
+  plays(
+    `
     join a
       ! group rebalances
     join b
@@ -325,11 +326,14 @@ test("a full group takes nobody, but those who are in it may join again", () => 
       g <- GROUP_MAX_SIZE_REACHED id=
     join b4 id=c-b
       b4 <- NONE id=c-b gen=1 consumer/range leader=c-a
-  `, { maxSize: 2 });
+  `,
+    { maxSize: 2 },
+  );
 });
 
 test("a full group refuses an id that was given out before, and forgets it", () => {
-  plays(`
+  plays(
+    `
     join a known
       a <- MEMBER_ID_REQUIRED id=c-a
     join b known
@@ -340,7 +344,9 @@ test("a full group refuses an id that was given out before, and forgets it", () 
       a2 <- GROUP_MAX_SIZE_REACHED id=
     join a3 id=c-a
       a3 <- GROUP_MAX_SIZE_REACHED id=
-  `, { maxSize: 1 });
+  `,
+    { maxSize: 1 },
+  );
 });
 
 test("a group that was loaded too large loses the last to join again, with its instance", () => {
@@ -372,7 +378,25 @@ const tooLarge = `
 test("what a member says is copied out of the request", () => {
   const script = new GroupScript();
   const metadata = Buffer.from("A");
-  script.core.join({ groupId: "g", memberId: "", instanceId: null, clientId: "c", clientHost: "/h", rebalanceTimeoutMs: 60_000, sessionTimeoutMs: 10_000, protocolType: "consumer", protocols: [{ name: "range", metadata }], requireKnownMemberId: false, supportsSkipping: false, reason: null, memberSuffix: "a" }, 1, script.now);
+  script.core.join(
+    {
+      groupId: "g",
+      memberId: "",
+      instanceId: null,
+      clientId: "c",
+      clientHost: "/h",
+      rebalanceTimeoutMs: 60_000,
+      sessionTimeoutMs: 10_000,
+      protocolType: "consumer",
+      protocols: [{ name: "range", metadata }],
+      requireKnownMemberId: false,
+      supportsSkipping: false,
+      reason: null,
+      memberSuffix: "a",
+    },
+    1,
+    script.now,
+  );
   metadata.write("B");
   script.core.effects.length = 0;
   script.core.expire(script.now);

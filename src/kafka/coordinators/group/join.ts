@@ -15,8 +15,12 @@ const newMemberJoinTimeoutMs = 300_000;
 const pendingMembersMax = 10_000;
 
 export function joinGroup(context: GroupContext, group: Group, request: JoinRequest, ticket: number, now: Now): void {
-  const error = request.memberId === "" ? joinNew(context, group, request, ticket, now) : joinAgain(context, group, request, ticket, now);
-  if (error !== undefined) context.effects.push({ kind: "joined", ticket, result: joinError(error.code, error.memberId) });
+  const error =
+    request.memberId === ""
+      ? joinNew(context, group, request, ticket, now)
+      : joinAgain(context, group, request, ticket, now);
+  if (error !== undefined)
+    context.effects.push({ kind: "joined", ticket, result: joinError(error.code, error.memberId) });
   if (group.state === "PreparingRebalance") tryComplete(context, group, now);
 }
 
@@ -47,9 +51,16 @@ function hasRoom(context: GroupContext, group: Group, memberId: string): boolean
   }
 }
 
-function joinNew(context: GroupContext, group: Group, request: JoinRequest, ticket: number, now: Now): JoinRefusal | undefined {
+function joinNew(
+  context: GroupContext,
+  group: Group,
+  request: JoinRequest,
+  ticket: number,
+  now: Now,
+): JoinRefusal | undefined {
   if (!hasRoom(context, group, "")) return refused(ErrorCode.GROUP_MAX_SIZE_REACHED, "");
-  if (!group.supports(request.protocolType, request.protocols)) return refused(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, "");
+  if (!group.supports(request.protocolType, request.protocols))
+    return refused(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, "");
   const { instanceId } = request;
   const memberId = `${instanceId ?? request.clientId}-${request.memberSuffix}`;
   if (instanceId === null) {
@@ -66,7 +77,13 @@ function joinNew(context: GroupContext, group: Group, request: JoinRequest, tick
   return undefined;
 }
 
-function joinAgain(context: GroupContext, group: Group, request: JoinRequest, ticket: number, now: Now): JoinRefusal | undefined {
+function joinAgain(
+  context: GroupContext,
+  group: Group,
+  request: JoinRequest,
+  ticket: number,
+  now: Now,
+): JoinRefusal | undefined {
   const { memberId, instanceId, protocols } = request;
   if (!hasRoom(context, group, memberId)) {
     const member = group.members.get(memberId);
@@ -87,7 +104,10 @@ function joinAgain(context: GroupContext, group: Group, request: JoinRequest, ti
   if (error !== ErrorCode.NONE || member === undefined) return refused(error, memberId);
   // Nothing new: either the answer was lost, or a follower looks whether it still belongs. A leader that joins again wants to assign anew.
   const same = member.matches(protocols);
-  if ((group.state === "CompletingRebalance" && same) || (group.state === "Stable" && same && group.leaderId !== memberId)) {
+  if (
+    (group.state === "CompletingRebalance" && same) ||
+    (group.state === "Stable" && same && group.leaderId !== memberId)
+  ) {
     context.effects.push({ kind: "joined", ticket, result: currentGeneration(group, member) });
     return undefined;
   }
@@ -96,7 +116,14 @@ function joinAgain(context: GroupContext, group: Group, request: JoinRequest, ti
   return undefined;
 }
 
-function add(context: GroupContext, group: Group, request: JoinRequest, memberId: string, ticket: number, now: Now): void {
+function add(
+  context: GroupContext,
+  group: Group,
+  request: JoinRequest,
+  memberId: string,
+  ticket: number,
+  now: Now,
+): void {
   const member = new Member({ ...request, memberId });
   member.protocols = copyProtocols(request.protocols);
   member.isNew = true;
@@ -113,7 +140,10 @@ function addPending(context: GroupContext, group: Group, memberId: string, sessi
       break;
     }
   }
-  group.pendingMembers.set(memberId, context.deadlines.set(now.ms + sessionTimeoutMs, { kind: "pending member", group, memberId }));
+  group.pendingMembers.set(
+    memberId,
+    context.deadlines.set(now.ms + sessionTimeoutMs, { kind: "pending member", group, memberId }),
+  );
 }
 
 /** What the member says now is what holds, and this JoinGroup waits for the generation to come. */

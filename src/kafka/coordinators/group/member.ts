@@ -32,7 +32,12 @@ export class Member {
   #protocols: readonly GroupProtocol[] = [];
   #metadata: ReadonlyMap<string, Buffer> = new Map();
 
-  constructor(member: Pick<StoredMember, "memberId" | "instanceId" | "clientId" | "clientHost" | "rebalanceTimeoutMs" | "sessionTimeoutMs">) {
+  constructor(
+    member: Pick<
+      StoredMember,
+      "memberId" | "instanceId" | "clientId" | "clientHost" | "rebalanceTimeoutMs" | "sessionTimeoutMs"
+    >,
+  ) {
     this.id = member.memberId;
     this.instanceId = member.instanceId;
     this.clientId = member.clientId;
@@ -77,7 +82,10 @@ export class Member {
 
   /** The first of its protocols that is among the candidates. */
   vote(candidates: ReadonlySet<string>): string {
-    return must(this.#protocols.find(({ name }) => candidates.has(name)), `a protocol that member ${this.id} has in common with its group`).name;
+    return must(
+      this.#protocols.find(({ name }) => candidates.has(name)),
+      `a protocol that member ${this.id} has in common with its group`,
+    ).name;
   }
 
   stored(protocol: string, assignment: Buffer): StoredMember {
@@ -91,7 +99,16 @@ export class Member {
 
   #described(subscription: Buffer, assignment: Buffer): StoredMember {
     const { id, instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs } = this;
-    return { memberId: id, instanceId, clientId, clientHost, rebalanceTimeoutMs, sessionTimeoutMs, subscription, assignment };
+    return {
+      memberId: id,
+      instanceId,
+      clientId,
+      clientHost,
+      rebalanceTimeoutMs,
+      sessionTimeoutMs,
+      subscription,
+      assignment,
+    };
   }
 }
 

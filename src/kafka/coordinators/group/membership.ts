@@ -19,9 +19,15 @@ export function heartbeat(context: GroupContext, group: Group, request: MemberRe
  * One member of a LeaveGroup. Without a member id an administrator takes a static member out, by its instance.
  * Source: GroupCoordinator.handleLeaveGroup at 3.8.0.
  */
-export function leaveGroup(context: GroupContext, group: Group, leaving: { readonly memberId: string; readonly instanceId: string | null }, now: Now): ErrorCode {
+export function leaveGroup(
+  context: GroupContext,
+  group: Group,
+  leaving: { readonly memberId: string; readonly instanceId: string | null },
+  now: Now,
+): ErrorCode {
   const { instanceId } = leaving;
-  const memberId = leaving.memberId === "" && instanceId !== null ? (group.staticMemberId(instanceId) ?? "") : leaving.memberId;
+  const memberId =
+    leaving.memberId === "" && instanceId !== null ? (group.staticMemberId(instanceId) ?? "") : leaving.memberId;
   if (group.pendingMembers.has(memberId)) {
     removePending(context, group, memberId, now);
     return ErrorCode.NONE;

@@ -330,13 +330,26 @@ test("the commit time is the client's where it gives one, else now, and a retent
   const script = new GroupScript();
   script.play(["commit a t-0=5 commitTime=12345", "commit b t-0=6 retention=5 commitTime=7", "done 1", "done 2"]);
   const [group] = script.stored();
-  expect(group?.offsets[0]?.committed).toEqual({ offset: 6, leaderEpoch: -1, metadata: "", commitWallMs: 7, expireWallMs: 1_000_005 });
+  expect(group?.offsets[0]?.committed).toEqual({
+    offset: 6,
+    leaderEpoch: -1,
+    metadata: "",
+    commitWallMs: 7,
+    expireWallMs: 1_000_005,
+  });
 });
 
 test("the committed leader epoch is given back", () => {
   const script = new GroupScript();
   const commit = { groupId: "g", memberId: "", instanceId: null, generation: -1, retentionMs: undefined };
-  script.core.commit({ ...commit, partitions: [{ topic: "t", partition: 0, offset: 5, leaderEpoch: 3, metadata: "", commitWallMs: undefined }] }, 1, script.now);
+  script.core.commit(
+    {
+      ...commit,
+      partitions: [{ topic: "t", partition: 0, offset: 5, leaderEpoch: 3, metadata: "", commitWallMs: undefined }],
+    },
+    1,
+    script.now,
+  );
   script.core.appended(1, 0, 0, script.now);
   expect(script.core.fetchOffsets("g", null, false).offsets[0]?.leaderEpoch).toBe(3);
 });
@@ -344,7 +357,14 @@ test("the committed leader epoch is given back", () => {
 test("offsets of an open transaction are not given, and make a stable fetch wait", () => {
   const script = new GroupScript();
   const committed = { offset: 5, leaderEpoch: -1, metadata: "", commitWallMs: 0, expireWallMs: undefined };
-  script.load([{ groupId: "g", group: undefined, offsets: [], transactional: [{ producerId: 9, topic: "t", partition: 0, committed, appendedOffset: 3 }] }]);
+  script.load([
+    {
+      groupId: "g",
+      group: undefined,
+      offsets: [],
+      transactional: [{ producerId: 9, topic: "t", partition: 0, committed, appendedOffset: 3 }],
+    },
+  ]);
   const text = dedent(`
     fetch t-0
       NONE

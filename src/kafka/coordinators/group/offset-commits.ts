@@ -10,7 +10,13 @@ import type { CommitRequest, CommittedOffset, FetchedOffset, Now, StoredRecord }
  * OffsetCommit and OffsetFetch, from the moment that their group is known.
  * Source: GroupCoordinator.doCommitOffsets, GroupMetadataManager.storeOffsets and getOffsets at 3.8.0.
  */
-export function commitOffsets(context: GroupContext, group: Group, request: CommitRequest, ticket: number, now: Now): void {
+export function commitOffsets(
+  context: GroupContext,
+  group: Group,
+  request: CommitRequest,
+  ticket: number,
+  now: Now,
+): void {
   const error = check(context, group, request);
   if (error !== ErrorCode.NONE) {
     refuseCommit(context, request, ticket, error);
@@ -65,35 +71,71 @@ function store(context: GroupContext, group: Group, request: CommitRequest, tick
     context.effects.push({ kind: "committed", ticket, errors });
     return;
   }
-  const records = entries.map(({ topic, partition }, at): StoredRecord => ({ kind: "offset", groupId: group.id, topic, partition, value: must(values[at], "an offset") }));
+  const records = entries.map(({ topic, partition }, at): StoredRecord => ({
+    kind: "offset",
+    groupId: group.id,
+    topic,
+    partition,
+    value: must(values[at], "an offset"),
+  }));
   context.append(group.home.partition, records, token, { kind: "commit", group, ticket, entries, values, errors });
 }
 
-export function onCommitStored(context: GroupContext, commit: Extract<AppendUnderWay, { kind: "commit" }>, error: ErrorCode, baseOffset: number): void {
+export function onCommitStored(
+  context: GroupContext,
+  commit: Extract<AppendUnderWay, { kind: "commit" }>,
+  error: ErrorCode,
+  baseOffset: number,
+): void {
   const { group, ticket, entries, values, errors } = commit;
   const failed = error !== ErrorCode.NONE;
-  for (const [at, entry] of entries.entries()) group.offsets.settle(entry, must(values[at], "an offset"), failed ? undefined : baseOffset);
+  for (const [at, entry] of entries.entries())
+    group.offsets.settle(entry, must(values[at], "an offset"), failed ? undefined : baseOffset);
   if (failed) {
     const told = commitAppendError(error);
-    context.log("info", "commit failed", { group: group.id, partition: group.home.partition, error: errorName(error), answer: errorName(told) });
+    context.log("info", "commit failed", {
+      group: group.id,
+      partition: group.home.partition,
+      error: errorName(error),
+      answer: errorName(told),
+    });
     for (const [at, before] of errors.entries()) if (before === ErrorCode.NONE) errors[at] = told;
   }
   context.effects.push({ kind: "committed", ticket, errors });
 }
 
 /** `wanted` null: all that are committed. Neither state nor generation matter: offsets outlive members. */
-export function fetchOffsets(group: Group | undefined, wanted: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null, requireStable: boolean): FetchedOffset[] {
+export function fetchOffsets(
+  group: Group | undefined,
+  wanted: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null,
+  requireStable: boolean,
+): FetchedOffset[] {
   const fetched: FetchedOffset[] = [];
   if (wanted !== null) {
-    for (const { topic, partitions } of wanted) for (const partition of partitions) fetched.push(fetchOffset(group, topic, partition, requireStable));
+    for (const { topic, partitions } of wanted)
+      for (const partition of partitions) fetched.push(fetchOffset(group, topic, partition, requireStable));
   } else if (group !== undefined) {
-    for (const entry of group.offsets.entries()) if (entry.committed !== undefined) fetched.push(fetchOffset(group, entry.topic, entry.partition, requireStable));
+    for (const entry of group.offsets.entries())
+      if (entry.committed !== undefined) fetched.push(fetchOffset(group, entry.topic, entry.partition, requireStable));
   }
   return fetched;
 }
 
-function fetchOffset(group: Group | undefined, topic: string, partition: number, requireStable: boolean): FetchedOffset {
-  if (requireStable && group?.offsets.isUnstable(topic, partition) === true) return { topic, partition, offset: -1, leaderEpoch: -1, metadata: "", error: ErrorCode.UNSTABLE_OFFSET_COMMIT };
+function fetchOffset(
+  group: Group | undefined,
+  topic: string,
+  partition: number,
+  requireStable: boolean,
+): FetchedOffset {
+  if (requireStable && group?.offsets.isUnstable(topic, partition) === true)
+    return { topic, partition, offset: -1, leaderEpoch: -1, metadata: "", error: ErrorCode.UNSTABLE_OFFSET_COMMIT };
   const committed = group?.offsets.find(topic, partition)?.committed;
-  return { topic, partition, offset: committed?.offset ?? -1, leaderEpoch: committed?.leaderEpoch ?? -1, metadata: committed?.metadata ?? "", error: ErrorCode.NONE };
+  return {
+    topic,
+    partition,
+    offset: committed?.offset ?? -1,
+    leaderEpoch: committed?.leaderEpoch ?? -1,
+    metadata: committed?.metadata ?? "",
+    error: ErrorCode.NONE,
+  };
 }

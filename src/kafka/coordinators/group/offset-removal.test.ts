@@ -304,8 +304,17 @@ test("offsets of an empty group expire by the time since it is empty, whenever t
 test("offsets of an empty group whose record has no time expire by the time of their commits", () => {
   const script = new GroupScript();
   const committed = { offset: 5, leaderEpoch: -1, metadata: "", commitWallMs: 950_000, expireWallMs: undefined };
-  const group = { protocolType: "consumer", generation: 3, protocolName: null, leaderId: null, stateWallMs: undefined, members: [] };
-  script.load([{ groupId: "g", group, offsets: [{ topic: "t", partition: 0, committed, appendedOffset: 3 }], transactional: [] }]);
+  const group = {
+    protocolType: "consumer",
+    generation: 3,
+    protocolName: null,
+    leaderId: null,
+    stateWallMs: undefined,
+    members: [],
+  };
+  script.load([
+    { groupId: "g", group, offsets: [{ topic: "t", partition: 0, committed, appendedOffset: 3 }], transactional: [] },
+  ]);
   const text = dedent(`
     +49999
     expireOffsets

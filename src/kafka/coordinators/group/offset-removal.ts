@@ -34,7 +34,14 @@ class Tombstones {
   }
 
   finish(): void {
-    if (this.#records.length > 0) this.#context.effects.push({ kind: "append", partition: this.#partition, records: this.#records, acks: "none", token: 0 });
+    if (this.#records.length > 0)
+      this.#context.effects.push({
+        kind: "append",
+        partition: this.#partition,
+        records: this.#records,
+        acks: "none",
+        token: 0,
+      });
     this.#records = [];
   }
 
@@ -47,7 +54,12 @@ class Tombstones {
 /** A group that nobody is in and that keeps nothing goes. */
 function dropIfVoid(context: GroupContext, group: Group, tombstones: Tombstones, reason: string): void {
   if (!group.isVoid) return;
-  context.log("info", "group deleted", { group: group.id, partition: group.home.partition, generation: group.generation, reason });
+  context.log("info", "group deleted", {
+    group: group.id,
+    partition: group.home.partition,
+    generation: group.generation,
+    reason,
+  });
   context.dropGroup(group);
   tombstones.group(group);
 }
@@ -58,7 +70,13 @@ export function deleteGroup(context: GroupContext, group: Group): ErrorCode {
   const tombstones = new Tombstones(context, group.home.partition);
   const removed = group.offsets.removeAll(byTopic(group.offsets.entries()));
   for (const entry of removed) tombstones.offset(group, entry);
-  context.log("info", "group deleted", { group: group.id, partition: group.home.partition, generation: group.generation, reason: "on request", offsets: removed.length });
+  context.log("info", "group deleted", {
+    group: group.id,
+    partition: group.home.partition,
+    generation: group.generation,
+    reason: "on request",
+    offsets: removed.length,
+  });
   context.dropGroup(group);
   tombstones.group(group);
   tombstones.finish();
@@ -66,28 +84,51 @@ export function deleteGroup(context: GroupContext, group: Group): ErrorCode {
 }
 
 /** OffsetDelete: not what members consume. */
-export function deleteOffsets(context: GroupContext, group: Group, partitions: readonly TopicPartition[]): { error: ErrorCode; partitions: readonly ErrorCode[] } {
+export function deleteOffsets(
+  context: GroupContext,
+  group: Group,
+  partitions: readonly TopicPartition[],
+): { error: ErrorCode; partitions: readonly ErrorCode[] } {
   if (group.state !== "Empty" && !group.isConsumerGroup) return { error: ErrorCode.NON_EMPTY_GROUP, partitions: [] };
-  const errors = partitions.map(({ topic }) => (group.state !== "Empty" && group.isSubscribedTo(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE));
+  const errors = partitions.map(({ topic }) =>
+    group.state !== "Empty" && group.isSubscribedTo(topic) ? ErrorCode.GROUP_SUBSCRIBED_TO_TOPIC : ErrorCode.NONE,
+  );
   const tombstones = new Tombstones(context, group.home.partition);
-  removeOffsets(context, group, byTopic(partitions.filter((_, at) => errors[at] === ErrorCode.NONE)), tombstones, "its offsets were deleted");
+  removeOffsets(
+    context,
+    group,
+    byTopic(partitions.filter((_, at) => errors[at] === ErrorCode.NONE)),
+    tombstones,
+    "its offsets were deleted",
+  );
   tombstones.finish();
   return { error: ErrorCode.NONE, partitions: errors };
 }
 
 /** Topics were deleted: their offsets mean nothing any more. */
-export function removeDeletedPartitions(context: GroupContext, homes: Iterable<GroupsPartition>, partitions: readonly TopicPartition[]): number {
+export function removeDeletedPartitions(
+  context: GroupContext,
+  homes: Iterable<GroupsPartition>,
+  partitions: readonly TopicPartition[],
+): number {
   const gone = byTopic(partitions);
   let removed = 0;
   for (const home of homes) {
     const tombstones = new Tombstones(context, home.partition);
-    for (const group of home.groups.values()) removed += removeOffsets(context, group, gone, tombstones, "its topics were deleted");
+    for (const group of home.groups.values())
+      removed += removeOffsets(context, group, gone, tombstones, "its topics were deleted");
     tombstones.finish();
   }
   return removed;
 }
 
-function removeOffsets(context: GroupContext, group: Group, gone: PartitionsByTopic, tombstones: Tombstones, reason: string): number {
+function removeOffsets(
+  context: GroupContext,
+  group: Group,
+  gone: PartitionsByTopic,
+  tombstones: Tombstones,
+  reason: string,
+): number {
   const removed = group.offsets.removeAll(gone);
   for (const entry of removed) tombstones.offset(group, entry);
   if (removed.length > 0) dropIfVoid(context, group, tombstones, reason);
@@ -111,9 +152,14 @@ export function expireOffsets(context: GroupContext, home: GroupsPartition, now:
   for (const group of home.groups.values()) {
     const expiry = expiryOf(group);
     if (expiry !== undefined) {
-      const expired = group.offsets.expire((entry, committed) => !expiry.keeps(entry.topic) && isExpired(committed, expiry.sinceMs(committed), context.rules.offsetsRetentionMs, now));
+      const expired = group.offsets.expire(
+        (entry, committed) =>
+          !expiry.keeps(entry.topic) &&
+          isExpired(committed, expiry.sinceMs(committed), context.rules.offsetsRetentionMs, now),
+      );
       for (const entry of expired) tombstones.offset(group, entry);
-      if (expired.length > 0) context.log("info", "offsets expired", { group: group.id, partition: home.partition, offsets: expired.length });
+      if (expired.length > 0)
+        context.log("info", "offsets expired", { group: group.id, partition: home.partition, offsets: expired.length });
       removed += expired.length;
     }
     dropIfVoid(context, group, tombstones, "nothing of it is left");
@@ -124,7 +170,9 @@ export function expireOffsets(context: GroupContext, home: GroupsPartition, now:
 
 /** Old clients could ask for a time of their own. */
 function isExpired(committed: CommittedOffset, sinceMs: number, retentionMs: number, now: Now): boolean {
-  return committed.expireWallMs === undefined ? now.wallMs - sinceMs >= retentionMs : now.wallMs >= committed.expireWallMs;
+  return committed.expireWallMs === undefined
+    ? now.wallMs - sinceMs >= retentionMs
+    : now.wallMs >= committed.expireWallMs;
 }
 
 interface Expiry {
@@ -139,7 +187,8 @@ function expiryOf(group: Group): Expiry | undefined {
   const sinceCommit = (committed: CommittedOffset): number => committed.commitWallMs;
   // Offsets without a group: the commits alone tell that somebody is interested.
   if (protocolType === undefined) return { sinceMs: sinceCommit, keeps: () => false };
-  if (group.state === "Empty") return { sinceMs: stateWallMs === undefined ? sinceCommit : () => stateWallMs, keeps: () => false };
+  if (group.state === "Empty")
+    return { sinceMs: stateWallMs === undefined ? sinceCommit : () => stateWallMs, keeps: () => false };
   if (group.state !== "Stable" || !group.isConsumerGroup || subscribedTopics === undefined) return undefined;
   return { sinceMs: sinceCommit, keeps: (topic) => subscribedTopics.has(topic) };
 }

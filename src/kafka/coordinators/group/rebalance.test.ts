@@ -21,7 +21,8 @@ test("without an initial delay the first member's generation begins at the next 
 });
 
 test("the initial delay is prolonged by the configured delay as long as members come, up to the rebalance timeout", () => {
-  plays(`
+  plays(
+    `
     join a rebalance=10000
       ! group rebalances
     deadline
@@ -41,11 +42,14 @@ test("the initial delay is prolonged by the configured delay as long as members 
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A c-c:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
       c <- NONE id=c-c gen=1 consumer/range leader=c-a
-  `, { initialRebalanceDelayMs: 3000 });
+  `,
+    { initialRebalanceDelayMs: 3000 },
+  );
 });
 
 test("the initial delay ends at the rebalance timeout though members keep coming", () => {
-  plays(`
+  plays(
+    `
     join a rebalance=7000
       ! group rebalances
     join b rebalance=7000
@@ -63,11 +67,14 @@ test("the initial delay ends at the rebalance timeout though members keep coming
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
       c <- NONE id=c-c gen=1 consumer/range leader=c-a
       d <- NONE id=c-d gen=1 consumer/range leader=c-a
-  `, { initialRebalanceDelayMs: 3000 });
+  `,
+    { initialRebalanceDelayMs: 3000 },
+  );
 });
 
 test("one initial delay longer than the rebalance timeout is not prolonged", () => {
-  plays(`
+  plays(
+    `
     join a rebalance=1000
       ! group rebalances
     join b rebalance=1000
@@ -75,11 +82,14 @@ test("one initial delay longer than the rebalance timeout is not prolonged", () 
       ! group has a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
-  `, { initialRebalanceDelayMs: 3000 });
+  `,
+    { initialRebalanceDelayMs: 3000 },
+  );
 });
 
 test("members that come after the first generation do not prolong a later initial delay", () => {
-  plays(`
+  plays(
+    `
     join a
       ! group rebalances
     +3000
@@ -100,7 +110,9 @@ test("members that come after the first generation do not prolong a later initia
       ! group has a new generation
       b <- NONE id=c-b gen=3 consumer/range leader=c-b members c-b:A c-c:A
       c <- NONE id=c-c gen=3 consumer/range leader=c-b
-  `, { initialRebalanceDelayMs: 3000 });
+  `,
+    { initialRebalanceDelayMs: 3000 },
+  );
 });
 
 test("joining ends when all have joined, in the request of the last", () => {

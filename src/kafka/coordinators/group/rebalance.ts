@@ -23,7 +23,14 @@ export function prepareRebalance(context: GroupContext, group: Group, reason: st
   group.assignmentToken = undefined;
   const from = group.state;
   group.moveTo("PreparingRebalance", now.wallMs);
-  context.log("info", "group rebalances", { group: group.id, partition: group.home.partition, state: from, generation: group.generation, members: group.members.size, reason });
+  context.log("info", "group rebalances", {
+    group: group.id,
+    partition: group.home.partition,
+    state: from,
+    generation: group.generation,
+    members: group.members.size,
+    reason,
+  });
   if (from === "Empty") {
     group.newMemberAdded = false;
     const delayMs = context.rules.initialRebalanceDelayMs;
@@ -35,7 +42,12 @@ export function prepareRebalance(context: GroupContext, group: Group, reason: st
 }
 
 function initial(context: GroupContext, group: Group, delayMs: number, remainingMs: number, now: Now): Rebalance {
-  return { kind: "initial", deadline: context.deadlines.set(now.ms + delayMs, { kind: "join", group }), delayMs, remainingMs };
+  return {
+    kind: "initial",
+    deadline: context.deadlines.set(now.ms + delayMs, { kind: "join", group }),
+    delayMs,
+    remainingMs,
+  };
 }
 
 function join(context: GroupContext, group: Group, atMs: number): Rebalance {
@@ -65,11 +77,19 @@ function complete(context: GroupContext, group: Group, now: Now): void {
   group.rebalance = undefined;
   for (const member of group.members.values()) {
     if (member.isStatic || member.joinTicket !== undefined) continue;
-    context.log("info", "member failed", { group: group.id, member: member.id, reason: "it did not join again in time" });
+    context.log("info", "member failed", {
+      group: group.id,
+      member: member.id,
+      reason: "it did not join again in time",
+    });
     context.dropMember(group, member);
   }
   if (!group.electJoinedLeader() && group.members.size > 0) {
-    context.log("warn", "no member has joined, so that the group waits for its static members", { group: group.id, generation: group.generation, members: group.members.size });
+    context.log("warn", "no member has joined, so that the group waits for its static members", {
+      group: group.id,
+      generation: group.generation,
+      members: group.members.size,
+    });
     // At least a tick later: a client may say that it needs no time at all.
     group.rebalance = join(context, group, now.ms + Math.max(group.rebalanceTimeoutMs, 1));
     return;
@@ -83,11 +103,21 @@ function storeEmpty(context: GroupContext, group: Group): void {
   const { id: groupId, generation } = group;
   context.log("info", "group is empty", { group: groupId, partition: group.home.partition, generation });
   const value = group.stored(() => noBytes);
-  context.append(group.home.partition, [{ kind: "group", groupId, value }], context.newToken(), { kind: "empty group", group, generation });
+  context.append(group.home.partition, [{ kind: "group", groupId, value }], context.newToken(), {
+    kind: "empty group",
+    group,
+    generation,
+  });
 }
 
 function answerJoins(context: GroupContext, group: Group, now: Now): void {
-  context.log("info", "group has a new generation", { group: group.id, partition: group.home.partition, generation: group.generation, members: group.members.size, leader: group.leaderId });
+  context.log("info", "group has a new generation", {
+    group: group.id,
+    partition: group.home.partition,
+    generation: group.generation,
+    members: group.members.size,
+    leader: group.leaderId,
+  });
   for (const member of group.members.values()) {
     context.answerJoin(group, member, currentGeneration(group, member));
     context.restartSession(group, member, now);
@@ -134,10 +164,17 @@ function endPendingSync(context: GroupContext, group: Group): void {
 
 /** Members that never sent their SyncGroup hold all others up (KAFKA-12890). */
 export function onSyncDeadline(context: GroupContext, group: Group, now: Now): void {
-  assert(group.state === "CompletingRebalance" || group.state === "Stable", `group ${group.id} waits for SyncGroups in ${group.state}`);
+  assert(
+    group.state === "CompletingRebalance" || group.state === "Stable",
+    `group ${group.id} waits for SyncGroups in ${group.state}`,
+  );
   const overdue = [...group.pendingSync];
   if (overdue.length === 0) return;
-  context.log("info", "pending sync overdue", { group: group.id, generation: group.generation, members: overdue.map((member) => member.id) });
+  context.log("info", "pending sync overdue", {
+    group: group.id,
+    generation: group.generation,
+    members: overdue.map((member) => member.id),
+  });
   for (const member of overdue) context.dropMember(group, member);
   prepareRebalance(context, group, "members did not send their SyncGroup in time", now);
 }
@@ -157,7 +194,12 @@ export function removePending(context: GroupContext, group: Group, memberId: str
 /** A session has ended, unless it was prolonged, or the member waits for us. Source: GroupCoordinator.onExpireHeartbeat. */
 export function onSessionRing(context: GroupContext, group: Group, member: Member, now: Now): void {
   if (member.expiresAtMs > now.ms) return context.expireAt(group, member, member.expiresAtMs);
-  if (!member.isNew && (member.joinTicket !== undefined || member.syncTicket !== undefined)) return context.expireAt(group, member, Infinity);
-  context.log("info", "member failed", { group: group.id, member: member.id, reason: member.isNew ? "its JoinGroup has waited too long" : "its session has ended" });
+  if (!member.isNew && (member.joinTicket !== undefined || member.syncTicket !== undefined))
+    return context.expireAt(group, member, Infinity);
+  context.log("info", "member failed", {
+    group: group.id,
+    member: member.id,
+    reason: member.isNew ? "its JoinGroup has waited too long" : "its session has ended",
+  });
   removeMember(context, group, member, `member ${member.id} has failed`, now);
 }

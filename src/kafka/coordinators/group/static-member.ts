@@ -11,10 +11,21 @@ import type { JoinRequest, JoinResult, Now } from "./types.ts";
  * which is fenced, and keeps its assignment. Only if the group would choose another protocol now, or waits for
  * assignments that name the old id, it rebalances. Source: GroupCoordinator.updateStaticMemberAndRebalance at 3.8.0.
  */
-export function replaceStaticMember(context: GroupContext, group: Group, join: { request: JoinRequest; oldId: string; newId: string; ticket: number }, now: Now): void {
+export function replaceStaticMember(
+  context: GroupContext,
+  group: Group,
+  join: { request: JoinRequest; oldId: string; newId: string; ticket: number },
+  now: Now,
+): void {
   const { request, oldId, newId, ticket } = join;
   const member = must(group.members.get(oldId), `static member ${oldId}`);
-  context.log("info", "static member replaced", { group: group.id, instance: request.instanceId, member: oldId, by: newId, state: group.state });
+  context.log("info", "static member replaced", {
+    group: group.id,
+    instance: request.instanceId,
+    member: oldId,
+    by: newId,
+    state: group.state,
+  });
   context.answerJoin(group, member, joinError(ErrorCode.FENCED_INSTANCE_ID, oldId));
   context.answerSync(member, syncError(ErrorCode.FENCED_INSTANCE_ID));
   const { protocols, rebalanceTimeoutMs, sessionTimeoutMs } = member;
@@ -27,7 +38,8 @@ export function replaceStaticMember(context: GroupContext, group: Group, join: {
   context.restartSession(group, member, now);
   switch (group.state) {
     case "Stable":
-      if (group.selectProtocol() === group.protocolName) store(context, { group, member, ticket, supportsSkipping: request.supportsSkipping, before });
+      if (group.selectProtocol() === group.protocolName)
+        store(context, { group, member, ticket, supportsSkipping: request.supportsSkipping, before });
       else prepareRebalance(context, group, `static member ${newId} joins with other protocols`, now);
       return;
     case "CompletingRebalance":
@@ -42,7 +54,10 @@ export function replaceStaticMember(context: GroupContext, group: Group, join: {
 function store(context: GroupContext, replacement: Replacement): void {
   const { group } = replacement;
   const value = group.stored((member) => member.assignment);
-  context.append(group.home.partition, [{ kind: "group", groupId: group.id, value }], context.newToken(), { kind: "replacement", replacement });
+  context.append(group.home.partition, [{ kind: "group", groupId: group.id, value }], context.newToken(), {
+    kind: "replacement",
+    replacement,
+  });
 }
 
 /** `error` is already what a member may be told. */

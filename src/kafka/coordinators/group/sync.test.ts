@@ -320,7 +320,19 @@ test("an assignment is copied out of the request", () => {
   const script = new GroupScript();
   script.play(["join a", "+0"]);
   const assignment = Buffer.from("x");
-  script.core.sync({ groupId: "g", memberId: "c-a", instanceId: null, generation: 1, protocolType: null, protocolName: null, assignments: [{ memberId: "c-a", assignment }] }, 2, script.now);
+  script.core.sync(
+    {
+      groupId: "g",
+      memberId: "c-a",
+      instanceId: null,
+      generation: 1,
+      protocolType: null,
+      protocolName: null,
+      assignments: [{ memberId: "c-a", assignment }],
+    },
+    2,
+    script.now,
+  );
   assignment.write("y");
   script.core.effects.length = 0;
   script.core.appended(1, 0, 0, script.now);

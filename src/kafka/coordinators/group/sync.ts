@@ -30,8 +30,10 @@ function check(context: GroupContext, group: Group, request: SyncRequest): Error
   const error = checkMember(context, group, request.memberId, request.instanceId, "SyncGroup");
   if (error !== ErrorCode.NONE) return error;
   if (request.generation !== group.generation) return ErrorCode.ILLEGAL_GENERATION;
-  if (request.protocolType !== null && request.protocolType !== group.protocolType) return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
-  if (request.protocolName !== null && request.protocolName !== group.protocolName) return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
+  if (request.protocolType !== null && request.protocolType !== group.protocolType)
+    return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
+  if (request.protocolName !== null && request.protocolName !== group.protocolName)
+    return ErrorCode.INCONSISTENT_GROUP_PROTOCOL;
   switch (group.state) {
     case "Empty":
       return ErrorCode.UNKNOWN_MEMBER_ID;
@@ -46,17 +48,34 @@ function check(context: GroupContext, group: Group, request: SyncRequest): Error
 /** The leader's assignments go to the log before anybody is told. */
 function store(context: GroupContext, group: Group, request: SyncRequest): void {
   const assignments = new Map<string, Buffer>();
-  for (const { memberId, assignment } of request.assignments) if (group.members.has(memberId)) assignments.set(memberId, Buffer.from(assignment));
+  for (const { memberId, assignment } of request.assignments)
+    if (group.members.has(memberId)) assignments.set(memberId, Buffer.from(assignment));
   const without = [...group.members.keys()].filter((memberId) => !assignments.has(memberId));
-  if (without.length > 0) context.log("warn", "the leader has left members without an assignment", { group: group.id, generation: group.generation, members: without });
+  if (without.length > 0)
+    context.log("warn", "the leader has left members without an assignment", {
+      group: group.id,
+      generation: group.generation,
+      members: without,
+    });
   const value = group.stored((member) => assignments.get(member.id) ?? noBytes);
   const token = context.newToken();
   group.assignmentToken = token;
-  context.append(group.home.partition, [{ kind: "group", groupId: group.id, value }], token, { kind: "assignments", group, assignments });
+  context.append(group.home.partition, [{ kind: "group", groupId: group.id, value }], token, {
+    kind: "assignments",
+    group,
+    assignments,
+  });
 }
 
 /** `error` is already what a member may be told. Of a generation that has passed nothing is wanted any more. */
-export function onAssignmentsStored(context: GroupContext, group: Group, token: number, assignments: ReadonlyMap<string, Buffer>, error: ErrorCode, now: Now): void {
+export function onAssignmentsStored(
+  context: GroupContext,
+  group: Group,
+  token: number,
+  assignments: ReadonlyMap<string, Buffer>,
+  error: ErrorCode,
+  now: Now,
+): void {
   if (group.assignmentToken !== token) return;
   group.assignmentToken = undefined;
   if (error !== ErrorCode.NONE) {
@@ -73,5 +92,10 @@ export function onAssignmentsStored(context: GroupContext, group: Group, token: 
 }
 
 function assigned(group: Group, member: Member): SyncResult {
-  return { error: ErrorCode.NONE, protocolType: group.protocolType ?? null, protocolName: group.protocolName ?? null, assignment: member.assignment };
+  return {
+    error: ErrorCode.NONE,
+    protocolType: group.protocolType ?? null,
+    protocolName: group.protocolName ?? null,
+    assignment: member.assignment,
+  };
 }

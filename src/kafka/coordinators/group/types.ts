@@ -46,7 +46,11 @@ export interface JoinResult {
   readonly leaderId: string;
   readonly skipAssignment: boolean;
   /** The leader's only: all members, with their metadata for the chosen protocol. */
-  readonly members: readonly { readonly memberId: string; readonly instanceId: string | null; readonly metadata: Buffer }[];
+  readonly members: readonly {
+    readonly memberId: string;
+    readonly instanceId: string | null;
+    readonly metadata: Buffer;
+  }[];
 }
 
 /** A member as its own requests name it. `generation` -1: no member of a group. */
@@ -135,7 +139,13 @@ export interface StoredGroup {
 /** A record of `__consumer_offsets`; a null value is a tombstone. */
 export type StoredRecord =
   | { readonly kind: "group"; readonly groupId: string; readonly value: StoredGroup | null }
-  | { readonly kind: "offset"; readonly groupId: string; readonly topic: string; readonly partition: number; readonly value: CommittedOffset | null };
+  | {
+      readonly kind: "offset";
+      readonly groupId: string;
+      readonly topic: string;
+      readonly partition: number;
+      readonly value: CommittedOffset | null;
+    };
 
 export interface LoadedOffset extends TopicPartition {
   readonly committed: CommittedOffset;
@@ -162,5 +172,16 @@ export type GroupEffect =
   /** The same member asked again over another connection: nothing true can be said to this one. */
   | { readonly kind: "superseded"; readonly ticket: number }
   /** `acks` "none" and token 0: nobody waits. */
-  | { readonly kind: "append"; readonly partition: number; readonly records: readonly StoredRecord[]; readonly acks: "required" | "none"; readonly token: number }
-  | { readonly kind: "log"; readonly level: "info" | "warn" | "error"; readonly message: string; readonly fields: LogFields };
+  | {
+      readonly kind: "append";
+      readonly partition: number;
+      readonly records: readonly StoredRecord[];
+      readonly acks: "required" | "none";
+      readonly token: number;
+    }
+  | {
+      readonly kind: "log";
+      readonly level: "info" | "warn" | "error";
+      readonly message: string;
+      readonly fields: LogFields;
+    };

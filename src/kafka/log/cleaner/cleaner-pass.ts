@@ -1,4 +1,11 @@
-import { batchChecksumHolds, batchIsControl, batchLastOffset, batchProducerEpoch, batchProducerId, declaredBatchSize } from "../../records/batch.ts";
+import {
+  batchChecksumHolds,
+  batchIsControl,
+  batchLastOffset,
+  batchProducerEpoch,
+  batchProducerId,
+  declaredBatchSize,
+} from "../../records/batch.ts";
 import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLog } from "../log.ts";
@@ -83,7 +90,8 @@ export class CleanerPass {
   async #run(): Promise<PassOutcome> {
     const { firstDirty, firstUncleanable } = this.#options;
     const endOffset = await this.#fillMap();
-    if (endOffset <= firstDirty) throw uncleanable(`the keys of the batch at offset ${firstDirty} do not fit log.cleaner.dedupe.buffer.size`);
+    if (endOffset <= firstDirty)
+      throw uncleanable(`the keys of the batch at offset ${firstDirty} do not fit log.cleaner.dedupe.buffer.size`);
     const horizonMs = await this.#deleteHorizon();
     const sized = [];
     for (const segment of this.#log.segments.filter((one) => one.baseOffset < endOffset)) {
@@ -95,7 +103,11 @@ export class CleanerPass {
     // Beyond `endOffset` too, for the last segment is copied as a whole.
     const transactions = new CleanedTransactions(this.#log.abortedTransactions(0, firstUncleanable));
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
-    for (const group of groupSegments(sized, { logBytes: segmentBytes, indexBytes: segmentIndexBytes, firstUncleanable })) {
+    for (const group of groupSegments(sized, {
+      logBytes: segmentBytes,
+      indexBytes: segmentIndexBytes,
+      firstUncleanable,
+    })) {
       await this.#clean(
         group.map((one) => one.segment),
         { endOffset, horizonMs, transactions },
@@ -106,7 +118,8 @@ export class CleanerPass {
 
   /** After an await, and before a file is opened: those of a log that was given up are closed already. */
   #goOn(): void {
-    if (this.#options.aborted() || !this.#log.isOpen || this.#log.truncations !== this.#options.truncations) throw new PassEnded({ kind: "aborted" });
+    if (this.#options.aborted() || !this.#log.isOpen || this.#log.truncations !== this.#options.truncations)
+      throw new PassEnded({ kind: "aborted" });
   }
 
   /** Notes the keys of the dirty part; where the map is full, of so much of it as fits. Returns where that ends. */
@@ -121,7 +134,12 @@ export class CleanerPass {
       const full = await this.#walk(segment, firstDirty, (buffer, at, size) => {
         const lastOffset = batchLastOffset(buffer, at);
         if (batchIsControl(buffer, at)) transactions.onMarker(buffer, at, size);
-        else if (transactions.onBatch(buffer, at) === "keep" && lastOffset >= firstDirty && !this.#noteKeys(buffer, at, size, map)) return true;
+        else if (
+          transactions.onBatch(buffer, at) === "keep" &&
+          lastOffset >= firstDirty &&
+          !this.#noteKeys(buffer, at, size, map)
+        )
+          return true;
         endOffset = Math.max(endOffset, lastOffset + 1);
         return false;
       });
@@ -150,7 +168,10 @@ export class CleanerPass {
     return lastClean === undefined ? 0 : (await lastClean.modifiedMs()) - this.#log.config.deleteRetentionMs;
   }
 
-  async #clean(sources: readonly Segment[], walk: { readonly endOffset: number; readonly horizonMs: number; readonly transactions: CleanedTransactions }): Promise<void> {
+  async #clean(
+    sources: readonly Segment[],
+    walk: { readonly endOffset: number; readonly horizonMs: number; readonly transactions: CleanedTransactions },
+  ): Promise<void> {
     const [first] = sources;
     const last = sources.at(-1);
     if (first === undefined || last === undefined) return;
@@ -158,7 +179,8 @@ export class CleanerPass {
     const cleaned = this.#log.createCleaned(first.baseOffset);
     let replaced = false;
     try {
-      for (const source of sources) await this.#copy(source, cleaned, { ...walk, keepsDeletions: (await source.modifiedMs()) > walk.horizonMs });
+      for (const source of sources)
+        await this.#copy(source, cleaned, { ...walk, keepsDeletions: (await source.modifiedMs()) > walk.horizonMs });
       const modifiedMs = await last.modifiedMs();
       cleaned.deactivate();
       await cleaned.sync();
@@ -192,7 +214,13 @@ export class CleanerPass {
     );
   }
 
-  #retained(buffer: Buffer, at: number, size: number, cleaned: Segment, { endOffset, transactions, keepsDeletions }: CopyRules): Buffer | undefined {
+  #retained(
+    buffer: Buffer,
+    at: number,
+    size: number,
+    cleaned: Segment,
+    { endOffset, transactions, keepsDeletions }: CopyRules,
+  ): Buffer | undefined {
     const control = batchIsControl(buffer, at);
     let gone: boolean;
     if (control) {
@@ -220,7 +248,9 @@ export class CleanerPass {
     const producer = this.#log.producers.get(batchProducerId(buffer, at));
     if (producer === undefined) return false;
     const last = producer.batches.at(-1);
-    return last === undefined ? control && batchProducerEpoch(buffer, at) === producer.epoch : batchLastOffset(buffer, at) === last.lastOffset;
+    return last === undefined
+      ? control && batchProducerEpoch(buffer, at) === producer.epoch
+      : batchLastOffset(buffer, at) === last.lastOffset;
   }
 
   /** Visits the segment's batches from the one that holds `offset` on, perhaps from some before it. True: as the visitor said. */
@@ -229,7 +259,7 @@ export class CleanerPass {
     return segment.use(async (file) => {
       const end = segment.writtenBytes;
       let window = this.#window;
-      for (let position = segment.offsetIndex.positionFor(offset); position < end; ) {
+      for (let position = segment.offsetIndex.positionFor(offset); position < end;) {
         const filled = await file.read(window.subarray(0, Math.min(window.length, end - position)), position);
         this.#goOn();
         let at = 0;
@@ -239,8 +269,10 @@ export class CleanerPass {
           if (visit(window, at, size) === true) return true;
           at += size;
         }
-        if (size < 0 || size > end - position - at) throw uncleanable(`segment ${segment.baseOffset} holds no whole batch at position ${position + at}`);
-        if (at === 0 && size === 0) throw uncleanable(`segment ${segment.baseOffset} is cut off at position ${position}`);
+        if (size < 0 || size > end - position - at)
+          throw uncleanable(`segment ${segment.baseOffset} holds no whole batch at position ${position + at}`);
+        if (at === 0 && size === 0)
+          throw uncleanable(`segment ${segment.baseOffset} is cut off at position ${position}`);
         await afterWindow?.();
         if (at === 0) window = Buffer.allocUnsafeSlow(size);
         position += at;

@@ -31,14 +31,29 @@ class History {
     const { prng } = this;
     this.#tailBytesMax = prng.pick([0, 0, 3000]);
     this.bench = new CleanerBench(
-      { segmentBytes: prng.between(600, 4000), indexIntervalBytes: prng.pick([0, 200, 4096]), deleteRetentionMs: prng.pick([0, 0, 30]), preallocate: prng.chance(1, 4), fileDeleteDelayMs: prng.pick([0, 50]) },
-      { seed, settings: { ioBufferBytes: prng.pick([0, 4096, 65_536]), dedupeBufferBytes: prng.pick([24 * 24, 24 * 60, 65_536]) }, tailBytesMax: this.#tailBytesMax, cacheBytesMax: prng.pick([0, 100_000]) },
+      {
+        segmentBytes: prng.between(600, 4000),
+        indexIntervalBytes: prng.pick([0, 200, 4096]),
+        deleteRetentionMs: prng.pick([0, 0, 30]),
+        preallocate: prng.chance(1, 4),
+        fileDeleteDelayMs: prng.pick([0, 50]),
+      },
+      {
+        seed,
+        settings: {
+          ioBufferBytes: prng.pick([0, 4096, 65_536]),
+          dedupeBufferBytes: prng.pick([24 * 24, 24 * 60, 65_536]),
+        },
+        tailBytesMax: this.#tailBytesMax,
+        cacheBytesMax: prng.pick([0, 100_000]),
+      },
     );
   }
 
   async live(): Promise<void> {
     const { bench, prng } = this;
-    for (const path of ["/", bench.logDirectory, bench.directory]) await bench.settle(bench.node.host.disk.syncDirectory(path));
+    for (const path of ["/", bench.logDirectory, bench.directory])
+      await bench.settle(bench.node.host.disk.syncDirectory(path));
     for (let step = 0; step < STEPS; step++) {
       const draw = prng.below(20);
       if (draw < 13) this.#append();
@@ -49,7 +64,7 @@ class History {
     }
     // What is open ends, and all is cleaned.
     for (const producerId of TRANSACTIONAL) this.#endTxn(producerId);
-    for (let count = bench.log.segments.length; bench.log.segments.length === count; ) this.#append();
+    for (let count = bench.log.segments.length; bench.log.segments.length === count;) this.#append();
     for (const producerId of TRANSACTIONAL) this.#endTxn(producerId);
     await bench.ready();
     while (await bench.clean()) await this.#check("passes at the end");
@@ -68,7 +83,11 @@ class History {
       return;
     }
     const base = bench.log.endOffset + (prng.chance(1, 10) ? prng.between(1, 5) : 0);
-    this.#take(draw < 3 ? this.#legacy(base) : this.#batch(base, draw < 5 ? prng.pick(TRANSACTIONAL) : draw < 6 ? IDEMPOTENT : -1));
+    this.#take(
+      draw < 3
+        ? this.#legacy(base)
+        : this.#batch(base, draw < 5 ? prng.pick(TRANSACTIONAL) : draw < 6 ? IDEMPOTENT : -1),
+    );
   }
 
   #take(bytes: Buffer): void {
@@ -92,7 +111,10 @@ class History {
     const codec = this.prng.pick([Codec.none, Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd]);
     this.seen.add(`v2/${codec}`);
     const last = this.bench.log.producers.get(producerId)?.batches.at(-1)?.lastSequence ?? -1;
-    const producer = producerId < 0 ? {} : { producerId, producerEpoch: 0, baseSequence: last + 1, transactional: producerId !== IDEMPOTENT };
+    const producer =
+      producerId < 0
+        ? {}
+        : { producerId, producerEpoch: 0, baseSequence: last + 1, transactional: producerId !== IDEMPOTENT };
     const timestampType = this.prng.chance(1, 5) ? "LogAppendTime" : "CreateTime";
     return packed(buildBatch(records, { baseOffset, timestampType, ...producer }), codec);
   }
@@ -103,15 +125,37 @@ class History {
     const records = this.#drawn();
     this.seen.add(`v${magic}/${codec}`);
     const relative = codec !== Codec.none && magic === 1;
-    const inner = records.map(({ key, value, timestamp }, index) => legacyMessage({ magic, offset: relative ? index : base + index, codec: 0, timestamp, appendTime: false, key, value }));
+    const inner = records.map(({ key, value, timestamp }, index) =>
+      legacyMessage({
+        magic,
+        offset: relative ? index : base + index,
+        codec: 0,
+        timestamp,
+        appendTime: false,
+        key,
+        value,
+      }),
+    );
     if (codec === Codec.none) return Buffer.concat(inner);
     const timestamp = Math.max(...records.map((record) => record.timestamp));
-    return legacyMessage({ magic, offset: base + records.length - 1, codec, timestamp, appendTime: magic === 1 && this.prng.chance(1, 4), key: null, value: compress(codec, Buffer.concat(inner), magic) });
+    return legacyMessage({
+      magic,
+      offset: base + records.length - 1,
+      codec,
+      timestamp,
+      appendTime: magic === 1 && this.prng.chance(1, 4),
+      key: null,
+      value: compress(codec, Buffer.concat(inner), magic),
+    });
   }
 
   #endTxn(producerId: number): void {
     if ((this.bench.log.producers.get(producerId)?.currentTxnFirstOffset ?? -1) < 0) return;
-    const marker = buildEndTxnMarker(producerId, 0, { committed: this.prng.chance(1, 2), coordinatorEpoch: 0, timestamp: 1000 });
+    const marker = buildEndTxnMarker(producerId, 0, {
+      committed: this.prng.chance(1, 2),
+      coordinatorEpoch: 0,
+      timestamp: 1000,
+    });
     setBatchPlace(marker, 0, this.bench.log.endOffset, 0);
     this.#take(marker);
   }
@@ -155,7 +199,8 @@ class History {
     bench.node.start();
     await bench.reopen({ clean: false, recoveryPoint });
     bench.cleaner = bench.newCleaner();
-    if (bench.node.log.lines().some((line) => line.includes("compaction completed at start"))) this.seen.add("completed");
+    if (bench.node.log.lines().some((line) => line.includes("compaction completed at start")))
+      this.seen.add("completed");
     await this.#check(crash);
   }
 
@@ -174,8 +219,10 @@ class History {
 
   async #stored(bench: LogBench): Promise<Stored[]> {
     const chunks: Buffer[] = [];
-    for (let offset = 0; offset < bench.log.endOffset; ) {
-      const read = await bench.settle(bench.log.read({ offset, maxBytes: 1e8, maxOffset: bench.log.endOffset, minOneMessage: true }));
+    for (let offset = 0; offset < bench.log.endOffset;) {
+      const read = await bench.settle(
+        bench.log.read({ offset, maxBytes: 1e8, maxOffset: bench.log.endOffset, minOneMessage: true }),
+      );
       if (read.kind === "refused") throw new Error(read.message);
       if (read.bytes === 0) break;
       chunks.push(...read.chunks);
@@ -190,16 +237,42 @@ function same(one: Stored, other: Stored | undefined): boolean {
 }
 
 function producersOf({ log }: LogBench): unknown {
-  return [...log.producers.values()].map((entry) => [entry.producerId, entry.epoch, entry.batches.at(-1)?.lastSequence, entry.currentTxnFirstOffset]).toSorted((a, b) => Number(a[0]) - Number(b[0]));
+  return [...log.producers.values()]
+    .map((entry) => [entry.producerId, entry.epoch, entry.batches.at(-1)?.lastSequence, entry.currentTxnFirstOffset])
+    .toSorted((a, b) => Number(a[0]) - Number(b[0]));
 }
 
-test("whatever was written, cleaned and interrupted: the last values, the end and the producers are those of a log that keeps all, what is left is as it was written, and keys are unique where it is clean", { timeout: 300_000 }, async () => {
-  const seen = new Set<string>();
-  for (const seed of SEEDS) {
-    const history = new History(seed);
-    await history.live().catch((error: unknown) => Promise.reject(new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error })));
-    for (const one of history.seen) seen.add(one);
-  }
-  const formats = ["v0/0", "v0/1", "v0/2", "v0/3", "v1/0", "v1/1", "v1/2", "v1/3", "v2/0", "v2/1", "v2/2", "v2/3", "v2/4"];
-  expect([...seen]).toEqual(expect.arrayContaining([...formats, "cleaned", "kill", "powerLoss", "completed"]));
-});
+test(
+  "whatever was written, cleaned and interrupted: the last values, the end and the producers are those of a log that keeps all, what is left is as it was written, and keys are unique where it is clean",
+  { timeout: 300_000 },
+  async () => {
+    const seen = new Set<string>();
+    for (const seed of SEEDS) {
+      const history = new History(seed);
+      await history
+        .live()
+        .catch((error: unknown) =>
+          Promise.reject(
+            new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error }),
+          ),
+        );
+      for (const one of history.seen) seen.add(one);
+    }
+    const formats = [
+      "v0/0",
+      "v0/1",
+      "v0/2",
+      "v0/3",
+      "v1/0",
+      "v1/1",
+      "v1/2",
+      "v1/3",
+      "v2/0",
+      "v2/1",
+      "v2/2",
+      "v2/3",
+      "v2/4",
+    ];
+    expect([...seen]).toEqual(expect.arrayContaining([...formats, "cleaned", "kill", "powerLoss", "completed"]));
+  },
+);

@@ -1,5 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { batchBaseOffset, batchIsControl, batchLastOffset, batchRecordCount, wholeBatchSize } from "../../records/batch.ts";
+import {
+  batchBaseOffset,
+  batchIsControl,
+  batchLastOffset,
+  batchRecordCount,
+  wholeBatchSize,
+} from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { CleanerBench } from "./testing.ts";
@@ -10,8 +16,13 @@ const HOUR_MS = 3600_000;
 async function batchesOf(bench: CleanerBench): Promise<(string | number)[][]> {
   const bytes = await bench.bytes();
   const found: (string | number)[][] = [];
-  for (let at = 0; at < bytes.length; ) {
-    found.push([batchBaseOffset(bytes, at), batchLastOffset(bytes, at), batchRecordCount(bytes, at), ...(batchIsControl(bytes, at) ? ["c"] : [])]);
+  for (let at = 0; at < bytes.length;) {
+    found.push([
+      batchBaseOffset(bytes, at),
+      batchLastOffset(bytes, at),
+      batchRecordCount(bytes, at),
+      ...(batchIsControl(bytes, at) ? ["c"] : []),
+    ]);
     at += wholeBatchSize(bytes, at, bytes.length);
   }
   return found;
@@ -23,22 +34,38 @@ async function offsetsOf(bench: CleanerBench, ...keys: readonly string[]): Promi
 }
 
 function endTxn(bench: CleanerBench, producerId: number, committed: boolean): number {
-  return bench.appendBytes(buildEndTxnMarker(producerId, 0, { committed, coordinatorEpoch: 0, timestamp: 1 }), 0, "coordinator");
+  return bench.appendBytes(
+    buildEndTxnMarker(producerId, 0, { committed, coordinatorEpoch: 0, timestamp: 1 }),
+    0,
+    "coordinator",
+  );
 }
 
-const txn = (producerId: number, baseSequence = 0): object => ({ producerId, producerEpoch: 0, baseSequence, transactional: true });
+const txn = (producerId: number, baseSequence = 0): object => ({
+  producerId,
+  producerEpoch: 0,
+  baseSequence,
+  transactional: true,
+});
 
 describe("what stays", () => {
   test("is the last record of each key, at its own offset, and nothing without a key", async () => {
     const bench = new CleanerBench();
     for (let round = 0; round < 6; round++) bench.put([`a=${round}`, `b=${round}`, `only-${round}=x`]);
-    bench.log.appendAsFollower(buildBatch([{ key: null, value: Buffer.from("x"), timestamp: 1 }], { baseOffset: bench.log.endOffset }), () => undefined);
+    bench.log.appendAsFollower(
+      buildBatch([{ key: null, value: Buffer.from("x"), timestamp: 1 }], { baseOffset: bench.log.endOffset }),
+      () => undefined,
+    );
     await bench.roll();
     const before = await bench.fold();
     const written = await bench.stored();
     expect(await bench.clean()).toBe(true);
     expect(await bench.fold()).toEqual(before);
-    expect([await offsetsOf(bench, "a"), await offsetsOf(bench, "b"), await offsetsOf(bench, "null")]).toEqual([[15], [16], []]);
+    expect([await offsetsOf(bench, "a"), await offsetsOf(bench, "b"), await offsetsOf(bench, "null")]).toEqual([
+      [15],
+      [16],
+      [],
+    ]);
     const known = new Map(written.map((one) => [one.offset, one]));
     for (const one of await bench.stored()) expect(one).toEqual(known.get(one.offset));
   });
@@ -94,7 +121,8 @@ describe("what stays", () => {
 
   test("is all that the map had no room for: the next pass goes on there", async () => {
     const bench = new CleanerBench({}, { settings: { dedupeBufferBytes: 24 * 10, ioBufferLoadFactor: 0.5 } });
-    for (let round = 0; round < 4; round++) for (const key of ["a", "b", "c", "d", "e", "f", "g"]) bench.put([`${key}=${round}`, `${key}${round}=x`]);
+    for (let round = 0; round < 4; round++)
+      for (const key of ["a", "b", "c", "d", "e", "f", "g"]) bench.put([`${key}=${round}`, `${key}${round}=x`]);
     await bench.roll();
     const before = await bench.fold();
     const ends: (number | undefined)[] = [];
@@ -149,14 +177,26 @@ describe("what may be cleaned", () => {
 
   test("waits for min.compaction.lag.ms, and is due after max.compaction.lag.ms whatever its share", async () => {
     const bench = new CleanerBench({ minCompactionLagMs: 10_000 });
-    const put = (value: number): void => void bench.appendBytes(buildBatch([{ key: Buffer.from("a"), value: Buffer.alloc(100, value), timestamp: bench.node.host.clock.wallMs() }]), 0, "coordinator");
+    const put = (value: number): void =>
+      void bench.appendBytes(
+        buildBatch([
+          { key: Buffer.from("a"), value: Buffer.alloc(100, value), timestamp: bench.node.host.clock.wallMs() },
+        ]),
+        0,
+        "coordinator",
+      );
     for (let value = 0; value < 12; value++) put(value);
     await bench.ready();
     expect(await bench.clean()).toBe(false);
     await bench.run(11_000);
     expect(await bench.clean()).toBe(true);
     const late = new CleanerBench({ minCleanableDirtyRatio: 1, maxCompactionLagMs: 60_000 });
-    for (let value = 0; value < 12; value++) late.appendBytes(buildBatch([{ key: Buffer.from("a"), value: Buffer.alloc(100), timestamp: late.node.host.clock.wallMs() }]), 0, "coordinator");
+    for (let value = 0; value < 12; value++)
+      late.appendBytes(
+        buildBatch([{ key: Buffer.from("a"), value: Buffer.alloc(100), timestamp: late.node.host.clock.wallMs() }]),
+        0,
+        "coordinator",
+      );
     await late.ready();
     expect(await late.clean()).toBe(false);
     await late.run(61_000);
@@ -198,10 +238,16 @@ describe("transactions", () => {
     await bench.roll();
     const before = await bench.fold();
     expect(before.get("a")).toBe("kept");
-    const has = async (offset: number): Promise<boolean> => (await batchesOf(bench)).some(([base = 0, last = 0]) => Number(base) <= offset && offset <= Number(last));
+    const has = async (offset: number): Promise<boolean> =>
+      (await batchesOf(bench)).some(([base = 0, last = 0]) => Number(base) <= offset && offset <= Number(last));
     await bench.run(10);
     expect(await bench.clean()).toBe(true);
-    expect([await has(data), await has(marker), await has(commit), bench.log.abortedTransactions(0, 1000).length]).toEqual([false, true, true, 1]);
+    expect([
+      await has(data),
+      await has(marker),
+      await has(commit),
+      bench.log.abortedTransactions(0, 1000).length,
+    ]).toEqual([false, true, true, 1]);
     for (let pass = 0; pass < 3; pass++) {
       await bench.run(10);
       bench.put([`z${pass}=1`]);
@@ -224,14 +270,21 @@ describe("transactions", () => {
     await bench.clean();
     expect((await batchesOf(bench)).slice(0, 1)).toEqual([[last, last + 1, 0]]);
     await bench.settle(bench.log.close());
-    for (const name of bench.files().keys()) if (name.endsWith(".snapshot")) bench.node.host.disk.removeSync(`${bench.directory}/${name}`);
+    for (const name of bench.files().keys())
+      if (name.endsWith(".snapshot")) bench.node.host.disk.removeSync(`${bench.directory}/${name}`);
     await bench.reopen({ clean: false });
-    expect(bench.log.producers.get(9)).toMatchObject({ epoch: 2, batches: [{ lastSequence: 3, lastOffset: last + 1 }] });
+    expect(bench.log.producers.get(9)).toMatchObject({
+      epoch: 2,
+      batches: [{ lastSequence: 3, lastOffset: last + 1 }],
+    });
     expect(bench.put(["a=4"], { producerId: 9, producerEpoch: 2, baseSequence: 4 })).toBe(bench.log.endOffset - 1);
   });
 
   test("that end beyond what the map took are still aborted", async () => {
-    const bench = new CleanerBench({ segmentBytes: 2000, deleteRetentionMs: 0 }, { settings: { dedupeBufferBytes: 24 * 10, ioBufferLoadFactor: 0.5 } });
+    const bench = new CleanerBench(
+      { segmentBytes: 2000, deleteRetentionMs: 0 },
+      { settings: { dedupeBufferBytes: 24 * 10, ioBufferLoadFactor: 0.5 } },
+    );
     bench.put(["base=1"]);
     for (const key of ["a", "b", "c", "d", "e", "f", "g", "h"]) bench.put([`${key}=1`]);
     bench.put(["a=aborted"], txn(5));
@@ -261,7 +314,11 @@ describe("a log that can't be cleaned", () => {
     bench.write(name, bytes);
     expect([await bench.clean(), await bench.clean()]).toEqual([false, false]);
     expect(bench.node.log.lines().filter((line) => line.includes("not compacted until the next start")).length).toBe(1);
-    expect([bench.log.isOpen, bench.firstDirty, [...bench.files().keys()].filter((file) => file.endsWith(".cleaned"))]).toEqual([true, undefined, []]);
+    expect([
+      bench.log.isOpen,
+      bench.firstDirty,
+      [...bench.files().keys()].filter((file) => file.endsWith(".cleaned")),
+    ]).toEqual([true, undefined, []]);
     bench.put(["b=1"]);
   });
 
@@ -288,47 +345,53 @@ describe("the exchange of segments", () => {
     await bench.run(2000);
     await bench.settle(bench.log.close());
     const files = new Map([...bench.files().keys()].map((file) => [file, bench.content(file)]));
-    for (const file of files.keys()) if (file.endsWith("index")) bench.node.host.disk.removeSync(`${bench.directory}/${file}`);
+    for (const file of files.keys())
+      if (file.endsWith("index")) bench.node.host.disk.removeSync(`${bench.directory}/${file}`);
     await bench.reopen({ clean: true });
     await bench.settle(bench.log.close());
-    for (const [file, content] of files) if (!file.endsWith(".snapshot")) expect([file, bench.content(file).equals(content)]).toEqual([file, true]);
+    for (const [file, content] of files)
+      if (!file.endsWith(".snapshot")) expect([file, bench.content(file).equals(content)]).toEqual([file, true]);
   });
 
-  test("is not noticed by reads, lookups of times and appends, at whatever operation of the disk they come", { timeout: 120_000 }, async () => {
-    for (let n = 1; ; n++) {
-      const bench = await dirty();
-      const { calls } = bench.node.disk;
-      const fold = await bench.fold();
-      const before = bench.node.disk.calls;
-      expect(before).toBeGreaterThan(calls);
-      let struck = false;
-      let read: Promise<unknown> | undefined;
-      let time: Promise<unknown> | undefined;
-      bench.node.disk.inject = (call) => {
-        if (call.index === before + n) {
-          struck = true;
-          bench.node.host.timers.soon(() => {
-            bench.put(["late=1"]);
-            read = bench.log.read({ offset: 0, maxBytes: 1e6, maxOffset: bench.log.endOffset, minOneMessage: true });
-            time = bench.log.offsetForTimestamp(1000);
-          });
-        }
-        return undefined;
-      };
-      expect(await bench.clean()).toBe(true);
-      bench.node.disk.inject = undefined;
-      if (!struck) break;
-      await bench.world.run({ until: () => time !== undefined, withinMs: 1000 });
-      expect([n, await bench.settle(read ?? Promise.resolve())]).toMatchObject([n, { kind: "read" }]);
-      expect((await bench.settle(time ?? Promise.resolve())) === undefined).toBe(false);
-      await bench.ready();
-      expect(await bench.fold()).toEqual(new Map([...fold, ["late", "1"]]));
-      await bench.run(2000);
-      expect([...bench.files().keys()].filter((file) => /\.(cleaned|swap|deleted)$/.test(file))).toEqual([]);
-      await bench.settle(bench.log.close());
-      expect(bench.node.resources.files).toEqual([]);
-    }
-  });
+  test(
+    "is not noticed by reads, lookups of times and appends, at whatever operation of the disk they come",
+    { timeout: 120_000 },
+    async () => {
+      for (let n = 1; ; n++) {
+        const bench = await dirty();
+        const { calls } = bench.node.disk;
+        const fold = await bench.fold();
+        const before = bench.node.disk.calls;
+        expect(before).toBeGreaterThan(calls);
+        let struck = false;
+        let read: Promise<unknown> | undefined;
+        let time: Promise<unknown> | undefined;
+        bench.node.disk.inject = (call) => {
+          if (call.index === before + n) {
+            struck = true;
+            bench.node.host.timers.soon(() => {
+              bench.put(["late=1"]);
+              read = bench.log.read({ offset: 0, maxBytes: 1e6, maxOffset: bench.log.endOffset, minOneMessage: true });
+              time = bench.log.offsetForTimestamp(1000);
+            });
+          }
+          return undefined;
+        };
+        expect(await bench.clean()).toBe(true);
+        bench.node.disk.inject = undefined;
+        if (!struck) break;
+        await bench.world.run({ until: () => time !== undefined, withinMs: 1000 });
+        expect([n, await bench.settle(read ?? Promise.resolve())]).toMatchObject([n, { kind: "read" }]);
+        expect((await bench.settle(time ?? Promise.resolve())) === undefined).toBe(false);
+        await bench.ready();
+        expect(await bench.fold()).toEqual(new Map([...fold, ["late", "1"]]));
+        await bench.run(2000);
+        expect([...bench.files().keys()].filter((file) => /\.(cleaned|swap|deleted)$/.test(file))).toEqual([]);
+        await bench.settle(bench.log.close());
+        expect(bench.node.resources.files).toEqual([]);
+      }
+    },
+  );
 
   for (const [what, disturb] of [
     ["truncation", (bench: CleanerBench) => bench.log.truncateTo(20).then(() => undefined)],
@@ -337,52 +400,64 @@ describe("the exchange of segments", () => {
     ["deletion", (bench: CleanerBench) => bench.log.abandon()],
     ["retention", (bench: CleanerBench) => bench.log.deleteOldSegments().then(() => undefined)],
   ] as const) {
-    test(`and a ${what} that comes at whatever operation of the disk do not harm each other`, { timeout: 120_000 }, async () => {
-      let aborted = 0;
-      for (let n = 1; ; n++) {
-        const bench = await dirty(what === "retention" ? { cleanupPolicy: ["compact", "delete"], retentionBytes: 1800, retentionMs: -1 } : {});
-        const written = await bench.stored();
-        const before = bench.node.disk.calls;
-        let disturbance: Promise<void> | undefined;
-        let done = false;
-        bench.node.disk.inject = (call) => {
-          if (call.index === before + n) {
-            bench.node.host.timers.soon(() => {
-              disturbance = disturb(bench).then(() => void (done = true));
-            });
+    test(
+      `and a ${what} that comes at whatever operation of the disk do not harm each other`,
+      { timeout: 120_000 },
+      async () => {
+        let aborted = 0;
+        for (let n = 1; ; n++) {
+          const bench = await dirty(
+            what === "retention" ? { cleanupPolicy: ["compact", "delete"], retentionBytes: 1800, retentionMs: -1 } : {},
+          );
+          const written = await bench.stored();
+          const before = bench.node.disk.calls;
+          let disturbance: Promise<void> | undefined;
+          let done = false;
+          bench.node.disk.inject = (call) => {
+            if (call.index === before + n) {
+              bench.node.host.timers.soon(() => {
+                disturbance = disturb(bench).then(() => void (done = true));
+              });
+            }
+            return undefined;
+          };
+          const cleaned = await bench.clean();
+          bench.node.disk.inject = undefined;
+          if (bench.node.disk.calls < before + n) break;
+          await bench.world.run({ until: () => disturbance !== undefined && done, withinMs: 60_000 });
+          if (!cleaned) aborted++;
+          expect([n, bench.context.ioErrors]).toEqual([n, []]);
+          const wasOpen = bench.log.isOpen;
+          if (wasOpen) {
+            // What comes now stands at offsets where other records stood.
+            for (let round = 0; round < 10; round++) bench.put([`new${round}=1`]);
+            await bench.ready();
+            await bench.run(2000);
+            await bench.settle(bench.log.close());
           }
-          return undefined;
-        };
-        const cleaned = await bench.clean();
-        bench.node.disk.inject = undefined;
-        if (bench.node.disk.calls < before + n) break;
-        await bench.world.run({ until: () => disturbance !== undefined && done, withinMs: 60_000 });
-        if (!cleaned) aborted++;
-        expect([n, bench.context.ioErrors]).toEqual([n, []]);
-        const wasOpen = bench.log.isOpen;
-        if (wasOpen) {
-          // What comes now stands at offsets where other records stood.
-          for (let round = 0; round < 10; round++) bench.put([`new${round}=1`]);
-          await bench.ready();
-          await bench.run(2000);
-          await bench.settle(bench.log.close());
+          expect([n, bench.node.resources.files]).toEqual([n, []]);
+          await bench.reopen({ clean: what !== "deletion" });
+          const stored = await bench.stored();
+          expect([n, stored.map((one) => one.offset)]).toEqual([
+            n,
+            [...new Set(stored.map((one) => one.offset))].toSorted((a, b) => a - b),
+          ]);
+          const known = new Map(written.map((one) => [one.offset, one]));
+          const old = stored.filter((one) => !(one.key ?? "").startsWith("new"));
+          for (const one of old) expect([n, one]).toEqual([n, known.get(one.offset)]);
+          const keys = new Set(stored.map((one) => one.key));
+          if (what === "truncation")
+            expect([n, old.every((one) => one.offset < 20), stored.length - old.length]).toEqual([n, true, 10]);
+          if (what === "full truncation") expect([n, old.length, bench.log.startOffset]).toEqual([n, 0, 7]);
+          if (what === "close" || what === "deletion")
+            for (let key = 0; key < 6; key++) expect([n, keys.has(`k${key}`)]).toEqual([n, true]);
+          if (what === "retention")
+            for (let key = 0; key < 6; key++) expect([n, keys.has(`k${key}`)]).toEqual([n, true]);
+          expect([n, [...bench.files().keys()].filter((file) => /\.(cleaned|swap)$/.test(file))]).toEqual([n, []]);
         }
-        expect([n, bench.node.resources.files]).toEqual([n, []]);
-        await bench.reopen({ clean: what !== "deletion" });
-        const stored = await bench.stored();
-        expect([n, stored.map((one) => one.offset)]).toEqual([n, [...new Set(stored.map((one) => one.offset))].toSorted((a, b) => a - b)]);
-        const known = new Map(written.map((one) => [one.offset, one]));
-        const old = stored.filter((one) => !(one.key ?? "").startsWith("new"));
-        for (const one of old) expect([n, one]).toEqual([n, known.get(one.offset)]);
-        const keys = new Set(stored.map((one) => one.key));
-        if (what === "truncation") expect([n, old.every((one) => one.offset < 20), stored.length - old.length]).toEqual([n, true, 10]);
-        if (what === "full truncation") expect([n, old.length, bench.log.startOffset]).toEqual([n, 0, 7]);
-        if (what === "close" || what === "deletion") for (let key = 0; key < 6; key++) expect([n, keys.has(`k${key}`)]).toEqual([n, true]);
-        if (what === "retention") for (let key = 0; key < 6; key++) expect([n, keys.has(`k${key}`)]).toEqual([n, true]);
-        expect([n, [...bench.files().keys()].filter((file) => /\.(cleaned|swap)$/.test(file))]).toEqual([n, []]);
-      }
-      expect(aborted).toBeGreaterThan(0);
-    });
+        expect(aborted).toBeGreaterThan(0);
+      },
+    );
   }
 
   test("is refused after a truncation, though the sources lie below it: what superseded their records may be gone", async () => {
@@ -403,7 +478,10 @@ describe("the exchange of segments", () => {
   });
 
   test("can be ended by name and by the close of the cleaner, and leaves nothing", async () => {
-    for (const end of [(bench: CleanerBench) => bench.cleaner.abort(bench.log.name), (bench: CleanerBench) => void bench.cleaner.close()]) {
+    for (const end of [
+      (bench: CleanerBench) => bench.cleaner.abort(bench.log.name),
+      (bench: CleanerBench) => void bench.cleaner.close(),
+    ]) {
       const bench = await dirty();
       const before = bench.node.disk.calls;
       bench.node.disk.inject = (call) => {
@@ -418,7 +496,10 @@ describe("the exchange of segments", () => {
 });
 
 test("the cleaner looks every backoff, goes on at once after a pass, and stops when it is closed", async () => {
-  const bench = new CleanerBench({}, { settings: { dedupeBufferBytes: 24 * 10, ioBufferLoadFactor: 0.5, backoffMs: 5000 } });
+  const bench = new CleanerBench(
+    {},
+    { settings: { dedupeBufferBytes: 24 * 10, ioBufferLoadFactor: 0.5, backoffMs: 5000 } },
+  );
   for (let round = 0; round < 40; round++) bench.put([`k${round}=${"x".repeat(50)}`]);
   await bench.roll();
   bench.cleaner.start();

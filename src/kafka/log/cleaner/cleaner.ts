@@ -95,7 +95,15 @@ export class LogCleaner {
     const running: Running = { name: log.name, aborted: false };
     this.#running = running;
     const windowBytes = this.#options.settings.ioBufferBytes / 2;
-    const pass = new CleanerPass({ log, map: this.#map, firstDirty, firstUncleanable, truncations, windowBytes, aborted: () => running.aborted });
+    const pass = new CleanerPass({
+      log,
+      map: this.#map,
+      firstDirty,
+      firstUncleanable,
+      truncations,
+      windowBytes,
+      aborted: () => running.aborted,
+    });
     const outcome = (await log.guarded(() => pass.run())) ?? { kind: "aborted" };
     this.#running = undefined;
     this.#map.clear();
@@ -109,7 +117,14 @@ export class LogCleaner {
       case "cleaned": {
         const { endOffset, bytesBefore, bytesAfter } = outcome;
         this.#options.setFirstDirty(log, endOffset);
-        logger.info("log cleaned", { log: log.name, firstDirty, endOffset, bytesBefore, bytesAfter, shrunk: bytesAfter < bytesBefore });
+        logger.info("log cleaned", {
+          log: log.name,
+          firstDirty,
+          endOffset,
+          bytesBefore,
+          bytesAfter,
+          shrunk: bytesAfter < bytesBefore,
+        });
         break;
       }
       case "aborted":
@@ -117,7 +132,11 @@ export class LogCleaner {
         break;
       case "uncleanable":
         this.#uncleanable.add(log);
-        logger.error("a log is not compacted until the next start: it grows", { log: log.name, directory: log.directory, problem: outcome.problem });
+        logger.error("a log is not compacted until the next start: it grows", {
+          log: log.name,
+          directory: log.directory,
+          problem: outcome.problem,
+        });
         break;
     }
   }
@@ -136,14 +155,18 @@ export class LogCleaner {
   async #candidate(log: PartitionLog): Promise<Candidate | undefined> {
     const { truncations } = log;
     const firstDirty = this.#firstDirty(log);
-    const dirty = log.segments.filter((segment, index) => !segment.active && (log.segments[index + 1]?.baseOffset ?? Infinity) > firstDirty);
+    const dirty = log.segments.filter(
+      (segment, index) => !segment.active && (log.segments[index + 1]?.baseOffset ?? Infinity) > firstDirty,
+    );
     const firstUncleanable = await this.#firstUncleanable(log, dirty);
     const cleanable = dirty.filter((segment) => segment.baseOffset < firstUncleanable);
     const dirtyBytes = sizeOf(cleanable);
     const cleanBytes = sizeOf(log.segments.filter((segment) => segment.baseOffset < firstDirty));
     if (firstUncleanable <= firstDirty || dirtyBytes === 0) return undefined;
     const ratio = dirtyBytes / (cleanBytes + dirtyBytes);
-    return ratio > log.config.minCleanableDirtyRatio || (await this.#isOverdue(log, cleanable)) ? { log, firstDirty, firstUncleanable, truncations, ratio } : undefined;
+    return ratio > log.config.minCleanableDirtyRatio || (await this.#isOverdue(log, cleanable))
+      ? { log, firstDirty, firstUncleanable, truncations, ratio }
+      : undefined;
   }
 
   /** What was noted, unless that can't be, as for a log that lost its end or its beginning. */

@@ -16,7 +16,9 @@ describe("the key map", () => {
         model.set(drawn, offset);
       }
       expect(map.size).toBe(model.size);
-      const wrong = Array.from({ length: 20_500 }, (_, number) => number).filter((number) => map.get(key(number)) !== (model.get(number) ?? -1));
+      const wrong = Array.from({ length: 20_500 }, (_, number) => number).filter(
+        (number) => map.get(key(number)) !== (model.get(number) ?? -1),
+      );
       expect(wrong).toEqual([]);
       map.clear();
       expect([map.size, map.get(key(1))]).toEqual([0, -1]);

@@ -88,7 +88,13 @@ export class KeyMap {
     for (let slot = ((words[at] as number) >>> 0) % slots; ; slot = slot + 1 === slots ? 0 : slot + 1) {
       if (this.#offsets[slot] === EMPTY) return slot;
       const place = slot * HASH_WORDS;
-      if (hashes[place] === words[at] && hashes[place + 1] === words[at + 1] && hashes[place + 2] === words[at + 2] && hashes[place + 3] === words[at + 3]) return slot;
+      if (
+        hashes[place] === words[at] &&
+        hashes[place + 1] === words[at + 1] &&
+        hashes[place + 2] === words[at + 2] &&
+        hashes[place + 3] === words[at + 3]
+      )
+        return slot;
     }
   }
 }

@@ -43,7 +43,13 @@ const NOTHING: Retained = { bytes: undefined, problem: undefined };
  * count from the batch's base offset and first timestamp, which it keeps, and its last offset delta, which tells the
  * producer's last sequence number. Source: MemoryRecords.filterTo, buildRetainedRecordsInto.
  */
-export function retainRecords(reader: RecordReader, batch: Buffer, at: number, size: number, retention: Retention): Retained {
+export function retainRecords(
+  reader: RecordReader,
+  batch: Buffer,
+  at: number,
+  size: number,
+  retention: Retention,
+): Retained {
   const kept: Buffer[] = [];
   let all = true;
   let lastOffset = 0;
@@ -61,7 +67,10 @@ export function retainRecords(reader: RecordReader, batch: Buffer, at: number, s
   if (reader.problem !== undefined) return { bytes: undefined, problem: reader.problem.message };
   if (kept.length === 0) return retention.retainEmpty ? { bytes: emptyBatch(batch, at), problem: undefined } : NOTHING;
   if (all) return { bytes: batch.subarray(at, at + size), problem: undefined };
-  const bytes = batchMagic(batch, at) < 2 ? wrapperOf(batch, at, kept, lastOffset, maxTimestamp) : batchOf(batch, at, kept, maxTimestamp);
+  const bytes =
+    batchMagic(batch, at) < 2
+      ? wrapperOf(batch, at, kept, lastOffset, maxTimestamp)
+      : batchOf(batch, at, kept, maxTimestamp);
   return { bytes, problem: undefined };
 }
 
@@ -88,7 +97,11 @@ function batchOf(batch: Buffer, at: number, kept: readonly Buffer[], maxTimestam
   const records = codec === Codec.none ? kept : [compress(codec, Buffer.concat(kept), 2)];
   const bytes = Buffer.concat([Buffer.allocUnsafe(BATCH_HEADER_BYTES), ...records]);
   const ownTime = batchTimestampType(batch, at) === "CreateTime";
-  writeBatchHeader(bytes, 0, bytes.length, { ...headerOf(batch, at), recordCount: kept.length, maxTimestamp: ownTime ? maxTimestamp : batchMaxTimestamp(batch, at) });
+  writeBatchHeader(bytes, 0, bytes.length, {
+    ...headerOf(batch, at),
+    recordCount: kept.length,
+    maxTimestamp: ownTime ? maxTimestamp : batchMaxTimestamp(batch, at),
+  });
   return bytes;
 }
 
@@ -100,7 +113,13 @@ function emptyBatch(batch: Buffer, at: number): Buffer {
 }
 
 /** Inner offsets of format 1 count back from the last one, which tells the wrapper's: they stay true as they are. */
-function wrapperOf(batch: Buffer, at: number, kept: readonly Buffer[], lastOffset: number, maxTimestamp: number): Buffer {
+function wrapperOf(
+  batch: Buffer,
+  at: number,
+  kept: readonly Buffer[],
+  lastOffset: number,
+  maxTimestamp: number,
+): Buffer {
   const magic = batchMagic(batch, at) === 0 ? 0 : 1;
   const codec = batchCodec(batch, at);
   const appendTime = batchTimestampType(batch, at) === "LogAppendTime";

@@ -3,8 +3,14 @@ import { groupSegments, type GroupLimits, type SizedSegment } from "./segment-gr
 
 const limits: GroupLimits = { logBytes: 100, indexBytes: 50, firstUncleanable: 1000 };
 
-function sized(...segments: readonly (readonly [base: number, log: number, offsets?: number, times?: number])[]): SizedSegment[] {
-  return segments.map(([baseOffset, sizeBytes, offsetIndexBytes = 0, timeIndexBytes = 0]) => ({ segment: { baseOffset, sizeBytes }, offsetIndexBytes, timeIndexBytes }));
+function sized(
+  ...segments: readonly (readonly [base: number, log: number, offsets?: number, times?: number])[]
+): SizedSegment[] {
+  return segments.map(([baseOffset, sizeBytes, offsetIndexBytes = 0, timeIndexBytes = 0]) => ({
+    segment: { baseOffset, sizeBytes },
+    offsetIndexBytes,
+    timeIndexBytes,
+  }));
 }
 
 function grouped(segments: readonly SizedSegment[], over: Partial<GroupLimits> = {}): number[][] {
@@ -12,7 +18,12 @@ function grouped(segments: readonly SizedSegment[], over: Partial<GroupLimits> =
 }
 
 test("neighbours go together up to segment.bytes, and one that is larger stands alone", () => {
-  expect(grouped(sized([0, 40], [10, 60], [20, 1], [30, 200], [40, 99], [50, 1], [60, 0]))).toEqual([[0, 10], [20], [30], [40, 50, 60]]);
+  expect(grouped(sized([0, 40], [10, 60], [20, 1], [30, 200], [40, 99], [50, 1], [60, 0]))).toEqual([
+    [0, 10],
+    [20],
+    [30],
+    [40, 50, 60],
+  ]);
   expect(grouped([])).toEqual([]);
 });
 

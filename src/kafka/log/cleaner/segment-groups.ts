@@ -26,10 +26,17 @@ export function groupSegments<S extends SizedSegment>(segments: readonly S[], li
   for (const [index, one] of segments.entries()) {
     // Where the next one begins bounds this one's last offset.
     const end = segments[index + 1]?.segment.baseOffset ?? limits.firstUncleanable;
-    const next = { log: sum.log + one.segment.sizeBytes, offsets: sum.offsets + one.offsetIndexBytes, times: sum.times + one.timeIndexBytes };
+    const next = {
+      log: sum.log + one.segment.sizeBytes,
+      offsets: sum.offsets + one.offsetIndexBytes,
+      times: sum.times + one.timeIndexBytes,
+    };
     const group = groups.at(-1);
     const fits =
-      next.log <= limits.logBytes && next.offsets <= limits.indexBytes && next.times <= limits.indexBytes && end - 1 - (group?.[0]?.segment.baseOffset ?? 0) <= OFFSET_SPAN_MAX;
+      next.log <= limits.logBytes &&
+      next.offsets <= limits.indexBytes &&
+      next.times <= limits.indexBytes &&
+      end - 1 - (group?.[0]?.segment.baseOffset ?? 0) <= OFFSET_SPAN_MAX;
     if (group !== undefined && fits) {
       group.push(one);
       sum = next;

@@ -26,7 +26,13 @@ import type { PartitionLog } from "../log.ts";
 import { LogBench, type TestLimits } from "../testing.ts";
 import { LogCleaner, type CleanerSettings } from "./cleaner.ts";
 
-export const compactedConfig: Partial<LogConfig> = { cleanupPolicy: ["compact"], segmentBytes: 600, indexIntervalBytes: 100, minCleanableDirtyRatio: 0, fileDeleteDelayMs: 1000 };
+export const compactedConfig: Partial<LogConfig> = {
+  cleanupPolicy: ["compact"],
+  segmentBytes: 600,
+  indexIntervalBytes: 100,
+  minCleanableDirtyRatio: 0,
+  fileDeleteDelayMs: 1000,
+};
 
 /** One compacted log on a simulated machine, read from its files alone, and a cleaner for it. */
 export class CleanerBench extends LogBench {
@@ -35,9 +41,18 @@ export class CleanerBench extends LogBench {
   firstDirty: number | undefined;
   cleaner: LogCleaner;
 
-  constructor(config: Partial<LogConfig> = {}, options: TestLimits & { readonly seed?: number; readonly settings?: Partial<CleanerSettings> } = {}) {
+  constructor(
+    config: Partial<LogConfig> = {},
+    options: TestLimits & { readonly seed?: number; readonly settings?: Partial<CleanerSettings> } = {},
+  ) {
     super({ ...compactedConfig, ...config }, { tailBytesMax: 0, ...options });
-    this.settings = { backoffMs: 1000, dedupeBufferBytes: 1024 * 1024, ioBufferLoadFactor: 0.9, ioBufferBytes: 4096, ...options.settings };
+    this.settings = {
+      backoffMs: 1000,
+      dedupeBufferBytes: 1024 * 1024,
+      ioBufferLoadFactor: 0.9,
+      ioBufferBytes: 4096,
+      ...options.settings,
+    };
     this.cleaner = this.newCleaner();
   }
 
@@ -86,8 +101,10 @@ export class CleanerBench extends LogBench {
 
   async bytes(): Promise<Buffer> {
     const chunks: Buffer[] = [];
-    for (let offset = this.log.startOffset; offset < this.log.endOffset; ) {
-      const read = await this.settle(this.log.read({ offset, maxBytes: 1e6, maxOffset: this.log.endOffset, minOneMessage: true }));
+    for (let offset = this.log.startOffset; offset < this.log.endOffset;) {
+      const read = await this.settle(
+        this.log.read({ offset, maxBytes: 1e6, maxOffset: this.log.endOffset, minOneMessage: true }),
+      );
       if (read.kind === "refused") throw new AssertionFailure(read.message);
       if (read.bytes === 0) break;
       chunks.push(...read.chunks);
@@ -114,14 +131,26 @@ export function storedRecords(bytes: Buffer, log: Pick<PartitionLog, "abortedTra
   const aborted = log.abortedTransactions(0, log.endOffset);
   const reader = new RecordReader();
   const found: Stored[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const size = wholeBatchSize(bytes, at, bytes.length);
     if (size <= 0) throw new AssertionFailure(`no batch at ${at}`);
-    const [base, last, producerId] = [batchBaseOffset(bytes, at), batchLastOffset(bytes, at), batchProducerId(bytes, at)];
-    const isAborted = batchIsTransactional(bytes, at) && aborted.some((txn) => txn.producerId === producerId && txn.firstOffset <= base && last <= txn.lastOffset);
+    const [base, last, producerId] = [
+      batchBaseOffset(bytes, at),
+      batchLastOffset(bytes, at),
+      batchProducerId(bytes, at),
+    ];
+    const isAborted =
+      batchIsTransactional(bytes, at) &&
+      aborted.some((txn) => txn.producerId === producerId && txn.firstOffset <= base && last <= txn.lastOffset);
     if (!batchIsControl(bytes, at) && !isAborted) {
       reader.open(bytes, at, size, UNPACKED_BYTES_MAX);
-      while (reader.next()) found.push({ offset: reader.offset, timestamp: reader.timestamp, key: reader.key()?.toString() ?? null, value: reader.value()?.toString() ?? null });
+      while (reader.next())
+        found.push({
+          offset: reader.offset,
+          timestamp: reader.timestamp,
+          key: reader.key()?.toString() ?? null,
+          value: reader.value()?.toString() ?? null,
+        });
       if (reader.problem !== undefined) throw new AssertionFailure(reader.problem.message);
     }
     at += size;
@@ -142,7 +171,10 @@ export function foldOf(records: readonly Stored[]): Map<string, string> {
 /** The v2 batch with its records packed. */
 export function packed(batch: Buffer, codec: number): Buffer {
   if (codec === Codec.none) return batch;
-  const bytes = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), compress(codec, batch.subarray(BATCH_HEADER_BYTES), 2)]);
+  const bytes = Buffer.concat([
+    batch.subarray(0, BATCH_HEADER_BYTES),
+    compress(codec, batch.subarray(BATCH_HEADER_BYTES), 2),
+  ]);
   writeBatchHeader(bytes, 0, bytes.length, {
     baseOffset: batchBaseOffset(batch, 0),
     leaderEpoch: batchLeaderEpoch(batch, 0),

@@ -26,9 +26,14 @@ export class CleanedTransactions {
   }
 
   #beginUpTo(offset: number): void {
-    for (let txn = this.#aborted[this.#next]; txn !== undefined && txn.firstOffset <= offset; txn = this.#aborted[++this.#next]) {
+    for (
+      let txn = this.#aborted[this.#next];
+      txn !== undefined && txn.firstOffset <= offset;
+      txn = this.#aborted[++this.#next]
+    ) {
       const known = this.#ongoingAborted.get(txn.producerId);
-      if (known === undefined || known.txn.lastOffset < txn.firstOffset) this.#ongoingAborted.set(txn.producerId, { txn, seen: false });
+      if (known === undefined || known.txn.lastOffset < txn.firstOffset)
+        this.#ongoingAborted.set(txn.producerId, { txn, seen: false });
     }
   }
 
@@ -51,14 +56,21 @@ export class CleanedTransactions {
    * For a control batch of `size` bytes. `stays`: batches of its transaction were met in this walk, and `aborted` is
    * the transaction if readers must go on being told of it.
    */
-  onMarker(batch: Buffer, at: number, size: number): { readonly kind: "may go" } | { readonly kind: "stays"; readonly aborted: AbortedTxn | undefined } {
+  onMarker(
+    batch: Buffer,
+    at: number,
+    size: number,
+  ): { readonly kind: "may go" } | { readonly kind: "stays"; readonly aborted: AbortedTxn | undefined } {
     this.#beginUpTo(batchLastOffset(batch, at));
     const marker = readEndTxnMarker(batch, at, size);
     if (marker === undefined) return { kind: "may go" };
     const producerId = batchProducerId(batch, at);
-    if (marker.committed) return this.#ongoingCommitted.delete(producerId) ? { kind: "stays", aborted: undefined } : { kind: "may go" };
+    if (marker.committed)
+      return this.#ongoingCommitted.delete(producerId) ? { kind: "stays", aborted: undefined } : { kind: "may go" };
     const ongoing = this.#ongoingAborted.get(producerId);
     this.#ongoingAborted.delete(producerId);
-    return ongoing?.seen === true && batchBaseOffset(batch, at) <= ongoing.txn.lastOffset ? { kind: "stays", aborted: ongoing.txn } : { kind: "may go" };
+    return ongoing?.seen === true && batchBaseOffset(batch, at) <= ongoing.txn.lastOffset
+      ? { kind: "stays", aborted: ongoing.txn }
+      : { kind: "may go" };
   }
 }

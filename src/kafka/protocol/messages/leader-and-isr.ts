@@ -17,29 +17,42 @@ const partitionState = {
   isNew: bool("1+", { default: false }),
 };
 
-export const leaderAndIsrRequest = message("LeaderAndIsrRequest", { versions: "0-4", flexible: "4+" }, {
-  controllerId: brokerId("0+"),
-  controllerEpoch: int32("0+"),
-  brokerEpoch: int64("2+", { default: -1 }),
-  ungroupedPartitionStates: array("0-1", "LeaderAndIsrPartitionState", partitionState),
-  topicStates: array("2+", "LeaderAndIsrTopicState", {
-    topicName: string("2+"),
-    partitionStates: array("2+", "LeaderAndIsrPartitionState", partitionState),
-  }),
-  liveLeaders: array("0+", "LeaderAndIsrLiveLeader", {
-    brokerId: brokerId("0+"),
-    hostName: string("0+"),
-    port: int32("0+"),
-  }),
-});
+export const leaderAndIsrRequest = message(
+  "LeaderAndIsrRequest",
+  { versions: "0-4", flexible: "4+" },
+  {
+    controllerId: brokerId("0+"),
+    controllerEpoch: int32("0+"),
+    brokerEpoch: int64("2+", { default: -1 }),
+    ungroupedPartitionStates: array("0-1", "LeaderAndIsrPartitionState", partitionState),
+    topicStates: array("2+", "LeaderAndIsrTopicState", {
+      topicName: string("2+"),
+      partitionStates: array("2+", "LeaderAndIsrPartitionState", partitionState),
+    }),
+    liveLeaders: array("0+", "LeaderAndIsrLiveLeader", {
+      brokerId: brokerId("0+"),
+      hostName: string("0+"),
+      port: int32("0+"),
+    }),
+  },
+);
 
-export const leaderAndIsrResponse = message("LeaderAndIsrResponse", { versions: "0-4", flexible: "4+" }, {
-  errorCode: int16("0+"),
-  partitionErrors: array("0+", "LeaderAndIsrPartitionError", {
-    topicName: string("0+"),
-    partitionIndex: int32("0+"),
+export const leaderAndIsrResponse = message(
+  "LeaderAndIsrResponse",
+  { versions: "0-4", flexible: "4+" },
+  {
     errorCode: int16("0+"),
-  }),
-});
+    partitionErrors: array("0+", "LeaderAndIsrPartitionError", {
+      topicName: string("0+"),
+      partitionIndex: int32("0+"),
+      errorCode: int16("0+"),
+    }),
+  },
+);
 
-export const leaderAndIsr = api({ key: 4, name: "LeaderAndIsr", request: leaderAndIsrRequest, response: leaderAndIsrResponse });
+export const leaderAndIsr = api({
+  key: 4,
+  name: "LeaderAndIsr",
+  request: leaderAndIsrRequest,
+  response: leaderAndIsrResponse,
+});

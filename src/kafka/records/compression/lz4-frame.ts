@@ -37,7 +37,7 @@ export function walkLz4Frame(bytes: Buffer): Lz4Frame | undefined {
   const checksumAt = (flags & CONTENT_SIZE) === 0 ? BD_AT + 1 : BD_AT + 9;
   const blockChecksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : 4;
   let unpackedBytesMax = 0;
-  for (let at = checksumAt + 1; at + 4 <= bytes.length; ) {
+  for (let at = checksumAt + 1; at + 4 <= bytes.length;) {
     const word = bytes.readUInt32LE(at);
     if (word === 0) return { checksumAt, blockBytesMax, unpackedBytesMax };
     const stored = word >= STORED;

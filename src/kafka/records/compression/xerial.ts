@@ -13,7 +13,7 @@ export const XERIAL_BLOCK_BYTES = 32 * 1024;
 export function snappyBlocks(bytes: Buffer): { readonly start: number; readonly end: number }[] | undefined {
   if (!isHeader(bytes, 0)) return [{ start: 0, end: bytes.length }];
   const blocks: { start: number; end: number }[] = [];
-  for (let at = HEADER_BYTES; at < bytes.length; ) {
+  for (let at = HEADER_BYTES; at < bytes.length;) {
     // Streams one behind the other read as one.
     if (isHeader(bytes, at)) {
       at += HEADER_BYTES;

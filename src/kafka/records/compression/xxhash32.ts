@@ -3,7 +3,11 @@ export function xxhash32(bytes: Uint8Array): number {
   let hash = (PRIME_5 + bytes.length) | 0;
   let at = 0;
   for (; at + 4 <= bytes.length; at += 4) {
-    const word = (bytes[at] as number) | ((bytes[at + 1] as number) << 8) | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24);
+    const word =
+      (bytes[at] as number) |
+      ((bytes[at + 1] as number) << 8) |
+      ((bytes[at + 2] as number) << 16) |
+      ((bytes[at + 3] as number) << 24);
     hash = Math.imul(rotate(hash + Math.imul(word, PRIME_3), 17), PRIME_4);
   }
   for (; at < bytes.length; at++) hash = Math.imul(rotate(hash + Math.imul(bytes[at] as number, PRIME_5), 11), PRIME_1);

@@ -13,7 +13,7 @@ const RESERVED = 3;
 
 export function zstdUnpackedBytesMax(bytes: Buffer): number | undefined {
   let total = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const frame = walkFrame(bytes, at);
     if (frame === undefined) return undefined;
     total += frame.unpackedBytesMax;
@@ -22,10 +22,13 @@ export function zstdUnpackedBytesMax(bytes: Buffer): number | undefined {
   return total;
 }
 
-function walkFrame(bytes: Buffer, start: number): { readonly end: number; readonly unpackedBytesMax: number } | undefined {
+function walkFrame(
+  bytes: Buffer,
+  start: number,
+): { readonly end: number; readonly unpackedBytesMax: number } | undefined {
   if (bytes.length - start < 8) return undefined;
   const magic = bytes.readUInt32LE(start);
-  if (((magic & 0xffff_fff0) >>> 0) === SKIPPABLE_MAGIC) {
+  if ((magic & 0xffff_fff0) >>> 0 === SKIPPABLE_MAGIC) {
     const end = start + 8 + bytes.readUInt32LE(start + 4);
     return end > bytes.length ? undefined : { end, unpackedBytesMax: 0 };
   }
@@ -36,7 +39,7 @@ function walkFrame(bytes: Buffer, start: number): { readonly end: number; readon
   const contentSizeBytes = [singleSegment ? 1 : 0, 2, 4, 8][descriptor >> 6] as number;
   const checksumBytes = (descriptor & 0x04) === 0 ? 0 : 4;
   let unpackedBytesMax = 0;
-  for (let at = start + 5 + (singleSegment ? 0 : 1) + dictionaryBytes + contentSizeBytes; at + 3 <= bytes.length; ) {
+  for (let at = start + 5 + (singleSegment ? 0 : 1) + dictionaryBytes + contentSizeBytes; at + 3 <= bytes.length;) {
     const header = bytes.readUIntLE(at, 3);
     const type = (header >> 1) & 3;
     const size = header >> 3;

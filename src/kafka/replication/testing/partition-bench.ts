@@ -33,7 +33,13 @@ export class PartitionBench implements IsrPort {
     const { clock, log: logger } = this.node.host;
     const name = `${topic}-${index}`;
     const directory = this.partitions.has(name) ? `again-${name}` : name;
-    const log = createLog(this.context, { topic, partition: index, logDirectory: "/data", name: directory, config: { ...defaultLogConfig, ...config } });
+    const log = createLog(this.context, {
+      topic,
+      partition: index,
+      logDirectory: "/data",
+      name: directory,
+      config: { ...defaultLogConfig, ...config },
+    });
     const partition = new Partition({ localId: 1, log, clock, logger, lagMsMax: LAG_MS, isr: this });
     this.partitions.set(name, partition);
     return partition;
@@ -59,7 +65,12 @@ export class PartitionBench implements IsrPort {
     const proposal = this.proposed.get(partition);
     if (proposal === undefined) throw new Error("nothing is proposed");
     this.proposed.delete(partition);
-    partition.isrDecided(proposal, { kind: "state", leaderEpoch: proposal.leaderEpoch, isr: proposal.isr, zkVersion: ++this.#zkVersion });
+    partition.isrDecided(proposal, {
+      kind: "state",
+      leaderEpoch: proposal.leaderEpoch,
+      isr: proposal.isr,
+      zkVersion: ++this.#zkVersion,
+    });
   }
 
   get nowMs(): number {
@@ -110,4 +121,3 @@ export class Outcome<T> {
     return outcome;
   }
 }
-

@@ -8,8 +8,16 @@ import type { WriteDone } from "../../log/write-queue.ts";
 import type { Api } from "../../protocol/api.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchRequest, type fetchResponse } from "../../protocol/messages/fetch.ts";
-import { listOffsets, type listOffsetsRequest, type listOffsetsResponse } from "../../protocol/messages/list-offsets.ts";
-import { offsetForLeaderEpoch, type offsetForLeaderEpochRequest, type offsetForLeaderEpochResponse } from "../../protocol/messages/offset-for-leader-epoch.ts";
+import {
+  listOffsets,
+  type listOffsetsRequest,
+  type listOffsetsResponse,
+} from "../../protocol/messages/list-offsets.ts";
+import {
+  offsetForLeaderEpoch,
+  type offsetForLeaderEpochRequest,
+  type offsetForLeaderEpochResponse,
+} from "../../protocol/messages/offset-for-leader-epoch.ts";
 import { refused } from "../../records/validate.ts";
 import type { FollowedReplica, FollowerAppended, FollowerData, PartitionChange } from "../ports.ts";
 
@@ -151,7 +159,9 @@ export class ModelReplica implements FollowedReplica {
   appendAsFollower(epoch: number, data: FollowerData, onWritten: WriteDone): FollowerAppended {
     const { log } = this;
     const batches = decodeBatches(data.records);
-    this.calls.push(`append ${batches.map((batch) => batch.offset).join(",")} hw ${data.highWatermark} start ${data.logStartOffset}`);
+    this.calls.push(
+      `append ${batches.map((batch) => batch.offset).join(",")} hw ${data.highWatermark} start ${data.logStartOffset}`,
+    );
     this.onAppend();
     if (epoch !== this.epoch) return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `epoch ${epoch} is not ${this.epoch}`);
     if (this.refusal !== undefined) {
@@ -163,11 +173,14 @@ export class ModelReplica implements FollowedReplica {
     if (first !== undefined && first.offset < log.endOffset) {
       const last = must(batches.at(-1), "a last batch");
       const within = log.batches.length === 0 && last.offset + last.count > log.endOffset;
-      return within ? { kind: "restart", at: first.offset } : refused(ErrorCode.UNKNOWN_SERVER_ERROR, `${first.offset} lies below the end, ${log.endOffset}`);
+      return within
+        ? { kind: "restart", at: first.offset }
+        : refused(ErrorCode.UNKNOWN_SERVER_ERROR, `${first.offset} lies below the end, ${log.endOffset}`);
     }
     for (const batch of batches) log.append(batch);
     log.setHighWatermark(data.highWatermark);
-    if (data.logStartOffset > log.startOffset && data.logStartOffset <= log.highWatermark) this.moveStart(data.logStartOffset);
+    if (data.logStartOffset > log.startOffset && data.logStartOffset <= log.highWatermark)
+      this.moveStart(data.logStartOffset);
     if (first === undefined) return { kind: "nothing" };
     const end = log.endOffset;
     this.#later(() => {
@@ -245,7 +258,10 @@ export class ModelLeader {
   /** False: sessions are refused. */
   slots = true;
 
-  constructor(find: (name: string) => ModelLed | ErrorCode, onFetch: (name: string, replicaId: number, fetchOffset: number) => void = () => undefined) {
+  constructor(
+    find: (name: string) => ModelLed | ErrorCode,
+    onFetch: (name: string, replicaId: number, fetchOffset: number) => void = () => undefined,
+  ) {
     this.#find = find;
     this.#onFetch = onFetch;
   }
@@ -264,8 +280,10 @@ export class ModelLeader {
     const received = overWire(api.request, version, request) as never;
     const { response } = api;
     if ((api as Api) === fetch) return overWire(response, version, this.#fetch(received)) as Decoded<A["response"]>;
-    if ((api as Api) === listOffsets) return overWire(response, version, this.#offsets(received)) as Decoded<A["response"]>;
-    if ((api as Api) === offsetForLeaderEpoch) return overWire(response, version, this.#epochs(received)) as Decoded<A["response"]>;
+    if ((api as Api) === listOffsets)
+      return overWire(response, version, this.#offsets(received)) as Decoded<A["response"]>;
+    if ((api as Api) === offsetForLeaderEpoch)
+      return overWire(response, version, this.#epochs(received)) as Decoded<A["response"]>;
     throw new OperationalError("EPROTO", `no follower asks ${api.name}`);
   }
 
@@ -296,7 +314,12 @@ export class ModelLeader {
       partitions: partitions.map(({ partitionIndex, currentLeaderEpoch, timestamp }) => {
         const led = this.#led(name, partitionIndex, currentLeaderEpoch);
         if (typeof led === "number") return { partitionIndex, errorCode: led, oldStyleOffsets: [] };
-        return { partitionIndex, errorCode: 0, oldStyleOffsets: [], offset: timestamp === -2 ? led.log.startOffset : led.log.endOffset };
+        return {
+          partitionIndex,
+          errorCode: 0,
+          oldStyleOffsets: [],
+          offset: timestamp === -2 ? led.log.startOffset : led.log.endOffset,
+        };
       }),
     }));
     return { topics };
@@ -328,11 +351,32 @@ export class ModelLeader {
     }
     this.#onFetch(partitionName(topic, partition), replicaId, asked.fetchOffset);
     const { highWatermark, startOffset: logStartOffset } = led.log;
-    const batches = led.log.batches.filter((batch) => batch.offset + batch.count > asked.fetchOffset).slice(0, this.batchesMax);
-    if (!full && batches.length === 0 && highWatermark === entry.sentHighWatermark && logStartOffset === entry.sentLogStart) return [];
+    const batches = led.log.batches
+      .filter((batch) => batch.offset + batch.count > asked.fetchOffset)
+      .slice(0, this.batchesMax);
+    if (
+      !full &&
+      batches.length === 0 &&
+      highWatermark === entry.sentHighWatermark &&
+      logStartOffset === entry.sentLogStart
+    )
+      return [];
     entry.sentHighWatermark = highWatermark;
     entry.sentLogStart = logStartOffset;
-    return [{ topic, partitions: [{ partitionIndex: partition, errorCode: 0, highWatermark, logStartOffset, records: batches.length === 0 ? [] : [encodeBatches(batches)] }] }];
+    return [
+      {
+        topic,
+        partitions: [
+          {
+            partitionIndex: partition,
+            errorCode: 0,
+            highWatermark,
+            logStartOffset,
+            records: batches.length === 0 ? [] : [encodeBatches(batches)],
+          },
+        ],
+      },
+    ];
   }
 }
 
@@ -345,7 +389,8 @@ function update({ entries }: LeaderSession, request: Decoded<typeof fetchRequest
     for (const asked of partitions) {
       const name = partitionName(topic, asked.partition);
       const entry = entries.get(name);
-      if (entry === undefined) entries.set(name, { topic, partition: asked.partition, asked, sentHighWatermark: -1, sentLogStart: -1 });
+      if (entry === undefined)
+        entries.set(name, { topic, partition: asked.partition, asked, sentHighWatermark: -1, sentLogStart: -1 });
       else entry.asked = asked;
     }
   }
@@ -355,6 +400,10 @@ function update({ entries }: LeaderSession, request: Decoded<typeof fetchRequest
 }
 
 /** What the other side reads. */
-export function overWire<F extends Fields>(schema: Schema<F>, version: number, value: Input<Schema<F>>): Decoded<Schema<F>> {
+export function overWire<F extends Fields>(
+  schema: Schema<F>,
+  version: number,
+  value: Input<Schema<F>>,
+): Decoded<Schema<F>> {
   return must(schema.decode(schema.encode(value, version), version), `a ${schema.name} that can be read`);
 }

@@ -152,10 +152,15 @@ describe("a pair", () => {
         const nodes = [1, 2, 3].map((id) => world.addNode(`n${id}`));
         const ends = nodes.map((node, index) => new End(node, index + 1));
         await world.settle(Promise.all(ends.map(({ connections }) => connections.listen())));
-        for (const [index, end] of ends.entries()) for (const to of [1, 2, 3]) if (to !== index + 1) end.send(to, "hello");
+        for (const [index, end] of ends.entries())
+          for (const to of [1, 2, 3]) if (to !== index + 1) end.send(to, "hello");
         await world.run({ forMs: 500 });
         expect(nodes.map((node) => node.resources.connections)).toEqual([2, 2, 2]);
-        expect(ends.map(({ heard }) => [...new Set(heard)].toSorted())).toEqual([["2: hello", "3: hello"], ["1: hello", "3: hello"], ["1: hello", "2: hello"]]);
+        expect(ends.map(({ heard }) => [...new Set(heard)].toSorted())).toEqual([
+          ["2: hello", "3: hello"],
+          ["1: hello", "3: hello"],
+          ["1: hello", "2: hello"],
+        ]);
       });
     }
   });
@@ -235,7 +240,14 @@ describe("a message", () => {
       for (const length of [0, -1, 512 * 1024 + 1]) {
         const head = Buffer.alloc(4);
         head.writeInt32BE(length, 0);
-        const caller = await call(2, 1, encodeInitialMessage(2, { host: "n2", port: PORT }), frameOf("a"), head, frameOf("lost"));
+        const caller = await call(
+          2,
+          1,
+          encodeInitialMessage(2, { host: "n2", port: PORT }),
+          frameOf("a"),
+          head,
+          frameOf("lost"),
+        );
         await world.run({ forMs: 100 });
         expect(caller.closed).toBe(true);
       }
@@ -293,7 +305,10 @@ describe("a caller", () => {
       await call(4, 3, anonymous);
       await call(4, 3, encodeInitialMessage(-7, { host: "0.0.0.0", port: 4000 }));
       await world.run({ forMs: 100 });
-      expect(callers.map(({ bytes }) => bytes)).toEqual([encodeInitialMessage(3, { host: "n3", port: PORT }), encodeInitialMessage(3, { host: "n3", port: PORT })]);
+      expect(callers.map(({ bytes }) => bytes)).toEqual([
+        encodeInitialMessage(3, { host: "n3", port: PORT }),
+        encodeInitialMessage(3, { host: "n3", port: PORT }),
+      ]);
       expect(three.connections.connected.toSorted((a, b) => a - b)).toEqual([-1, 0]);
       callers[0]!.connection.write(frameOf("hi"));
       await world.run({ forMs: 100 });
@@ -344,7 +359,9 @@ describe("the port", () => {
   test("is given up after as many tries as are allowed", () =>
     play(async ({ world, nodes }) => {
       await world.settle(nodes[0]!.host.net.listen({ port: PORT }, () => undefined));
-      await expect(world.settle(new End(nodes[0]!, 1).connections.listen())).rejects.toMatchObject({ code: "EADDRINUSE" });
+      await expect(world.settle(new End(nodes[0]!, 1).connections.listen())).rejects.toMatchObject({
+        code: "EADDRINUSE",
+      });
       expect(world.nowMs).toBeGreaterThan(2000);
       expect(world.nowMs).toBeLessThan(2100);
       const endless = new End(nodes[0]!, 1, { bindTries: 0 });

@@ -118,7 +118,8 @@ export class Connections {
 
   /** Whether some peer has taken all that was sent to it. */
   get delivered(): boolean {
-    for (const { queued, last, link } of this.#peers.values()) if (queued === undefined && (last !== undefined || link !== undefined)) return true;
+    for (const { queued, last, link } of this.#peers.values())
+      if (queued === undefined && (last !== undefined || link !== undefined)) return true;
     return false;
   }
 
@@ -154,7 +155,8 @@ export class Connections {
 
   /** Nothing is kept of somebody who is no member and has gone. */
   #forgetStranger(peer: Peer): void {
-    if (peer.link === undefined && !peer.dialling && this.#options.addressOf(peer.id) === undefined) this.#peers.delete(peer.id);
+    if (peer.link === undefined && !peer.dialling && this.#options.addressOf(peer.id) === undefined)
+      this.#peers.delete(peer.id);
   }
 
   #dial(peer: Peer, address: Address | undefined): void {
@@ -171,7 +173,12 @@ export class Connections {
       try {
         connection = await host.net.connect({ ...address, timeoutMs: connectTimeoutMs });
       } catch (error) {
-        if (!this.#closed) host.log.warn("a member's election port can't be reached", { peer: peer.id, ...address, reason: toError(error).message });
+        if (!this.#closed)
+          host.log.warn("a member's election port can't be reached", {
+            peer: peer.id,
+            ...address,
+            reason: toError(error).message,
+          });
       }
       peer.dialling = false;
       if (connection !== undefined) this.#dialled(peer, connection);
@@ -206,7 +213,16 @@ export class Connections {
 
   #link(connection: Connection): Link {
     const decoder = new FrameDecoder({ frameBytesMax: FRAME_BYTES_MAX });
-    const link: Link = { connection, decoder, peer: undefined, greeting: Buffer.alloc(0), timer: undefined, ignored: false, full: false, dropped: false };
+    const link: Link = {
+      connection,
+      decoder,
+      peer: undefined,
+      greeting: Buffer.alloc(0),
+      timer: undefined,
+      ignored: false,
+      full: false,
+      dropped: false,
+    };
     connection.start({
       data: (chunk) => this.#received(link, chunk),
       drain: () => {
@@ -229,7 +245,10 @@ export class Connections {
     const message = decodeInitialMessage(link.greeting);
     if (message.kind === "incomplete") return;
     if (message.kind === "malformed") {
-      this.#options.host.log.warn("a caller on the election port is no member", { from: link.connection.remoteHost, why: message.why });
+      this.#options.host.log.warn("a caller on the election port is no member", {
+        from: link.connection.remoteHost,
+        why: message.why,
+      });
       this.#drop(link);
       return;
     }
@@ -242,7 +261,9 @@ export class Connections {
     const rest = link.greeting.subarray(bytes);
     link.greeting = Buffer.alloc(0);
     if (id === ownId) {
-      host.log.warn("a caller on the election port has this member's own id: is myid the same on two machines?", { from: link.connection.remoteHost });
+      host.log.warn("a caller on the election port has this member's own id: is myid the same on two machines?", {
+        from: link.connection.remoteHost,
+      });
       link.ignored = true;
       return;
     }

@@ -84,13 +84,21 @@ class Ensemble {
   }
 
   followersOf(leader: number): ReadonlySet<number> {
-    const behind = [...this.electorate.voters].filter((id) => this.connected.has(id) && this.election(id).state !== "looking" && this.election(id).vote?.leader === leader);
+    const behind = [...this.electorate.voters].filter(
+      (id) =>
+        this.connected.has(id) && this.election(id).state !== "looking" && this.election(id).vote?.leader === leader,
+    );
     return new Set(behind);
   }
 
   /** A leader that leads and has a quorum behind it. */
   established(): number[] {
-    return [...this.electorate.voters].filter((id) => this.connected.has(id) && this.election(id).state === "leading" && this.electorate.isQuorum(this.followersOf(id)));
+    return [...this.electorate.voters].filter(
+      (id) =>
+        this.connected.has(id) &&
+        this.election(id).state === "leading" &&
+        this.electorate.isQuorum(this.followersOf(id)),
+    );
   }
 
   #perform(id: number, looking: boolean): void {
@@ -131,9 +139,16 @@ class Ensemble {
     if (vote.leader === id && byLooking) {
       this.decisions++;
       // A quorum has voted so in this round, and none of them had anything better.
-      const voters = this.proposed.filter((proposed) => proposed.vote.round === vote.round && proposed.vote.leader === id && proposed.vote.peerEpoch === vote.peerEpoch && proposed.vote.zxid === vote.zxid);
+      const voters = this.proposed.filter(
+        (proposed) =>
+          proposed.vote.round === vote.round &&
+          proposed.vote.leader === id &&
+          proposed.vote.peerEpoch === vote.peerEpoch &&
+          proposed.vote.zxid === vote.zxid,
+      );
       expect(this.electorate.isQuorum(new Set([id, ...voters.map((voter) => voter.id)]))).toBe(true);
-      for (const { initial } of voters) expect(beats(initial, vote), "a vote for somebody worse than the voter").toBe(false);
+      for (const { initial } of voters)
+        expect(beats(initial, vote), "a vote for somebody worse than the voter").toBe(false);
     }
     const { round } = this.election(id);
     this.after(GIVE_UP_MS, () => this.#check(id, round));
@@ -143,7 +158,11 @@ class Ensemble {
     const election = this.election(id);
     if (election.state === "looking" || election.round !== round) return;
     const leader = must(election.vote, "vote").leader;
-    const alive = this.connected.has(id) && this.connected.has(leader) && this.election(leader).state === "leading" && this.electorate.isQuorum(this.followersOf(leader));
+    const alive =
+      this.connected.has(id) &&
+      this.connected.has(leader) &&
+      this.election(leader).state === "leading" &&
+      this.electorate.isQuorum(this.followersOf(leader));
     if (alive) this.after(GIVE_UP_MS, () => this.#check(id, round));
     else this.start(id);
   }
@@ -173,12 +192,14 @@ test("whatever is lost, delayed, repeated or cut off: none decides to lead but w
     const ensemble = new Ensemble(prng.pick([3, 5, 7]), prng);
     const ids = [...ensemble.electorate.voters];
     for (const id of ids) ensemble.after(prng.below(2000), () => ensemble.start(id));
-    for (let atMs = 0; atMs < 30_000; ) {
+    for (let atMs = 0; atMs < 30_000;) {
       atMs += prng.between(100, 3000);
       ensemble.run(atMs);
       ensemble.lossPerMille = prng.pick([0, 100, 500]);
       ensemble.delayMsMax = prng.pick([10, 190, 1500]);
-      ensemble.connected = new Set(prng.chance(1, 3) ? ids : prng.shuffle([...ids]).slice(0, prng.between(1, ids.length)));
+      ensemble.connected = new Set(
+        prng.chance(1, 3) ? ids : prng.shuffle([...ids]).slice(0, prng.between(1, ids.length)),
+      );
     }
     // A majority, a little loss still, and long enough for those that have become patient.
     const majority = new Set(prng.shuffle([...ids]).slice(0, prng.between((ids.length >> 1) + 1, ids.length)));
@@ -188,7 +209,10 @@ test("whatever is lost, delayed, repeated or cut off: none decides to lead but w
     ensemble.run(ensemble.nowMs + 600_000);
     const leaders = ensemble.established();
     expect(leaders.length, `seed ${seed}: one leader`).toBe(1);
-    expect([...ensemble.followersOf(must(leaders[0], "leader"))].toSorted((a, b) => a - b), `seed ${seed}: all that are connected follow it`).toEqual([...majority].toSorted((a, b) => a - b));
+    expect(
+      [...ensemble.followersOf(must(leaders[0], "leader"))].toSorted((a, b) => a - b),
+      `seed ${seed}: all that are connected follow it`,
+    ).toEqual([...majority].toSorted((a, b) => a - b));
     decisions += ensemble.decisions;
   }
   expect(decisions).toBeGreaterThan(1000);

@@ -4,9 +4,23 @@ import { electorateOf } from "./electorate.ts";
 import { Election, type Candidacy } from "./election.ts";
 import { NOTHING, type PeerState, type Vote } from "./notification.ts";
 
-function ensembleOf(voting: readonly number[], extra: { observers?: readonly number[]; version?: number; groups?: Ensemble["groups"] } = {}): Ensemble {
-  const member = (role: "participant" | "observer") => (id: number) => ({ id, host: "h", quorumPort: 1, electionPort: 2, role, clientAddress: undefined });
-  return { members: [...voting.map(member("participant")), ...(extra.observers ?? []).map(member("observer"))], groups: extra.groups, version: extra.version ?? 0 };
+function ensembleOf(
+  voting: readonly number[],
+  extra: { observers?: readonly number[]; version?: number; groups?: Ensemble["groups"] } = {},
+): Ensemble {
+  const member = (role: "participant" | "observer") => (id: number) => ({
+    id,
+    host: "h",
+    quorumPort: 1,
+    electionPort: 2,
+    role,
+    clientAddress: undefined,
+  });
+  return {
+    members: [...voting.map(member("participant")), ...(extra.observers ?? []).map(member("observer"))],
+    groups: extra.groups,
+    version: extra.version ?? 0,
+  };
 }
 
 const three = electorateOf(ensembleOf([1, 2, 3]));
@@ -173,7 +187,10 @@ test("silence is answered by telling all again, or by connecting where nothing w
     const delivered = silences % 2 === 0;
     expect(member.pass(at - member.now - 1, delivered)).toEqual([`timer ${at}`]);
     at += timeoutMs;
-    expect(member.pass(1, delivered)).toEqual([...(delivered ? ["2← looking 1/10 r1 e1", "3← looking 1/10 r1 e1"] : ["reconnect"]), `timer ${at}`]);
+    expect(member.pass(1, delivered)).toEqual([
+      ...(delivered ? ["2← looking 1/10 r1 e1", "3← looking 1/10 r1 e1"] : ["reconnect"]),
+      `timer ${at}`,
+    ]);
   }
   // A message begins the silence anew, and does not shorten it.
   member.now += 5;
@@ -208,7 +225,11 @@ describe("who is done", () => {
     member.start();
     member.hear(1, "looking", voteFor(3));
     member.pass(200);
-    expect(member.start({ lastZxid: 70, currentEpoch: 2 })).toEqual(["1← looking 3/70 r2 e2", "2← looking 3/70 r2 e2", "timer 400"]);
+    expect(member.start({ lastZxid: 70, currentEpoch: 2 })).toEqual([
+      "1← looking 3/70 r2 e2",
+      "2← looking 3/70 r2 e2",
+      "timer 400",
+    ]);
   });
 });
 
@@ -226,7 +247,8 @@ describe("an ensemble that has a leader is joined", () => {
   test("not on the word of the followers of a leader that has died", () => {
     const member = new Script(1, { electorate: electorateOf(ensembleOf([1, 2, 3, 4, 5])) });
     member.start();
-    for (const follower of [2, 3, 4]) expect(member.hear(follower, "following", voteFor(5, 6)).join()).not.toContain("decided");
+    for (const follower of [2, 3, 4])
+      expect(member.hear(follower, "following", voteFor(5, 6)).join()).not.toContain("decided");
     expect(member.election.state).toBe("looking");
   });
 
@@ -235,7 +257,10 @@ describe("an ensemble that has a leader is joined", () => {
       const member = new Script(1);
       member.start();
       member.hear(2, "following", follower, version);
-      return member.hear(3, "leading", voteFor(3, 6, 10, 2)).join().includes("decided");
+      return member
+        .hear(3, "leading", voteFor(3, 6, 10, 2))
+        .join()
+        .includes("decided");
     };
     expect(join(voteFor(3, 6, 10, 2))).toBe(true);
     expect(join(voteFor(3, 4, 9, 2))).toBe(true);
@@ -269,7 +294,9 @@ describe("who counts", () => {
   test("is a voter that votes for a voter; a looking non-voter is answered with the current vote and the round", () => {
     const member = new Script(1, { electorate: electorateOf(ensembleOf([1, 2, 3], { observers: [4] })) });
     member.start();
-    expect(member.hear(4, "looking", { leader: NOTHING, zxid: NOTHING, round: 3, peerEpoch: NOTHING })).toEqual(["4← looking 1/10 r1 e1"]);
+    expect(member.hear(4, "looking", { leader: NOTHING, zxid: NOTHING, round: 3, peerEpoch: NOTHING })).toEqual([
+      "4← looking 1/10 r1 e1",
+    ]);
     expect(member.hear(3, "looking", voteFor(4))).toEqual([]);
     expect(member.hear(2, "looking", voteFor(7, 1, 999))).toEqual([]);
     expect(member.hear(2, "observing", voteFor(3))).toEqual([]);
@@ -277,14 +304,21 @@ describe("who counts", () => {
   });
 
   test("does not include an observer, which votes for nothing and follows whom the voters elect", () => {
-    const observer = new Script(4, { role: "observer", electorate: electorateOf(ensembleOf([1, 2, 3], { observers: [4] })) });
-    expect(observer.start()).toEqual([1, 2, 3].map((id) => `${id}← looking ${NOTHING}/${NOTHING} r1 e${NOTHING}`).concat("timer 200"));
+    const observer = new Script(4, {
+      role: "observer",
+      electorate: electorateOf(ensembleOf([1, 2, 3], { observers: [4] })),
+    });
+    expect(observer.start()).toEqual(
+      [1, 2, 3].map((id) => `${id}← looking ${NOTHING}/${NOTHING} r1 e${NOTHING}`).concat("timer 200"),
+    );
     observer.hear(2, "following", voteFor(3, 5));
     expect(observer.hear(3, "leading", voteFor(3, 5))).toEqual(["decided observing 3/10 r5 e1", "no timer"]);
   });
 
   test("is asked of both configurations while a next one is under way", () => {
-    const member = new Script(1, { electorate: electorateOf(ensembleOf([1, 2, 3]), ensembleOf([3, 4, 5], { version: 9 })) });
+    const member = new Script(1, {
+      electorate: electorateOf(ensembleOf([1, 2, 3]), ensembleOf([3, 4, 5], { version: 9 })),
+    });
     expect(member.start().filter((line) => line.includes("←")).length).toBe(4);
     member.hear(2, "looking", voteFor(5));
     member.hear(3, "looking", voteFor(5));

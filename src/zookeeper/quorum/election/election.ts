@@ -66,7 +66,11 @@ export class Election {
   #timerMs: number | undefined;
   #votedAnew = false;
 
-  constructor(options: { readonly id: number; readonly role: "participant" | "observer"; readonly electorate: Electorate }) {
+  constructor(options: {
+    readonly id: number;
+    readonly role: "participant" | "observer";
+    readonly electorate: Electorate;
+  }) {
     this.#id = options.id;
     this.#role = options.role;
     this.#electorate = options.electorate;
@@ -199,7 +203,8 @@ export class Election {
   }
 
   #decideIfUnanimous(): void {
-    if (this.#isQuorumFor(this.#proposal) && this.#agreeing.size === this.#electorate.voters.size) this.#decide(this.#proposal);
+    if (this.#isQuorumFor(this.#proposal) && this.#agreeing.size === this.#electorate.voters.size)
+      this.#decide(this.#proposal);
   }
 
   #takeSettled(from: number, settled: Settled): void {
@@ -234,7 +239,11 @@ export class Election {
   #isQuorumBehind({ vote, version }: Settled): boolean {
     this.#agreeing.clear();
     for (const [id, other] of this.#settled) {
-      if (other.vote.leader === vote.leader && (other.version > 0 !== version > 0 || other.vote.peerEpoch === vote.peerEpoch)) this.#agreeing.add(id);
+      if (
+        other.vote.leader === vote.leader &&
+        (other.version > 0 !== version > 0 || other.vote.peerEpoch === vote.peerEpoch)
+      )
+        this.#agreeing.add(id);
     }
     return this.#electorate.isQuorum(this.#agreeing);
   }
@@ -265,7 +274,8 @@ export class Election {
   #finish(now: number): void {
     if (this.#votedAnew) {
       this.#votedAnew = false;
-      if (this.#state === "looking") this.#take(now, this.#id, { state: "looking", vote: this.#proposal, version: 2, config: undefined });
+      if (this.#state === "looking")
+        this.#take(now, this.#id, { state: "looking", vote: this.#proposal, version: 2, config: undefined });
     }
     if (this.#deadlineMs === this.#timerMs) return;
     this.#timerMs = this.#deadlineMs;
@@ -274,5 +284,10 @@ export class Election {
 }
 
 function sameVote(one: Vote, other: Vote): boolean {
-  return one.leader === other.leader && one.zxid === other.zxid && one.round === other.round && one.peerEpoch === other.peerEpoch;
+  return (
+    one.leader === other.leader &&
+    one.zxid === other.zxid &&
+    one.round === other.round &&
+    one.peerEpoch === other.peerEpoch
+  );
 }

@@ -8,14 +8,29 @@ import { FrameDecoder } from "../../../lib/frames.ts";
 import { formatEnsemble, type Ensemble } from "../../config/ensemble.ts";
 import type { Candidacy } from "./election.ts";
 import { Elector } from "./elector.ts";
-import { decodeNotification, encodeInitialMessage, encodeNotification, type Notification, type PeerState } from "./notification.ts";
+import {
+  decodeNotification,
+  encodeInitialMessage,
+  encodeNotification,
+  type Notification,
+  type PeerState,
+} from "./notification.ts";
 import { ensembleOf } from "./testing.ts";
 
 const own: Candidacy = { lastZxid: 10, currentEpoch: 1 };
 
 function electorOn(node: SimNode, id: number, ensemble: Ensemble, onNewerConfig?: (text: string) => void): Elector {
   const hook = onNewerConfig === undefined ? {} : { onNewerConfig };
-  return new Elector({ host: node.host, id, ensemble, listenOnAllAddresses: false, connectTimeoutMs: 5000, handshakeTimeoutMs: 10_000, bindTries: 3, ...hook });
+  return new Elector({
+    host: node.host,
+    id,
+    ensemble,
+    listenOnAllAddresses: false,
+    connectTimeoutMs: 5000,
+    handshakeTimeoutMs: 10_000,
+    bindTries: 3,
+    ...hook,
+  });
 }
 
 interface Stage {
@@ -33,11 +48,19 @@ class Voice {
   constructor(connection: Connection, id: number) {
     this.#connection = connection;
     const decoder = new FrameDecoder({ frameBytesMax: 10_000 });
-    connection.start({ data: (chunk) => void decoder.push(chunk, (frame) => this.heard.push(must(decodeNotification(frame), "notification"))), close: () => undefined });
+    connection.start({
+      data: (chunk) =>
+        void decoder.push(chunk, (frame) => this.heard.push(must(decodeNotification(frame), "notification"))),
+      close: () => undefined,
+    });
     connection.write(encodeInitialMessage(id, { host: `n${id}`, port: 3888 }));
   }
 
-  say(state: PeerState, [leader, zxid, round, peerEpoch]: readonly [number, number, number, number], config = ""): void {
+  say(
+    state: PeerState,
+    [leader, zxid, round, peerEpoch]: readonly [number, number, number, number],
+    config = "",
+  ): void {
     this.#connection.write(encodeNotification(state, { leader, zxid, round, peerEpoch }, Buffer.from(config)));
   }
 
@@ -75,7 +98,9 @@ describe("elect", () => {
       const ensemble = ensembleOf(3);
       const electors = [await begin(1, ensemble), await begin(2, ensemble), await begin(3, ensemble)];
       const beganMs = world.nowMs;
-      const elected = await world.settle(Promise.all(electors.map((elector, index) => elector.elect(index === 1 ? { ...own, lastZxid: 11 } : own))));
+      const elected = await world.settle(
+        Promise.all(electors.map((elector, index) => elector.elect(index === 1 ? { ...own, lastZxid: 11 } : own))),
+      );
       const vote = { leader: 2, zxid: 11, round: 1, peerEpoch: 1 };
       expect(elected).toEqual([
         { state: "following", vote },
@@ -90,10 +115,16 @@ describe("elect", () => {
     play(async ({ world, begin }) => {
       const ensemble = ensembleOf(3);
       const [one, two] = [await begin(1, ensemble), await begin(2, ensemble)];
-      expect(await world.settle(Promise.all([one.elect(own), two.elect(own)]))).toMatchObject([{ state: "following" }, { state: "leading" }]);
+      expect(await world.settle(Promise.all([one.elect(own), two.elect(own)]))).toMatchObject([
+        { state: "following" },
+        { state: "leading" },
+      ]);
       for (const elector of [one, two]) elector.synced(2);
       const three = await begin(3, ensemble);
-      expect(await world.settle(three.elect({ lastZxid: 99, currentEpoch: 1 }))).toEqual({ state: "following", vote: { leader: 2, zxid: 10, round: 1, peerEpoch: 2 } });
+      expect(await world.settle(three.elect({ lastZxid: 99, currentEpoch: 1 }))).toEqual({
+        state: "following",
+        vote: { leader: 2, zxid: 10, round: 1, peerEpoch: 2 },
+      });
       expect(two.state).toBe("leading");
     }));
 
@@ -173,12 +204,18 @@ describe("over the wire", () => {
       const electing = elector.elect(own).catch(() => undefined);
       await world.run({ forMs: 1000 });
       const chunks: Buffer[] = [];
-      await world.settle(nodes[0]!.host.net.listen({ port: 3888 }, (connection) => connection.start({ data: (chunk) => chunks.push(chunk), close: () => undefined })));
+      await world.settle(
+        nodes[0]!.host.net.listen({ port: 3888 }, (connection) =>
+          connection.start({ data: (chunk) => chunks.push(chunk), close: () => undefined }),
+        ),
+      );
       await world.run({ forMs: 3000 });
       const config = Buffer.from(formatEnsemble(ensembleOf(3)));
       const notification = encodeNotification("looking", { leader: 2, zxid: 10, round: 1, peerEpoch: 1 }, config);
       const greeting = encodeInitialMessage(2, { host: "n2", port: 3888 });
-      expect(Buffer.concat(chunks).subarray(0, greeting.length + notification.length)).toEqual(Buffer.concat([greeting, notification]));
+      expect(Buffer.concat(chunks).subarray(0, greeting.length + notification.length)).toEqual(
+        Buffer.concat([greeting, notification]),
+      );
       await elector.close();
       await electing;
     }));

@@ -150,7 +150,8 @@ export class Elector {
     }
     const { state, vote, config } = notification;
     host.log.debug("notification", { from, state, ...vote });
-    if (config !== undefined && this.#looking !== undefined && versionOf(config) > this.#ensemble.version) onNewerConfig?.(config);
+    if (config !== undefined && this.#looking !== undefined && versionOf(config) > this.#ensemble.version)
+      onNewerConfig?.(config);
     this.#election.receive(host.clock.monotonicMs(), from, notification);
     this.#perform();
   }

@@ -14,7 +14,9 @@ export interface Electorate {
 export function electorateOf(current: Ensemble, next?: Ensemble): Electorate {
   const newer = next !== undefined && next.version > current.version ? next : undefined;
   return {
-    voters: new Set([current, ...(next === undefined ? [] : [next])].flatMap((ensemble) => voters(ensemble).map(({ id }) => id))),
+    voters: new Set(
+      [current, ...(next === undefined ? [] : [next])].flatMap((ensemble) => voters(ensemble).map(({ id }) => id)),
+    ),
     isQuorum: (ids) => isQuorum(current, ids) && (newer === undefined || isQuorum(newer, ids)),
     mayLead: (id) => current.groups?.weights.get(id) !== 0,
   };

@@ -64,7 +64,14 @@ export function decodeNotification(message: Buffer): Notification | undefined {
   const zxid = readInt64(message, 12);
   const peerEpoch = length === 28 ? Math.floor(zxid / 0x1_0000_0000) : readInt64(message, 28);
   const vote: Vote = { leader: readInt64(message, 4), zxid, round: readInt64(message, 20), peerEpoch };
-  if (state === undefined || !Number.isSafeInteger(vote.round) || !isSafe(vote.leader) || !isSafe(zxid) || !isSafe(length === 28 ? 0 : peerEpoch)) return undefined;
+  if (
+    state === undefined ||
+    !Number.isSafeInteger(vote.round) ||
+    !isSafe(vote.leader) ||
+    !isSafe(zxid) ||
+    !isSafe(length === 28 ? 0 : peerEpoch)
+  )
+    return undefined;
   const version = length > 40 ? message.readInt32BE(36) : 0;
   if (version < 2) return { state, vote, version, config: undefined };
   const configBytes = length >= HEAD_BYTES ? message.readInt32BE(40) : -1;
@@ -102,7 +109,12 @@ export type InitialMessage =
   | { readonly kind: "incomplete" }
   | { readonly kind: "malformed"; readonly why: string }
   /** `id` undefined: an observer without an id of its own. `address` undefined: the one in the configuration counts. */
-  | { readonly kind: "complete"; readonly id: number | undefined; readonly address: Address | undefined; readonly bytes: number };
+  | {
+      readonly kind: "complete";
+      readonly id: number | undefined;
+      readonly address: Address | undefined;
+      readonly bytes: number;
+    };
 
 /** Reads the head of a stream. Before 3.5 the dialler sent its bare id. */
 export function decodeInitialMessage(stream: Buffer): InitialMessage {
@@ -124,7 +136,8 @@ export function decodeInitialMessage(stream: Buffer): InitialMessage {
 }
 
 function identified(stream: Buffer, at: number, rest: { address: Address | undefined; bytes: number }): InitialMessage {
-  if (stream.readUInt32BE(at) === 0x7fff_ffff && stream.readUInt32BE(at + 4) === 0xffff_ffff) return { kind: "complete", id: undefined, ...rest };
+  if (stream.readUInt32BE(at) === 0x7fff_ffff && stream.readUInt32BE(at + 4) === 0xffff_ffff)
+    return { kind: "complete", id: undefined, ...rest };
   const id = readInt64(stream, at);
   return Number.isSafeInteger(id) ? { kind: "complete", id, ...rest } : { kind: "malformed", why: `${id} is no id` };
 }

@@ -57,13 +57,26 @@ export class TestMember {
   readonly #heard = new Map<number, Heard>();
   #epoch = 0;
 
-  constructor(options: { readonly host: Host; readonly id: number; readonly ensemble: Ensemble; readonly stored: Stored }) {
+  constructor(options: {
+    readonly host: Host;
+    readonly id: number;
+    readonly ensemble: Ensemble;
+    readonly stored: Stored;
+  }) {
     const { host, id, ensemble } = options;
     this.#host = host;
     this.#id = id;
     this.#ensemble = ensemble;
     this.#stored = options.stored;
-    this.elector = new Elector({ host, id, ensemble, listenOnAllAddresses: false, connectTimeoutMs: 5000, handshakeTimeoutMs: 10_000, bindTries: 3 });
+    this.elector = new Elector({
+      host,
+      id,
+      ensemble,
+      listenOnAllAddresses: false,
+      connectTimeoutMs: 5000,
+      handshakeTimeoutMs: 10_000,
+      bindTries: 3,
+    });
     this.#tasks = new TaskGroup((error) => host.fail(error));
     this.#tasks.run(() => this.#live());
   }
@@ -130,7 +143,11 @@ export class TestMember {
         connection.destroy();
         return;
       }
-      this.#heard.set(readInt64(record, 0), { atMs: this.#now(), acceptedEpoch: readInt64(record, 8), acknowledged: readInt64(record, 16) });
+      this.#heard.set(readInt64(record, 0), {
+        atMs: this.#now(),
+        acceptedEpoch: readInt64(record, 8),
+        acknowledged: readInt64(record, 16),
+      });
       const answer = Buffer.alloc(16);
       writeInt64(answer, this.#epoch, 0);
       writeInt64(answer, this.established === undefined ? 0 : 1, 8);

@@ -15,10 +15,24 @@ test("what a later leader takes back is in no snapshot, though one was being wri
   const { host } = world.addNode("a");
   const settle = <T>(promise: Promise<T>): Promise<T> => world.settle(promise);
   const database = await settle(
-    Database.open(host, { dataDir: "/zk", dataLogDir: "/zk", autocreate: true, trustEmptySnapshot: false, limits: juteLimits(), preallocateBytes: 0, snapCount: 100_000, forceSync: true, syncWarningMs: 1000, newTree }),
+    Database.open(host, {
+      dataDir: "/zk",
+      dataLogDir: "/zk",
+      autocreate: true,
+      trustEmptySnapshot: false,
+      limits: juteLimits(),
+      preallocateBytes: 0,
+      snapCount: 100_000,
+      forceSync: true,
+      syncWarningMs: 1000,
+      newTree,
+    }),
   );
   const log = async (id: number, body: TxnBody): Promise<Transaction> => {
-    const transaction = encodeTransaction({ clientId: must(SESSIONS[0], "a session"), cxid: 0, zxid: zxid(id), time: id }, body);
+    const transaction = encodeTransaction(
+      { clientId: must(SESSIONS[0], "a session"), cxid: 0, zxid: zxid(id), time: id },
+      body,
+    );
     database.append(transaction);
     await settle(database.flushed());
     return transaction;
@@ -26,9 +40,17 @@ test("what a later leader takes back is in no snapshot, though one was being wri
   // More than is written of a snapshot at once.
   const paths = ["/a", "/b", "/c", "/d", "/e", "/f", "/g", "/h"];
   for (const [at, path] of paths.entries()) {
-    database.apply(await log(at + 1, { type: OpCode.create, record: { path, data: Buffer.alloc(90_000, "old"), acl: null, ephemeral: false, parentCVersion: -1 } }));
+    database.apply(
+      await log(at + 1, {
+        type: OpCode.create,
+        record: { path, data: Buffer.alloc(90_000, "old"), acl: null, ephemeral: false, parentCVersion: -1 },
+      }),
+    );
   }
-  const uncommitted = await log(9, { type: OpCode.setData, record: { path: "/h", data: Buffer.from("new"), version: 1 } });
+  const uncommitted = await log(9, {
+    type: OpCode.setData,
+    record: { path: "/h", data: Buffer.from("new"), version: 1 },
+  });
 
   const epochs = await settle(EpochFiles.load(host.disk, "/zk/version-2", zxid(0)));
   const snapshot = database.takeSnapshot();
@@ -36,6 +58,11 @@ test("what a later leader takes back is in no snapshot, though one was being wri
   expect(database.tree.lastZxid).toBe(9);
   await settle(snapshot);
   await settle(database.truncate(zxid(8)));
-  const data = paths.map((path) => database.tree.dataOf(must(database.tree.find(path), path))?.subarray(0, 3).toString());
+  const data = paths.map((path) =>
+    database.tree
+      .dataOf(must(database.tree.find(path), path))
+      ?.subarray(0, 3)
+      .toString(),
+  );
   expect(data).toEqual(paths.map(() => "old"));
 });

@@ -10,12 +10,22 @@ const z = makeZxid;
 const LAST = z(2, 7);
 
 function ensemble(voters: number, observers = 0): Ensemble {
-  const members = Array.from({ length: voters + observers }, (_, index) => ({ id: index + 1, host: "h", quorumPort: 1, electionPort: 2, role: index < voters ? ("participant" as const) : ("observer" as const), clientAddress: undefined }));
+  const members = Array.from({ length: voters + observers }, (_, index) => ({
+    id: index + 1,
+    host: "h",
+    quorumPort: 1,
+    electionPort: 2,
+    role: index < voters ? ("participant" as const) : ("observer" as const),
+    clientAddress: undefined,
+  }));
   return { members, groups: undefined, version: 0 };
 }
 
 function transaction(zxid: Zxid): Transaction {
-  return encodeTransaction({ clientId: NO_SESSION, cxid: 0, zxid, time: 0 }, { type: OpCode.error, record: { err: -101 } });
+  return encodeTransaction(
+    { clientId: NO_SESSION, cxid: 0, zxid, time: 0 },
+    { type: OpCode.error, record: { err: -101 } },
+  );
 }
 
 /** A leader of three (member 1); learners are known by connection = server id. */
@@ -24,7 +34,18 @@ class Scene {
   now = 0;
 
   constructor(options: Partial<LeaderOptions> = {}) {
-    this.core = new LeaderCore({ id: 1, ensemble: ensemble(3), tickMs: 100, initLimit: 10, syncLimit: 5, acceptedEpoch: 2, currentEpoch: 2, lastZxid: LAST, config: "text", ...options });
+    this.core = new LeaderCore({
+      id: 1,
+      ensemble: ensemble(3),
+      tickMs: 100,
+      initLimit: 10,
+      syncLimit: 5,
+      acceptedEpoch: 2,
+      currentEpoch: 2,
+      lastZxid: LAST,
+      config: "text",
+      ...options,
+    });
   }
 
   step(input: LeaderInput): readonly LeaderEffect[] {
@@ -35,7 +56,10 @@ class Scene {
     return this.step({ kind: "received", learner, packet });
   }
 
-  introduce(learner: number, { acceptedEpoch = 2, serverId = learner, observer = false, configVersion = 0 } = {}): readonly LeaderEffect[] {
+  introduce(
+    learner: number,
+    { acceptedEpoch = 2, serverId = learner, observer = false, configVersion = 0 } = {},
+  ): readonly LeaderEffect[] {
     this.step({ kind: "connected", learner });
     return this.receive(learner, { kind: "info", observer, acceptedEpoch, serverId, configVersion });
   }
@@ -92,7 +116,10 @@ describe("a new leader", () => {
       send(2, { kind: "newLeader", epoch: 3, config: "text" }),
     ]);
     expect(scene.ack(2, z(3, 0))).toEqual([]);
-    expect(scene.step({ kind: "currentEpochPersisted" })).toEqual([{ kind: "established", epoch: 3, zxid: z(3, 0) }, send(2, { kind: "upToDate" })]);
+    expect(scene.step({ kind: "currentEpochPersisted" })).toEqual([
+      { kind: "established", epoch: 3, zxid: z(3, 0) },
+      send(2, { kind: "upToDate" }),
+    ]);
     expect(scene.ack(2, z(3, 0))).toEqual([]);
   });
 
@@ -109,14 +136,19 @@ describe("a new leader", () => {
     const scene = new Scene().establish();
     expect(scene.introduce(3, { acceptedEpoch: 3 })).toEqual([send(3, { kind: "leaderInfo", epoch: 3 })]);
     const effects = scene.introduce(3, { acceptedEpoch: 9 });
-    expect(effects.filter(({ kind }) => kind !== "close")).toEqual([{ kind: "persistAcceptedEpoch", epoch: 9 }, expect.objectContaining({ kind: "stepDown" })]);
+    expect(effects.filter(({ kind }) => kind !== "close")).toEqual([
+      { kind: "persistAcceptedEpoch", epoch: 9 },
+      expect.objectContaining({ kind: "stepDown" }),
+    ]);
     expect(effects.at(-1)).toMatchObject({ kind: "stepDown" });
   });
 
   test("observers and strangers make no quorum", () => {
     const scene = new Scene({ ensemble: ensemble(3, 1) });
     scene.step({ kind: "start" });
-    expect([scene.introduce(4, { observer: true }), scene.introduce(77), scene.introduce(5, { serverId: -1 })].flat()).toEqual([]);
+    expect(
+      [scene.introduce(4, { observer: true }), scene.introduce(77), scene.introduce(5, { serverId: -1 })].flat(),
+    ).toEqual([]);
     expect(scene.introduce(3)).toHaveLength(1);
   });
 
@@ -191,10 +223,14 @@ describe("a new leader", () => {
     expect(early.ackEpoch(2)).toEqual(closed);
     const twice = new Scene({ ensemble: ensemble(5) });
     twice.introduce(2);
-    expect(twice.receive(2, { kind: "info", observer: false, acceptedEpoch: 1, serverId: 2, configVersion: 0 })).toEqual(closed);
+    expect(
+      twice.receive(2, { kind: "info", observer: false, acceptedEpoch: 1, serverId: 2, configVersion: 0 }),
+    ).toEqual(closed);
     const request = { sessionId: NO_SESSION, cxid: 1, type: 1, body: Buffer.alloc(0), ids: null };
     expect(early.introduce(3)).toEqual([]);
-    expect(early.receive(3, { kind: "request", request })).toEqual([expect.objectContaining({ kind: "close", learner: 3 })]);
+    expect(early.receive(3, { kind: "request", request })).toEqual([
+      expect.objectContaining({ kind: "close", learner: 3 }),
+    ]);
   });
 
   test("a member alone in its ensemble leads it", () => {
@@ -208,7 +244,8 @@ describe("a new leader", () => {
 });
 
 describe("a leader's broadcast", () => {
-  const committed = (effects: readonly LeaderEffect[]): Zxid[] => effects.flatMap((effect) => (effect.kind === "commit" ? [effect.transaction.header.zxid] : []));
+  const committed = (effects: readonly LeaderEffect[]): Zxid[] =>
+    effects.flatMap((effect) => (effect.kind === "commit" ? [effect.transaction.header.zxid] : []));
 
   test("proposals do not wait for each other, and are committed in order once a quorum's disks have them", () => {
     const scene = new Scene().establish();
@@ -220,7 +257,10 @@ describe("a leader's broadcast", () => {
     const effects = scene.step({ kind: "durable", zxid: z(3, 3) });
     expect(committed(effects)).toEqual([z(3, 1), z(3, 2)]);
     // Whoever waits for it here is answered first.
-    expect(effects.slice(0, 2)).toEqual([{ kind: "commit", transaction: transaction(z(3, 1)) }, send(2, { kind: "commit", zxid: z(3, 1) })]);
+    expect(effects.slice(0, 2)).toEqual([
+      { kind: "commit", transaction: transaction(z(3, 1)) },
+      send(2, { kind: "commit", zxid: z(3, 1) }),
+    ]);
     expect(committed(scene.ack(2, z(3, 3)))).toEqual([z(3, 3)]);
   });
 
@@ -236,7 +276,11 @@ describe("a leader's broadcast", () => {
   test("a follower that comes later is sent what is outstanding, and counts from its NEWLEADER acknowledgement on", () => {
     const scene = new Scene().establish();
     scene.propose(1);
-    expect(scene.join(3).map((effect) => (effect.kind === "send" ? effect.packet.kind : effect.kind))).toEqual(["synchronize", "newLeader", "proposal"]);
+    expect(scene.join(3).map((effect) => (effect.kind === "send" ? effect.packet.kind : effect.kind))).toEqual([
+      "synchronize",
+      "newLeader",
+      "proposal",
+    ]);
     scene.step({ kind: "durable", zxid: z(3, 1) });
     expect(committed(scene.ack(3, z(3, 1)))).toEqual([]);
     const effects = scene.ack(3, z(3, 0));
@@ -269,7 +313,9 @@ describe("a leader's broadcast", () => {
     scene.ack(4, z(3, 0));
     expect(scene.propose(1)).not.toContainEqual(expect.objectContaining({ learner: 4 }));
     scene.ack(2, z(3, 1));
-    expect(scene.step({ kind: "durable", zxid: z(3, 1) })).toContainEqual(send(4, { kind: "inform", transaction: transaction(z(3, 1)) }));
+    expect(scene.step({ kind: "durable", zxid: z(3, 1) })).toContainEqual(
+      send(4, { kind: "inform", transaction: transaction(z(3, 1)) }),
+    );
   });
 
   test("a sync is answered when all that was proposed before it is committed", () => {
@@ -291,7 +337,11 @@ describe("a leader's broadcast", () => {
     scene.propose(2);
     scene.step({ kind: "durable", zxid: z(3, 2) });
     const effects = scene.ack(2, z(3, 2));
-    expect(effects.filter((effect) => effect.kind !== "send" || effect.learner === 2).map((effect) => (effect.kind === "send" ? effect.packet.kind : effect.kind))).toEqual(["commit", "commit", "sync", "synced", "commit", "commit"]);
+    expect(
+      effects
+        .filter((effect) => effect.kind !== "send" || effect.learner === 2)
+        .map((effect) => (effect.kind === "send" ? effect.packet.kind : effect.kind)),
+    ).toEqual(["commit", "commit", "sync", "synced", "commit", "commit"]);
   });
 
   test("requests, touched and returning sessions are handed on and answered", () => {
@@ -300,8 +350,12 @@ describe("a leader's broadcast", () => {
     const touched = [{ sessionId: sessionId(5n), timeOut: 4000 }];
     expect(scene.receive(2, { kind: "request", request })).toEqual([{ kind: "request", learner: 2, request }]);
     expect(scene.receive(2, { kind: "ping", zxid: z(3, 0), touched })).toEqual([{ kind: "touch", touched }]);
-    expect(scene.receive(2, { kind: "revalidate", sessionId: sessionId(5n), timeOut: 4000 })).toEqual([{ kind: "revalidate", learner: 2, sessionId: sessionId(5n), timeOut: 4000 }]);
-    expect(scene.step({ kind: "revalidated", learner: 2, sessionId: sessionId(5n), alive: true })).toEqual([send(2, { kind: "revalidated", zxid: z(3, 0), sessionId: sessionId(5n), alive: true })]);
+    expect(scene.receive(2, { kind: "revalidate", sessionId: sessionId(5n), timeOut: 4000 })).toEqual([
+      { kind: "revalidate", learner: 2, sessionId: sessionId(5n), timeOut: 4000 },
+    ]);
+    expect(scene.step({ kind: "revalidated", learner: 2, sessionId: sessionId(5n), alive: true })).toEqual([
+      send(2, { kind: "revalidated", zxid: z(3, 0), sessionId: sessionId(5n), alive: true }),
+    ]);
     expect(scene.step({ kind: "revalidated", learner: 8, sessionId: sessionId(5n), alive: true })).toEqual([]);
   });
 
@@ -316,7 +370,9 @@ describe("a leader's broadcast", () => {
   test("a silent follower is cut off after syncLimit, and one that does not acknowledge", () => {
     const silent = new Scene().establish();
     expect(silent.pass(450)).not.toContainEqual(expect.objectContaining({ kind: "close" }));
-    expect(silent.pass(50)).toContainEqual(expect.objectContaining({ kind: "close", learner: 2, reason: expect.stringContaining("silent") }));
+    expect(silent.pass(50)).toContainEqual(
+      expect.objectContaining({ kind: "close", learner: 2, reason: expect.stringContaining("silent") }),
+    );
     const stuck = new Scene().establish();
     stuck.propose(1);
     const effects: LeaderEffect[] = [];
@@ -324,7 +380,9 @@ describe("a leader's broadcast", () => {
       stuck.receive(2, { kind: "ping", zxid: z(3, 1), touched: [] });
       effects.push(...stuck.pass(50));
     }
-    expect(effects).toContainEqual(expect.objectContaining({ kind: "close", learner: 2, reason: expect.stringContaining("acknowledged") }));
+    expect(effects).toContainEqual(
+      expect.objectContaining({ kind: "close", learner: 2, reason: expect.stringContaining("acknowledged") }),
+    );
   });
 
   test("who takes in a long stream says nothing meanwhile, and is cut off only initLimit after it has stopped to take it in", () => {
@@ -342,7 +400,9 @@ describe("a leader's broadcast", () => {
       scene.receive(2, { kind: "ping", zxid: z(3, 0), touched: [] });
       gone.push(...scene.pass(100));
     }
-    expect(gone).toContainEqual(expect.objectContaining({ kind: "close", learner: 3, reason: expect.stringContaining("silent") }));
+    expect(gone).toContainEqual(
+      expect.objectContaining({ kind: "close", learner: 3, reason: expect.stringContaining("silent") }),
+    );
     // It may have gone before its last chunk was told of.
     expect(scene.step({ kind: "streamed", learner: 3 })).toEqual([]);
   });
@@ -367,7 +427,9 @@ describe("a leader's broadcast", () => {
     wait(3);
     expect(effects.filter((effect) => effect.kind === "close" && effect.learner === 3)).toEqual([]);
     scene.receive(3, { kind: "ping", zxid: z(3, 0), touched: [] });
-    expect(scene.pass(100)).toContainEqual(expect.objectContaining({ kind: "close", learner: 3, reason: expect.stringContaining("acknowledged") }));
+    expect(scene.pass(100)).toContainEqual(
+      expect.objectContaining({ kind: "close", learner: 3, reason: expect.stringContaining("acknowledged") }),
+    );
   });
 
   test("a leader that is established leads on, however long", () => {

@@ -38,7 +38,12 @@ export type LeaderInput =
   | { readonly kind: "propose"; readonly transaction: Transaction }
   /** A sync request: a learner's, or of a client of this member. Follows what was proposed before it. */
   | { readonly kind: "sync"; readonly learner: LearnerId | undefined }
-  | { readonly kind: "revalidated"; readonly learner: LearnerId; readonly sessionId: SessionId; readonly alive: boolean }
+  | {
+      readonly kind: "revalidated";
+      readonly learner: LearnerId;
+      readonly sessionId: SessionId;
+      readonly alive: boolean;
+    }
   | { readonly kind: "timer" };
 
 /** To be carried out in this order; what they bring about comes back as inputs afterwards. */
@@ -50,7 +55,13 @@ export type LeaderEffect =
    * What `planSync` decides now goes into the learner's queue: every commit before this is applied, none after it.
    * Later packets to this learner wait behind it.
    */
-  | { readonly kind: "synchronize"; readonly learner: LearnerId; readonly observer: boolean; readonly lastZxid: Zxid; readonly epoch: number }
+  | {
+      readonly kind: "synchronize";
+      readonly learner: LearnerId;
+      readonly observer: boolean;
+      readonly lastZxid: Zxid;
+      readonly epoch: number;
+    }
   | { readonly kind: "close"; readonly learner: LearnerId; readonly reason: string }
   /** A quorum has this leader's history: it may serve, and propose from `zxid` + 1 on. */
   | { readonly kind: "established"; readonly epoch: number; readonly zxid: Zxid }
@@ -60,7 +71,12 @@ export type LeaderEffect =
   | { readonly kind: "synced" }
   | { readonly kind: "touch"; readonly touched: readonly Touch[] }
   /** Whether the session lives, and its owner if so; answered by "revalidated". */
-  | { readonly kind: "revalidate"; readonly learner: LearnerId; readonly sessionId: SessionId; readonly timeOut: number }
+  | {
+      readonly kind: "revalidate";
+      readonly learner: LearnerId;
+      readonly sessionId: SessionId;
+      readonly timeOut: number;
+    }
   /** To be proposed, or, if a sync, to come back as one, in the order of these effects. */
   | { readonly kind: "request"; readonly learner: LearnerId; readonly request: ForwardedRequest }
   /** Once, and the last of all: back to the election, when epochs are written, the log is on the disk and all of it in the tree. */
@@ -215,7 +231,13 @@ export class LeaderCore {
         else this.#syncs.push({ zxid: this.#lastProposed, learner: input.learner });
         return;
       case "revalidated":
-        if (this.#learners.has(input.learner)) this.#send(input.learner, { kind: "revalidated", zxid: this.#lastProposed, sessionId: input.sessionId, alive: input.alive });
+        if (this.#learners.has(input.learner))
+          this.#send(input.learner, {
+            kind: "revalidated",
+            zxid: this.#lastProposed,
+            sessionId: input.sessionId,
+            alive: input.alive,
+          });
         return;
       case "timer":
         return this.#timer(now);
@@ -267,7 +289,9 @@ export class LeaderCore {
 
   /** The server id of a learner whose word counts. */
   #voterOf(learner: Learner): number | undefined {
-    return learner.observer || learner.serverId === undefined || !this.#voters.has(learner.serverId) ? undefined : learner.serverId;
+    return learner.observer || learner.serverId === undefined || !this.#voters.has(learner.serverId)
+      ? undefined
+      : learner.serverId;
   }
 
   #isQuorum(ids: ReadonlySet<number>): boolean {
@@ -286,7 +310,8 @@ export class LeaderCore {
         if (learner.stage !== "connected") return this.#close(learner, "it introduced itself twice");
         return this.#introduce(learner, packet, now);
       case "ackEpoch":
-        if (learner.stage !== "leaderInfo") return this.#close(learner, "it acknowledged an epoch that it had not been told");
+        if (learner.stage !== "leaderInfo")
+          return this.#close(learner, "it acknowledged an epoch that it had not been told");
         return this.#ackEpoch(learner, packet.lastZxid, packet.currentEpoch, now);
       case "ack":
         return this.#ack(learner, packet.zxid, now);
@@ -294,11 +319,18 @@ export class LeaderCore {
         this.#effects.push({ kind: "touch", touched: packet.touched });
         return;
       case "revalidate":
-        if (learner.stage !== "following" || this.#phase !== "serving") return this.#close(learner, "it asked for a session before it was up to date");
-        this.#effects.push({ kind: "revalidate", learner: learner.id, sessionId: packet.sessionId, timeOut: packet.timeOut });
+        if (learner.stage !== "following" || this.#phase !== "serving")
+          return this.#close(learner, "it asked for a session before it was up to date");
+        this.#effects.push({
+          kind: "revalidate",
+          learner: learner.id,
+          sessionId: packet.sessionId,
+          timeOut: packet.timeOut,
+        });
         return;
       case "request":
-        if (learner.stage !== "following" || this.#phase !== "serving") return this.#close(learner, "it sent a request before it was up to date");
+        if (learner.stage !== "following" || this.#phase !== "serving")
+          return this.#close(learner, "it sent a request before it was up to date");
         this.#effects.push({ kind: "request", learner: learner.id, request: packet.request });
         return;
       default:
@@ -307,11 +339,13 @@ export class LeaderCore {
   }
 
   #introduce(learner: Learner, info: LearnerPacket & { readonly kind: "info" }, now: number): void {
-    if (info.configVersion > this.#options.ensemble.version) return this.#close(learner, "it has a later configuration of the ensemble than this leader");
+    if (info.configVersion > this.#options.ensemble.version)
+      return this.#close(learner, "it has a later configuration of the ensemble than this leader");
     const { serverId } = info;
     for (const other of this.#learners.values()) {
       // The member has given up that connection, and what it acknowledged there may not hold any more.
-      if (serverId !== undefined && serverId >= 0 && other.serverId === serverId) this.#close(other, "the same member has connected again");
+      if (serverId !== undefined && serverId >= 0 && other.serverId === serverId)
+        this.#close(other, "the same member has connected again");
     }
     learner.serverId = serverId;
     learner.observer = info.observer;
@@ -319,7 +353,9 @@ export class LeaderCore {
     if (this.#epochIsAccepted && info.acceptedEpoch > this.#epoch) {
       // It would stay away for as long as this epoch lasts. Apache's leaders let it.
       this.#effects.push({ kind: "persistAcceptedEpoch", epoch: info.acceptedEpoch });
-      return this.#stepDown(`member ${serverId ?? "?"} has accepted epoch ${info.acceptedEpoch} and can't follow in epoch ${this.#epoch}: the next leader begins one above both`);
+      return this.#stepDown(
+        `member ${serverId ?? "?"} has accepted epoch ${info.acceptedEpoch} and can't follow in epoch ${this.#epoch}: the next leader begins one above both`,
+      );
     }
     if (this.#epochIsAccepted) return this.#tellEpoch(learner);
     if (this.#epochIsFixed) return;
@@ -359,7 +395,10 @@ export class LeaderCore {
     if (currentEpoch === undefined) return;
     const own = this.#options;
     if (currentEpoch > own.currentEpoch || (currentEpoch === own.currentEpoch && lastZxid > own.lastZxid)) {
-      return this.#close(learner, `its history (epoch ${currentEpoch}, 0x${toHex(lastZxid)}) is ahead of this leader's`);
+      return this.#close(
+        learner,
+        `its history (epoch ${currentEpoch}, 0x${toHex(lastZxid)}) is ahead of this leader's`,
+      );
     }
     const voter = this.#voterOf(learner);
     if (voter !== undefined) this.#electors.add(voter);
@@ -378,10 +417,17 @@ export class LeaderCore {
   /** From here on the learner hears of everything, in order. */
   #synchronize(learner: Learner, now: number): void {
     learner.stage = "synchronizing";
-    this.#effects.push({ kind: "synchronize", learner: learner.id, observer: learner.observer, lastZxid: must(learner.lastZxid, "the learner's last transaction"), epoch: this.#epoch });
+    this.#effects.push({
+      kind: "synchronize",
+      learner: learner.id,
+      observer: learner.observer,
+      lastZxid: must(learner.lastZxid, "the learner's last transaction"),
+      epoch: this.#epoch,
+    });
     this.#send(learner.id, { kind: "newLeader", epoch: this.#epoch, config: this.#options.config });
     if (learner.observer) return;
-    for (const { packet, transaction } of this.#outstanding) this.#sendProposal(learner, packet, transaction.header.zxid, now);
+    for (const { packet, transaction } of this.#outstanding)
+      this.#sendProposal(learner, packet, transaction.header.zxid, now);
   }
 
   #sendProposal(learner: Learner, packet: LeaderPacket, zxid: Zxid, now: number): void {
@@ -405,8 +451,10 @@ export class LeaderCore {
       }
       return this.#establish(now);
     }
-    if (learner.stage !== "synchronizing" && learner.stage !== "following") return this.#close(learner, "it acknowledged a transaction before it was synchronized");
-    if (zxid > this.#lastProposed) return this.#close(learner, `it acknowledged 0x${toHex(zxid)}, which was never proposed`);
+    if (learner.stage !== "synchronizing" && learner.stage !== "following")
+      return this.#close(learner, "it acknowledged a transaction before it was synchronized");
+    if (zxid > this.#lastProposed)
+      return this.#close(learner, `it acknowledged 0x${toHex(zxid)}, which was never proposed`);
     if (zxid <= learner.acked) return;
     learner.acked = zxid;
     if (learner.awaited !== undefined && zxid >= learner.awaited) {
@@ -451,7 +499,8 @@ export class LeaderCore {
     this.#outstanding.push({ transaction, packet });
     this.#effects.push({ kind: "append", transaction });
     for (const learner of this.#learners.values()) {
-      if (!learner.observer && (learner.stage === "synchronizing" || learner.stage === "following")) this.#sendProposal(learner, packet, zxid, now);
+      if (!learner.observer && (learner.stage === "synchronizing" || learner.stage === "following"))
+        this.#sendProposal(learner, packet, zxid, now);
     }
   }
 
@@ -483,7 +532,8 @@ export class LeaderCore {
     const commit: LeaderPacket = { kind: "commit", zxid };
     const inform: LeaderPacket = { kind: "inform", transaction };
     for (const learner of this.#learners.values()) {
-      if (learner.stage === "synchronizing" || learner.stage === "following") this.#send(learner.id, learner.observer ? inform : commit);
+      if (learner.stage === "synchronizing" || learner.stage === "following")
+        this.#send(learner.id, learner.observer ? inform : commit);
     }
   }
 
@@ -495,7 +545,12 @@ export class LeaderCore {
   #timer(now: number): void {
     for (const learner of this.#learners.values()) {
       if (learner.deadline <= now) this.#close(learner, "it has been silent for too long");
-      else if (learner.stage === "following" && learner.awaited !== undefined && learner.awaitedSince + this.#syncMs <= now) this.#close(learner, "it has not acknowledged a transaction for too long");
+      else if (
+        learner.stage === "following" &&
+        learner.awaited !== undefined &&
+        learner.awaitedSince + this.#syncMs <= now
+      )
+        this.#close(learner, "it has not acknowledged a transaction for too long");
     }
     if (this.#phase === "serving") this.#pingAndCheck();
     else if (this.#phaseDeadline <= now) this.#stepDown(this.#lacking());
@@ -505,7 +560,8 @@ export class LeaderCore {
   /** Twice a tick; every other time a quorum has to be there still. */
   #pingAndCheck(): void {
     this.#halfTicks += 1;
-    if (this.#halfTicks % 2 === 0 && !this.#isQuorum(this.#present())) return this.#stepDown("too few followers are there to make a quorum");
+    if (this.#halfTicks % 2 === 0 && !this.#isQuorum(this.#present()))
+      return this.#stepDown("too few followers are there to make a quorum");
     for (const learner of this.#learners.values()) {
       if (learner.stage === "following") this.#send(learner.id, { kind: "ping", zxid: this.#lastProposed });
     }
@@ -524,7 +580,8 @@ export class LeaderCore {
 
   #lacking(): string {
     const { initLimit } = this.#options;
-    if (this.#phase === "sync") return `no quorum took over this leader's history within initLimit (${initLimit} ticks): raise it if there is much to send`;
+    if (this.#phase === "sync")
+      return `no quorum took over this leader's history within initLimit (${initLimit} ticks): raise it if there is much to send`;
     return `no quorum of followers came within initLimit (${initLimit} ticks)`;
   }
 }

@@ -139,7 +139,10 @@ export class Leader {
 
   #listen(): Promise<Listener> {
     const { self, listenOnAllAddresses } = this.#options;
-    return this.#host.net.listen({ host: listenOnAllAddresses ? undefined : self.host, port: self.quorumPort }, (connection) => this.#accept(connection));
+    return this.#host.net.listen(
+      { host: listenOnAllAddresses ? undefined : self.host, port: self.quorumPort },
+      (connection) => this.#accept(connection),
+    );
   }
 
   #accept(connection: Connection): void {
@@ -208,7 +211,12 @@ export class Leader {
         return this.#listener.touched(effect.touched);
       case "revalidate": {
         const { learner, sessionId } = effect;
-        return this.#step({ kind: "revalidated", learner, sessionId, alive: this.#listener.revalidate(learner, sessionId, effect.timeOut) });
+        return this.#step({
+          kind: "revalidated",
+          learner,
+          sessionId,
+          alive: this.#listener.revalidate(learner, sessionId, effect.timeOut),
+        });
       }
       case "request":
         if (effect.request.type === OpCode.sync) return this.#step({ kind: "sync", learner: effect.learner });

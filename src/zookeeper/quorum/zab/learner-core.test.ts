@@ -9,7 +9,10 @@ const z = makeZxid;
 const LAST = z(2, 7);
 
 function transaction(zxid: Zxid): Transaction {
-  return encodeTransaction({ clientId: NO_SESSION, cxid: 0, zxid, time: 0 }, { type: OpCode.error, record: { err: -101 } });
+  return encodeTransaction(
+    { clientId: NO_SESSION, cxid: 0, zxid, time: 0 },
+    { type: OpCode.error, record: { err: -101 } },
+  );
 }
 
 const proposal = (zxid: Zxid): LeaderPacket => ({ kind: "proposal", transaction: transaction(zxid) });
@@ -23,7 +26,20 @@ class Scene {
   now = 0;
 
   constructor(options: Partial<LearnerOptions> = {}) {
-    this.core = new LearnerCore({ id: 2, observer: false, tickMs: 100, initLimit: 10, syncLimit: 5, acceptedEpoch: 2, currentEpoch: 2, lastZxid: LAST, configVersion: 0, wantsSnapshot: false, leaderEpoch: 2, ...options });
+    this.core = new LearnerCore({
+      id: 2,
+      observer: false,
+      tickMs: 100,
+      initLimit: 10,
+      syncLimit: 5,
+      acceptedEpoch: 2,
+      currentEpoch: 2,
+      lastZxid: LAST,
+      configVersion: 0,
+      wantsSnapshot: false,
+      leaderEpoch: 2,
+      ...options,
+    });
   }
 
   step(input: LearnerInput): readonly LearnerEffect[] {
@@ -67,15 +83,21 @@ class Scene {
 describe("a learner finds its leader's epoch", () => {
   test("a new epoch is on the disk before it is acknowledged", () => {
     const scene = new Scene();
-    expect(scene.step({ kind: "connected" })).toEqual([{ kind: "send", packet: { kind: "info", observer: false, acceptedEpoch: 2, serverId: 2, configVersion: 0 } }]);
+    expect(scene.step({ kind: "connected" })).toEqual([
+      { kind: "send", packet: { kind: "info", observer: false, acceptedEpoch: 2, serverId: 2, configVersion: 0 } },
+    ]);
     expect(scene.receive({ kind: "leaderInfo", epoch: 3 })).toEqual([{ kind: "persistAcceptedEpoch", epoch: 3 }]);
-    expect(scene.step({ kind: "acceptedEpochPersisted" })).toEqual([{ kind: "send", packet: { kind: "ackEpoch", lastZxid: LAST, currentEpoch: 2 } }]);
+    expect(scene.step({ kind: "acceptedEpochPersisted" })).toEqual([
+      { kind: "send", packet: { kind: "ackEpoch", lastZxid: LAST, currentEpoch: 2 } },
+    ]);
   });
 
   test("an epoch accepted before is acknowledged without a say in the election", () => {
     const scene = new Scene({ acceptedEpoch: 3 });
     scene.step({ kind: "connected" });
-    expect(scene.receive({ kind: "leaderInfo", epoch: 3 })).toEqual([{ kind: "send", packet: { kind: "ackEpoch", lastZxid: LAST, currentEpoch: undefined } }]);
+    expect(scene.receive({ kind: "leaderInfo", epoch: 3 })).toEqual([
+      { kind: "send", packet: { kind: "ackEpoch", lastZxid: LAST, currentEpoch: undefined } },
+    ]);
   });
 
   test("a leader of an epoch that is over is refused", () => {
@@ -125,7 +147,11 @@ describe("a learner takes over the history", () => {
     scene.receive({ kind: "commit", zxid: z(3, 1) });
     scene.step({ kind: "currentEpochPersisted" });
     expect(scene.core.uncommitted).toEqual([transaction(z(3, 1))]);
-    expect(scene.receive({ kind: "upToDate" })).toEqual([ack(z(3, 0)), commit(z(3, 1)), { kind: "upToDate", epoch: 3 }]);
+    expect(scene.receive({ kind: "upToDate" })).toEqual([
+      ack(z(3, 0)),
+      commit(z(3, 1)),
+      { kind: "upToDate", epoch: 3 },
+    ]);
     expect(scene.durable(z(3, 1))).toEqual([ack(z(3, 1))]);
   });
 
@@ -143,7 +169,11 @@ describe("a learner takes over the history", () => {
     expect(scene.receive({ kind: "snap", zxid: z(2, 20) })).toEqual([{ kind: "installSnapshot", zxid: z(2, 20) }]);
     expect(scene.core.busy).toBe(true);
     scene.step({ kind: "snapshotInstalled" });
-    for (const counter of [19, 20]) expect([...scene.receive(proposal(z(2, counter))), ...scene.receive({ kind: "commit", zxid: z(2, counter) })]).toEqual([]);
+    for (const counter of [19, 20])
+      expect([
+        ...scene.receive(proposal(z(2, counter))),
+        ...scene.receive({ kind: "commit", zxid: z(2, counter) }),
+      ]).toEqual([]);
     expect(scene.receive(proposal(z(2, 21)))).toEqual([append(z(2, 21))]);
   });
 
@@ -161,7 +191,9 @@ describe("a learner takes over the history", () => {
     const scene = new Scene({ wantsSnapshot: true });
     scene.step({ kind: "connected" });
     scene.receive({ kind: "leaderInfo", epoch: 3 });
-    expect(scene.step({ kind: "acceptedEpochPersisted" })).toEqual([{ kind: "send", packet: { kind: "ackEpoch", lastZxid: z(4, 0), currentEpoch: undefined } }]);
+    expect(scene.step({ kind: "acceptedEpochPersisted" })).toEqual([
+      { kind: "send", packet: { kind: "ackEpoch", lastZxid: z(4, 0), currentEpoch: undefined } },
+    ]);
     expect(scene.receive({ kind: "trunc", zxid: z(2, 5) })).toEqual([failure("diverged")]);
   });
 
@@ -169,7 +201,9 @@ describe("a learner takes over the history", () => {
     const scene = new Scene({ wantsSnapshot: true, currentEpoch: 1 });
     scene.step({ kind: "connected" });
     scene.receive({ kind: "leaderInfo", epoch: 3 });
-    expect(scene.step({ kind: "acceptedEpochPersisted" })).toEqual([{ kind: "send", packet: { kind: "ackEpoch", lastZxid: z(4, 0), currentEpoch: 1 } }]);
+    expect(scene.step({ kind: "acceptedEpochPersisted" })).toEqual([
+      { kind: "send", packet: { kind: "ackEpoch", lastZxid: z(4, 0), currentEpoch: 1 } },
+    ]);
   });
 
   test("an Apache leader's snapshot may stand at the beginning of an epoch", () => {
@@ -223,7 +257,10 @@ describe("a learner that serves", () => {
 
   test("an observer logs and applies what it is told of, and acknowledges none of it", () => {
     const scene = new Scene({ observer: true }).serving();
-    expect(scene.receive({ kind: "inform", transaction: transaction(z(3, 1)) })).toEqual([append(z(3, 1)), commit(z(3, 1))]);
+    expect(scene.receive({ kind: "inform", transaction: transaction(z(3, 1)) })).toEqual([
+      append(z(3, 1)),
+      commit(z(3, 1)),
+    ]);
     expect(scene.durable(z(3, 1))).toEqual([]);
   });
 
@@ -232,8 +269,12 @@ describe("a learner that serves", () => {
     const touched = { sessionId: sessionId(5n), timeOut: 4000 };
     scene.step({ kind: "touch", ...touched });
     scene.step({ kind: "touch", ...touched });
-    expect(scene.receive({ kind: "ping", zxid: z(3, 0) })).toEqual([{ kind: "send", packet: { kind: "ping", zxid: z(3, 0), touched: [touched] } }]);
-    expect(scene.receive({ kind: "ping", zxid: z(3, 0) })).toEqual([{ kind: "send", packet: { kind: "ping", zxid: z(3, 0), touched: [] } }]);
+    expect(scene.receive({ kind: "ping", zxid: z(3, 0) })).toEqual([
+      { kind: "send", packet: { kind: "ping", zxid: z(3, 0), touched: [touched] } },
+    ]);
+    expect(scene.receive({ kind: "ping", zxid: z(3, 0) })).toEqual([
+      { kind: "send", packet: { kind: "ping", zxid: z(3, 0), touched: [] } },
+    ]);
   });
 
   test("before UPTODATE pings are not answered, because Apache's leaders expect an acknowledgement first", () => {
@@ -244,16 +285,23 @@ describe("a learner that serves", () => {
     const scene = new Scene().serving();
     const request = { sessionId: sessionId(5n), cxid: 1, type: OpCode.sync, body: Buffer.alloc(0), ids: null };
     expect(scene.step({ kind: "request", request })).toEqual([{ kind: "send", packet: { kind: "request", request } }]);
-    expect(scene.step({ kind: "revalidate", sessionId: sessionId(5n), timeOut: 1 })).toEqual([{ kind: "send", packet: { kind: "revalidate", sessionId: sessionId(5n), timeOut: 1 } }]);
+    expect(scene.step({ kind: "revalidate", sessionId: sessionId(5n), timeOut: 1 })).toEqual([
+      { kind: "send", packet: { kind: "revalidate", sessionId: sessionId(5n), timeOut: 1 } },
+    ]);
     expect(scene.receive({ kind: "sync" })).toEqual([{ kind: "synced" }]);
-    expect(scene.receive({ kind: "revalidated", zxid: z(3, 4), sessionId: sessionId(5n), alive: false })).toEqual([{ kind: "revalidated", sessionId: sessionId(5n), alive: false }]);
+    expect(scene.receive({ kind: "revalidated", zxid: z(3, 4), sessionId: sessionId(5n), alive: false })).toEqual([
+      { kind: "revalidated", sessionId: sessionId(5n), alive: false },
+    ]);
     expect(scene.core.lastProposed).toBe(z(3, 4));
   });
 
   test("a reconfiguration is taken over as a transaction, and ends the membership", () => {
     const scene = new Scene().serving();
     scene.receive(proposal(z(3, 1)));
-    expect(scene.receive({ kind: "commitAndActivate", zxid: z(3, 1), leader: 1n })).toEqual([commit(z(3, 1)), failure("reconfigured")]);
+    expect(scene.receive({ kind: "commitAndActivate", zxid: z(3, 1), leader: 1n })).toEqual([
+      commit(z(3, 1)),
+      failure("reconfigured"),
+    ]);
   });
 
   test("the leader's silence is borne for initLimit at first, for syncLimit once it serves", () => {

@@ -264,26 +264,35 @@ export class LearnerCore {
 
   #leaderInfo(epoch: number): void {
     if (this.#phase !== "discovery" || this.#epoch !== 0) return this.#unexpected("LEADERINFO");
-    if (epoch < this.#accepted) return this.#fail("refused", `the leader's epoch ${epoch} is over: this member has accepted ${this.#accepted}`);
+    if (epoch < this.#accepted)
+      return this.#fail("refused", `the leader's epoch ${epoch} is over: this member has accepted ${this.#accepted}`);
     this.#epoch = epoch;
     if (epoch === this.#accepted) this.#ackEpoch(undefined);
     else this.#effects.push({ kind: "persistAcceptedEpoch", epoch });
   }
 
   #ackEpoch(currentEpoch: number | undefined): void {
-    assert(this.#phase === "discovery" && this.#accepted === this.#epoch, "an epoch is acknowledged once it is accepted");
+    assert(
+      this.#phase === "discovery" && this.#accepted === this.#epoch,
+      "an epoch is acknowledged once it is accepted",
+    );
     this.#phase = "sync";
     if (!this.#options.wantsSnapshot) return this.#send({ kind: "ackEpoch", lastZxid: this.#last, currentEpoch });
     // The number that begins an epoch to come is in nobody's history: leaders answer it with a snapshot. Only to one
     // whose history is of a later epoch does this member not seem to be ahead, and can be counted: it may be needed.
     const counts = currentEpoch !== undefined && currentEpoch < this.#options.leaderEpoch;
-    this.#send({ kind: "ackEpoch", lastZxid: makeZxid(this.#epoch + 1, 0), currentEpoch: counts ? currentEpoch : undefined });
+    this.#send({
+      kind: "ackEpoch",
+      lastZxid: makeZxid(this.#epoch + 1, 0),
+      currentEpoch: counts ? currentEpoch : undefined,
+    });
   }
 
   /** The first packet of the synchronization, and only that. */
   #beginSync(kind: "diff" | "trunc" | "snap", zxid: Zxid): void {
     if (this.#phase !== "sync" || this.#syncZxid !== undefined) return this.#unexpected(kind.toUpperCase());
-    if (this.#options.wantsSnapshot && kind !== "snap") return this.#fail("diverged", "only a snapshot would do, and the leader sent none");
+    if (this.#options.wantsSnapshot && kind !== "snap")
+      return this.#fail("diverged", "only a snapshot would do, and the leader sent none");
     this.#syncZxid = zxid;
     if (kind === "diff") return;
     this.#busy = true;
@@ -305,7 +314,11 @@ export class LearnerCore {
       if (!this.#options.observer && epochOf(zxid) === this.#epoch) this.#unacknowledged.push(zxid);
       return;
     }
-    if (!follows(this.#last, zxid)) return this.#fail("diverged", `the leader proposed 0x${toHex(zxid)} after 0x${toHex(this.#last)}: what was between is missing`);
+    if (!follows(this.#last, zxid))
+      return this.#fail(
+        "diverged",
+        `the leader proposed 0x${toHex(zxid)} after 0x${toHex(this.#last)}: what was between is missing`,
+      );
     this.#last = zxid;
     this.#pending.push(transaction);
     if (!this.#options.observer && zxid > this.#syncZxid) this.#unacknowledged.push(zxid);
@@ -318,7 +331,10 @@ export class LearnerCore {
     if (this.#snapshotZxid !== undefined && zxid <= this.#snapshotZxid) return;
     const next = this.#pending[this.#committed]?.header.zxid;
     if (next !== zxid) {
-      return this.#fail("diverged", `the leader committed 0x${toHex(zxid)}, but ${next === undefined ? "nothing is waiting here" : `0x${toHex(next)} is the next here`}`);
+      return this.#fail(
+        "diverged",
+        `the leader committed 0x${toHex(zxid)}, but ${next === undefined ? "nothing is waiting here" : `0x${toHex(next)} is the next here`}`,
+      );
     }
     this.#committed += 1;
     this.#releaseCommitted();
@@ -344,8 +360,13 @@ export class LearnerCore {
 
   #newLeader(epoch: number): void {
     if (this.#phase !== "sync" || this.#syncZxid === undefined) return this.#unexpected("NEWLEADER");
-    if (epoch !== this.#epoch) return this.#fail("refused", `the leader took epoch ${this.#epoch} and leads with ${epoch}`);
-    if (this.#last < this.#syncZxid) return this.#fail("diverged", `the leader's history ends at 0x${toHex(this.#syncZxid)}, and what it sent of it at 0x${toHex(this.#last)}`);
+    if (epoch !== this.#epoch)
+      return this.#fail("refused", `the leader took epoch ${this.#epoch} and leads with ${epoch}`);
+    if (this.#last < this.#syncZxid)
+      return this.#fail(
+        "diverged",
+        `the leader's history ends at 0x${toHex(this.#syncZxid)}, and what it sent of it at 0x${toHex(this.#last)}`,
+      );
     this.#phase = "takeover";
     this.#takeoverZxid = this.#last;
     this.#takeOver();

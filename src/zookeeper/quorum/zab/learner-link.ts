@@ -61,7 +61,8 @@ export class LearnerLink {
       for (const chunk of packet) this.#waitingBytes += chunk.length;
       this.#waiting.push(...packet);
     } else for (const chunk of packet) this.#connection.write(chunk);
-    if (this.#waitingBytes + this.#connection.bufferedBytes > UNSENT_BYTES_MAX) this.#lost("it does not take in what it is sent");
+    if (this.#waitingBytes + this.#connection.bufferedBytes > UNSENT_BYTES_MAX)
+      this.#lost("it does not take in what it is sent");
   }
 
   /** What the stream writes goes out next, and everything sent from here on after its end. */

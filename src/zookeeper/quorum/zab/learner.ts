@@ -155,7 +155,11 @@ export class Learner {
         if (errorCode(error) === undefined) throw error;
         if (this.#ended) return;
         const last = retryMs === undefined || clock.monotonicMs() + retryMs >= deadline;
-        if (last) return this.#finish({ failure: "lost", reason: `the leader can't be reached at ${leader.host}:${leader.port}: ${toError(error).message}` });
+        if (last)
+          return this.#finish({
+            failure: "lost",
+            reason: `the leader can't be reached at ${leader.host}:${leader.port}: ${toError(error).message}`,
+          });
         log.debug("the leader can't be reached; trying again", { ...leader, error });
         await new Promise<void>((resolve) => {
           this.#wakeRetry = resolve;
@@ -197,7 +201,9 @@ export class Learner {
     const { clock } = this.#host;
     this.#guarded(() => {
       const rest = snapshot.push(chunk);
-      this.#silence.set(rest === undefined ? clock.monotonicMs() + this.#options.tickMs * this.#options.initLimit : undefined);
+      this.#silence.set(
+        rest === undefined ? clock.monotonicMs() + this.#options.tickMs * this.#options.initLimit : undefined,
+      );
       if (rest === undefined) return;
       this.#snapshot = undefined;
       this.#packets.push(rest);

@@ -6,7 +6,15 @@ import { OperationalError } from "../../../lib/error.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import { RecordStream } from "../../jute/stream.ts";
 import { epochOf, makeZxid, NO_ZXID, ZXID_ZERO, type SessionId, type Zxid } from "../../protocol/ids.ts";
-import { learnerInfo, learnerRequest, PacketType, QUORUM_PROTOCOL_VERSION, quorumPacket, touchedSession, type QuorumPacket } from "../../protocol/quorum.ts";
+import {
+  learnerInfo,
+  learnerRequest,
+  PacketType,
+  QUORUM_PROTOCOL_VERSION,
+  quorumPacket,
+  touchedSession,
+  type QuorumPacket,
+} from "../../protocol/quorum.ts";
 import { sessionIdField, type Id } from "../../protocol/records.ts";
 import { decodeTransaction, type Transaction } from "../../protocol/transactions.ts";
 
@@ -29,7 +37,13 @@ export interface ForwardedRequest {
 /** From a learner to its leader. */
 export type LearnerPacket =
   /** `serverId` undefined: the learner does not say who it is. */
-  | { readonly kind: "info"; readonly observer: boolean; readonly acceptedEpoch: number; readonly serverId: number | undefined; readonly configVersion: number }
+  | {
+      readonly kind: "info";
+      readonly observer: boolean;
+      readonly acceptedEpoch: number;
+      readonly serverId: number | undefined;
+      readonly configVersion: number;
+    }
   /** `currentEpoch` undefined: it had accepted this epoch before, and does not count. */
   | { readonly kind: "ackEpoch"; readonly lastZxid: Zxid; readonly currentEpoch: number | undefined }
   | { readonly kind: "ack"; readonly zxid: Zxid }
@@ -97,11 +111,13 @@ export class PacketStream<P extends LearnerPacket | LeaderPacket> {
   next(): P | undefined {
     const packet = this.#stream.read(quorumPacket);
     if (packet === undefined) {
-      if (this.#stream.malformed) throw malformed("what arrived is no quorum packet, or longer than jute.maxbuffer allows");
+      if (this.#stream.malformed)
+        throw malformed("what arrived is no quorum packet, or longer than jute.maxbuffer allows");
       return undefined;
     }
     const decoded = this.#decode(packet);
-    if (decoded === undefined) throw malformed(`a quorum packet of type ${packet.type} does not hold what belongs to it`);
+    if (decoded === undefined)
+      throw malformed(`a quorum packet of type ${packet.type} does not hold what belongs to it`);
     return decoded;
   }
 
@@ -121,11 +137,23 @@ function malformed(what: string): OperationalError {
 export function encodeLearnerPacket(packet: LearnerPacket): Buffer[] {
   switch (packet.kind) {
     case "info": {
-      const data = learnerInfo.encode({ serverid: packet.serverId ?? -1, protocolVersion: QUORUM_PROTOCOL_VERSION, configVersion: packet.configVersion });
-      return encode(packet.observer ? PacketType.observerInfo : PacketType.followerInfo, makeZxid(packet.acceptedEpoch, 0), data);
+      const data = learnerInfo.encode({
+        serverid: packet.serverId ?? -1,
+        protocolVersion: QUORUM_PROTOCOL_VERSION,
+        configVersion: packet.configVersion,
+      });
+      return encode(
+        packet.observer ? PacketType.observerInfo : PacketType.followerInfo,
+        makeZxid(packet.acceptedEpoch, 0),
+        data,
+      );
     }
     case "ackEpoch":
-      return encode(PacketType.ackEpoch, packet.lastZxid, currentEpochRecord.encode({ currentEpoch: packet.currentEpoch ?? -1 }));
+      return encode(
+        PacketType.ackEpoch,
+        packet.lastZxid,
+        currentEpochRecord.encode({ currentEpoch: packet.currentEpoch ?? -1 }),
+      );
     case "ack":
       return encode(PacketType.ack, packet.zxid, null);
     case "ping": {
@@ -150,7 +178,11 @@ export function encodeLearnerPacket(packet: LearnerPacket): Buffer[] {
 export function encodeLeaderPacket(packet: LeaderPacket): Buffer[] {
   switch (packet.kind) {
     case "leaderInfo":
-      return encode(PacketType.leaderInfo, makeZxid(packet.epoch, 0), protocolVersion.encode({ version: QUORUM_PROTOCOL_VERSION }));
+      return encode(
+        PacketType.leaderInfo,
+        makeZxid(packet.epoch, 0),
+        protocolVersion.encode({ version: QUORUM_PROTOCOL_VERSION }),
+      );
     case "diff":
     case "trunc":
     case "snap":
@@ -158,7 +190,11 @@ export function encodeLeaderPacket(packet: LeaderPacket): Buffer[] {
     case "ping":
       return encode(PacketType[packet.kind], packet.zxid, null);
     case "newLeader":
-      return encode(PacketType.newLeader, makeZxid(packet.epoch, 0), packet.config === undefined ? null : Buffer.from(packet.config));
+      return encode(
+        PacketType.newLeader,
+        makeZxid(packet.epoch, 0),
+        packet.config === undefined ? null : Buffer.from(packet.config),
+      );
     case "upToDate":
       return encode(PacketType.upToDate, NO_ZXID, null);
     case "proposal":
@@ -171,7 +207,11 @@ export function encodeLeaderPacket(packet: LeaderPacket): Buffer[] {
     case "commitAndActivate":
       return encode(PacketType.commitAndActivate, packet.zxid, designatedLeader.encode(packet));
     case "informAndActivate":
-      return encode(PacketType.informAndActivate, packet.transaction.header.zxid, Buffer.concat([designatedLeader.encode(packet), packet.transaction.payload]));
+      return encode(
+        PacketType.informAndActivate,
+        packet.transaction.header.zxid,
+        Buffer.concat([designatedLeader.encode(packet), packet.transaction.payload]),
+      );
     default:
       return assertNever(packet);
   }
@@ -197,13 +237,28 @@ export function decodeLearnerPacket(packet: QuorumPacket): LearnerPacket | undef
     case PacketType.observerInfo: {
       if (zxid < 0) return undefined;
       // Older members send less; who they are is in the first eight bytes.
-      const info = data.length < SERVER_ID_BYTES ? undefined : learnerInfo.decode(data.length >= INFO_BYTES ? data : Buffer.concat([data, Buffer.alloc(INFO_BYTES - data.length)]));
-      return { kind: "info", observer: type === PacketType.observerInfo, acceptedEpoch: epochOf(zxid), serverId: info?.serverid, configVersion: info?.configVersion ?? 0 };
+      const info =
+        data.length < SERVER_ID_BYTES
+          ? undefined
+          : learnerInfo.decode(
+              data.length >= INFO_BYTES ? data : Buffer.concat([data, Buffer.alloc(INFO_BYTES - data.length)]),
+            );
+      return {
+        kind: "info",
+        observer: type === PacketType.observerInfo,
+        acceptedEpoch: epochOf(zxid),
+        serverId: info?.serverid,
+        configVersion: info?.configVersion ?? 0,
+      };
     }
     case PacketType.ackEpoch: {
       const epoch = currentEpochRecord.decode(data);
       if (epoch === undefined || zxid < 0) return undefined;
-      return { kind: "ackEpoch", lastZxid: zxid, currentEpoch: epoch.currentEpoch < 0 ? undefined : epoch.currentEpoch };
+      return {
+        kind: "ackEpoch",
+        lastZxid: zxid,
+        currentEpoch: epoch.currentEpoch < 0 ? undefined : epoch.currentEpoch,
+      };
     }
     case PacketType.ack:
       return { kind: "ack", zxid };
@@ -219,7 +274,12 @@ export function decodeLearnerPacket(packet: QuorumPacket): LearnerPacket | undef
       const reader = new Reader(data);
       const head = learnerRequest.read(reader);
       const body = data.subarray(reader.position);
-      return reader.bad ? undefined : { kind: "request", request: { sessionId: head.sessionId, cxid: head.cxid, type: head.type, body, ids: packet.authinfo } };
+      return reader.bad
+        ? undefined
+        : {
+            kind: "request",
+            request: { sessionId: head.sessionId, cxid: head.cxid, type: head.type, body, ids: packet.authinfo },
+          };
     }
     default:
       return undefined;
@@ -239,7 +299,9 @@ export function decodeLeaderPacket(packet: QuorumPacket): LeaderPacket | undefin
   const data = packet.data ?? NO_DATA;
   switch (type) {
     case PacketType.leaderInfo:
-      return zxid < 0 || protocolVersion.decode(data) === undefined ? undefined : { kind: "leaderInfo", epoch: epochOf(zxid) };
+      return zxid < 0 || protocolVersion.decode(data) === undefined
+        ? undefined
+        : { kind: "leaderInfo", epoch: epochOf(zxid) };
     case PacketType.diff:
       return sequenced("diff", zxid);
     case PacketType.trunc:

@@ -32,7 +32,8 @@ export class SnapshotReceiver {
       this.#tail = this.#reader.rest();
     } else this.#tail = Buffer.concat([this.#tail, chunk]);
     if (this.#tail.length < SIGNATURE_BYTES) return undefined;
-    if (snapshotSignature.decode(this.#tail.subarray(0, SIGNATURE_BYTES))?.text !== SNAPSHOT_SIGNATURE) throw malformed("its end mark is missing");
+    if (snapshotSignature.decode(this.#tail.subarray(0, SIGNATURE_BYTES))?.text !== SNAPSHOT_SIGNATURE)
+      throw malformed("its end mark is missing");
     this.#reader.finish(this.zxid);
     return this.#tail.subarray(SIGNATURE_BYTES);
   }

@@ -78,13 +78,21 @@ describe("from the log", () => {
   function read(learner: Zxid, log: readonly Zxid[]): unknown {
     const plan = planSync(learner, LOG);
     if (plan.kind !== "log") return plan.kind;
-    const sent = [...log.filter((zxid) => zxid <= plan.until), ...plan.rest.map(({ zxid }) => zxid)].filter((zxid) => plan.walk.next(zxid) === "send");
+    const sent = [...log.filter((zxid) => zxid <= plan.until), ...plan.rest.map(({ zxid }) => zxid)].filter(
+      (zxid) => plan.walk.next(zxid) === "send",
+    );
     return plan.walk.end() ? [plan.walk.head, sent] : "snap";
   }
 
   test("the log is read up to the window, and each transaction sent once", () => {
-    expect(read(z(1, 1), [z(1, 1), z(1, 2), z(1, 3), z(1, 4)])).toEqual([{ kind: "diff", zxid: z(2, 2) }, [z(1, 2), z(1, 3), z(1, 4), z(1, 5), z(2, 1), z(2, 2)]]);
-    expect(read(z(1, 2), [z(1, 1), z(1, 2)])).toEqual([{ kind: "diff", zxid: z(2, 2) }, [z(1, 3), z(1, 4), z(1, 5), z(2, 1), z(2, 2)]]);
+    expect(read(z(1, 1), [z(1, 1), z(1, 2), z(1, 3), z(1, 4)])).toEqual([
+      { kind: "diff", zxid: z(2, 2) },
+      [z(1, 2), z(1, 3), z(1, 4), z(1, 5), z(2, 1), z(2, 2)],
+    ]);
+    expect(read(z(1, 2), [z(1, 1), z(1, 2)])).toEqual([
+      { kind: "diff", zxid: z(2, 2) },
+      [z(1, 3), z(1, 4), z(1, 5), z(2, 1), z(2, 2)],
+    ]);
   });
 
   test("a learner from before the log's sure part is sent a snapshot", () => {

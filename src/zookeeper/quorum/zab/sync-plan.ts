@@ -32,7 +32,12 @@ export type SyncPlan =
   /** The head, then each transaction as a proposal and its commit. */
   | { readonly kind: "history"; readonly head: SyncHead; readonly transactions: readonly CommittedTransaction[] }
   /** First the log, from the learner's transaction up to `until`, then `rest`: `walk` says of each what becomes of it. */
-  | { readonly kind: "log"; readonly walk: HistoryWalk; readonly until: Zxid; readonly rest: readonly CommittedTransaction[] };
+  | {
+      readonly kind: "log";
+      readonly walk: HistoryWalk;
+      readonly until: Zxid;
+      readonly rest: readonly CommittedTransaction[];
+    };
 
 const SNAP: SyncPlan = { kind: "snap" };
 
@@ -47,7 +52,8 @@ export function planSync(learnerZxid: Zxid, history: LeaderHistory): SyncPlan {
   if (beginsEpoch(learnerZxid)) return SNAP;
   // Whoever has more of an epoch than its later leaders has all that they have of it, too.
   // Where `max` is in no log Apache's learners would cut theirs behind the next transaction.
-  if (learnerZxid > max && !beginsEpoch(max)) return { kind: "history", head: { kind: "trunc", zxid: max }, transactions: [] };
+  if (learnerZxid > max && !beginsEpoch(max))
+    return { kind: "history", head: { kind: "trunc", zxid: max }, transactions: [] };
   if (learnerZxid > max) return SNAP;
   const walk = new HistoryWalk(learnerZxid, max);
   if (learnerZxid >= min) return fromWindow(walk, window.from(min));

@@ -51,8 +51,18 @@ export class Synchronizer {
     const { lastZxid, observer } = behind;
     const { database, forceSnapshotSync, snapshotSizeFactor } = this.#options;
     const { tree, window, logStart } = database;
-    const plan = planSync(lastZxid, { lastZxid: tree.lastZxid, window, logStart: snapshotSizeFactor < 0 ? undefined : logStart, forceSnapshot: forceSnapshotSync });
-    this.#host.log.info("a learner is synchronized", { from: link.remoteHost, its: `0x${toHex(lastZxid)}`, ours: `0x${toHex(tree.lastZxid)}`, by: plan.kind === "history" ? plan.head.kind : plan.kind });
+    const plan = planSync(lastZxid, {
+      lastZxid: tree.lastZxid,
+      window,
+      logStart: snapshotSizeFactor < 0 ? undefined : logStart,
+      forceSnapshot: forceSnapshotSync,
+    });
+    this.#host.log.info("a learner is synchronized", {
+      from: link.remoteHost,
+      its: `0x${toHex(lastZxid)}`,
+      ours: `0x${toHex(tree.lastZxid)}`,
+      by: plan.kind === "history" ? plan.head.kind : plan.kind,
+    });
     switch (plan.kind) {
       case "snap":
         return link.stream((output) => this.#sendSnapshot(output, behind));
@@ -73,7 +83,12 @@ export class Synchronizer {
       const writer = new TreeWriter(this.#options.database.tree);
       try {
         await output(encodeLeaderPacket({ kind: "snap", zxid: snapshotZxid(lastZxid, writer.zxid, epoch) }));
-        for (let slice = nextSlice(this.#host.clock, writer); slice !== undefined; slice = nextSlice(this.#host.clock, writer)) await output(slice);
+        for (
+          let slice = nextSlice(this.#host.clock, writer);
+          slice !== undefined;
+          slice = nextSlice(this.#host.clock, writer)
+        )
+          await output(slice);
         await output([snapshotSignature.encode({ text: SNAPSHOT_SIGNATURE })]);
       } finally {
         writer.close();
@@ -87,7 +102,11 @@ export class Synchronizer {
     const { walk, until, rest } = plan;
     const { clock } = this.#host;
     const bytesMax = logBytesMax(snapshotSizeFactor, await database.newestSnapshotBytes());
-    if (bytesMax === undefined || (bytesMax !== Number.POSITIVE_INFINITY && (await database.logBytesFrom(lastZxid, SIZED_FILES_MAX)) > bytesMax)) return this.#sendSnapshot(output, behind);
+    if (
+      bytesMax === undefined ||
+      (bytesMax !== Number.POSITIVE_INFINITY && (await database.logBytesFrom(lastZxid, SIZED_FILES_MAX)) > bytesMax)
+    )
+      return this.#sendSnapshot(output, behind);
     let begun = false;
     let gathered: Buffer[] = [];
     let gatheredBytes = 0;
@@ -108,7 +127,8 @@ export class Synchronizer {
     try {
       for await (const transactions of database.readLog(lastZxid, until)) {
         for (const { header, payload } of transactions) take({ zxid: header.zxid, payload });
-        if (gatheredBytes >= FLUSH_BYTES || (gatheredBytes > 0 && clock.monotonicMs() - flushedMs >= FLUSH_MS)) await flush();
+        if (gatheredBytes >= FLUSH_BYTES || (gatheredBytes > 0 && clock.monotonicMs() - flushedMs >= FLUSH_MS))
+          await flush();
       }
     } catch (error) {
       // A file that has been purged meanwhile, or was damaged all along: the window does not join on to what was read.
@@ -120,7 +140,10 @@ export class Synchronizer {
     // What is missing comes before the window's first transaction; next time the log is not tried.
     database.logBrokenBefore(until);
     if (!begun) return this.#sendSnapshot(output, behind);
-    throw new OperationalError("ZK_LOG", "the log lacks transactions that the learner needs; when it comes back it gets a snapshot");
+    throw new OperationalError(
+      "ZK_LOG",
+      "the log lacks transactions that the learner needs; when it comes back it gets a snapshot",
+    );
   }
 }
 

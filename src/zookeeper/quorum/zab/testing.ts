@@ -48,8 +48,20 @@ type Item = Buffer | Transaction[];
 
 type Role =
   | { readonly kind: "looking" }
-  | { readonly kind: "leading"; readonly core: LeaderCore; readonly links: Map<number, { readonly link: Link; readonly stream: ReturnType<typeof PacketStream.ofLearner> }>; next: Zxid | undefined }
-  | { readonly kind: "following"; readonly core: LearnerCore; readonly link: Link; readonly stream: ReturnType<typeof PacketStream.ofLeader>; readonly inbox: Item[]; syncs: number[] };
+  | {
+      readonly kind: "leading";
+      readonly core: LeaderCore;
+      readonly links: Map<number, { readonly link: Link; readonly stream: ReturnType<typeof PacketStream.ofLearner> }>;
+      next: Zxid | undefined;
+    }
+  | {
+      readonly kind: "following";
+      readonly core: LearnerCore;
+      readonly link: Link;
+      readonly stream: ReturnType<typeof PacketStream.ofLeader>;
+      readonly inbox: Item[];
+      syncs: number[];
+    };
 
 interface Write {
   /** What the disk holds from then on. */
@@ -89,7 +101,9 @@ class Member {
   }
 
   get serving(): boolean {
-    return this.role.kind === "leading" ? this.role.next !== undefined : this.role.kind === "following" && this.role.core.serving;
+    return this.role.kind === "leading"
+      ? this.role.next !== undefined
+      : this.role.kind === "following" && this.role.core.serving;
   }
 }
 
@@ -128,14 +142,26 @@ export class Model {
     this.#slowness = this.#prng.pick([3, 20, 60]);
     this.members = Array.from({ length: voters + observers }, (_, index) => new Member(index + 1, index >= voters));
     this.#ensemble = {
-      members: this.members.map(({ id, observer }) => ({ id, host: `h${id}`, quorumPort: 2888, electionPort: 3888, role: observer ? "observer" : "participant", clientAddress: undefined })),
+      members: this.members.map(({ id, observer }) => ({
+        id,
+        host: `h${id}`,
+        quorumPort: 2888,
+        electionPort: 3888,
+        role: observer ? "observer" : "participant",
+        clientAddress: undefined,
+      })),
       groups: undefined,
       version: 0,
     };
   }
 
   get summary(): string {
-    return JSON.stringify([this.#now, this.#order, this.#committed.map(({ header }) => [header.zxid, header.cxid]), this.members.map((member) => [member.accepted, member.current, member.log.length])]);
+    return JSON.stringify([
+      this.#now,
+      this.#order,
+      this.#committed.map(({ header }) => [header.zxid, header.cxid]),
+      this.members.map((member) => [member.accepted, member.current, member.log.length]),
+    ]);
   }
 
   get committed(): number {
@@ -145,7 +171,14 @@ export class Model {
   run(): void {
     this.#every([5, 40], () => this.#elect());
     this.#every([1, 30], () => this.#write());
-    this.#every(this.#prng.pick([[40, 250], [100, 700], [200, 1500]] as const), () => this.#harm());
+    this.#every(
+      this.#prng.pick([
+        [40, 250],
+        [100, 700],
+        [200, 1500],
+      ] as const),
+      () => this.#harm(),
+    );
     this.#runUntil(() => this.#now >= 6000, "the faults were over");
 
     this.#faulty = false;
@@ -158,7 +191,9 @@ export class Model {
 
   #settled(): boolean {
     // Writing goes on for a while; it is the state between two writes that counts.
-    return this.members.every(({ log, tail, tree }) => tail.length === 0 && log.length === this.#committed.length && tree.length === log.length);
+    return this.members.every(
+      ({ log, tail, tree }) => tail.length === 0 && log.length === this.#committed.length && tree.length === log.length,
+    );
   }
 
   #runUntil(holds: () => boolean, what: string): void {
@@ -207,7 +242,11 @@ export class Model {
     let holders = 0;
     for (const member of this.members) {
       const { log } = member;
-      while (member.match < this.#committed.length && log[member.match]?.header.cxid === this.#committed[member.match]?.header.cxid) member.match += 1;
+      while (
+        member.match < this.#committed.length &&
+        log[member.match]?.header.cxid === this.#committed[member.match]?.header.cxid
+      )
+        member.match += 1;
       if (!member.observer && member.match === this.#committed.length) holders += 1;
       assert(member.current <= member.accepted, "a member has accepted the epoch that it is in");
     }
@@ -220,7 +259,11 @@ export class Model {
       const transaction = must(member.tree[at], "a transaction");
       const other = this.#committed[at];
       if (other === undefined && member.role.kind === "leading") this.#committed.push(transaction);
-      else assert(other?.header.cxid === transaction.header.cxid && other.header.zxid === transaction.header.zxid, "committed histories are prefixes of each other");
+      else
+        assert(
+          other?.header.cxid === transaction.header.cxid && other.header.zxid === transaction.header.zxid,
+          "committed histories are prefixes of each other",
+        );
     }
   }
 
@@ -303,10 +346,12 @@ export class Model {
     this.#links.delete(link);
     const { leader, learner } = link;
     this.#after(this.#prng.between(0, 300), () => {
-      if (leader.role.kind === "leading" && leader.role.links.delete(link.id)) this.#lead(leader, { kind: "disconnected", learner: link.id });
+      if (leader.role.kind === "leading" && leader.role.links.delete(link.id))
+        this.#lead(leader, { kind: "disconnected", learner: link.id });
     });
     this.#after(this.#prng.between(0, 300), () => {
-      if (learner.role.kind === "following" && learner.role.link === link) this.#follow(learner, { kind: "disconnected" });
+      if (learner.role.kind === "following" && learner.role.link === link)
+        this.#follow(learner, { kind: "disconnected" });
     });
   }
 
@@ -329,22 +374,52 @@ export class Model {
     }
     const newest = leaders.toSorted((a, b) => b.accepted - a.accepted)[0];
     for (const member of some) {
-      if (newest !== undefined && prng.chance(2, 3)) this.#beginFollowing(member, this.#faulty ? prng.pick(leaders) : newest);
+      if (newest !== undefined && prng.chance(2, 3))
+        this.#beginFollowing(member, this.#faulty ? prng.pick(leaders) : newest);
     }
   }
 
   #beginLeading(member: Member): void {
     const { id, accepted, current } = member;
-    const core = new LeaderCore({ id, ensemble: this.#ensemble, tickMs: TICK_MS, initLimit: INIT_LIMIT, syncLimit: SYNC_LIMIT, acceptedEpoch: accepted, currentEpoch: current, lastZxid: member.last, config: "version=0" });
+    const core = new LeaderCore({
+      id,
+      ensemble: this.#ensemble,
+      tickMs: TICK_MS,
+      initLimit: INIT_LIMIT,
+      syncLimit: SYNC_LIMIT,
+      acceptedEpoch: accepted,
+      currentEpoch: current,
+      lastZxid: member.last,
+      config: "version=0",
+    });
     member.role = { kind: "leading", core, links: new Map(), next: undefined };
     this.#lead(member, { kind: "start" });
   }
 
   #beginFollowing(member: Member, leader: Member): void {
     const { id, observer, accepted, current, last } = member;
-    const core = new LearnerCore({ id, observer, tickMs: TICK_MS, initLimit: INIT_LIMIT, syncLimit: SYNC_LIMIT, acceptedEpoch: accepted, currentEpoch: current, lastZxid: last, configVersion: 0, wantsSnapshot: false, leaderEpoch: 0 });
+    const core = new LearnerCore({
+      id,
+      observer,
+      tickMs: TICK_MS,
+      initLimit: INIT_LIMIT,
+      syncLimit: SYNC_LIMIT,
+      acceptedEpoch: accepted,
+      currentEpoch: current,
+      lastZxid: last,
+      configVersion: 0,
+      wantsSnapshot: false,
+      leaderEpoch: 0,
+    });
     this.#order += 1;
-    const link: Link = { id: this.#order, leader, learner: member, open: true, toLeader: { lastArrival: 0 }, toLearner: { lastArrival: 0 } };
+    const link: Link = {
+      id: this.#order,
+      leader,
+      learner: member,
+      open: true,
+      toLeader: { lastArrival: 0 },
+      toLearner: { lastArrival: 0 },
+    };
     this.#links.add(link);
     member.role = { kind: "following", core, link, stream: PacketStream.ofLeader(LIMITS), inbox: [], syncs: [] };
     this.#afterFor(leader, this.#delay(), () => {
@@ -355,7 +430,8 @@ export class Model {
     });
     // A leader that goes before it accepts: the connection is refused.
     this.#afterFor(member, 400, () => {
-      if (member.role.kind === "following" && (leader.role.kind !== "leading" || !leader.role.links.has(link.id))) this.#cut(link);
+      if (member.role.kind === "following" && (leader.role.kind !== "leading" || !leader.role.links.has(link.id)))
+        this.#cut(link);
     });
   }
 
@@ -481,9 +557,15 @@ export class Model {
     assert(role.kind === "leading", "effects of a leader");
     switch (effect.kind) {
       case "persistAcceptedEpoch":
-        return this.#disk(member, { land: () => this.#accept(member, effect.epoch), after: () => this.#lead(member, { kind: "acceptedEpochPersisted" }) });
+        return this.#disk(member, {
+          land: () => this.#accept(member, effect.epoch),
+          after: () => this.#lead(member, { kind: "acceptedEpochPersisted" }),
+        });
       case "persistCurrentEpoch":
-        return this.#disk(member, { land: () => this.#takeOver(member, effect.epoch), after: () => this.#lead(member, { kind: "currentEpochPersisted" }) });
+        return this.#disk(member, {
+          land: () => this.#takeOver(member, effect.epoch),
+          after: () => this.#lead(member, { kind: "currentEpochPersisted" }),
+        });
       case "send": {
         const to = role.links.get(effect.learner);
         if (to !== undefined) this.#toLearner(to.link, Buffer.concat(encodeLeaderPacket(effect.packet)));
@@ -516,7 +598,12 @@ export class Model {
         else this.#propose(member, effect.request.cxid);
         return;
       case "revalidate":
-        return this.#lead(member, { kind: "revalidated", learner: effect.learner, sessionId: effect.sessionId, alive: effect.timeOut === 4000 });
+        return this.#lead(member, {
+          kind: "revalidated",
+          learner: effect.learner,
+          sessionId: effect.sessionId,
+          alive: effect.timeOut === 4000,
+        });
       case "touch":
         if (effect.touched.length > 0) this.#mark("touch");
         return;
@@ -537,7 +624,11 @@ export class Model {
     const first = member.tree[0]?.header.zxid;
     const plan = planSync(lastZxid, {
       lastZxid: lastOf(member.tree),
-      window: { min: entries[0]?.zxid, max: entries.at(-1)?.zxid, from: (id) => entries.filter((entry) => entry.zxid >= id) },
+      window: {
+        min: entries[0]?.zxid,
+        max: entries.at(-1)?.zxid,
+        from: (id) => entries.filter((entry) => entry.zxid >= id),
+      },
       logStart: this.#useLog ? first : undefined,
       forceSnapshot: false,
     });
@@ -545,7 +636,10 @@ export class Model {
     let missing: ReadonlySet<Zxid> = new Set();
     if (plan.kind === "history") missing = new Set(plan.transactions.map((entry) => entry.zxid));
     if (plan.kind === "log") {
-      const ids = [...member.tree.map(({ header }) => header.zxid).filter((id) => id <= plan.until), ...plan.rest.map((entry) => entry.zxid)];
+      const ids = [
+        ...member.tree.map(({ header }) => header.zxid).filter((id) => id <= plan.until),
+        ...plan.rest.map((entry) => entry.zxid),
+      ];
       missing = new Set(ids.filter((id) => plan.walk.next(id) === "send"));
       if (plan.walk.end()) head = plan.walk.head;
       this.#mark("log");
@@ -586,9 +680,15 @@ export class Model {
         });
       }
       case "persistAcceptedEpoch":
-        return this.#disk(member, { land: () => this.#accept(member, effect.epoch), after: () => this.#follow(member, { kind: "acceptedEpochPersisted" }) });
+        return this.#disk(member, {
+          land: () => this.#accept(member, effect.epoch),
+          after: () => this.#follow(member, { kind: "acceptedEpochPersisted" }),
+        });
       case "persistCurrentEpoch":
-        return this.#disk(member, { land: () => this.#takeOver(member, effect.epoch), after: () => this.#follow(member, { kind: "currentEpochPersisted" }) });
+        return this.#disk(member, {
+          land: () => this.#takeOver(member, effect.epoch),
+          after: () => this.#follow(member, { kind: "currentEpochPersisted" }),
+        });
       case "truncate":
         return this.#disk(member, {
           land: () => {
@@ -634,7 +734,10 @@ export class Model {
       return;
     }
     assert(!Buffer.isBuffer(snapshot), "a snapshot follows SNAP");
-    this.#disk(member, { land: () => this.#replaceLog(member, snapshot), after: () => this.#replaced(member, { kind: "snapshotInstalled" }) });
+    this.#disk(member, {
+      land: () => this.#replaceLog(member, snapshot),
+      after: () => this.#replaced(member, { kind: "snapshotInstalled" }),
+    });
   }
 
   #replaced(member: Member, input: LearnerInput): void {
@@ -662,12 +765,18 @@ export class Model {
       if (kind === 0) {
         // A leader whose epoch is over, and that does not know it, answers for its own time only.
         syncs.push(this.#committed.filter(({ header }) => epochOf(header.zxid) <= link.leader.current).length);
-        this.#follow(member, { kind: "request", request: { sessionId: NO_SESSION, cxid, type: OpCode.sync, body: NO_BODY, ids: null } });
+        this.#follow(member, {
+          kind: "request",
+          request: { sessionId: NO_SESSION, cxid, type: OpCode.sync, body: NO_BODY, ids: null },
+        });
       } else if (kind === 1) {
         this.#follow(member, { kind: "revalidate", sessionId: sessionId(1n), timeOut: this.#prng.pick([4000, 5000]) });
         this.#follow(member, { kind: "touch", sessionId: sessionId(1n), timeOut: 4000 });
       } else {
-        this.#follow(member, { kind: "request", request: { sessionId: NO_SESSION, cxid, type: OpCode.setData, body: NO_BODY, ids: null } });
+        this.#follow(member, {
+          kind: "request",
+          request: { sessionId: NO_SESSION, cxid, type: OpCode.setData, body: NO_BODY, ids: null },
+        });
       }
     }
   }
@@ -676,6 +785,12 @@ export class Model {
     assert(member.role.kind === "leading", "a leader proposes");
     const next = zxid(must(member.role.next, "a number to go on from") + 1);
     member.role.next = next;
-    this.#lead(member, { kind: "propose", transaction: encodeTransaction({ clientId: NO_SESSION, cxid, zxid: next, time: 0 }, { type: OpCode.error, record: { err: -101 } }) });
+    this.#lead(member, {
+      kind: "propose",
+      transaction: encodeTransaction(
+        { clientId: NO_SESSION, cxid, zxid: next, time: 0 },
+        { type: OpCode.error, record: { err: -101 } },
+      ),
+    });
   }
 }

@@ -28,7 +28,20 @@ describe("leaders and learners against each other", () => {
       for (const [what, count] of model.marks) marks.set(what, (marks.get(what) ?? 0) + count);
     }
     // Without these the run has shown little.
-    const rare = ["diff", "trunc", "snap", "log", "crash", "step down", "sync", "own sync", "touch", "revalidated true", "revalidated false", "fail: lost"];
+    const rare = [
+      "diff",
+      "trunc",
+      "snap",
+      "log",
+      "crash",
+      "step down",
+      "sync",
+      "own sync",
+      "touch",
+      "revalidated true",
+      "revalidated false",
+      "fail: lost",
+    ];
     expect(rare.filter((what) => (marks.get(what) ?? 0) < 5)).toEqual([]);
     expect(must(marks.get("established"), "leaders")).toBeGreaterThan(2 * SEEDS);
     expect(committed).toBeGreaterThan(50 * SEEDS);

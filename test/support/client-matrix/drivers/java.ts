@@ -5,7 +5,12 @@ import { run, ServerProcess } from "../../processes.ts";
 import { Consumer, type ClientUnderTest, type ConsumerEvent, type Seen } from "../client.ts";
 
 /** Small and soon awake. */
-export const JVM = ["-Xmx128m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"];
+export const JVM = [
+  "-Xmx128m",
+  "-XX:TieredStopAtLevel=1",
+  "-XX:+UseSerialGC",
+  "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+];
 
 const CONFIG = join(import.meta.dirname, "java-consumer.properties");
 
@@ -69,8 +74,12 @@ export class JavaTools {
 
   /** What a class printed; rejects where it fails. */
   async run(mainClass: string, args: readonly string[], input = ""): Promise<string> {
-    const { code, stdout, stderr } = await run("java", [...jvm(this.classPath, mainClass, JVM), ...args], { timeoutMs: TOOL_MS_MAX, input });
-    if (code !== 0 || stderr.includes("ERROR")) throw new Error(`${mainClass} ${args.join(" ")} ended with ${code}: ${stdout}${stderr}`);
+    const { code, stdout, stderr } = await run("java", [...jvm(this.classPath, mainClass, JVM), ...args], {
+      timeoutMs: TOOL_MS_MAX,
+      input,
+    });
+    if (code !== 0 || stderr.includes("ERROR"))
+      throw new Error(`${mainClass} ${args.join(" ")} ended with ${code}: ${stdout}${stderr}`);
     return stdout;
   }
 
@@ -81,7 +90,13 @@ export class JavaTools {
 
   /** Of one group or of all. */
   async describeGroups(bootstrap: string, group?: string): Promise<DescribedOffset[]> {
-    return describedOffsets(await this.consumerGroups(bootstrap, "--describe", ...(group === undefined ? ["--all-groups"] : ["--group", group])));
+    return describedOffsets(
+      await this.consumerGroups(
+        bootstrap,
+        "--describe",
+        ...(group === undefined ? ["--all-groups"] : ["--group", group]),
+      ),
+    );
   }
 }
 
@@ -97,7 +112,14 @@ export interface DescribedOffset {
 
 function describedOffsets(output: string): DescribedOffset[] {
   const lines = output.matchAll(/^(\S+) +(\S+) +(\d+) +(\d+) +(\d+) +(\d+) /gm);
-  return Array.from(lines, ([, group = "", topic = "", partition, current, end, lag]) => ({ group, topic, partition: Number(partition), current: Number(current), end: Number(end), lag: Number(lag) }));
+  return Array.from(lines, ([, group = "", topic = "", partition, current, end, lag]) => ({
+    group,
+    topic,
+    partition: Number(partition),
+    current: Number(current),
+    end: Number(end),
+    lag: Number(lag),
+  }));
 }
 
 /** The Java client of a release under its console producer and its VerifiableConsumer. */
@@ -107,57 +129,134 @@ export function javaClient(tools: JavaTools, bootstrap: string): ClientUnderTest
     name: `Java ${version}`,
     codecs: ["none", "gzip", "snappy", "lz4", "zstd"],
     create: async (topic, partitions, replicas) => {
-      await tools.run(topicCommand, ["--bootstrap-server", bootstrap, "--create", "--topic", topic, "--partitions", String(partitions), "--replication-factor", String(replicas)]);
+      await tools.run(topicCommand, [
+        "--bootstrap-server",
+        bootstrap,
+        "--create",
+        "--topic",
+        topic,
+        "--partitions",
+        String(partitions),
+        "--replication-factor",
+        String(replicas),
+      ]);
     },
     produce: async (topic, messages, codec) => {
-      const args = ["--bootstrap-server", bootstrap, "--topic", topic, readerProperty, "parse.key=true", "--compression-codec", codec, "--request-required-acks", "all"];
+      const args = [
+        "--bootstrap-server",
+        bootstrap,
+        "--topic",
+        topic,
+        readerProperty,
+        "parse.key=true",
+        "--compression-codec",
+        codec,
+        "--request-required-acks",
+        "all",
+      ];
       await tools.run(consoleProducer, args, messages.map(({ key, value }) => `${key}\t${value}\n`).join(""));
     },
     consumer: (topic, group, { instanceId, cooperative = false } = {}) => {
       const instance = instanceId === undefined ? [] : ["--group-instance-id", instanceId];
-      const assignor = cooperative ? ["--assignment-strategy", "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"] : [];
-      const args = ["--bootstrap-server", bootstrap, "--topic", topic, "--group-id", group, ...instance, ...assignor, "--session-timeout", "6000", "--verbose", "--consumer.config", CONFIG];
+      const assignor = cooperative
+        ? ["--assignment-strategy", "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"]
+        : [];
+      const args = [
+        "--bootstrap-server",
+        bootstrap,
+        "--topic",
+        topic,
+        "--group-id",
+        group,
+        ...instance,
+        ...assignor,
+        "--session-timeout",
+        "6000",
+        "--verbose",
+        "--consumer.config",
+        CONFIG,
+      ];
       return verifiableConsumer(tools.classPath, args, { cooperative });
     },
     committed: async (group, topic) => {
       const described = (await tools.describeGroups(bootstrap, group)).filter((line) => line.topic === topic);
-      return new Map(described.toSorted((a, b) => a.partition - b.partition).map(({ partition, current }) => [partition, current]));
+      return new Map(
+        described.toSorted((a, b) => a.partition - b.partition).map(({ partition, current }) => [partition, current]),
+      );
     },
   };
 }
 
 /** org.apache.kafka.tools.VerifiableConsumer of any release: it commits behind every poll, and leaves at SIGTERM. */
-export function verifiableConsumer(classPath: string, args: readonly string[], { cooperative = false }: { readonly cooperative?: boolean } = {}): Consumer {
-  return new Consumer((options) => new ServerProcess("java", [...jvm(classPath, "org.apache.kafka.tools.VerifiableConsumer", JVM), ...args], options), (line) => eventOf(line, cooperative ? "added" : "assigned"));
+export function verifiableConsumer(
+  classPath: string,
+  args: readonly string[],
+  { cooperative = false }: { readonly cooperative?: boolean } = {},
+): Consumer {
+  return new Consumer(
+    (options) =>
+      new ServerProcess(
+        "java",
+        [...jvm(classPath, "org.apache.kafka.tools.VerifiableConsumer", JVM), ...args],
+        options,
+      ),
+    (line) => eventOf(line, cooperative ? "added" : "assigned"),
+  );
 }
 
 /** Members log what they are given only at this level; 2.7.1 brings a log4j of its own. */
-const TELLING = ["-Dorg.slf4j.simpleLogger.log.org.apache.kafka.clients.consumer=info", `-Dlog4j.configuration=file:${join(import.meta.dirname, "java-log4j.properties")}`];
+const TELLING = [
+  "-Dorg.slf4j.simpleLogger.log.org.apache.kafka.clients.consumer=info",
+  `-Dlog4j.configuration=file:${join(import.meta.dirname, "java-log4j.properties")}`,
+];
 const GROUP = ["session.timeout.ms=6000", "heartbeat.interval.ms=500", "auto.commit.interval.ms=200"];
 
 /** The same release under its scripts alone: kafka-topics.sh, kafka-console-producer.sh, kafka-console-consumer.sh, kafka-consumer-groups.sh. */
 export function javaScripts(tools: JavaTools, bootstrap: string): ClientUnderTest {
   const { version, consoleConsumer, formatterProperty, consumerProperty } = tools.release;
-  const printed = ["print.partition=true", "print.offset=true", "print.key=true"].flatMap((property) => [formatterProperty, property]);
+  const printed = ["print.partition=true", "print.offset=true", "print.key=true"].flatMap((property) => [
+    formatterProperty,
+    property,
+  ]);
   const settings = GROUP.flatMap((setting) => [consumerProperty, setting]);
   return {
     ...javaClient(tools, bootstrap),
     name: `Kafka's scripts ${version}`,
     consumer: (topic, group) => {
-      const args = ["--bootstrap-server", bootstrap, "--topic", topic, "--group", group, "--from-beginning", ...printed, ...settings];
-      return new Consumer((options) => new ServerProcess("java", [...jvm(tools.classPath, consoleConsumer, [...JVM, ...TELLING]), ...args], options), consoleEvent);
+      const args = [
+        "--bootstrap-server",
+        bootstrap,
+        "--topic",
+        topic,
+        "--group",
+        group,
+        "--from-beginning",
+        ...printed,
+        ...settings,
+      ];
+      return new Consumer(
+        (options) =>
+          new ServerProcess("java", [...jvm(tools.classPath, consoleConsumer, [...JVM, ...TELLING]), ...args], options),
+        consoleEvent,
+      );
     },
   };
 }
 
 /** `Partition:0\tOffset:7\tkey\tvalue`, or what the consumer logs of its partitions. */
 function consoleEvent(line: string): ConsumerEvent | undefined {
-  const [, partition, offset, key = null, value = ""] = /^Partition:(\d+)\tOffset:(\d+)\t([^\t]*)\t(.*)$/.exec(line) ?? [];
-  if (partition !== undefined) return { event: "record", partition: Number(partition), offset: Number(offset), key, value };
+  const [, partition, offset, key = null, value = ""] =
+    /^Partition:(\d+)\tOffset:(\d+)\t([^\t]*)\t(.*)$/.exec(line) ?? [];
+  if (partition !== undefined)
+    return { event: "record", partition: Number(partition), offset: Number(offset), key, value };
   if (line.includes(" ERROR ")) return { event: "error", message: line };
-  const [, change, list = ""] = /(Adding newly assigned partitions:|(?:Revoke|Lost) previously assigned partitions) ?(.*)$/.exec(line) ?? [];
+  const [, change, list = ""] =
+    /(Adding newly assigned partitions:|(?:Revoke|Lost) previously assigned partitions) ?(.*)$/.exec(line) ?? [];
   if (change === undefined) return undefined;
-  return { event: change.startsWith("Adding") ? "added" : "revoked", partitions: Array.from(list.matchAll(/-(\d+)(?=[,\]]|$)/g), ([, number]) => Number(number)) };
+  return {
+    event: change.startsWith("Adding") ? "added" : "revoked",
+    partitions: Array.from(list.matchAll(/-(\d+)(?=[,\]]|$)/g), ([, number]) => Number(number)),
+  };
 }
 
 interface Line {
@@ -181,7 +280,12 @@ function eventOf(text: string, assigned: "assigned" | "added"): ConsumerEvent | 
     case "partitions_revoked":
       return { event: "revoked", partitions: line.partitions?.map(({ partition }) => partition) ?? [] };
     case "offsets_committed":
-      return line.success === true ? { event: "committed", offsets: Object.fromEntries(line.offsets?.map(({ partition, offset }) => [partition, offset]) ?? []) } : undefined;
+      return line.success === true
+        ? {
+            event: "committed",
+            offsets: Object.fromEntries(line.offsets?.map(({ partition, offset }) => [partition, offset]) ?? []),
+          }
+        : undefined;
     case "record_data":
       return { event: "record", ...recordOf(line) };
     default:

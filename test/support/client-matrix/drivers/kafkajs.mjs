@@ -9,13 +9,30 @@ import { Decoder, Encoder } from "@toondepauw/node-zstd";
 
 const { CompressionCodecs, CompressionTypes, Kafka, logLevel } = kafkajs;
 CompressionCodecs[CompressionTypes.Snappy] = snappyCodec;
-CompressionCodecs[CompressionTypes.LZ4] = () => ({ compress: async ({ buffer }) => lz4.compressFrameSync(buffer), decompress: async (bytes) => lz4.decompressFrameSync(bytes) });
-CompressionCodecs[CompressionTypes.ZSTD] = () => ({ compress: async ({ buffer }) => new Encoder(3).encodeSync(buffer), decompress: async (bytes) => new Decoder().decodeSync(bytes) });
+CompressionCodecs[CompressionTypes.LZ4] = () => ({
+  compress: async ({ buffer }) => lz4.compressFrameSync(buffer),
+  decompress: async (bytes) => lz4.decompressFrameSync(bytes),
+});
+CompressionCodecs[CompressionTypes.ZSTD] = () => ({
+  compress: async ({ buffer }) => new Encoder(3).encodeSync(buffer),
+  decompress: async (bytes) => new Decoder().decodeSync(bytes),
+});
 
-const CODECS = { none: CompressionTypes.None, gzip: CompressionTypes.GZIP, snappy: CompressionTypes.Snappy, lz4: CompressionTypes.LZ4, zstd: CompressionTypes.ZSTD };
+const CODECS = {
+  none: CompressionTypes.None,
+  gzip: CompressionTypes.GZIP,
+  snappy: CompressionTypes.Snappy,
+  lz4: CompressionTypes.LZ4,
+  zstd: CompressionTypes.ZSTD,
+};
 const [command, json] = process.argv.slice(2);
 const options = JSON.parse(json);
-const kafka = new Kafka({ clientId: "kafkajs", brokers: options.bootstrap.split(","), logLevel: logLevel.ERROR, retry: { initialRetryTime: 100, maxRetryTime: 1000, retries: 20 } });
+const kafka = new Kafka({
+  clientId: "kafkajs",
+  brokers: options.bootstrap.split(","),
+  logLevel: logLevel.ERROR,
+  retry: { initialRetryTime: 100, maxRetryTime: 1000, retries: 20 },
+});
 
 function tell(event, fields) {
   console.log(JSON.stringify({ event, ...fields }));
@@ -29,10 +46,19 @@ async function withAdmin(use) {
 }
 
 const commands = {
-  create: () => withAdmin((admin) => admin.createTopics({ waitForLeaders: true, topics: [{ topic: options.topic, numPartitions: options.partitions, replicationFactor: options.replicas }] })),
+  create: () =>
+    withAdmin((admin) =>
+      admin.createTopics({
+        waitForLeaders: true,
+        topics: [{ topic: options.topic, numPartitions: options.partitions, replicationFactor: options.replicas }],
+      }),
+    ),
 
   async produce() {
-    const messages = (await text(process.stdin)).trimEnd().split("\n").map((line) => JSON.parse(line));
+    const messages = (await text(process.stdin))
+      .trimEnd()
+      .split("\n")
+      .map((line) => JSON.parse(line));
     const producer = kafka.producer({ createPartitioner: kafkajs.Partitioners.DefaultPartitioner });
     await producer.connect();
     await producer.send({ topic: options.topic, acks: -1, compression: CODECS[options.codec], messages });
@@ -40,7 +66,13 @@ const commands = {
   },
 
   async consume() {
-    const consumer = kafka.consumer({ groupId: options.group, sessionTimeout: 6000, rebalanceTimeout: 10_000, heartbeatInterval: 500, maxWaitTimeInMs: 300 });
+    const consumer = kafka.consumer({
+      groupId: options.group,
+      sessionTimeout: 6000,
+      rebalanceTimeout: 10_000,
+      heartbeatInterval: 500,
+      maxWaitTimeInMs: 300,
+    });
     let assigned = [];
     consumer.on(consumer.events.REBALANCING, () => tell("revoked", { partitions: assigned.splice(0) }));
     consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
@@ -48,7 +80,13 @@ const commands = {
       tell("assigned", { partitions: assigned });
     });
     consumer.on(consumer.events.COMMIT_OFFSETS, ({ payload }) => {
-      tell("committed", { offsets: Object.fromEntries(payload.topics.flatMap(({ partitions }) => partitions.map(({ partition, offset }) => [partition, Number(offset)]))) });
+      tell("committed", {
+        offsets: Object.fromEntries(
+          payload.topics.flatMap(({ partitions }) =>
+            partitions.map(({ partition, offset }) => [partition, Number(offset)]),
+          ),
+        ),
+      });
     });
     consumer.on(consumer.events.CRASH, ({ payload }) => tell("error", { message: String(payload.error) }));
     process.once("SIGTERM", () => void consumer.disconnect().then(() => process.exit(0)));
@@ -56,7 +94,13 @@ const commands = {
     await consumer.subscribe({ topics: [options.topic], fromBeginning: true });
     await consumer.run({
       autoCommitInterval: 200,
-      eachMessage: async ({ partition, message }) => tell("record", { partition, offset: Number(message.offset), key: message.key?.toString() ?? null, value: message.value.toString() }),
+      eachMessage: async ({ partition, message }) =>
+        tell("record", {
+          partition,
+          offset: Number(message.offset),
+          key: message.key?.toString() ?? null,
+          value: message.value.toString(),
+        }),
     });
   },
 
@@ -64,14 +108,23 @@ const commands = {
     withAdmin(async (admin) => {
       const [topic] = await admin.fetchOffsets({ groupId: options.group, topics: [options.topic] });
       const stored = topic.partitions.filter(({ offset }) => offset !== "-1");
-      console.log(JSON.stringify(Object.fromEntries(stored.map(({ partition, offset }) => [partition, Number(offset)]))));
+      console.log(
+        JSON.stringify(Object.fromEntries(stored.map(({ partition, offset }) => [partition, Number(offset)]))),
+      );
     }),
 
   administer: () =>
     withAdmin(async (admin) => {
       const { groupId, topic } = options;
       const listed = async () => (await admin.listGroups()).groups.some((group) => group.groupId === groupId);
-      await admin.setOffsets({ groupId, topic, partitions: [{ partition: 0, offset: "5" }, { partition: 1, offset: "7" }] });
+      await admin.setOffsets({
+        groupId,
+        topic,
+        partitions: [
+          { partition: 0, offset: "5" },
+          { partition: 1, offset: "7" },
+        ],
+      });
       const before = await listed();
       const { groups } = await admin.describeGroups([groupId]);
       await admin.deleteGroups([groupId]);

@@ -7,7 +7,12 @@ export const hasKcat = await run("kcat", ["-V"]).then(
 );
 if (!hasKcat) console.warn("SKIPPED kcat: it can't be run (apt-get install kcat)");
 
-const GROUP = ["session.timeout.ms=6000", "heartbeat.interval.ms=500", "auto.commit.interval.ms=200", "auto.offset.reset=earliest"];
+const GROUP = [
+  "session.timeout.ms=6000",
+  "heartbeat.interval.ms=500",
+  "auto.commit.interval.ms=200",
+  "auto.offset.reset=earliest",
+];
 
 /** kcat, Debian's librdkafka as a command. It can neither make topics nor read a group's offsets. */
 export function kcat(bootstrap: string): ClientUnderTest {
@@ -16,7 +21,11 @@ export function kcat(bootstrap: string): ClientUnderTest {
     codecs: ["none", "gzip", "snappy", "lz4", "zstd"],
     async produce(topic, messages, codec) {
       const input = messages.map(({ key, value }) => `${key}\t${value}\n`).join("");
-      const { code, stderr } = await run("kcat", ["-P", "-b", bootstrap, "-t", topic, "-K", "\\t", "-z", codec, "-X", "acks=all"], { input });
+      const { code, stderr } = await run(
+        "kcat",
+        ["-P", "-b", bootstrap, "-t", topic, "-K", "\\t", "-z", codec, "-X", "acks=all"],
+        { input },
+      );
       if (code !== 0) throw new Error(`kcat can't produce: ${stderr}`);
     },
     consumer(topic, group) {
@@ -38,6 +47,11 @@ function eventOf(line: string): ConsumerEvent | undefined {
 
 /** A line of `kcat -J`. */
 export function kcatRecord(line: string): Seen {
-  const { partition, offset, key = null, payload } = JSON.parse(line) as { partition: number; offset: number; key?: string | null; payload: string };
+  const {
+    partition,
+    offset,
+    key = null,
+    payload,
+  } = JSON.parse(line) as { partition: number; offset: number; key?: string | null; payload: string };
   return { partition, offset, key, value: payload };
 }

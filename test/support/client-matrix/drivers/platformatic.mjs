@@ -7,7 +7,12 @@ import { Admin, Consumer, ProduceAcks, Producer, stringDeserializers, stringSeri
 const [command, json] = process.argv.slice(2);
 const options = JSON.parse(json);
 // It must outlast a leader whose end is noticed after 6 s.
-const client = { clientId: "platformatic", bootstrapBrokers: options.bootstrap.split(","), retries: 100, retryDelay: 250 };
+const client = {
+  clientId: "platformatic",
+  bootstrapBrokers: options.bootstrap.split(","),
+  retries: 100,
+  retryDelay: 250,
+};
 
 function tell(event, fields) {
   console.log(JSON.stringify({ event, ...fields }));
@@ -20,10 +25,16 @@ async function withAdmin(use) {
 }
 
 const commands = {
-  create: () => withAdmin((admin) => admin.createTopics({ topics: [options.topic], partitions: options.partitions, replicas: options.replicas })),
+  create: () =>
+    withAdmin((admin) =>
+      admin.createTopics({ topics: [options.topic], partitions: options.partitions, replicas: options.replicas }),
+    ),
 
   async produce() {
-    const messages = (await text(process.stdin)).trimEnd().split("\n").map((line) => ({ topic: options.topic, ...JSON.parse(line) }));
+    const messages = (await text(process.stdin))
+      .trimEnd()
+      .split("\n")
+      .map((line) => ({ topic: options.topic, ...JSON.parse(line) }));
     const producer = new Producer({ ...client, serializers: stringSerializers });
     await producer.send({ messages, acks: ProduceAcks.ALL, compression: options.codec });
     await producer.close();
@@ -31,21 +42,40 @@ const commands = {
 
   async consume() {
     const instance = options.instanceId === undefined ? {} : { groupInstanceId: options.instanceId };
-    const consumer = new Consumer({ ...client, ...instance, groupId: options.group, deserializers: stringDeserializers, sessionTimeout: 6000, rebalanceTimeout: 10_000, heartbeatInterval: 500, maxWaitTime: 300 });
+    const consumer = new Consumer({
+      ...client,
+      ...instance,
+      groupId: options.group,
+      deserializers: stringDeserializers,
+      sessionTimeout: 6000,
+      rebalanceTimeout: 10_000,
+      heartbeatInterval: 500,
+      maxWaitTime: 300,
+    });
     let assigned = [];
     consumer.on("consumer:group:rebalance", () => tell("revoked", { partitions: assigned.splice(0) }));
     consumer.on("consumer:group:join", ({ assignments }) => {
       assigned = assignments?.find(({ topic }) => topic === options.topic)?.partitions ?? [];
       tell("assigned", { partitions: assigned });
     });
-    const stream = await consumer.consume({ topics: [options.topic], mode: "committed", fallbackMode: "earliest", autocommit: 200 });
+    const stream = await consumer.consume({
+      topics: [options.topic],
+      mode: "committed",
+      fallbackMode: "earliest",
+      autocommit: 200,
+    });
     stream.on("autocommit", (error, offsets) => {
       if (error) tell("error", { message: String(error) });
       // What it commits is the last offset that it has seen, and one more on the wire.
-      else tell("committed", { offsets: Object.fromEntries((offsets ?? []).map(({ partition, offset }) => [partition, Number(offset)])) });
+      else
+        tell("committed", {
+          offsets: Object.fromEntries((offsets ?? []).map(({ partition, offset }) => [partition, Number(offset)])),
+        });
     });
     stream.on("error", (error) => tell("error", { message: String(error) }));
-    stream.on("data", ({ partition, offset, key, value }) => tell("record", { partition, offset: Number(offset), key: key ?? null, value }));
+    stream.on("data", ({ partition, offset, key, value }) =>
+      tell("record", { partition, offset: Number(offset), key: key ?? null, value }),
+    );
     process.once("SIGTERM", () => void consumer.close(true).then(() => process.exit(0)));
   },
 
@@ -53,14 +83,32 @@ const commands = {
     withAdmin(async (admin) => {
       const [group] = await admin.listConsumerGroupOffsets({ groups: [options.group] });
       const stored = group.topics.find(({ name }) => name === options.topic)?.partitions ?? [];
-      console.log(JSON.stringify(Object.fromEntries(stored.map(({ partitionIndex, committedOffset }) => [partitionIndex, Number(committedOffset)]))));
+      console.log(
+        JSON.stringify(
+          Object.fromEntries(
+            stored.map(({ partitionIndex, committedOffset }) => [partitionIndex, Number(committedOffset)]),
+          ),
+        ),
+      );
     }),
 
   administer: () =>
     withAdmin(async (admin) => {
       const { groupId, topic } = options;
       const listed = async () => (await admin.listGroups()).has(groupId);
-      await admin.alterConsumerGroupOffsets({ groupId, topics: [{ name: topic, partitionOffsets: [{ partition: 0, offset: 5n }, { partition: 1, offset: 7n }, { partition: 2, offset: 9n }] }] });
+      await admin.alterConsumerGroupOffsets({
+        groupId,
+        topics: [
+          {
+            name: topic,
+            partitionOffsets: [
+              { partition: 0, offset: 5n },
+              { partition: 1, offset: 7n },
+              { partition: 2, offset: 9n },
+            ],
+          },
+        ],
+      });
       await admin.deleteConsumerGroupOffsets({ groupId, topics: [{ name: topic, partitionIndexes: [2] }] });
       const before = await listed();
       const groups = await admin.describeGroups({ groups: [groupId], includeAuthorizedOperations: true });

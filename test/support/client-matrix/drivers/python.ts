@@ -13,14 +13,27 @@ export { hasConfluentKafka };
 
 const missing = ["kafka", "snappy", "lz4", "zstandard", "xxhash"].filter((name) => !existsSync(`${PACKAGES}/${name}`));
 export const hasKafkaPython = missing.length === 0;
-if (!hasKafkaPython) console.warn(`SKIPPED kafka-python: no ${missing.join(", ")} in ${PACKAGES} (apt-get install ${missing.map((name) => `python3-${name}`).join(" ")})`);
+if (!hasKafkaPython)
+  console.warn(
+    `SKIPPED kafka-python: no ${missing.join(", ")} in ${PACKAGES} (apt-get install ${missing.map((name) => `python3-${name}`).join(" ")})`,
+  );
 
 /** Debian's confluent-kafka, librdkafka under Python. */
 export function confluentKafka(bootstrap: string): ClientUnderTest {
-  return scriptedClient({ name: "confluent-kafka", command: [PYTHON, join(import.meta.dirname, "confluent.py")], codecs: ["none", "gzip", "snappy", "lz4", "zstd"], bootstrap });
+  return scriptedClient({
+    name: "confluent-kafka",
+    command: [PYTHON, join(import.meta.dirname, "confluent.py")],
+    codecs: ["none", "gzip", "snappy", "lz4", "zstd"],
+    bootstrap,
+  });
 }
 
 /** Debian's kafka-python, which finds out what the broker can. */
 export function kafkaPython(bootstrap: string): ClientUnderTest {
-  return scriptedClient({ name: "kafka-python", command: [PYTHON, KAFKA_PYTHON], codecs: ["none", "gzip", "snappy", "lz4", "zstd"], bootstrap });
+  return scriptedClient({
+    name: "kafka-python",
+    command: [PYTHON, KAFKA_PYTHON],
+    codecs: ["none", "gzip", "snappy", "lz4", "zstd"],
+    bootstrap,
+  });
 }

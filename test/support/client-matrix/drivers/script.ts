@@ -15,9 +15,20 @@ export interface ScriptOptions {
 /** Partitions of every topic that the scripts are asked about. */
 const PARTITIONS = 3;
 
-export function scriptedClient({ name, command: [interpreter, script], codecs, bootstrap, options }: ScriptOptions): ClientUnderTest {
-  const argumentsOf = (command: string, more: object): string[] => [script, command, JSON.stringify({ bootstrap, ...options, ...more })];
-  const call = (command: string, more: object, input = ""): Promise<string> => runScript(interpreter, argumentsOf(command, more), input);
+export function scriptedClient({
+  name,
+  command: [interpreter, script],
+  codecs,
+  bootstrap,
+  options,
+}: ScriptOptions): ClientUnderTest {
+  const argumentsOf = (command: string, more: object): string[] => [
+    script,
+    command,
+    JSON.stringify({ bootstrap, ...options, ...more }),
+  ];
+  const call = (command: string, more: object, input = ""): Promise<string> =>
+    runScript(interpreter, argumentsOf(command, more), input);
   return {
     name,
     codecs,

@@ -13,7 +13,14 @@ import type { GroupRules } from "../group-core.ts";
 import { decodeRecord } from "../group-records.ts";
 import type { CommitPartition, JoinRequest, JoinResult } from "../types.ts";
 
-export const RULES: GroupRules = { minSessionTimeoutMs: 1, maxSessionTimeoutMs: 1e6, initialRebalanceDelayMs: 0, maxSize: 100, offsetMetadataCharsMax: 100_000, offsetsRetentionMs: 1e9 };
+export const RULES: GroupRules = {
+  minSessionTimeoutMs: 1,
+  maxSessionTimeoutMs: 1e6,
+  initialRebalanceDelayMs: 0,
+  maxSize: 100,
+  offsetMetadataCharsMax: 100_000,
+  offsetsRetentionMs: 1e9,
+};
 
 const CONFIG: GroupConfig = {
   rules: RULES,
@@ -44,10 +51,18 @@ export class CoordinatorBench {
   readonly logged: string[] = [];
   readonly #epochs = new Map<number, number>();
 
-  constructor({ config = {}, tailBytesMax, earlyMs = 0, partitionCount = () => Promise.resolve(1) }: CoordinatorBenchOptions = {}) {
+  constructor({
+    config = {},
+    tailBytesMax,
+    earlyMs = 0,
+    partitionCount = () => Promise.resolve(1),
+  }: CoordinatorBenchOptions = {}) {
     this.partitions = new PartitionBench(tailBytesMax === undefined ? {} : { tailBytesMax });
     const { host } = this.partitions.node;
-    const timers: Timers = { after: (delayMs, callback) => host.timers.after(Math.max(0, delayMs - earlyMs), callback), soon: (callback) => host.timers.soon(callback) };
+    const timers: Timers = {
+      after: (delayMs, callback) => host.timers.after(Math.max(0, delayMs - earlyMs), callback),
+      soon: (callback) => host.timers.soon(callback),
+    };
     this.coordinator = new GroupCoordinator({
       host: { ...host, timers, log: this.#logger() },
       config: { ...CONFIG, ...config },
@@ -69,7 +84,10 @@ export class CoordinatorBench {
   }
 
   partition(index = 0): Partition {
-    return this.partitions.partitions.get(`${GROUP_METADATA_TOPIC}-${index}`) ?? this.partitions.create(GROUP_METADATA_TOPIC, index, LOG);
+    return (
+      this.partitions.partitions.get(`${GROUP_METADATA_TOPIC}-${index}`) ??
+      this.partitions.create(GROUP_METADATA_TOPIC, index, LOG)
+    );
   }
 
   #become(index: number, leadership: Partial<Leadership>): number | undefined {
@@ -96,14 +114,31 @@ export class CoordinatorBench {
   }
 
   commit(groupId: string, ...partitions: readonly Partial<CommitPartition>[]): Promise<readonly ErrorCode[]> {
-    const all = partitions.map((partition, index) => ({ topic: "t", partition: index, offset: 1, leaderEpoch: -1, metadata: "", commitWallMs: undefined, ...partition }));
-    return this.coordinator.commit({ groupId, memberId: "", instanceId: null, generation: -1, retentionMs: undefined, partitions: all });
+    const all = partitions.map((partition, index) => ({
+      topic: "t",
+      partition: index,
+      offset: 1,
+      leaderEpoch: -1,
+      metadata: "",
+      commitWallMs: undefined,
+      ...partition,
+    }));
+    return this.coordinator.commit({
+      groupId,
+      memberId: "",
+      instanceId: null,
+      generation: -1,
+      retentionMs: undefined,
+      partitions: all,
+    });
   }
 
   /** Committed offsets by partition of topic t; or the error. */
   offsets(groupId: string): Record<string, number> | ErrorCode {
     const { error, offsets } = this.coordinator.fetchOffsets(groupId, null, false);
-    return error === ErrorCode.NONE ? Object.fromEntries(offsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset])) : error;
+    return error === ErrorCode.NONE
+      ? Object.fromEntries(offsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]))
+      : error;
   }
 
   join(groupId: string, member: Partial<JoinRequest> = {}): Promise<JoinResult | "superseded"> {
@@ -131,8 +166,20 @@ export class CoordinatorBench {
     return result;
   }
 
-  sync(groupId: string, { memberId, generation }: JoinResult, assignment = Buffer.from("all")): ReturnType<GroupCoordinator["sync"]> {
-    return this.coordinator.sync({ groupId, memberId, generation, instanceId: null, protocolType: null, protocolName: null, assignments: [{ memberId, assignment }] });
+  sync(
+    groupId: string,
+    { memberId, generation }: JoinResult,
+    assignment = Buffer.from("all"),
+  ): ReturnType<GroupCoordinator["sync"]> {
+    return this.coordinator.sync({
+      groupId,
+      memberId,
+      generation,
+      instanceId: null,
+      protocolType: null,
+      protocolName: null,
+      assignments: [{ memberId, assignment }],
+    });
   }
 
   /** What a request of the group meets: its member is unknown where it is served. */
@@ -160,12 +207,18 @@ export class CoordinatorBench {
   /** Groups that the log's records name, in their order. */
   async stored(): Promise<string[]> {
     const { log } = this.partition();
-    const read = await this.settle(log.read({ offset: 0, maxBytes: 1e6, maxOffset: log.endOffset, minOneMessage: true }));
+    const read = await this.settle(
+      log.read({ offset: 0, maxBytes: 1e6, maxOffset: log.endOffset, minOneMessage: true }),
+    );
     assert(read.kind === "read", "read");
     const names: string[] = [];
     const reader = new RecordReader();
     for (const chunk of read.chunks) {
-      for (let at = 0, size = wholeBatchSize(chunk, 0, chunk.length); size > 0; size = wholeBatchSize(chunk, at, chunk.length)) {
+      for (
+        let at = 0, size = wholeBatchSize(chunk, 0, chunk.length);
+        size > 0;
+        size = wholeBatchSize(chunk, at, chunk.length)
+      ) {
         reader.open(chunk, at, size, 1e6);
         while (reader.next()) {
           const record = decodeRecord(must(reader.key(), "a key"), reader.value());

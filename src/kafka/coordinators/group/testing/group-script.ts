@@ -2,7 +2,18 @@ import { must } from "../../../../lib/assert.ts";
 import { decodeSubscription, encodeSubscription } from "../../../protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../../../protocol/error-codes.ts";
 import { GroupCore, type GroupRules } from "../group-core.ts";
-import type { CommitPartition, GroupEffect, GroupProtocol, JoinResult, LoadedGroup, LoadedOffset, StoredGroup, StoredMember, StoredRecord, TopicPartition } from "../types.ts";
+import type {
+  CommitPartition,
+  GroupEffect,
+  GroupProtocol,
+  JoinResult,
+  LoadedGroup,
+  LoadedOffset,
+  StoredGroup,
+  StoredMember,
+  StoredRecord,
+  TopicPartition,
+} from "../types.ts";
 
 /**
  * A conversation with the group core as text: a line is an input, the lines that are indented below it are what came
@@ -32,7 +43,18 @@ export class GroupScript {
   #wallMs = 1_000_000;
 
   constructor(rules: Partial<GroupRules> = {}) {
-    this.core = new GroupCore({ rules: { minSessionTimeoutMs: 6000, maxSessionTimeoutMs: 1_800_000, initialRebalanceDelayMs: 0, maxSize: 10, offsetMetadataCharsMax: 10, offsetsRetentionMs: 100_000, ...rules }, partitionCount: 1 });
+    this.core = new GroupCore({
+      rules: {
+        minSessionTimeoutMs: 6000,
+        maxSessionTimeoutMs: 1_800_000,
+        initialRebalanceDelayMs: 0,
+        maxSize: 10,
+        offsetMetadataCharsMax: 10,
+        offsetsRetentionMs: 100_000,
+        ...rules,
+      },
+      partitionCount: 1,
+    });
     this.core.loading(0, this.#epoch);
     this.core.loaded(0, this.#epoch, [], this.now);
     this.core.effects.length = 0;
@@ -70,12 +92,21 @@ export class GroupScript {
 
   #run(line: string): string[] {
     const [command = "", ...words] = line.split(" ");
-    const options = new Map(words.filter((word) => /^[a-zA-Z]+=/.test(word)).map((word) => [word.slice(0, word.indexOf("=")), word.slice(word.indexOf("=") + 1)]));
+    const options = new Map(
+      words
+        .filter((word) => /^[a-zA-Z]+=/.test(word))
+        .map((word) => [word.slice(0, word.indexOf("=")), word.slice(word.indexOf("=") + 1)]),
+    );
     const plain = words.filter((word) => !/^[a-zA-Z]+=/.test(word));
     const { core, now } = this;
     const text = (name: string, fallback: string): string => options.get(name) ?? fallback;
     const number = (name: string, fallback: number): number => Number(options.get(name) ?? fallback);
-    const member = { groupId: text("group", "g"), memberId: text("id", ""), instanceId: options.get("instance") ?? null, generation: number("gen", -1) };
+    const member = {
+      groupId: text("group", "g"),
+      memberId: text("id", ""),
+      instanceId: options.get("instance") ?? null,
+      generation: number("gen", -1),
+    };
     if (command.startsWith("+")) {
       this.#ms += Number(command);
       this.#wallMs += Number(command);
@@ -84,42 +115,97 @@ export class GroupScript {
     }
     switch (command) {
       case "join":
-        core.join({
-          ...member, clientId: "c", clientHost: "/h", rebalanceTimeoutMs: number("rebalance", 60_000), sessionTimeoutMs: number("session", 10_000), protocolType: text("type", "consumer"),
-          protocols: protocolsOf(text("protocols", "range:A")), requireKnownMemberId: plain.includes("known"), supportsSkipping: plain.includes("skips"), reason: null, memberSuffix: plain[0] ?? "",
-        }, this.#ticket(plain[0]), now);
+        core.join(
+          {
+            ...member,
+            clientId: "c",
+            clientHost: "/h",
+            rebalanceTimeoutMs: number("rebalance", 60_000),
+            sessionTimeoutMs: number("session", 10_000),
+            protocolType: text("type", "consumer"),
+            protocols: protocolsOf(text("protocols", "range:A")),
+            requireKnownMemberId: plain.includes("known"),
+            supportsSkipping: plain.includes("skips"),
+            reason: null,
+            memberSuffix: plain[0] ?? "",
+          },
+          this.#ticket(plain[0]),
+          now,
+        );
         return [];
       case "sync":
-        core.sync({
-          ...member, protocolType: options.get("type") ?? null, protocolName: options.get("protocol") ?? null,
-          assignments: pairs(text("assign", "")).map(([memberId, bytes]) => ({ memberId, assignment: Buffer.from(bytes) })),
-        }, this.#ticket(plain[0]), now);
+        core.sync(
+          {
+            ...member,
+            protocolType: options.get("type") ?? null,
+            protocolName: options.get("protocol") ?? null,
+            assignments: pairs(text("assign", "")).map(([memberId, bytes]) => ({
+              memberId,
+              assignment: Buffer.from(bytes),
+            })),
+          },
+          this.#ticket(plain[0]),
+          now,
+        );
         return [];
       case "beat":
         return [errorName(core.heartbeat(member, now))];
       case "leave": {
-        const left = core.leave(member.groupId, plain.map((word) => ({ memberId: word.split("@")[0] ?? "", instanceId: word.split("@")[1] ?? null })), now);
+        const left = core.leave(
+          member.groupId,
+          plain.map((word) => ({ memberId: word.split("@")[0] ?? "", instanceId: word.split("@")[1] ?? null })),
+          now,
+        );
         return [[left.error, ...left.members].map(errorName).join(" ")];
       }
       case "commit":
-        core.commit({
-          ...member, retentionMs: options.has("retention") ? number("retention", 0) : undefined,
-          partitions: plain.slice(1).map((word) => offsetOf(word, options.has("commitTime") ? number("commitTime", 0) : undefined)),
-        }, this.#ticket(plain[0]), now);
+        core.commit(
+          {
+            ...member,
+            retentionMs: options.has("retention") ? number("retention", 0) : undefined,
+            partitions: plain
+              .slice(1)
+              .map((word) => offsetOf(word, options.has("commitTime") ? number("commitTime", 0) : undefined)),
+          },
+          this.#ticket(plain[0]),
+          now,
+        );
         return [];
       case "fetch": {
         const wanted = plain.filter((word) => word !== "stable" && word !== "all").map(partitionOf);
-        const fetched = core.fetchOffsets(member.groupId, plain.includes("all") ? null : wanted.map(({ topic, partition }) => ({ topic, partitions: [partition] })), plain.includes("stable"));
-        return [errorName(fetched.error), ...fetched.offsets.map(({ topic, partition, offset, leaderEpoch, metadata, error }) => `${topic}-${partition}=${offset}/${metadata}${leaderEpoch === -1 ? "" : ` epoch=${leaderEpoch}`}${error === ErrorCode.NONE ? "" : ` ${errorName(error)}`}`)];
+        const fetched = core.fetchOffsets(
+          member.groupId,
+          plain.includes("all") ? null : wanted.map(({ topic, partition }) => ({ topic, partitions: [partition] })),
+          plain.includes("stable"),
+        );
+        return [
+          errorName(fetched.error),
+          ...fetched.offsets.map(
+            ({ topic, partition, offset, leaderEpoch, metadata, error }) =>
+              `${topic}-${partition}=${offset}/${metadata}${leaderEpoch === -1 ? "" : ` epoch=${leaderEpoch}`}${error === ErrorCode.NONE ? "" : ` ${errorName(error)}`}`,
+          ),
+        ];
       }
       case "list": {
-        const split = (name: string): string[] => text(name, "").split(",").filter((word) => word !== "");
+        const split = (name: string): string[] =>
+          text(name, "")
+            .split(",")
+            .filter((word) => word !== "");
         const { error, groups } = core.list(split("states"), split("types"));
-        return [errorName(error), ...groups.map(({ groupId, protocolType, state }) => `${groupId} ${protocolType} ${state}`)];
+        return [
+          errorName(error),
+          ...groups.map(({ groupId, protocolType, state }) => `${groupId} ${protocolType} ${state}`),
+        ];
       }
       case "describe": {
         const { error, state, protocolType, protocolName, members } = core.describe(member.groupId);
-        return [`${errorName(error)} ${state} ${protocolType}/${protocolName}`, ...members.map((each) => `${each.memberId}${each.instanceId === null ? "" : `@${each.instanceId}`} ${each.clientId} ${each.clientHost} ${showMember(each)}`)];
+        return [
+          `${errorName(error)} ${state} ${protocolType}/${protocolName}`,
+          ...members.map(
+            (each) =>
+              `${each.memberId}${each.instanceId === null ? "" : `@${each.instanceId}`} ${each.clientId} ${each.clientHost} ${showMember(each)}`,
+          ),
+        ];
       }
       case "delete":
         return [core.deleteGroups(plain, now).map(errorName).join(" ")];
@@ -166,7 +252,12 @@ export class GroupScript {
   #done(token: number, error: string): void {
     const append = must(this.#appends.get(token), `append ${token}`);
     if (error === "NONE") this.#log.push(append);
-    this.core.appended(token, ErrorCode[error as keyof typeof ErrorCode], error === "NONE" ? append.baseOffset : -1, this.now);
+    this.core.appended(
+      token,
+      ErrorCode[error as keyof typeof ErrorCode],
+      error === "NONE" ? append.baseOffset : -1,
+      this.now,
+    );
   }
 
   #show(effect: GroupEffect): string {
@@ -195,7 +286,9 @@ export class GroupScript {
 }
 
 /** What a log says in the end: the last record of each key. */
-export function foldLog(log: readonly { readonly records: readonly StoredRecord[]; readonly baseOffset: number }[]): LoadedGroup[] {
+export function foldLog(
+  log: readonly { readonly records: readonly StoredRecord[]; readonly baseOffset: number }[],
+): LoadedGroup[] {
   const groups = new Map<string, StoredGroup>();
   const offsets = new Map<string, LoadedOffset & { groupId: string }>();
   for (const { records, baseOffset } of log.toSorted((a, b) => a.baseOffset - b.baseOffset)) {
@@ -212,22 +305,37 @@ export function foldLog(log: readonly { readonly records: readonly StoredRecord[
     }
   }
   const ids = new Set([...groups.keys(), ...Array.from(offsets.values(), ({ groupId }) => groupId)]);
-  return Array.from(ids, (groupId) => ({ groupId, group: groups.get(groupId), offsets: [...offsets.values()].filter((offset) => offset.groupId === groupId), transactional: [] }));
+  return Array.from(ids, (groupId) => ({
+    groupId,
+    group: groups.get(groupId),
+    offsets: [...offsets.values()].filter((offset) => offset.groupId === groupId),
+    transactional: [],
+  }));
 }
 
 /** Without the indentation that all lines share, and without empty lines at both ends. */
 export function dedent(text: string): string[] {
   const lines = text.replace(/^\n+|\s+$/g, "").split("\n");
-  const indent = Math.min(...lines.filter((line) => line.trim() !== "").map((line) => line.length - line.trimStart().length));
+  const indent = Math.min(
+    ...lines.filter((line) => line.trim() !== "").map((line) => line.length - line.trimStart().length),
+  );
   return lines.map((line) => line.slice(indent).trimEnd());
 }
 
 function pairs(text: string): [string, string][] {
-  return text.split(",").filter((pair) => pair !== "").map((pair) => [pair.split(":")[0] ?? "", pair.split(":")[1] ?? ""]);
+  return text
+    .split(",")
+    .filter((pair) => pair !== "")
+    .map((pair) => [pair.split(":")[0] ?? "", pair.split(":")[1] ?? ""]);
 }
 
 function protocolsOf(text: string): GroupProtocol[] {
-  return pairs(text).map(([name, metadata]) => ({ name, metadata: metadata.startsWith("~") ? encodeSubscription({ topics: metadata.slice(1).split("+") }, 0) : Buffer.from(metadata) }));
+  return pairs(text).map(([name, metadata]) => ({
+    name,
+    metadata: metadata.startsWith("~")
+      ? encodeSubscription({ topics: metadata.slice(1).split("+") }, 0)
+      : Buffer.from(metadata),
+  }));
 }
 
 function showMetadata(metadata: Buffer): string {
@@ -245,10 +353,27 @@ function offsetOf(word: string, commitWallMs: number | undefined): CommitPartiti
   return { ...partitionOf(partition), offset: Number(offset), leaderEpoch: -1, metadata, commitWallMs };
 }
 
-function showJoin({ error, memberId, generation, protocolType, protocolName, leaderId, skipAssignment, members }: JoinResult): string {
-  if (error !== ErrorCode.NONE) return `${errorName(error)} id=${memberId}${generation === -1 ? "" : ` gen=${generation} leader=${leaderId}`}`;
-  const shown = members.map((member) => `${member.memberId}${member.instanceId === null ? "" : `@${member.instanceId}`}:${showMetadata(member.metadata)}`);
-  return [`NONE id=${memberId} gen=${generation} ${protocolType}/${protocolName} leader=${leaderId}`, ...(skipAssignment ? ["skips"] : []), ...(shown.length === 0 ? [] : ["members", ...shown])].join(" ");
+function showJoin({
+  error,
+  memberId,
+  generation,
+  protocolType,
+  protocolName,
+  leaderId,
+  skipAssignment,
+  members,
+}: JoinResult): string {
+  if (error !== ErrorCode.NONE)
+    return `${errorName(error)} id=${memberId}${generation === -1 ? "" : ` gen=${generation} leader=${leaderId}`}`;
+  const shown = members.map(
+    (member) =>
+      `${member.memberId}${member.instanceId === null ? "" : `@${member.instanceId}`}:${showMetadata(member.metadata)}`,
+  );
+  return [
+    `NONE id=${memberId} gen=${generation} ${protocolType}/${protocolName} leader=${leaderId}`,
+    ...(skipAssignment ? ["skips"] : []),
+    ...(shown.length === 0 ? [] : ["members", ...shown]),
+  ].join(" ");
 }
 
 function showMember({ subscription, assignment, sessionTimeoutMs, rebalanceTimeoutMs }: StoredMember): string {
@@ -258,9 +383,14 @@ function showMember({ subscription, assignment, sessionTimeoutMs, rebalanceTimeo
 function showRecord(record: StoredRecord): string {
   if (record.kind === "offset") {
     const { topic, partition, value } = record;
-    return value === null ? `-${topic}-${partition}` : `${topic}-${partition}=${value.offset}/${value.metadata}${value.expireWallMs === undefined ? "" : ` expires=${value.expireWallMs}`}`;
+    return value === null
+      ? `-${topic}-${partition}`
+      : `${topic}-${partition}=${value.offset}/${value.metadata}${value.expireWallMs === undefined ? "" : ` expires=${value.expireWallMs}`}`;
   }
   const { groupId, value } = record;
   if (value === null) return `-${groupId}`;
-  return [`${groupId} gen=${value.generation} ${value.protocolType}/${value.protocolName} leader=${value.leaderId}`, ...value.members.map((member) => `[${member.memberId} ${showMember(member)}]`)].join(" ");
+  return [
+    `${groupId} gen=${value.generation} ${value.protocolType}/${value.protocolName} leader=${value.leaderId}`,
+    ...value.members.map((member) => `[${member.memberId} ${showMember(member)}]`),
+  ].join(" ");
 }
