@@ -1,7 +1,7 @@
 import type { Broker } from "../../src/kafka/broker/broker.ts";
 import { GroupLoad } from "../../src/kafka/coordinators/group/group-load.ts";
 import type { LoadedGroup, StoredGroup } from "../../src/kafka/coordinators/group/types.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { GROUP_METADATA_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import { BATCH_HEADER_BYTES } from "../../src/kafka/records/batch.ts";
 import { Violation } from "../zookeeper/violation.ts";

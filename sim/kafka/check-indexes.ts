@@ -1,5 +1,5 @@
 import { must } from "../../src/lib/assert.ts";
-import { segmentFileName } from "../../src/kafka/log/names.ts";
+import { segmentFileName } from "../../src/kafka/log/files/names.ts";
 import { batchLastOffset, batchMaxTimestamp, NO_TIMESTAMP, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import type { StoredFiles } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";

@@ -3,7 +3,7 @@ import type { Host } from "../../src/host/host.ts";
 import { OperationalError, errorCode } from "../../src/lib/error.ts";
 import type { Prng } from "../../src/lib/prng.ts";
 import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { metadata } from "../../src/kafka/protocol/messages/metadata.ts";
 import { BROKER_PORT } from "./cluster-world.ts";

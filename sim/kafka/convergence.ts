@@ -1,6 +1,6 @@
 import { must } from "../../src/lib/assert.ts";
 import { errorCode } from "../../src/lib/error.ts";
-import { CLEAN_SHUTDOWN_FILE, partitionName } from "../../src/kafka/log/names.ts";
+import { CLEAN_SHUTDOWN_FILE, partitionName } from "../../src/kafka/log/files/names.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { filesOfNode } from "../stored-files.ts";
 import { Violation } from "../zookeeper/violation.ts";

@@ -1,7 +1,7 @@
 import type { Decoded, Input } from "../../src/codec/schema.ts";
 import type { Answer } from "../../src/kafka/client/api-negotiation.ts";
 import { KafkaClient, type KafkaClientOptions, type SendOptions } from "../../src/kafka/client/kafka-client.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { decodeAssignment } from "../../src/kafka/protocol/consumer-protocol.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";

@@ -3,7 +3,7 @@ import type { Prng } from "../../src/lib/prng.ts";
 import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
 import { commitOffsets, fetchOffsets } from "../../src/kafka/client/group-offsets.ts";
 import type { KafkaClient, TopicPartition } from "../../src/kafka/client/kafka-client.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { ErrorCode, errorName } from "../../src/kafka/protocol/error-codes.ts";
 import { offsetCommit } from "../../src/kafka/protocol/messages/offset-commit.ts";
 import { Violation } from "../zookeeper/violation.ts";

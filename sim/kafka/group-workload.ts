@@ -6,7 +6,7 @@ import type { VersionBounds } from "../../src/kafka/client/api-negotiation.ts";
 import { rangeAssignor, roundRobinAssignor } from "../../src/kafka/client/assignors.ts";
 import { GroupMember, type Assignment } from "../../src/kafka/client/group-member.ts";
 import type { KafkaClient, TopicPartition } from "../../src/kafka/client/kafka-client.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";
 import { batchBaseOffset, wholeBatchSize } from "../../src/kafka/records/batch.ts";

@@ -3,7 +3,7 @@ import type { SimNode } from "../../src/host/sim/node.ts";
 import { GroupAdmin } from "../../src/kafka/client/group-admin.ts";
 import { commitOffsets, fetchOffsets } from "../../src/kafka/client/group-offsets.ts";
 import { groupPartition } from "../../src/kafka/coordinators/group/group-core.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import { filesOfNode } from "../stored-files.ts";

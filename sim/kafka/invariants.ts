@@ -1,5 +1,5 @@
 import type { Broker } from "../../src/kafka/broker/broker.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import type { Partition } from "../../src/kafka/replication/partition.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { ClusterWorld } from "./cluster-world.ts";

@@ -1,5 +1,5 @@
 import { must } from "../../src/lib/assert.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import { checkRead, checkWritten, type FinalLog } from "./check-records.ts";
 import type { HeardLine } from "./cluster-world.ts";

@@ -1,5 +1,5 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
-import { parseSegmentFile } from "../../src/kafka/log/names.ts";
+import { parseSegmentFile } from "../../src/kafka/log/files/names.ts";
 import { BATCH_HEADER_BYTES, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import { must } from "../../src/lib/assert.ts";
 import { filesOfNode } from "../stored-files.ts";

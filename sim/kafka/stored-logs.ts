@@ -1,13 +1,13 @@
 import { must } from "../../src/lib/assert.ts";
-import { parseLeaderEpochs } from "../../src/kafka/log/checkpoint.ts";
-import type { LeaderEpochStart } from "../../src/kafka/log/leader-epochs.ts";
+import { parseLeaderEpochs } from "../../src/kafka/log/files/checkpoint.ts";
+import type { LeaderEpochStart } from "../../src/kafka/log/files/leader-epochs.ts";
 import {
   LEADER_EPOCH_FILE,
   parsePartitionDirectory,
   parseSegmentFile,
   partitionName,
   segmentFileName,
-} from "../../src/kafka/log/names.ts";
+} from "../../src/kafka/log/files/names.ts";
 import { GROUP_METADATA_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import {
   batchBaseOffset,

@@ -1,6 +1,6 @@
 import { paths } from "../../src/kafka/znodes/paths.ts";
 import { decodePartitionState, decodeTopic, type LeaderAndIsr } from "../../src/kafka/znodes/topic.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { toHex } from "../../src/zookeeper/protocol/ids.ts";
 import { OpCode } from "../../src/zookeeper/protocol/op-codes.ts";
 import type { Transaction, TxnBody } from "../../src/zookeeper/protocol/transactions.ts";

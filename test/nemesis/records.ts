@@ -1,7 +1,7 @@
 import type { Host } from "../../src/host/host.ts";
 import { must } from "../../src/lib/assert.ts";
 import type { Prng } from "../../src/lib/prng.ts";
-import { partitionName } from "../../src/kafka/log/names.ts";
+import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { checkIndexes } from "../../sim/kafka/check-indexes.ts";
 import { checkRead, checkWritten, type FinalLog } from "../../sim/kafka/check-records.ts";
 import { ClusterClient, orUndefined } from "../../sim/kafka/client.ts";

@@ -8,8 +8,8 @@ import type { Schema } from "../../codec/schema.ts";
 import { Writer } from "../../codec/writer.ts";
 import { errorCode } from "../../lib/error.ts";
 import { decodeRecord } from "../coordinators/group/group-records.ts";
-import { parseLeaderEpochs, parseOffsets } from "../log/checkpoint.ts";
-import { decodeSnapshot } from "../log/producer-snapshot.ts";
+import { parseLeaderEpochs, parseOffsets } from "../log/files/checkpoint.ts";
+import { decodeSnapshot } from "../log/producers/producer-snapshot.ts";
 import type { Api } from "../protocol/api.ts";
 import { apis } from "../protocol/apis.ts";
 import {

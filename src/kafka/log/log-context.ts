@@ -6,14 +6,14 @@ import type { BufferPool } from "../../lib/buffer-pool.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
 import type { RecordsValidator } from "../records/validate.ts";
 import type { LogTimes } from "./log-times.ts";
-import type { LeaderEpochs } from "./leader-epochs.ts";
+import type { LeaderEpochs } from "./files/leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
-import type { ProducerState } from "./producer-state.ts";
-import type { SegmentCache } from "./segment-cache.ts";
-import type { SegmentList } from "./segment-list.ts";
-import type { SegmentOptions } from "./segment.ts";
-import type { SnapshotFiles } from "./snapshot-files.ts";
-import type { TailBudget } from "./tail-cache.ts";
+import type { ProducerState } from "./producers/producer-state.ts";
+import type { SegmentCache } from "./segments/segment-cache.ts";
+import type { SegmentList } from "./segments/segment-list.ts";
+import type { SegmentOptions } from "./segments/segment.ts";
+import type { SnapshotFiles } from "./producers/snapshot-files.ts";
+import type { TailBudget } from "./read/tail-cache.ts";
 
 /** What the logs of a broker share. */
 export interface LogContext {

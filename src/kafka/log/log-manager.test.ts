@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Host } from "../../host/host.ts";
 import { World } from "../../host/sim/world.ts";
 import { errorCode } from "../../lib/error.ts";
-import { readDirectoryOwner, writeDirectoryOwner } from "./log-directory.ts";
+import { readDirectoryOwner, writeDirectoryOwner } from "./files/log-directory.ts";
 import { LogManager, logManagerDefaults, type LogManagerOptions } from "./log-manager.ts";
 import { defaultLogConfig, type LogConfig } from "./log-config.ts";
 import type { PartitionLog } from "./log.ts";

@@ -9,13 +9,13 @@ import { RecordsValidator } from "../records/validate.ts";
 import { LogCleaner, type CleanerSettings } from "./cleaner/cleaner.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { LogContext } from "./log-context.ts";
-import { LogDirectory } from "./log-directory.ts";
+import { LogDirectory } from "./files/log-directory.ts";
 import { LogTimes } from "./log-times.ts";
 import type { PartitionLog } from "./log.ts";
-import { deletedDirectoryName, parsePartitionDirectory, partitionName } from "./names.ts";
-import { createLog, openLog } from "./open-log.ts";
-import { SegmentCache } from "./segment-cache.ts";
-import { TailBudget } from "./tail-cache.ts";
+import { deletedDirectoryName, parsePartitionDirectory, partitionName } from "./files/names.ts";
+import { createLog, openLog } from "./recovery/open-log.ts";
+import { SegmentCache } from "./segments/segment-cache.ts";
+import { TailBudget } from "./read/tail-cache.ts";
 
 /** After a start the disk has other things to do than housekeeping. */
 const FIRST_TASK_DELAY_MS = 30_000;

@@ -12,7 +12,7 @@ import {
   setBatchTimestamp,
 } from "../records/batch.ts";
 import { checkReplicated, refused, type Refusal } from "../records/validate.ts";
-import type { EpochEnd } from "./leader-epochs.ts";
+import type { EpochEnd } from "./files/leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
 import {
   segmentOptions,
@@ -23,11 +23,11 @@ import {
   type LogPath,
   type OutOfPlace,
 } from "./log-context.ts";
-import { LogEnd } from "./log-end.ts";
-import { LogReader, type LogRead, type TimestampOffset } from "./log-reader.ts";
-import { partitionName } from "./names.ts";
-import { replayProducers } from "./producer-replay.ts";
-import { ProducerState, type ProducerEntry } from "./producer-state.ts";
+import { LogEnd } from "./append/log-end.ts";
+import { LogReader, type LogRead, type TimestampOffset } from "./read/log-reader.ts";
+import { partitionName } from "./files/names.ts";
+import { replayProducers } from "./producers/producer-replay.ts";
+import { ProducerState, type ProducerEntry } from "./producers/producer-state.ts";
 import {
   deletableSegments,
   oldestSnapshotNeeded,
@@ -35,12 +35,12 @@ import {
   type RetentionRule,
   type RetentionView,
 } from "./retention.ts";
-import { SegmentBin } from "./segment-bin.ts";
-import { swapSegments } from "./segment-swap.ts";
-import { Segment, SegmentGone } from "./segment.ts";
-import type { ReadLimits } from "./tail-cache.ts";
-import type { AbortedTxn } from "./txn-index.ts";
-import type { WriteDone } from "./write-queue.ts";
+import { SegmentBin } from "./segments/segment-bin.ts";
+import { swapSegments } from "./segments/segment-swap.ts";
+import { Segment, SegmentGone } from "./segments/segment.ts";
+import type { ReadLimits } from "./read/tail-cache.ts";
+import type { AbortedTxn } from "./indexes/txn-index.ts";
+import type { WriteDone } from "./append/write-queue.ts";
 
 export type { Appended, LeaderAppend, OutOfPlace } from "./log-context.ts";
 

@@ -1,6 +1,6 @@
 import type { LogConfig } from "./log-config.ts";
-import type { SegmentList } from "./segment-list.ts";
-import type { Segment } from "./segment.ts";
+import type { SegmentList } from "./segments/segment-list.ts";
+import type { Segment } from "./segments/segment.ts";
 
 export interface RetentionView {
   readonly segments: SegmentList;

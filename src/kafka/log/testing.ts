@@ -9,9 +9,9 @@ import { defaultLogConfig, type LogConfig } from "./log-config.ts";
 import type { Appended, LogContext, OutOfPlace } from "./log-context.ts";
 import type { PartitionLog } from "./log.ts";
 import { LogTimes } from "./log-times.ts";
-import { createLog, openLog, type OpenLogOptions } from "./open-log.ts";
-import { SegmentCache } from "./segment-cache.ts";
-import { TailBudget, type ReadLimits } from "./tail-cache.ts";
+import { createLog, openLog, type OpenLogOptions } from "./recovery/open-log.ts";
+import { SegmentCache } from "./segments/segment-cache.ts";
+import { TailBudget, type ReadLimits } from "./read/tail-cache.ts";
 
 /** For tests: what logs share, on any host, with what went wrong. */
 export interface TestContext extends LogContext {

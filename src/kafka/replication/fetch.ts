@@ -1,6 +1,6 @@
 import type { Timers } from "../../host/clock.ts";
-import type { EpochEnd } from "../log/leader-epochs.ts";
-import type { AbortedTxn } from "../log/txn-index.ts";
+import type { EpochEnd } from "../log/files/leader-epochs.ts";
+import type { AbortedTxn } from "../log/indexes/txn-index.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Partition, ReadBound } from "./partition.ts";
 

@@ -1,7 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { LogFields } from "../../host/log.ts";
 import { must } from "../../lib/assert.ts";
-import { partitionName } from "../log/names.ts";
+import { partitionName } from "../log/files/names.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import type { fetchRequest, fetchResponse } from "../protocol/messages/fetch.ts";
 import type { listOffsetsRequest, listOffsetsResponse } from "../protocol/messages/list-offsets.ts";

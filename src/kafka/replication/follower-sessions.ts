@@ -1,6 +1,6 @@
 import type { Clock, Timers } from "../../host/clock.ts";
 import type { Random } from "../../host/random.ts";
-import { partitionName } from "../log/names.ts";
+import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { availableTo, isUrgent, readPartition, type FetchAsked, type Fetched } from "./fetch.ts";
 import type { FetchClock } from "./leader-state.ts";

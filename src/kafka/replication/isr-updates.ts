@@ -2,7 +2,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer, Timers } from "../../host/clock.ts";
 import type { Logger } from "../../host/log.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
-import { partitionName } from "../log/names.ts";
+import { partitionName } from "../log/files/names.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { alterIsr, type alterIsrRequest, type alterIsrResponse } from "../protocol/messages/alter-isr.ts";

@@ -1,6 +1,6 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { PartitionLog } from "../log/log.ts";
-import type { WriteDone } from "../log/write-queue.ts";
+import type { WriteDone } from "../log/append/write-queue.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import type { Refusal } from "../records/validate.ts";

@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import { javaAbs, javaHash } from "../../lib/java-hash.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
-import { partitionName } from "../log/names.ts";
+import { partitionName } from "../log/files/names.ts";
 import type { FetcherRules } from "./fetcher-core.ts";
 import type { FollowedReplica, Followers } from "./ports.ts";
 import { ReplicaFetcher, type LeaderLink } from "./replica-fetcher.ts";

@@ -2,7 +2,7 @@ import type { Input } from "../../../codec/schema.ts";
 import { alterBrokerSettings, alterTopicSettings } from "../../config/alter.ts";
 import { route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
-import type { ConfigAdmin } from "../config-admin.ts";
+import type { ConfigAdmin } from "../settings/config-admin.ts";
 import { ResourceType, strangeResource, uniqueResources } from "./config-resources.ts";
 
 type Result = Input<typeof alterConfigsResponse>["responses"][number];

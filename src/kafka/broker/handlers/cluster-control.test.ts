@@ -5,7 +5,7 @@ import { stopReplica } from "../../protocol/messages/stop-replica.ts";
 import { updateMetadata } from "../../protocol/messages/update-metadata.ts";
 import { must } from "../../../lib/assert.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { MetadataCache } from "../metadata-cache.ts";
+import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { clusterControlRoutes } from "./cluster-control.ts";
 
 const BROKER_EPOCH = 10;

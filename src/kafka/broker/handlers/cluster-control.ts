@@ -4,7 +4,7 @@ import { leaderAndIsr } from "../../protocol/messages/leader-and-isr.ts";
 import { stopReplica } from "../../protocol/messages/stop-replica.ts";
 import { updateMetadata } from "../../protocol/messages/update-metadata.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface ClusterControlServices {
   readonly metadata: MetadataCache;

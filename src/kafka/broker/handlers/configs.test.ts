@@ -13,8 +13,8 @@ import { createPersistentPaths, createWithParents, readConfig } from "../../znod
 import { paths } from "../../znodes/paths.ts";
 import { setData, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import { BrokerSettings } from "../broker-settings.ts";
-import { ConfigAdmin } from "../config-admin.ts";
+import { BrokerSettings } from "../settings/broker-settings.ts";
+import { ConfigAdmin } from "../settings/config-admin.ts";
 import { metadataOf, Served } from "../testing/served.ts";
 import { alterConfigsRoute } from "./alter-configs.ts";
 import { describeConfigsRoute } from "./describe-configs.ts";

@@ -9,7 +9,7 @@ import type { Step } from "../../znodes/requests.ts";
 import { assign, decodeTopic, encodeTopic } from "../../znodes/topic.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { metadataOf, Served, tell } from "../testing/served.ts";
-import { TopicAdmin } from "../topic-admin.ts";
+import { TopicAdmin } from "../topics/topic-admin.ts";
 import { createPartitionsRoute } from "./create-partitions.ts";
 
 const BROKERS = [{ id: 1 }, { id: 2 }];

@@ -3,7 +3,7 @@ import { repeated } from "../../../lib/repeated.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createPartitions, type createPartitionsResponse } from "../../protocol/messages/create-partitions.ts";
-import type { TopicAdmin } from "../topic-admin.ts";
+import type { TopicAdmin } from "../topics/topic-admin.ts";
 
 export interface CreatePartitionsServices {
   readonly topics: Pick<TopicAdmin, "addPartitions" | "whenCreated">;

@@ -3,9 +3,9 @@ import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createTopics, type createTopicsResponse } from "../../protocol/messages/create-topics.ts";
 import { describeTopic } from "../../config/describe.ts";
-import type { BrokerSettings } from "../broker-settings.ts";
-import { replicationFactorOf, type TopicAdmin, type TopicOutcome } from "../topic-admin.ts";
-import type { TopicIds } from "../topic-ids.ts";
+import type { BrokerSettings } from "../settings/broker-settings.ts";
+import { replicationFactorOf, type TopicAdmin, type TopicOutcome } from "../topics/topic-admin.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 
 export interface CreateTopicsServices {
   readonly topics: TopicAdmin;

@@ -5,7 +5,7 @@ import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { deleteRecords } from "../../protocol/messages/delete-records.ts";
 import { deleteRecordsOf, type RecordsDeleted } from "../../replication/delete-records.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface DeleteRecordsServices {
   readonly metadata: MetadataCache;

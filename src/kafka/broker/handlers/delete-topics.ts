@@ -3,9 +3,9 @@ import type { Input } from "../../../codec/schema.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { deleteTopics, type deleteTopicsResponse } from "../../protocol/messages/delete-topics.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
-import type { TopicAdmin } from "../topic-admin.ts";
-import type { TopicIds } from "../topic-ids.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { TopicAdmin } from "../topics/topic-admin.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 
 export interface DeleteTopicsServices {
   readonly topics: TopicAdmin;

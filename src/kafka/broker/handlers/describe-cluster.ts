@@ -1,8 +1,8 @@
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeCluster } from "../../protocol/messages/describe-cluster.ts";
-import { clusterOperations, NOT_REQUESTED } from "../authorized-operations.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import { clusterOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 const BROKERS = 1;
 

@@ -7,8 +7,8 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeConfigs, type describeConfigsResponse } from "../../protocol/messages/describe-configs.ts";
 import { readConfig } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import type { BrokerSettings } from "../broker-settings.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import type { BrokerSettings } from "../settings/broker-settings.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import {
   badResource,
   notThisBroker,

@@ -3,7 +3,7 @@ import type { GroupCoordinator } from "../../coordinators/group/group-coordinato
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeGroups, type describeGroupsResponse } from "../../protocol/messages/describe-groups.ts";
-import { groupOperations, NOT_REQUESTED } from "../authorized-operations.ts";
+import { groupOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
 
 type Described = Input<typeof describeGroupsResponse>["groups"][number];
 

@@ -5,7 +5,7 @@ import type { Elected, NamedPartition } from "../../controller/elect-leaders.ts"
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { electLeaders, type electLeadersResponse } from "../../protocol/messages/elect-leaders.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface ElectLeadersServices {
   readonly metadata: MetadataCache;

@@ -10,10 +10,10 @@ import { failedFetch, type Fetched } from "../../replication/fetch.ts";
 import type { FollowerFetch, FollowerFetched } from "../../replication/follower-sessions.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { BrokerTraffic } from "../../replication/traffic.ts";
-import { Conversions } from "../conversions.ts";
-import { FetchSessions } from "../fetch-sessions.ts";
-import { MetadataCache } from "../metadata-cache.ts";
-import type { TopicIds } from "../topic-ids.ts";
+import { Conversions } from "../fetch/conversions.ts";
+import { FetchSessions } from "../fetch/fetch-sessions.ts";
+import { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 import { fetchRoute } from "./fetch.ts";
 
 const FETCH_BYTES_MAX = 5000;

@@ -8,11 +8,11 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
 import { fetchFrom, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import type { Conversions } from "../conversions.ts";
-import { fetchMessages, type MessageTarget } from "../fetch-messages.ts";
-import type { FetchedPartition, FetchPartition, FetchSessions } from "../fetch-sessions.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
-import type { TopicIds } from "../topic-ids.ts";
+import type { Conversions } from "../fetch/conversions.ts";
+import { fetchMessages, type MessageTarget } from "../fetch/fetch-messages.ts";
+import type { FetchedPartition, FetchPartition, FetchSessions } from "../fetch/fetch-sessions.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 
 export interface FetchServices {
   readonly metadata: MetadataCache;

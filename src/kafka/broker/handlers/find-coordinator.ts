@@ -7,10 +7,10 @@ import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/in
 import { findCoordinator, type findCoordinatorResponse } from "../../protocol/messages/find-coordinator.ts";
 import { countPartitions } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import { endpointOf } from "../endpoints.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
-import type { OffsetsTopic } from "../offsets-topic.ts";
-import type { TopicAdmin } from "../topic-admin.ts";
+import { endpointOf } from "../metadata/endpoints.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { OffsetsTopic } from "../topics/offsets-topic.ts";
+import type { TopicAdmin } from "../topics/topic-admin.ts";
 
 export interface FindCoordinatorServices {
   readonly brokerId: number;

@@ -11,7 +11,7 @@ import { joinGroup } from "../../protocol/messages/join-group.ts";
 import { leaveGroup } from "../../protocol/messages/leave-group.ts";
 import { listGroups } from "../../protocol/messages/list-groups.ts";
 import { syncGroup } from "../../protocol/messages/sync-group.ts";
-import { NOT_REQUESTED } from "../authorized-operations.ts";
+import { NOT_REQUESTED } from "../security/authorized-operations.ts";
 import { Served } from "../testing/served.ts";
 import { deleteGroupsRoute } from "./delete-groups.ts";
 import { describeGroupsRoute } from "./describe-groups.ts";

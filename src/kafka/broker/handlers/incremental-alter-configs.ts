@@ -7,7 +7,7 @@ import {
   type incrementalAlterConfigsRequest,
   type incrementalAlterConfigsResponse,
 } from "../../protocol/messages/incremental-alter-configs.ts";
-import type { ConfigAdmin } from "../config-admin.ts";
+import type { ConfigAdmin } from "../settings/config-admin.ts";
 import {
   badResource,
   notThisBroker,

@@ -3,8 +3,8 @@ import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import { initProducerId } from "../../protocol/messages/init-producer-id.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
-import type { ProducerIds } from "../producer-ids.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { ProducerIds } from "../producers/producer-ids.ts";
 
 /**
  * InitProducerId, 0 to 5, for idempotent producers: a new id with epoch 0, nothing kept.

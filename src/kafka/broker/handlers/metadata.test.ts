@@ -5,7 +5,7 @@ import { must } from "../../../lib/assert.ts";
 import type { RequestContext } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { metadata } from "../../protocol/messages/metadata.ts";
-import type { TopicIds } from "../topic-ids.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 import { LISTENER, metadataOf, Served, tell } from "../testing/served.ts";
 import { metadataRoute } from "./metadata.ts";
 

@@ -4,10 +4,10 @@ import { route, type RequestContext, type Route } from "../../network/request.ts
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../protocol/internal-topics.ts";
 import { metadata, metadataResponse } from "../../protocol/messages/metadata.ts";
-import { clusterOperations, NOT_REQUESTED, topicOperations } from "../authorized-operations.ts";
-import type { MetadataCache, PartitionMetadata } from "../metadata-cache.ts";
-import type { OffsetsTopic } from "../offsets-topic.ts";
-import type { TopicIds } from "../topic-ids.ts";
+import { clusterOperations, NOT_REQUESTED, topicOperations } from "../security/authorized-operations.ts";
+import type { MetadataCache, PartitionMetadata } from "../metadata/metadata-cache.ts";
+import type { OffsetsTopic } from "../topics/offsets-topic.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 
 export interface MetadataServices {
   readonly clusterId: string;

@@ -6,7 +6,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetCommit } from "../../protocol/messages/offset-commit.ts";
 import { writeConsumerOffset } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface OffsetCommitServices {
   readonly groups: Pick<GroupCoordinator, "commit">;

@@ -3,7 +3,7 @@ import type { TopicPartition } from "../../coordinators/group/types.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetDelete } from "../../protocol/messages/offset-delete.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface OffsetDeleteServices {
   readonly groups: Pick<GroupCoordinator, "deleteOffsets">;

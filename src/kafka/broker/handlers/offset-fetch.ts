@@ -7,7 +7,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetFetch, type offsetFetchResponse } from "../../protocol/messages/offset-fetch.ts";
 import { readConsumerOffset } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface OffsetFetchServices {
   readonly groups: Pick<GroupCoordinator, "fetchOffsets">;

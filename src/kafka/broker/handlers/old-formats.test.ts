@@ -16,10 +16,10 @@ import { RecordReader } from "../../records/record-reader.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { Outcome, PartitionBench } from "../../replication/testing/partition-bench.ts";
-import { Conversions } from "../conversions.ts";
-import { FetchSessions } from "../fetch-sessions.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
-import type { TopicIds } from "../topic-ids.ts";
+import { Conversions } from "../fetch/conversions.ts";
+import { FetchSessions } from "../fetch/fetch-sessions.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 import { fetchRoute } from "./fetch.ts";
 import { produceRoute } from "./produce.ts";
 

@@ -17,8 +17,8 @@ import {
   type ProduceOptions,
 } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import type { Conversions } from "../conversions.ts";
-import type { MetadataCache } from "../metadata-cache.ts";
+import type { Conversions } from "../fetch/conversions.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface ProduceServices {
   readonly metadata: MetadataCache;

@@ -5,7 +5,7 @@ import type { Route } from "../../network/request.ts";
 import { Server } from "../../network/server.ts";
 import type { Api } from "../../protocol/api.ts";
 import type { updateMetadataRequest } from "../../protocol/messages/update-metadata.ts";
-import { MetadataCache } from "../metadata-cache.ts";
+import { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export const LISTENER = "INTERNAL";
 

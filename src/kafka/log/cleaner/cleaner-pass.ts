@@ -9,7 +9,7 @@ import {
 import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLog } from "../log.ts";
-import type { Segment } from "../segment.ts";
+import type { Segment } from "../segments/segment.ts";
 import type { KeyMap } from "./key-map.ts";
 import { retainRecords } from "./retain.ts";
 import { groupSegments } from "./segment-groups.ts";

@@ -3,7 +3,7 @@ import type { Host } from "../../../host/host.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { NO_TIMESTAMP } from "../../records/batch.ts";
 import type { PartitionLog } from "../log.ts";
-import type { Segment } from "../segment.ts";
+import type { Segment } from "../segments/segment.ts";
 import { CleanerPass, type PassOutcome } from "./cleaner-pass.ts";
 import { KeyMap } from "./key-map.ts";
 

@@ -1,4 +1,4 @@
-import type { Segment } from "../segment.ts";
+import type { Segment } from "../segments/segment.ts";
 
 export interface SizedSegment {
   readonly segment: Pick<Segment, "baseOffset" | "sizeBytes">;

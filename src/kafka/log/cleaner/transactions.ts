@@ -1,6 +1,6 @@
 import { batchBaseOffset, batchIsTransactional, batchLastOffset, batchProducerId } from "../../records/batch.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
-import type { AbortedTxn } from "../txn-index.ts";
+import type { AbortedTxn } from "../indexes/txn-index.ts";
 
 interface Ongoing {
   readonly txn: AbortedTxn;

@@ -1,0 +1,109 @@
+import { expect, test } from "vitest";
+import { ZooKeeperModel } from "../../controller/testing/zookeeper-model.ts";
+import { createPersistentPaths } from "../../znodes/operations.ts";
+import { paths } from "../../znodes/paths.ts";
+import { create, remove, ZkCode, type Step } from "../../znodes/requests.ts";
+import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { TopicIds } from "./topic-ids.ts";
+
+function stage() {
+  const zk = new ZooKeeperModel();
+  const asked: string[] = [];
+  const run = <T>(step: Step<T>): T => {
+    for (let result = step.next(); ;) {
+      if (result.done === true) return result.value;
+      asked.push(...result.value.map(({ op }) => op));
+      result = step.next(result.value.map((request) => zk.apply(request)));
+    }
+  };
+  run(createPersistentPaths());
+  asked.length = 0;
+  const make = (topic: string): void => void zk.apply(create(paths.topic(topic), Buffer.from("{}")));
+  const ids = new TopicIds(
+    { run: <T>(step: Step<T>) => Promise.resolve(run(step)) } as unknown as ZooKeeperSession,
+    "cluster",
+  );
+  return { zk, asked, ids, make, remake: (topic: string): void => (zk.apply(remove(paths.topic(topic))), make(topic)) };
+}
+
+test("a topic that was made again has its new id though ZooKeeper's member lags behind the controller", async () => {
+  const { zk, ids, make, remake } = stage();
+  make("t");
+  const first = await ids.idOf("t");
+  zk.lag();
+  remake("t");
+  ids.forget("t");
+  const second = await ids.idOf("t");
+  expect(second).not.toBe(first);
+  expect([ids.nameOf(second ?? ""), ids.nameOf(first ?? "")]).toEqual(["t", undefined]);
+});
+
+test("one sync serves all topics that are asked for at once, and none is needed for ids that are known", async () => {
+  const { asked, ids, make } = stage();
+  for (const topic of ["a", "b", "c"]) make(topic);
+  expect(new Set(await Promise.all(["a", "b", "c"].map((topic) => ids.idOf(topic)))).size).toBe(3);
+  expect(asked).toEqual(["sync", "getData", "getData", "getData"]);
+  await ids.idOf("a");
+  expect(await ids.idOf("d")).toBeUndefined();
+  expect(asked.slice(4)).toEqual(["sync", "getData"]);
+});
+
+test("many who ask for the same topics at once make ZooKeeper tell of each topic once", async () => {
+  const { asked, ids, make } = stage();
+  const topics = ["a", "b", "c"];
+  for (const topic of topics) make(topic);
+  const answers = await Promise.all(
+    Array.from({ length: 50 }, () => Promise.all(topics.map((topic) => ids.idOf(topic)))),
+  );
+  expect(new Set(answers.flat()).size).toBe(3);
+  expect(asked).toEqual(["sync", "getData", "getData", "getData"]);
+});
+
+test("ids that no topic has are looked for in the metadata once a request, and not at all where all ids are known", async () => {
+  const { asked, ids, make } = stage();
+  const topics = ["a", "b"];
+  for (const topic of topics) make(topic);
+  let walks = 0;
+  const metadata = {
+    get topics() {
+      walks++;
+      return topics;
+    },
+  };
+  const gone = Array.from({ length: 100 }, (_, index) => ({ topicId: `gone${index}` }));
+  await ids.learn(gone, metadata);
+  expect([walks, asked]).toEqual([1, ["sync", "getData", "getData"]]);
+  const known = await Promise.all(topics.map(async (topic) => ({ topicId: (await ids.idOf(topic)) ?? "" })));
+  expect(known.map(({ topicId }) => ids.nameOf(topicId))).toEqual(topics);
+  await ids.learn(known, metadata);
+  expect([walks, asked.length]).toEqual([1, 3]);
+});
+
+test("an id that could not be had is asked for again", async () => {
+  let fails = true;
+  const run = (): Promise<unknown> =>
+    fails
+      ? Promise.reject(new Error("the session is gone"))
+      : Promise.resolve({ code: ZkCode.OK, data: Buffer.from("{}"), stat: { czxid: 7 } });
+  const ids = new TopicIds({ run } as unknown as ZooKeeperSession, "cluster");
+  expect((await Promise.allSettled([ids.idOf("t"), ids.idOf("t")])).map(({ status }) => status)).toEqual([
+    "rejected",
+    "rejected",
+  ]);
+  fails = false;
+  expect(await ids.idOf("t")).toBeDefined();
+});
+
+test("after forgetAll an id is asked for again, also one that was being asked for", async () => {
+  const { ids, make, remake } = stage();
+  make("t");
+  const first = await ids.idOf("t");
+  remake("t");
+  ids.forgetAll();
+  expect(ids.nameOf(first ?? "")).toBeUndefined();
+  const asking = ids.idOf("t");
+  ids.forgetAll();
+  const second = await asking;
+  expect(second).not.toBe(first);
+  expect(ids.nameOf(second ?? "")).toBeUndefined();
+});
