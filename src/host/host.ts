@@ -7,7 +7,7 @@ import type { Random } from "./random.ts";
 
 /**
  * The world as a parameter: everything that a component may reach outside itself. `host/real` is this machine,
- * `host/sim` a seeded world in which many nodes live in one process (docs/decisions/20261122-host.md).
+ * `host/sim` a seeded world in which many nodes live in one process (docs/design/host.md).
  */
 export interface Host {
   readonly clock: Clock;

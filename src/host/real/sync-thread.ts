@@ -34,7 +34,7 @@ interface Answer {
 
 /**
  * Syncs that no busy pool can hold up: in the pool as long as that is quick, and in a thread of their own from the first
- * slow one on (docs/decisions/20261122-sync-thread.md). As many are under way at once as files are synced, since a
+ * slow one on (docs/design/sync-thread.md). As many are under way at once as files are synced, since a
  * file's operations wait for each other. The thread ends with the one that uses it, and holds it up only while a sync
  * is under way. An error is fdatasync's, or ERR_SYNC_THREAD where the thread has ended meanwhile.
  */

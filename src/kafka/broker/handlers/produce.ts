@@ -38,7 +38,7 @@ const BATCHES_FROM = 3;
 
 /**
  * Produce, 0 to 11. From version 3 on every partition is appended to in the turn of the call, so that requests of one
- * connection may follow each other without waiting (docs/decisions/20261122-pipelined-produce.md). Messages of old
+ * connection may follow each other without waiting (docs/design/pipelined-produce.md). Messages of old
  * formats are converted first, so that the next request of their connection waits.
  * Left out: transactional batches, for want of a coordinator.
  * Source: KafkaApis.handleProduceRequest, ReplicaManager.appendRecords.

@@ -324,13 +324,13 @@ export const metricKeys = {
     importance: "low",
     min: 1,
     doc: "How many samples a metric keeps",
-    noEffect: "metrics are kept for the last minute or two (docs/decisions/20261122-metrics.md)",
+    noEffect: "metrics are kept for the last minute or two (docs/design/metrics.md)",
   }),
   "metrics.sample.window.ms": long(30_000, {
     importance: "low",
     min: 1,
     doc: "How long one sample lasts",
-    noEffect: "metrics are kept for the last minute or two (docs/decisions/20261122-metrics.md)",
+    noEffect: "metrics are kept for the last minute or two (docs/design/metrics.md)",
   }),
   "metric.reporters": list([], {
     importance: "low",
@@ -341,7 +341,7 @@ export const metricKeys = {
   "metrics.recording.level": string("INFO", {
     importance: "low",
     doc: "How much is measured: INFO or DEBUG",
-    noEffect: "metrics are kept for the last minute or two (docs/decisions/20261122-metrics.md)",
+    noEffect: "metrics are kept for the last minute or two (docs/design/metrics.md)",
   }),
   "kafka.metrics.reporters": list([], {
     importance: "low",

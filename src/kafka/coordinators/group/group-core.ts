@@ -47,7 +47,7 @@ export interface GroupDescription {
  * and waiting: an input changes the state in place and adds to `effects`, which the driver carries out in order and
  * empties. A request that waits is a ticket, which is settled exactly once; an append is a token, whose outcome the
  * driver tells once. Source: core/src/main/scala/kafka/coordinator/group at 3.8.0, whose behaviour this is but for
- * what docs/decisions names.
+ * what docs/design names.
  */
 export class GroupCore {
   readonly #context: GroupContext;
