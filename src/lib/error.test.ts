@@ -6,9 +6,9 @@ const ofSystem = (code: string): Error => Object.assign(new Error(`${code}: it c
 
 test("what the system refused is told with what it means and what to do", () => {
   expect(plainMessage(ofSystem("ENOSPC"))).toBe(
-    "ENOSPC: it can't be, write '/data/log' (the disk is full: make room on it)",
+    "ENOSPC: it can't be, write '/data/log' (the disk is full: free some space)",
   );
-  expect(plainMessage(ofSystem("EROFS"))).toContain("(the disk is mounted read-only: mount it for writing)");
+  expect(plainMessage(ofSystem("EROFS"))).toContain("(the file system is read-only: remount it read-write)");
   expect(plainMessage(ofSystem("ENOENT"))).toBe("ENOENT: it can't be, write '/data/log'");
   expect(plainMessage(new OperationalError("EIO", "its own words"))).toBe("its own words");
 });

@@ -1,3 +1,5 @@
+import { types } from "node:util";
+
 /** An operational failure: `code` for programs, the message for people (what is wrong, where, what to do). */
 export class OperationalError extends Error {
   override readonly name: string = "OperationalError";
@@ -9,33 +11,38 @@ export class OperationalError extends Error {
   }
 }
 
-export function errorCode(error: unknown): string | undefined {
-  return error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : undefined;
+/** `instanceof Error` misses Node's own errors when this code runs in another realm, as it does under jest. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value);
 }
 
-/** What the system refused, in words that say what to do. */
+export function errorCode(error: unknown): string | undefined {
+  return isError(error) && "code" in error && typeof error.code === "string" ? error.code : undefined;
+}
+
+/** The cause and remedy of a system error, by its code. */
 const ADVICE: Readonly<Record<string, string>> = {
-  ENOSPC: "the disk is full: make room on it",
-  EDQUOT: "the quota of this user is used up: make room, or raise it",
-  EROFS: "the disk is mounted read-only: mount it for writing",
-  EACCES: "this user may not do that: for a file, see to its owner and mode",
-  EPERM: "this user may not do that: for a file, see to its owner and mode",
-  EIO: "the disk fails: replace it",
-  ENOTDIR: "something else is where a directory should be: move it away, or name another path",
-  EEXIST: "something else is where a directory should be: move it away, or name another path",
+  ENOSPC: "the disk is full: free some space",
+  EDQUOT: "this user's disk quota is exceeded: free some space or raise the quota",
+  EROFS: "the file system is read-only: remount it read-write",
+  EACCES: "permission denied: for a file, check its owner and mode",
+  EPERM: "permission denied: for a file, check its owner and mode",
+  EIO: "the disk is failing: replace it",
+  ENOTDIR: "a file is in the place of a directory: move it or choose another path",
+  EEXIST: "a file is in the place of a directory: move it or choose another path",
 };
 
-/** Whether it is of the kind that says itself what is wrong: an OperationalError, or what the system refused. */
+/** Whether the message alone explains the error, with no stack trace: an OperationalError or a system error. */
 export function isOperational(error: Error): boolean {
   return error instanceof OperationalError || errorCode(error)?.startsWith("ERR_") === false;
 }
 
-/** The message, and where it is the system's, what it means and what to do. */
+/** The error's message, with a remedy added for a system error. */
 export function plainMessage(error: Error): string {
   const advice = error instanceof OperationalError ? undefined : ADVICE[errorCode(error) ?? ""];
   return advice === undefined ? error.message : `${error.message} (${advice})`;
 }
 
 export function toError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error(String(thrown));
+  return isError(thrown) ? thrown : new Error(String(thrown));
 }

@@ -78,7 +78,7 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
     expect(await broker.ended()).toBe(1);
     expect(broker.output).toMatch(
       new RegExp(
-        `a log directory fails, and its logs are offline until the next start: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: make room on it\\)`,
+        `a log directory fails, and its logs are offline until the next start: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)`,
       ),
     );
     expect(broker.output).toMatch(
@@ -120,14 +120,14 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
     expect(await member.ended()).toBe(1);
     expect(member.output).toMatch(
       new RegExp(
-        `the node stops: the transaction log in ${small.path}/version-2 could not be written: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: make room on it\\)\\. Mend that, then start this member again`,
+        `the node stops: the transaction log in ${small.path}/version-2 could not be written: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)\\. Mend that, then start this member again`,
       ),
     );
     // Not even the snapshot of the start has room.
     const cramped = started(command);
     expect(await cramped.ended()).toBe(1);
     expect(cramped.output.trimEnd().split("\n").at(-1)).toMatch(
-      /^ENOSPC: .*version-2.* \(the disk is full: make room on it\)$/,
+      /^ENOSPC: .*version-2.* \(the disk is full: free some space\)$/,
     );
     await small.mountAgain("size=200m");
     const again = started(command);
@@ -166,7 +166,7 @@ describe.skipIf(!maySmallDisk())("a directory that may not be written", () => {
     expect(await refusal(await broker(`${file}/logs`))).toEqual([
       1,
       expect.stringMatching(
-        /^no log directory can be used\. .*server\.properties.* \(something else is where a directory should be: move it away, or name another path\)\. Mend that/,
+        /^no log directory can be used\. .*server\.properties.* \(a file is in the place of a directory: move it or choose another path\)\. Mend that/,
       ),
     ]);
     expect(await refusal(await zookeeper_(`${file}/data`))).toEqual([
@@ -177,12 +177,12 @@ describe.skipIf(!maySmallDisk())("a directory that may not be written", () => {
     expect(await refusal(await broker(small.path))).toEqual([
       1,
       expect.stringMatching(
-        /^no log directory can be used\. .*EROFS: .* \(the disk is mounted read-only: mount it for writing\)\. Mend that/,
+        /^no log directory can be used\. .*EROFS: .* \(the file system is read-only: remount it read-write\)\. Mend that/,
       ),
     ]);
     expect(await refusal(await zookeeper_(small.path))).toEqual([
       1,
-      expect.stringMatching(/^EROFS: .* \(the disk is mounted read-only: mount it for writing\)$/),
+      expect.stringMatching(/^EROFS: .* \(the file system is read-only: remount it read-write\)$/),
     ]);
   });
 });

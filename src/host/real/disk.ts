@@ -2,7 +2,7 @@ import fs from "node:fs";
 import { constants, type Dirent } from "node:fs";
 import { dirname, join } from "node:path";
 import { assert } from "../../lib/assert.ts";
-import { toError } from "../../lib/error.ts";
+import { errorCode, toError } from "../../lib/error.ts";
 import type { DirectoryEntry, Disk, File, FileLock, FileStat, OpenMode } from "../disk.ts";
 import { tryLock } from "./file-lock.ts";
 import type { DataSync } from "./sync-thread.ts";
@@ -284,5 +284,6 @@ function kindOf(entry: { isFile(): boolean; isDirectory(): boolean }): Directory
 }
 
 function isMissing(error: unknown): boolean {
-  return error instanceof Error && "code" in error && (error.code === "ENOENT" || error.code === "ENOTDIR");
+  const code = errorCode(error);
+  return code === "ENOENT" || code === "ENOTDIR";
 }

@@ -70,7 +70,7 @@ export function networkOf(enter: () => void): Network {
           clearTimeout(timer);
           // Where a name has several addresses, each failed in its own way, and the error that holds them says nothing.
           reject(
-            error instanceof AggregateError
+            "errors" in error && Array.isArray(error.errors)
               ? new OperationalError(
                   errorCode(error) ?? "ECONNREFUSED",
                   error.errors.map((one: Error) => one.message).join("; "),

@@ -1,6 +1,6 @@
 import type { Timers } from "../../../host/clock.ts";
 import type { Connection } from "../../../host/net.ts";
-import { errorCode, OperationalError } from "../../../lib/error.ts";
+import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import { PacketStream, type LearnerPacket } from "./packets.ts";
@@ -73,7 +73,7 @@ export class LearnerLink {
         await write((chunks) => this.#output(chunks));
       } catch (error) {
         if (errorCode(error) === undefined) throw error;
-        this.#lost(error instanceof Error ? error.message : String(error));
+        this.#lost(toError(error).message);
         return;
       }
       this.#streaming = false;
@@ -121,7 +121,7 @@ export class LearnerLink {
       }
     } catch (error) {
       if (errorCode(error) !== "ZK_PACKET") throw error;
-      this.#lost(error instanceof Error ? error.message : String(error));
+      this.#lost(toError(error).message);
     }
   }
 
