@@ -19,6 +19,16 @@ export default defineConfig({
       },
       // Real sockets, child processes from dist/, clients that npm alone can install.
       { test: { ...shared, name: "e2e", include: ["test/e2e/**/*.test.ts"], fileParallelism: false } },
+      // The package as users install it; needs the npm registry.
+      {
+        test: {
+          ...shared,
+          name: "install",
+          include: ["test/install/*.test.ts"],
+          testTimeout: 300_000,
+          hookTimeout: 300_000,
+        },
+      },
       // Peers from outside npm: Debian packages, Maven Central, PyPI. Two files at a time: half of it is waiting for sessions to end.
       { test: { ...shared, name: "interop", include: ["test/interop/**/*.test.ts"], maxWorkers: 2 } },
       // Real processes in network namespaces: wants root.

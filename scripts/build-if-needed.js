@@ -1,4 +1,4 @@
-// Builds dist/ where it is missing or older than a source: what `npm start` does first.
+// Builds dist/ if it is missing or older than one of its inputs.
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -6,15 +6,18 @@ import process from "node:process";
 
 const base = join(import.meta.dirname, "..");
 const built = join(base, "dist/bundle/odradek.js");
+const inputs = ["src", "sim", "bench", "scripts", "test/support", "package.json"].map((name) => join(base, name));
 
-function newest(directory) {
-  return readdirSync(directory, { recursive: true, encoding: "utf8" }).reduce(
-    (latest, name) => Math.max(latest, statSync(join(directory, name)).mtimeMs),
-    0,
-  );
+function modifiedMs(path) {
+  const stats = statSync(path);
+  const children = stats.isDirectory() ? readdirSync(path).map((name) => modifiedMs(join(path, name))) : [];
+  return Math.max(stats.mtimeMs, ...children);
 }
 
-if (!existsSync(built) || statSync(built).mtimeMs < newest(join(base, "src"))) {
-  const { status } = spawnSync("npm", ["run", "--silent", "build"], { cwd: base, stdio: "inherit" });
+const stale = () => inputs.some((path) => modifiedMs(path) > modifiedMs(built));
+
+if (!existsSync(built) || stale()) {
+  // Through a shell, because npm is a batch file on Windows. Its output must not mix with that of `npm pack --json`.
+  const { status } = spawnSync("npm run --silent build", { cwd: base, shell: true, stdio: ["ignore", 2, 2] });
   process.exitCode = status ?? 1;
 }

@@ -1,6 +1,6 @@
 "use strict";
-// Runs a bundled program, from what V8 has kept of its compilation where it is this very V8 that reads it: it refuses
-// what another version or other flags have made, and compiles then as ever.
+// Runs a bundled program with its code cache. V8 rejects a cache from another version or other flags, and then
+// compiles as usual.
 const { readFileSync, renameSync, writeFileSync } = require("node:fs");
 const path = require("node:path");
 const { Script } = require("node:vm");
@@ -8,7 +8,7 @@ const { Script } = require("node:vm");
 const code = path.join(__dirname, "CODE_FILE");
 const compiled = `${code}.compiled`;
 
-function keptOrNothing() {
+function readCache() {
   try {
     return readFileSync(compiled);
   } catch {
@@ -18,7 +18,7 @@ function keptOrNothing() {
 
 // The bundler writes ASCII.
 const source = `(function (exports, require, module, __filename, __dirname) {${readFileSync(code, "latin1")}\n})`;
-const script = new Script(source, { filename: code, cachedData: keptOrNothing() });
+const script = new Script(source, { filename: code, cachedData: readCache() });
 if (process.env.ODRADEK_KEEP_COMPILED === "yes") {
   process.once("exit", () => {
     const { threadId } = require("node:worker_threads");

@@ -1,84 +1,70 @@
-// Bundles what runs as a process or a thread into dist/bundle: one file to load instead of hundreds, and beside it what
-// V8 has compiled of it in a cluster's first start (scripts/bundle-entry.cjs). Packages with native code stay outside.
-import { spawn } from "node:child_process";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+// Writes dist/bundle, which is all the code that the package ships: one file for each program and one for the library.
+// Only packages with native code stay outside.
+import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
+import { writeCodeCaches } from "./code-cache.js";
+import { licenseNotices } from "./license-notices.js";
 
 const base = join(import.meta.dirname, "..");
 const outdir = join(base, "dist/bundle");
+const { dependencies } = JSON.parse(readFileSync(join(base, "package.json"), "utf8"));
 
-/** Started as a process by bin/, or as a process or a thread by the cluster. */
-const commands = readdirSync(join(base, "dist/src/cli")).filter((name) =>
-  /^(odradek|kafka-.*|zookeeper-.*)\.js$/.test(name),
-);
-const entries = [...commands.map((name) => `cli/${name}`), "cluster/node-process.js", "cluster/member-worker.js"];
-
-const { metafile } = await build({
-  entryPoints: Object.fromEntries(entries.map((path) => [basename(path, ".js"), join(base, "dist/src", path)])),
+const options = {
+  absWorkingDir: base,
   outdir,
-  // A compiled form is kept under the same name: it must never meet another source.
-  entryNames: "[name]-[hash]",
   bundle: true,
   platform: "node",
   target: "node20",
-  // Loaded in half the time of an ES module, and can be kept compiled.
+  // CommonJS loads in half the time of an ES module, can use a code cache, and works in jest without configuration.
   format: "cjs",
-  // What stays outside, and is loaded late, comes by require: a script that is kept compiled has no way to import.
+  // A script that is run from a code cache cannot use import().
   supported: { "dynamic-import": false },
   define: { "import.meta.url": "bundleUrl" },
-  banner: { js: 'const bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
-  external: ["@node-rs/crc32", "@toondepauw/node-zstd", "fs-native-extensions", "lz4-napi", "snappy"],
+  banner: { js: '"use strict";\nconst bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
+  external: Object.keys(dependencies),
   metafile: true,
   logLevel: "warning",
-});
+};
 
-const entrySource = readFileSync(join(import.meta.dirname, "bundle-entry.cjs"), "utf8");
-const kept = new Set(["package.json"]);
-writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
-for (const [path, { entryPoint }] of Object.entries(metafile.outputs)) {
-  const name = basename(entryPoint ?? "");
-  const code = basename(path);
-  // Flat, since these find each other beside themselves.
-  writeFileSync(join(outdir, name), entrySource.replace("CODE_FILE", code));
-  kept.add(name).add(code);
-}
-for (const name of readdirSync(outdir)) if (!kept.has(name)) rmSync(join(outdir, name));
-
-if (!(await keepCompiled()))
-  console.warn("no cluster could be started on this machine during the build: the first start will be slower");
-
-/** Runs a cluster once and ends it in good order; each of its processes and threads leaves its compiled code. */
-async function keepCompiled() {
-  const dir = mkdtempSync(join(tmpdir(), "odradek-build-"));
-  try {
-    for (let tries = 0; tries < 5; tries++) if (await runOnce(dir)) return true;
-    return false;
-  } finally {
-    rmSync(dir, { recursive: true, force: true });
+/** What bin/ runs, and what a cluster starts as a process or a thread. They find each other in this one directory. */
+async function bundlePrograms() {
+  const commands = readdirSync(join(base, "src/cli")).filter((name) =>
+    /^(odradek|kafka-[a-z-]+|zookeeper-[a-z-]+)\.ts$/.test(name),
+  );
+  const sources = [...commands.map((name) => `cli/${name}`), "cluster/node-process.ts", "cluster/member-worker.ts"];
+  const { metafile } = await build({
+    ...options,
+    entryPoints: sources.map((path) => `src/${path}`),
+    // A code cache is named after its bundle, so the hash keeps it from being used with other code.
+    entryNames: "[name]-[hash]",
+  });
+  const loader = readFileSync(join(import.meta.dirname, "bundle-entry.cjs"), "utf8");
+  for (const [path, { entryPoint }] of Object.entries(metafile.outputs)) {
+    writeFileSync(join(outdir, `${basename(entryPoint, ".ts")}.js`), loader.replace("CODE_FILE", basename(path)));
   }
+  return Object.keys(metafile.inputs);
 }
 
-function runOnce(dir) {
-  // Whoever has one of them: other ports the next time.
-  const first = 10_000 + Math.floor(Math.random() * 20_000);
-  const ports = ["--kafka-port", "--zookeeper-port", "--quorum-port", "--election-port"].flatMap((flag, at) => [
-    flag,
-    String(first + 3 * at),
-  ]);
-  const { NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env;
-  const up = spawn(process.execPath, [join(outdir, "odradek.js"), "up", "--json", "--dir", dir, ...ports], {
-    env: { ...env, ODRADEK_KEEP_COMPILED: "yes" },
-    stdio: ["ignore", "pipe", "ignore"],
-  });
-  const timer = setTimeout(() => up.kill("SIGKILL"), 60_000);
-  up.stdout.once("data", () => up.kill("SIGTERM"));
-  return new Promise((done) => {
-    up.once("error", () => done(false));
-    up.once("exit", (code) => {
-      clearTimeout(timer);
-      done(code === 0);
-    });
-  });
+/** `require` and `import` share one copy of the library. */
+async function bundleLibrary() {
+  const { metafile } = await build({ ...options, entryPoints: ["src/index.ts"] });
+  copyFileSync(join(base, "dist/src/cluster/local-cluster.d.ts"), join(outdir, "index.d.ts"));
+  const names = Object.keys(createRequire(import.meta.url)(join(outdir, "index.js")));
+  writeFileSync(join(outdir, "index.mjs"), `export { ${names.join(", ")} } from "./index.js";\n`);
+  writeFileSync(join(outdir, "index.d.mts"), 'export * from "./index.js";\n');
+  return Object.keys(metafile.inputs);
+}
+
+rmSync(outdir, { recursive: true, force: true });
+mkdirSync(outdir, { recursive: true });
+writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
+const inputs = (await Promise.all([bundlePrograms(), bundleLibrary()])).flat();
+writeFileSync(join(outdir, "THIRD-PARTY-LICENSES.txt"), licenseNotices(base, inputs));
+
+if (!(await writeCodeCaches(join(outdir, "odradek.js")))) {
+  console.warn(
+    "Could not start a cluster during the build, so there is no code cache: clusters will start more slowly",
+  );
 }

@@ -1,3 +1,4 @@
+import { createRequire } from "node:module";
 import process from "node:process";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { realHost } from "../host/real/host.ts";
@@ -20,6 +21,9 @@ import { processIo, withToolIo } from "./tool-process.ts";
 
 const DEFAULT_DIRECTORY = "./odradek-data";
 
+// Two levels up from both src/cli and dist/bundle.
+const { version } = createRequire(import.meta.url)("../../package.json") as { readonly version: string };
+
 const io = processIo();
 
 function count(text: string): number {
@@ -30,6 +34,7 @@ function count(text: string): number {
 
 const program = new Command("odradek")
   .description("A Kafka cluster on Node.js: brokers and ZooKeeper members, with no JVM and no container.")
+  .version(version, "-V, --version", "print the version")
   .exitOverride()
   .configureOutput({ writeOut: (text) => process.stdout.write(text), writeErr: (text) => process.stderr.write(text) });
 

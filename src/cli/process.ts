@@ -1,4 +1,5 @@
 import process from "node:process";
+import { checkSystem } from "../cluster/system.ts";
 import { errorCode, OperationalError, plainMessage, toError } from "../lib/error.ts";
 
 /** Exit codes of Kafka's own scripts: 1 for whatever kept a server from starting or running. */
@@ -34,6 +35,7 @@ export async function runServer(start: () => Promise<Running>): Promise<void> {
   // Node itself forgets that nohup has a signal ignored: bin/run-class tells.
   process.on("SIGHUP", process.env["ODRADEK_NOHUP"] === "yes" ? () => undefined : stop);
   try {
+    checkSystem();
     running = await start();
   } catch (error) {
     fail(error);

@@ -10,6 +10,7 @@ import { InProcessNodes } from "./in-process-nodes.ts";
 import { takenPorts } from "./ports.ts";
 import { whenInSync, whenReady } from "./readiness.ts";
 import { Supervisor } from "./supervisor.ts";
+import { checkSystem } from "./system.ts";
 
 export interface LocalClusterOptions {
   /** 3 by default; a directory that holds a cluster already must have as many. */
@@ -57,6 +58,7 @@ const LOOKS_MAX = 25;
  * elected. Rejects with what kept it from starting; nothing is left running then.
  */
 export async function startCluster(options: LocalClusterOptions = {}): Promise<LocalCluster> {
+  checkSystem();
   const host = realHost({ logLevel: "silent" });
   const directory = options.directory ?? (await mkdtemp(join(tmpdir(), "odradek-")));
   const removeTemporary = async (): Promise<void> => {

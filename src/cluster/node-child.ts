@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { errorCode } from "../lib/error.ts";
 import { openNodeLog } from "./node-log.ts";
 import type { NodeOrder, NodeReport } from "./node-messages.ts";
+import type { ProcessExit } from "./process-exit.ts";
 
 /** A node as a supervisor needs to know it. */
 export interface NodePaths {
@@ -15,9 +16,7 @@ export interface NodePaths {
   readonly logFile: string;
 }
 
-export interface NodeEnd {
-  readonly code: number | null;
-  readonly signal: NodeJS.Signals | null;
+export interface NodeEnd extends ProcessExit {
   /** What the node itself said about why it ends. */
   readonly message: string | undefined;
 }

@@ -2,6 +2,7 @@ import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import { NodeChild, type NodeEnd, type NodePaths } from "./node-child.ts";
 import { lastLines, readableLine, rotateNodeLog } from "./node-log.ts";
+import { describeExit } from "./process-exit.ts";
 
 export type SupervisorEvent =
   | { readonly kind: "starting"; readonly node: number; readonly pid: number | undefined }
@@ -122,8 +123,8 @@ export class Supervisor {
     if (node.child !== undefined) return;
     node.held = false;
     node.quickDeaths = 0;
-    if (!(await this.#launch(node).serving))
-      throw new OperationalError("ERR_NODE", `node ${id} did not start: ${this.#lastWords(node)}`);
+    const child = this.#launch(node);
+    if (!(await child.serving)) throw startFailure(node.paths, await child.ended);
   }
 
   #node(id: number): Supervised {
@@ -150,16 +151,8 @@ export class Supervisor {
   #onEnd(node: Supervised, end: NodeEnd, livedMs: number): void {
     const { id } = node.paths;
     if (this.#phase === "stopping" || node.held) return this.#options.onEvent({ kind: "stopped", node: id });
-    const how = describeEnd(end);
-    if (this.#phase === "starting") {
-      this.#failed?.(
-        new OperationalError(
-          "ERR_NODE",
-          `node ${id} did not start: ${end.message ?? `${how}: ${this.#lastWords(node)}`}`,
-        ),
-      );
-      return;
-    }
+    if (this.#phase === "starting") return this.#failed?.(startFailure(node.paths, end));
+    const how = describeExit(end);
     const againMs = this.#options.restarts ? PAUSES_MS[livedMs < QUICK_DEATH_MS ? node.quickDeaths : 0] : undefined;
     node.quickDeaths = livedMs < QUICK_DEATH_MS ? node.quickDeaths + 1 : 1;
     this.#options.onEvent({
@@ -171,13 +164,13 @@ export class Supervisor {
     if (againMs === undefined) return;
     node.timer = setTimeout(() => this.#launch(node), againMs);
   }
-
-  #lastWords({ paths }: Supervised): string {
-    const [line] = lastLines(paths.logFile, 1);
-    return line === undefined ? `see ${paths.logFile}` : `${readableLine(line)} (more in ${paths.logFile})`;
-  }
 }
 
-function describeEnd({ code, signal }: NodeEnd): string {
-  return signal === null ? `exit code ${code ?? "unknown"}` : `signal ${signal}`;
+function startFailure({ id, logFile }: NodePaths, end: NodeEnd): OperationalError {
+  const [line] = lastLines(logFile, 1);
+  const logged = line === undefined ? `see ${logFile}` : `${readableLine(line)} (more in ${logFile})`;
+  return new OperationalError(
+    "ERR_NODE",
+    `node ${id} did not start: ${end.message ?? `${describeExit(end)}: ${logged}`}`,
+  );
 }

@@ -1,7 +1,8 @@
 import { spawn, type ChildProcess } from "node:child_process";
-import { cpSync, existsSync } from "node:fs";
-import { basename, join, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { copyCheckout } from "../support/checkout.ts";
 import { freePlace, isFree } from "../support/local-cluster.ts";
 import {
   childEnvironment,
@@ -18,7 +19,6 @@ import { forBrokers, readmeBlock } from "../support/readme.ts";
  * tests are one story, in this order.
  */
 
-const ROOT = resolve(import.meta.dirname, "../..");
 /** Brokers, members, and what members have among themselves, as `npm start` takes them by itself. */
 const DEFAULT_PORTS = [9092, 2181, 2888, 3888].flatMap((first) => [first, first + 1, first + 2]);
 /** Packages come from the cache of npm where it has them. */
@@ -72,20 +72,6 @@ class Terminal {
   }
 }
 
-/** HEAD with what is changed since, and nothing of what git ignores; without git or a repository everything but what is made here. */
-async function freshClone(to: string): Promise<void> {
-  const git = (...args: string[]): Promise<Finished | undefined> =>
-    run("git", ["-C", ROOT, ...args]).catch(() => undefined);
-  if (existsSync(join(ROOT, ".git")) && (await git("clone", "--quiet", ROOT, to))?.code === 0) {
-    const changed = (await git("diff", "--name-only", "-z", "HEAD"))?.stdout.split("\0") ?? [];
-    for (const path of changed)
-      if (path !== "" && existsSync(join(ROOT, path))) cpSync(join(ROOT, path), join(to, path));
-    return;
-  }
-  const made = new Set([".git", "node_modules", "dist", ".cache", "odradek-data"]);
-  cpSync(ROOT, to, { recursive: true, filter: (path) => !made.has(basename(path)) });
-}
-
 describe("a newcomer", () => {
   const place = temporaryDirectory();
   const clone = join(place.path, "odradek");
@@ -95,7 +81,7 @@ describe("a newcomer", () => {
   let kafka: readonly string[];
 
   beforeAll(async () => {
-    await freshClone(clone);
+    await copyCheckout(clone);
     if ((await Promise.all(DEFAULT_PORTS.map(isFree))).every(Boolean)) return;
     console.warn("README.md's default ports are taken on this machine: its commands are tried on others");
     const elsewhere = await freePlace();

@@ -8,7 +8,7 @@ import { run, temporaryDirectory } from "../support/processes.ts";
 
 /** The package's API for tests, from dist/ as whoever imports it gets it. */
 const { startCluster } = (await import(
-  pathToFileURL(resolve(import.meta.dirname, "../../dist/src/index.js")).href
+  pathToFileURL(resolve(import.meta.dirname, "../../dist/bundle/index.mjs")).href
 )) as { startCluster: (options?: LocalClusterOptions) => Promise<LocalCluster> };
 
 describe.each([{ inProcess: false }, { inProcess: true }])(

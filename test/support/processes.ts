@@ -54,11 +54,16 @@ export interface Finished {
 export function run(
   command: string,
   args: readonly string[],
-  options: { readonly input?: string | Buffer; readonly timeoutMs?: number; readonly cwd?: string } = {},
+  options: {
+    readonly input?: string | Buffer;
+    readonly timeoutMs?: number;
+    readonly cwd?: string;
+    readonly env?: Readonly<Record<string, string | undefined>>;
+  } = {},
 ): Promise<Finished> {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, {
-      env: childEnvironment(),
+      env: { ...childEnvironment(), ...options.env },
       stdio: "pipe",
       ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
     });

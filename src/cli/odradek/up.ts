@@ -6,8 +6,10 @@ import { alreadyRunning, ClusterLock, runningCluster } from "../../cluster/clust
 import { newListens, openCluster, type Cluster, type Listen } from "../../cluster/cluster-directory.ts";
 import { openNodeLog } from "../../cluster/node-log.ts";
 import { describeTaken, takenPorts } from "../../cluster/ports.ts";
+import { describeExit, type ProcessExit } from "../../cluster/process-exit.ts";
 import { whenInSync, whenReady } from "../../cluster/readiness.ts";
 import { Supervisor, type SupervisorEvent } from "../../cluster/supervisor.ts";
+import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { OperationalError, plainMessage } from "../../lib/error.ts";
@@ -40,6 +42,7 @@ export interface ReadyReport {
 /** Runs a cluster until SIGINT or SIGTERM, and stops it in good order then. Resolves with the exit code. */
 export async function up(options: UpOptions, io: CommandIo): Promise<number> {
   const startedMs = performance.now();
+  checkSystem();
   const host = realHost({ logLevel: "silent" });
   const directory = resolve(options.dir);
   // Before a new directory is laid out: the flag that the error names must be free to be used.
@@ -209,6 +212,7 @@ function describe(event: SupervisorEvent): string | undefined {
 
 /** The same in a process of its own, which outlives this one. Resolves when the cluster is ready. */
 export async function upDetached(options: UpOptions, args: readonly string[], io: CommandIo): Promise<number> {
+  checkSystem();
   const directory = resolve(options.dir);
   const running = await runningCluster(directory);
   if (running !== undefined) throw alreadyRunning(directory, running);
@@ -225,16 +229,19 @@ export async function upDetached(options: UpOptions, args: readonly string[], io
   fs.closeSync(log);
   // Whoever does not wait for it does not want it.
   for (const signal of STOP_SIGNALS) process.on(signal, () => child.kill("SIGTERM"));
-  const ready = await new Promise<ReadyReport | undefined>((done) => {
+  const outcome = await new Promise<ReadyReport | ProcessExit>((done) => {
     child.on("message", (said) => (typeof said === "string" ? io.err(said) : done(said as ReadyReport)));
-    child.once("exit", () => done(undefined));
+    child.once("exit", (code, signal) => done({ code, signal }));
   });
-  if (ready === undefined) {
-    io.err(fs.readFileSync(logFile).subarray(logStart).toString().trimEnd());
+  if ("signal" in outcome) {
+    const output = fs.readFileSync(logFile).subarray(logStart).toString().trimEnd();
+    if (output !== "") io.err(output);
+    if (output === "" || outcome.signal !== null)
+      io.err(`the background process died before the cluster was ready (${describeExit(outcome)})`);
     return ExitCode.failed;
   }
   child.disconnect();
   child.unref();
-  io.out(readyLine(ready, options.json === true));
+  io.out(readyLine(outcome, options.json === true));
   return ExitCode.ok;
 }

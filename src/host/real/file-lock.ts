@@ -1,17 +1,28 @@
 import fs from "node:fs";
-import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
 import process from "node:process";
 import { errorCode } from "../../lib/error.ts";
+import { nativeModule } from "../../lib/native-module.ts";
 
-/** The native half of fs-native-extensions. `length` 0 means up to the end, whatever that will be. */
+/** The native half of fs-native-extensions. `length` 0 means to the end of the file, however it grows. */
 interface NativeLocks {
-  /** Throws EAGAIN where somebody else holds the lock. */
+  /** Throws EAGAIN if another descriptor holds the lock. */
   tryLock(fd: number, offset: number, length: number, exclusive: boolean): void;
 }
 
+// Held at 1.5.1: 1.6.0 crashes Node 20 on load.
+const PACKAGE = "fs-native-extensions";
+
+/** Loads the binary by its path if possible, because the package's own search for it takes 17 ms. */
+export const nativeLocks = nativeModule<NativeLocks>(PACKAGE, (require) => {
+  const prebuilds = join(dirname(require.resolve(PACKAGE)), "prebuilds");
+  const binary = join(prebuilds, `${process.platform}-${process.arch}`, `${PACKAGE}.node`);
+  return require(fs.existsSync(binary) ? binary : `${PACKAGE}/binding.js`);
+});
+
 /**
- * An open-file-description lock on the whole file: it conflicts with a JVM's fcntl lock and ends with the descriptor.
- * False where somebody else holds it. A shared one bears others of its kind, and wants the file open for reading.
+ * Takes an open-file-description lock on the whole file: it conflicts with a JVM's fcntl lock and is released with the
+ * descriptor. Returns false if it is held elsewhere. A shared lock needs the file open for reading.
  */
 export function tryLock(fd: number, { shared = false } = {}): boolean {
   try {
@@ -21,12 +32,4 @@ export function tryLock(fd: number, { shared = false } = {}): boolean {
     if (errorCode(error) === "EAGAIN") return false;
     throw error;
   }
-}
-
-/** Loaded when first used, and by its own name: the package's search for the addon of this system takes 17 ms of each start. */
-function nativeLocks(): NativeLocks {
-  const require = createRequire(import.meta.url);
-  const entry = require.resolve("fs-native-extensions");
-  const addon = `${entry.slice(0, -"index.js".length)}prebuilds/${process.platform}-${process.arch}/fs-native-extensions.node`;
-  return require(fs.existsSync(addon) ? addon : "fs-native-extensions/binding.js") as NativeLocks;
 }

@@ -1,8 +1,9 @@
 import { gunzipSync, gzipSync } from "node:zlib";
 import { AssertionFailure } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
+import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
 import { Codec } from "./batch.ts";
-import { isCodecMissing, lz4, snappy, zstd } from "./compression/native.ts";
+import { lz4, snappy, zstd } from "./compression/native.ts";
 import { descriptorChecksum, oldDescriptorChecksum, walkLz4Frame } from "./compression/lz4-frame.ts";
 import { XERIAL_BLOCK_BYTES, frameSnappy, snappyBlocks, unpackedLength } from "./compression/xerial.ts";
 import { ZSTD_BLOCK_BYTES_MAX, zstdUnpackedBytesMax } from "./compression/zstd-frame.ts";
@@ -27,7 +28,7 @@ export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): 
     const unpacked = unpack(codec, bytes, limits);
     return typeof unpacked !== "string" && unpacked.length > limits.bytesMax ? "too large" : unpacked;
   } catch (error) {
-    if (isCodecMissing(error)) throw error;
+    if (errorCode(error) === ERR_NATIVE_MODULE) throw error;
     return errorCode(error) === "ERR_BUFFER_TOO_LARGE" ? "too large" : "corrupt";
   }
 }

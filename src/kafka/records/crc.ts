@@ -1,5 +1,7 @@
-// Held at 1.10.6: the CRC-32C of 1.10.8 is a quarter as fast. Compare by `npm run bench:micro` before taking a newer one.
-import { crc32 as nativeCrc32, crc32c as nativeCrc32c } from "@node-rs/crc32";
+import { nativeModule } from "../../lib/native-module.ts";
+
+// Held at 1.10.6: CRC-32C in 1.10.8 is a quarter as fast. Compare with `npm run bench:micro` before upgrading.
+export const nativeCrc = nativeModule<typeof import("@node-rs/crc32")>("@node-rs/crc32");
 
 /** Below this the call into native code costs more than it saves. */
 const NATIVE_BYTES_MIN = 300;
@@ -8,12 +10,14 @@ const NATIVE_BYTES_MIN = 300;
 export function crc32c(bytes: Buffer, start = 0, end = bytes.length): number {
   return end - start < NATIVE_BYTES_MIN
     ? slicingBy8(castagnoli, bytes, start, end)
-    : nativeCrc32c(bytes.subarray(start, end));
+    : nativeCrc().crc32c(bytes.subarray(start, end));
 }
 
 /** CRC-32 (IEEE) of bytes[start, end), unsigned: the checksum of v0 and v1 messages. */
 export function crc32(bytes: Buffer, start = 0, end = bytes.length): number {
-  return end - start < NATIVE_BYTES_MIN ? slicingBy8(ieee, bytes, start, end) : nativeCrc32(bytes.subarray(start, end));
+  return end - start < NATIVE_BYTES_MIN
+    ? slicingBy8(ieee, bytes, start, end)
+    : nativeCrc().crc32(bytes.subarray(start, end));
 }
 
 /** Eight tables, one after the other: table k advances a byte by k further zero bytes (Intel's slicing-by-8). */

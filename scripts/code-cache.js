@@ -1,0 +1,42 @@
+import { spawn } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+const ATTEMPTS = 5;
+
+/** Starts and stops a cluster, whose processes and threads each write V8's code cache (bundle-entry.cjs). */
+export async function writeCodeCaches(program) {
+  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    const dir = mkdtempSync(join(tmpdir(), "odradek-build-"));
+    try {
+      if (await runCluster(program, dir)) return true;
+    } finally {
+      rmSync(dir, { recursive: true, force: true });
+    }
+  }
+  return false;
+}
+
+function runCluster(program, dir) {
+  // If one of these ports is in use, the next attempt picks others.
+  const first = 10_000 + Math.floor(Math.random() * 20_000);
+  const ports = ["--kafka-port", "--zookeeper-port", "--quorum-port", "--election-port"].flatMap((flag, at) => [
+    flag,
+    String(first + 3 * at),
+  ]);
+  const { NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env;
+  const up = spawn(process.execPath, [program, "up", "--json", "--dir", dir, ...ports], {
+    env: { ...env, ODRADEK_KEEP_COMPILED: "yes" },
+    stdio: ["ignore", "pipe", "ignore"],
+  });
+  const timer = setTimeout(() => up.kill("SIGKILL"), 60_000).unref();
+  up.stdout.once("data", () => up.kill("SIGTERM"));
+  return new Promise((done) => {
+    up.once("error", () => done(false));
+    up.once("exit", (code) => {
+      clearTimeout(timer);
+      done(code === 0);
+    });
+  });
+}

@@ -1,0 +1,97 @@
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { Project, ROUND_TRIP } from "./project.ts";
+
+/** The installed package in users' test runners and compilers. */
+
+const project = new Project();
+let tarball: string;
+beforeAll(async () => {
+  ({ tarball } = await project.pack());
+  const tools = ["jest@30", "vitest@4", "typescript@5", "publint@0.3", "@arethetypeswrong/cli@0.18"];
+  await project.install(tarball, "kafkajs@2", ...tools);
+});
+afterAll(() => project.remove());
+
+const REQUIRE = `
+const assert = require("node:assert");
+const { Kafka } = require("kafkajs");
+const { startCluster } = require("odradek");`;
+const IMPORT = `
+import assert from "node:assert";
+import { Kafka } from "kafkajs";
+import { startCluster } from "odradek";`;
+const TESTS = `${ROUND_TRIP}
+for (const inProcess of [false, true]) {
+  test("inProcess: " + inProcess, async () => {
+    const cluster = await startCluster({ nodes: 1, inProcess, settings: { "offsets.topic.num.partitions": 1 } });
+    try {
+      assert.strictEqual(await roundTrip(cluster.bootstrapServers), "hello");
+    } finally {
+      await cluster.close();
+    }
+  });
+}`;
+
+describe("startCluster() works in", () => {
+  test.each([
+    { mode: "CommonJS", file: "jest/default.test.js", source: REQUIRE, config: [], env: {} },
+    {
+      mode: "ESM",
+      file: "jest/esm.test.mjs",
+      source: IMPORT,
+      config: ["--transform={}"],
+      env: { NODE_OPTIONS: "--experimental-vm-modules" },
+    },
+  ])("jest, $mode", async ({ file, source, config, env }) => {
+    project.write(file, source + TESTS);
+    const { code, stderr } = await project.npx(["jest", file, "--testTimeout=60000", "--no-color", ...config], env);
+    expect([code, stderr]).toEqual([0, expect.stringContaining("2 passed, 2 total")]);
+    expect(stderr).not.toContain("did not exit");
+  });
+
+  test("vitest", async () => {
+    project.write("vitest/cluster.test.mjs", `import { test } from "vitest";${IMPORT}${TESTS}`);
+    const { code, stdout } = await project.npx(["vitest", "run", "vitest/", "--testTimeout=60000"], { NO_COLOR: "1" });
+    expect([code, stdout]).toEqual([0, expect.stringContaining("2 passed (2)")]);
+  });
+
+  test("node:test", async () => {
+    project.write("node/cluster.test.mjs", `import { test } from "node:test";${IMPORT}${TESTS}`);
+    const { code, stdout } = await project.run("node", ["--test", "--test-reporter=tap", "node/cluster.test.mjs"]);
+    expect([code, stdout]).toEqual([0, expect.stringContaining("# pass 2\n")]);
+  });
+});
+
+test.each([
+  ["commonjs", "node10", ["use.ts"]],
+  ["node16", "node16", ["use.cts", "use.mts"]],
+  ["nodenext", "nodenext", ["use.cts", "use.mts"]],
+  ["esnext", "bundler", ["use.ts"]],
+])("types resolve with module %s and moduleResolution %s", async (module, resolution, files) => {
+  const source = `
+    import { startCluster, type LocalCluster, type LocalClusterOptions } from "odradek";
+    const options: LocalClusterOptions = { nodes: 1 };
+    export const cluster: Promise<LocalCluster> = startCluster(options);
+    // @ts-expect-error Fails to fail if the types are any.
+    startCluster({ nodes: "1" });`;
+  for (const file of files) project.write(`types/${file}`, source);
+  const compilerOptions = {
+    module,
+    moduleResolution: resolution,
+    strict: true,
+    noEmit: true,
+    lib: ["es2020"],
+    types: [],
+  };
+  project.write("types/tsconfig.json", JSON.stringify({ compilerOptions, files }));
+  expect(await project.npx(["tsc", "-p", "types"])).toMatchObject({ code: 0, stdout: "" });
+});
+
+test("publint and @arethetypeswrong/cli find nothing", async () => {
+  const linted = await project.npx(["publint", "run", tarball, "--strict"], { NO_COLOR: "1" });
+  expect(linted).toMatchObject({ code: 0, stdout: expect.stringContaining("All good!") });
+  expect(await project.npx(["attw", tarball])).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining("No problems found"),
+  });
+});
