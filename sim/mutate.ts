@@ -1,103 +1,99 @@
-import { spawnSync } from "node:child_process";
+import { execFile } from "node:child_process";
 import fs from "node:fs";
+import { availableParallelism } from "node:os";
 import path from "node:path";
 import process from "node:process";
-import { fileURLToPath } from "node:url";
-import { MUTATIONS, SEEDS_MAX, type Mutation, type Scenario } from "./mutations.ts";
+import { transformSync } from "esbuild";
+import { applyMutation, MUTATIONS, SEEDS_MAX, type Mutation, type Scenario } from "./mutations.ts";
 
 /**
- * Shows that the checkers can fail: puts each deliberate fault into a build of its own, tests included, and runs seeds
- * until one catches it, or the scenario that has to. `npm run sim:mutations [-- PART_OF_A_NAME …]`. Prints a row of a
- * table for each; exit code 1 where one was not caught, or does not fit the code any more.
+ * Shows that the simulation's checks can fail: puts each deliberate fault into a copy of this build, and runs seeds
+ * until one catches it, or the scenario that must. Usage: `npm run sim:mutations [-- PART_OF_A_NAME …]`. Prints one
+ * line for each fault, and exits with 1 if one was not caught.
  */
 
-/** This build. */
-const MUTANT = path.resolve(path.dirname(fileURLToPath(import.meta.url)), "..");
-/** A mutant may turn in a circle in which no time passes. */
+/** dist/mutant, which includes the simulation's tests. */
+const BUILD = path.resolve(import.meta.dirname, "..");
+const ROOT = path.resolve(BUILD, "../..");
+/** A mutant may loop without advancing simulated time. */
 const CHILD_MS_MAX = 1_200_000;
 
-function main(): number {
+async function main(): Promise<number> {
   const wanted = process.argv.slice(2);
   const chosen = MUTATIONS.filter(({ name }) => wanted.length === 0 || wanted.some((part) => name.includes(part)));
+  const queue = chosen.values();
   let missed = 0;
-  for (const mutation of chosen) {
-    const [where, caught] = run(mutation);
-    if (caught === undefined) missed += 1;
-    console.log(`| ${mutation.name} | ${where} | ${caught ?? "**not caught** |"} |`);
-  }
-  console.log(`${missed} of ${chosen.length} should have been caught, and were not`);
-  return missed === 0 ? 0 : 1;
+  const work = async (job: number): Promise<void> => {
+    const copy = `${BUILD}-${job}`;
+    fs.rmSync(copy, { recursive: true, force: true });
+    fs.cpSync(BUILD, copy, { recursive: true });
+    // Otherwise vitest finds the project's configuration, which looks for tests elsewhere.
+    fs.writeFileSync(path.join(copy, "vitest.config.js"), "export default { test: { testTimeout: 600_000 } };\n");
+    for (const mutation of queue) {
+      const caught = await run(copy, mutation);
+      if (caught === undefined) missed += 1;
+      console.log(`${mutation.name}: ${caught ?? "NOT CAUGHT"}`);
+    }
+  };
+  await Promise.all(Array.from({ length: availableParallelism() }, (_, job) => work(job)));
+  console.log(`${chosen.length - missed} of ${chosen.length} faults caught`);
+  return missed === 0 && chosen.length > 0 ? 0 : 1;
 }
 
-/** Where it was looked for; what caught it, and with which seed, undefined where nothing did. */
-function run({ name, file, find, replace, by }: Mutation): readonly [where: string, caught: string | undefined] {
-  const target = path.join(MUTANT, "src", file);
-  const text = fs.readFileSync(target, "utf8");
-  if (text.split(find).length !== 2)
-    throw new Error(`"${name}" does not fit ${file} any more: what it replaces is not there once`);
-  fs.writeFileSync(
-    target,
-    text.replace(find, () => replace),
-  );
+/** Returns what caught the fault; undefined if nothing did. */
+async function run(build: string, mutation: Mutation): Promise<string | undefined> {
+  const { file, by } = mutation;
+  const target = path.join(build, "src", file.replace(/\.ts$/, ".js"));
+  const original = fs.readFileSync(target);
+  const source = applyMutation(fs.readFileSync(path.join(ROOT, "src", file), "utf8"), mutation);
+  const { code } = transformSync(source, { loader: "ts", target: "node20" });
+  fs.writeFileSync(target, code.replace(/(from "\.[^"]*)\.ts"/g, '$1.js"'));
   try {
-    return typeof by === "string" ? [by, caughtBySeed(by)] : [by.file, caughtByScenario(by)];
+    return await (typeof by === "string" ? caughtBySeed(build, by) : caughtByScenario(build, by));
   } finally {
-    fs.writeFileSync(target, text);
+    fs.writeFileSync(target, original);
   }
 }
 
-function caughtBySeed(world: string): string | undefined {
-  const { stdout } = spawnSync(
-    process.execPath,
-    [path.join(MUTANT, "sim/main.js"), "--world", world, "--sweep", String(SEEDS_MAX), "--stop"],
-    { encoding: "utf8", maxBuffer: 1e9, timeout: CHILD_MS_MAX },
-  );
-  const [, seed, what] = /^seed (\d+) FAILED (.*)$/m.exec(stdout) ?? [];
-  return seed === undefined ? undefined : `${ruleOf(what ?? "")} | ${seed}`;
+/** Resolves with the standard output, whatever the exit code. */
+function runNode(...args: readonly string[]): Promise<string> {
+  return new Promise((resolve) => {
+    execFile(process.execPath, args, { maxBuffer: 1e9, timeout: CHILD_MS_MAX }, (_error, stdout) => resolve(stdout));
+  });
 }
 
-function caughtByScenario({ file, title }: Scenario): string | undefined {
-  // Vitest would take the project's own, which looks for tests elsewhere.
-  fs.writeFileSync(path.join(MUTANT, "vitest.config.js"), "export default { test: { testTimeout: 600_000 } };\n");
-  const vitest = path.resolve(MUTANT, "../../node_modules/vitest/vitest.mjs");
-  const report = path.join(MUTANT, "report.json");
+async function caughtBySeed(build: string, world: string): Promise<string | undefined> {
+  const stdout = await runNode(path.join(build, "sim/main.js"), "--world", world, "--sweep", `${SEEDS_MAX}`, "--stop");
+  const [, seed, failure = ""] = /^seed (\d+) FAILED (.*)$/m.exec(stdout) ?? [];
+  return seed === undefined ? undefined : describeCatch(`${world} seed ${seed}`, failure);
+}
+
+async function caughtByScenario(build: string, { file, title }: Scenario): Promise<string | undefined> {
+  const report = path.join(build, "report.json");
   fs.rmSync(report, { force: true });
-  spawnSync(
-    process.execPath,
-    [
-      vitest,
-      "run",
-      "--root",
-      MUTANT,
-      `sim/${file}.test.js`,
-      "-t",
-      title.replace(/[^\w ]/g, "\\$&"),
-      "--reporter=json",
-      `--outputFile=${report}`,
-    ],
-    { timeout: CHILD_MS_MAX },
-  );
+  const vitest = path.join(ROOT, "node_modules/vitest/vitest.mjs");
+  const filter = [`sim/${file}.test.js`, "-t", title.replace(/[^\w ]/g, "\\$&")];
+  await runNode(vitest, "run", "--root", build, ...filter, "--reporter=json", `--outputFile=${report}`);
   const { testResults } = JSON.parse(fs.readFileSync(report, "utf8")) as Report;
   const ran = testResults
     .flatMap(({ assertionResults }) => assertionResults)
     .filter(({ status }) => status === "passed" || status === "failed");
-  if (ran.length !== 1) throw new Error(`"${title}" is the beginning of ${ran.length} titles in ${file}`);
+  if (ran.length !== 1) throw new Error(`${ran.length} titles in ${file} start with "${title}"`);
   const failure = ran[0]?.failureMessages[0];
-  return failure === undefined ? undefined : `${title}: ${ruleOf(failure.split("\n")[0] ?? "")} |`;
+  return failure === undefined ? undefined : describeCatch(file, failure.split("\n")[0] ?? "");
 }
 
-/** What is read of Vitest's report. */
 interface Report {
   readonly testResults: readonly {
     readonly assertionResults: readonly { readonly status: string; readonly failureMessages: readonly string[] }[];
   }[];
 }
 
-/** A violation names its rule first; whatever else stops a run says what it is. */
-function ruleOf(what: string): string {
-  return (
-    /(?:^Violation: |stopped itself in life \d+: )([^:]*)/.exec(what)?.[1] ?? what.slice(0, 120).replaceAll("|", "/")
-  );
+function describeCatch(where: string, failure: string): string {
+  // The replacement is not type-checked, so one that names a renamed variable would pass for a caught fault.
+  if (/\b(ReferenceError|SyntaxError)\b|is not (defined|a function)/.test(failure))
+    throw new Error(`a mutation does not run in ${where}: ${failure}`);
+  return `caught by ${where} (${failure.slice(0, 140)})`;
 }
 
-process.exitCode = main();
+process.exitCode = await main();

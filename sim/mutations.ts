@@ -1,36 +1,45 @@
-/** One deliberate fault: a text of the built code, and what stands there instead. */
+/** A deliberate fault: a piece of the source, and what replaces it. */
 export interface Mutation {
   readonly name: string;
-  /** Under dist/src. */
+  /** Relative to src. */
   readonly file: string;
-  /** Occurs once. */
+  /** Must occur exactly once. Whitespace is ignored. */
   readonly find: string;
   readonly replace: string;
-  /** What is to catch it: one of the first seeds of a world, or a scenario, where it takes a history that seeds seldom have. */
+  /** What must catch it: one of a world's first seeds, or a scenario if it needs a history that seeds rarely have. */
   readonly by: "nodes" | "cluster" | "groups" | "ensemble" | Scenario;
 }
 
 /** A test that must fail. */
 export interface Scenario {
-  /** Under sim, without its ending. */
+  /** In sim, without `.test.ts`. */
   readonly file:
     | "admin-scenarios"
     | "cluster-scenarios"
     | "ensemble-scenarios"
     | "kafka-incidents"
     | "zookeeper-incidents";
-  /** The beginning of its title; no other has it. */
+  /** The start of its title, unique in the file. */
   readonly title: string;
 }
 
-/** Seeds that each may take, from 1 on. */
+/** The file's source with the fault in it. Throws if the pattern does not occur exactly once. */
+export function applyMutation(source: string, { name, file, find, replace }: Mutation): string {
+  const characters = Array.from(find.replace(/\s+/g, ""), (char) => char.replace(/\W/, "\\$&"));
+  const pattern = new RegExp(characters.join("\\s*"), "g");
+  const count = source.match(pattern)?.length ?? 0;
+  if (count !== 1) throw new Error(`"${name}": src/${file} has ${count} matches of ${find}`);
+  return source.replace(pattern, () => replace);
+}
+
+/** How many seeds, from 1, may be tried for a mutation. */
 export const SEEDS_MAX = 100;
 
-const PARTITION = "kafka/replication/partition.js";
-const LEADER_STATE = "kafka/replication/leader-state.js";
-const FETCHER = "kafka/replication/fetcher-core.js";
-const LEADER = "zookeeper/quorum/zab/leader-core.js";
-const LEARNER = "zookeeper/quorum/zab/learner-core.js";
+const PARTITION = "kafka/replication/partition.ts";
+const LEADER_STATE = "kafka/replication/leader-state.ts";
+const FETCHER = "kafka/replication/fetcher-core.ts";
+const LEADER = "zookeeper/quorum/zab/leader-core.ts";
+const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 
 export const MUTATIONS: readonly Mutation[] = [
   // Replication
@@ -116,14 +125,14 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a follower copies what has rotted on its leader",
-    file: "kafka/records/validate.js",
+    file: "kafka/records/validate.ts",
     find: "if (!batchChecksumHolds(records, at, size))\n",
     replace: "if (false)\n",
     by: { file: "cluster-scenarios", title: "a bit that has rotted" },
   },
   {
     name: "acks=1 is answered for a batch that is dropped",
-    file: "kafka/replication/produce.js",
+    file: "kafka/replication/produce.ts",
     find: "const minimum = ",
     replace:
       "if (options.acks === 1 && partition.isLeader && records.length % 16 === 0) return { ...failedProduce(ErrorCode.NONE), baseOffset: partition.log.endOffset }; const minimum = ",
@@ -132,14 +141,14 @@ export const MUTATIONS: readonly Mutation[] = [
   // Logs and producers
   {
     name: "sequence numbers are lost after a restart",
-    file: "kafka/log/recovery/open-log.js",
+    file: "kafka/log/recovery/open-log.ts",
     find: "await replayProducers(this.#context, { state, snapshots, segments, startOffset, upTo: endOffset });",
     replace: "state.endOffset = endOffset;",
     by: "nodes",
   },
   {
     name: "a batch that is sent again is appended again",
-    file: "kafka/log/producers/producer-state.js",
+    file: "kafka/log/producers/producer-state.ts",
     find: 'if (origin === "client") {\n            const duplicate = findDuplicate(entry, batch, at);',
     replace:
       'if (origin === "client") {\n            return undefined;\n            const duplicate = findDuplicate(entry, batch, at);',
@@ -147,56 +156,56 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a broker forgets to sync",
-    file: "kafka/log/segments/segment.js",
+    file: "kafka/log/segments/segment.ts",
     find: "await this.#log?.dataSync();",
     replace: "",
     by: "nodes",
   },
   {
     name: "a broker trusts its logs after a crash",
-    file: "kafka/log/recovery/open-log.js",
+    file: "kafka/log/recovery/open-log.ts",
     find: "if (recoverFrom !== undefined)\n            await this.#recover(recoverFrom, rebuild);",
     replace: "",
     by: "nodes",
   },
   {
     name: "a time index is not cut with its log",
-    file: "kafka/log/segments/segment.js",
+    file: "kafka/log/segments/segment.ts",
     find: "this.timeIndex.truncateTo(offset);",
     replace: "",
     by: "nodes",
   },
   {
     name: "a time index is not closed with the greatest timestamp",
-    file: "kafka/log/segments/segment.js",
+    file: "kafka/log/segments/segment.ts",
     find: "this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp, true);",
     replace: "",
     by: "nodes",
   },
   {
     name: "an offset index names a batch by its first offset",
-    file: "kafka/log/segments/segment.js",
+    file: "kafka/log/segments/segment.ts",
     find: "this.offsetIndex.append(lastOffset, position);",
     replace: "this.offsetIndex.append(batchBaseOffset(buffer, at), position);",
     by: "nodes",
   },
   {
     name: "leader epochs are not cut with their log",
-    file: "kafka/log/files/leader-epochs.js",
+    file: "kafka/log/files/leader-epochs.ts",
     find: "this.#dropFromEnd((entry) => entry.startOffset >= endOffset);",
     replace: "",
     by: { file: "cluster-scenarios", title: "after an unclean election back to the longer log" },
   },
   {
     name: "what is left of a cut entry is hidden by the entries before it",
-    file: "kafka/log/read/tail-cache.js",
+    file: "kafka/log/read/tail-cache.ts",
     find: "cut ||= batchLastOffset(newest.bytes, 0) < offset;",
     replace: "",
     by: { file: "cluster-scenarios", title: "a follower that drops the end of what one answer gave it" },
   },
   {
     name: "a new controller does not see who has restarted",
-    file: "kafka/controller/failover.js",
+    file: "kafka/controller/failover.ts",
     find: "yield* recognizeRestarts(state, restarted);",
     replace: "",
     by: { file: "cluster-scenarios", title: "a controller that is back before anybody has seen it go" },
@@ -204,49 +213,49 @@ export const MUTATIONS: readonly Mutation[] = [
   // Controller
   {
     name: "the controller elects whoever lives",
-    file: "kafka/controller/leader-election.js",
+    file: "kafka/controller/leader-election.ts",
     find: "const inSync = online.find((replica) => current.isr.includes(replica));",
     replace: "const inSync = online[0];",
     by: "nodes",
   },
   {
     name: "who leaves in good order hands over to anybody",
-    file: "kafka/controller/leader-election.js",
+    file: "kafka/controller/leader-election.ts",
     find: "const leader = online.find((replica) => current.isr.includes(replica) && !context.shuttingDown.has(replica));",
     replace: "const leader = online.find((replica) => !context.shuttingDown.has(replica));",
     by: "nodes",
   },
   {
     name: "brokers obey a controller that was replaced",
-    file: "kafka/replication/replica-manager.js",
+    file: "kafka/replication/replica-manager.ts",
     find: "if (epoch < this.#controllerEpoch)",
     replace: "if (false)",
     by: { file: "kafka-incidents", title: "what a replaced controller had to say to a broker is refused" },
   },
   {
     name: "brokers delete for a controller that was replaced",
-    file: "kafka/replication/replica-manager.js",
+    file: "kafka/replication/replica-manager.ts",
     find: "stopReplicas(request) {",
     replace: "stopReplicas(request) { request = { ...request, controllerEpoch: this.#controllerEpoch };",
     by: { file: "kafka-incidents", title: "what a replaced controller had to say to a broker is refused" },
   },
   {
     name: "a broker does not look for deletions that it missed",
-    file: "kafka/broker/lifecycle/missed-deletions.js",
+    file: "kafka/broker/lifecycle/missed-deletions.ts",
     find: "if (known.length > 0)",
     replace: "if (false)",
     by: { file: "admin-scenarios", title: "a broker that a controller had yet to tell of deletions" },
   },
   {
     name: "deleted topics stay in the metadata",
-    file: "kafka/broker/metadata/metadata-cache.js",
+    file: "kafka/broker/metadata/metadata-cache.ts",
     find: "if (partitions?.size === 0)",
     replace: "if (false)",
     by: "nodes",
   },
   {
     name: "the controller overlooks partitions that were added",
-    file: "kafka/controller/topics.js",
+    file: "kafka/controller/topics.ts",
     find: "if (added.length === 0)",
     replace: "if (true)",
     by: "nodes",
@@ -254,35 +263,35 @@ export const MUTATIONS: readonly Mutation[] = [
   // Groups
   {
     name: "a commit is answered though its append failed",
-    file: "kafka/coordinators/group/offset-commits.js",
+    file: "kafka/coordinators/group/offset-commits.ts",
     find: "const failed = error !== ErrorCode.NONE;",
     replace: "const failed = false;",
     by: "nodes",
   },
   {
     name: "a commit of an earlier generation is taken",
-    file: "kafka/coordinators/group/offset-commits.js",
+    file: "kafka/coordinators/group/offset-commits.ts",
     find: "if (generation !== group.generation)",
     replace: "if (false)",
     by: "nodes",
   },
   {
     name: "appends of commits take effect in the order of their answers",
-    file: "kafka/coordinators/group/group-offsets.js",
+    file: "kafka/coordinators/group/group-offsets.ts",
     find: "if (appendedOffset !== undefined && appendedOffset > entry.appendedOffset)",
     replace: "if (appendedOffset !== undefined && committed.offset % 7 !== 0)",
     by: "nodes",
   },
   {
     name: "the cleaner keeps one record of each batch",
-    file: "kafka/log/cleaner/retain.js",
+    file: "kafka/log/cleaner/retain.ts",
     find: "if (!retention.keep(reader))",
     replace: "if (!retention.keep(reader) || kept.length > 0)",
     by: "nodes",
   },
   {
     name: "a static member that was replaced goes on",
-    file: "kafka/coordinators/group/context.js",
+    file: "kafka/coordinators/group/context.ts",
     find: "return ErrorCode.FENCED_INSTANCE_ID;",
     replace: "return ErrorCode.NONE;",
     by: "nodes",
@@ -312,28 +321,28 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a member forgets to sync its log",
-    file: "zookeeper/store/transaction-log.js",
+    file: "zookeeper/store/transaction-log.ts",
     find: "await log.file.dataSync();",
     replace: "",
     by: "ensemble",
   },
   {
     name: "a new log file's name is not synced",
-    file: "zookeeper/store/transaction-log.js",
+    file: "zookeeper/store/transaction-log.ts",
     find: "if (log.fresh)",
     replace: "if (false)",
     by: "ensemble",
   },
   {
     name: "a member believes its page cache after a failed sync",
-    file: "zookeeper/store/maintenance.js",
+    file: "zookeeper/store/maintenance.ts",
     find: "await replaceFile(disk, directory, renewed, [logHeader(), entries]);",
     replace: "return await file.sync();",
     by: "ensemble",
   },
   {
     name: "a client is answered with what its session has asked another member for",
-    file: "zookeeper/server/pipeline.js",
+    file: "zookeeper/server/pipeline.ts",
     find: "&& header.zxid > head.connection.cameAfter",
     replace: "",
     by: { file: "ensemble-scenarios", title: "a client that has changed members, and counts anew there" },
@@ -364,7 +373,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a leader says nothing while it reads its log for a learner",
-    file: "zookeeper/quorum/zab/synchronizer.js",
+    file: "zookeeper/quorum/zab/synchronizer.ts",
     find: "(gatheredBytes > 0 && clock.monotonicMs() - flushedMs >= FLUSH_MS)",
     replace: "false",
     by: {
@@ -374,7 +383,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a follower answers a sync by itself",
-    file: "zookeeper/server/learner-term.js",
+    file: "zookeeper/server/learner-term.ts",
     find: "sync(request) {\n        this.#learner.request(request);",
     replace: "sync(request) {\n        this.#commits?.synced();",
     by: "ensemble",
@@ -388,7 +397,7 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "a member forgets its current epoch",
-    file: "zookeeper/store/epochs.js",
+    file: "zookeeper/store/epochs.ts",
     find: "await replaceTextFile(this.#disk, this.#directory, CURRENT, String(epoch));\n        this.#current",
     replace: "this.#current",
     by: "ensemble",
@@ -396,63 +405,63 @@ export const MUTATIONS: readonly Mutation[] = [
   // Sessions, watches, trees
   {
     name: "ephemerals outlive their session",
-    file: "zookeeper/tree/tree.js",
+    file: "zookeeper/tree/tree.ts",
     find: "for (const node of owned)",
     replace: "for (const node of [])",
     by: "ensemble",
   },
   {
     name: "a multi with an error applies what came before it",
-    file: "zookeeper/tree/apply.js",
+    file: "zookeeper/tree/apply.ts",
     find: "if (failed < 0)",
     replace: "if (failed < 0 || at < failed)",
     by: "ensemble",
   },
   {
     name: "a deletion does not tell those who watch",
-    file: "zookeeper/tree/watches.js",
+    file: "zookeeper/tree/watches.ts",
     find: "const told = this.data.fire(path);",
     replace: "const told = undefined;",
     by: "ensemble",
   },
   {
     name: "who was away does not hear what changed meanwhile",
-    file: "zookeeper/tree/read.js",
+    file: "zookeeper/tree/read.ts",
     find: "else if (tree.stats.mzxid(node.row) > relativeZxid)",
     replace: "else if (false)",
     by: "ensemble",
   },
   {
     name: "a watch fires again and again",
-    file: "zookeeper/tree/watches.js",
+    file: "zookeeper/tree/watches.ts",
     find: "if ((modes & WatchMode.once) !== 0)",
     replace: "if (false)",
     by: "ensemble",
   },
   {
     name: "a session that was declared dead goes on",
-    file: "zookeeper/server/session-tracker.js",
+    file: "zookeeper/server/session-tracker.ts",
     find: "if (session === undefined || session.closing)\n            return ErrorCode.sessionExpired;",
     replace: "if (session === undefined)\n            return ErrorCode.sessionExpired;",
     by: { file: "zookeeper-incidents", title: "what a session asks for after it was declared dead" },
   },
   {
     name: "a session that moved may be used by both members",
-    file: "zookeeper/server/session-tracker.js",
+    file: "zookeeper/server/session-tracker.ts",
     find: "return session.owner === owner ? ErrorCode.ok : ErrorCode.sessionMoved;",
     replace: "return ErrorCode.ok;",
     by: { file: "zookeeper-incidents", title: "what a client asked of a member that it has left" },
   },
   {
     name: "sessions expire early",
-    file: "zookeeper/server/expiry-queue.js",
+    file: "zookeeper/server/expiry-queue.ts",
     find: "(now + timeoutMs)",
     replace: "(now + timeoutMs / 4)",
     by: "ensemble",
   },
   {
     name: "a read overtakes the writes of its session",
-    file: "zookeeper/server/pipeline.js",
+    file: "zookeeper/server/pipeline.ts",
     find: "if (request.ready && queue === undefined)",
     replace: "if (request.ready)",
     by: "ensemble",

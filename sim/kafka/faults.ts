@@ -68,8 +68,8 @@ export const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
   clock: [1, 1],
 };
 
-/** At what a broker may be killed in the midst of: what it says when it begins, or has just done. */
-const AMBUSHES = [
+/** Log messages at which a broker may be killed. */
+export const AMBUSHES = [
   "truncated",
   "ISR shrinks",
   "ISR expands",

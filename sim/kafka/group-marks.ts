@@ -1,7 +1,7 @@
 import type { HeardLine } from "./cluster-world.ts";
 
-/** What coordinators log at branches that many runs together must have come by. */
-export const GROUP_MARKS = [
+/** Log messages of branches in coordinators, which a set of seeds must reach between them. */
+export const GROUP_MESSAGES = [
   "group rebalances",
   "group has a new generation",
   "group is empty",
@@ -11,19 +11,24 @@ export const GROUP_MARKS = [
   "static member replaced",
   "pending sync overdue",
   "groups loaded",
-  "groups loaded with members",
   "load given up",
   "groups unloaded",
-  "groups unloaded with members that wait",
   "group record could not be stored",
   "commit failed",
   "offsets expired",
   "offsets of deleted partitions removed",
   "group deleted",
   "log cleaned",
-  "log cleaned and made smaller",
   "cleaning aborted",
   "compaction completed at start",
+] as const;
+
+/** The messages, and the marks that depend on a message's fields. */
+export const GROUP_MARKS = [
+  ...GROUP_MESSAGES,
+  "load with members",
+  "unload with waiting members",
+  "cleaning that shrank the log",
 ] as const;
 
 export class GroupMarks {
@@ -31,13 +36,12 @@ export class GroupMarks {
 
   hear({ message, fields }: HeardLine): void {
     this.#count(message);
-    if (message === "groups loaded" && Number(fields["members"]) > 0) this.#count("groups loaded with members");
-    if (message === "log cleaned" && fields["shrunk"] === true) this.#count("log cleaned and made smaller");
-    if (message === "groups unloaded" && Number(fields["waiting"]) > 0)
-      this.#count("groups unloaded with members that wait");
+    if (message === "groups loaded" && Number(fields["members"]) > 0) this.#count("load with members");
+    if (message === "log cleaned" && fields["shrunk"] === true) this.#count("cleaning that shrank the log");
+    if (message === "groups unloaded" && Number(fields["waiting"]) > 0) this.#count("unload with waiting members");
   }
 
-  /** Those that were come by. */
+  /** The marks that were reached. */
   get seen(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.#counts].filter(([, count]) => count > 0));
   }

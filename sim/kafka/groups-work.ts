@@ -48,7 +48,7 @@ const STABLE_MS_MAX = 30_000;
 const SIMPLE = "simple";
 const BRIEF = "brief";
 export const GROUP_TOPICS: readonly string[] = [SHARED_TOPIC, GROUP_METADATA_TOPIC];
-/** At what a coordinator may be killed in the midst of. */
+/** Log messages at which a coordinator may be killed. */
 export const GROUP_AMBUSHES: readonly string[] = [
   "group rebalances",
   "group has a new generation",

@@ -1,6 +1,6 @@
 import type { HeardLine } from "./cluster-world.ts";
 
-/** What brokers log at rare branches that many runs together must have come by. */
+/** Log messages of rare branches, which a set of seeds must reach between them. */
 export const MARKS = [
   "truncated",
   "asks for an older leader epoch",
@@ -31,7 +31,7 @@ export class Marks {
     if (count !== undefined) this.counts.set(message, count + 1);
   }
 
-  /** Those that were come by. */
+  /** The marks that were reached. */
   get seen(): Readonly<Record<string, number>> {
     return Object.fromEntries([...this.counts].filter(([, count]) => count > 0));
   }

@@ -8,7 +8,7 @@ import { StartedCluster } from "../support/local-cluster.ts";
 import { run, temporaryDirectory, type Finished } from "../support/processes.ts";
 import { forBrokers, readmeBlock } from "../support/readme.ts";
 
-/** README.md's blocks for clients that npm does not bring, as they stand there; test/e2e/newcomer.test.ts runs the others. */
+/** README.md's blocks for clients that npm does not bring, as they stand there; test/system/newcomer.test.ts runs the others. */
 
 const HEADING = "Use it from your client";
 const releases = [await JavaTools.of("reference"), await JavaTools.of("newest")].filter((tools) => tools !== undefined);

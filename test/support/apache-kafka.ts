@@ -17,7 +17,7 @@ export function apacheKafkaClassPath(version: string): Promise<string | undefine
 
 /**
  * The class path of these artifacts and all that they need, fetched from Maven Central at first use and kept under
- * `name`. Undefined, after a loud line, where there is no Java or no Maven.
+ * `name`. Without Java or Maven it warns and returns undefined; in CI it throws.
  */
 export async function mavenClassPath(name: string, artifacts: readonly Artifact[]): Promise<string | undefined> {
   const directory = join(CACHE, name);
@@ -25,18 +25,15 @@ export async function mavenClassPath(name: string, artifacts: readonly Artifact[
   if (!existsSync(list)) {
     mkdirSync(directory, { recursive: true });
     writeFileSync(join(directory, "pom.xml"), pom(name, [...artifacts, LOGGING]));
-    let fetched: Finished;
-    try {
-      fetched = await run("mvn", ["-q", "-B", "dependency:build-classpath", `-Dmdep.outputFile=${list}`], {
-        cwd: directory,
-        timeoutMs: 300_000,
-      });
-    } catch (error) {
-      console.warn(`SKIPPED what needs ${artifacts.join(", ")}: mvn can't be run (${String(error)})`);
-      return undefined;
-    }
-    if (fetched.code !== 0) {
-      console.warn(`SKIPPED what needs ${artifacts.join(", ")}: ${fetched.stdout}${fetched.stderr}`);
+    const { code, stdout, stderr } = await run(
+      "mvn",
+      ["-q", "-B", "dependency:build-classpath", `-Dmdep.outputFile=${list}`],
+      { cwd: directory, timeoutMs: 300_000 },
+    ).catch((error: unknown) => ({ code: -1, stdout: "", stderr: String(error) }));
+    if (code !== 0) {
+      const problem = `Maven did not fetch ${artifacts.join(", ")}: ${stdout}${stderr}`;
+      if (process.env["CI"] === "true") throw new Error(problem);
+      console.warn(`SKIPPED: ${problem}`);
       return undefined;
     }
   }

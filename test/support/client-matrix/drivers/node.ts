@@ -34,9 +34,10 @@ export async function administer(
   );
 }
 
-/** The path of a Node 24, this one or npm's; undefined, after a loud line, where it can't be had. */
+/** The path of a Node 24: this one, ODRADEK_TEST_NODE24, or npm's. Undefined, with a warning, if there is none. */
 export async function node24(): Promise<string | undefined> {
   if (Number(process.versions.node.split(".")[0]) >= 24) return process.execPath;
+  if (process.env["ODRADEK_TEST_NODE24"] !== undefined) return process.env["ODRADEK_TEST_NODE24"];
   const { code, stdout, stderr } = await run("npx", ["--yes", "node@24", "-p", "process.execPath"], {
     timeoutMs: 60_000,
   }).catch((error: unknown) => ({ code: -1, stdout: "", stderr: String(error) }));

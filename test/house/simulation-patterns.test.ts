@@ -1,0 +1,37 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { transformSync } from "esbuild";
+import { expect, test } from "vitest";
+import { AMBUSHES } from "../../sim/kafka/faults.ts";
+import { GROUP_MESSAGES } from "../../sim/kafka/group-marks.ts";
+import { GROUP_AMBUSHES } from "../../sim/kafka/groups-work.ts";
+import { MARKS } from "../../sim/kafka/marks.ts";
+import { applyMutation, MUTATIONS } from "../../sim/mutations.ts";
+import { packageRoot } from "../support/package-root.ts";
+
+/** The simulation matches source text and log messages. A pattern that no longer matches would weaken it silently. */
+
+const read = (...path: string[]) => readFileSync(join(packageRoot, ...path), "utf8");
+
+function sources(directory: string, wanted: (name: string) => boolean = () => true): string {
+  return readdirSync(join(packageRoot, directory), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".ts") && wanted(name))
+    .map((name) => read(directory, name))
+    .join("\n");
+}
+
+test.each(MUTATIONS)("the mutation $name applies", (mutation) => {
+  const mutated = applyMutation(read("src", mutation.file), mutation);
+  expect(() => transformSync(mutated, { loader: "ts" })).not.toThrow();
+});
+
+test("brokers log every message that the simulation looks for", () => {
+  const compared = Array.from(
+    sources("sim").matchAll(/(?:\.heard\(\s*|\bmessage [!=]== )"([^"]+)"/g),
+    ([, text]) => text,
+  );
+  expect(compared).not.toEqual([]);
+  const broker = sources("src/kafka", (name) => !/\.test\.|testing/.test(name));
+  const messages = [...MARKS, ...GROUP_MESSAGES, ...AMBUSHES, ...GROUP_AMBUSHES, ...compared];
+  expect(messages.filter((message) => !broker.includes(`"${message}"`))).toEqual([]);
+});
