@@ -1,3 +1,3 @@
 #!/bin/sh
-# Settings of topics and brokers: kafka-configs.sh --help
+# Manages topic and broker configs: kafka-configs.sh --help
 exec "$(dirname "$(readlink -f "$0")")/run-class" kafka-configs kafka-configs "$@"

@@ -1,3 +1,3 @@
 #!/bin/sh
-# Groups of consumers, and what they have committed: kafka-consumer-groups.sh --help
+# Manages consumer groups and their offsets: kafka-consumer-groups.sh --help
 exec "$(dirname "$(readlink -f "$0")")/run-class" kafka-consumer-groups kafka-consumer-groups "$@"

@@ -17,7 +17,7 @@ import { up, upDetached, type UpOptions } from "./odradek/up.ts";
 import type { ToolRun } from "./tool-io.ts";
 import { processIo, withToolIo } from "./tool-process.ts";
 
-/** odradek COMMAND: a cluster on this machine, and what is asked of any cluster. */
+/** The odradek command: runs a local cluster, and administers any cluster. */
 
 const DEFAULT_DIRECTORY = "./odradek-data";
 
@@ -28,7 +28,7 @@ const io = processIo();
 
 function count(text: string): number {
   const value = Number(text);
-  if (!/^\d+$/.test(text) || value < 1) throw new InvalidArgumentError("expected a whole number above 0.");
+  if (!/^\d+$/.test(text) || value < 1) throw new InvalidArgumentError("expected a positive integer.");
   return value;
 }
 
@@ -38,27 +38,27 @@ const program = new Command("odradek")
   .exitOverride()
   .configureOutput({ writeOut: (text) => process.stdout.write(text), writeErr: (text) => process.stderr.write(text) });
 
-/** Runs the command and ends the process with what it gives. */
-async function ending(run: Promise<number>): Promise<void> {
+/** Sets the process's exit code to the command's result. */
+async function setExitCode(run: Promise<number>): Promise<void> {
   process.exitCode = await run;
 }
 
 program
   .command("up")
-  .description("start a cluster, or go on with the one that the directory holds; Ctrl-C stops it")
-  .option("--dir <directory>", "where the nodes' files and data are", DEFAULT_DIRECTORY)
-  .option("--nodes <n>", "how many nodes (default: 3)", count)
-  .option("--kafka-port <port>", "the first broker's port, the next ones follow (default: 9092)", count)
-  .option("--zookeeper-port <port>", "the first member's port for clients (default: 2181)", count)
-  .option("--quorum-port <port>", "the first member's port for its followers (default: 2888)", count)
-  .option("--election-port <port>", "the first member's port for elections (default: 3888)", count)
-  .option("--metrics-port <port>", "the first node's port for /metrics and /ready (default: none)", count)
-  .option("--host <host>", "where the nodes listen (default: localhost)")
-  .option("--advertise <host>", "how clients reach the brokers, where it is not --host")
-  .option("-d, --detach", "leave it running in the background")
-  .option("--json", "print one JSON object when it is ready")
+  .description("create or restart a local cluster; Ctrl-C stops it")
+  .option("--dir <directory>", "directory for the nodes' configuration and data", DEFAULT_DIRECTORY)
+  .option("--nodes <n>", "number of nodes (default: 3)", count)
+  .option("--kafka-port <port>", "first Kafka port; each node takes the next (default: 9092)", count)
+  .option("--zookeeper-port <port>", "first ZooKeeper client port (default: 2181)", count)
+  .option("--quorum-port <port>", "first ZooKeeper quorum port (default: 2888)", count)
+  .option("--election-port <port>", "first ZooKeeper election port (default: 3888)", count)
+  .option("--metrics-port <port>", "first port for /metrics and /ready (default: none)", count)
+  .option("--host <host>", "address to listen on (default: localhost)")
+  .option("--advertise <host>", "address that clients connect to (default: --host)")
+  .option("-d, --detach", "run in the background")
+  .option("--json", "print one JSON object when the cluster is ready")
   .action((options: UpOptions) =>
-    ending(
+    setExitCode(
       options.detach === true
         ? upDetached(
             options,
@@ -71,45 +71,45 @@ program
 
 program
   .command("down")
-  .description("stop the cluster of a directory")
+  .description("stop a local cluster")
   .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
-  .action((options: { dir: string }) => ending(down(options, io)));
+  .action((options: { dir: string }) => setExitCode(down(options, io)));
 
 program
   .command("status")
-  .description("show nodes, controller, leader of the ensemble, and partitions that are not in sync")
+  .description("show the nodes, the controller, the ZooKeeper leader and unhealthy partitions")
   .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
   .option("--json", "print one JSON object")
-  .action((options: { dir: string; json?: boolean }) => ending(status(options, io)));
+  .action((options: { dir: string; json?: boolean }) => setExitCode(status(options, io)));
 
 program
   .command("logs [node]")
-  .description("show what the nodes, or one of them, have printed last")
+  .description("show the last log lines of all nodes, or of one")
   .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
-  .option("-f, --follow", "go on with what they print next")
-  .option("--json", "the lines as they are in the files")
-  .action((node: string | undefined, options: LogsOptions) => ending(logs(node, options, io)));
+  .option("-f, --follow", "keep printing new lines")
+  .option("--json", "print the raw JSON lines")
+  .action((node: string | undefined, options: LogsOptions) => setExitCode(logs(node, options, io)));
 
 program
   .command("fresh <node-directory>")
-  .description("make a copied node directory one that has never run: its logs and data go, config and myid stay")
-  .option("--yes", "do it")
-  .action((directory: string, options: { yes?: boolean }) => ending(fresh(directory, options, io)));
+  .description("reset a copied node directory: delete its data, keep its config and myid")
+  .option("--yes", "confirm the deletion")
+  .action((directory: string, options: { yes?: boolean }) => setExitCode(fresh(directory, options, io)));
 
-/** The same for a command with streams: input that nobody reads any more must not hold the process. */
+/** Exits explicitly, because unread standard input would keep the process alive. */
 const streaming = async (run: ToolRun): Promise<void> => process.exit(await withToolIo(run));
 addProduce(program, DEFAULT_DIRECTORY, streaming);
 addConsume(program, DEFAULT_DIRECTORY, streaming);
 
-/** The same for a command that asks a cluster. */
-const asking = (run: (adminIo: AdminIo) => Promise<number>): Promise<void> =>
-  ending(run({ ...io, host: realHost({ logLevel: "silent" }) }));
-addTopics(program, DEFAULT_DIRECTORY, asking);
-addGroups(program, DEFAULT_DIRECTORY, asking);
+/** Runs a command that administers a cluster. */
+const administering = (run: (adminIo: AdminIo) => Promise<number>): Promise<void> =>
+  setExitCode(run({ ...io, host: realHost({ logLevel: "silent" }) }));
+addTopics(program, DEFAULT_DIRECTORY, administering);
+addGroups(program, DEFAULT_DIRECTORY, administering);
 
 program.parseAsync().catch((thrown: unknown) => {
   if (thrown instanceof CommanderError) {
-    // Commander has said it already.
+    // Commander has already printed the message.
     process.exitCode = thrown.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
   } else {
     const error = toError(thrown);

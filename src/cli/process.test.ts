@@ -17,7 +17,7 @@ describe("a server in the foreground", () => {
     }
   });
 
-  /** What becomes of a server that gets the signal; nothing of it ends this process. */
+  /** Records what a server does on the signal, without ending this process. */
   async function afterSignal(signal: (typeof signals)[number]): Promise<readonly string[]> {
     const seen: string[] = [];
     vi.spyOn(process, "kill").mockImplementation((_pid, sent) => {
@@ -31,11 +31,11 @@ describe("a server in the foreground", () => {
     return seen;
   }
 
-  test.each(["SIGTERM", "SIGINT"] as const)("stops in good order at %s", async (signal) => {
+  test.each(["SIGTERM", "SIGINT"] as const)("stops cleanly on %s", async (signal) => {
     expect(await afterSignal(signal)).toEqual(["stops", "exits with 0"]);
   });
 
-  test("stops in good order when its terminal closes, and ends by that signal, since Node can't exit without its terminal", async () => {
+  test("stops cleanly when its terminal closes, and dies of that signal", async () => {
     expect((await afterSignal("SIGHUP")).slice(0, 2)).toEqual(["stops", "ends by SIGHUP"]);
   });
 
@@ -49,7 +49,7 @@ describe("bin/run-class", () => {
   const place = temporaryDirectory();
   afterEach(() => place.remove());
 
-  test("tells a server that nohup or -daemon has it outlive its terminal, and no other", async () => {
+  test("sets ODRADEK_NOHUP only under nohup or -daemon", async () => {
     const [script, program, told] = [
       join(place.path, "bin/run-class"),
       join(place.path, "dist/bundle/server.js"),

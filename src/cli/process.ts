@@ -2,10 +2,10 @@ import process from "node:process";
 import { checkSystem } from "../cluster/system.ts";
 import { errorCode, OperationalError, plainMessage, toError } from "../lib/error.ts";
 
-/** Exit codes of Kafka's own scripts: 1 for whatever kept a server from starting or running. */
+/** As in Kafka's scripts, for any failure to start or run. */
 const EXIT_CODE_FAILED = 1;
 
-/** Arguments of a server, without the two of `run-class -mark`, which are for others to see in the process list. */
+/** A server's arguments, without the two that `run-class -mark` adds to identify it in the process list. */
 export function serverArguments(argv: readonly string[]): readonly string[] {
   return argv[2] === "--no-java" ? argv.slice(4) : argv.slice(2);
 }
@@ -16,7 +16,7 @@ export interface Running {
 
 /**
  * Runs a server until SIGTERM, SIGINT or SIGHUP: then stops it and exits with 0, or by SIGHUP. A failure to start is one
- * plain line (a stack only where the error is none that we foresaw) and exit code 1.
+ * line (a stack trace only for an unexpected error) and exit code 1.
  */
 export async function runServer(start: () => Promise<Running>): Promise<void> {
   let stopping = false;
@@ -32,7 +32,7 @@ export async function runServer(start: () => Promise<Running>): Promise<void> {
   };
   process.on("SIGTERM", stop);
   process.on("SIGINT", stop);
-  // Node itself forgets that nohup has a signal ignored: bin/run-class tells.
+  // Node resets the SIGHUP disposition that nohup set, so bin/run-class passes it in the environment.
   process.on("SIGHUP", process.env["ODRADEK_NOHUP"] === "yes" ? () => undefined : stop);
   try {
     checkSystem();
@@ -44,7 +44,7 @@ export async function runServer(start: () => Promise<Running>): Promise<void> {
 
 function end(signal: NodeJS.Signals): never {
   if (signal === "SIGHUP") {
-    // Its terminal has closed, and Node aborts at an exit where it can't set that back: the signal itself ends it without.
+    // On exit Node aborts if it cannot restore a closed terminal; dying of the signal avoids that.
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);
   }
@@ -70,7 +70,7 @@ const JAVA_SETTINGS = [
   "SERVER_JVMFLAGS",
 ];
 
-/** Settings of a JVM that units and scripts may carry over: harmless, but said. `read`: variables of which something was taken. */
+/** Warns of JVM variables left in units and scripts, except those in `read`, which were used. */
 export function warnOfJavaSettings(read: ReadonlySet<string> = new Set()): void {
   for (const name of JAVA_SETTINGS)
     if (process.env[name] !== undefined && !read.has(name))

@@ -62,7 +62,7 @@ describe("a new directory", () => {
     },
   );
 
-  test("becomes a cluster as the guide lays one out, in whose files all defaults stand", async () => {
+  test("becomes a cluster with the guide's layout and all defaults in its files", async () => {
     const path = newPath();
     const cluster = await openCluster(path, {});
     expect(readdirSync(path).toSorted()).toEqual(["node-1", "node-2", "node-3", "odradek.json"]);
@@ -105,14 +105,14 @@ describe("a new directory", () => {
     },
   );
 
-  test("may be there, empty but for the supervisor's own files", async () => {
+  test("may exist with only the supervisor's own files", async () => {
     const path = newPath();
     mkdirSync(path);
     writeFileSync(`${path}/odradek.lock`, "1");
     expect((await openCluster(path, { nodes: 1 })).nodes).toHaveLength(1);
   });
 
-  test("of a cluster for other machines: listens everywhere, clients are told the advertised address", async () => {
+  test("can listen on all addresses and advertise one", async () => {
     const cluster = await openCluster(newPath(), { nodes: 2, host: "0.0.0.0", advertise: "192.168.1.5" });
     expect(cluster.nodes[0]).toMatchObject({
       kafka: { host: "192.168.1.5", port: 9092 },
@@ -122,24 +122,24 @@ describe("a new directory", () => {
     expect(cluster.warnings).toHaveLength(1);
   });
 
-  test("is not made where the flags can't be carried out", async () => {
+  test("is not created if the flags are invalid", async () => {
     const path = newPath();
     expect(await refusal(path, { nodes: 0 }, "ERR_USAGE")).toContain("--nodes 0");
     expect(readdirSync(root)).not.toContain(path.slice(root.length + 1));
   });
 
-  test("is refused where it holds something else, or is a file", async () => {
+  test("is refused if it holds something else, or is a file", async () => {
     const path = newPath();
     mkdirSync(path);
     for (const name of ["a", "b", "c", "d"]) writeFileSync(`${path}/${name}`, "");
     expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toBe(
-      `${path} holds something else than a cluster (a, b, c and 1 more, but no odradek.json): choose an empty or a new directory with --dir`,
+      `${path} is not empty and holds no cluster (a, b, c and 1 more, but no odradek.json): choose an empty or a new directory with --dir`,
     );
     expect(readdirSync(path)).toEqual(["a", "b", "c", "d"]);
     expect(await refusal(`${path}/a`, {}, "ERR_CLUSTER_DIRECTORY")).toContain("is a file");
   });
 
-  test("that an interrupted start left half made is completed", async () => {
+  test("that an interrupted start left half created is completed", async () => {
     const path = await newCluster();
     const whole = readFileSync(`${path}/node-3/config/server.properties`, "utf8");
     unlinkSync(`${path}/odradek.json`);
@@ -155,14 +155,14 @@ describe("a new directory", () => {
     edit(`${path}/node-2/config/server.properties`, "9093", "9393");
     const before = readFileSync(`${path}/node-2/config/server.properties`, "utf8");
     expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toMatch(
-      /node-2\/config\/server\.properties stands there already.*odradek\.json/,
+      /node-2\/config\/server\.properties already exists.*odradek\.json/,
     );
     expect(readFileSync(`${path}/node-2/config/server.properties`, "utf8")).toBe(before);
   });
 });
 
-describe("a cluster that stands", () => {
-  test("is what its files say, edited ones too, without any flag or with flags that say the same", async () => {
+describe("an existing cluster", () => {
+  test("is read from its files, including edits, with no flags or with matching ones", async () => {
     const path = await newCluster({ nodes: 1, kafkaPort: 19_092 });
     edit(`${path}/node-1/config/zookeeper.properties`, "clientPort=2181", "clientPort=12181");
     const cluster = await openCluster(path, {});
@@ -172,7 +172,7 @@ describe("a cluster that stands", () => {
     );
   });
 
-  test("with metrics has their ports among those it listens on", async () => {
+  test("lists its metrics ports", async () => {
     const path = await newCluster({ nodes: 2, metricsPort: 9404 });
     const cluster = await openCluster(path, { metricsPort: 9404 });
     expect(cluster.nodes.map(({ listens }) => listens.find(({ flag }) => flag === "--metrics-port"))).toEqual(
@@ -218,15 +218,15 @@ describe("a cluster that stands", () => {
     expect(await refusal(path, flags, "ERR_USAGE")).toContain(`${path}/${message}`);
   });
 
-  test("says which port a later node would have by the flag", async () => {
+  test("names the port that a contradicting flag gives a later node", async () => {
     const path = await newCluster();
     edit(`${path}/node-3/config/server.properties`, /localhost:9094$/gm, "localhost:9999");
     expect(await refusal(path, { kafkaPort: 9092 }, "ERR_USAGE")).toMatch(
-      /node-3\/config\/server\.properties:8: .*9999 contradicts --kafka-port 9092, by which this node would have 9094/,
+      /node-3\/config\/server\.properties:8: .*9999 contradicts --kafka-port 9092, which gives this node 9094/,
     );
   });
 
-  test("names file, line and key of what can't be read in its nodes' files", async () => {
+  test("names file, line and key of what cannot be read in its nodes' files", async () => {
     const path = await newCluster();
     edit(`${path}/node-2/config/server.properties`, "broker.id=2", "broker.id=two");
     expect(await refusal(path, {}, "ERR_CONFIG")).toContain(
@@ -247,17 +247,15 @@ describe("a cluster that stands", () => {
   ])("refuses odradek.json that holds %j", async (text) => {
     const path = await newCluster();
     writeFileSync(`${path}/odradek.json`, text);
-    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toMatch(
-      /odradek\.json can't be understood: .*Expected such as/,
-    );
+    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toMatch(/odradek\.json is invalid: .*Expected such as/);
   });
 
-  test("refuses a node's copy that still goes by the other's name, files or ports", async () => {
+  test("refuses a copied node that keeps the original's id, files or ports", async () => {
     const path = await newCluster();
     const [one, two] = [`${path}/node-1/config/server.properties`, `${path}/node-2/config/server.properties`];
     writeFileSync(two, readFileSync(one));
     expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toBe(
-      `${two}:2: broker.id=1: ${one}:2: broker.id=1 says the same, and no two nodes may have one broker.id 1`,
+      `${two}:2: broker.id=1: ${one}:2: broker.id=1 has the same value, but two nodes cannot share broker.id 1`,
     );
     edit(two, "broker.id=1", "broker.id=2");
     expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toContain(`${two}:3: log.dirs=`);
@@ -265,13 +263,13 @@ describe("a cluster that stands", () => {
     expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toContain(`${two}:8: listeners=`);
   });
 
-  test("that was copied or moved is refused as long as its files lead to where it was; a link to it is no copy", async () => {
+  test("is refused after a copy or move while its files name the old path, but works through a link", async () => {
     const path = await newCluster({ nodes: 1 });
     const [copy, moved, link] = [newPath(), newPath(), newPath()];
     cpSync(path, copy, { recursive: true });
     const place = `${copy}/node-1/config/server.properties:3: log.dirs=${path}/node-1/logs`;
     expect(await refusal(copy, {}, "ERR_CLUSTER_DIRECTORY")).toBe(
-      `${place} lies in another cluster directory, from which this one was copied or moved: put ${copy}/node-1 in the place of ${path}/node-1 in the files of ${copy}/node-1/config`,
+      `${place} points into the cluster directory that this one was copied or moved from: replace ${path}/node-1 with ${copy}/node-1 in the files in ${copy}/node-1/config`,
     );
     for (const file of ["server", "zookeeper"])
       writeFileSync(
@@ -286,9 +284,11 @@ describe("a cluster that stands", () => {
     expect(await refusal(moved, {}, "ERR_CLUSTER_DIRECTORY")).toContain("copied or moved");
   });
 
-  test("needs ports that can be told to clients", async () => {
+  test("needs fixed ports", async () => {
     const path = await newCluster();
     edit(`${path}/node-1/config/server.properties`, /localhost:9092$/gm, "localhost:0");
-    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toMatch(/server\.properties:8: listeners=.*name one/);
+    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toMatch(
+      /server\.properties:8: listeners=.*choose a fixed port/,
+    );
   });
 });

@@ -22,10 +22,11 @@ import {
   planNodes,
   portFlags,
   type ClusterPlan,
+  type Listen,
   type PortKind,
 } from "./layout.ts";
 
-/** The flags of `odradek up` that say what a cluster is; those that were not given are left out. */
+/** The flags of `odradek up` that describe a cluster; absent if not given. */
 export type ClusterFlags = { readonly [K in Exclude<keyof ClusterPlan, "directory">]?: ClusterPlan[K] | undefined };
 
 export interface Address {
@@ -33,20 +34,14 @@ export interface Address {
   readonly port: number;
 }
 
-/** A port that a node opens, and the flag that chose it. */
-export interface Listen extends Address {
-  readonly flag: string;
-}
-
 export interface ClusterNode {
   readonly id: number;
   readonly directory: string;
-  /** Paths. */
   readonly zookeeperProperties: string;
   readonly serverProperties: string;
-  /** What the node's process prints. */
+  /** The output of the node's process. */
   readonly logFile: string;
-  /** As clients are to reach them. */
+  /** The addresses that clients connect to. */
   readonly kafka: Address;
   readonly zookeeper: Address;
   readonly listens: readonly Listen[];
@@ -71,21 +66,21 @@ const defaults = {
   host: "localhost",
 } as const;
 
-/** What no node's file can say. */
+/** What cannot be derived from the nodes' own files. */
 const clusterFile = z.strictObject({ version: z.literal(1), nodes: z.int().min(1).max(254) });
 
 const CLUSTER_FILE = "odradek.json";
 
 /**
- * The cluster that lies in `directory`, as its nodes' files describe it; where there is none, it is made as the flags
- * say, with the defaults for the others. No file that stands is ever written to.
+ * Reads the cluster in `directory` from its nodes' files, or creates it from the flags and defaults. Existing files are
+ * never modified.
  *
- * Throws ERR_USAGE for flags that contradict the files or each other, ERR_CLUSTER_DIRECTORY where something else lies
- * there or odradek.json can't be read, and what loadMemberConfig and loadBrokerConfig find wrong.
+ * Throws ERR_USAGE for flags that contradict the files or each other, ERR_CLUSTER_DIRECTORY if the directory holds
+ * something else or odradek.json is unreadable, and the errors of loadMemberConfig and loadBrokerConfig.
  */
 export async function openCluster(directory: string, flags: ClusterFlags): Promise<Cluster> {
   const path = resolve(directory);
-  const nodes = (await readClusterFile(path)) ?? (await makeCluster(planOf(path, flags)));
+  const nodes = (await readClusterFile(path)) ?? (await createCluster(planOf(path, flags)));
   const file = `${path}/${CLUSTER_FILE}`;
   if (flags.nodes !== undefined && flags.nodes !== nodes.count) {
     throw new OperationalError(
@@ -96,26 +91,25 @@ export async function openCluster(directory: string, flags: ClusterFlags): Promi
   const read = await Promise.all(Array.from({ length: nodes.count }, (_, index) => readNode(path, index + 1)));
   checkFlags(read, flags);
   checkDistinct(read);
-  for (const node of read) await checkHome(node);
+  for (const node of read) await checkNotMoved(node);
   return { directory: path, nodes: read.map(describeNode), warnings: nodeCountWarnings(nodes.count) };
 }
 
 /**
- * The ports that `openCluster` would give to a cluster that it has to make: who asks first leaves no files behind where
- * they are taken, or where something else lies there (ERR_CLUSTER_DIRECTORY). None where a cluster lies there.
+ * The ports that `openCluster` would give a new cluster, so that they can be checked before any file is written. Empty
+ * if the cluster exists; throws ERR_CLUSTER_DIRECTORY if the directory holds something else.
  */
 export async function newListens(directory: string, flags: ClusterFlags): Promise<Listen[]> {
   if (await holdsCluster(directory)) return [];
-  await refuseStrangers(resolve(directory));
+  await refuseForeignFiles(resolve(directory));
   return planListens(planOf(resolve(directory), flags));
 }
 
-/** Whether a cluster lies there. */
 export async function holdsCluster(directory: string): Promise<boolean> {
   return (await readClusterFile(resolve(directory))) !== undefined;
 }
 
-/** The same, where nothing is to be made: throws ERR_CLUSTER_DIRECTORY where no cluster lies there. */
+/** Like `openCluster`, but throws ERR_CLUSTER_DIRECTORY instead of creating one. */
 export async function existingCluster(directory: string): Promise<Cluster> {
   const path = resolve(directory);
   if (!(await holdsCluster(path)))
@@ -135,7 +129,7 @@ function planOf(directory: string, flags: ClusterFlags): ClusterPlan {
 
 interface NodeCount {
   readonly count: number;
-  /** Where it stands in odradek.json. */
+  /** Its line in odradek.json. */
   readonly line: number | undefined;
 }
 
@@ -146,7 +140,7 @@ async function readClusterFile(directory: string): Promise<NodeCount | undefined
   const fault = (problem: string): OperationalError =>
     new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
-      `${path} can't be understood: ${problem}. Expected such as {"version": 1, "nodes": 3}`,
+      `${path} is invalid: ${problem}. Expected, for example, {"version": 1, "nodes": 3}`,
     );
   let json: unknown;
   try {
@@ -161,18 +155,18 @@ async function readClusterFile(directory: string): Promise<NodeCount | undefined
   return { count: parsed.data.nodes, line: line === 0 ? undefined : line };
 }
 
-/** Makes all that is missing, odradek.json last: until it stands, a start that was cut short begins anew. */
-async function makeCluster(plan: ClusterPlan): Promise<NodeCount> {
+/** Writes odradek.json last, so that an interrupted first start is simply repeated. */
+async function createCluster(plan: ClusterPlan): Promise<NodeCount> {
   const { directory } = plan;
   const nodes = planNodes(plan);
-  await refuseStrangers(directory);
+  await refuseForeignFiles(directory);
   for (const file of nodes.flatMap((node) => nodeFiles(plan, node))) {
     const text = await readText(file.path);
     if (text === undefined || text === file.text) continue;
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
-      `${file.path} stands there already, and not as these flags would have it, while ${directory}/${CLUSTER_FILE} is missing. ` +
-        `To go on with the nodes as they are, write {"version": 1, "nodes": N} to ${CLUSTER_FILE}; for a new cluster choose another --dir`,
+      `${file.path} already exists and does not match these flags, and ${directory}/${CLUSTER_FILE} is missing. ` +
+        `To keep the existing nodes, write {"version": 1, "nodes": N} to ${CLUSTER_FILE}; for a new cluster choose another --dir`,
     );
   }
   await Promise.all(
@@ -185,8 +179,8 @@ async function makeCluster(plan: ClusterPlan): Promise<NodeCount> {
   return { count: plan.nodes, line: 1 };
 }
 
-/** A mistyped --dir must not lay a cluster out in the midst of somebody's files. */
-async function refuseStrangers(directory: string): Promise<void> {
+/** A mistyped --dir must not create a cluster among someone's files. */
+async function refuseForeignFiles(directory: string): Promise<void> {
   let names: string[];
   try {
     names = (await realDisk.readDirectory(directory)).map((entry) => entry.name);
@@ -198,16 +192,16 @@ async function refuseStrangers(directory: string): Promise<void> {
       });
     throw error;
   }
-  const strangers = names.filter((name) => !/^(node-[0-9]+|odradek\..+|lost\+found)$/.test(name));
-  if (strangers.length === 0) return;
-  const some = strangers.toSorted().slice(0, 3).join(", ");
+  const foreign = names.filter((name) => !/^(node-[0-9]+|odradek\..+|lost\+found)$/.test(name));
+  if (foreign.length === 0) return;
+  const some = foreign.toSorted().slice(0, 3).join(", ");
   throw new OperationalError(
     "ERR_CLUSTER_DIRECTORY",
-    `${directory} holds something else than a cluster (${some}${strangers.length > 3 ? ` and ${strangers.length - 3} more` : ""}, but no ${CLUSTER_FILE}): choose an empty or a new directory with --dir`,
+    `${directory} is not empty and holds no cluster (${some}${foreign.length > 3 ? ` and ${foreign.length - 3} more` : ""}, but no ${CLUSTER_FILE}): choose an empty or a new directory with --dir`,
   );
 }
 
-/** A file that is there is left alone. */
+/** Leaves an existing file alone. */
 async function createFile(disk: Disk, path: string, text: string): Promise<void> {
   if ((await disk.stat(path)) === undefined) await replaceTextFile(disk, dirname(path), basename(path), text);
 }
@@ -217,7 +211,7 @@ async function readText(path: string): Promise<string | undefined> {
     return (await realDisk.readFile(path)).toString("utf8");
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
-    throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} can't be read: ${toError(error).message}`, {
+    throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} cannot be read: ${toError(error).message}`, {
       cause: error,
     });
   }
@@ -276,7 +270,7 @@ function checkFlags(nodes: readonly ReadNode[], flags: ClusterFlags): void {
     place: string,
   ): void => {
     if (wanted === undefined || found === undefined || found === own) return;
-    const meant = own === wanted ? "" : `, by which this node would have ${own}`;
+    const meant = own === wanted ? "" : `, which gives this node ${own}`;
     throw new OperationalError(
       "ERR_USAGE",
       `${place} contradicts ${flag} ${wanted}${meant}: leave the flag out, or change the file`,
@@ -330,7 +324,7 @@ function checkFlags(nodes: readonly ReadNode[], flags: ClusterFlags): void {
   }
 }
 
-/** A node's directory that was copied and not yet changed would run on the other's files, or in its name. */
+/** A copied node directory that was not edited would use the original's files or ids. */
 function checkDistinct(nodes: readonly ReadNode[]): void {
   const seen = new Map<string, string>();
   const claim = (what: string, place: string): void => {
@@ -338,7 +332,7 @@ function checkDistinct(nodes: readonly ReadNode[]): void {
     if (other !== undefined)
       throw new OperationalError(
         "ERR_CLUSTER_DIRECTORY",
-        `${place}: ${other} says the same, and no two nodes may have one ${what}`,
+        `${place}: ${other} has the same value, but two nodes cannot share ${what}`,
       );
     seen.set(what, place);
   };
@@ -371,8 +365,8 @@ function checkDistinct(nodes: readonly ReadNode[]): void {
   }
 }
 
-/** The files of a cluster directory that was copied or moved name the one that it was: it would run on that one's data, or without its own. */
-async function checkHome(node: ReadNode): Promise<void> {
+/** The files of a copied or moved cluster directory still name the old one, whose data it would use. */
+async function checkNotMoved(node: ReadNode): Promise<void> {
   const { member, broker } = node;
   const real = (path: string): Promise<string> => realpath(path).catch(() => path);
   const home = await real(node.directory);
@@ -382,7 +376,7 @@ async function checkHome(node: ReadNode): Promise<void> {
     const old = path.slice(0, -`/${name}`.length);
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
-      `${place} lies in another cluster directory, from which this one was copied or moved: put ${node.directory} in the place of ${old} in the files of ${node.directory}/config`,
+      `${place} points into the cluster directory that this one was copied or moved from: replace ${old} with ${node.directory} in the files in ${node.directory}/config`,
     );
   };
   for (const path of broker.config.logDirs)
@@ -396,12 +390,12 @@ function describeNode(node: ReadNode): ClusterNode {
   const { listeners, advertisedListeners, interBrokerListenerName, metricsAddress } = broker.config;
   const advertised = must(
     advertisedListeners.find((endpoint) => endpoint.listenerName === interBrokerListenerName),
-    "the listener between brokers, which reading has checked",
+    "the inter-broker listener",
   );
   if (listeners.some((listener) => listener.port === 0) || advertised.port === 0) {
     throw new OperationalError(
       "ERR_CLUSTER_DIRECTORY",
-      `${settingOf(broker.static, listenerKeys, node.brokerFile)}: a port that the system chooses can't be told to clients; name one`,
+      `${settingOf(broker.static, listenerKeys, node.brokerFile)}: port 0 cannot be advertised to clients; choose a fixed port`,
     );
   }
   const { clientAddress, self } = member;

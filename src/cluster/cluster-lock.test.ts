@@ -15,16 +15,16 @@ beforeEach(() => {
 });
 afterEach(() => fs.rmSync(directory, { recursive: true }));
 
-/** Of a supervisor that was killed; the process id may be somebody else's by now. */
+/** Left by a killed supervisor; another process may have its id by now. */
 const STALE = '{"pid":1,"nodes":{"1":1}}';
 
-test("nobody runs a directory without the file, or with one that a killed supervisor has left", async () => {
+test("a missing or stale lock file means that no cluster runs", async () => {
   expect(await runningCluster(directory)).toBeUndefined();
   fs.writeFileSync(path, STALE);
   expect(await runningCluster(directory)).toBeUndefined();
 });
 
-test("whoever takes it is named there from the first moment on, and a second one is refused", async () => {
+test("the lock file names its holder at once, and a second supervisor is refused", async () => {
   fs.writeFileSync(path, STALE);
   const lock = await ClusterLock.take(realDisk, directory);
   expect(await runningCluster(directory)).toEqual({ pid: process.pid, nodes: {} });
@@ -32,30 +32,30 @@ test("whoever takes it is named there from the first moment on, and a second one
     code: "ERR_CLUSTER_RUNNING",
     message: expect.stringContaining(`process ${process.pid}`) as string,
   });
-  lock.tell(
+  lock.publish(
     new Map([
       [1, 10_000],
       [2, 10_001],
     ]),
   );
-  lock.tell(new Map([[2, 10_001]]));
+  lock.publish(new Map([[2, 10_001]]));
   expect(await runningCluster(directory)).toEqual({ pid: process.pid, nodes: { 2: 10_001 } });
   await lock.release();
   expect(await runningCluster(directory)).toBeUndefined();
 });
 
-test("a file that is just being written is no sign that nobody runs", async () => {
+test("a partly written lock file does not count as unlocked", async () => {
   const lock = await ClusterLock.take(realDisk, directory);
   for (const half of ["", '{"pid":12', '{"pid":12,"nodes":{}}}']) {
     fs.writeFileSync(path, half);
     const running = runningCluster(directory);
-    setTimeout(() => lock.tell(new Map()), 20);
+    setTimeout(() => lock.publish(new Map()), 20);
     expect(await running).toEqual({ pid: process.pid, nodes: {} });
   }
   await lock.release();
 });
 
-test("somebody who only looks keeps nobody from taking it", async () => {
+test("checking the lock does not prevent taking it", async () => {
   fs.writeFileSync(path, "");
   const looking = fs.openSync(path, "r");
   expect(tryLock(looking, { shared: true })).toBe(true);

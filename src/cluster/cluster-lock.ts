@@ -6,17 +6,17 @@ import type { Disk, FileLock } from "../host/disk.ts";
 import { tryLock } from "../host/real/file-lock.ts";
 import { errorCode, OperationalError } from "../lib/error.ts";
 
-/** The file that the supervisor of a directory holds locked, and in which it says who it is and what it runs. */
+/** The supervisor keeps this file locked, and writes its own and its nodes' process ids to it. */
 const NAME = "odradek.lock";
 
 export interface RunningCluster {
   /** The supervisor's process. */
   readonly pid: number;
-  /** Process ids of the nodes that run, by node. */
+  /** Process ids of the running nodes, by node id. */
   readonly nodes: Readonly<Record<string, number>>;
 }
 
-/** Held by the one supervisor of a directory, gone with its process. */
+/** Held by a directory's one supervisor, and released when its process ends. */
 export class ClusterLock {
   readonly #fd: number;
   readonly #lock: FileLock;
@@ -24,8 +24,8 @@ export class ClusterLock {
   private constructor(fd: number, lock: FileLock) {
     this.#fd = fd;
     this.#lock = lock;
-    // At once: one that was killed has left its own process id there, which may be somebody else's by now.
-    this.tell(new Map());
+    // A killed supervisor leaves its process id in the file, and another process may have that id by now.
+    this.publish(new Map());
   }
 
   /** Rejects (ERR_CLUSTER_RUNNING) where another process supervises the directory. */
@@ -36,12 +36,12 @@ export class ClusterLock {
       if (lock !== undefined) return new ClusterLock(fs.openSync(path, "r+"), lock);
       const running = await runningCluster(directory);
       if (running !== undefined) throw alreadyRunning(directory, running);
-      // Somebody was only looking whether it is held.
-      await pause(READ_AGAIN_MS);
+      // Another process held the lock briefly, to check it.
+      await pause(READ_RETRY_MS);
     }
   }
 
-  tell(nodes: ReadonlyMap<number, number>): void {
+  publish(nodes: ReadonlyMap<number, number>): void {
     const running: RunningCluster = { pid: process.pid, nodes: Object.fromEntries(nodes) };
     this.#write(JSON.stringify(running));
   }
@@ -52,13 +52,13 @@ export class ClusterLock {
     await this.#lock.release();
   }
 
-  /** In place, for the lock is the file's own and not its name's; and over what it held, which a full disk allows. */
+  /** Overwrites in place: the lock belongs to the inode, and overwriting works on a full disk. */
   #write(text: string): void {
     try {
       fs.writeSync(this.#fd, text, 0);
       fs.ftruncateSync(this.#fd, Buffer.byteLength(text));
     } catch (error) {
-      // What it says is for others; the nodes need a supervisor more.
+      // The lock file's content is informational, so write errors are ignored.
       if (errorCode(error) === undefined) throw error;
     }
   }
@@ -67,30 +67,30 @@ export class ClusterLock {
 export function alreadyRunning(directory: string, { pid }: RunningCluster): OperationalError {
   return new OperationalError(
     "ERR_CLUSTER_RUNNING",
-    `the cluster of ${directory} is running already (process ${pid}): stop it with odradek down --dir ${directory}, or choose another directory with --dir`,
+    `the cluster in ${directory} is already running (process ${pid}): stop it with odradek down --dir ${directory}, or choose another directory with --dir`,
   );
 }
 
 const READ_TRIES = 100;
-const READ_AGAIN_MS = 10;
+const READ_RETRY_MS = 10;
 
-/** Who runs the cluster of that directory; undefined: nobody. */
+/** Undefined if no supervisor runs in that directory. */
 export async function runningCluster(directory: string): Promise<RunningCluster | undefined> {
   const path = join(directory, NAME);
   for (let tries = 0; tries < READ_TRIES; tries++) {
     if (!isHeld(path)) return undefined;
     const running = read(path);
     if (running !== undefined) return running;
-    // Being written: the holder has said it in a moment.
-    await pause(READ_AGAIN_MS);
+    // The holder is still writing the file.
+    await pause(READ_RETRY_MS);
   }
   throw new OperationalError(
     "ERR_CLUSTER_RUNNING",
-    `${path} is held by a process that does not say there who it is: fuser ${path} tells`,
+    `${path} is locked by an unknown process: find it with fuser ${path}`,
   );
 }
 
-/** Looking does not keep others from looking. */
+/** Uses a shared lock, so that concurrent checks do not block each other. */
 function isHeld(path: string): boolean {
   let fd: number;
   try {

@@ -1,7 +1,7 @@
 import type { Host } from "../host/host.ts";
 import { OperationalError } from "../lib/error.ts";
 
-/** What a ZooKeeper member answers to a four-letter word: all that it sends until it closes the connection. */
+/** Sends a four-letter word to a ZooKeeper member, and reads the response until the connection closes. */
 export async function fourLetterWord(
   host: Host,
   at: { readonly host: string; readonly port: number },
@@ -17,7 +17,8 @@ export async function fourLetterWord(
       close: (error) => {
         timer.cancel();
         if (error === undefined && chunks.length > 0) resolve(Buffer.concat(chunks).toString("utf8"));
-        else reject(error ?? new OperationalError("ERR_NO_ANSWER", `no answer to ${word} from ${at.host}:${at.port}`));
+        else
+          reject(error ?? new OperationalError("ERR_NO_ANSWER", `no response to ${word} from ${at.host}:${at.port}`));
       },
     });
     connection.write(Buffer.from(word, "latin1"));

@@ -55,7 +55,7 @@ function filesBelow(directory: string): string[] {
     .toSorted();
 }
 
-/** Without the locks, which are no data and which whoever looks may make. */
+/** Without lock files, which are not data and which a check may create. */
 function dataBelow(directory: string): string[] {
   return filesBelow(directory).filter((name) => !name.endsWith(".lock"));
 }
@@ -75,7 +75,7 @@ async function refusal(directory: string): Promise<string> {
   return error?.message ?? "";
 }
 
-test("all that a node has written is removed and named, the owner's mark last; config, myid and node.log stay", async () => {
+test("removes and lists a node's data, meta.properties last; config, myid and node.log stay", async () => {
   const directory = await usedNode();
   const removed = await freshen(directory);
   expect(dataBelow(directory)).toEqual([
@@ -96,7 +96,7 @@ test("all that a node has written is removed and named, the owner's mark last; c
   expect(await freshen(directory)).toEqual([]);
 });
 
-test("a directory that never ran, one with a member alone, and one by way of a link are fine", async () => {
+test("accepts an unused directory, one with only a member, and a link", async () => {
   const directory = await usedNode();
   for (const name of ["logs", "zookeeper", "log"]) rmSync(`${directory}/${name}`, { recursive: true });
   expect(await freshen(directory)).toEqual([]);
@@ -122,11 +122,11 @@ describe("refused, and nothing removed", () => {
     cpSync(original, copy, { recursive: true });
     const before = filesBelow(original);
     expect(await refusal(copy)).toContain(
-      `${copy}/config/zookeeper.properties:2: dataDir=${original}/zookeeper: ${original}/zookeeper lies outside of ${copy}`,
+      `${copy}/config/zookeeper.properties:2: dataDir=${original}/zookeeper: ${original}/zookeeper is outside ${copy}`,
     );
     edit(`${copy}/config/zookeeper.properties`, original, copy);
     expect(await refusal(copy)).toContain(
-      `${copy}/config/server.properties:3: log.dirs=${original}/logs: ${original}/logs lies outside of ${copy}`,
+      `${copy}/config/server.properties:3: log.dirs=${original}/logs: ${original}/logs is outside ${copy}`,
     );
     expect(filesBelow(original)).toEqual(before);
     edit(`${copy}/config/server.properties`, original, copy);
@@ -134,24 +134,24 @@ describe("refused, and nothing removed", () => {
     expect(filesBelow(original)).toEqual(before);
   });
 
-  test("what is behind a link that leads out", async () => {
+  test("a link that leads outside the node", async () => {
     const [directory, other] = [await usedNode(), await usedNode()];
     rmSync(`${directory}/logs`, { recursive: true });
     symlinkSync(`${other}/logs`, `${directory}/logs`);
-    expect(await refusal(directory)).toContain("lies outside of");
+    expect(await refusal(directory)).toContain("is outside");
     expect(filesBelow(other)).toContain("logs/meta.properties");
   });
 
   test.each(["config", "zookeeper", "log"])("log.dirs that hold %s, which is to stay", async (name) => {
     const directory = await usedNode();
     edit(`${directory}/config/server.properties`, `${directory}/logs`, `${directory}/logs, ${directory}/${name}`);
-    expect(await refusal(directory)).toContain("lies in it and is no log directory");
+    expect(await refusal(directory)).toContain("is inside it and is not a log directory");
   });
 
-  test("what is no node's directory, or none at all", async () => {
+  test("a missing directory, or one that is not a node's", async () => {
     mkdirSync(`${root}/home`);
     writeFileSync(`${root}/home/logs`, "mine");
-    expect(await refusal(`${root}/home`)).toContain("is no node's directory");
-    expect(await refusal(`${root}/nowhere`)).toContain("can't be read");
+    expect(await refusal(`${root}/home`)).toContain("is not a node directory");
+    expect(await refusal(`${root}/nowhere`)).toContain("cannot be read");
   });
 });

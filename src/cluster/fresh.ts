@@ -6,15 +6,14 @@ import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import { parseProperties, placeOf, type Properties, type Property } from "../lib/properties.ts";
 
 /**
- * Makes a node's directory one that has never run: removes all that its broker and its member have written, the
- * records above all, and keeps config and myid. Gives the paths that it removed.
+ * Resets a node directory: removes all broker and ZooKeeper data, and keeps config and myid. Returns the removed paths.
  *
- * Throws ERR_FRESH, before anything is removed, where it is no node's directory, where its files name directories
- * outside of it (a copy whose paths still lead to the original), and where a process runs on it.
+ * Throws ERR_FRESH, before removing anything, if it is not a node directory, if its files name directories outside it
+ * (a copy whose paths still lead to the original), or if a process is using it.
  */
 export async function freshen(nodeDirectory: string): Promise<string[]> {
   const directory = await realpath(nodeDirectory).catch((error: unknown) => {
-    throw new OperationalError("ERR_FRESH", `${nodeDirectory} can't be read: ${toError(error).message}`, {
+    throw new OperationalError("ERR_FRESH", `${nodeDirectory} cannot be read: ${toError(error).message}`, {
       cause: error,
     });
   });
@@ -23,7 +22,7 @@ export async function freshen(nodeDirectory: string): Promise<string[]> {
   if (server === undefined && member === undefined) {
     throw new OperationalError(
       "ERR_FRESH",
-      `${directory} is no node's directory: it has neither config/server.properties nor config/zookeeper.properties`,
+      `${directory} is not a node directory: it has neither config/server.properties nor config/zookeeper.properties`,
     );
   }
   const inside = (property: Property | undefined, names: readonly string[]): Promise<string[]> =>
@@ -41,7 +40,7 @@ export async function freshen(nodeDirectory: string): Promise<string[]> {
     if (kept !== undefined)
       throw new OperationalError(
         "ERR_FRESH",
-        `${settingOf(logDirs, path)}: ${kept} lies in it and is no log directory; nothing was removed`,
+        `${settingOf(logDirs, path)}: ${kept} is inside it and is not a log directory; nothing was removed`,
       );
   }
   const locks = await lockAll([...logs, ...data]);
@@ -63,11 +62,11 @@ async function readProperties(path: string): Promise<Properties | undefined> {
     return parseProperties((await realDisk.readFile(path)).toString("latin1"), path);
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
-    throw new OperationalError("ERR_FRESH", `${path} can't be read: ${toError(error).message}`, { cause: error });
+    throw new OperationalError("ERR_FRESH", `${path} cannot be read: ${toError(error).message}`, { cause: error });
   }
 }
 
-/** Those of a setting's directories that exist. `node`: the node's directory, resolved and as it was given. */
+/** The setting's directories that exist. `node` is the node's directory, both resolved and as given. */
 async function insideOf(
   node: readonly string[],
   property: Property | undefined,
@@ -76,12 +75,12 @@ async function insideOf(
   const found: string[] = [];
   for (const name of names.map((each) => each.trim()).filter((each) => each !== "")) {
     const path = resolve(node[0] ?? "", name);
-    // Where there is nothing, the path as it is written tells all the same whose it would be.
+    // A path that does not exist is checked as written.
     const real = await realpath(path).catch(() => undefined);
     if (!node.some((directory) => (real ?? path).startsWith(`${directory}/`))) {
       throw new OperationalError(
         "ERR_FRESH",
-        `${settingOf(property, path)}: ${path} lies outside of ${node[0]}, and may be another node's. Correct the path, or empty that directory by hand; nothing was removed`,
+        `${settingOf(property, path)}: ${path} is outside ${node[0]} and may belong to another node. Correct the path, or empty that directory by hand; nothing was removed`,
       );
     }
     if (real !== undefined) found.push(real);
@@ -109,7 +108,7 @@ async function lockAll(directories: readonly string[]): Promise<FileLock[]> {
   return locks;
 }
 
-/** What says whose the directory is goes last: cut short, the node is refused as before, and this can be run again. */
+/** Removes meta.properties last, so that after an interruption the node is still refused and this can be repeated. */
 async function removeFrom(directory: string, goes: (name: string) => boolean): Promise<string[]> {
   const entries = (await realDisk.readDirectory(directory))
     .filter(({ name }) => goes(name))

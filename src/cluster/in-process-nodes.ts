@@ -10,7 +10,7 @@ interface Running {
   readonly member: Awaited<ReturnType<typeof startZooKeeperMember>>;
 }
 
-/** All nodes of a cluster in this process, on one event loop. What they would print is not printed. */
+/** All nodes of a cluster in this process, on one event loop, with logging off. */
 export class InProcessNodes {
   readonly #nodes: readonly NodePaths[];
   readonly #running = new Map<number, Running>();
@@ -22,7 +22,7 @@ export class InProcessNodes {
     this.#nodes = nodes;
   }
 
-  /** Rejects with what kept the first node from starting; nothing is left running then. */
+  /** Rejects with the first node's start failure, and leaves nothing running then. */
   async start(): Promise<void> {
     const started = await Promise.allSettled(this.#nodes.map((node) => this.#launch(node)));
     const failed = started.find((each) => each.status === "rejected");

@@ -52,7 +52,7 @@ test("node i has the directory node-i, and of each kind the first port plus i - 
 });
 
 describe("a node's files", () => {
-  test("are the guide's, with what keeps three replicas safe", () => {
+  test("match the guide, with safe settings for three replicas", () => {
     const [zookeeper, server, myid] = filesOf({}, 2);
     expect([zookeeper?.path, server?.path, myid?.path]).toEqual([
       "/c/node-2/config/zookeeper.properties",
@@ -105,7 +105,7 @@ describe("a node's files", () => {
     });
   });
 
-  test("of one node name no ensemble, which would only be warned about", () => {
+  test("list no ensemble for a single node", () => {
     expect(filesOf({ nodes: 1 }, 1)[0]?.text).not.toContain("server.");
   });
 
@@ -128,7 +128,7 @@ describe("a node's files", () => {
     expect(zookeeper?.values["server.1"]).toBe("[::1]:2888:3888");
   });
 
-  test("keep paths that properties would change: backslashes and letters beyond ASCII", () => {
+  test("escape backslashes and non-ASCII letters in paths", () => {
     expect(filesOf({ directory: "/ü \\n" }, 1)[1]?.values["log.dirs"]).toBe("/ü \\n/node-1/logs");
   });
 });
@@ -147,20 +147,20 @@ describe("refused, with the flag's name", () => {
     [{ nodes: 0 }, /^--nodes 0: expected/],
     [{ nodes: 1.5 }, /^--nodes 1.5: expected/],
     [{ kafkaPort: 0 }, /^--kafka-port 0: expected/],
-    [{ electionPort: 65_534 }, /^--election-port 65534: node 3 would have the port 65536/],
+    [{ electionPort: 65_534 }, /^--election-port 65534: node 3 would get port 65536/],
     [{ quorumPort: 3886 }, /^--quorum-port 3886 and --election-port 3888: .*overlap/],
     [{ kafkaPort: 2183 }, /^--kafka-port 2183 and --zookeeper-port 2181: .*overlap/],
     [{ metricsPort: 9094 }, /^--kafka-port 9092 and --metrics-port 9094: .*overlap/],
     [{ host: "0.0.0.0" }, /^--host 0\.0\.0\.0: .*--advertise/],
     [{ host: "::" }, /^--host ::: .*--advertise/],
     [{ host: "a b" }, /^--host a b: expected/],
-    [{ host: "0.0.0.0", advertise: "0.0.0.0" }, /^--advertise 0\.0\.0\.0: no address to connect to/],
-    [{ directory: "/a,b" }, /^--dir \/a,b: a comma/],
+    [{ host: "0.0.0.0", advertise: "0.0.0.0" }, /^--advertise 0\.0\.0\.0: clients cannot connect to this address/],
+    [{ directory: "/a,b" }, /^--dir \/a,b: the path cannot contain a comma/],
   ])("%j", (changed, message) => {
     expect(refusal(changed)).toMatch(message);
   });
 
-  test("ranges that only touch, and the last port of all, are fine", () => {
+  test("adjacent ranges and the highest port are accepted", () => {
     expect(refusal({ quorumPort: 3885, kafkaPort: 65_533 })).toBe("");
   });
 });

@@ -1,8 +1,14 @@
 import { isEverywhere } from "../host/net.ts";
 import { OperationalError } from "../lib/error.ts";
-import type { Listen } from "./cluster-directory.ts";
 
-/** What `odradek up` is told by its flags; node i has each first port plus i - 1. */
+/** A port that a node opens, and the flag that chose it. */
+export interface Listen {
+  readonly host: string;
+  readonly port: number;
+  readonly flag: string;
+}
+
+/** The flags of `odradek up`, with defaults applied. Node i uses each first port plus i - 1. */
 export interface ClusterPlan {
   /** Absolute. */
   readonly directory: string;
@@ -15,7 +21,7 @@ export interface ClusterPlan {
   readonly metricsPort: number | undefined;
   /** A name or an address to listen on; 0.0.0.0 and :: stand for all of the machine's. */
   readonly host: string;
-  /** What clients are told to connect to, where it is not `host`. */
+  /** The host advertised to clients, if it is not `host`. */
   readonly advertise: string | undefined;
 }
 
@@ -47,7 +53,7 @@ const portKinds: readonly PortKind[] = ["kafkaPort", "zookeeperPort", "quorumPor
 
 const PORT_MAX = 65_535;
 
-/** The nodes in ascending order of id. Throws ERR_USAGE, naming the flag, for a plan that can't be carried out. */
+/** The nodes in ascending order of id. Throws ERR_USAGE, naming the flag, for an invalid plan. */
 export function planNodes(plan: ClusterPlan): NodePlan[] {
   checkPlan(plan);
   return Array.from({ length: plan.nodes }, (_, index) => ({
@@ -80,17 +86,15 @@ export function nodeDirectory(directory: string, id: number): string {
   return `${directory}/node-${id}`;
 }
 
-/** What one should know of a cluster of so many nodes, one sentence each. */
 export function nodeCountWarnings(nodes: number): string[] {
   if (nodes === 1) return [];
-  if (nodes === 2)
-    return ["--nodes 2: with either node gone the ZooKeeper ensemble stands still; 3 nodes bear the loss of one"];
+  if (nodes === 2) return ["--nodes 2: ZooKeeper loses its quorum if either node fails; 3 nodes tolerate one failure"];
   return nodes % 2 === 0
-    ? [`--nodes ${nodes}: an ensemble of ${nodes} bears the loss of no more nodes than one of ${nodes - 1}`]
+    ? [`--nodes ${nodes}: an ensemble of ${nodes} tolerates no more failures than one of ${nodes - 1}`]
     : [];
 }
 
-/** The directories that a node is laid out with, below its own; all else its member and its broker make. */
+/** The directories created inside a node's directory; its member and broker create the rest. */
 export const nodeDirectories = ["config", "zookeeper", "log/zookeeper", "logs"] as const;
 
 /** A node's configuration, which is the user's to edit once it is written. Throws as `planNodes`. */
@@ -108,13 +112,13 @@ function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }
     setting(`server.${peer.id}`, `${bracketed(peerHost(plan))}:${peer.quorumPort}:${peer.electionPort}`),
   );
   return lines(
-    `# The ZooKeeper member of node ${id}. Its number stands in myid, in dataDir.`,
+    `# The ZooKeeper member of node ${id}. Its id is in the file myid in dataDir.`,
     setting("dataDir", `${directory}/zookeeper`),
     setting("dataLogDir", `${directory}/log/zookeeper`),
-    "# How often, in hours, old snapshots and logs go; the last three snapshots stay.",
+    "# Hours between purges of old snapshots and logs; the last three snapshots are kept.",
     setting("autopurge.purgeInterval", "24"),
     "",
-    "# Where clients connect; 0: as many of them as like.",
+    "# Where clients connect. maxClientCnxns=0 means no limit.",
     setting("clientPort", String(zookeeperPort)),
     ...(isEverywhere(plan.host) ? [] : [setting("clientPortAddress", plan.host)]),
     setting("maxClientCnxns", "0"),
@@ -125,8 +129,8 @@ function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }
     setting("tickTime", "2000"),
     setting("initLimit", "10"),
     setting("syncLimit", "5"),
-    // A server line of its own only makes a lone member warn that it stands alone.
-    ...(plan.nodes === 1 ? [] : ["", "# The ensemble: host, port of the quorum, port of the election.", ...peers]),
+    // With only its own server line, a member warns that it runs standalone.
+    ...(plan.nodes === 1 ? [] : ["", "# The ensemble: host, quorum port, election port.", ...peers]),
   );
 }
 
@@ -145,7 +149,7 @@ function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metrics
     setting("listeners", `PLAINTEXT://${bracketed(plan.host)}:${kafkaPort}`),
     setting("advertised.listeners", `PLAINTEXT://${bracketed(plan.advertise ?? plan.host)}:${kafkaPort}`),
     "",
-    `# How many brokers keep a record, and how many of them must have it before acks=all is answered.`,
+    `# How many brokers store a record, and how many must be in sync to accept a write with acks=all.`,
     setting("default.replication.factor", String(replicas)),
     setting("min.insync.replicas", String(inSync)),
     setting("offsets.topic.replication.factor", String(replicas)),
@@ -158,19 +162,19 @@ function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metrics
       ? []
       : [
           "",
-          "# Where the node, broker and member, serves /metrics and /ready.",
+          "# Where the node serves /metrics and /ready.",
           setting("odradek.metrics.port", String(metricsPort)),
           ...(isEverywhere(plan.host) ? [] : [setting("odradek.metrics.host", plan.host)]),
         ]),
   );
 }
 
-/** By which the nodes, all of one machine, find each other. */
+/** The host at which the nodes, all on one machine, reach each other. */
 function peerHost(plan: ClusterPlan): string {
   return isEverywhere(plan.host) ? "localhost" : plan.host;
 }
 
-/** As java.util.Properties reads it; colons and equals signs in a value stay as people write them. */
+/** Escapes a value for java.util.Properties, leaving colons and equals signs readable. */
 function setting(key: string, value: string): string {
   const escaped = value
     .replaceAll("\\", "\\\\")
@@ -198,7 +202,7 @@ function checkPlan(plan: ClusterPlan): void {
   );
   expect(
     !directory.includes(","),
-    `--dir ${directory}: a comma in the path would part it in log.dirs, which is a list`,
+    `--dir ${directory}: the path cannot contain a comma, because log.dirs is a comma-separated list`,
   );
   const kinds = portKinds.filter((kind) => plan[kind] !== undefined);
   for (const kind of kinds) {
@@ -209,7 +213,7 @@ function checkPlan(plan: ClusterPlan): void {
     );
     expect(
       first + nodes - 1 <= PORT_MAX,
-      `${portFlags[kind]} ${first}: node ${nodes} would have the port ${first + nodes - 1}, and the last is ${PORT_MAX}`,
+      `${portFlags[kind]} ${first}: node ${nodes} would get port ${first + nodes - 1}, but the highest port is ${PORT_MAX}`,
     );
   }
   for (const [index, kind] of kinds.entries()) {
@@ -217,7 +221,7 @@ function checkPlan(plan: ClusterPlan): void {
       const apart = Math.abs((plan[kind] ?? 0) - (plan[other] ?? 0)) >= nodes;
       expect(
         apart,
-        `${portFlags[kind]} ${plan[kind]} and ${portFlags[other]} ${plan[other]}: each node has the port after its neighbour's, so that with ${nodes} nodes the two overlap`,
+        `${portFlags[kind]} ${plan[kind]} and ${portFlags[other]} ${plan[other]}: nodes use consecutive ports, so the two ranges overlap with ${nodes} nodes`,
       );
     }
   }
@@ -226,10 +230,10 @@ function checkPlan(plan: ClusterPlan): void {
   expect(advertise === undefined || sound.test(advertise), `--advertise ${advertise}: expected a name or an address`);
   expect(
     advertise === undefined || !isEverywhere(advertise),
-    `--advertise ${advertise}: no address to connect to; name one that clients reach this machine by`,
+    `--advertise ${advertise}: clients cannot connect to this address; give one at which they reach this machine`,
   );
   expect(
     !isEverywhere(host) || advertise !== undefined,
-    `--host ${host}: listens on all addresses, and none of them is known to be the clients'; name it, such as --advertise 192.168.1.5`,
+    `--host ${host}: listens on all addresses, so give the one that clients connect to, such as --advertise 192.168.1.5`,
   );
 }

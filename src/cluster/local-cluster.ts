@@ -13,13 +13,13 @@ import { Supervisor } from "./supervisor.ts";
 import { checkSystem } from "./system.ts";
 
 export interface LocalClusterOptions {
-  /** 3 by default; a directory that holds a cluster already must have as many. */
+  /** 3 by default. Must match the cluster in `directory`, if there is one. */
   readonly nodes?: number;
-  /** Where its files are, and stay; by default a temporary directory that goes with `close`. */
+  /** Where the cluster's files are kept. By default a temporary directory, which `close` removes. */
   readonly directory?: string;
-  /** All nodes in this very process: starts faster, and shares its event loop. Otherwise each node is a process. */
+  /** Runs all nodes in this process, on its event loop, which starts faster. By default each node is a process. */
   readonly inProcess?: boolean;
-  /** More lines for each node's server.properties, when it is written. */
+  /** Extra settings for each node's server.properties. Ignored if the cluster already exists. */
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
 }
 
@@ -29,33 +29,33 @@ export interface LocalCluster {
   readonly bootstrapServers: string;
   /** `host:port,…` of the ZooKeeper members. */
   readonly zookeeperConnect: string;
-  /** Ends a node as kill -9 does; it stays down. In this process: stops it without handing its partitions over. */
+  /** Kills a node like kill -9; it stays down. With `inProcess`, stops it without a controlled shutdown. */
   kill(node: number): Promise<void>;
-  /** Starts one that was killed. Resolves when its broker serves. */
+  /** Starts a killed node. Resolves when its broker serves requests. */
   start(node: number): Promise<void>;
-  /** Stops all in good order; a temporary directory goes too. */
+  /** Stops all nodes cleanly, and removes a temporary directory. */
   close(): Promise<void>;
 }
 
-/** What keeps the nodes. */
+/** Runs the nodes, as child processes or in this process. */
 interface Nodes {
   start(): Promise<void>;
   killNode(id: number): Promise<void>;
   startNode(id: number): Promise<void>;
   stop(): Promise<void>;
-  /** Ends all at once; what is known of them is lost. */
+  /** Stops all nodes without a clean shutdown. */
   abandon(): Promise<void>;
 }
 
-/** Below those that systems give to outgoing connections. */
+/** Below the ephemeral port range. */
 const [PORT_MIN, PORT_MAX] = [10_000, 32_000];
 const KINDS_OF_PORTS = 4;
 const DEFAULT_NODES = 3;
-const LOOKS_MAX = 25;
+const PORT_ATTEMPTS_MAX = 25;
 
 /**
  * Starts a cluster on free ports of this machine. Resolves when it is ready: every broker registered, a controller
- * elected. Rejects with what kept it from starting; nothing is left running then.
+ * elected. If it cannot start, rejects with the cause and leaves nothing running.
  */
 export async function startCluster(options: LocalClusterOptions = {}): Promise<LocalCluster> {
   checkSystem();
@@ -99,7 +99,7 @@ export async function startCluster(options: LocalClusterOptions = {}): Promise<L
       zookeeperConnect: cluster.nodes.map(({ zookeeper }) => `${zookeeper.host}:${zookeeper.port}`).join(","),
       kill: (node) => nodes.killNode(known(cluster, node)),
       start: (node) => nodes.startNode(known(cluster, node)),
-      // A test and its afterEach may both ask for it.
+      // A test and its afterEach may both call it.
       close: () => (closing ??= close()),
     };
   } catch (error) {
@@ -136,7 +136,7 @@ function known(cluster: Cluster, node: number): number {
   );
 }
 
-/** A directory that holds a cluster already keeps its ports. */
+/** An existing cluster keeps its ports. */
 async function openOnFreePorts(
   directory: string,
   { nodes: wanted, settings = {} }: LocalClusterOptions,
@@ -158,13 +158,13 @@ async function openOnFreePorts(
   return cluster;
 }
 
-/** The first of `count` ports in a row that nobody has. */
+/** The first of `count` consecutive free ports. */
 async function freePorts(count: number): Promise<number> {
   for (let attempt = 1; ; attempt++) {
     const first = randomInt(PORT_MIN, PORT_MAX - count);
     const listens = Array.from({ length: count }, (_, at) => ({ flag: "", host: "localhost", port: first + at }));
     if ((await takenPorts(listens)).length === 0) return first;
-    if (attempt >= LOOKS_MAX)
+    if (attempt >= PORT_ATTEMPTS_MAX)
       throw new OperationalError(
         "EADDRINUSE",
         `no ${count} free ports in a row were found between ${PORT_MIN} and ${PORT_MAX}`,

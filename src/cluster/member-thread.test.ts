@@ -2,7 +2,7 @@ import type * as threads from "node:worker_threads";
 import { expect, test, vi } from "vitest";
 import { MemberThread } from "./member-thread.ts";
 
-/** A member that has started, and fails as nobody foresaw when it is told something. */
+/** A member that starts, and throws on its first command. */
 const FAILING = `
 const { parentPort } = require("node:worker_threads");
 parentPort.once("message", () => { throw new Error("out of luck"); });
@@ -20,13 +20,13 @@ vi.mock("node:worker_threads", async (importOriginal) => {
   };
 });
 
-test("why a member's thread ended is in the node's log, though the thread could not say it", async () => {
+test("logs an uncaught error of the member's thread", async () => {
   const error = vi.fn();
   const log = { debug: vi.fn(), info: vi.fn(), warn: vi.fn(), error, child: () => log };
   const member = await MemberThread.start(log, { zookeeperProperties: "" });
   await member.stop();
   expect(await member.ended).toBe(1);
-  expect(error).toHaveBeenCalledExactlyOnceWith("the ZooKeeper member has failed", {
+  expect(error).toHaveBeenCalledExactlyOnceWith("ZooKeeper member thread failed", {
     error: expect.objectContaining({ message: "out of luck" }) as Error,
   });
 });

@@ -5,25 +5,23 @@ import { OperationalError } from "../lib/error.ts";
 import type { FamilyType } from "../lib/metrics.ts";
 import type { Observation, Observed } from "../node/metrics-endpoint.ts";
 
-/** What the worker is given. */
-export interface MemberOrder {
+export interface MemberThreadOptions {
   readonly zookeeperProperties: string;
 }
 
 export type MemberCommand = "observe" | "stop";
 
-/** What the worker says. */
 export type MemberReport =
-  /** The answer to `observe`. */
-  | { readonly kind: "observed"; readonly unready: string | undefined; readonly families: readonly WrittenFamily[] }
+  /** The response to `observe`. */
+  | { readonly kind: "observed"; readonly unready: string | undefined; readonly families: readonly RenderedFamily[] }
   | { readonly kind: "listening" }
   | { readonly kind: "stopped" }
-  /** `code` is undefined where nobody foresaw the error. */
+  /** `code` is undefined for an unexpected error. */
   | { readonly kind: "failed"; readonly code: string | undefined; readonly message: string };
 
-const GONE: Observation = { unready: "it has ended", families: [] };
+const GONE: Observation = { unready: "its thread has exited", families: [] };
 
-interface WrittenFamily {
+interface RenderedFamily {
   readonly name: string;
   readonly type: FamilyType;
   readonly help: string;
@@ -31,16 +29,16 @@ interface WrittenFamily {
 }
 
 /**
- * A ZooKeeper member in a thread of its own, so that it goes on serving while the broker beside it is busy: an event
- * loop, a heap and a descriptor table's share, but the process's libuv pool.
+ * A ZooKeeper member in a worker thread, so that it keeps serving while the broker is busy. It has its own event loop
+ * and heap, but shares the process's libuv pool.
  */
 export class MemberThread implements Observed {
   readonly name = "member";
   readonly #worker: Worker;
-  /** The thread's end; what it ended with. */
+  /** Resolves with the thread's exit code. */
   readonly ended: Promise<number>;
-  /** Who has asked how it is, oldest first. */
-  readonly #asking: ((observation: Observation) => void)[] = [];
+  /** Pending `observe` calls, oldest first. */
+  readonly #pending: ((observation: Observation) => void)[] = [];
   #over = false;
 
   private constructor(worker: Worker) {
@@ -51,23 +49,23 @@ export class MemberThread implements Observed {
     });
     worker.once("exit", () => {
       this.#over = true;
-      for (const settle of this.#asking.splice(0)) settle(GONE);
+      for (const settle of this.#pending.splice(0)) settle(GONE);
     });
   }
 
-  /** Resolves when the member takes part in elections, or serves alone. Rejects with what the member's start rejects with. */
-  static start(log: Logger, order: MemberOrder): Promise<MemberThread> {
-    const worker = new Worker(new URL("./member-worker.js", import.meta.url), { workerData: order });
+  /** Resolves when the member joins elections, or serves standalone. Rejects with the member's start failure. */
+  static start(log: Logger, options: MemberThreadOptions): Promise<MemberThread> {
+    const worker = new Worker(new URL("./member-worker.js", import.meta.url), { workerData: options });
     const thread = new MemberThread(worker);
     return new Promise((resolve, reject) => {
       worker.once("message", (report: MemberReport) => {
         assert(
           report.kind === "listening" || report.kind === "failed",
-          "a member starts before it stops, or is looked at",
+          "a member's first report must be the outcome of its start",
         );
         if (report.kind === "listening") {
-          // Out of heap, or what nobody foresaw: the thread can't say it itself any more.
-          worker.off("error", reject).on("error", (error) => log.error("the ZooKeeper member has failed", { error }));
+          // After running out of heap or an uncaught error, the thread cannot log for itself.
+          worker.off("error", reject).on("error", (error) => log.error("ZooKeeper member thread failed", { error }));
           resolve(thread);
         } else
           reject(
@@ -76,26 +74,25 @@ export class MemberThread implements Observed {
       });
       worker.once("error", reject);
       worker.once("exit", (code) =>
-        reject(new Error(`the thread of the ZooKeeper member ended with ${code} before it had begun`)),
+        reject(new Error(`the ZooKeeper member's thread exited with code ${code} during startup`)),
       );
     });
   }
 
-  /** As the thread sees it at present. */
   observe(): Promise<Observation> {
     if (this.#over) return Promise.resolve(GONE);
     return new Promise((resolve) => {
-      this.#asking.push(resolve);
+      this.#pending.push(resolve);
       this.#worker.postMessage("observe", []);
     });
   }
 
   #observed(report: Extract<MemberReport, { readonly kind: "observed" }>): void {
     const families = report.families.map(({ lines, ...family }) => ({ ...family, lines: () => lines }));
-    this.#asking.shift()?.({ unready: report.unready, families });
+    this.#pending.shift()?.({ unready: report.unready, families });
   }
 
-  /** What was acknowledged is on the disk. */
+  /** Everything acknowledged is on disk when this resolves. */
   async stop(): Promise<void> {
     this.#worker.postMessage("stop", []);
     await this.ended;

@@ -5,11 +5,11 @@ import { must } from "../lib/assert.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { observed, type Observed } from "../node/metrics-endpoint.ts";
 import { ObservedMember } from "../node/observed-member.ts";
-import type { MemberCommand, MemberOrder, MemberReport } from "./member-thread.ts";
+import type { MemberCommand, MemberThreadOptions, MemberReport } from "./member-thread.ts";
 
 /** The thread of `MemberThread`. It ends with 0 after a stop, with 1 where the member could not start or stop. */
 const port = must(parentPort, "the thread that started this one");
-const { zookeeperProperties } = workerData as MemberOrder;
+const { zookeeperProperties } = workerData as MemberThreadOptions;
 
 function report(said: MemberReport): void {
   port.postMessage(said);

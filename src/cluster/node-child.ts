@@ -4,20 +4,20 @@ import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { errorCode } from "../lib/error.ts";
 import { openNodeLog } from "./node-log.ts";
-import type { NodeOrder, NodeReport } from "./node-messages.ts";
+import type { NodeCommand, NodeReport } from "./node-messages.ts";
 import type { ProcessExit } from "./process-exit.ts";
 
-/** A node as a supervisor needs to know it. */
+/** What a supervisor needs to know about a node. */
 export interface NodePaths {
   readonly id: number;
   readonly serverProperties: string;
   readonly zookeeperProperties: string;
-  /** What its process prints. */
+  /** The output of its process. */
   readonly logFile: string;
 }
 
 export interface NodeEnd extends ProcessExit {
-  /** What the node itself said about why it ends. */
+  /** The reason that the node reported. */
   readonly message: string | undefined;
 }
 
@@ -28,7 +28,7 @@ const UV_THREADPOOL_SIZE = "8";
 export class NodeChild {
   readonly pid: number | undefined;
   readonly startedMs = performance.now();
-  /** False where it ended before. */
+  /** False if the process exited before it served. */
   readonly serving: Promise<boolean>;
   readonly ended: Promise<NodeEnd>;
   readonly #child: ChildProcess;
@@ -40,7 +40,7 @@ export class NodeChild {
     const child = spawn(process.execPath, [entry, node.serverProperties, node.zookeeperProperties], {
       env: environment(),
       stdio: ["ignore", log, log, "ipc"],
-      // A group of its own: what a terminal, or timeout(1), sends to all of the supervisor's is for the supervisor.
+      // Its own process group, so that only the supervisor gets signals from a terminal or timeout(1).
       detached: true,
     });
     if (log !== "ignore") fs.closeSync(log);
@@ -58,7 +58,7 @@ export class NodeChild {
       child.once("exit", end);
       child.once("error", (error) => {
         message ??= error.message;
-        // A process that could not be started has no exit.
+        // A process that could not be spawned emits no exit event.
         if (child.pid === undefined) end(null, null);
       });
     });
@@ -69,20 +69,20 @@ export class NodeChild {
     });
   }
 
-  awaitOrders(): void {
-    this.#order({ kind: "await orders" });
+  awaitCommands(): void {
+    this.#send({ kind: "await commands" });
   }
 
   /** Resolves when its broker has left the cluster, or the process has ended. */
   async stopBroker(handOver: boolean): Promise<void> {
     const stopped = new Promise<void>((resolve) => (this.#brokerStopped = resolve));
-    this.#order({ kind: "stop broker", handOver });
+    this.#send({ kind: "stop broker", handOver });
     await Promise.race([stopped, this.ended]);
   }
 
   /** Resolves when the process has ended. */
   async stopMember(): Promise<NodeEnd> {
-    this.#order({ kind: "stop member" });
+    this.#send({ kind: "stop member" });
     return this.ended;
   }
 
@@ -90,13 +90,13 @@ export class NodeChild {
     this.#child.kill(signal);
   }
 
-  #order(order: NodeOrder): void {
-    // One that has just died is told nothing; its end is heard.
-    if (this.#child.connected) this.#child.send(order, () => undefined);
+  #send(command: NodeCommand): void {
+    // A send to a process that has just died fails, and its exit is reported anyway.
+    if (this.#child.connected) this.#child.send(command, () => undefined);
   }
 }
 
-/** One whose directory has gone is started all the same: it says itself what it lacks. */
+/** A node whose directory is gone is started anyway, and reports what is missing. */
 function logOf({ logFile }: NodePaths): number | "ignore" {
   try {
     return openNodeLog(logFile);
@@ -106,7 +106,7 @@ function logOf({ logFile }: NodePaths): number | "ignore" {
   }
 }
 
-/** Without what would cost each child time (extra certificates), or can be had once only (an inspector's port). */
+/** Drops extra certificates, which slow each start, and inspector options, whose port only one process can have. */
 function environment(): NodeJS.ProcessEnv {
   const { NODE_EXTRA_CA_CERTS: _certificates, NODE_OPTIONS: options, ...rest } = process.env;
   const kept = options === undefined || options.includes("--inspect") ? {} : { NODE_OPTIONS: options };

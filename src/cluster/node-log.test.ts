@@ -21,7 +21,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-test("the last lines of a file are whole ones, also where it is long, short or missing", () => {
+test("returns only complete lines from a long, short or missing file", () => {
   expect(lastLines(path, 3)).toEqual([]);
   writeFileSync(path, "one\ntwo\n");
   expect(lastLines(path, 3)).toEqual(["one", "two"]);
@@ -30,7 +30,7 @@ test("the last lines of a file are whole ones, also where it is long, short or m
   expect(lastLines(path, 3)).toEqual(["last"]);
 });
 
-test("a large file is emptied in place, and what it held is kept five times", () => {
+test("rotates a large file in place and keeps five old ones", () => {
   writeFileSync(path, "small\n");
   rotateNodeLog(path);
   expect(readFileSync(path, "utf8")).toBe("small\n");
@@ -50,7 +50,7 @@ test("a large file is emptied in place, and what it held is kept five times", ()
   expect(statSync(`${path}.6`, { throwIfNoEntry: false })).toBeUndefined();
 });
 
-test("a large file that can't be copied goes on growing, and nothing that is kept is lost", () => {
+test("a large file that cannot be copied keeps growing and loses nothing", () => {
   writeFileSync(path, "");
   truncateSync(path, 10 * 1024 * 1024);
   writeFileSync(`${path}.1`, "older");
@@ -61,7 +61,7 @@ test("a large file that can't be copied goes on growing, and nothing that is kep
   expect([statSync(path).size, readFileSync(`${path}.2`, "utf8")]).toEqual([0, "older"]);
 });
 
-test("following gives what is added, whole lines only, and begins again where the file was emptied", async () => {
+test("follows complete lines, across a rotation", async () => {
   writeFileSync(path, "before\n");
   const seen: string[] = [];
   const ended = new AbortController();
@@ -86,7 +86,7 @@ test("following gives what is added, whole lines only, and begins again where th
   expect(seen).toEqual(["half and whole", "anew"]);
 });
 
-test("a line for people has time, level, component and message, and all else; what is no log line stays as it is", () => {
+test("formats a JSON log line and leaves other lines unchanged", () => {
   expect(readableLine('{"level":40,"time":0,"component":"broker","topic":"t","n":1,"msg":"hears"}')).toBe(
     "1970-01-01T00:00:00.000Z WARN  broker: hears topic=t n=1",
   );

@@ -5,18 +5,18 @@ import { errorCode } from "../lib/error.ts";
 
 const BYTES_MAX = 10 * 1024 * 1024;
 const OLD_FILES = 5;
-/** From the end of a file: enough for the lines that tell why a process ended. */
+/** How much of a file's end is read: enough to show why a process ended. */
 const TAIL_BYTES = 64 * 1024;
 
-/** A descriptor that only appends, so that several processes may have it, and the file may be emptied under it. */
+/** Opens for appending, so that several processes can share the file and it can be truncated while open. */
 export function openNodeLog(path: string): number {
   rotateNodeLog(path);
   return fs.openSync(path, "a");
 }
 
 /**
- * Moves what is in the file to FILE.1 if it is large. Lines that are printed in that moment may be lost. Where the disk
- * has no room for that the file goes on growing: whoever supervises nodes must not end for it.
+ * Moves a large file's content to FILE.1; lines written at that moment may be lost. If the disk is too full for the
+ * copy, the file keeps growing, because the supervisor must not fail over it.
  */
 export function rotateNodeLog(path: string): void {
   const copy = `${path}.copy`;
@@ -55,7 +55,7 @@ function readFrom(path: string, from: number, to: number): Buffer {
   }
 }
 
-/** Hands over what the file holds, and then what is added to it, whole lines only, until `signal` is aborted. */
+/** Reports the file's complete lines, and then new ones, until `signal` is aborted. */
 export async function followNodeLog(
   path: string,
   onLine: (line: string) => void,
@@ -65,7 +65,7 @@ export async function followNodeLog(
   let rest = "";
   while (!options.signal.aborted) {
     const size = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-    // Emptied: what it held is in FILE.1.
+    // The file was rotated.
     if (size < position) position = 0;
     const bytes = readFrom(path, position, Math.min(size, position + TAIL_BYTES));
     position += bytes.length;
@@ -97,7 +97,7 @@ interface LogLine {
 
 const LEVELS: Readonly<Record<number, string>> = { 20: "DEBUG", 30: "INFO", 40: "WARN", 50: "ERROR" };
 
-/** A line for people: time, level, component, message and what else it says. What is no JSON comes back as it is. */
+/** Formats a JSON log line as time, level, component, message and fields. Other lines are returned unchanged. */
 export function readableLine(line: string): string {
   const parsed = parse(line);
   if (parsed === undefined) return line;

@@ -1,9 +1,9 @@
-/** What a supervisor and the process of a node say to each other over the process's channel. */
+/** The IPC messages between a supervisor and a node's process. */
 
-export type NodeOrder =
-  /** The whole cluster stops, and the supervisor sees to the order: a signal that has come to all is not to be acted upon. */
-  | { readonly kind: "await orders" }
-  /** Without `handOver` the broker's partitions are not given to others: all brokers stop. */
+export type NodeCommand =
+  /** The supervisor is stopping the whole cluster in order, so the node must ignore a signal sent to all processes. */
+  | { readonly kind: "await commands" }
+  /** `handOver` asks for a controlled shutdown, which is pointless for the last broker. */
   | { readonly kind: "stop broker"; readonly handOver: boolean }
   /** The process ends then. */
   | { readonly kind: "stop member" };
@@ -12,5 +12,5 @@ export type NodeReport =
   /** Its broker is registered and serves. */
   | { readonly kind: "serving" }
   | { readonly kind: "broker stopped" }
-  /** Why the node did not start, in words for people. The process ends then. */
+  /** Why the node did not start. The process then exits. */
   | { readonly kind: "failed"; readonly message: string };

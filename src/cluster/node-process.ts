@@ -4,41 +4,40 @@ import { must } from "../lib/assert.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
 import { MemberThread } from "./member-thread.ts";
-import type { NodeOrder, NodeReport } from "./node-messages.ts";
+import type { NodeCommand, NodeReport } from "./node-messages.ts";
 
 /**
- * The process of one node: a ZooKeeper member in a thread, a broker in the main one. It ends with its supervisor:
- * when the channel to it closes, it stops. Started with the paths of server.properties and
- * zookeeper.properties.
+ * A node's process: a broker in the main thread and a ZooKeeper member in a worker. It stops when the channel to its
+ * supervisor closes. Its arguments are the paths of server.properties and zookeeper.properties.
  */
 const [serverProperties, zookeeperProperties] = process.argv.slice(2);
 const host = realHost({ logLevel: "info" });
 const SAME_SIGNAL_MS = 100;
-/** How long a node that has lost its supervisor while it stopped may take for the rest. */
+/** How long a stopping node may still take after it loses its supervisor. */
 const ABANDONED_MS_MAX = 5000;
 let member: MemberThread | undefined;
 let broker: ObservedBroker | undefined;
-/** Once it was asked to go; the second time it is asked it is going already. */
-let brokerGone: Promise<void> | undefined;
-let memberGone: Promise<void> | undefined;
-/** The whole cluster stops, one after the other as the supervisor says. */
-let led = false;
+/** Set by the first request to stop; later requests wait for the same promise. */
+let brokerStopped: Promise<void> | undefined;
+let memberStopped: Promise<void> | undefined;
+/** The supervisor is stopping the nodes one by one. */
+let commanded = false;
 
 function report(said: NodeReport, sent: () => void = () => undefined): void {
   if (process.connected) process.send?.(said, undefined, undefined, sent);
   else sent();
 }
 
-/** One that is still starting is not waited for: it goes when it has started, or with the process. */
+/** Does not wait for a broker that is still starting: it stops once it has started, or ends with the process. */
 function stopBroker(handOver: boolean): Promise<void> {
-  return (brokerGone ??= broker?.stop({ handOver }) ?? Promise.resolve());
+  return (brokerStopped ??= broker?.stop({ handOver }) ?? Promise.resolve());
 }
 
 function stopMember(): Promise<void> {
-  return (memberGone ??= member?.stop() ?? Promise.resolve());
+  return (memberStopped ??= member?.stop() ?? Promise.resolve());
 }
 
-/** Ends the process, whatever order it was given before. */
+/** Stops and exits, whatever command came before. */
 function stop(handOver: boolean): void {
   if (broker === undefined) process.exit(0);
   stopBroker(handOver)
@@ -49,35 +48,35 @@ function stop(handOver: boolean): void {
 function fail(thrown: unknown): void {
   const error = toError(thrown);
   const message = errorCode(error) === undefined ? (error.stack ?? error.message) : error.message;
-  host.log.error("the node ends", { error });
-  brokerGone ??= Promise.resolve();
+  host.log.error("Node is exiting after an error", { error });
+  brokerStopped ??= Promise.resolve();
   report({ kind: "failed", message }, () => process.exit(1));
 }
 
-/** A node without its member is none. Why the thread ended is in the log. */
+/** Exits when the member's thread ends; the log has the reason. */
 async function endWith(thread: MemberThread): Promise<void> {
   const code = await thread.ended;
-  if (brokerGone === undefined) process.exit(code === 0 ? 1 : code);
+  if (brokerStopped === undefined) process.exit(code === 0 ? 1 : code);
 }
 
-// Whoever ends a whole service (systemd, pkill) signals the supervisor too, which then says so.
+// systemd and pkill signal the supervisor too, so wait briefly for its command.
 process.on("SIGTERM", () => {
   setTimeout(() => {
-    if (!led) stop(true);
+    if (!commanded) stop(true);
   }, SAME_SIGNAL_MS);
 });
-// Ctrl-C is the supervisor's alone.
+// Only the supervisor handles Ctrl-C.
 process.on("SIGINT", () => undefined);
-// All the other nodes lose their supervisor too: there is nobody to take partitions over.
+// The other nodes lose their supervisor too, so no broker can take over partitions.
 process.on("disconnect", () => {
-  // It was told to hand them over before, and would wait long for those who go now.
-  if (brokerGone !== undefined) setTimeout(() => process.exit(1), ABANDONED_MS_MAX);
+  // A controlled shutdown in progress would wait a long time for brokers that are now stopping.
+  if (brokerStopped !== undefined) setTimeout(() => process.exit(1), ABANDONED_MS_MAX);
   stop(false);
 });
-process.on("message", (order: NodeOrder) => {
-  led = true;
-  if (order.kind === "await orders") return;
-  if (order.kind === "stop broker") stopBroker(order.handOver).then(() => report({ kind: "broker stopped" }), fail);
+process.on("message", (command: NodeCommand) => {
+  commanded = true;
+  if (command.kind === "await commands") return;
+  if (command.kind === "stop broker") stopBroker(command.handOver).then(() => report({ kind: "broker stopped" }), fail);
   else
     stopBroker(false)
       .then(stopMember)
@@ -89,13 +88,13 @@ async function start(): Promise<void> {
     zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties"),
   });
   void endWith(member);
-  if (brokerGone !== undefined) return;
+  if (brokerStopped !== undefined) return;
   broker = await ObservedBroker.start(host, must(serverProperties, "the path of server.properties"), [], [member]);
-  if (brokerGone === undefined) report({ kind: "serving" });
-  else brokerGone = broker.stop({ handOver: false });
+  if (brokerStopped === undefined) report({ kind: "serving" });
+  else brokerStopped = broker.stop({ handOver: false });
 }
 
 start().catch((thrown: unknown) => {
-  // One that was asked to go meanwhile may miss what it starts with: the others go too.
-  if (brokerGone === undefined) fail(thrown);
+  // A start may fail because the other nodes are already stopping.
+  if (brokerStopped === undefined) fail(thrown);
 });

@@ -55,7 +55,7 @@ test.each(["127.0.0.1", "0.0.0.0"])(
   },
 );
 
-test("a holder that can't be told is another process", () => {
+test("an unknown holder is called another process", () => {
   expect(describeTaken({ flag: "--quorum-port", host: "localhost", port: 2888, holder: undefined })).toBe(
     "port 2888 is taken by another process: free it, or choose another with --quorum-port",
   );
@@ -65,13 +65,13 @@ test("a holder that can't be told is another process", () => {
   );
 });
 
-test("an address of another machine is no taken port but an error that says so", async () => {
+test("another machine's address is an error, not a port in use", async () => {
   const error = await takenPorts([{ flag: "--kafka-port", host: "192.0.2.1", port: 9092 }]).then(
     () => undefined,
     toError,
   );
   expect(error).toMatchObject({ code: "ERR_LISTEN" });
-  expect(error?.message).toMatch(/^port 9092 of 192\.0\.2\.1 can't be opened .*--host$/);
+  expect(error?.message).toMatch(/^port 9092 of 192\.0\.2\.1 cannot be opened .*--host$/);
 });
 
 describe("the sockets that Linux lists", () => {

@@ -3,16 +3,16 @@ import { isIPv4, isIPv6 } from "node:net";
 import { isEverywhere } from "../host/net.ts";
 import { realNetwork } from "../host/real/net.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import type { Listen } from "./cluster-directory.ts";
+import type { Listen } from "./layout.ts";
 
 export interface TakenPort extends Listen {
-  /** Undefined where the system does not say, or not to this user. */
+  /** Undefined if the system does not show it to this user. */
   readonly holder: PortHolder | undefined;
 }
 
 export interface PortHolder {
   readonly pid: number;
-  /** Its arguments, as many as fit into a line. */
+  /** Its command line, shortened. */
   readonly command: string;
 }
 
@@ -23,8 +23,8 @@ interface Taken {
 }
 
 /**
- * Tries to listen at each, all at once, and gives those that somebody else has, in the order of `listens`. Throws
- * ERR_LISTEN where a port can't be opened for another reason: its number is reserved, or the address is not this machine's.
+ * Tries to listen on each port, and returns those in use, in the order of `listens`. Throws ERR_LISTEN if a port cannot
+ * be opened for another reason: it is privileged, or the address is not this machine's.
  */
 export async function takenPorts(listens: readonly Listen[]): Promise<TakenPort[]> {
   const tried = await Promise.all(listens.map(tryListen));
@@ -39,7 +39,6 @@ export async function takenPorts(listens: readonly Listen[]): Promise<TakenPort[
   }));
 }
 
-/** One sentence: which port, by whom, what to do. */
 export function describeTaken(taken: TakenPort): string {
   const holder =
     taken.holder === undefined ? "another process" : `process ${taken.holder.pid} (${taken.holder.command})`;
@@ -58,8 +57,8 @@ async function tryListen(listen: Listen): Promise<Taken | undefined> {
     if (code === "EADDRINUSE")
       return { listen, address: "address" in error && typeof error.address === "string" ? error.address : host };
     const remedy =
-      code === "EACCES" ? `this user may not open it: choose another with ${flag}` : `choose another host with --host`;
-    throw new OperationalError("ERR_LISTEN", `port ${port} of ${host} can't be opened (${error.message}): ${remedy}`, {
+      code === "EACCES" ? `permission denied, so choose another port with ${flag}` : `choose another host with --host`;
+    throw new OperationalError("ERR_LISTEN", `port ${port} of ${host} cannot be opened (${error.message}): ${remedy}`, {
       cause: error,
     });
   }
@@ -83,7 +82,7 @@ async function readSockets(): Promise<TcpSocket[]> {
 
 const LISTEN_STATE = "0A";
 
-/** /proc/net/tcp or tcp6: one socket a line, addresses in hexadecimal, each 32 bits in the machine's byte order. Source: proc(5). */
+/** Parses /proc/net/tcp or tcp6, whose addresses are hexadecimal 32-bit words in host byte order. Source: proc(5). */
 export function parseSockets(text: string): TcpSocket[] {
   return text.split("\n").flatMap((line): TcpSocket[] => {
     const [, local = "", , state, , , , , , inode] = line.trim().split(/\s+/);
@@ -111,12 +110,12 @@ function readAddress(hex: string): string {
 const littleEndian = new Uint8Array(Uint32Array.of(1).buffer)[0] === 1;
 const mappedPrefix = Buffer.from("00000000000000000000ffff", "hex");
 
-/** The shortest form, by which two spellings of an address are one. */
+/** The canonical form, so that two spellings of an address compare equal. */
 function plainIpv6(address: string): string {
   return new URL(`http://[${address}]`).hostname.slice(1, -1);
 }
 
-/** Sockets that stand in the way there: listening ones first, since a connection has its local port too. */
+/** The conflicting sockets, listeners first: an outgoing connection can hold the port too. */
 function inodesAt(sockets: readonly TcpSocket[], { listen, address }: Taken): number[] {
   const own = isIPv4(address) || !isIPv6(address) ? address : plainIpv6(address);
   const inWay = sockets.filter(
@@ -128,7 +127,7 @@ function inodesAt(sockets: readonly TcpSocket[], { listen, address }: Taken): nu
   return inWay.toSorted((a, b) => Number(b.listening) - Number(a.listening)).map((socket) => socket.inode);
 }
 
-/** By the inodes of their sockets. Processes of other users don't show theirs. */
+/** By socket inode. Other users' processes are not visible. */
 async function ownersOf(inodes: ReadonlySet<number>): Promise<ReadonlyMap<number, PortHolder>> {
   const owners = new Map<number, PortHolder>();
   if (inodes.size === 0) return owners;
@@ -150,14 +149,14 @@ async function socketsOf(pid: string): Promise<number[]> {
   return links.flatMap((link) => /^socket:\[([0-9]+)\]$/.exec(link)?.[1] ?? []).map(Number);
 }
 
-/** A broker of Apache's is started with some thousands of letters. */
+/** The command line of an Apache broker has thousands of characters. */
 const COMMAND_LENGTH_MAX = 80;
 
 async function commandOf(pid: string): Promise<string> {
   const text = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "");
   const name = text === "" ? await readFile(`/proc/${pid}/comm`, "utf8").catch(() => "") : text;
-  // A process chooses these letters itself: none of them may act on the terminal.
+  // Another process controls this text, so control characters must not reach the terminal.
   const line = name.replace(/[\p{Cc}\s]+/gu, " ").trim();
-  if (line === "") return "whose command is not shown";
+  if (line === "") return "unknown command";
   return line.length <= COMMAND_LENGTH_MAX ? line : `${line.slice(0, COMMAND_LENGTH_MAX - 1)}…`;
 }

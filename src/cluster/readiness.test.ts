@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { World } from "../host/sim/world.ts";
 import { whenReady } from "./readiness.ts";
 
-test("who waits for brokers that can't be reached at their addresses is told why, once, and waits on", async () => {
+test("reports unreachable brokers once and keeps waiting", async () => {
   const world = new World({ seed: 1 });
   const { host } = world.addNode("here");
   const stopping = new AbortController();

@@ -5,15 +5,15 @@ import { toError } from "../lib/error.ts";
 const POLL_MS = 20;
 const REQUEST_TIMEOUT_MS = 5000;
 
-/** So long a cluster that can be reached is given to bring its replicas in sync, before it counts as ready all the same. */
+/** How long a reachable cluster may take to get its replicas in sync, before it counts as ready anyway. */
 const SYNC_MS_MAX = 10_000;
 
-/** For so long a cluster that is not ready is waited for without a word. */
+/** How long to wait before reporting that no broker responds. */
 const SILENT_MS_MAX = 10_000;
 
 /**
- * Resolves with the controller's address when a broker names all of them, and a controller. Errors on the way count as
- * "not yet"; undefined when `signal` is aborted. `onSilence` is told once why no broker answers, where that takes long.
+ * Resolves with the controller's address once a broker lists all brokers and a controller, or with undefined when
+ * `signal` is aborted. Errors are retried; `onSilence` is called once if no broker has responded for a long time.
  */
 export async function whenReady(
   host: Host,
@@ -21,7 +21,7 @@ export async function whenReady(
   signal: AbortSignal,
   onSilence?: (error: Error) => void,
 ): Promise<Endpoint | undefined> {
-  const told = await askUntil(
+  const told = await pollMetadata(
     host,
     brokers,
     { topics: [], signal, onSilence },
@@ -35,30 +35,30 @@ function controllerOf({ brokers, controllerId }: ClusterMetadata): Endpoint | un
 }
 
 /**
- * Resolves when every partition has all its replicas in sync: until then a cluster that has just come back refuses
- * what wants min.insync.replicas, and clients that take this for a failure begin anew. At the latest after a while.
+ * Resolves when every partition's replicas are in sync, or after SYNC_MS_MAX. Until then a restarted cluster rejects
+ * writes that need min.insync.replicas, which some clients treat as a failure.
  */
 export async function whenInSync(host: Host, brokers: readonly Endpoint[], signal: AbortSignal): Promise<void> {
   const untilMs = host.clock.monotonicMs() + SYNC_MS_MAX;
-  await askUntil(host, brokers, { topics: null, signal, untilMs }, ({ topics }) =>
+  await pollMetadata(host, brokers, { topics: null, signal, untilMs }, ({ topics }) =>
     topics.every(({ partitions }) =>
       partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length === replicaNodes.length),
     ),
   );
 }
 
-interface Asking {
+interface PollOptions {
   readonly topics: readonly string[] | null;
   readonly signal: AbortSignal;
   readonly untilMs?: number;
   readonly onSilence?: ((error: Error) => void) | undefined;
 }
 
-/** The first answer that is as wanted; undefined where the asking was given up. */
-async function askUntil(
+/** The first metadata response that `isWanted` accepts; undefined after an abort or the deadline. */
+async function pollMetadata(
   host: Host,
   bootstrap: readonly Endpoint[],
-  { topics, signal, untilMs = Number.POSITIVE_INFINITY, onSilence }: Asking,
+  { topics, signal, untilMs = Number.POSITIVE_INFINITY, onSilence }: PollOptions,
   isWanted: (answer: ClusterMetadata) => boolean,
 ): Promise<ClusterMetadata | undefined> {
   const client = new KafkaClient({
@@ -68,7 +68,7 @@ async function askUntil(
     requestTimeoutMs: REQUEST_TIMEOUT_MS,
     random: host.random,
   });
-  // A broker that does not answer is not waited for.
+  // Closing the client ends a request to a broker that does not respond.
   const giveUp = (): void => void client.close();
   signal.addEventListener("abort", giveUp, { once: true });
   const silentMs = host.clock.monotonicMs() + SILENT_MS_MAX;

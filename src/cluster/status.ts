@@ -5,30 +5,28 @@ import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 export interface NodeStatus {
   readonly id: number;
   readonly pid: number | undefined;
-  /** What its ZooKeeper member is in the ensemble; undefined: it does not answer, or has no quorum. */
+  /** Its ZooKeeper member's role; undefined if it does not respond or has no quorum. */
   readonly member: "leader" | "follower" | "observer" | "standalone" | undefined;
-  /** Whether the cluster counts its broker in. */
+  /** Whether its broker is in the cluster's metadata. */
   readonly broker: boolean;
   readonly controller: boolean;
 }
 
 export interface ClusterStatus {
   readonly nodes: readonly NodeStatus[];
-  /** Partitions with replicas that are not in sync, and those without a leader, as topic-partition. Undefined: no broker answers. */
+  /** Under-replicated and leaderless partitions, as topic-partition. Undefined if no broker responds. */
   readonly underReplicated: readonly string[] | undefined;
   readonly offline: readonly string[] | undefined;
 }
 
-/** A node as its files tell where to find it. */
 export interface ReachableNode {
   readonly id: number;
   readonly kafka: Endpoint;
   readonly zookeeper: Endpoint;
 }
 
-const ANSWER_MS = 2000;
+const TIMEOUT_MS = 2000;
 
-/** Everything is there and in sync. */
 export function isHealthy(status: ClusterStatus): boolean {
   return (
     status.nodes.every(({ member, broker }) => member !== undefined && broker) &&
@@ -37,7 +35,7 @@ export function isHealthy(status: ClusterStatus): boolean {
   );
 }
 
-/** Asks members and brokers over the wire; whoever does not answer is down. */
+/** Queries members and brokers over the wire; one that does not respond counts as down. */
 export async function clusterStatus(
   host: Host,
   nodes: readonly ReachableNode[],
@@ -45,7 +43,7 @@ export async function clusterStatus(
 ): Promise<ClusterStatus> {
   const [members, cluster] = await Promise.all([
     Promise.all(nodes.map(({ zookeeper }) => memberMode(host, zookeeper))),
-    askBrokers(
+    fetchBrokerStatus(
       host,
       nodes.map(({ kafka }) => kafka),
     ),
@@ -68,17 +66,17 @@ export async function clusterStatus(
 }
 
 async function memberMode(host: Host, at: Endpoint): Promise<NodeStatus["member"]> {
-  const answer = await fourLetterWord(host, at, "srvr", ANSWER_MS).catch(() => "");
+  const answer = await fourLetterWord(host, at, "srvr", TIMEOUT_MS).catch(() => "");
   const mode = /^Mode: (\w+)$/m.exec(answer)?.[1];
   return mode === "leader" || mode === "follower" || mode === "observer" || mode === "standalone" ? mode : undefined;
 }
 
-async function askBrokers(host: Host, bootstrap: readonly Endpoint[]) {
+async function fetchBrokerStatus(host: Host, bootstrap: readonly Endpoint[]) {
   const client = new KafkaClient({
     host,
     bootstrap,
     clientId: "odradek",
-    requestTimeoutMs: ANSWER_MS,
+    requestTimeoutMs: TIMEOUT_MS,
     random: host.random,
   });
   try {

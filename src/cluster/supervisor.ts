@@ -7,40 +7,40 @@ import { describeExit } from "./process-exit.ts";
 export type SupervisorEvent =
   | { readonly kind: "starting"; readonly node: number; readonly pid: number | undefined }
   | { readonly kind: "serving"; readonly node: number; readonly tookMs: number }
-  /** `againMs`: it is started again after so long; undefined: not any more. */
-  | { readonly kind: "died"; readonly node: number; readonly how: string; readonly againMs: number | undefined }
+  /** `restartInMs` is undefined if the node will not be restarted. */
+  | { readonly kind: "died"; readonly node: number; readonly how: string; readonly restartInMs: number | undefined }
   | { readonly kind: "stopped"; readonly node: number };
 
 export interface SupervisorOptions {
   readonly nodes: readonly NodePaths[];
-  /** Whether a node that dies is started again. */
+  /** Whether a node that dies is restarted. */
   readonly restarts: boolean;
   onEvent(event: SupervisorEvent): void;
 }
 
-/** Who dies sooner than that after its start has not recovered. */
+/** A node that dies this soon after its start has not recovered. */
 const QUICK_DEATH_MS = 10_000;
-/** Pauses before the next start: after a first death none, then longer and longer, then no more start. */
+/** The backoff before each restart; after the last one the node stays down. */
 const PAUSES_MS = [0, 500, 1000, 2000, 5000];
 const LOG_CHECK_MS = 10_000;
 
 interface Supervised {
   readonly paths: NodePaths;
   child: NodeChild | undefined;
-  /** Deaths soon after a start, one after the other. */
+  /** Consecutive deaths soon after a start. */
   quickDeaths: number;
   timer: NodeJS.Timeout | undefined;
-  /** To be down: killed or stopped on request. */
+  /** Killed or stopped on request, so not to be restarted. */
   held: boolean;
 }
 
-/** Keeps the processes of a cluster's nodes: starts them, starts again who dies, and stops all in good order. */
+/** Starts the nodes' processes, restarts those that die, and stops them cleanly. */
 export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #nodes: ReadonlyMap<number, Supervised>;
   readonly #logTimer: NodeJS.Timeout;
   #phase: "starting" | "running" | "stopping" = "starting";
-  /** What kept a node from its first start. */
+  /** Rejects `start` when a node fails its first start. */
   #failed: ((error: Error) => void) | undefined;
 
   constructor(options: SupervisorOptions) {
@@ -57,7 +57,7 @@ export class Supervisor {
     this.#logTimer.unref();
   }
 
-  /** Process ids, by node; those that run. */
+  /** Process ids of the running nodes, by node id. */
   get pids(): ReadonlyMap<number, number> {
     return new Map(
       Array.from(this.#nodes.values()).flatMap(({ paths, child }) =>
@@ -66,7 +66,7 @@ export class Supervisor {
     );
   }
 
-  /** Resolves when every broker serves. Rejects with what kept the first node from it; nothing is left running then. */
+  /** Resolves when every broker serves. Rejects with the first start failure, and leaves nothing running then. */
   async start(): Promise<void> {
     const failed = new Promise<never>((_, reject) => (this.#failed = reject));
     const served = Promise.all(Array.from(this.#nodes.values(), (node) => this.#launch(node).serving));
@@ -79,14 +79,14 @@ export class Supervisor {
     if (this.#phase === "starting") this.#phase = "running";
   }
 
-  /** All brokers leave, one after the other, the one that `findLast` names as the last; then all members. From here on nobody is started again. */
+  /** Stops the brokers one by one, ending with the one that `findLast` names, and then all members. */
   async stop(findLast: () => Promise<number | undefined> = () => Promise.resolve(undefined)): Promise<void> {
     const served = this.#phase === "running";
     this.#phase = "stopping";
     clearInterval(this.#logTimer);
     for (const { timer, child } of this.#nodes.values()) {
       clearTimeout(timer);
-      child?.awaitOrders();
+      child?.awaitCommands();
     }
     const last = served ? await findLast() : undefined;
     const running = Array.from(this.#nodes.values()).flatMap(({ paths, child }) =>
@@ -97,7 +97,7 @@ export class Supervisor {
     await Promise.all(order.map(({ child }) => child.stopMember()));
   }
 
-  /** Ends everything at once, in no good order. Resolves when nothing runs any more. */
+  /** Kills all nodes. Resolves when they have exited. */
   async kill(): Promise<void> {
     this.#phase = "stopping";
     clearInterval(this.#logTimer);
@@ -108,7 +108,7 @@ export class Supervisor {
     for (const { child } of this.#nodes.values()) await child?.ended;
   }
 
-  /** Ends one node's process, which is not started again by itself. */
+  /** Signals one node's process, and does not restart it. */
   async killNode(id: number, signal: NodeJS.Signals): Promise<void> {
     const node = this.#node(id);
     node.held = true;
@@ -117,7 +117,7 @@ export class Supervisor {
     await node.child?.ended;
   }
 
-  /** Starts one that is down. Resolves when its broker serves. */
+  /** Starts a node that is down. Resolves when its broker serves. */
   async startNode(id: number): Promise<void> {
     const node = this.#node(id);
     if (node.child !== undefined) return;
@@ -153,16 +153,16 @@ export class Supervisor {
     if (this.#phase === "stopping" || node.held) return this.#options.onEvent({ kind: "stopped", node: id });
     if (this.#phase === "starting") return this.#failed?.(startFailure(node.paths, end));
     const how = describeExit(end);
-    const againMs = this.#options.restarts ? PAUSES_MS[livedMs < QUICK_DEATH_MS ? node.quickDeaths : 0] : undefined;
+    const restartInMs = this.#options.restarts ? PAUSES_MS[livedMs < QUICK_DEATH_MS ? node.quickDeaths : 0] : undefined;
     node.quickDeaths = livedMs < QUICK_DEATH_MS ? node.quickDeaths + 1 : 1;
     this.#options.onEvent({
       kind: "died",
       node: id,
       how: end.message === undefined ? how : `${how}: ${end.message}`,
-      againMs,
+      restartInMs,
     });
-    if (againMs === undefined) return;
-    node.timer = setTimeout(() => this.#launch(node), againMs);
+    if (restartInMs === undefined) return;
+    node.timer = setTimeout(() => this.#launch(node), restartInMs);
   }
 }
 

@@ -4,7 +4,7 @@ import { isOperational, OperationalError, plainMessage } from "./error.ts";
 
 const ofSystem = (code: string): Error => Object.assign(new Error(`${code}: it can't be, write '/data/log'`), { code });
 
-test("what the system refused is told with what it means and what to do", () => {
+test("adds the cause and remedy to a system error", () => {
   expect(plainMessage(ofSystem("ENOSPC"))).toBe(
     "ENOSPC: it can't be, write '/data/log' (the disk is full: free some space)",
   );
@@ -13,7 +13,7 @@ test("what the system refused is told with what it means and what to do", () => 
   expect(plainMessage(new OperationalError("EIO", "its own words"))).toBe("its own words");
 });
 
-test("a broken invariant and a mistake in the code are no operational failures", () => {
+test("a broken invariant and a mistake in the code are not operational failures", () => {
   expect([ofSystem("EIO"), new OperationalError("ERR_ANY", "foreseen")].map(isOperational)).toEqual([true, true]);
   expect(
     [

@@ -157,7 +157,7 @@ describe("a newcomer", () => {
   test("a second npm start says what keeps it: the cluster that runs in this directory, or its ports", async () => {
     const [same, elsewhere] = [start(), start([...flags, "--dir", join(place.path, "elsewhere")])];
     expect([await same.ended, await elsewhere.ended]).toEqual([1, 1]);
-    expect(same.output).toMatch(/odradek-data is running already \(process \d+\)/);
+    expect(same.output).toMatch(/odradek-data is already running \(process \d+\)/);
     for (const at of kafka)
       expect(elsewhere.output).toMatch(
         new RegExp(`^port ${at.split(":")[1]} is taken by process \\d+ .*--kafka-port$`, "m"),
@@ -180,7 +180,7 @@ describe("a newcomer", () => {
     expect((await odradek("groups", "describe", "scripts")).stdout).toMatch(/\nscripts +letters +\d +1 +1 +0 /);
     expect(await odradek("down")).toMatchObject({
       code: 0,
-      stdout: expect.stringContaining("stopped the cluster of ") as string,
+      stdout: expect.stringContaining("stopped the cluster in ") as string,
     });
     expect(await terminal.ended).toBe(0);
   });

@@ -77,7 +77,7 @@ describe("three nodes, one command", () => {
     const victim = running.ready.pids.nodes["2"];
     process.kill(victim ?? 0, "SIGKILL");
     await eventually("the death in the output", () =>
-      running.process.output.includes("node 2 died (signal SIGKILL): starting it again"),
+      running.process.output.includes("node 2 died (signal SIGKILL): restarting it"),
     );
     await eventually("another process", async () => (await status()).nodes.find(({ id }) => id === 2)?.pid !== victim);
     await healthy();
@@ -95,14 +95,14 @@ describe("three nodes, one command", () => {
     const { code, stderr } = await odradek(["up", ...place.flags]);
     expect({ code, stderr }).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining(`is running already (process ${running.ready.pids.up})`) as string,
+      stderr: expect.stringContaining(`is already running (process ${running.ready.pids.up})`) as string,
     });
   });
 
   test("down stops all in good order, and the next up goes on with all the data", async () => {
     expect(await odradek(["down", "--dir", place.directory])).toMatchObject({
       code: 0,
-      stdout: `stopped the cluster of ${place.directory}\n`,
+      stdout: `stopped the cluster in ${place.directory}\n`,
     });
     await eventually("the end of up", () => !running.process.running);
     expect(await running.process.stop()).toBe(0);

@@ -8,7 +8,7 @@ import { ExitCode, type CommandIo } from "./io.ts";
 const STOP_MS_MAX = 60_000;
 const POLL_MS = 50;
 
-/** Stops the cluster of a directory in good order. That nothing runs is no failure. */
+/** Stops the cluster of a directory cleanly. Succeeds if none is running. */
 export async function down(options: { readonly dir: string }, io: CommandIo): Promise<number> {
   const directory = resolve(options.dir);
   const running = await runningCluster(directory);
@@ -16,26 +16,26 @@ export async function down(options: { readonly dir: string }, io: CommandIo): Pr
     io.out(`no cluster is running in ${directory}`);
     return ExitCode.ok;
   }
-  askToStop(running.pid);
+  requestStop(running.pid);
   const untilMs = performance.now() + STOP_MS_MAX;
-  // Another may have been started since.
+  // Compare process ids, because another supervisor may have started since.
   while ((await runningCluster(directory))?.pid === running.pid) {
     if (performance.now() > untilMs)
       throw new OperationalError(
         "ERR_STOP",
-        `process ${running.pid} has not stopped within ${STOP_MS_MAX / 1000} s: see ${directory}/odradek.log, or end it with kill -9 ${running.pid}`,
+        `process ${running.pid} did not stop within ${STOP_MS_MAX / 1000} s: see ${directory}/odradek.log, or end it with kill -9 ${running.pid}`,
       );
     await pause(POLL_MS);
   }
-  io.out(`stopped the cluster of ${directory}`);
+  io.out(`stopped the cluster in ${directory}`);
   return ExitCode.ok;
 }
 
-function askToStop(pid: number): void {
+function requestStop(pid: number): void {
   try {
     process.kill(pid, "SIGTERM");
   } catch (error) {
-    // It has ended by itself meanwhile.
+    // It has already exited.
     if (errorCode(error) !== "ESRCH") throw error;
   }
 }

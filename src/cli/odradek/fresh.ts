@@ -3,7 +3,7 @@ import { freshen } from "../../cluster/fresh.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "./io.ts";
 
-/** Makes a copied node directory one that has never run: what names the node, and its data, go. */
+/** Resets a copied node directory by removing its data and stored identity. */
 export async function fresh(
   nodeDirectory: string,
   options: { readonly yes?: boolean },
@@ -13,10 +13,10 @@ export async function fresh(
   if (options.yes !== true)
     throw new OperationalError(
       "ERR_USAGE",
-      `this removes the logs and the ZooKeeper data of ${directory}, and keeps its config and myid: say so with --yes`,
+      `this deletes the Kafka and ZooKeeper data in ${directory}, and keeps its config and myid: confirm with --yes`,
     );
   const removed = await freshen(directory);
-  if (removed.length === 0) io.out(`${directory} is fresh already`);
+  if (removed.length === 0) io.out(`${directory} has no data to remove`);
   for (const path of removed) io.out(`removed ${path}`);
   return ExitCode.ok;
 }

@@ -10,11 +10,11 @@ const POLL_MS = 200;
 export interface LogsOptions {
   readonly dir: string;
   readonly follow?: boolean;
-  /** The lines as they are in the files. */
+  /** Print the raw JSON lines. */
   readonly json?: boolean;
 }
 
-/** The last lines that nodes have printed, and with `follow` those to come, with the node's number in front. */
+/** Prints the nodes' last log lines, each prefixed with its node id; with `follow`, new lines too. */
 export async function logs(node: string | undefined, options: LogsOptions, io: CommandIo): Promise<number> {
   const { nodes } = await existingCluster(options.dir);
   const chosen = nodes.filter(({ id }) => node === undefined || String(id) === node);

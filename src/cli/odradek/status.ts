@@ -6,7 +6,7 @@ import { realHost } from "../../host/real/host.ts";
 import { tableLines } from "../print/table.ts";
 import { ExitCode, type CommandIo } from "./io.ts";
 
-/** What runs, who leads, and what is not in sync. Exit code 1 where something is not as it should be. */
+/** Exits with 1 if the cluster is not healthy. */
 export async function status(
   options: { readonly dir: string; readonly json?: boolean },
   io: CommandIo,
@@ -45,7 +45,7 @@ const COLUMNS = ["NODE", "PROCESS", "ZOOKEEPER", "BROKER"].map((title) => ({
 const SHOWN_MAX = 20;
 
 function partitions(what: string, names: readonly string[] | undefined): string[] {
-  if (names === undefined) return [`partitions ${what}: not known, no broker answers`];
+  if (names === undefined) return [`partitions ${what}: unknown, no broker responds`];
   const more = names.length > SHOWN_MAX ? `, and ${names.length - SHOWN_MAX} more` : "";
   return [
     `partitions ${what}: ${names.length === 0 ? "none" : `${names.length} (${names.slice(0, SHOWN_MAX).join(", ")}${more})`}`,

@@ -3,7 +3,8 @@ import fs from "node:fs";
 import { resolve } from "node:path";
 import process from "node:process";
 import { alreadyRunning, ClusterLock, runningCluster } from "../../cluster/cluster-lock.ts";
-import { newListens, openCluster, type Cluster, type Listen } from "../../cluster/cluster-directory.ts";
+import { newListens, openCluster, type Cluster } from "../../cluster/cluster-directory.ts";
+import type { Listen } from "../../cluster/layout.ts";
 import { openNodeLog } from "../../cluster/node-log.ts";
 import { describeTaken, takenPorts } from "../../cluster/ports.ts";
 import { describeExit, type ProcessExit } from "../../cluster/process-exit.ts";
@@ -16,7 +17,7 @@ import { OperationalError, plainMessage } from "../../lib/error.ts";
 import { endpointText } from "../bootstrap.ts";
 import { ExitCode, type CommandIo } from "./io.ts";
 
-/** What the command line says; undefined where it does not. */
+/** The flags; undefined if not given. */
 export interface UpOptions {
   readonly dir: string;
   readonly nodes?: number;
@@ -31,7 +32,7 @@ export interface UpOptions {
   readonly json?: boolean;
 }
 
-/** What `up --json` prints, and what a detached supervisor tells. */
+/** What `up --json` prints, and what a detached supervisor sends to its parent. */
 export interface ReadyReport {
   readonly readyMs: number;
   readonly kafka: readonly string[];
@@ -39,15 +40,15 @@ export interface ReadyReport {
   readonly pids: { readonly up: number; readonly nodes: Readonly<Record<string, number>> };
 }
 
-/** Runs a cluster until SIGINT or SIGTERM, and stops it in good order then. Resolves with the exit code. */
+/** Runs a cluster until SIGINT or SIGTERM, and then stops it cleanly. Resolves with the exit code. */
 export async function up(options: UpOptions, io: CommandIo): Promise<number> {
   const startedMs = performance.now();
   checkSystem();
   const host = realHost({ logLevel: "silent" });
   const directory = resolve(options.dir);
-  // Before a new directory is laid out: the flag that the error names must be free to be used.
+  // Check before creating files, so that the user can still pass the flag that the error suggests.
   await expectFree(await newListens(directory, options));
-  // Before anything is written there: another may be about to lay out the same.
+  // Lock before writing, because another process may be creating the same cluster.
   const lock = await ClusterLock.take(host.disk, directory);
   try {
     const cluster = await openCluster(directory, options);
@@ -79,8 +80,8 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
     onEvent: (event) => {
       const line = describe(event);
       if (line !== undefined) (event.kind === "died" ? io.err : say)(line);
-      lock.tell(supervisor.pids);
-      if (event.kind === "died" && event.againMs === undefined) givenUp.add(event.node);
+      lock.publish(supervisor.pids);
+      if (event.kind === "died" && event.restartInMs === undefined) givenUp.add(event.node);
       // The others would wait for a quorum that never comes.
       if (givenUp.size * 2 >= nodes.length)
         fail(
@@ -88,7 +89,7 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
             "ERR_NODE",
             nodes.length === givenUp.size
               ? "no node is left"
-              : `${givenUp.size} of ${nodes.length} nodes are given up, and the others make no quorum: the cluster ends`,
+              : `${givenUp.size} of ${nodes.length} nodes keep failing and the others have no quorum: stopping the cluster`,
           ),
         );
     },
@@ -100,17 +101,17 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
   try {
     await Promise.race([supervisor.start(), asked]);
     const controller = await Promise.race([
-      whenReady(host, brokers, stopping.signal, (error) => tellUnreached(brokers, error, io)),
+      whenReady(host, brokers, stopping.signal, (error) => warnUnreachable(brokers, error, io)),
       asked,
     ]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
     if (controller !== undefined && !stopping.signal.aborted)
-      tellReady(report(cluster, supervisor, performance.now() - startedMs), options, io);
+      announceReady(report(cluster, supervisor, performance.now() - startedMs), options, io);
     await asked;
     say("stopping");
-    // Whoever is the controller goes last, so that there is one for all the others.
+    // The controller stops last, so that it can serve the others' controlled shutdowns.
     await supervisor.stop(async () => {
-      const last = await whenReady(host, brokers, AbortSignal.timeout(CONTROLLER_ASK_MS));
+      const last = await whenReady(host, brokers, AbortSignal.timeout(CONTROLLER_LOOKUP_MS));
       return nodes.find(({ kafka }) => kafka.host === last?.host && kafka.port === last.port)?.id;
     });
     say("stopped");
@@ -129,8 +130,8 @@ async function expectFree(listens: readonly Listen[]): Promise<void> {
 }
 
 /**
- * Resolves at the first signal to stop. Another Ctrl-C, later than a terminal's and npm's together, ends everything at
- * once; SIGTERM does not: a second `odradek down` only waits too.
+ * Resolves at the first signal to stop. A second Ctrl-C kills everything. A second SIGTERM does not, so that a second
+ * `odradek down` just waits.
  */
 function stopRequests(stopping: AbortController, kill: () => void): Promise<void> {
   let firstMs: number | undefined;
@@ -150,13 +151,13 @@ function stopRequests(stopping: AbortController, kill: () => void): Promise<void
   });
 }
 
-/** The last one comes from a terminal that closes. */
+/** SIGHUP comes from a closing terminal. */
 const STOP_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** How long a cluster that is to stop is asked for its controller. */
-const CONTROLLER_ASK_MS = 1000;
+/** How long to look for the controller before stopping. */
+const CONTROLLER_LOOKUP_MS = 1000;
 
-/** npm passes on the signal that the terminal has sent to both. */
+/** One Ctrl-C arrives twice: from the terminal, and forwarded by npm. */
 const SAME_SIGNAL_MS = 500;
 
 function report(cluster: Cluster, supervisor: Supervisor, readyMs: number): ReadyReport {
@@ -168,20 +169,20 @@ function report(cluster: Cluster, supervisor: Supervisor, readyMs: number): Read
   };
 }
 
-function tellReady(ready: ReadyReport, options: UpOptions, io: CommandIo): void {
+function announceReady(ready: ReadyReport, options: UpOptions, io: CommandIo): void {
   io.out(readyLine(ready, options.json === true));
-  tellStarter(ready);
+  sendToParent(ready);
 }
 
-/** The brokers need each other at these addresses, as whoever waits for them here does. */
-function tellUnreached(brokers: readonly Endpoint[], error: Error, io: CommandIo): void {
-  const line = `still waiting: no broker answers at ${brokers.map(endpointText).join(", ")} (${plainMessage(error)}). What advertised.listeners names in each node's server.properties must lead there from this machine too`;
+/** The brokers also reach each other at these addresses. */
+function warnUnreachable(brokers: readonly Endpoint[], error: Error, io: CommandIo): void {
+  const line = `still waiting: no broker responds at ${brokers.map(endpointText).join(", ")} (${plainMessage(error)}). The address in advertised.listeners in each node's server.properties must be reachable from this machine too`;
   io.err(line);
-  tellStarter(line);
+  sendToParent(line);
 }
 
-/** The command that has started this one, detached; it may have been killed. */
-function tellStarter(said: ReadyReport | string): void {
+/** Sends to the `up --detach` that started this process, if it is still there. */
+function sendToParent(said: ReadyReport | string): void {
   if (process.connected) process.send?.(said, undefined, undefined, () => undefined);
 }
 
@@ -195,14 +196,14 @@ function describe(event: SupervisorEvent): string | undefined {
     case "starting":
       return undefined;
     case "serving":
-      return `node ${event.node} serves after ${(event.tookMs / 1000).toFixed(1)} s`;
+      return `node ${event.node} started in ${(event.tookMs / 1000).toFixed(1)} s`;
     case "died": {
       const then =
-        event.againMs === undefined
-          ? "it has died too often in a row and is not started again"
-          : event.againMs === 0
-            ? "starting it again"
-            : `starting it again in ${event.againMs / 1000} s`;
+        event.restartInMs === undefined
+          ? "it keeps failing and will not be restarted"
+          : event.restartInMs === 0
+            ? "restarting it"
+            : `restarting it in ${event.restartInMs / 1000} s`;
       return `node ${event.node} died (${event.how}): ${then}`;
     }
     case "stopped":
@@ -210,7 +211,7 @@ function describe(event: SupervisorEvent): string | undefined {
   }
 }
 
-/** The same in a process of its own, which outlives this one. Resolves when the cluster is ready. */
+/** Runs `up` in a background process. Resolves when the cluster is ready. */
 export async function upDetached(options: UpOptions, args: readonly string[], io: CommandIo): Promise<number> {
   checkSystem();
   const directory = resolve(options.dir);
@@ -219,7 +220,7 @@ export async function upDetached(options: UpOptions, args: readonly string[], io
   await expectFree(await newListens(directory, options));
   fs.mkdirSync(directory, { recursive: true });
   const logFile = resolve(directory, "odradek.log");
-  // Added to: the command may refuse yet, and what is there tells how the last one ended.
+  // Append: this start may still be refused, and the log shows how the last run ended.
   const log = openNodeLog(logFile);
   const logStart = fs.fstatSync(log).size;
   const child = spawn(process.execPath, [...process.execArgv, ...args], {
@@ -227,7 +228,7 @@ export async function upDetached(options: UpOptions, args: readonly string[], io
     stdio: ["ignore", log, log, "ipc"],
   });
   fs.closeSync(log);
-  // Whoever does not wait for it does not want it.
+  // Interrupting the wait cancels the start.
   for (const signal of STOP_SIGNALS) process.on(signal, () => child.kill("SIGTERM"));
   const outcome = await new Promise<ReadyReport | ProcessExit>((done) => {
     child.on("message", (said) => (typeof said === "string" ? io.err(said) : done(said as ReadyReport)));

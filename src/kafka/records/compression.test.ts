@@ -44,7 +44,7 @@ describe("each codec", () => {
     });
   }
 
-  test("a codec that there isn't is corrupt", () => {
+  test("an unknown codec is corrupt", () => {
     for (const codec of [5, 6, 7]) expect(decompress(codec, Buffer.alloc(10), limits)).toBe("corrupt");
   });
 
@@ -85,7 +85,7 @@ describe("each codec", () => {
   }
 });
 
-describe("what others write", () => {
+describe("output of other implementations", () => {
   const lz4 = (bytes: Buffer, ...flags: string[]): Buffer =>
     execFileSync("lz4", ["-c", "-q", ...flags], { input: bytes, maxBuffer: 100 * MIB });
 
@@ -103,7 +103,7 @@ describe("what others write", () => {
       try {
         packed = lz4(bytes, ...flags);
       } catch {
-        // The command is no part of this package; without it the golden records still hold Java's frames.
+        // The command is optional; without it the golden records still hold Java's frames.
         return;
       }
       for (const magic of [0, 1, 2]) {
@@ -150,7 +150,7 @@ describe("what others write", () => {
     expect(packed).toEqual(copy);
   });
 
-  test("snappy: a bare block, and two framed streams one behind the other", () => {
+  test("snappy: a bare block, and two framed streams concatenated", () => {
     expectSame(decompress(Codec.snappy, snappySync(text(100_000)), limits), text(100_000));
     const two = Buffer.concat([compress(Codec.snappy, text(50_000), 2), compress(Codec.snappy, text(10), 2)]);
     expectSame(decompress(Codec.snappy, two, limits), Buffer.concat([text(50_000), text(10)]));
@@ -164,20 +164,20 @@ describe("what others write", () => {
     expect(blocks).toBe(3);
   });
 
-  test("gzip: members one behind the other read as one", () => {
+  test("gzip: members concatenated read as one", () => {
     expectSame(
       decompress(Codec.gzip, Buffer.concat([gzipSync(text(1000)), gzipSync(text(10))]), limits),
       Buffer.concat([text(1000), text(10)]),
     );
   });
 
-  test("zstd: frames one behind the other, and one to be skipped", () => {
+  test("zstd: frames concatenated, and one to be skipped", () => {
     const skipped = Buffer.from("5a2a4d1803000000414243", "hex");
     const frames = Buffer.concat([compress(Codec.zstd, text(1000), 2), skipped, compress(Codec.zstd, text(10), 2)]);
     expectSame(decompress(Codec.zstd, frames, limits), Buffer.concat([text(1000), text(10)]));
   });
 
-  test("the same bytes are packed the same every time", () => {
+  test("compression is deterministic", () => {
     for (const [, codec] of ALL) expectSame(compress(codec, text(70_000), 2), compress(codec, text(70_000), 2));
   });
 });

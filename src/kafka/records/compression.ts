@@ -9,18 +9,18 @@ import { XERIAL_BLOCK_BYTES, frameSnappy, snappyBlocks, unpackedLength } from ".
 import { ZSTD_BLOCK_BYTES_MAX, zstdUnpackedBytesMax } from "./compression/zstd-frame.ts";
 
 /**
- * The codecs, each a synchronous call: a job of the thread pool would end at another time in each run of a simulation.
+ * Every codec is called synchronously, because thread-pool jobs would make the simulation nondeterministic.
  * The formats are those of Kafka's CompressionType: gzip members, snappy in xerial's framing (or a bare block), one LZ4
  * frame, Zstandard frames.
  */
 export interface UnpackLimits {
-  /** Of the batch or wrapper: what format 0 packs with LZ4 has a checksum of its own. */
+  /** The batch's or wrapper's magic: format 0 computes the LZ4 header checksum differently. */
   readonly magic: number;
-  /** More than this is never unpacked: what bounds the result is known before. */
+  /** The limit on the result, checked before decompressing. */
   readonly bytesMax: number;
 }
 
-/** What brokers allow one batch or wrapper to unpack to: each was taken within its max.message.bytes, so that only a damaged or hostile one comes to more. */
+/** The decompressed size that brokers allow for one batch or wrapper; only a corrupt or hostile one exceeds it. */
 export const UNPACKED_BYTES_MAX = 64 * 1024 * 1024;
 
 export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): Buffer | "too large" | "corrupt" {
@@ -38,7 +38,7 @@ function unpack(codec: number, bytes: Buffer, { magic, bytesMax }: UnpackLimits)
     case Codec.none:
       return bytes;
     case Codec.gzip:
-      // A maximum of 0 is taken for none at all.
+      // zlib treats a maximum of 0 as no limit.
       return gunzipSync(bytes, { maxOutputLength: Math.max(1, bytesMax) });
     case Codec.snappy:
       return unpackSnappy(bytes, bytesMax);
@@ -73,16 +73,16 @@ function unpackSnappy(bytes: Buffer, bytesMax: number): Buffer | "too large" | "
 function unpackLz4(bytes: Buffer, magic: number, bytesMax: number): Buffer | "too large" | "corrupt" {
   const frame = walkLz4Frame(bytes);
   if (frame === undefined) return "corrupt";
-  // The last block may be taken for larger than it is.
+  // The bound may overestimate the last block.
   if (frame.unpackedBytesMax > bytesMax + frame.blockBytesMax) return "too large";
   if (magic > 0) return lz4().decompressFrameSync(bytes);
-  // Readers of format 0 never look at it, since no two kinds of clients agreed on it.
+  // Readers of format 0 ignore the header checksum, because clients disagreed on it.
   const patched = Buffer.from(bytes);
   patched[frame.checksumAt] = descriptorChecksum(patched, frame.checksumAt);
   return lz4().decompressFrameSync(patched);
 }
 
-/** Packs for a batch or wrapper of format `magic`. */
+/** Compresses for a batch or wrapper of format `magic`. */
 export function compress(codec: number, bytes: Buffer, magic: number): Buffer {
   switch (codec) {
     case Codec.none:
