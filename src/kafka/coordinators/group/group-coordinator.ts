@@ -3,16 +3,14 @@ import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import { assert, assertNever, must } from "../../../lib/assert.ts";
-import { errorCode, toError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { randomUuidText } from "../../../lib/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
-import { wholeBatchSize } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
-import type { PartitionLog } from "../../log/log.ts";
 import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
 import { GroupCore, type GroupRules } from "./group-core.ts";
 import { GroupLoad } from "./group-load.ts";
 import { encodeRecord } from "./group-records.ts";
@@ -61,16 +59,6 @@ type Waiting =
   | { readonly kind: "synced"; settle(result: SyncResult | "superseded"): void }
   | { readonly kind: "committed"; settle(errors: readonly ErrorCode[]): void };
 
-/** The time for which this broker leads a partition without a break; the epoch may rise meanwhile. */
-interface Stint {
-  readonly partition: number;
-  epoch: number;
-}
-
-/** So much is loaded in one turn. */
-const LOAD_STEP_BYTES = 256 * 1024;
-const COUNT_RETRY_MS = 1000;
-
 /**
  * Drives the core: carries out its effects, gives its inputs the time and tells it when a deadline has come. It appends
  * in the very turn in which the core asks for it. Source: GroupCoordinator and GroupMetadataManager of Apache Kafka
@@ -80,19 +68,11 @@ export class GroupCoordinator {
   readonly #options: GroupCoordinatorOptions;
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
-  /** Not waited for at the end: it may hang on a session that is closed later. */
-  readonly #asking: TaskGroup;
+  readonly #topic: InternalTopic<GroupLoad>;
   readonly #alarm: Alarm;
   #alarmAtMs: number | undefined;
   /** Before the number of partitions is known this one owns nothing: every group is elsewhere. */
   #core: GroupCore;
-  /** What was told before that, the last for each partition; undefined once it is known. */
-  #early: Map<number, number | undefined> | undefined = new Map();
-  #countIsAsked = false;
-  #countTimer: Timer | undefined;
-  readonly #stints = new Map<number, Stint>();
-  readonly #loads: Stint[] = [];
-  #isLoading = false;
   readonly #waiting = new Map<number, Waiting>();
   #lastTicket = 0;
   #carriesOut = false;
@@ -104,7 +84,14 @@ export class GroupCoordinator {
     this.#options = options;
     this.#log = host.log.child("groups");
     this.#tasks = new TaskGroup((error) => host.fail(error));
-    this.#asking = new TaskGroup((error) => host.fail(error));
+    this.#topic = new InternalTopic({
+      host,
+      topic: GROUP_METADATA_TOPIC,
+      loadBytes: config.loadBytes,
+      listener: this.#topicListener(),
+      replicas: () => options.replicas(),
+      partitionCount: () => options.partitionCount(),
+    });
     this.#core = new GroupCore({ rules: config.rules, partitionCount: 1 });
     this.#alarm = new Alarm(host, () => {
       this.#alarmAtMs = undefined;
@@ -126,10 +113,8 @@ export class GroupCoordinator {
   /** All groups are elsewhere from here on, and whoever waits is told so; appends under way are waited for. */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#early?.clear();
-    this.#countTimer?.cancel();
     this.#expiryTimer?.cancel();
-    for (const partition of this.#stints.keys()) this.#unload(partition);
+    await this.#topic.close();
     await this.#tasks.settled();
     assert(this.#waiting.size === 0, `${this.#waiting.size} requests of groups wait at the end`);
   }
@@ -305,83 +290,29 @@ export class GroupCoordinator {
 
   /** To be called in the turn in which this broker's part changes: the epoch in which it leads the partition, or that it does not. */
   onRole(partition: number, leaderEpoch: number | undefined): void {
-    if (this.#closed) return;
-    if (this.#early === undefined) this.#takeRole(partition, leaderEpoch);
-    else this.#early.set(partition, leaderEpoch);
-    if (leaderEpoch !== undefined && !this.#countIsAsked) this.#askCount();
+    this.#topic.onRole(partition, leaderEpoch);
   }
 
-  #askCount(): void {
-    this.#countIsAsked = true;
-    this.#asking.run(async () => {
-      try {
-        this.#countIs(await this.#options.partitionCount());
-      } catch (thrown) {
-        if (errorCode(thrown) === undefined) throw thrown;
-        if (this.#closed) return;
+  #topicListener(): InternalTopicListener<GroupLoad> {
+    return {
+      partitionCountKnown: (partitionCount) => {
+        this.#core = new GroupCore({ rules: this.#options.config.rules, partitionCount });
+      },
+      partitionCountFailed: (error) =>
         this.#log.warn(
           `the number of partitions of ${GROUP_METADATA_TOPIC} is not known, so no group is served here; asked again soon`,
-          { error: toError(thrown) },
-        );
-        this.#countTimer = this.#options.host.timers.after(COUNT_RETRY_MS, () => this.#askCount());
-      }
-    });
+          { error },
+        ),
+      elected: (partition, leaderEpoch) => this.#core.loading(partition, leaderEpoch),
+      epochChanged: (partition, leaderEpoch) => this.#core.newEpoch(partition, leaderEpoch),
+      resigned: (partition) => this.#tell((now) => this.#core.unloaded(partition, now)),
+      createLoader: () => new GroupLoad(),
+      loaded: (partition, leaderEpoch, load, failure) => this.#loaded(partition, leaderEpoch, load, failure),
+      loadAborted: (partition) => this.#log.info("load given up", { partition }),
+    };
   }
 
-  #countIs(partitionCount: number): void {
-    const early = must(this.#early, "roles that wait for the number of partitions");
-    this.#early = undefined;
-    this.#core = new GroupCore({ rules: this.#options.config.rules, partitionCount });
-    for (const [partition, leaderEpoch] of early) this.#takeRole(partition, leaderEpoch);
-  }
-
-  #takeRole(partition: number, leaderEpoch: number | undefined): void {
-    const stint = this.#stints.get(partition);
-    if (leaderEpoch === undefined) {
-      if (stint !== undefined) this.#unload(partition);
-    } else if (stint === undefined) {
-      this.#lead({ partition, epoch: leaderEpoch });
-    } else {
-      stint.epoch = leaderEpoch;
-      this.#core.newEpoch(partition, leaderEpoch);
-    }
-  }
-
-  #lead(stint: Stint): void {
-    this.#stints.set(stint.partition, stint);
-    this.#core.loading(stint.partition, stint.epoch);
-    this.#loads.push(stint);
-    if (this.#isLoading) return;
-    this.#isLoading = true;
-    this.#tasks.run(async () => {
-      for (let next = this.#loads.shift(); next !== undefined; next = this.#loads.shift()) {
-        if (this.#leads(next)) await this.#load(next);
-      }
-      this.#isLoading = false;
-    });
-  }
-
-  #leads(stint: Stint): boolean {
-    return this.#stints.get(stint.partition) === stint;
-  }
-
-  #unload(partition: number): void {
-    this.#stints.delete(partition);
-    this.#core.unloaded(partition, this.#now());
-    this.#carryOut();
-  }
-
-  // ---- loading
-
-  async #load(stint: Stint): Promise<void> {
-    const { partition } = stint;
-    const load = new GroupLoad();
-    const found = this.#options.replicas().find(GROUP_METADATA_TOPIC, partition);
-    const failure = typeof found === "number" ? errorName(found) : await this.#read(found.log, load, stint);
-    if (!this.#leads(stint)) {
-      this.#log.info("load given up", { partition });
-      return;
-    }
+  #loaded(partition: number, leaderEpoch: number, load: GroupLoad, failure: string | undefined): void {
     // What was read is served all the same, as by Apache's broker: the rest counts as never committed.
     if (failure !== undefined) this.#log.error("groups could not be loaded to the end", { partition, failure });
     if (load.problems > 0)
@@ -390,55 +321,8 @@ export class GroupCoordinator {
         records: load.problems,
         first: load.firstProblem,
       });
-    this.#core.loaded(partition, stint.epoch, load.finish(), this.#now());
+    this.#core.loaded(partition, leaderEpoch, load.finish(), this.#now());
     this.#carryOut();
-  }
-
-  /** Up to the log's end while this broker leads; what went wrong. */
-  async #read(log: PartitionLog, load: GroupLoad, stint: Stint): Promise<string | undefined> {
-    try {
-      for (let offset = log.startOffset; this.#leads(stint) && offset < log.endOffset;) {
-        const read = await log.read({
-          offset,
-          maxBytes: this.#options.config.loadBytes,
-          maxOffset: log.endOffset,
-          minOneMessage: true,
-        });
-        if (read.kind === "refused") return read.message;
-        // Compaction may have left nothing below the end.
-        if (read.bytes === 0) break;
-        await this.#feed(load, read.chunks);
-        offset = read.nextOffset;
-      }
-      return undefined;
-    } catch (thrown) {
-      if (errorCode(thrown) === undefined) throw thrown;
-      return toError(thrown).message;
-    }
-  }
-
-  /** Steps aside in between: other requests come first. */
-  async #feed(load: GroupLoad, chunks: readonly Buffer[]): Promise<void> {
-    let stepBytes = 0;
-    for (const chunk of chunks) {
-      for (
-        let at = 0, size = wholeBatchSize(chunk, 0, chunk.length);
-        size > 0;
-        size = wholeBatchSize(chunk, at, chunk.length)
-      ) {
-        load.batch(chunk, at, size);
-        at += size;
-        stepBytes += size;
-        if (stepBytes < LOAD_STEP_BYTES) continue;
-        stepBytes = 0;
-        await this.#soon();
-      }
-    }
-    await this.#soon();
-  }
-
-  #soon(): Promise<void> {
-    return new Promise((resolve) => this.#options.host.timers.soon(resolve));
   }
 
   // ---- expiry

@@ -1,6 +1,6 @@
 import { assert, assertNever } from "../../../lib/assert.ts";
-import { javaAbs, javaHash } from "../../../lib/java-hash.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
+import { partitionForKey } from "../internal-topic.ts";
 import { groupAppendError } from "./append-errors.ts";
 import { GroupContext, joinError, syncError, type GroupRules } from "./context.ts";
 import { Group, type GroupsPartition } from "./group.ts";
@@ -29,7 +29,7 @@ export type { GroupRules } from "./context.ts";
 
 /** The partition of the offsets topic that keeps a group, and so its coordinator. Source: GroupMetadataManager.partitionFor. */
 export function groupPartition(groupId: string, count: number): number {
-  return javaAbs(javaHash(groupId)) % count;
+  return partitionForKey(groupId, count);
 }
 
 export interface GroupDescription {

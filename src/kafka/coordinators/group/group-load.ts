@@ -2,6 +2,7 @@ import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId 
 import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
 import { RecordReader } from "../../records/record-reader.ts";
+import type { PartitionLoader } from "../internal-topic.ts";
 import { decodeRecord } from "./group-records.ts";
 import type { CommittedOffset, LoadedGroup, LoadedOffset, StoredGroup } from "./types.ts";
 
@@ -21,7 +22,7 @@ interface Gathered {
  * offsets: those may be a simple consumer's. What can't be read is skipped.
  * Source: GroupMetadataManager.doLoadGroupsAndOffsets, which ends at an unknown key and at damage.
  */
-export class GroupLoad {
+export class GroupLoad implements PartitionLoader {
   readonly #records = new RecordReader();
   readonly #groups = new Map<string, Gathered>();
   /** One string for each topic, however many records name it. */
