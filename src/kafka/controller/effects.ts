@@ -1,12 +1,24 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { LogFields } from "../../host/log.ts";
+import type { ErrorCode } from "../protocol/error-codes.ts";
 import type { alterIsrRequest, alterIsrResponse } from "../protocol/messages/alter-isr.ts";
 import type { controlledShutdownResponse } from "../protocol/messages/controlled-shutdown.ts";
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
 import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messages/stop-replica.ts";
 import type { updateMetadataRequest, updateMetadataResponse } from "../protocol/messages/update-metadata.ts";
 import type { LiveBroker } from "./context.ts";
-import type { Elected, NamedPartition } from "./elect-leaders.ts";
+
+export interface NamedPartition {
+  readonly topic: string;
+  readonly partition: number;
+}
+
+/** The result of a requested election for one partition: the new leader, or why none was elected. */
+export interface Elected extends NamedPartition {
+  readonly outcome:
+    | { readonly kind: "leader"; readonly leader: number }
+    | { readonly kind: "failed"; readonly errorCode: ErrorCode; readonly message: string | null };
+}
 
 /** What the controller tells a broker. */
 export type ControlRequest =

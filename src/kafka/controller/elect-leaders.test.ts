@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { changeConfig } from "../znodes/operations.ts";
-import type { Elected } from "./elect-leaders.ts";
+import type { Elected } from "./effects.ts";
 import { ClusterModel } from "./testing/cluster-model.ts";
 
 function clusterOf(...ids: number[]): ClusterModel {

@@ -2,21 +2,11 @@ import { must } from "../../lib/assert.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Step } from "../znodes/requests.ts";
 import { noLeader, type Partition } from "./context.ts";
-import type { ControllerEvent } from "./effects.ts";
+import type { ControllerEvent, Elected } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
 
-export interface NamedPartition {
-  readonly topic: string;
-  readonly partition: number;
-}
-
-/** Who leads a partition now, where the election has changed that; else why not. */
-export interface Elected extends NamedPartition {
-  readonly outcome:
-    | { readonly kind: "leader"; readonly leader: number }
-    | { readonly kind: "failed"; readonly errorCode: ErrorCode; readonly message: string | null };
-}
+export type { Elected, NamedPartition } from "./effects.ts";
 
 /**
  * An administrator asks for elections (KIP-183, KIP-460): back to preferred leaders, or of whatever replica is there

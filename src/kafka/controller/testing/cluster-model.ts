@@ -21,7 +21,7 @@ import {
   type LeaderAndIsr,
 } from "../../znodes/topic.ts";
 import { handleEvent } from "../core.ts";
-import type { NamedPartition } from "../elect-leaders.ts";
+import type { NamedPartition } from "../effects.ts";
 import type { Answer, ControlExchange, ControllerEvent, ControlRequest } from "../effects.ts";
 import { SessionLostError, ControllerState, type ControllerConfig } from "../state.ts";
 import { eventOfWatch } from "../watches.ts";

@@ -1,7 +1,7 @@
 import type { LogFields } from "../../../host/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { Deadlines } from "./deadlines.ts";
-import type { Group, Ring } from "./group.ts";
+import type { Group } from "./group.ts";
 import type { OffsetEntry } from "./group-offsets.ts";
 import { noBytes, type Member } from "./member.ts";
 import type {
@@ -24,6 +24,13 @@ export interface GroupRules {
   readonly offsetMetadataCharsMax: number;
   readonly offsetsRetentionMs: number;
 }
+
+/** What a deadline is for. */
+export type Ring =
+  | { readonly kind: "session"; readonly group: Group; readonly member: Member }
+  | { readonly kind: "pending member"; readonly group: Group; readonly memberId: string }
+  | { readonly kind: "join"; readonly group: Group }
+  | { readonly kind: "sync"; readonly group: Group };
 
 /** A static member under its new id, with what to go back to if that can't be stored. */
 export interface Replacement {

@@ -1,11 +1,15 @@
 import { Heap } from "../../../lib/heap.ts";
 
-/** A moment at which something rings. `order` decides among equal times: first come, first rung. */
-export interface Deadline<T> {
+/** What the owner of a deadline keeps in order to cancel it. */
+export interface DeadlineHandle {
   readonly atMs: number;
+  cancelled: boolean;
+}
+
+/** Deadlines with equal times fire in the `order` in which they were set. */
+interface Deadline<T> extends DeadlineHandle {
   readonly order: number;
   readonly what: T;
-  cancelled: boolean;
 }
 
 /** Deadlines of one clock. A cancelled one stays in the heap until it would ring, or until half of the heap is such. */
@@ -14,13 +18,13 @@ export class Deadlines<T> {
   #order = 0;
   #cancelled = 0;
 
-  set(atMs: number, what: T): Deadline<T> {
+  set(atMs: number, what: T): DeadlineHandle {
     const deadline = { atMs, order: this.#order++, what, cancelled: false };
     this.#heap.push(deadline);
     return deadline;
   }
 
-  cancel(deadline: Deadline<T> | undefined): void {
+  cancel(deadline: DeadlineHandle | undefined): void {
     if (deadline === undefined || deadline.cancelled) return;
     deadline.cancelled = true;
     this.#cancelled++;

@@ -1,6 +1,6 @@
 import { assert, must } from "../../../lib/assert.ts";
 import { subscribedTopics } from "../../protocol/consumer-protocol.ts";
-import type { Deadline } from "./deadlines.ts";
+import type { DeadlineHandle } from "./deadlines.ts";
 import { GroupOffsets } from "./group-offsets.ts";
 import type { Member } from "./member.ts";
 import type { GroupProtocol, JoinResult, StoredGroup } from "./types.ts";
@@ -23,22 +23,15 @@ export interface GroupsPartition {
   readonly groups: Map<string, Group>;
 }
 
-/** What a deadline is for. */
-export type Ring =
-  | { readonly kind: "session"; readonly group: Group; readonly member: Member }
-  | { readonly kind: "pending member"; readonly group: Group; readonly memberId: string }
-  | { readonly kind: "join"; readonly group: Group }
-  | { readonly kind: "sync"; readonly group: Group };
-
 /**
  * What ends the phase in which members join. `join` ends as soon as all have joined, and at its deadline with whoever
  * has. `initial`, of a group that was empty, ends by time alone, and later as long as more members come.
  */
 export type Rebalance =
-  | { readonly kind: "join"; readonly deadline: Deadline<Ring> }
+  | { readonly kind: "join"; readonly deadline: DeadlineHandle }
   | {
       readonly kind: "initial";
-      readonly deadline: Deadline<Ring>;
+      readonly deadline: DeadlineHandle;
       readonly delayMs: number;
       readonly remainingMs: number;
     };
@@ -53,10 +46,10 @@ export class Group {
   readonly offsets = new GroupOffsets();
   /** In the order in which they came, which decides every tie: the next leader, equal votes, the order of answers. */
   readonly members = new Map<string, Member>();
-  readonly pendingMembers = new Map<string, Deadline<Ring>>();
+  readonly pendingMembers = new Map<string, DeadlineHandle>();
   /** Who has not sent a SyncGroup for this generation yet. */
   readonly pendingSync = new Set<Member>();
-  syncDeadline: Deadline<Ring> | undefined;
+  syncDeadline: DeadlineHandle | undefined;
   rebalance: Rebalance | undefined;
   /** The append of this generation's assignments, while it is under way. */
   assignmentToken: number | undefined;

@@ -1,6 +1,5 @@
 import { must } from "../../../lib/assert.ts";
-import type { Deadline } from "./deadlines.ts";
-import type { Ring } from "./group.ts";
+import type { DeadlineHandle } from "./deadlines.ts";
 import type { GroupProtocol, StoredMember } from "./types.ts";
 
 export const noBytes = Buffer.alloc(0);
@@ -28,7 +27,7 @@ export class Member {
   /** Infinity: it is waiting for us, so it is not expected to say anything. */
   expiresAtMs = Infinity;
   /** What looks at `expiresAtMs`; never later than that, often earlier. */
-  deadline: Deadline<Ring> | undefined;
+  deadline: DeadlineHandle | undefined;
   #protocols: readonly GroupProtocol[] = [];
   #metadata: ReadonlyMap<string, Buffer> = new Map();
 
