@@ -64,6 +64,11 @@ async function setUpWithCount(): ReturnType<typeof setUp> {
   return { bench, topic, calls };
 }
 
+/** A queued load starts in a microtask, and cannot end until the simulated world runs. */
+function loadStarted(): Promise<void> {
+  return Promise.resolve();
+}
+
 test("maps a key to a partition by its Java hash code", () => {
   expect(partitionForKey("hello", 50)).toBe(22);
   // Its hash code is Integer.MIN_VALUE, which has no absolute value.
@@ -99,6 +104,7 @@ test("retries the partition count and then applies only the latest role", async 
 test("continues a load when only the leader epoch changes", async () => {
   const { bench, topic, calls } = await setUpWithCount();
   topic.onRole(0, 1);
+  await loadStarted();
   topic.onRole(0, 2);
   await bench.run(100);
   expect(calls).toEqual(["elected 0 in 1", "epoch of 0 is 2", "loaded 0 in 2: 0,1,2"]);
@@ -107,6 +113,7 @@ test("continues a load when only the leader epoch changes", async () => {
 test("aborts a load on resignation and starts over when elected again", async () => {
   const { bench, topic, calls } = await setUpWithCount();
   topic.onRole(0, 1);
+  await loadStarted();
   topic.onRole(0, undefined);
   topic.onRole(0, 3);
   await bench.run(100);
@@ -124,6 +131,7 @@ test("close resigns everywhere, drops queued loads and ignores later roles", asy
   const { bench, topic, calls } = await setUpWithCount();
   topic.onRole(0, 1);
   topic.onRole(1, 1);
+  await loadStarted();
   await bench.settle(topic.close());
   topic.onRole(0, 2);
   await bench.run(100);
