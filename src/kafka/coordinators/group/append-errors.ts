@@ -1,6 +1,6 @@
 import { ErrorCode } from "../../protocol/error-codes.ts";
 
-/** What the append of a group's record says to the members that wait for it. Source: GroupMetadataManager.storeGroup. */
+/** Maps a failed append of group metadata to the error its members get. Source: GroupMetadataManager.storeGroup. */
 export function groupAppendError(error: ErrorCode): ErrorCode {
   switch (error) {
     case ErrorCode.REQUEST_TIMED_OUT:
@@ -14,7 +14,10 @@ export function groupAppendError(error: ErrorCode): ErrorCode {
   }
 }
 
-/** What the append of offsets says to who commits them. Source: GroupMetadataManager.maybeConvertOffsetCommitError. */
+/**
+ * Maps a failed append of offsets to the OffsetCommit error. Source:
+ * GroupMetadataManager.maybeConvertOffsetCommitError.
+ */
 export function commitAppendError(error: ErrorCode): ErrorCode {
   switch (error) {
     case ErrorCode.MESSAGE_TOO_LARGE:
@@ -26,7 +29,7 @@ export function commitAppendError(error: ErrorCode): ErrorCode {
   }
 }
 
-/** Whether to come again, or to look for another coordinator. */
+/** Tells the client either to retry or to find the new coordinator. */
 function leadershipError(error: ErrorCode): ErrorCode {
   switch (error) {
     case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:

@@ -14,25 +14,25 @@ import type {
   SyncResult,
 } from "./types.ts";
 
-/** The broker's settings that the coordinator keeps to. Source: GroupConfig and OffsetConfig. */
+/** The broker config that the coordinator enforces. Source: GroupConfig and OffsetConfig. */
 export interface GroupRules {
   readonly minSessionTimeoutMs: number;
   readonly maxSessionTimeoutMs: number;
   readonly initialRebalanceDelayMs: number;
   readonly maxSize: number;
-  /** In UTF-16 units, as Java measures a string, though the setting is called offset.metadata.max.bytes. */
+  /** In UTF-16 code units, as Java measures a string, although the key is named offset.metadata.max.bytes. */
   readonly offsetMetadataCharsMax: number;
   readonly offsetsRetentionMs: number;
 }
 
 /** What a deadline is for. */
-export type Ring =
+export type DeadlineEvent =
   | { readonly kind: "session"; readonly group: Group; readonly member: Member }
   | { readonly kind: "pending member"; readonly group: Group; readonly memberId: string }
   | { readonly kind: "join"; readonly group: Group }
   | { readonly kind: "sync"; readonly group: Group };
 
-/** A static member under its new id, with what to go back to if that can't be stored. */
+/** A static member that has a new member id, and the values to restore if storing the new id fails. */
 export interface Replacement {
   readonly group: Group;
   readonly member: Member;
@@ -47,8 +47,8 @@ export interface Replacement {
   };
 }
 
-/** What an append is for, until its outcome is known. */
-export type AppendUnderWay =
+/** The purpose of an append, kept until its outcome is known. */
+export type PendingAppend =
   | { readonly kind: "assignments"; readonly group: Group; readonly assignments: ReadonlyMap<string, Buffer> }
   | { readonly kind: "replacement"; readonly replacement: Replacement }
   | { readonly kind: "empty group"; readonly group: Group; readonly generation: number }
@@ -56,19 +56,19 @@ export type AppendUnderWay =
       readonly kind: "commit";
       readonly group: Group;
       readonly ticket: number;
-      /** What is appended, and where it belongs. */
+      /** Parallel arrays: `values[i]` is the offset being appended for `entries[i]`. */
       readonly entries: readonly OffsetEntry[];
       readonly values: readonly CommittedOffset[];
-      /** By the request's partitions: what was refused before, NONE for what waits for the append. */
+      /** One per partition of the request: the validation error, or NONE if it waits for the append. */
       readonly errors: ErrorCode[];
     };
 
-/** What the core's parts share: the effects that they fill, the deadlines, the appends whose outcome they wait for. */
+/** State shared by the core's modules: the effect queue, the deadlines and the pending appends. */
 export class GroupContext {
   readonly rules: GroupRules;
   readonly effects: GroupEffect[] = [];
-  readonly deadlines = new Deadlines<Ring>();
-  readonly #appends = new Map<number, AppendUnderWay>();
+  readonly deadlines = new Deadlines<DeadlineEvent>();
+  readonly #appends = new Map<number, PendingAppend>();
   #nextToken = 1;
 
   constructor(rules: GroupRules) {
@@ -79,43 +79,43 @@ export class GroupContext {
     this.effects.push({ kind: "log", level, message, fields });
   }
 
-  /** The token comes before the append, so that what is being appended can carry it. */
+  /** Tokens are allocated before the append, so that the entries being appended can refer to theirs. */
   newToken(): number {
     return this.#nextToken++;
   }
 
-  append(partition: number, records: readonly StoredRecord[], token: number, purpose: AppendUnderWay): void {
+  append(partition: number, records: readonly StoredRecord[], token: number, purpose: PendingAppend): void {
     this.#appends.set(token, purpose);
     this.effects.push({ kind: "append", partition, records, acks: "required", token });
   }
 
-  /** Each token's outcome comes once. */
-  takeAppend(token: number): AppendUnderWay | undefined {
+  /** Removes and returns the pending append. The driver reports each token's outcome once. */
+  takeAppend(token: number): PendingAppend | undefined {
     const purpose = this.#appends.get(token);
     this.#appends.delete(token);
     return purpose;
   }
 
-  /** Members that speak, or are spoken to, live for another session. */
+  /** Gives the member a full session timeout. Called on its requests and on the responses it waited for. */
   restartSession(group: Group, member: Member, now: Now): void {
     this.expireAt(group, member, now.ms + member.sessionTimeoutMs);
   }
 
   expireAt(group: Group, member: Member, atMs: number): void {
     member.expiresAtMs = atMs;
-    // What rings earlier sees then that the time has moved.
+    // An earlier timer can stay: when it fires, it sees the later expiry and is set again.
     if (member.deadline !== undefined && !member.deadline.cancelled && member.deadline.atMs <= atMs) return;
     this.deadlines.cancel(member.deadline);
     member.deadline = atMs === Infinity ? undefined : this.deadlines.set(atMs, { kind: "session", group, member });
   }
 
-  answerJoin(group: Group, member: Member, result: JoinResult): void {
+  respondToJoin(group: Group, member: Member, result: JoinResult): void {
     const ticket = group.endJoin(member);
     if (ticket !== undefined) this.effects.push({ kind: "joined", ticket, result });
   }
 
-  /** False where no SyncGroup waited. */
-  answerSync(member: Member, result: SyncResult): boolean {
+  /** Returns false if no SyncGroup was waiting. */
+  respondToSync(member: Member, result: SyncResult): boolean {
     const ticket = member.syncTicket;
     if (ticket === undefined) return false;
     member.syncTicket = undefined;
@@ -123,10 +123,10 @@ export class GroupContext {
     return true;
   }
 
-  /** Out of its group; who waits is told, and joins again if it still lives. */
+  /** Removes the member. Its waiting requests get UNKNOWN_MEMBER_ID, so a live client rejoins. */
   dropMember(group: Group, member: Member): void {
-    this.answerJoin(group, member, joinError(ErrorCode.UNKNOWN_MEMBER_ID, ""));
-    this.answerSync(member, syncError(ErrorCode.UNKNOWN_MEMBER_ID));
+    this.respondToJoin(group, member, joinError(ErrorCode.UNKNOWN_MEMBER_ID, ""));
+    this.respondToSync(member, syncError(ErrorCode.UNKNOWN_MEMBER_ID));
     this.deadlines.cancel(member.deadline);
     group.remove(member.id);
   }
@@ -136,7 +136,7 @@ export class GroupContext {
     return group.pendingMembers.delete(memberId);
   }
 
-  /** Out of its partition, with everything that would ring. Whoever waits has been answered. */
+  /** Removes the group and cancels its deadlines. The caller has already responded to all waiting requests. */
   dropGroup(group: Group): void {
     for (const member of group.members.values()) this.deadlines.cancel(member.deadline);
     for (const deadline of group.pendingMembers.values()) this.deadlines.cancel(deadline);
@@ -165,8 +165,8 @@ export function syncError(error: ErrorCode): SyncResult {
 }
 
 /**
- * Whether the request comes from the member that it names: a static one has one id at a time, and who comes with the
- * one before is fenced. Source: GroupCoordinator.validateCurrentMember at 3.8.0.
+ * Validates the member that a request names. A static member has one member id at a time, and requests with an earlier
+ * id are fenced. Source: GroupCoordinator.validateCurrentMember at 3.8.0.
  */
 export function checkMember(
   context: GroupContext,
@@ -179,7 +179,13 @@ export function checkMember(
     const current = group.staticMemberId(instanceId);
     if (current === undefined) return ErrorCode.UNKNOWN_MEMBER_ID;
     if (current !== memberId) {
-      context.log("info", "member fenced", { group: group.id, instance: instanceId, member: memberId, current, api });
+      context.log("info", "Fenced static member", {
+        group: group.id,
+        instance: instanceId,
+        member: memberId,
+        current,
+        api,
+      });
       return ErrorCode.FENCED_INSTANCE_ID;
     }
   }

@@ -9,17 +9,20 @@ export interface DeadlineHandle {
 /** Deadlines with equal times fire in the `order` in which they were set. */
 interface Deadline<T> extends DeadlineHandle {
   readonly order: number;
-  readonly what: T;
+  readonly payload: T;
 }
 
-/** Deadlines of one clock. A cancelled one stays in the heap until it would ring, or until half of the heap is such. */
+/**
+ * A priority queue of deadlines. Cancellation is lazy: a cancelled deadline stays in the heap until it reaches the top
+ * or until half of the heap is cancelled.
+ */
 export class Deadlines<T> {
   readonly #heap = new Heap<Deadline<T>>((a, b) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order));
   #order = 0;
   #cancelled = 0;
 
-  set(atMs: number, what: T): DeadlineHandle {
-    const deadline = { atMs, order: this.#order++, what, cancelled: false };
+  set(atMs: number, payload: T): DeadlineHandle {
+    const deadline = { atMs, order: this.#order++, payload, cancelled: false };
     this.#heap.push(deadline);
     return deadline;
   }
@@ -37,18 +40,18 @@ export class Deadlines<T> {
     return this.#first()?.atMs;
   }
 
-  /** With those that are cancelled. */
+  /** The heap's size, including cancelled deadlines. */
   get held(): number {
     return this.#heap.size;
   }
 
-  /** The first that is due, taken out: it counts as cancelled from now on. */
+  /** Removes and returns the earliest deadline that is due. It is marked as cancelled. */
   take(nowMs: number): T | undefined {
     const first = this.#first();
     if (first === undefined || first.atMs > nowMs) return undefined;
     this.#heap.pop();
     first.cancelled = true;
-    return first.what;
+    return first.payload;
   }
 
   #first(): Deadline<T> | undefined {

@@ -6,9 +6,9 @@ import { FollowerClock } from "../../replication/testing/partition-bench.ts";
 import { CoordinatorBench } from "./testing/coordinator-bench.ts";
 
 /*
- * Two partitions whose replicas keep up or do not, or are too few; consumers with and without a group, administrators,
- * and leaders that come and go. Appends end before offsets.commit.timeout.ms. What is looked at: whatever a coordinator
- * shows when nothing is under way, the next one shows too.
+ * Two partitions whose replicas keep up, lag or are too few, with group and simple consumers, administrators and leader
+ * changes. Appends complete within offsets.commit.timeout.ms. The property: once no operation is pending, the next
+ * coordinator reports the same state as the current one.
  */
 
 const GROUPS = ["a", "b", "c", "d"];
@@ -21,7 +21,7 @@ class Story {
   readonly #followers: readonly FollowerClock[];
   #keepUp = true;
   #unanswered = 0;
-  /** Groups that a member is in, with the generation that it has an assignment for. */
+  /** Groups that have a member, with the generation of its assignment. */
   readonly #members = new Map<string, { readonly memberId: string; readonly generation: number }>();
 
   constructor(seed: number) {
@@ -99,7 +99,7 @@ class Story {
     }
   }
 
-  /** Alone in its group, or not at all; answers may be errors. */
+  /** The member is alone in its group, if it gets in at all; responses may be errors. */
   async #join(group: string): Promise<void> {
     const { bench } = this;
     if (this.#members.has(group)) return;
@@ -109,7 +109,7 @@ class Story {
     this.#ask(() => bench.sync(group, joined, Buffer.from(`generation ${joined.generation}`)));
   }
 
-  /** Now and then too few replicas are in sync to store it. */
+  /** Sometimes too few replicas are in sync to store the assignment. */
   #ask(request: () => Promise<unknown>): void {
     this.#unanswered++;
     this.bench.inSyncMin = this.#prng.chance(1, 8) ? 3 : 2;
@@ -117,7 +117,7 @@ class Story {
     this.bench.inSyncMin = 2;
   }
 
-  /** When nothing is under way: all that is stored is replicated, and what could not be stored is told. */
+  /** Waits until nothing is pending: everything stored is replicated, and every failed append is reported. */
   async #changeLeaders(): Promise<void> {
     const { bench } = this;
     this.#keepUp = true;
@@ -138,7 +138,8 @@ class Story {
     for (const [name, { offsets, group }] of this.#shown()) {
       const { offsets: offsetsBefore, group: groupBefore } = must(before.get(name), name);
       expect([name, offsets]).toEqual([name, offsetsBefore]);
-      // A rebalance is not stored: the next coordinator goes back to the generation before. Nor is a group without members or offsets.
+      // A rebalance in progress is not stored: the next coordinator returns to the previous generation. Nor is a group
+      // without members or offsets.
       const stored =
         groupBefore.state === "Stable" || (groupBefore.state === "Empty" && groupBefore.protocolType !== "");
       if (stored) expect([name, group]).toEqual([name, groupBefore]);
@@ -159,7 +160,7 @@ class Story {
   }
 }
 
-test(`whatever a coordinator shows when nothing is under way, the next one shows too (${SEEDS} seeds)`, async () => {
+test(`the next coordinator reports the same state as an idle predecessor (${SEEDS} seeds)`, async () => {
   for (let seed = 0; seed < SEEDS; seed++) {
     try {
       await new Story(seed).run();

@@ -12,7 +12,7 @@ import { CoordinatorBench as Bench, RULES } from "./testing/coordinator-bench.ts
 import type { JoinResult } from "./types.ts";
 
 const { NONE, NOT_COORDINATOR, UNKNOWN_MEMBER_ID } = ErrorCode;
-/** What a heartbeat is told while its group is loaded. */
+/** The heartbeat response while the group is loading. */
 const LOADING = NONE;
 
 /** Writes `count` offsets of group g, one batch each, as if an earlier coordinator had. */
@@ -33,7 +33,7 @@ function fill(partition: Partition, count: number, metadata = ""): void {
 }
 
 describe("a commit", () => {
-  test("is appended in the turn of its request, answered when the in-sync replicas have it, and seen from then on", async () => {
+  test("is appended in the turn of its request, and is acknowledged and visible once the ISR has it", async () => {
     const bench = new Bench();
     await bench.own(0, { isr: [1, 2] });
     const partition = bench.partition();
@@ -47,7 +47,7 @@ describe("a commit", () => {
   });
 
   test.each([0, 1] as const)(
-    "with offsets.commit.required.acks %s waits for this broker only, whatever min.insync.replicas says",
+    "with offsets.commit.required.acks %s waits for this broker only, regardless of min.insync.replicas",
     async (requiredAcks) => {
       const bench = new Bench({ config: { requiredAcks } });
       bench.inSyncMin = 3;
@@ -59,7 +59,7 @@ describe("a commit", () => {
     },
   );
 
-  test("that is not written in the turn of its append is answered when it is", async () => {
+  test("whose write is deferred is acknowledged once it is written", async () => {
     const bench = new Bench({ config: { requiredAcks: 1 } });
     await bench.own();
     const metadata = "x".repeat(30_000);
@@ -72,7 +72,7 @@ describe("a commit", () => {
     ]);
   });
 
-  test("is told when offsets.commit.timeout.ms has passed", async () => {
+  test("fails after offsets.commit.timeout.ms", async () => {
     const bench = new Bench();
     await bench.own(0, { isr: [1, 2] });
     const answer = Outcome.of(bench.commit("g", { offset: 7 }));
@@ -82,7 +82,7 @@ describe("a commit", () => {
     expect([answer.value, bench.offsets("g")]).toEqual([[ErrorCode.REQUEST_TIMED_OUT], {}]);
   });
 
-  test("that is refused in the turn of its append is answered all the same: too few in sync, no partition, a text too long to store", async () => {
+  test("gets a response when its append fails synchronously: ISR too small, no partition, or a string too long", async () => {
     const bench = new Bench();
     await bench.own();
     bench.inSyncMin = 2;
@@ -96,7 +96,7 @@ describe("a commit", () => {
     expect(await bench.settle(bench.commit("g", { offset: 7 }))).toEqual([ErrorCode.COORDINATOR_NOT_AVAILABLE]);
   });
 
-  test("that waits when the partition goes elsewhere is answered by its own append's end, once", async () => {
+  test("that is pending when leadership moves gets one response, from its append's outcome", async () => {
     const bench = new Bench();
     await bench.own(0, { isr: [1, 2] });
     const answer = Outcome.of(bench.commit("g", { offset: 7 }));
@@ -106,7 +106,7 @@ describe("a commit", () => {
     await bench.run(10_000);
   });
 
-  test("under a disk that fails in that very append is answered, and the partition is not served any more", async () => {
+  test("gets a response when the disk fails during its append, and the partition is unloaded", async () => {
     const bench = new Bench();
     await bench.own();
     bench.partitions.node.disk.inject = ({ operation }) => (operation === "write" ? "EIO" : undefined);
@@ -120,7 +120,7 @@ describe("a commit", () => {
     expect(bench.status()).toBe(NOT_COORDINATOR);
   });
 
-  test("is packed with offsets.topic.compression.codec, and read again", async () => {
+  test("is compressed with offsets.topic.compression.codec and can be loaded again", async () => {
     const bench = new Bench({ config: { codec: Codec.lz4 } });
     await bench.own();
     await bench.settle(bench.commit("g", { offset: 7 }));
@@ -134,8 +134,8 @@ describe("a commit", () => {
   });
 });
 
-describe("before the number of partitions is known", () => {
-  test("every group is elsewhere; it is asked for when this broker leads a partition, not before, and the last that was told of a partition holds", async () => {
+describe("before the partition count is known", () => {
+  test("no group is served; the count is looked up on the first election, and each partition's latest role applies", async () => {
     let asked = 0;
     let tell: (count: number) => void = () => undefined;
     const bench = new Bench({ partitionCount: () => new Promise((resolve) => (asked++, (tell = resolve))) });
@@ -156,7 +156,7 @@ describe("before the number of partitions is known", () => {
     expect([asked, bench.coordinator.core.ownedPartitions]).toEqual([1, [0, 2]]);
   });
 
-  test("it is asked for again where that failed, until the end", async () => {
+  test("a failed lookup is retried", async () => {
     let asked = 0;
     const bench = new Bench({
       partitionCount: () =>
@@ -169,7 +169,7 @@ describe("before the number of partitions is known", () => {
     expect([asked, bench.status()]).toEqual([3, UNKNOWN_MEMBER_ID]);
   });
 
-  test("the end asks no more where it was to be asked again", async () => {
+  test("close cancels a scheduled retry", async () => {
     let asked = 0;
     const bench = new Bench({
       partitionCount: () => (asked++, Promise.reject(new OperationalError("ERR_ZOOKEEPER", "no session"))),
@@ -180,7 +180,7 @@ describe("before the number of partitions is known", () => {
     expect([await bench.eventsLeft(), asked]).toEqual([0, 1]);
   });
 
-  test("the end asks no more, and nothing begins behind it", async () => {
+  test("close during a lookup prevents retries and loads", async () => {
     let fail: (error: Error) => void = () => undefined;
     const bench = new Bench({ partitionCount: () => new Promise((_, reject) => (fail = reject)) });
     bench.lead();
@@ -196,7 +196,7 @@ describe("loading", () => {
   test.each([
     ["the tail", 1e6],
     ["the files", 0],
-  ])("reads a log of many buffers to its end, from %s, and serves the group only then", async (_from, tailBytesMax) => {
+  ])("reads a log of many buffers to its end, from %s, before serving the group", async (_from, tailBytesMax) => {
     const bench = new Bench({ tailBytesMax, config: { loadBytes: 2000 } });
     bench.partition().become({ leader: 1, leaderEpoch: 0, isr: [1], replicas: [1], zkVersion: 0 });
     fill(bench.partition(), 200);
@@ -208,12 +208,12 @@ describe("loading", () => {
     expect(bench.offsets("g")).toEqual(
       Object.fromEntries(Array.from({ length: 10 }, (_, index) => [`t-${index}`, 190 + index])),
     );
-    expect(bench.logged).toContain("groups loaded");
+    expect(bench.logged).toContain("Loaded groups");
   });
 
   test.each([
-    ["steps aside before it has gone through a large buffer", 60, 20_000, 5, 20],
-    ["does not step aside for each small batch", 500, 0, 1, 10],
+    ["yields in the middle of a large buffer", 60, 20_000, 5, 20],
+    ["does not yield after each small batch", 500, 0, 1, 10],
   ])("%s", async (_title, batches, metadataChars, eventsMin, eventsMax) => {
     const bench = new Bench({ config: { loadBytes: 10e6 }, tailBytesMax: 10e6 });
     bench.partition().become({ leader: 1, leaderEpoch: 0, isr: [1], replicas: [1], zkVersion: 0 });
@@ -227,7 +227,7 @@ describe("loading", () => {
     expect(world.events - from).toBeLessThanOrEqual(eventsMax);
   });
 
-  test("takes one partition after the other", async () => {
+  test("loads one partition at a time", async () => {
     const bench = new Bench({ partitionCount: () => Promise.resolve(3), tailBytesMax: 0 });
     const reads: string[] = [];
     for (const index of [0, 1, 2]) {
@@ -247,7 +247,7 @@ describe("loading", () => {
     ]);
   });
 
-  test("that is overtaken by a loss of the partition changes nothing; the next begins anew", async () => {
+  test("is aborted when leadership is lost, and the next load starts over", async () => {
     const bench = new Bench({ tailBytesMax: 0, config: { loadBytes: 200 } });
     bench.lead();
     fill(bench.partition(), 20);
@@ -259,16 +259,16 @@ describe("loading", () => {
     expect(bench.status()).toBe(LOADING);
     await bench.run(1000);
     expect(bench.offsets("g")).toMatchObject({ "t-0": 10, "t-9": 19 });
-    expect(bench.logged.filter((line) => line === "groups loaded" || line === "load given up")).toEqual([
-      "load given up",
-      "groups loaded",
+    expect(bench.logged.filter((line) => line === "Loaded groups" || line === "Aborted loading groups")).toEqual([
+      "Aborted loading groups",
+      "Loaded groups",
     ]);
     bench.follow();
     await bench.run(1000);
     expect(bench.status()).toBe(NOT_COORDINATOR);
   });
 
-  test("goes on where this broker leads on in a later epoch, and so do the groups that are loaded", async () => {
+  test("continues across a leader epoch bump, and loaded groups stay loaded", async () => {
     const bench = new Bench({ tailBytesMax: 0, config: { loadBytes: 200 } });
     bench.lead();
     fill(bench.partition(), 20);
@@ -277,12 +277,12 @@ describe("loading", () => {
     await bench.run(1000);
     bench.lead();
     expect([bench.offsets("g"), bench.status()]).toMatchObject([{ "t-0": 10 }, UNKNOWN_MEMBER_ID]);
-    expect(bench.logged.filter((line) => line === "groups loaded" || line === "load given up")).toEqual([
-      "groups loaded",
+    expect(bench.logged.filter((line) => line === "Loaded groups" || line === "Aborted loading groups")).toEqual([
+      "Loaded groups",
     ]);
   });
 
-  test("reads what is appended while it runs too", async () => {
+  test("includes records appended during the load", async () => {
     const bench = new Bench({ tailBytesMax: 0, config: { loadBytes: 200 } });
     bench.lead();
     fill(bench.partition(), 20);
@@ -294,13 +294,13 @@ describe("loading", () => {
 
   const nothing = { kind: "read", chunks: [], bytes: 0, nextOffset: 3 } as const;
   const refused = { kind: "refused", error: ErrorCode.KAFKA_STORAGE_ERROR, message: "failed" } as const;
-  const failed = "groups could not be loaded to the end";
+  const failed = "Failed to load all groups; serving those read so far";
 
   test.each([
-    ["nothing can be read below the log's end, as compaction may leave it", () => Promise.resolve(nothing), []],
-    ["a read is refused", () => Promise.resolve(refused), [failed]],
+    ["compaction left nothing before the log end offset", () => Promise.resolve(nothing), []],
+    ["a read is rejected", () => Promise.resolve(refused), [failed]],
     ["a read fails", () => Promise.reject(new OperationalError("EIO", "failed")), [failed]],
-  ])("ends where %s: what there is, is served", async (_where, read, logged) => {
+  ])("stops when %s, and serves what was read", async (_where, read, logged) => {
     const bench = new Bench();
     bench.lead();
     fill(bench.partition(), 5);
@@ -309,10 +309,10 @@ describe("loading", () => {
     log.read = (limits) => (limits.offset === 0 ? whole({ ...limits, maxOffset: 3 }) : read());
     await bench.run(1000);
     expect(bench.offsets("g")).toEqual({ "t-0": 0, "t-1": 1, "t-2": 2 });
-    expect(bench.logged).toEqual([...logged, "groups loaded"]);
+    expect(bench.logged).toEqual([...logged, "Loaded groups"]);
   });
 
-  test("tells of records that it skips", async () => {
+  test("logs skipped records", async () => {
     const bench = new Bench();
     bench.lead();
     bench
@@ -323,12 +323,12 @@ describe("loading", () => {
         () => undefined,
       );
     await bench.run(1000);
-    expect(bench.logged).toEqual(["records of groups can't be read and are skipped", "groups loaded"]);
+    expect(bench.logged).toEqual(["Skipped unreadable records while loading groups", "Loaded groups"]);
   });
 });
 
 describe("members", () => {
-  test("join, get their assignment when it is stored, and are there after another broker led meanwhile", async () => {
+  test("join, get their assignment once it is stored, and survive a change of coordinator", async () => {
     const bench = new Bench();
     await bench.own();
     const member = await bench.joined("g");
@@ -351,7 +351,7 @@ describe("members", () => {
     ).toBe(NONE);
   });
 
-  test("whose assignment can't be stored are told so, and asked to join again", async () => {
+  test("get an error and must rejoin if their assignment cannot be stored", async () => {
     const bench = new Bench();
     await bench.own();
     const member = await bench.joined("g");
@@ -360,7 +360,7 @@ describe("members", () => {
     expect(bench.coordinator.describe("g").state).toBe("PreparingRebalance");
   });
 
-  test("that wait when the partition goes elsewhere are told in that turn", async () => {
+  test("that are waiting when leadership moves get a response in the same turn", async () => {
     const bench = new Bench({ config: { rules: { ...RULES, initialRebalanceDelayMs: 3000 } } });
     await bench.own();
     const waiting = Outcome.of(bench.join("g"));
@@ -370,7 +370,7 @@ describe("members", () => {
     expect(waiting.value).toMatchObject({ error: NOT_COORDINATOR });
   });
 
-  test("that ask again over another connection leave the first without an answer", async () => {
+  test("that resend a request on another connection get no response to the first", async () => {
     const bench = new Bench({ config: { rules: { ...RULES, initialRebalanceDelayMs: 3000 } } });
     await bench.own();
     const { memberId } = (await bench.settle(bench.join("g", { requireKnownMemberId: true }))) as JoinResult;
@@ -383,7 +383,7 @@ describe("members", () => {
     expect(second.value).toMatchObject({ error: NONE, memberId });
   });
 
-  test("are dropped when their session has passed, and the alarm rings at that time", async () => {
+  test("are removed exactly when their session times out", async () => {
     const bench = new Bench();
     await bench.own();
     const member = await bench.joined("g");
@@ -402,7 +402,7 @@ describe("members", () => {
     expect(bench.coordinator.describe("g")).toMatchObject({ state: "Empty", members: [] });
   });
 
-  test("that sent a heartbeat while this process stood still are heard before silence is concluded from", async () => {
+  test("whose heartbeat arrived during a process pause are not timed out", async () => {
     const bench = new Bench();
     const { world, node } = bench.partitions;
     await bench.own();
@@ -426,7 +426,7 @@ describe("members", () => {
     );
     connection.start({ data: () => undefined, close: () => undefined });
     node.pause();
-    // The session's end comes first, and lies in the past when this process goes on.
+    // The session deadline comes first and is already past when the process resumes.
     await bench.run(2500);
     connection.write(Buffer.from("x"));
     await bench.run(2500);
@@ -437,7 +437,7 @@ describe("members", () => {
     expect(bench.coordinator.describe("g").members).toEqual([]);
   });
 
-  test("are dropped too where the timer rings a little before their session has passed", async () => {
+  test("are still removed if the timer fires slightly early", async () => {
     const bench = new Bench({ earlyMs: 0.5 });
     await bench.own();
     const member = await bench.joined("g");
@@ -446,7 +446,7 @@ describe("members", () => {
     expect(bench.coordinator.describe("g")).toMatchObject({ state: "Empty", members: [] });
   });
 
-  test("leave, groups and offsets are deleted, and what is deleted stays so after a load", async () => {
+  test("can leave, and deleted groups and offsets stay deleted after a load", async () => {
     const bench = new Bench();
     await bench.own();
     const member = await bench.joined("g");
@@ -473,7 +473,7 @@ describe("members", () => {
   });
 });
 
-test("tombstones are appended in the order of the request, and however few replicas are in sync", async () => {
+test("tombstones are appended in request order, regardless of the ISR size", async () => {
   const bench = new Bench();
   await bench.own();
   for (const group of ["a", "b", "c"]) await bench.settle(bench.commit(group, { offset: 1 }));
@@ -482,8 +482,8 @@ test("tombstones are appended in the order of the request, and however few repli
   expect(await bench.stored()).toEqual(["a", "b", "c", "-c", "-a", "-b"]);
 });
 
-describe("offsets that have expired", () => {
-  test("are looked for at the start and then every offsets.retention.check.interval.ms, one partition a turn", async () => {
+describe("expired offsets", () => {
+  test("are checked at startup and every offsets.retention.check.interval.ms, one partition per turn", async () => {
     const bench = new Bench({ partitionCount: () => Promise.resolve(3), config: { retentionCheckMs: 10_000 } });
     for (const index of [0, 1, 2]) await bench.own(index);
     const looked: { partition: number; event: number }[] = [];
@@ -497,7 +497,7 @@ describe("offsets that have expired", () => {
     expect(looked.length).toBe(6);
   });
 
-  test("go, with tombstones: they are not there after a load", async () => {
+  test("are removed with tombstones and stay removed after a load", async () => {
     const bench = new Bench({ config: { retentionCheckMs: 10_000, rules: { ...RULES, offsetsRetentionMs: 5000 } } });
     await bench.own();
     bench.coordinator.start();
@@ -505,15 +505,15 @@ describe("offsets that have expired", () => {
     await bench.run(9000);
     expect(bench.offsets("g")).toEqual({ "t-0": 7 });
     await bench.run(2000);
-    expect([bench.offsets("g"), bench.logged.includes("offsets expired")]).toEqual([{}, true]);
+    expect([bench.offsets("g"), bench.logged.includes("Removed expired offsets")]).toEqual([{}, true]);
     bench.follow();
     await bench.own();
     expect(bench.coordinator.list([], []).groups).toEqual([]);
   });
 });
 
-describe("the end", () => {
-  test("answers all that wait, tells the rest that they are elsewhere and leaves nothing behind", async () => {
+describe("close", () => {
+  test("responds to waiting requests, rejects later ones with NOT_COORDINATOR and leaves nothing running", async () => {
     const bench = new Bench({
       config: { rules: { ...RULES, initialRebalanceDelayMs: 3000 } },
       partitionCount: () => Promise.resolve(1),
@@ -539,7 +539,7 @@ describe("the end", () => {
     expect(await bench.eventsLeft()).toBe(0);
   });
 
-  test("in the midst of a load and of a look for expired offsets stops both", async () => {
+  test("stops a running load and a running offset expiry check", async () => {
     const bench = new Bench({ tailBytesMax: 0, config: { loadBytes: 200 } });
     bench.lead();
     fill(bench.partition(), 20);
@@ -547,6 +547,6 @@ describe("the end", () => {
     await bench.run(1);
     await bench.settle(bench.coordinator.close());
     expect(await bench.eventsLeft()).toBe(0);
-    expect([bench.status(), bench.logged]).toEqual([NOT_COORDINATOR, ["groups unloaded", "load given up"]]);
+    expect([bench.status(), bench.logged]).toEqual([NOT_COORDINATOR, ["Unloaded groups", "Aborted loading groups"]]);
   });
 });

@@ -47,22 +47,22 @@ export interface GroupCoordinatorOptions {
   readonly inSyncMin: InSyncMin;
   replicas(): Pick<ReplicaManager, "find">;
   /**
-   * How many partitions the offsets topic has; asked when this broker leads one of them for the first time. Where it
-   * rejects with an operational error it is asked again.
+   * Looks up the offsets topic's partition count when this broker first leads one of its partitions. Retried if it
+   * rejects with an operational error.
    */
   partitionCount(): Promise<number>;
 }
 
-/** A request that waits for its answer. */
+/** A request that is waiting for its response. */
 type Waiting =
   | { readonly kind: "joined"; settle(result: JoinResult | "superseded"): void }
   | { readonly kind: "synced"; settle(result: SyncResult | "superseded"): void }
   | { readonly kind: "committed"; settle(errors: readonly ErrorCode[]): void };
 
 /**
- * Drives the core: carries out its effects, gives its inputs the time and tells it when a deadline has come. It appends
- * in the very turn in which the core asks for it. Source: GroupCoordinator and GroupMetadataManager of Apache Kafka
- * 2.7.1 (what they decide is in the core).
+ * The driver of `GroupCore`: applies its effects, supplies the current time and fires its deadlines. Records are
+ * appended in the same turn in which the core requests it. Source: GroupCoordinator and GroupMetadataManager of Apache
+ * Kafka 2.7.1 (their logic is in the core).
  */
 export class GroupCoordinator {
   readonly #options: GroupCoordinatorOptions;
@@ -71,11 +71,11 @@ export class GroupCoordinator {
   readonly #topic: InternalTopic<GroupLoad>;
   readonly #alarm: Alarm;
   #alarmAtMs: number | undefined;
-  /** Before the number of partitions is known this one owns nothing: every group is elsewhere. */
+  /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
   #core: GroupCore;
   readonly #waiting = new Map<number, Waiting>();
   #lastTicket = 0;
-  #carriesOut = false;
+  #isApplyingEffects = false;
   #expiryTimer: Timer | undefined;
   #closed = false;
 
@@ -96,27 +96,27 @@ export class GroupCoordinator {
     this.#alarm = new Alarm(host, () => {
       this.#alarmAtMs = undefined;
       this.#core.expire(this.#now());
-      this.#carryOut();
+      this.#applyEffects();
     });
   }
 
-  /** For the simulation, to look at. */
+  /** Exposed for the simulation's checks. */
   get core(): GroupCore {
     return this.#core;
   }
 
-  /** Begins to look for offsets that have expired. */
+  /** Starts the periodic check for expired offsets. */
   start(): void {
     this.#expireOffsets();
   }
 
-  /** All groups are elsewhere from here on, and whoever waits is told so; appends under way are waited for. */
+  /** Unloads all groups, fails waiting requests with NOT_COORDINATOR, and waits for pending appends. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#expiryTimer?.cancel();
     await this.#topic.close();
     await this.#tasks.settled();
-    assert(this.#waiting.size === 0, `${this.#waiting.size} requests of groups wait at the end`);
+    assert(this.#waiting.size === 0, `${this.#waiting.size} group requests are still waiting after close`);
   }
 
   // ---- requests
@@ -124,7 +124,7 @@ export class GroupCoordinator {
   join(request: Omit<JoinRequest, "memberSuffix">): Promise<JoinResult | "superseded"> {
     const memberSuffix = randomUuidText(this.#options.host.random);
     return new Promise((settle) =>
-      this.#ask({ kind: "joined", settle }, (ticket, now) =>
+      this.#submit({ kind: "joined", settle }, (ticket, now) =>
         this.#core.join({ ...request, memberSuffix }, ticket, now),
       ),
     );
@@ -132,31 +132,31 @@ export class GroupCoordinator {
 
   sync(request: SyncRequest): Promise<SyncResult | "superseded"> {
     return new Promise((settle) =>
-      this.#ask({ kind: "synced", settle }, (ticket, now) => this.#core.sync(request, ticket, now)),
+      this.#submit({ kind: "synced", settle }, (ticket, now) => this.#core.sync(request, ticket, now)),
     );
   }
 
-  /** An error for each partition, in the order of the request. */
+  /** Resolves with one error code per partition, in request order. */
   commit(request: CommitRequest): Promise<readonly ErrorCode[]> {
     return new Promise((settle) =>
-      this.#ask({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)),
+      this.#submit({ kind: "committed", settle }, (ticket, now) => this.#core.commit(request, ticket, now)),
     );
   }
 
   heartbeat(member: MemberRef): ErrorCode {
-    return this.#tell((now) => this.#core.heartbeat(member, now));
+    return this.#run((now) => this.#core.heartbeat(member, now));
   }
 
   leave(
     groupId: string,
     members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
   ): ReturnType<GroupCore["leave"]> {
-    return this.#tell((now) => this.#core.leave(groupId, members, now));
+    return this.#run((now) => this.#core.leave(groupId, members, now));
   }
 
-  /** `wanted` null: all that are stored. */
-  fetchOffsets(...question: Parameters<GroupCore["fetchOffsets"]>): ReturnType<GroupCore["fetchOffsets"]> {
-    return this.#core.fetchOffsets(...question);
+  /** Returns all committed offsets if `wanted` is null. */
+  fetchOffsets(...request: Parameters<GroupCore["fetchOffsets"]>): ReturnType<GroupCore["fetchOffsets"]> {
+    return this.#core.fetchOffsets(...request);
   }
 
   list(states: readonly string[], types: readonly string[]): ReturnType<GroupCore["list"]> {
@@ -168,29 +168,29 @@ export class GroupCoordinator {
   }
 
   deleteGroups(ids: readonly string[]): readonly ErrorCode[] {
-    return this.#tell((now) => this.#core.deleteGroups(ids, now));
+    return this.#run((now) => this.#core.deleteGroups(ids, now));
   }
 
   deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): ReturnType<GroupCore["deleteOffsets"]> {
-    return this.#tell((now) => this.#core.deleteOffsets(groupId, partitions, now));
+    return this.#run((now) => this.#core.deleteOffsets(groupId, partitions, now));
   }
 
-  /** These are gone from the cluster. */
+  /** Removes the offsets of partitions that were deleted from the cluster. */
   partitionsDeleted(partitions: readonly TopicPartition[]): void {
-    this.#tell((now) => this.#core.partitionsDeleted(partitions, now));
+    this.#run((now) => this.#core.partitionsDeleted(partitions, now));
   }
 
-  #ask(waiting: Waiting, input: (ticket: number, now: Now) => void): void {
+  #submit(waiting: Waiting, input: (ticket: number, now: Now) => void): void {
     const ticket = ++this.#lastTicket;
     this.#waiting.set(ticket, waiting);
     input(ticket, this.#now());
-    this.#carryOut();
+    this.#applyEffects();
   }
 
-  #tell<T>(input: (now: Now) => T): T {
-    const answer = input(this.#now());
-    this.#carryOut();
-    return answer;
+  #run<T>(input: (now: Now) => T): T {
+    const result = input(this.#now());
+    this.#applyEffects();
+    return result;
   }
 
   #now(): Now {
@@ -200,27 +200,27 @@ export class GroupCoordinator {
 
   // ---- effects
 
-  /** In their order; an append whose outcome is known at once adds to them. */
-  #carryOut(): void {
-    if (this.#carriesOut) return;
-    this.#carriesOut = true;
+  /** Applies the effects in order. An append that completes synchronously adds more effects during the loop. */
+  #applyEffects(): void {
+    if (this.#isApplyingEffects) return;
+    this.#isApplyingEffects = true;
     const { effects } = this.#core;
-    for (let at = 0; at < effects.length; at++) this.#effect(must(effects[at], "an effect"));
+    for (let at = 0; at < effects.length; at++) this.#apply(must(effects[at], "effect"));
     effects.length = 0;
-    this.#carriesOut = false;
+    this.#isApplyingEffects = false;
     const deadlineMs = this.#core.nextDeadlineMs;
     if (deadlineMs === this.#alarmAtMs) return;
     this.#alarmAtMs = deadlineMs;
     this.#alarm.set(deadlineMs);
   }
 
-  #effect(effect: GroupEffect): void {
+  #apply(effect: GroupEffect): void {
     switch (effect.kind) {
       case "joined":
       case "synced":
       case "committed":
       case "superseded":
-        this.#answer(effect);
+        this.#respond(effect);
         break;
       case "append":
         this.#append(effect.partition, effect.records, effect.acks, effect.token);
@@ -233,14 +233,14 @@ export class GroupCoordinator {
     }
   }
 
-  #answer(effect: Exclude<GroupEffect, { readonly kind: "append" | "log" }>): void {
-    const waiting = must(this.#waiting.get(effect.ticket), `a request of groups with ticket ${effect.ticket}`);
+  #respond(effect: Exclude<GroupEffect, { readonly kind: "append" | "log" }>): void {
+    const waiting = must(this.#waiting.get(effect.ticket), `waiting group request with ticket ${effect.ticket}`);
     this.#waiting.delete(effect.ticket);
     if (effect.kind === "superseded" && waiting.kind !== "committed") waiting.settle("superseded");
     else if (effect.kind === "joined" && waiting.kind === "joined") waiting.settle(effect.result);
     else if (effect.kind === "synced" && waiting.kind === "synced") waiting.settle(effect.result);
     else if (effect.kind === "committed" && waiting.kind === "committed") waiting.settle(effect.errors);
-    else assert(false, `a request of groups that waits to be ${waiting.kind} is ${effect.kind}`);
+    else assert(false, `a group request waiting for a "${waiting.kind}" effect got "${effect.kind}"`);
   }
 
   #append(partition: number, records: readonly StoredRecord[], acks: "required" | "none", token: number): void {
@@ -267,7 +267,7 @@ export class GroupCoordinator {
     });
   }
 
-  /** Undefined where a record can't be written. */
+  /** Returns undefined if a record cannot be encoded. */
   #batchOf(records: readonly StoredRecord[]): Buffer | undefined {
     const timestamp = this.#options.host.clock.wallMs();
     const encoded = [];
@@ -282,13 +282,13 @@ export class GroupCoordinator {
   #appended(partition: number, token: number, error: ErrorCode, baseOffset: number): void {
     if (token !== 0) this.#core.appended(token, error, baseOffset, this.#now());
     else if (error !== ErrorCode.NONE)
-      this.#log.warn("records of groups are not appended", { partition, error: errorName(error) });
-    this.#carryOut();
+      this.#log.warn("Failed to append group tombstones", { partition, error: errorName(error) });
+    this.#applyEffects();
   }
 
   // ---- ownership
 
-  /** To be called in the turn in which this broker's part changes: the epoch in which it leads the partition, or that it does not. */
+  /** Call in the same turn as the role change. `leaderEpoch` is undefined if this broker is not the leader. */
   onRole(partition: number, leaderEpoch: number | undefined): void {
     this.#topic.onRole(partition, leaderEpoch);
   }
@@ -300,34 +300,35 @@ export class GroupCoordinator {
       },
       partitionCountFailed: (error) =>
         this.#log.warn(
-          `the number of partitions of ${GROUP_METADATA_TOPIC} is not known, so no group is served here; asked again soon`,
+          "Failed to look up the partition count of __consumer_offsets; serving no groups until a retry succeeds",
           { error },
         ),
       elected: (partition, leaderEpoch) => this.#core.loading(partition, leaderEpoch),
       epochChanged: (partition, leaderEpoch) => this.#core.newEpoch(partition, leaderEpoch),
-      resigned: (partition) => this.#tell((now) => this.#core.unloaded(partition, now)),
+      resigned: (partition) => this.#run((now) => this.#core.unloaded(partition, now)),
       createLoader: () => new GroupLoad(),
       loaded: (partition, leaderEpoch, load, failure) => this.#loaded(partition, leaderEpoch, load, failure),
-      loadAborted: (partition) => this.#log.info("load given up", { partition }),
+      loadAborted: (partition) => this.#log.info("Aborted loading groups", { partition }),
     };
   }
 
   #loaded(partition: number, leaderEpoch: number, load: GroupLoad, failure: string | undefined): void {
-    // What was read is served all the same, as by Apache's broker: the rest counts as never committed.
-    if (failure !== undefined) this.#log.error("groups could not be loaded to the end", { partition, failure });
+    // Like Apache's broker, serve what was read. Offsets in the rest of the log count as never committed.
+    if (failure !== undefined)
+      this.#log.error("Failed to load all groups; serving those read so far", { partition, failure });
     if (load.problems > 0)
-      this.#log.warn("records of groups can't be read and are skipped", {
+      this.#log.warn("Skipped unreadable records while loading groups", {
         partition,
         records: load.problems,
         first: load.firstProblem,
       });
     this.#core.loaded(partition, leaderEpoch, load.finish(), this.#now());
-    this.#carryOut();
+    this.#applyEffects();
   }
 
   // ---- expiry
 
-  /** One partition a turn. */
+  /** Checks one partition per event loop turn. */
   #expireOffsets(): void {
     const { timers } = this.#options.host;
     const partitions = [...this.#core.ownedPartitions];
@@ -338,7 +339,7 @@ export class GroupCoordinator {
         this.#expiryTimer = timers.after(this.#options.config.retentionCheckMs, () => this.#expireOffsets());
         return;
       }
-      this.#tell((now) => this.#core.expireOffsets(partition, now));
+      this.#run((now) => this.#core.expireOffsets(partition, now));
       timers.soon(next);
     };
     next();

@@ -9,8 +9,8 @@ import { foldLog } from "./testing/group-script.ts";
 import type { CommitPartition, CommittedOffset, GroupEffect, JoinResult, MemberRef, StoredRecord } from "./types.ts";
 
 /**
- * Random clients, clocks, append outcomes and changes of leadership against one core, with what must hold after every
- * single operation. A failing seed is named by the test.
+ * Runs random clients, clocks, append outcomes and leadership changes against one core, and checks the invariants after
+ * every operation. A failure reports its seed.
  */
 const groupIds = ["g", "h"];
 const instances = ["i", "j"];
@@ -21,7 +21,7 @@ interface Append {
   readonly records: readonly StoredRecord[];
   readonly baseOffset: number;
   readonly tickets: readonly number[];
-  /** Decided already, since the partition has gone. */
+  /** The outcome is already decided, because the partition was unloaded. */
   outcome: ErrorCode | undefined;
 }
 
@@ -33,7 +33,7 @@ interface Client {
   leads: boolean;
 }
 
-/** What a ticket stands for, until it is settled. */
+/** The request behind a ticket, until it is settled. */
 type Request =
   | { readonly kind: "join"; readonly client: Client }
   | { readonly kind: "sync"; readonly client: Client; readonly generation: number }
@@ -50,14 +50,14 @@ class World {
   readonly #open = new Map<number, Request>();
   readonly #clients: Client[] = [];
   #appends: Append[] = [];
-  /** Durable: what the next coordinator reads. */
+  /** The durable records, which the next coordinator reads. */
   readonly #log: { records: readonly StoredRecord[]; baseOffset: number }[] = [];
-  /** The offsets among it. */
+  /** The offsets among those records. */
   readonly #durable = new Map<CommittedOffset, number>();
-  /** Some appends fail to tell that they have succeeded. */
+  /** Some appends succeed but report a failure. */
   readonly #hides: boolean;
   #endOffset = 0;
-  /** Of the append that ends in this very operation. */
+  /** From the append that completes in the current operation. */
   #ending: Append | undefined;
   readonly #generations = new Map<string, number>();
   readonly seen = new Map<string, number>();
@@ -115,7 +115,7 @@ class World {
     this.#check();
   }
 
-  /** Everything that is still open is settled by the partition's going. */
+  /** Unloading the partition settles all open tickets. */
   finish(): void {
     if (this.#role !== "elsewhere") this.#core.unloaded(0, this.#now);
     this.#role = "elsewhere";
@@ -184,7 +184,7 @@ class World {
     if (this.#role !== "owned" || error !== ErrorCode.NONE) return;
     assert(
       group?.generation === client.generation && group.members.has(client.memberId),
-      "a heartbeat is welcome from members of the generation",
+      "a heartbeat succeeds only for a member of the current generation",
     );
   }
 
@@ -257,7 +257,7 @@ class World {
     this.#wallMs += ms;
     this.#core.expire(this.#now);
     const next = this.#core.nextDeadlineMs;
-    assert(next === undefined || next > this.#ms, "what is due has rung");
+    assert(next === undefined || next > this.#ms, "all due deadlines have fired");
   }
 
   #remove(): void {
@@ -278,7 +278,7 @@ class World {
     }
   }
 
-  /** The process has died; another takes its place and instance. */
+  /** The client process has died and restarts with the same instance id. */
   #forget(client: Client): void {
     this.#clients[this.#clients.indexOf(client)] = { ...client, memberId: "", generation: -1, leads: false };
   }
@@ -289,7 +289,7 @@ class World {
       case "owned":
         this.#core.unloaded(0, this.#now);
         this.#role = "elsewhere";
-        // What the next coordinator reads is decided now, though it may be told later.
+        // What the next coordinator reads is fixed now, although the outcomes may be reported later.
         for (const append of this.#appends) append.outcome ??= this.#outcomeOf(append);
         return;
       case "elsewhere":
@@ -298,7 +298,7 @@ class World {
         return;
       case "loading":
         this.#core.loaded(0, this.#epoch - 1, [], this.#now);
-        assert(this.#core.ownedPartitions.length === 0, "a load of another epoch does not count");
+        assert(this.#core.ownedPartitions.length === 0, "a load for another epoch is ignored");
         this.#core.loaded(0, this.#epoch, foldLog(this.#log), this.#now);
         this.#role = "owned";
     }
@@ -318,7 +318,7 @@ class World {
     return undefined;
   }
 
-  /** The effects, in order. */
+  /** Applies the effects in order. */
   #settle(): void {
     for (const effect of this.#core.effects.splice(0)) this.#carryOut(effect);
     this.#ending = undefined;
@@ -347,40 +347,40 @@ class World {
         if (request.kind !== "sync") throw new Error(`ticket ${effect.ticket} is no sync`);
         this.#see(`synced ${effect.result.error}`);
         if (effect.result.error !== ErrorCode.NONE) return;
-        // Nobody is told an assignment that no log has.
+        // No member receives an assignment that is not in the log.
         const group = must(this.#group(request.client.groupId), "the group of an assignment");
-        assert(group.state === "Stable", "assignments are told when the group is stable");
+        assert(group.state === "Stable", "assignments are sent only when the group is stable");
         const isStored = this.#log.some(
           ({ records: [record] }) =>
             record?.kind === "group" && record.groupId === group.id && record.value?.generation === request.generation,
         );
-        assert(isStored, "assignments are told when they are stored");
+        assert(isStored, "assignments are sent only after they are stored");
         return;
       }
       case "committed": {
         const request = this.#close(effect.ticket);
         if (request.kind !== "commit") throw new Error(`ticket ${effect.ticket} is no commit`);
-        assert(effect.errors.length === request.partitions.length, "each partition is told");
+        assert(effect.errors.length === request.partitions.length, "each partition has an error code");
         for (const error of effect.errors) this.#see(`committed ${error}`);
         if (effect.errors.includes(ErrorCode.NONE))
           assert(
             this.#ending?.tickets.includes(effect.ticket) === true && this.#ending.outcome === ErrorCode.NONE,
-            "a commit is acknowledged when it is stored",
+            "a commit is acknowledged only after it is stored",
           );
       }
     }
   }
 
   #append({ records, token, acks }: Extract<GroupEffect, { kind: "append" }>): void {
-    assert(records.length > 0 && records.length <= 500, "appends are neither empty nor endless");
-    assert((acks === "none") === (token === 0), "who waits has a token");
+    assert(records.length > 0 && records.length <= 500, "an append has 1 to 500 records");
+    assert((acks === "none") === (token === 0), "an append has a token exactly if it needs acks");
     const baseOffset = this.#endOffset;
     this.#endOffset += records.length;
     for (const record of records) {
       if (record.kind !== "group" || record.value === null) continue;
       const group = must(this.#group(record.groupId), "the group of a record");
       const { generation, leaderId, members, protocolName } = record.value;
-      assert(generation === group.generation, "a record is of the generation");
+      assert(generation === group.generation, "a record has the current generation");
       assert(
         members.map(({ memberId }) => memberId).join() === [...group.members.keys()].join(),
         "a record lists exactly the members",
@@ -395,7 +395,7 @@ class World {
       this.#store({ records, baseOffset });
       return;
     }
-    // The commit that has just been asked is the one that is appended.
+    // The append belongs to the commit that was just requested.
     const last = this.#open.get(this.#ticket);
     this.#appends.push({
       token,
@@ -417,12 +417,12 @@ class World {
     }
     assert(
       (result.generation === -1) === (result.error !== ErrorCode.NONE && result.leaderId === ""),
-      "a generation is told with its leader",
+      "a JoinGroup response names the generation's leader",
     );
     if (result.members.length === 0) return;
     assert(
       result.leaderId === result.memberId && result.members.some(({ memberId }) => memberId === result.memberId),
-      "the leader alone is told the members, itself among them",
+      "only the leader gets the member list, which includes itself",
     );
   }
 
@@ -456,36 +456,39 @@ class World {
     let waiting = 0;
     for (const [id, member] of members) {
       const { joinTicket, syncTicket, deadline, expiresAtMs, instanceId, isStatic } = member;
-      assert(member.id === id, "a member stands under its id");
+      assert(member.id === id, "a member is stored under its id");
       assert(joinTicket === undefined || syncTicket === undefined, "no member waits twice");
       for (const ticket of [joinTicket, syncTicket]) {
         if (ticket === undefined) continue;
-        assert(this.#open.has(ticket), `ticket ${ticket} that waits is open`);
+        assert(this.#open.has(ticket), `waiting ticket ${ticket} is open`);
         tickets.add(ticket);
       }
       if (joinTicket !== undefined) waiting++;
       assert(
         syncTicket === undefined || state === "CompletingRebalance",
-        "assignments are waited for while they are awaited",
+        "SyncGroups wait only in CompletingRebalance",
       );
-      // In a stable group a static member waits whose new id is being stored.
+      // In a stable group, a static member waits while its new id is being stored.
       assert(
         joinTicket === undefined || state === "PreparingRebalance" || (state === "Stable" && isStatic),
-        "generations are waited for while members join",
+        "JoinGroups wait only in the join phase",
       );
       if (expiresAtMs === Infinity)
-        assert(joinTicket !== undefined || syncTicket !== undefined, "who does not wait for us has a session");
+        assert(
+          joinTicket !== undefined || syncTicket !== undefined,
+          "a member that is not waiting has a session timeout",
+        );
       else
         assert(
           deadline !== undefined && !deadline.cancelled && deadline.atMs <= expiresAtMs,
-          "a session is looked at when it ends",
+          "a timer fires no later than the session's end",
         );
-      if (instanceId !== null) assert(group.staticMemberId(instanceId) === id, "an instance is its member");
+      if (instanceId !== null) assert(group.staticMemberId(instanceId) === id, "an instance id maps to its member");
     }
-    assert(group.waiting === waiting, "who waits is counted right");
+    assert(group.waiting === waiting, "the count of waiting JoinGroups is correct");
     for (const instance of instances) {
       const id = group.staticMemberId(instance);
-      assert(id === undefined || members.get(id)?.instanceId === instance, "an instance's member is there");
+      assert(id === undefined || members.get(id)?.instanceId === instance, "an instance id's member exists");
     }
     assert(
       members.size === 0 ? group.leaderId === undefined : members.has(group.leaderId ?? ""),
@@ -496,35 +499,39 @@ class World {
       for (const member of members.values()) all &&= member.protocols.some((protocol) => protocol.name === name);
       assert(
         state === "Empty" || group.supports(group.protocolType ?? "", [{ name, metadata: noBytes }]) === all,
-        "protocols are counted right",
+        "the protocol counts are correct",
       );
     }
-    assert(state !== "Empty" || members.size === 0, "an empty group is empty");
-    assert((group.rebalance !== undefined) === (state === "PreparingRebalance"), "joining ends at some time");
+    assert(state !== "Empty" || members.size === 0, "an Empty group has no members");
+    assert((group.rebalance !== undefined) === (state === "PreparingRebalance"), "the join phase has a deadline");
     assert(
       (group.syncDeadline !== undefined) === group.pendingSync.size > 0,
-      "SyncGroups are waited for as long as some are missing",
+      "there is a sync deadline while SyncGroups are missing",
     );
     assert(
       group.pendingSync.size === 0 || state === "CompletingRebalance" || state === "Stable",
-      "SyncGroups are waited for in a generation",
+      "SyncGroups are pending only after the join phase",
     );
-    for (const member of group.pendingSync) assert(members.get(member.id) === member, "members are waited for");
-    assert(group.generation >= (this.#generations.get(group.id) ?? 0), "generations never fall");
+    for (const member of group.pendingSync)
+      assert(members.get(member.id) === member, "only current members have a pending SyncGroup");
+    assert(group.generation >= (this.#generations.get(group.id) ?? 0), "generations never decrease");
     this.#generations.set(group.id, group.generation);
   }
 
-  /** Nothing is seen that the log does not have. */
+  /** Every visible offset is in the log. */
   #checkOffsets(group: Group): void {
-    for (const { committed, appendedOffset, underWay } of group.offsets.entries()) {
-      assert(committed !== undefined || underWay > 0, "an entry has an offset, or waits for one");
+    for (const { committed, appendedOffset, pendingCommits } of group.offsets.entries()) {
+      assert(committed !== undefined || pendingCommits > 0, "an entry has an offset, or waits for one");
       if (committed !== undefined)
-        assert(this.#durable.get(committed) === appendedOffset, "offsets are seen when they are stored");
-      assert(underWay >= 0 && (underWay === 0 || this.#appends.length > 0), "commits under way are counted right");
+        assert(this.#durable.get(committed) === appendedOffset, "offsets are visible only after they are stored");
+      assert(
+        pendingCommits >= 0 && (pendingCommits === 0 || this.#appends.length > 0),
+        "the count of pending commits is correct",
+      );
     }
   }
 
-  /** With no append under way, and none that failed to tell, memory is what the next coordinator would read. */
+  /** With no append pending and none misreported, memory matches what the next coordinator would read. */
   #compareWithLog(): void {
     const fold = new Map(foldLog(this.#log).map((loaded) => [loaded.groupId, loaded]));
     for (const group of this.#core.groups()) {
@@ -550,14 +557,17 @@ class World {
       );
     }
     for (const { groupId, offsets, group } of fold.values())
-      assert(offsets.length === 0 && (group?.members.length ?? 0) === 0, `group ${groupId} of the log is there`);
+      assert(
+        offsets.length === 0 && (group?.members.length ?? 0) === 0,
+        `group ${groupId} is in the log but not in memory`,
+      );
   }
 }
 
 const seeds = 500;
 const steps = 300;
 
-test(`what must hold holds after each of ${steps} operations, for ${seeds} seeds`, () => {
+test(`the invariants hold after each of ${steps} operations, for ${seeds} seeds`, () => {
   const seen = new Map<string, number>();
   for (let seed = 0; seed < seeds; seed++) {
     const world = new World(seed);
@@ -581,17 +591,17 @@ test(`what must hold holds after each of ${steps} operations, for ${seeds} seeds
     GROUP_MAX_SIZE_REACHED,
   } = ErrorCode;
   const expected = [
-    "group rebalances",
-    "member failed",
-    "member fenced",
-    "member left",
-    "pending sync overdue",
-    "static member replaced",
-    "group is empty",
-    "group record could not be stored",
-    "commit failed",
-    "offsets expired",
-    "group deleted",
+    "Rebalancing group",
+    "Removed failed group member",
+    "Fenced static member",
+    "Member left group",
+    "Removing group members that did not send SyncGroup in time",
+    "Replaced static member",
+    "Group is empty",
+    "Failed to store group metadata",
+    "Failed to commit offsets",
+    "Removed expired offsets",
+    "Deleted group",
     "superseded",
     ...[NONE, MEMBER_ID_REQUIRED, FENCED_INSTANCE_ID, NOT_COORDINATOR, UNKNOWN_MEMBER_ID, GROUP_MAX_SIZE_REACHED].map(
       (error) => `joined ${error}`,
@@ -601,6 +611,6 @@ test(`what must hold holds after each of ${steps} operations, for ${seeds} seeds
     ),
     ...[NONE, REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION, UNKNOWN_MEMBER_ID].map((error) => `committed ${error}`),
   ];
-  // The seeds reach what they are for.
+  // The seeds must reach the branches that they are meant to cover.
   expect(expected.filter((what) => (seen.get(what) ?? 0) < 20)).toEqual([]);
 }, 120_000);

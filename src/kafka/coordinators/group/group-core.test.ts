@@ -8,7 +8,7 @@ function plays(text: string, rules: Partial<GroupRules> = {}): void {
   expect(new GroupScript(rules).play(dedent(text))).toEqual(dedent(text));
 }
 
-test("a group lives in the partition that Java's hash of its id gives; the one hash without an absolute value in 0", () => {
+test("maps a group to a partition by its Java hash code, and Integer.MIN_VALUE to partition 0", () => {
   expect(groupPartition("", 50)).toBe(0);
   // "hello".hashCode() is 99162322.
   expect(groupPartition("hello", 50)).toBe(22);
@@ -16,10 +16,10 @@ test("a group lives in the partition that Java's hash of its id gives; the one h
   expect(groupPartition("polygenelubricants", 7)).toBe(0);
 });
 
-test("while its partition is loaded a group is said to load, but to those who would not understand it", () => {
+test("returns COORDINATOR_LOAD_IN_PROGRESS while loading, except to SyncGroup and Heartbeat", () => {
   plays(`
     unload
-      ! groups unloaded
+      ! Unloaded groups
     loading
     join a
       a <- COORDINATOR_LOAD_IN_PROGRESS id=
@@ -46,10 +46,10 @@ test("while its partition is loaded a group is said to load, but to those who wo
   `);
 });
 
-test("a group whose partition is elsewhere is not ours, whatever is asked", () => {
+test("returns NOT_COORDINATOR to every request for a partition that it does not lead", () => {
   plays(`
     unload
-      ! groups unloaded
+      ! Unloaded groups
     join a
       a <- NOT_COORDINATOR id=
     sync b id=c-a gen=1
@@ -75,7 +75,7 @@ test("a group whose partition is elsewhere is not ours, whatever is asked", () =
   `);
 });
 
-test("the group without a name keeps offsets and nothing else, and that is said before where it is", () => {
+test("the empty group id is valid for offsets only, which is checked before ownership", () => {
   plays(`
     commit a group= t-0=5
       append 1: t-0=5/
@@ -87,7 +87,7 @@ test("the group without a name keeps offsets and nothing else, and that is said 
     describe group=
       NONE Empty /
     unload
-      ! groups unloaded
+      ! Unloaded groups
     join b group=
       b <- INVALID_GROUP_ID id=
     sync c group= gen=1
@@ -107,7 +107,7 @@ test("the group without a name keeps offsets and nothing else, and that is said 
   `);
 });
 
-test("a group that does not exist is described as dead, and an offset of it is fetched as none", () => {
+test("an unknown group is described as Dead and has no offsets", () => {
   plays(`
     describe
       NONE Dead /
@@ -120,27 +120,27 @@ test("a group that does not exist is described as dead, and an offset of it is f
   `);
 });
 
-test("groups are listed by state, without regard to case, and by type", () => {
+test("lists groups by state, case-insensitively, and by type", () => {
   plays(`
     commit a group=e t-0=1
       append 1: t-0=1/
     done 1
       a <- NONE
     join b group=p
-      ! group rebalances
+      ! Rebalancing group
     join c group=s
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       b <- NONE id=c-b gen=1 consumer/range leader=c-b members c-b:A
-      ! group has a new generation
+      ! Group started a new generation
       c <- NONE id=c-c gen=1 consumer/range leader=c-c members c-c:A
     sync c2 group=s id=c-c gen=1 assign=c-c:x
       append 2: s gen=1 consumer/range leader=c-c [c-c 10000/60000 A="x"]
     done 2
       c2 <- NONE consumer/range "x"
     join d group=q
-      ! group rebalances
+      ! Rebalancing group
     list
       NONE
       e  Empty
@@ -164,13 +164,13 @@ test("groups are listed by state, without regard to case, and by type", () => {
   `);
 });
 
-test("a load brings groups back as they were stored: with members stable, without empty, with offsets", () => {
+test("a load restores groups and offsets: Stable with members, Empty without", () => {
   plays(`
     join a instance=i session=6000 protocols=range:~t
-      ! group rebalances
+      ! Rebalancing group
     join b protocols=range:~u
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:~t c-b:~u
       b <- NONE id=c-b gen=1 consumer/range leader=i-a
     sync a2 id=i-a gen=1 assign=i-a:x,c-b:y
@@ -189,8 +189,8 @@ test("a load brings groups back as they were stored: with members stable, withou
       c <- NONE
     +3000
     reload
-      ! groups unloaded
-      ! groups loaded
+      ! Unloaded groups
+      ! Loaded groups
     describe
       NONE Stable consumer/range
       i-a@i c /h 6000/60000 ~t="x"
@@ -213,29 +213,29 @@ test("a load brings groups back as they were stored: with members stable, withou
     # sessions begin anew
     +5999
     +1
-      ! member failed
-      ! group rebalances
+      ! Removed failed group member
+      ! Rebalancing group
   `);
 });
 
-test("assignments that reach the log though their coordinator has given up are what the next one finds", () => {
+test("the next coordinator loads assignments that were stored although their append reported a failure", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [c-b 10000/60000 A="y"]
     unload
       a2 <- NOT_COORDINATOR
-      ! groups unloaded
+      ! Unloaded groups
     done 1
     loading
     loaded
-      ! groups loaded
+      ! Loaded groups
     describe
       NONE Stable consumer/range
       c-a c /h 10000/60000 A="x"
@@ -246,28 +246,28 @@ test("assignments that reach the log though their coordinator has given up are w
   `);
 });
 
-test("whoever waits is told when the partition goes: joining", () => {
+test("unloading responds to waiting JoinGroups", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b known
       b <- MEMBER_ID_REQUIRED id=c-b
     unload
       a <- NOT_COORDINATOR id=c-a
-      ! groups unloaded
+      ! Unloaded groups
     deadline
       none
     +600000
   `);
 });
 
-test("whoever waits is told when the partition goes: awaiting assignments, whose append then means nothing", () => {
+test("unloading responds to waiting SyncGroups and ignores their append's outcome", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync b2 id=c-b gen=1
@@ -276,32 +276,32 @@ test("whoever waits is told when the partition goes: awaiting assignments, whose
     unload
       a2 <- NOT_COORDINATOR
       b2 <- NOT_COORDINATOR
-      ! groups unloaded
+      ! Unloaded groups
     done 1 NOT_LEADER_OR_FOLLOWER
-      ! group record could not be stored
+      ! Failed to store group metadata
     deadline
       none
     +600000
   `);
 });
 
-test("whoever waits is told when the partition goes: a static member whose new id is being stored", () => {
+test("unloading responds to a static member whose new id is being stored", () => {
   plays(`
     join a instance=i
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:A
     sync a2 id=i-a gen=1 assign=i-a:x
       append 1: g gen=1 consumer/range leader=i-a [i-a 10000/60000 A="x"]
     done 1
       a2 <- NONE consumer/range "x"
     join b instance=i
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=i-b [i-b 10000/60000 A="x"]
     unload
       b <- NOT_COORDINATOR id=i-b
-      ! groups unloaded
+      ! Unloaded groups
     done 2
     deadline
       none
@@ -309,7 +309,7 @@ test("whoever waits is told when the partition goes: a static member whose new i
   `);
 });
 
-test("a load that another epoch asked for changes nothing, and what is not led is not unloaded", () => {
+test("ignores a load for another epoch, and an unload of a partition that it does not lead", () => {
   const core = new GroupCore({
     partitionCount: 1,
     rules: {
@@ -338,10 +338,10 @@ test("a load that another epoch asked for changes nothing, and what is not led i
   expect(core.ownedPartitions).toEqual([]);
 });
 
-test("an outcome that no append waits for is a broken invariant", () => {
+test("the outcome of an unknown append fails an assertion", () => {
   const script = new GroupScript();
   script.play(["commit a t-0=1", "done 1"]);
-  expect(() => script.core.appended(1, ErrorCode.NONE, 0, script.now)).toThrow("append 1 is under way");
+  expect(() => script.core.appended(1, ErrorCode.NONE, 0, script.now)).toThrow("append 1 is not pending");
 });
 
 const member: StoredMember = {
@@ -370,7 +370,7 @@ test("a group that is larger than group.max.size rebalances when it is loaded", 
   expect(script.play(["describe"])[1]).toBe("  NONE PreparingRebalance consumer/");
 });
 
-test("a record whose leader is no member, or that names a member or an instance twice, gives a group that holds together", () => {
+test("loads a consistent group from a record with an unknown leader or a duplicate member or instance", () => {
   const script = new GroupScript();
   script.load([
     stored(
@@ -387,8 +387,8 @@ test("a record whose leader is no member, or that names a member or an instance 
       NONE Stable consumer/range
       n c /h 10000/60000 S="A"
     join a id=n protocols=range:S
-      ! group rebalances
-      ! group has a new generation
+      ! Rebalancing group
+      ! Group started a new generation
       a <- NONE id=n gen=8 consumer/range leader=n members n:S
   `);
   expect(script.play(text)).toEqual(text);

@@ -7,9 +7,9 @@ import { Group, type GroupsPartition } from "./group.ts";
 import { joinGroup } from "./join.ts";
 import { Member } from "./member.ts";
 import { heartbeat, leaveGroup } from "./membership.ts";
-import { commitOffsets, fetchOffsets, onCommitStored, refuseCommit } from "./offset-commits.ts";
+import { commitOffsets, fetchOffsets, onCommitStored, rejectCommit } from "./offset-commits.ts";
 import { deleteGroup, deleteOffsets, expireOffsets, removeDeletedPartitions } from "./offset-removal.ts";
-import { onJoinDeadline, onSessionRing, onSyncDeadline, prepareRebalance, removePending } from "./rebalance.ts";
+import { onJoinDeadline, onSessionDeadline, onSyncDeadline, prepareRebalance, removePending } from "./rebalance.ts";
 import { onReplacementStored } from "./static-member.ts";
 import { onAssignmentsStored, syncGroup } from "./sync.ts";
 import type {
@@ -27,32 +27,32 @@ import type {
 
 export type { GroupRules } from "./context.ts";
 
-/** The partition of the offsets topic that keeps a group, and so its coordinator. Source: GroupMetadataManager.partitionFor. */
+/** The offsets topic partition that stores a group. Its leader is the group's coordinator. */
 export function groupPartition(groupId: string, count: number): number {
   return partitionForKey(groupId, count);
 }
 
 export interface GroupDescription {
   readonly error: ErrorCode;
-  /** "Dead" for a group that does not exist, "" beside an error. */
+  /** "Dead" if the group does not exist, "" if `error` is set. */
   readonly state: string;
   readonly protocolType: string;
-  /** With the members' metadata and assignments only while the group is stable. */
+  /** Set only while the group is stable, as are the members' metadata and assignments. */
   readonly protocolName: string;
   readonly members: readonly StoredMember[];
 }
 
 /**
- * The coordinator of the groups in the partitions of `__consumer_offsets` that this broker leads, without bytes, clock
- * and waiting: an input changes the state in place and adds to `effects`, which the driver carries out in order and
- * empties. A request that waits is a ticket, which is settled exactly once; an append is a token, whose outcome the
- * driver tells once. Source: core/src/main/scala/kafka/coordinator/group at 3.8.0, whose behaviour this is but for
- * what docs/design names.
+ * The group coordinator's state machine for the `__consumer_offsets` partitions that this broker leads. It does no I/O
+ * and reads no clock: each input changes the state in place and adds to `effects`, which the driver applies in order
+ * and clears. A ticket identifies a waiting request and is settled exactly once. A token identifies an append, whose
+ * outcome the driver reports once. Source: core/src/main/scala/kafka/coordinator/group at 3.8.0; docs/design/groups.md
+ * lists the differences.
  */
 export class GroupCore {
   readonly #context: GroupContext;
   readonly #partitionCount: number;
-  readonly #homes = new Map<number, GroupsPartition>();
+  readonly #partitions = new Map<number, GroupsPartition>();
 
   constructor(options: { rules: GroupRules; partitionCount: number }) {
     this.#context = new GroupContext(options.rules);
@@ -64,26 +64,26 @@ export class GroupCore {
     return this.#context.effects;
   }
 
-  /** This broker leads the partition since that epoch, and reads it. */
+  /** This broker became the partition's leader in `epoch` and is loading it. */
   loading(partition: number, epoch: number): void {
-    assert(this.#homes.get(partition)?.state !== "owned", `partition ${partition} is loaded already`);
-    this.#homes.set(partition, { partition, state: "loading", epoch, groups: new Map() });
+    assert(this.#partitions.get(partition)?.state !== "owned", `partition ${partition} is loaded already`);
+    this.#partitions.set(partition, { partition, state: "loading", epoch, groups: new Map() });
   }
 
-  /** It leads on in another epoch. A load of the old one does not count any more. */
+  /** This broker stays the leader in a new epoch. `loaded` ignores the old epoch from now on. */
   newEpoch(partition: number, epoch: number): void {
-    const home = this.#homes.get(partition);
+    const home = this.#partitions.get(partition);
     if (home !== undefined) home.epoch = epoch;
   }
 
-  /** The partition has been read. A load of another epoch than the last that was told changes nothing. */
+  /** Installs the groups read from the partition. Ignored unless `epoch` is the current one. */
   loaded(partition: number, epoch: number, groups: readonly LoadedGroup[], now: Now): void {
-    const home = this.#homes.get(partition);
+    const home = this.#partitions.get(partition);
     if (home?.state !== "loading" || home.epoch !== epoch) return;
     home.state = "owned";
     let members = 0;
     for (const loaded of groups) members += this.#restore(home, loaded, now).members.size;
-    this.#context.log("info", "groups loaded", { partition, epoch, groups: home.groups.size, members });
+    this.#context.log("info", "Loaded groups", { partition, epoch, groups: home.groups.size, members });
   }
 
   #restore(home: GroupsPartition, loaded: LoadedGroup, now: Now): Group {
@@ -103,74 +103,74 @@ export class GroupCore {
     }
     home.groups.set(group.id, group);
     if (group.members.size > this.#context.rules.maxSize)
-      prepareRebalance(this.#context, group, "the group is larger than group.max.size", now);
+      prepareRebalance(this.#context, group, "the group exceeds group.max.size", now);
     for (const member of group.members.values()) this.#context.restartSession(group, member, now);
     return group;
   }
 
-  /** Another broker leads it, or none: who waits looks for the coordinator anew. */
+  /** This broker no longer leads the partition. Waiting requests get NOT_COORDINATOR. */
   unloaded(partition: number, _now: Now): void {
-    const home = this.#homes.get(partition);
+    const home = this.#partitions.get(partition);
     if (home === undefined) return;
-    this.#homes.delete(partition);
+    this.#partitions.delete(partition);
     const groups = home.groups.size;
     let waiting = 0;
     for (const group of home.groups.values()) {
       for (const member of group.members.values()) {
         if (member.joinTicket !== undefined || member.syncTicket !== undefined) waiting++;
-        this.#context.answerJoin(group, member, joinError(ErrorCode.NOT_COORDINATOR, member.id));
-        this.#context.answerSync(member, syncError(ErrorCode.NOT_COORDINATOR));
+        this.#context.respondToJoin(group, member, joinError(ErrorCode.NOT_COORDINATOR, member.id));
+        this.#context.respondToSync(member, syncError(ErrorCode.NOT_COORDINATOR));
       }
       this.#context.dropGroup(group);
     }
-    this.#context.log("info", "groups unloaded", { partition, epoch: home.epoch, groups, waiting });
+    this.#context.log("info", "Unloaded groups", { partition, epoch: home.epoch, groups, waiting });
   }
 
   join(request: JoinRequest, ticket: number, now: Now): void {
     const { rules, effects } = this.#context;
     const { groupId, memberId, sessionTimeoutMs } = request;
-    const refuse = (error: ErrorCode): void =>
+    const reject = (error: ErrorCode): void =>
       void effects.push({ kind: "joined", ticket, result: joinError(error, memberId) });
-    const place = this.#place(groupId, "named");
-    if (typeof place === "number") return refuse(place);
+    const home = this.#partitionOrError(groupId, "named");
+    if (typeof home === "number") return reject(home);
     if (sessionTimeoutMs < rules.minSessionTimeoutMs || sessionTimeoutMs > rules.maxSessionTimeoutMs)
-      return refuse(ErrorCode.INVALID_SESSION_TIMEOUT);
-    const known = place.groups.get(groupId);
-    if (known === undefined && memberId !== "") return refuse(ErrorCode.UNKNOWN_MEMBER_ID);
-    const group = known ?? newGroup(groupId, place, now);
+      return reject(ErrorCode.INVALID_SESSION_TIMEOUT);
+    const known = home.groups.get(groupId);
+    if (known === undefined && memberId !== "") return reject(ErrorCode.UNKNOWN_MEMBER_ID);
+    const group = known ?? newGroup(groupId, home, now);
     joinGroup(this.#context, group, request, ticket, now);
     if (known === undefined) this.#dropIfUnused(group);
   }
 
   sync(request: SyncRequest, ticket: number, now: Now): void {
-    const refuse = (error: ErrorCode): void =>
+    const reject = (error: ErrorCode): void =>
       void this.#context.effects.push({ kind: "synced", ticket, result: syncError(error) });
-    const place = this.#place(request.groupId, "named");
-    // Old clients don't know that a coordinator loads; the generation that they sync for is lost anyway.
-    if (typeof place === "number")
-      return refuse(place === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : place);
-    const group = place.groups.get(request.groupId);
-    if (group === undefined) return refuse(ErrorCode.UNKNOWN_MEMBER_ID);
+    const home = this.#partitionOrError(request.groupId, "named");
+    // Old clients don't handle COORDINATOR_LOAD_IN_PROGRESS here, and the generation they sync for is lost anyway.
+    if (typeof home === "number")
+      return reject(home === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.REBALANCE_IN_PROGRESS : home);
+    const group = home.groups.get(request.groupId);
+    if (group === undefined) return reject(ErrorCode.UNKNOWN_MEMBER_ID);
     syncGroup(this.#context, group, request, ticket, now);
   }
 
   heartbeat(request: MemberRef, now: Now): ErrorCode {
-    const place = this.#place(request.groupId, "named");
-    // The session begins anew when the group is loaded.
-    if (typeof place === "number") return place === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : place;
-    const group = place.groups.get(request.groupId);
+    const home = this.#partitionOrError(request.groupId, "named");
+    // While loading, a heartbeat succeeds: the session restarts once the group is loaded.
+    if (typeof home === "number") return home === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ? ErrorCode.NONE : home;
+    const group = home.groups.get(request.groupId);
     return group === undefined ? ErrorCode.UNKNOWN_MEMBER_ID : heartbeat(this.#context, group, request, now);
   }
 
-  /** `members` in the order of the request; none beside an error of the group. */
+  /** Returns one code per member in request order, or none if there is a group-level error. */
   leave(
     groupId: string,
     members: readonly { readonly memberId: string; readonly instanceId: string | null }[],
     now: Now,
   ): { readonly error: ErrorCode; readonly members: readonly ErrorCode[] } {
-    const place = this.#place(groupId, "named");
-    if (typeof place === "number") return { error: place, members: [] };
-    const group = place.groups.get(groupId);
+    const home = this.#partitionOrError(groupId, "named");
+    if (typeof home === "number") return { error: home, members: [] };
+    const group = home.groups.get(groupId);
     return {
       error: ErrorCode.NONE,
       members: members.map((leaving) =>
@@ -181,28 +181,31 @@ export class GroupCore {
 
   commit(request: CommitRequest, ticket: number, now: Now): void {
     const { groupId, generation } = request;
-    const place = this.#place(groupId, "any");
-    if (typeof place === "number") return refuseCommit(this.#context, request, ticket, place);
-    const known = place.groups.get(groupId);
+    const home = this.#partitionOrError(groupId, "any");
+    if (typeof home === "number") return rejectCommit(this.#context, request, ticket, home);
+    const known = home.groups.get(groupId);
     if (known === undefined && generation >= 0)
-      return refuseCommit(this.#context, request, ticket, ErrorCode.ILLEGAL_GENERATION);
-    const group = known ?? newGroup(groupId, place, now);
+      return rejectCommit(this.#context, request, ticket, ErrorCode.ILLEGAL_GENERATION);
+    const group = known ?? newGroup(groupId, home, now);
     commitOffsets(this.#context, group, request, ticket, now);
     if (known === undefined) this.#dropIfUnused(group);
   }
 
-  /** In the order that was asked for; `wanted` null: all that are committed. */
+  /** Returns offsets in request order, or all committed offsets if `wanted` is null. */
   fetchOffsets(
     groupId: string,
     wanted: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null,
     requireStable: boolean,
   ): { readonly error: ErrorCode; readonly offsets: readonly FetchedOffset[] } {
-    const place = this.#place(groupId, "any");
-    if (typeof place === "number") return { error: place, offsets: [] };
-    return { error: ErrorCode.NONE, offsets: fetchOffsets(place.groups.get(groupId), wanted, requireStable) };
+    const home = this.#partitionOrError(groupId, "any");
+    if (typeof home === "number") return { error: home, offsets: [] };
+    return { error: ErrorCode.NONE, offsets: fetchOffsets(home.groups.get(groupId), wanted, requireStable) };
   }
 
-  /** Names of states and types without regard to case; none given means all. While something loads, what is there and an error. */
+  /**
+   * Filters are case-insensitive, and an empty filter matches everything. While a partition is loading, returns the
+   * groups loaded so far together with COORDINATOR_LOAD_IN_PROGRESS.
+   */
   list(
     states: readonly string[],
     types: readonly string[],
@@ -214,7 +217,7 @@ export class GroupCore {
     const groups: { groupId: string; protocolType: string; state: string }[] = [];
     const wanted = states.map((state) => state.toLowerCase());
     const none = types.length > 0 && !types.some((type) => type.toLowerCase() === "classic");
-    for (const home of this.#homes.values()) {
+    for (const home of this.#partitions.values()) {
       if (home.state === "loading") error = ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
       if (none) continue;
       for (const { id, protocolType, state } of home.groups.values()) {
@@ -226,10 +229,10 @@ export class GroupCore {
   }
 
   describe(groupId: string): GroupDescription {
-    const place = this.#place(groupId, "any");
+    const home = this.#partitionOrError(groupId, "any");
     const nothing = { protocolType: "", protocolName: "", members: [] };
-    if (typeof place === "number") return { error: place, state: "", ...nothing };
-    const group = place.groups.get(groupId);
+    if (typeof home === "number") return { error: home, state: "", ...nothing };
+    const group = home.groups.get(groupId);
     if (group === undefined) return { error: ErrorCode.NONE, state: "Dead", ...nothing };
     const { state, protocolType = "", protocolName = "" } = group;
     const members = [...group.members.values()];
@@ -253,123 +256,127 @@ export class GroupCore {
   /** In the order of `ids`. */
   deleteGroups(ids: readonly string[], _now: Now): readonly ErrorCode[] {
     return ids.map((id) => {
-      const place = this.#place(id, "any");
-      if (typeof place === "number") return place;
-      const group = place.groups.get(id);
+      const home = this.#partitionOrError(id, "any");
+      if (typeof home === "number") return home;
+      const group = home.groups.get(id);
       return group === undefined ? ErrorCode.GROUP_ID_NOT_FOUND : deleteGroup(this.#context, group);
     });
   }
 
-  /** In the order of `partitions`; none beside an error of the group. */
+  /** Returns one code per partition in request order, or none if there is a group-level error. */
   deleteOffsets(
     groupId: string,
     partitions: readonly TopicPartition[],
     _now: Now,
   ): { readonly error: ErrorCode; readonly partitions: readonly ErrorCode[] } {
-    const place = this.#place(groupId, "named");
-    if (typeof place === "number") return { error: place, partitions: [] };
-    const group = place.groups.get(groupId);
+    const home = this.#partitionOrError(groupId, "named");
+    if (typeof home === "number") return { error: home, partitions: [] };
+    const group = home.groups.get(groupId);
     if (group === undefined) return { error: ErrorCode.GROUP_ID_NOT_FOUND, partitions: [] };
     return deleteOffsets(this.#context, group, partitions);
   }
 
-  /** Partitions of any topic are gone for good. */
+  /** Removes all groups' offsets for topic partitions that were deleted. */
   partitionsDeleted(partitions: readonly TopicPartition[], _now: Now): void {
     if (partitions.length === 0) return;
-    const offsets = removeDeletedPartitions(this.#context, this.#homes.values(), partitions);
+    const offsets = removeDeletedPartitions(this.#context, this.#partitions.values(), partitions);
     if (offsets > 0)
-      this.#context.log("info", "offsets of deleted partitions removed", { partitions: partitions.length, offsets });
+      this.#context.log("info", "Removed offsets of deleted partitions", { partitions: partitions.length, offsets });
   }
 
-  /** The outcome of an append, with the log's own error: what members are told of it is decided here. */
+  /** Reports the outcome of an append. `error` is the log's error, which is mapped here to the one clients get. */
   appended(token: number, error: ErrorCode, baseOffset: number, now: Now): void {
     const context = this.#context;
     const append = context.takeAppend(token);
-    assert(append !== undefined, `append ${token} is under way`);
+    assert(append !== undefined, `append ${token} is not pending`);
     if (append.kind === "commit") return onCommitStored(context, append, error, baseOffset);
     const { group } = append.kind === "replacement" ? append.replacement : append;
-    const told = groupAppendError(error);
+    const clientError = groupAppendError(error);
     if (error !== ErrorCode.NONE)
-      context.log("warn", "group record could not be stored", {
+      context.log("warn", "Failed to store group metadata", {
         group: group.id,
         partition: group.home.partition,
         error: errorName(error),
-        answer: errorName(told),
+        answer: errorName(clientError),
       });
     switch (append.kind) {
       case "assignments":
-        return onAssignmentsStored(context, group, token, append.assignments, told, now);
+        return onAssignmentsStored(context, group, token, append.assignments, clientError, now);
       case "replacement":
-        return onReplacementStored(context, append.replacement, told, now);
+        return onReplacementStored(context, append.replacement, clientError, now);
       case "empty group":
-        // Should this broker fail before the next generation, the one before comes back and its sessions end.
+        // If the append failed and this broker fails before the next generation, the next coordinator loads the
+        // previous generation, whose sessions then time out.
         return;
       default:
         return assertNever(append);
     }
   }
 
-  /** Lets go what has expired in one partition of the offsets topic; gives the number of offsets. */
+  /**
+   * Removes expired offsets and groups in one partition of the offsets topic. Returns the number of offsets removed.
+   */
   expireOffsets(partition: number, now: Now): number {
-    const home = this.#homes.get(partition);
+    const home = this.#partitions.get(partition);
     return home?.state === "owned" ? expireOffsets(this.#context, home, now) : 0;
   }
 
   get ownedPartitions(): readonly number[] {
-    return [...this.#homes.values()].filter(({ state }) => state === "owned").map(({ partition }) => partition);
+    return [...this.#partitions.values()].filter(({ state }) => state === "owned").map(({ partition }) => partition);
   }
 
-  /** When `expire` has something to do; it may turn out then that it is not yet time. */
+  /** When to call `expire` next. It may be early, because extending a session does not move its timer. */
   get nextDeadlineMs(): number | undefined {
     return this.#context.deadlines.nextMs;
   }
 
   expire(now: Now): void {
     const context = this.#context;
-    for (let ring = context.deadlines.take(now.ms); ring !== undefined; ring = context.deadlines.take(now.ms)) {
-      switch (ring.kind) {
+    for (let event = context.deadlines.take(now.ms); event !== undefined; event = context.deadlines.take(now.ms)) {
+      switch (event.kind) {
         case "session":
-          onSessionRing(context, ring.group, ring.member, now);
+          onSessionDeadline(context, event.group, event.member, now);
           break;
         case "pending member":
-          context.log("info", "member failed", {
-            group: ring.group.id,
-            member: ring.memberId,
-            reason: "it never came back with the id that it was given",
+          context.log("info", "Removed failed group member", {
+            group: event.group.id,
+            member: event.memberId,
+            reason: "it did not rejoin with its assigned member id",
           });
-          removePending(context, ring.group, ring.memberId, now);
+          removePending(context, event.group, event.memberId, now);
           break;
         case "join":
-          onJoinDeadline(context, ring.group, now);
+          onJoinDeadline(context, event.group, now);
           break;
         case "sync":
-          onSyncDeadline(context, ring.group, now);
+          onSyncDeadline(context, event.group, now);
           break;
         default:
-          assertNever(ring);
+          assertNever(event);
       }
     }
   }
 
-  /** Everything of the groups and offsets in the partitions that are owned, for whoever compares it with the log. */
+  /** All loaded groups, for metrics and for checks that compare them with the log. */
   *groups(): Generator<Group, void> {
-    for (const home of this.#homes.values()) yield* home.groups.values();
+    for (const home of this.#partitions.values()) yield* home.groups.values();
   }
 
   /**
-   * What is looked at before everything else: the partition that has the group, if it has, or why nothing can be said of it here. Requests about offsets may name the group "": old clients without a
-   * group do so. Source: GroupCoordinator.validateGroupStatus.
+   * The first check of every request: returns the loaded partition that stores the group, or the error to respond with.
+   * Offset requests may use the group id "", as old clients without a group do. Source:
+   * GroupCoordinator.validateGroupStatus.
    */
-  #place(groupId: string, allowed: "named" | "any"): GroupsPartition | ErrorCode {
+  #partitionOrError(groupId: string, allowed: "named" | "any"): GroupsPartition | ErrorCode {
     if (groupId === "" && allowed === "named") return ErrorCode.INVALID_GROUP_ID;
-    const home = this.#homes.get(groupPartition(groupId, this.#partitionCount));
+    const home = this.#partitions.get(groupPartition(groupId, this.#partitionCount));
     if (home === undefined) return ErrorCode.NOT_COORDINATOR;
     return home.state === "loading" ? ErrorCode.COORDINATOR_LOAD_IN_PROGRESS : home;
   }
 
-  /** A request that was refused leaves no group behind. */
+  /** A rejected request must not leave a new group behind. */
   #dropIfUnused(group: Group): void {
-    if (group.isVoid && group.generation === 0) this.#context.dropGroup(group);
+    if (group.isUnused && group.generation === 0) this.#context.dropGroup(group);
   }
 }
 

@@ -38,7 +38,7 @@ function recordsOf(records: readonly StoredRecord[]): RecordToWrite[] {
   }));
 }
 
-/** A log of the offsets topic's partition, written batch after batch. */
+/** Builds the log of an offsets topic partition, batch by batch. */
 class Story {
   readonly batches: Buffer[] = [];
   endOffset = 0;
@@ -63,7 +63,7 @@ class Story {
     return this.#add(buildBatch(records, { ...options, baseOffset: this.endOffset }), records.length);
   }
 
-  /** Messages of an old format, as brokers before 0.11 wrote them: each by itself, or packed in one wrapper. */
+  /** Messages in a format before 0.11: uncompressed, or compressed in one wrapper. */
   legacy(magic: LegacyMagic, codec: number, ...records: readonly StoredRecord[]): this {
     const { endOffset } = this;
     const relative = magic === 1 && codec !== Codec.none;
@@ -113,8 +113,8 @@ class Story {
     return load;
   }
 
-  /** As `topic-partition=offset@base`, transactional ones behind the producer's id. */
-  told(): Record<string, string> {
+  /** Formats offsets as `topic-partition=offset@base`; transactional ones are prefixed with the producer id. */
+  clientError(): Record<string, string> {
     return Object.fromEntries(
       this.load()
         .finish()
@@ -133,23 +133,23 @@ function toldOf({ group: stored, offsets, transactional }: LoadedGroup): string 
   ].join(" ");
 }
 
-describe("the last record of a key holds", () => {
+describe("the last record for a key wins", () => {
   test("for offsets, each with the base offset of its batch", () => {
     const story = new Story()
       .plain(offset("g", "t", 0, 1), offset("g", "t", 1, 2), offset("h", "t", 0, 3))
       .plain(offset("h", "u", 0, 5), offset("g", "t", 0, 4));
-    expect(story.told()).toEqual({ g: "t-0=4@3 t-1=2@0", h: "t-0=3@0 u-0=5@3" });
+    expect(story.clientError()).toEqual({ g: "t-0=4@3 t-1=2@0", h: "t-0=3@0 u-0=5@3" });
   });
 
-  test("for groups, and of the two kinds neither touches the other", () => {
+  test("for groups, independently of their offsets", () => {
     const story = new Story()
       .plain(group("g", 1), offset("g", "t", 0, 1))
       .plain(group("g", 2))
       .plain(group("h", 7));
-    expect(story.told()).toEqual({ g: "generation 2 t-0=1@0", h: "generation 7" });
+    expect(story.clientError()).toEqual({ g: "generation 2 t-0=1@0", h: "generation 7" });
   });
 
-  test("a tombstone too: an offset goes; a group goes, but not its offsets; either may come back", () => {
+  test("for tombstones: a group's keeps its offsets, and a later record recreates either", () => {
     const story = new Story().plain(
       group("g", 1),
       offset("g", "t", 0, 1),
@@ -161,19 +161,19 @@ describe("the last record of a key holds", () => {
     story
       .plain(group("g", null), offset("g", "t", 0, null), group("h", null), group("i", null), offset("i", "t", 0, null))
       .plain(group("i", 3), offset("i", "t", 0, 9));
-    expect(story.told()).toEqual({ g: "t-1=1@0", i: "generation 3 t-0=9@11" });
+    expect(story.clientError()).toEqual({ g: "t-1=1@0", i: "generation 3 t-0=9@11" });
   });
 });
 
 describe("batches of every kind are read", () => {
   const records = [offset("g", "t", 0, 1), group("g", 3), offset("g", "t", 1, 2)];
 
-  test.each(Object.entries(Codec))("packed with %s, in format 2", (_name, codec) => {
+  test.each(Object.entries(Codec))("compressed with %s, in format 2", (_name, codec) => {
     expect(
       new Story()
         .plain(offset("h", "t", 0, 1))
         .raw(recordsOf(records), { codec })
-        .told(),
+        .clientError(),
     ).toEqual({ g: "generation 3 t-0=1@1 t-1=2@1", h: "t-0=1@0" });
   });
 
@@ -182,7 +182,7 @@ describe("batches of every kind are read", () => {
       new Story()
         .plain(offset("h", "t", 0, 1))
         .legacy(magic, Codec.none, ...records)
-        .told(),
+        .clientError(),
     ).toEqual({ g: "generation 3 t-0=1@1 t-1=2@3", h: "t-0=1@0" });
   });
 
@@ -193,66 +193,66 @@ describe("batches of every kind are read", () => {
       new Story()
         .plain(offset("h", "t", 0, 1))
         .legacy(magic, codec, ...records)
-        .told(),
+        .clientError(),
     ).toEqual({ g: "generation 3 t-0=1@1 t-1=2@1", h: "t-0=1@0" });
   });
 });
 
-describe("offsets of a transaction", () => {
-  test("count from its commit marker on, for all the groups and batches of it", () => {
+describe("transactional offsets", () => {
+  test("take effect at the commit marker, across groups and batches", () => {
     const story = new Story()
       .transactional(7, offset("g", "t", 0, 1), offset("h", "t", 0, 2))
       .transactional(7, offset("g", "t", 0, 3));
-    expect(story.told()).toEqual({ g: "7:t-0=3@2", h: "7:t-0=2@0" });
-    expect(story.commits(7).told()).toEqual({ g: "t-0=3@2", h: "t-0=2@0" });
+    expect(story.clientError()).toEqual({ g: "7:t-0=3@2", h: "7:t-0=2@0" });
+    expect(story.commits(7).clientError()).toEqual({ g: "t-0=3@2", h: "t-0=2@0" });
   });
 
-  test("are dropped by an abort, and the producer's next transaction begins with none", () => {
+  test("are dropped by an abort and do not carry over to the producer's next transaction", () => {
     const story = new Story()
       .plain(offset("g", "t", 0, 1))
       .transactional(7, offset("g", "t", 0, 2))
       .aborts(7);
-    expect(story.told()).toEqual({ g: "t-0=1@0" });
+    expect(story.clientError()).toEqual({ g: "t-0=1@0" });
     expect(
       story
         .transactional(7, offset("g", "t", 1, 3))
         .commits(7)
-        .told(),
+        .clientError(),
     ).toEqual({ g: "t-0=1@0 t-1=3@3" });
   });
 
-  test("do not replace what was committed behind them, though the marker comes later", () => {
+  test("do not replace a later commit, even if the marker comes after it", () => {
     const story = new Story()
       .transactional(7, offset("g", "t", 0, 1), offset("g", "t", 1, 1))
       .plain(offset("g", "t", 0, 2))
       .commits(7);
-    expect(story.told()).toEqual({ g: "t-0=2@2 t-1=1@0" });
+    expect(story.clientError()).toEqual({ g: "t-0=2@2 t-1=1@0" });
   });
 
-  test("are kept apart by producer, and end each with its own marker", () => {
+  test("are tracked per producer, each completed by its own marker", () => {
     const story = new Story()
       .transactional(7, offset("g", "t", 0, 1))
       .transactional(8, offset("g", "t", 0, 2), offset("g", "t", 1, 2))
       .commits(9)
       .commits(8);
-    expect(story.told()).toEqual({ g: "t-0=2@1 t-1=2@1 7:t-0=1@0" });
-    expect(story.commits(7).told()).toEqual({ g: "t-0=2@1 t-1=2@1" });
+    expect(story.clientError()).toEqual({ g: "t-0=2@1 t-1=2@1 7:t-0=1@0" });
+    expect(story.commits(7).clientError()).toEqual({ g: "t-0=2@1 t-1=2@1" });
   });
 
-  test("go with a tombstone of the same transaction only", () => {
+  test("are removed only by a tombstone in the same transaction", () => {
     const story = new Story()
       .plain(offset("g", "t", 0, 1))
       .transactional(7, offset("g", "t", 0, 2), offset("g", "t", 1, 2), offset("g", "t", 0, null));
-    expect(story.told()).toEqual({ g: "t-0=1@0 7:t-1=2@1" });
-    expect(story.plain(offset("g", "t", 1, null)).told()).toEqual({ g: "t-0=1@0 7:t-1=2@1" });
+    expect(story.clientError()).toEqual({ g: "t-0=1@0 7:t-1=2@1" });
+    expect(story.plain(offset("g", "t", 1, null)).clientError()).toEqual({ g: "t-0=1@0 7:t-1=2@1" });
   });
 });
 
-describe("what can't be read is skipped and counted", () => {
+describe("unreadable data is skipped and counted", () => {
   const good = recordsOf([offset("g", "t", 0, 1), offset("g", "t", 1, 2)]);
   const [first, second] = [must(good[0], "a record"), must(good[1], "a record")];
 
-  test("a later broker's key, a value that is cut, a record without a key: the others of the batch count", () => {
+  test("an unknown key version, a truncated value or a missing key: the rest of the batch is read", () => {
     const future = Buffer.from(first.key ?? []);
     future.writeInt16BE(3, 0);
     const story = new Story().raw([
@@ -261,12 +261,12 @@ describe("what can't be read is skipped and counted", () => {
       { ...first, key: null },
       second,
     ]);
-    expect(story.told()).toEqual({ g: "t-1=2@0" });
+    expect(story.clientError()).toEqual({ g: "t-1=2@0" });
     const load = story.load();
-    expect([load.problems, load.firstProblem]).toEqual([3, "at offset 0: a key of version 3"]);
+    expect([load.problems, load.firstProblem]).toEqual([3, "at offset 0: unknown key version 3"]);
   });
 
-  test("a batch whose records do not fill it: what stands before counts, and so does what comes behind", () => {
+  test("a batch with a corrupt record: earlier records and later batches are read", () => {
     const story = new Story().raw(good).plain(offset("h", "t", 0, 5));
     const damaged = must(story.batches[0], "a batch");
     damaged.writeInt32BE(3, 57);
@@ -275,17 +275,17 @@ describe("what can't be read is skipped and counted", () => {
     expect([load.problems, load.firstProblem?.startsWith("at offset 0: ")]).toEqual([1, true]);
   });
 
-  test("a batch that can't be unpacked: it counts as one, and what comes behind is read", () => {
+  test("a batch that cannot be decompressed counts once, and later batches are read", () => {
     const story = new Story().raw(good, { codec: Codec.gzip }).plain(offset("h", "t", 0, 5));
     must(story.batches[0], "a batch").fill(0xff, 61);
     const load = story.load();
     expect([load.finish().map(toldOf), load.problems]).toEqual([["t-0=5@2"], 1]);
   });
 
-  test("a control batch that compaction has emptied, or of another kind, ends no transaction", () => {
+  test("a control batch emptied by compaction, or of another type, ends no transaction", () => {
     const story = new Story().transactional(7, offset("g", "t", 0, 1)).commits(7);
     const marker = must(story.batches[1], "a marker");
     marker.writeInt32BE(0, 57);
-    expect(story.told()).toEqual({ g: "7:t-0=1@0" });
+    expect(story.clientError()).toEqual({ g: "7:t-0=1@0" });
   });
 });

@@ -9,32 +9,32 @@ import type { CommittedOffset, LoadedGroup, LoadedOffset, StoredGroup } from "./
 /** By topic and partition. */
 type Offsets = Map<string, Map<number, LoadedOffset>>;
 
-interface Gathered {
+interface ReplayedGroup {
   group: StoredGroup | undefined;
   readonly offsets: Offsets;
-  /** Of transactions that are open, by producer id. */
+  /** Offsets of open transactions, by producer id. */
   readonly transactional: Map<number, Offsets>;
 }
 
 /**
- * What a partition of the offsets topic says, batch by batch from its start: the last record of a key holds. Offsets
- * of a transaction count from its commit marker on, where no later commit is there. A group's tombstone leaves its
- * offsets: those may be a simple consumer's. What can't be read is skipped.
- * Source: GroupMetadataManager.doLoadGroupsAndOffsets, which ends at an unknown key and at damage.
+ * Rebuilds groups and offsets by replaying a partition of the offsets topic; the last record for each key wins.
+ * Transactional offsets take effect at their commit marker, unless a later commit exists. A group's tombstone keeps its
+ * offsets, which may belong to a simple consumer. Unreadable records are skipped.
+ * Source: GroupMetadataManager.doLoadGroupsAndOffsets, which instead stops at an unknown key or a corrupt record.
  */
 export class GroupLoad implements PartitionLoader {
   readonly #records = new RecordReader();
-  readonly #groups = new Map<string, Gathered>();
-  /** One string for each topic, however many records name it. */
+  readonly #groups = new Map<string, ReplayedGroup>();
+  /** Interns topic names, so that all records of a topic share one string. */
   readonly #topics = new Map<string, string>();
   /** Groups that a producer's open transaction has offsets for. */
-  readonly #open = new Map<number, Set<Gathered>>();
-  /** Records and batches that were skipped. */
+  readonly #open = new Map<number, Set<ReplayedGroup>>();
+  /** The number of skipped records and batches. */
   problems = 0;
-  /** The first of them. */
+  /** The offset and reason of the first skip. */
   firstProblem: string | undefined;
 
-  /** The whole batch of `size` bytes at `at`. */
+  /** Replays the batch of `size` bytes at position `at`. */
   batch(bytes: Buffer, at: number, size: number): void {
     if (batchIsControl(bytes, at)) {
       this.#endTransaction(bytes, at, size);
@@ -52,31 +52,32 @@ export class GroupLoad implements PartitionLoader {
   }
 
   #record(key: Buffer | null, value: Buffer | null, baseOffset: number, producerId: number | undefined): void {
-    const record = key === null ? ({ kind: "unknown", reason: "no key" } as const) : decodeRecord(key, value);
+    const record =
+      key === null ? ({ kind: "unknown", reason: "record has no key" } as const) : decodeRecord(key, value);
     if (record.kind === "unknown") {
       this.#skip(baseOffset, record.reason);
       return;
     }
-    const gathered = this.#gathered(record.groupId);
-    if (record.kind === "group") gathered.group = record.value ?? undefined;
+    const replayed = this.#replayed(record.groupId);
+    if (record.kind === "group") replayed.group = record.value ?? undefined;
     else if (producerId === undefined)
-      this.#set(gathered.offsets, record.topic, record.partition, record.value, baseOffset);
-    else this.#set(this.#openOffsets(gathered, producerId), record.topic, record.partition, record.value, baseOffset);
+      this.#set(replayed.offsets, record.topic, record.partition, record.value, baseOffset);
+    else this.#set(this.#openOffsets(replayed, producerId), record.topic, record.partition, record.value, baseOffset);
   }
 
-  #gathered(groupId: string): Gathered {
-    let gathered = this.#groups.get(groupId);
-    if (gathered === undefined)
-      this.#groups.set(groupId, (gathered = { group: undefined, offsets: new Map(), transactional: new Map() }));
-    return gathered;
+  #replayed(groupId: string): ReplayedGroup {
+    let replayed = this.#groups.get(groupId);
+    if (replayed === undefined)
+      this.#groups.set(groupId, (replayed = { group: undefined, offsets: new Map(), transactional: new Map() }));
+    return replayed;
   }
 
-  #openOffsets(gathered: Gathered, producerId: number): Offsets {
+  #openOffsets(replayed: ReplayedGroup, producerId: number): Offsets {
     const groups = this.#open.get(producerId);
-    if (groups === undefined) this.#open.set(producerId, new Set([gathered]));
-    else groups.add(gathered);
-    let offsets = gathered.transactional.get(producerId);
-    if (offsets === undefined) gathered.transactional.set(producerId, (offsets = new Map()));
+    if (groups === undefined) this.#open.set(producerId, new Set([replayed]));
+    else groups.add(replayed);
+    let offsets = replayed.transactional.get(producerId);
+    if (offsets === undefined) replayed.transactional.set(producerId, (offsets = new Map()));
     return offsets;
   }
 
@@ -102,18 +103,18 @@ export class GroupLoad implements PartitionLoader {
     const marker = readEndTxnMarker(bytes, at, size);
     if (marker === undefined) return;
     const producerId = batchProducerId(bytes, at);
-    for (const gathered of this.#open.get(producerId) ?? []) {
-      if (marker.committed) this.#commit(gathered, producerId);
-      gathered.transactional.delete(producerId);
+    for (const replayed of this.#open.get(producerId) ?? []) {
+      if (marker.committed) this.#commit(replayed, producerId);
+      replayed.transactional.delete(producerId);
     }
     this.#open.delete(producerId);
   }
 
-  #commit(gathered: Gathered, producerId: number): void {
-    for (const { topic, partition, committed, appendedOffset } of each(gathered.transactional.get(producerId))) {
-      const known = gathered.offsets.get(topic)?.get(partition);
+  #commit(replayed: ReplayedGroup, producerId: number): void {
+    for (const { topic, partition, committed, appendedOffset } of each(replayed.transactional.get(producerId))) {
+      const known = replayed.offsets.get(topic)?.get(partition);
       if (known === undefined || known.appendedOffset < appendedOffset)
-        this.#set(gathered.offsets, topic, partition, committed, appendedOffset);
+        this.#set(replayed.offsets, topic, partition, committed, appendedOffset);
     }
   }
 
@@ -122,7 +123,7 @@ export class GroupLoad implements PartitionLoader {
     this.firstProblem ??= `at offset ${offset}: ${reason}`;
   }
 
-  /** Groups of which nothing is left are not among them. */
+  /** Returns the groups that still have metadata or offsets. */
   finish(): readonly LoadedGroup[] {
     const groups: LoadedGroup[] = [];
     for (const [groupId, { group, offsets, transactional }] of this.#groups) {

@@ -1,14 +1,14 @@
 import type { CommittedOffset, LoadedGroup, TopicPartition } from "./types.ts";
 
-/** What a group knows of one partition of a topic. */
+/** A group's offset state for one topic partition. */
 export interface OffsetEntry extends TopicPartition {
-  /** What OffsetFetch gives: the last that is known to be in the log. */
+  /** What OffsetFetch returns: the latest commit whose append succeeded. */
   committed: CommittedOffset | undefined;
   /** Base offset of the batch that holds it; -1 while there is none. */
   appendedOffset: number;
-  /** Commits that are being appended. */
-  underWay: number;
-  /** The last of them, and its place among the records of its append. */
+  /** The number of commits still being appended. */
+  pendingCommits: number;
+  /** The token of the latest such append, and this partition's index among its records. */
   lastToken: number;
   lastIndex: number;
 }
@@ -16,13 +16,13 @@ export interface OffsetEntry extends TopicPartition {
 export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
 
 /**
- * The offsets of a group: committed, being appended, and those of open transactions (KIP-447: a fetch may ask to wait
- * for the latter two). A commit holds on to its entries while it is appended; an entry that is deleted meanwhile is
- * not found any more, so that the commit changes nothing. Source: the offsets of GroupMetadata.
+ * A group's offsets: committed, pending (being appended) and in open transactions. OffsetFetch with require_stable does
+ * not return a partition that has either of the last two (KIP-447). A pending commit keeps references to its entries;
+ * if one is deleted meanwhile it is detached, so the commit has no effect. Source: the offsets of GroupMetadata.
  */
 export class GroupOffsets {
   readonly #topics = new Map<string, Map<number, OffsetEntry>>();
-  /** Offsets that transactions, by their producers, have committed and not ended yet. */
+  /** Offsets of open transactions, by producer id. */
   readonly transactional = new Map<number, OffsetEntry[]>();
   #size = 0;
 
@@ -47,7 +47,7 @@ export class GroupOffsets {
     return this.#topics.get(topic)?.get(partition);
   }
 
-  /** Made where there is none. */
+  /** Returns the entry, creating it if necessary. */
   entry(topic: string, partition: number): OffsetEntry {
     let partitions = this.#topics.get(topic);
     if (partitions === undefined) this.#topics.set(topic, (partitions = new Map()));
@@ -59,29 +59,29 @@ export class GroupOffsets {
     return entry;
   }
 
-  /** In the order of topics, then of partitions, in which they were first committed. */
+  /** Grouped by topic; topics and partitions come in the order of their first commit. */
   *entries(): Generator<OffsetEntry, void> {
     for (const partitions of this.#topics.values()) yield* partitions.values();
   }
 
-  /** An append has ended: with an offset, or undefined where it failed. */
+  /** Completes a pending commit. `appendedOffset` is undefined if the append failed. */
   settle(entry: OffsetEntry, committed: CommittedOffset, appendedOffset: number | undefined): void {
-    entry.underWay--;
-    // Appends may end in another order than they were made in; the log's order is the one that counts.
+    entry.pendingCommits--;
+    // Appends may complete out of order; the later record in the log wins.
     if (appendedOffset !== undefined && appendedOffset > entry.appendedOffset) {
       entry.committed = committed;
       entry.appendedOffset = appendedOffset;
     }
-    if (entry.underWay === 0 && entry.committed === undefined) this.#forget(entry);
+    if (entry.pendingCommits === 0 && entry.committed === undefined) this.#forget(entry);
   }
 
-  /** Whether a later fetch could give something else, though nobody commits any more. */
+  /** Whether a pending commit or an open transaction may still change the offset. */
   isUnstable(topic: string, partition: number): boolean {
     const entry = this.find(topic, partition);
-    return (entry !== undefined && entry.underWay > 0) || this.#isInTransaction(topic, partition);
+    return (entry !== undefined && entry.pendingCommits > 0) || this.#isInTransaction(topic, partition);
   }
 
-  /** Gives what there was of these partitions, committed or on its way to the log. */
+  /** Removes these partitions' offsets and returns the committed and pending entries that were removed. */
   removeAll(gone: PartitionsByTopic): OffsetEntry[] {
     for (const [producerId, open] of this.transactional) {
       const kept = open.filter((entry) => gone.get(entry.topic)?.has(entry.partition) !== true);
@@ -90,7 +90,7 @@ export class GroupOffsets {
       else this.transactional.set(producerId, kept);
     }
     const removed: OffsetEntry[] = [];
-    // Every group is asked when topics are deleted: of the two the shorter list is gone through.
+    // This runs for every group when topics are deleted, so iterate over the smaller map.
     for (const topic of (gone.size < this.#topics.size ? gone : this.#topics).keys()) {
       const partitions = gone.get(topic);
       if (partitions === undefined) continue;
@@ -101,7 +101,7 @@ export class GroupOffsets {
     return removed;
   }
 
-  /** Takes out what `isExpired` says, but nothing that is being written. */
+  /** Removes and returns the entries that `isExpired` selects, except unstable ones. */
   expire(isExpired: (entry: OffsetEntry, committed: CommittedOffset) => boolean): OffsetEntry[] {
     const expired: OffsetEntry[] = [];
     for (const entry of this.entries()) {
@@ -128,5 +128,5 @@ export class GroupOffsets {
 }
 
 function newEntry(topic: string, partition: number): OffsetEntry {
-  return { topic, partition, committed: undefined, appendedOffset: -1, underWay: 0, lastToken: 0, lastIndex: -1 };
+  return { topic, partition, committed: undefined, appendedOffset: -1, pendingCommits: 0, lastToken: 0, lastIndex: -1 };
 }

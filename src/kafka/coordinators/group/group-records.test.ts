@@ -5,7 +5,7 @@ import { must } from "../../../lib/assert.ts";
 import { decodeRecord, encodeRecord } from "./group-records.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "./types.ts";
 
-/** What Apache's classes wrote; the file says how. */
+/** Written by Apache's classes; the golden file explains how. */
 const { records: golden } = JSON.parse(
   readFileSync(resolve(import.meta.dirname, "../../../../test/golden/group-records.json"), "utf8"),
 ) as {
@@ -65,7 +65,7 @@ function group(value: Partial<StoredGroup> | null): StoredRecord {
 const dynamic = MEMBERS.map((member) => ({ ...member, instanceId: null }));
 const safest = 9_007_199_254_740_000;
 
-/** What we write too. */
+/** The versions that we also write. */
 const newest: Record<string, StoredRecord> = {
   "offset-tombstone": offset(null),
   "offset-3": offset({ offset: safest, leaderEpoch: 5, metadata: "méta" }),
@@ -91,7 +91,7 @@ const newest: Record<string, StoredRecord> = {
   }),
 };
 
-/** What only older brokers write. */
+/** The versions that only older brokers write. */
 const older: Record<string, StoredRecord> = {
   "offset-0": offset({ offset: 17, metadata: "old", commitWallMs: 1_400_000_000_000 }),
   "offset-1-no-expiry": offset({ offset: safest, metadata: "méta" }),
@@ -109,14 +109,14 @@ function bytesOf(name: string): { key: Buffer; value: Buffer | null } {
   return { key: Buffer.from(key, "hex"), value: value === null ? null : Buffer.from(value, "hex") };
 }
 
-test("every golden record is looked at", () => {
+test("every golden record is covered", () => {
   expect(Object.keys(golden).toSorted()).toEqual(Object.keys({ ...newest, ...older }).toSorted());
 });
 
 describe.each(Object.keys(golden))("%s, as Apache Kafka 2.7.1 wrote it", (name) => {
   const { key, value } = bytesOf(name);
 
-  test("decodes, and nothing of it is a view of the bytes", () => {
+  test("decodes without sharing memory with the input", () => {
     const decoded = decodeRecord(key, value);
     key.fill(0xee);
     value?.fill(0xee);
@@ -129,7 +129,7 @@ test.each(Object.keys(newest))("%s is written byte for byte as Apache Kafka 2.7.
   expect({ key: encoded.key.toString("hex"), value: encoded.value?.toString("hex") ?? null }).toEqual(golden[name]);
 });
 
-describe("what can't be read is told, not thrown", () => {
+describe("unreadable records are reported, not thrown", () => {
   const { key: offsetKey, value: offsetValue } = bytesOf("offset-3");
   const { key: groupKey, value: groupValue } = bytesOf("group-3");
 
@@ -144,16 +144,18 @@ describe("what can't be read is told, not thrown", () => {
     return changed;
   }
 
-  test("keys of later brokers, and values", () => {
-    expect(reasonOf(withVersion(groupKey, 3), groupValue)).toBe("a key of version 3");
-    expect(reasonOf(withVersion(groupKey, -1), groupValue)).toBe("a key of version -1");
+  test("unknown key and value versions", () => {
+    expect(reasonOf(withVersion(groupKey, 3), groupValue)).toBe("unknown key version 3");
+    expect(reasonOf(withVersion(groupKey, -1), groupValue)).toBe("unknown key version -1");
     expect(reasonOf(offsetKey, withVersion(offsetValue, 4))).toBe(
-      `the offset of group ${GROUP} for a.topic-7 is of version 4`,
+      `offset value of group ${GROUP} for a.topic-7 is of unknown version 4`,
     );
-    expect(reasonOf(groupKey, withVersion(groupValue, 4))).toBe(`the value of group ${GROUP} is of version 4`);
+    expect(reasonOf(groupKey, withVersion(groupValue, 4))).toBe(
+      `metadata value of group ${GROUP} is of unknown version 4`,
+    );
   });
 
-  test("keys and values that are cut anywhere", () => {
+  test("keys and values truncated at any length", () => {
     for (let length = 0; length < offsetKey.length; length++)
       expect(reasonOf(offsetKey.subarray(0, length), offsetValue)).not.toBe("none");
     for (let length = 0; length < groupKey.length; length++)
@@ -167,14 +169,14 @@ describe("what can't be read is told, not thrown", () => {
     }
   });
 
-  test("an offset that a number can't hold", () => {
+  test("an offset too large for a number", () => {
     const value = Buffer.from(must(offsetValue, "a value"));
     value.writeBigInt64BE(2n ** 53n, 2);
-    expect(reasonOf(offsetKey, value)).toBe(`the offset of group ${GROUP} for a.topic-7 is damaged`);
+    expect(reasonOf(offsetKey, value)).toBe(`offset value of group ${GROUP} for a.topic-7 is corrupt`);
   });
 });
 
-test("a text that the format can't tell is not written: 32767 bytes are, 32768 are not", () => {
+test("encodes strings of up to 32767 bytes and rejects longer ones", () => {
   const [long, longer] = ["é".repeat(16_383) + "x", "é".repeat(16_384)] as const;
   expect(encodeRecord(offset({ metadata: long }))?.value?.length).toBe(2 + 8 + 4 + 2 + 32_767 + 8);
   expect(encodeRecord(offset({ metadata: longer }))).toBeUndefined();

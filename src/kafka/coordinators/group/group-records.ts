@@ -6,9 +6,9 @@ import { Writer } from "../../../codec/writer.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "./types.ts";
 
 /**
- * The records of `__consumer_offsets`: an int16 version and then that version's fields, in the key and in the value.
- * A key's version also tells what it is the key of. We write what Apache Kafka 2.7.1 writes at its newest
- * inter.broker.protocol.version; a broker of that release can read nothing newer.
+ * The record formats of `__consumer_offsets`. Key and value each start with an int16 version, followed by that
+ * version's fields. The key's version also identifies the record type. We write what Apache Kafka 2.7.1 writes at its
+ * newest inter.broker.protocol.version, because that release cannot read anything newer.
  * Source: GroupMetadataManager.scala at 2.7.1, OffsetCommitValue.json and GroupMetadataValue.json at 3.8.0.
  */
 const offsetKey = message(
@@ -66,11 +66,11 @@ const groupValue = message(
 const OFFSET_KEY_VERSION = 1;
 const GROUP_KEY_VERSION = 2;
 const GROUP_VALUE_VERSION = 3;
-/** The value that has an expiry; and the one that has the leader's epoch in its place. */
+/** Version 1 has an expiry timestamp; version 3 has the leader epoch instead. */
 const OFFSET_VALUE_VERSION = { expiring: 1, plain: 3 } as const;
-/** In the place of a time. */
+/** Marks a missing timestamp. */
 const NO_TIME = -1;
-/** As much as an int16 length can say. */
+/** The largest length that fits an int16 prefix. */
 const STRING_BYTES_MAX = 0x7fff;
 
 export interface EncodedRecord {
@@ -79,9 +79,9 @@ export interface EncodedRecord {
   readonly value: Buffer | null;
 }
 
-/** Undefined where a text of it is longer than the format can tell, 32767 bytes of UTF-8: newer requests can carry such. */
+/** Returns undefined if a string exceeds the format's limit of 32767 UTF-8 bytes, which newer requests allow. */
 export function encodeRecord(record: StoredRecord): EncodedRecord | undefined {
-  if (!textsOf(record).every(fits)) return undefined;
+  if (!stringsOf(record).every(fits)) return undefined;
   if (record.kind === "offset") {
     const { groupId, topic, partition, value } = record;
     return {
@@ -130,7 +130,7 @@ function encodeGroup(group: StoredGroup): Buffer {
   );
 }
 
-function textsOf(record: StoredRecord): (string | null)[] {
+function stringsOf(record: StoredRecord): (string | null)[] {
   if (record.kind === "offset") return [record.groupId, record.topic, record.value?.metadata ?? null];
   const { groupId, value } = record;
   if (value === null) return [groupId];
@@ -152,26 +152,26 @@ function fits(text: string | null): boolean {
   return text === null || 3 * text.length <= STRING_BYTES_MAX || Buffer.byteLength(text) <= STRING_BYTES_MAX;
 }
 
-/** `unknown`: of a version that we do not know, or damaged. Nothing of what it gives is a view of the bytes. */
+/** Returns `unknown` for an unsupported version or corrupt data. The result shares no memory with the input. */
 export function decodeRecord(
   key: Buffer,
   value: Buffer | null,
 ): StoredRecord | { readonly kind: "unknown"; readonly reason: string } {
   const version = key.length < 2 ? undefined : key.readInt16BE(0);
-  if (version === undefined) return unknown("a key without a version");
+  if (version === undefined) return unknown("key has no version");
   if (version === GROUP_KEY_VERSION) return decodeGroup(key, value);
-  if (version !== 0 && version !== OFFSET_KEY_VERSION) return unknown(`a key of version ${version}`);
+  if (version !== 0 && version !== OFFSET_KEY_VERSION) return unknown(`unknown key version ${version}`);
   return decodeOffset(key, value);
 }
 
 function decodeOffset(key: Buffer, value: Buffer | null): ReturnType<typeof decodeRecord> {
-  const place = decode(offsetKey, key);
-  if (typeof place === "string") return unknown(`the key of an offset is ${place}`);
-  const { group: groupId, topic, partition } = place.fields;
+  const decodedKey = decode(offsetKey, key);
+  if (typeof decodedKey === "string") return unknown(`offset key is ${decodedKey}`);
+  const { group: groupId, topic, partition } = decodedKey.fields;
   if (value === null) return { kind: "offset", groupId, topic, partition, value: null };
   const decoded = decode(offsetValue, value);
   if (typeof decoded === "string")
-    return unknown(`the offset of group ${groupId} for ${topic}-${partition} is ${decoded}`);
+    return unknown(`offset value of group ${groupId} for ${topic}-${partition} is ${decoded}`);
   const { offset, leaderEpoch, metadata, commitTimestamp, expireTimestamp } = decoded.fields;
   const committed = {
     offset,
@@ -184,19 +184,19 @@ function decodeOffset(key: Buffer, value: Buffer | null): ReturnType<typeof deco
 }
 
 function decodeGroup(key: Buffer, value: Buffer | null): ReturnType<typeof decodeRecord> {
-  const place = decode(groupKey, key);
-  if (typeof place === "string") return unknown(`the key of a group is ${place}`);
-  const { group: groupId } = place.fields;
+  const decodedKey = decode(groupKey, key);
+  if (typeof decodedKey === "string") return unknown(`group key is ${decodedKey}`);
+  const { group: groupId } = decodedKey.fields;
   if (value === null) return { kind: "group", groupId, value: null };
   const decoded = decode(groupValue, value);
-  if (typeof decoded === "string") return unknown(`the value of group ${groupId} is ${decoded}`);
+  if (typeof decoded === "string") return unknown(`metadata value of group ${groupId} is ${decoded}`);
   const { protocolType, generation, protocol: protocolName, leader: leaderId, currentStateTimestamp } = decoded.fields;
   const members = decoded.fields.members.map((member) => ({
     memberId: member.memberId,
     instanceId: member.groupInstanceId,
     clientId: member.clientId,
     clientHost: member.clientHost,
-    // The first version knew one timeout for both.
+    // Version 0 has no rebalance timeout and uses the session timeout for both.
     rebalanceTimeoutMs: decoded.version === 0 ? member.sessionTimeout : member.rebalanceTimeout,
     sessionTimeoutMs: member.sessionTimeout,
     subscription: Buffer.from(member.subscription),
@@ -217,15 +217,15 @@ function encode<F extends Fields>(schema: Schema<F>, fields: Input<Schema<F>>, v
   return writer.finishBuffer();
 }
 
-/** Or what is wrong with the bytes. */
+/** Returns a description of the problem if the bytes cannot be decoded. */
 function decode<F extends Fields>(
   schema: Schema<F>,
   encoded: Buffer,
 ): { readonly version: number; readonly fields: Decoded<Schema<F>> } | string {
   const reader = new Reader(encoded);
   const version = reader.int16();
-  if (reader.bad) return "damaged";
-  if (version < schema.versions.first || version > schema.versions.last) return `of version ${version}`;
+  if (reader.bad) return "corrupt";
+  if (version < schema.versions.first || version > schema.versions.last) return `of unknown version ${version}`;
   const fields = schema.read(reader, version);
-  return reader.bad ? "damaged" : { version, fields };
+  return reader.bad ? "corrupt" : { version, fields };
 }

@@ -5,7 +5,7 @@ import { GroupOffsets } from "./group-offsets.ts";
 import type { Member } from "./member.ts";
 import type { GroupProtocol, JoinResult, StoredGroup } from "./types.ts";
 
-/** The names that DescribeGroups and ListGroups give. A group that dies leaves its partition in that turn, so no group is ever Dead. */
+/** The state names in DescribeGroups and ListGroups. There is no Dead: a deleted group is removed at once. */
 export type GroupState = "Empty" | "PreparingRebalance" | "CompletingRebalance" | "Stable";
 
 const allowedFrom: Readonly<Record<GroupState, readonly GroupState[]>> = {
@@ -15,7 +15,7 @@ const allowedFrom: Readonly<Record<GroupState, readonly GroupState[]>> = {
   Stable: ["CompletingRebalance"],
 };
 
-/** A partition of the offsets topic that this broker leads, with the groups that it keeps. */
+/** A partition of the offsets topic that this broker leads, and the groups stored in it. */
 export interface GroupsPartition {
   readonly partition: number;
   state: "loading" | "owned";
@@ -24,8 +24,8 @@ export interface GroupsPartition {
 }
 
 /**
- * What ends the phase in which members join. `join` ends as soon as all have joined, and at its deadline with whoever
- * has. `initial`, of a group that was empty, ends by time alone, and later as long as more members come.
+ * How the join phase ends. `join` ends as soon as all members have joined, or at its deadline with those that have.
+ * `initial`, used when the group was empty, ends only at its deadline, which is extended while new members arrive.
  */
 export type Rebalance =
   | { readonly kind: "join"; readonly deadline: DeadlineHandle }
@@ -37,26 +37,26 @@ export type Rebalance =
     };
 
 /**
- * One group: its state, members and offsets. It keeps its own counts right and knows which moves are valid; what
- * follows from a move is told to members elsewhere (rebalance.ts, join.ts, sync.ts). Source: GroupMetadata.
+ * One group's state, members and offsets. It maintains its own counters and validates state transitions; the responses
+ * that follow from a transition are sent by rebalance.ts, join.ts and sync.ts. Source: GroupMetadata.
  */
 export class Group {
   readonly id: string;
   readonly home: GroupsPartition;
   readonly offsets = new GroupOffsets();
-  /** In the order in which they came, which decides every tie: the next leader, equal votes, the order of answers. */
+  /** In join order, which breaks every tie: the next leader, equal protocol votes, the order of responses. */
   readonly members = new Map<string, Member>();
   readonly pendingMembers = new Map<string, DeadlineHandle>();
-  /** Who has not sent a SyncGroup for this generation yet. */
+  /** Members that have not yet sent a SyncGroup for this generation. */
   readonly pendingSync = new Set<Member>();
   syncDeadline: DeadlineHandle | undefined;
   rebalance: Rebalance | undefined;
-  /** The append of this generation's assignments, while it is under way. */
+  /** The token of the pending append of this generation's assignments. */
   assignmentToken: number | undefined;
-  /** Somebody joined since the initial delay began. */
+  /** A member joined since the current initial delay began. */
   newMemberAdded = false;
   #state: GroupState = "Empty";
-  /** Undefined where an old record did not tell. */
+  /** When the state last changed. Undefined if loaded from an old record without that field. */
   #stateWallMs: number | undefined;
   #generation = 0;
   #protocolType: string | undefined;
@@ -85,7 +85,7 @@ export class Group {
     return this.#generation;
   }
 
-  /** Undefined as long as the group never had a member; it stays when they leave. */
+  /** Undefined until the first member joins; kept after all members leave. */
   get protocolType(): string | undefined {
     return this.#protocolType;
   }
@@ -102,12 +102,12 @@ export class Group {
     return this.#protocolType === "consumer";
   }
 
-  /** Of a group of consumers; undefined where it is not known. */
+  /** Undefined if this is not a consumer group or its subscriptions are unknown. */
   get subscribedTopics(): ReadonlySet<string> | undefined {
     return this.#subscribedTopics;
   }
 
-  /** How many JoinGroups wait. */
+  /** The number of members with a waiting JoinGroup. */
   get waiting(): number {
     return this.#waiting;
   }
@@ -116,15 +116,15 @@ export class Group {
     return this.#waiting === this.members.size && this.pendingMembers.size === 0;
   }
 
-  /** The greatest of the members', now. */
+  /** The largest rebalance timeout among the current members. */
   get rebalanceTimeoutMs(): number {
     let greatest = 0;
     for (const member of this.members.values()) greatest = Math.max(greatest, member.rebalanceTimeoutMs);
     return greatest;
   }
 
-  /** Nothing would be lost if it went. */
-  get isVoid(): boolean {
+  /** Whether the group has no members, pending members or offsets, and so can be removed. */
+  get isUnused(): boolean {
     return this.#state === "Empty" && this.pendingMembers.size === 0 && this.offsets.isEmpty;
   }
 
@@ -132,20 +132,20 @@ export class Group {
     return this.#staticMembers.get(instanceId);
   }
 
-  /** To be safe, an unknown subscription has every topic. */
+  /** To be safe, an unknown subscription is treated as including every topic. */
   isSubscribedTo(topic: string): boolean {
     return this.#subscribedTopics?.has(topic) ?? true;
   }
 
   moveTo(state: GroupState, wallMs: number): void {
-    assert(allowedFrom[state].includes(this.#state), `group ${this.id} moves from ${this.#state} to ${state}`);
+    assert(allowedFrom[state].includes(this.#state), `group ${this.id} cannot go from ${this.#state} to ${state}`);
     this.#state = state;
     this.#stateWallMs = wallMs;
   }
 
-  /** As its log tells it. Sessions don't run yet. */
+  /** Restores the group from its stored record. The caller starts the members' sessions. */
   restore(stored: StoredGroup, members: readonly Member[]): void {
-    assert(this.members.size === 0 && this.#generation === 0, `group ${this.id} is restored once`);
+    assert(this.members.size === 0 && this.#generation === 0, `group ${this.id} is restored twice`);
     this.#protocolType = stored.protocolType === "" ? undefined : stored.protocolType;
     for (const member of members) {
       const sameInstance = member.instanceId === null ? undefined : this.#staticMembers.get(member.instanceId);
@@ -161,10 +161,10 @@ export class Group {
     this.#subscribedTopics = this.#computeSubscribedTopics();
   }
 
-  /** A new member, whose JoinGroup waits from now on. */
+  /** Adds a new member with its waiting JoinGroup. */
   add(member: Member, protocolType: string, ticket: number): void {
     if (this.members.size === 0) this.#protocolType = protocolType;
-    assert(this.#protocolType === protocolType, `members of group ${this.id} have one protocol type`);
+    assert(this.#protocolType === protocolType, `members of group ${this.id} have different protocol types`);
     this.#insert(member);
     this.awaitJoin(member, ticket);
   }
@@ -172,10 +172,13 @@ export class Group {
   #insert(member: Member): void {
     assert(
       !this.members.has(member.id) && !this.pendingMembers.has(member.id),
-      `member ${member.id} joins group ${this.id} once`,
+      `member ${member.id} is already in group ${this.id}`,
     );
     if (member.instanceId !== null) {
-      assert(!this.#staticMembers.has(member.instanceId), `instance ${member.instanceId} is in group ${this.id} once`);
+      assert(
+        !this.#staticMembers.has(member.instanceId),
+        `instance ${member.instanceId} is already in group ${this.id}`,
+      );
       this.#staticMembers.set(member.instanceId, member.id);
     }
     this.members.set(member.id, member);
@@ -183,13 +186,13 @@ export class Group {
     this.#count(member, 1);
   }
 
-  /** Out of everything that the group knows of it. Its tickets are settled before. */
+  /** Removes the member and all references to it. Its tickets must already be settled. */
   remove(memberId: string): Member | undefined {
     const member = this.members.get(memberId);
     if (member === undefined) return undefined;
     assert(
       member.joinTicket === undefined && member.syncTicket === undefined,
-      `member ${memberId} leaves group ${this.id} without being answered`,
+      `member ${memberId} is removed from group ${this.id} with a request still waiting`,
     );
     this.members.delete(memberId);
     this.#count(member, -1);
@@ -199,11 +202,11 @@ export class Group {
     return member;
   }
 
-  /** Under another id, in the same place: a static member has come back. */
+  /** Gives a restarted static member its new id, keeping its position in the join order. */
   rename(member: Member, memberId: string): void {
     const order = [...this.members.values()];
     if (this.#leaderId === member.id) this.#leaderId = memberId;
-    this.#staticMembers.set(must(member.instanceId, "the instance of a static member"), memberId);
+    this.#staticMembers.set(must(member.instanceId, "instance id of a static member"), memberId);
     member.id = memberId;
     this.members.clear();
     for (const each of order) this.members.set(each.id, each);
@@ -215,7 +218,7 @@ export class Group {
     this.#count(member, 1);
   }
 
-  /** The ticket that waited before, which is not answered any more. */
+  /** Registers the member's waiting JoinGroup. Returns the ticket that this supersedes, if any. */
   awaitJoin(member: Member, ticket: number): number | undefined {
     const before = member.joinTicket;
     if (before === undefined) this.#waiting++;
@@ -230,7 +233,7 @@ export class Group {
     return ticket;
   }
 
-  /** Makes a member the leader that has joined. False where nobody has. */
+  /** Ensures that the leader is a member that has rejoined. Returns false if none has. */
   electJoinedLeader(): boolean {
     const leader =
       this.#leaderId === undefined ? undefined : must(this.members.get(this.#leaderId), `leader of group ${this.id}`);
@@ -244,7 +247,7 @@ export class Group {
     return false;
   }
 
-  /** From joining to the next generation: of nobody, or one that waits for the leader's assignments. */
+  /** Ends the join phase: the new generation is either empty or waits for the leader's assignments. */
   beginGeneration(wallMs: number): void {
     this.#generation++;
     this.#protocolName = this.members.size === 0 ? undefined : this.selectProtocol();
@@ -252,14 +255,14 @@ export class Group {
     this.moveTo(this.members.size === 0 ? "Empty" : "CompletingRebalance", wallMs);
   }
 
-  /** Whether somebody with these protocols can be a member beside those that are. */
+  /** Whether a member with these protocols is compatible with the current members. */
   supports(protocolType: string, protocols: readonly GroupProtocol[]): boolean {
     if (this.#state === "Empty") return protocolType !== "" && protocols.length > 0;
     if (this.#protocolType !== protocolType) return false;
     return protocols.some(({ name }) => (this.#protocolCounts.get(name) ?? 0) === this.members.size);
   }
 
-  /** Of the protocols that all members have, the one that most of them prefer. */
+  /** Of the protocols that all members support, returns the one with the most votes. */
   selectProtocol(): string {
     const candidates = new Set<string>();
     for (const [name, count] of this.#protocolCounts) if (count === this.members.size) candidates.add(name);
@@ -270,11 +273,11 @@ export class Group {
     }
     let [chosen, most] = ["", 0];
     for (const [name, count] of votes) if (count > most) [chosen, most] = [name, count];
-    assert(most > 0, `group ${this.id} has members that can vote`);
+    assert(most > 0, `group ${this.id} has no protocol votes`);
     return chosen;
   }
 
-  /** What the leader gets, to assign: every member with its metadata for the chosen protocol. */
+  /** The leader's input for computing assignments: every member with its metadata for the chosen protocol. */
   memberMetadata(): JoinResult["members"] {
     const protocol = must(this.#protocolName, `protocol of group ${this.id}`);
     return Array.from(this.members.values(), (member) => ({
@@ -284,10 +287,13 @@ export class Group {
     }));
   }
 
-  /** The group's record, as it is now but for the assignments. */
+  /** The group's metadata record: its current state, with the assignments given by `assignmentOf`. */
   stored(assignmentOf: (member: Member) => Buffer): StoredGroup {
     const protocol = this.#protocolName;
-    assert((protocol === undefined) === (this.members.size === 0), `group ${this.id} has a protocol if it has members`);
+    assert(
+      (protocol === undefined) === (this.members.size === 0),
+      `group ${this.id} must have a protocol if and only if it has members`,
+    );
     return {
       protocolType: this.#protocolType ?? "",
       generation: this.#generation,

@@ -6,7 +6,7 @@ function plays(text: string, rules: Partial<GroupRules> = {}): void {
   expect(new GroupScript(rules).play(dedent(text))).toEqual(dedent(text));
 }
 
-test("a group is made by a member without an id only, and a refused request leaves none behind", () => {
+test("only a member without an id creates a group, and a rejected request leaves none behind", () => {
   plays(`
     join a id=c-x
       a <- UNKNOWN_MEMBER_ID id=c-x
@@ -25,14 +25,14 @@ test("a group is made by a member without an id only, and a refused request leav
   `);
 });
 
-test("a session timeout is refused before anything else is said of the group", () => {
+test("an invalid session timeout is rejected before the group is checked", () => {
   plays(`
     join a id=c-x session=1
       a <- INVALID_SESSION_TIMEOUT id=c-x
   `);
 });
 
-test("a dynamic member without an id gets one to come back with, if its version can", () => {
+test("a dynamic member without an id gets one to rejoin with, if its version supports that", () => {
   plays(`
     join a known
       a <- MEMBER_ID_REQUIRED id=c-a
@@ -40,14 +40,14 @@ test("a dynamic member without an id gets one to come back with, if its version 
       NONE
       g  Empty
     join b id=c-a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       b <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
   `);
 });
 
-test("an id that was given out and not used is forgotten after the session timeout", () => {
+test("an unused pending member id expires after the session timeout", () => {
   plays(`
     join a known session=6000
       a <- MEMBER_ID_REQUIRED id=c-a
@@ -55,13 +55,13 @@ test("an id that was given out and not used is forgotten after the session timeo
     deadline
       in 1
     +1
-      ! member failed
+      ! Removed failed group member
     join b id=c-a
       b <- UNKNOWN_MEMBER_ID id=c-a
   `);
 });
 
-test("an id that was given out belongs to a dynamic member", () => {
+test("a pending member id cannot be used by a static member", () => {
   plays(`
     join a known
       a <- MEMBER_ID_REQUIRED id=c-a
@@ -70,17 +70,17 @@ test("an id that was given out belongs to a dynamic member", () => {
   `);
 });
 
-test("ten thousand ids may be given out and not be used; then the oldest is forgotten", () => {
+test("drops the oldest pending member id above ten thousand", () => {
   const script = new GroupScript();
   for (let member = 0; member <= 10_000; member++) script.play([`join m${member} known`]);
   expect(script.play(["join z id=c-m0"])).toEqual(["join z id=c-m0", "  z <- UNKNOWN_MEMBER_ID id=c-m0"]);
-  expect(script.play(["join y id=c-m1"])).toEqual(["join y id=c-m1", "  ! group rebalances"]);
+  expect(script.play(["join y id=c-m1"])).toEqual(["join y id=c-m1", "  ! Rebalancing group"]);
 });
 
-test("members have one protocol type, and one protocol that all have", () => {
+test("members must share the protocol type and at least one protocol", () => {
   plays(`
     join a protocols=range:A,sticky:A
-      ! group rebalances
+      ! Rebalancing group
     join b type=connect
       b <- INCONSISTENT_GROUP_PROTOCOL id=
     join c protocols=other:C
@@ -89,7 +89,7 @@ test("members have one protocol type, and one protocol that all have", () => {
     join e protocols=range:E
       e <- INCONSISTENT_GROUP_PROTOCOL id=
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/sticky leader=c-a members c-a:A c-d:D
       d <- NONE id=c-d gen=1 consumer/sticky leader=c-a
     join f id=c-a protocols=range:A
@@ -101,52 +101,52 @@ test("members have one protocol type, and one protocol that all have", () => {
   `);
 });
 
-test("the protocol that most members prefer is chosen, among equals the one of the first member", () => {
+test("chooses the protocol with the most votes; the first member's wins a tie", () => {
   plays(`
     join a protocols=x:A,y:A,z:A
-      ! group rebalances
+      ! Rebalancing group
     join b protocols=y:B,z:B,x:B
     join c protocols=z:C,y:C,x:C
     join d protocols=z:D,y:D,x:D
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/z leader=c-a members c-a:A c-b:B c-c:C c-d:D
       b <- NONE id=c-b gen=1 consumer/z leader=c-a
       c <- NONE id=c-c gen=1 consumer/z leader=c-a
       d <- NONE id=c-d gen=1 consumer/z leader=c-a
     leave c-d
-      ! member left
-      ! group rebalances
+      ! Member left group
+      ! Rebalancing group
       NONE NONE
     join a2 id=c-a protocols=x:A,y:A,z:A
     join b2 id=c-b protocols=y:B,z:B,x:B
     join c2 id=c-c protocols=z:C,y:C,x:C
-      ! group has a new generation
+      ! Group started a new generation
       a2 <- NONE id=c-a gen=2 consumer/x leader=c-a members c-a:A c-b:B c-c:C
       b2 <- NONE id=c-b gen=2 consumer/x leader=c-a
       c2 <- NONE id=c-c gen=2 consumer/x leader=c-a
   `);
 });
 
-test("a protocol that a member names twice counts once", () => {
+test("a protocol that a member lists twice counts once", () => {
   plays(`
     join a protocols=x:A,x:B,y:A
-      ! group rebalances
+      ! Rebalancing group
     join b protocols=y:B
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/y leader=c-a members c-a:A c-b:B
       b <- NONE id=c-b gen=1 consumer/y leader=c-a
   `);
 });
 
-test("while assignments are awaited, who joins again with the same gets the current generation; the leader with its members", () => {
+test("in CompletingRebalance, rejoining unchanged returns the current generation, with the members for the leader", () => {
   plays(`
     join a protocols=x:A,y:A
-      ! group rebalances
+      ! Rebalancing group
     join b protocols=x:B,y:B
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/x leader=c-a members c-a:A c-b:B
       b <- NONE id=c-b gen=1 consumer/x leader=c-a
     join a2 id=c-a protocols=x:A,y:A
@@ -155,25 +155,25 @@ test("while assignments are awaited, who joins again with the same gets the curr
       b2 <- NONE id=c-b gen=1 consumer/x leader=c-a
     # the order counts, and each byte
     join b3 id=c-b protocols=y:B,x:B
-      ! group rebalances
+      ! Rebalancing group
   `);
 });
 
-test("while assignments are awaited, who joins again with other metadata makes the group rebalance, and waiting SyncGroups are told", () => {
+test("in CompletingRebalance, rejoining with new metadata starts a rebalance and fails waiting SyncGroups", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x
-      ! the leader has left members without an assignment
+      ! Group leader left members without an assignment
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [c-b 10000/60000 A=""]
     join b2 id=c-b protocols=range:B2
       a2 <- REBALANCE_IN_PROGRESS
-      ! group rebalances
+      ! Rebalancing group
     done 1
     describe
       NONE PreparingRebalance consumer/
@@ -182,13 +182,13 @@ test("while assignments are awaited, who joins again with other metadata makes t
   `);
 });
 
-test("in a stable group a follower that joins again with the same gets the current generation without members; the leader starts anew", () => {
+test("in Stable, an unchanged follower gets the current generation, but the leader starts a rebalance", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
@@ -200,21 +200,21 @@ test("in a stable group a follower that joins again with the same gets the curre
     join b3 id=c-b
       b3 <- NONE id=c-b gen=1 consumer/range leader=c-a
     join a3 id=c-a
-      ! group rebalances
+      ! Rebalancing group
     join b4 id=c-b
-      ! group has a new generation
+      ! Group started a new generation
       a3 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A c-b:A
       b4 <- NONE id=c-b gen=2 consumer/range leader=c-a
   `);
 });
 
-test("in a stable group a follower that joins again with other metadata makes the group rebalance", () => {
+test("in Stable, a follower that rejoins with new metadata starts a rebalance", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
@@ -224,21 +224,21 @@ test("in a stable group a follower that joins again with other metadata makes th
       a2 <- NONE consumer/range "x"
       b2 <- NONE consumer/range "y"
     join b3 id=c-b protocols=range:B2
-      ! group rebalances
+      ! Rebalancing group
   `);
 });
 
-test("an empty group knows no member", () => {
+test("an empty group rejects any member id as unknown", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     leave c-a
-      ! member left
-      ! group rebalances
-      ! group is empty
+      ! Member left group
+      ! Rebalancing group
+      ! Group is empty
       append 1: g gen=2 consumer/null leader=null
       NONE NONE
     done 1
@@ -247,37 +247,37 @@ test("an empty group knows no member", () => {
   `);
 });
 
-test("a JoinGroup that is sent again takes the place of the one that waits, which is never answered", () => {
+test("a resent JoinGroup supersedes the waiting one, which gets no response", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     join b
-      ! group rebalances
+      ! Rebalancing group
     join b2 id=c-b
       b <- superseded
     join a2 id=c-a
-      ! group has a new generation
+      ! Group started a new generation
       a2 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A c-b:A
       b2 <- NONE id=c-b gen=2 consumer/range leader=c-a
   `);
 });
 
-test("what a member says when it joins again holds from then on: timeouts and protocols", () => {
+test("rejoining updates the member's timeouts and protocols", () => {
   plays(`
     join a rebalance=20000 session=10000
-      ! group rebalances
+      ! Rebalancing group
     join b rebalance=20000 session=10000
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     join b2 id=c-b rebalance=90000 session=50000 protocols=range:B2
-      ! group rebalances
+      ! Rebalancing group
     join a2 id=c-a
-      ! group has a new generation
+      ! Group started a new generation
       a2 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A c-b:B2
       b2 <- NONE id=c-b gen=2 consumer/range leader=c-a
     describe
@@ -285,7 +285,7 @@ test("what a member says when it joins again holds from then on: timeouts and pr
       c-a c /h 10000/60000 =""
       c-b c /h 50000/90000 =""
     sync a3 id=c-a gen=2 assign=c-a:x
-      ! the leader has left members without an assignment
+      ! Group leader left members without an assignment
       append 1: g gen=2 consumer/range leader=c-a [c-a 10000/60000 A="x"] [c-b 50000/90000 B2=""]
     +10000
     deadline
@@ -293,17 +293,17 @@ test("what a member says when it joins again holds from then on: timeouts and pr
   `);
 });
 
-test("a full group takes nobody, but those who are in it may join again", () => {
+test("a full group rejects new members but lets current members rejoin", () => {
   plays(
     `
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     # two wait
     join c
       c <- GROUP_MAX_SIZE_REACHED id=
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     # awaiting assignments
@@ -331,7 +331,7 @@ test("a full group takes nobody, but those who are in it may join again", () => 
   );
 });
 
-test("a full group refuses an id that was given out before, and forgets it", () => {
+test("a full group rejects and drops a pending member id", () => {
   plays(
     `
     join a known
@@ -339,7 +339,7 @@ test("a full group refuses an id that was given out before, and forgets it", () 
     join b known
       b <- MEMBER_ID_REQUIRED id=c-b
     join b2 id=c-b
-      ! group rebalances
+      ! Rebalancing group
     join a2 id=c-a
       a2 <- GROUP_MAX_SIZE_REACHED id=
     join a3 id=c-a
@@ -349,7 +349,7 @@ test("a full group refuses an id that was given out before, and forgets it", () 
   );
 });
 
-test("a group that was loaded too large loses the last to join again, with its instance", () => {
+test("a group loaded above group.max.size drops the last member to rejoin, and its instance id", () => {
   const script = new GroupScript({ maxSize: 3 });
   script.play(["join a", "join b", "join c instance=i", "+0", "sync a2 id=c-a gen=1", "done 1"]);
   const small = new GroupScript({ maxSize: 2 });
@@ -368,14 +368,14 @@ const tooLarge = `
   join b id=c-b
   join c id=i-c instance=i
     c <- GROUP_MAX_SIZE_REACHED id=
-    ! group has a new generation
+    ! Group started a new generation
     a <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A c-b:A
     b <- NONE id=c-b gen=2 consumer/range leader=c-a
   join d id=c-a instance=i
     d <- UNKNOWN_MEMBER_ID id=c-a
 `;
 
-test("what a member says is copied out of the request", () => {
+test("member metadata is copied out of the request", () => {
   const script = new GroupScript();
   const metadata = Buffer.from("A");
   script.core.join(

@@ -6,37 +6,38 @@ import { currentGeneration, rebalanceIfNeeded, removePending, tryComplete } from
 import { replaceStaticMember } from "./static-member.ts";
 import type { JoinRequest, Now } from "./types.ts";
 
-/** JoinGroup, from the moment that its group is known. Source: GroupCoordinator.handleJoinGroup at 3.8.0 and what it calls. */
+/** Handles JoinGroup once the group is looked up. Source: GroupCoordinator.handleJoinGroup at 3.8.0 and its callees. */
 
-/** How long the JoinGroup of a new member may wait: a client that is gone sends no heartbeat that would be missed. */
+/** Bounds the wait of a new member's JoinGroup. It sends no heartbeats yet, so nothing else detects a dead client. */
 const newMemberJoinTimeoutMs = 300_000;
 
-/** Beyond that the oldest id that was given out and not used yet is forgotten. */
+/** Above this many assigned but unused member ids, the oldest is dropped. */
 const pendingMembersMax = 10_000;
 
 export function joinGroup(context: GroupContext, group: Group, request: JoinRequest, ticket: number, now: Now): void {
   const error =
     request.memberId === ""
       ? joinNew(context, group, request, ticket, now)
-      : joinAgain(context, group, request, ticket, now);
+      : rejoin(context, group, request, ticket, now);
   if (error !== undefined)
     context.effects.push({ kind: "joined", ticket, result: joinError(error.code, error.memberId) });
   if (group.state === "PreparingRebalance") tryComplete(context, group, now);
 }
 
-/** What is said at once instead of a generation. */
-interface JoinRefusal {
+/** An immediate error response to JoinGroup. */
+interface JoinRejection {
   readonly code: ErrorCode;
   readonly memberId: string;
 }
 
-function refused(code: ErrorCode, memberId: string): JoinRefusal {
+function rejected(code: ErrorCode, memberId: string): JoinRejection {
   return { code, memberId };
 }
 
 /**
- * Whether there is room. While members join, those that have joined count, since others may not come back: so a group
- * that is too large, of a time when the limit was higher, loses its last. Source: GroupCoordinator.acceptJoiningMember.
+ * Enforces group.max.size. During the join phase only members that have rejoined count, since the others may not
+ * return. A group formed under a higher limit therefore loses the members that rejoin last. Source:
+ * GroupCoordinator.acceptJoiningMember.
  */
 function hasRoom(context: GroupContext, group: Group, memberId: string): boolean {
   const { maxSize } = context.rules;
@@ -57,10 +58,10 @@ function joinNew(
   request: JoinRequest,
   ticket: number,
   now: Now,
-): JoinRefusal | undefined {
-  if (!hasRoom(context, group, "")) return refused(ErrorCode.GROUP_MAX_SIZE_REACHED, "");
+): JoinRejection | undefined {
+  if (!hasRoom(context, group, "")) return rejected(ErrorCode.GROUP_MAX_SIZE_REACHED, "");
   if (!group.supports(request.protocolType, request.protocols))
-    return refused(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, "");
+    return rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, "");
   const { instanceId } = request;
   const memberId = `${instanceId ?? request.clientId}-${request.memberSuffix}`;
   if (instanceId === null) {
@@ -69,7 +70,7 @@ function joinNew(
       return undefined;
     }
     addPending(context, group, memberId, request.sessionTimeoutMs, now);
-    return refused(ErrorCode.MEMBER_ID_REQUIRED, memberId);
+    return rejected(ErrorCode.MEMBER_ID_REQUIRED, memberId);
   }
   const current = group.staticMemberId(instanceId);
   if (current === undefined) add(context, group, request, memberId, ticket, now);
@@ -77,32 +78,34 @@ function joinNew(
   return undefined;
 }
 
-function joinAgain(
+function rejoin(
   context: GroupContext,
   group: Group,
   request: JoinRequest,
   ticket: number,
   now: Now,
-): JoinRefusal | undefined {
+): JoinRejection | undefined {
   const { memberId, instanceId, protocols } = request;
   if (!hasRoom(context, group, memberId)) {
     const member = group.members.get(memberId);
     if (member === undefined) removePending(context, group, memberId, now);
     else context.dropMember(group, member);
-    return refused(ErrorCode.GROUP_MAX_SIZE_REACHED, "");
+    return rejected(ErrorCode.GROUP_MAX_SIZE_REACHED, "");
   }
-  if (!group.supports(request.protocolType, protocols)) return refused(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, memberId);
+  if (!group.supports(request.protocolType, protocols))
+    return rejected(ErrorCode.INCONSISTENT_GROUP_PROTOCOL, memberId);
   if (group.pendingMembers.has(memberId)) {
-    // Only dynamic members are given an id to come back with.
-    if (instanceId !== null) return refused(ErrorCode.UNKNOWN_SERVER_ERROR, memberId);
+    // Only dynamic members can be pending.
+    if (instanceId !== null) return rejected(ErrorCode.UNKNOWN_SERVER_ERROR, memberId);
     context.dropPending(group, memberId);
     add(context, group, request, memberId, ticket, now);
     return undefined;
   }
   const error = checkMember(context, group, memberId, instanceId, "JoinGroup");
   const member = group.members.get(memberId);
-  if (error !== ErrorCode.NONE || member === undefined) return refused(error, memberId);
-  // Nothing new: either the answer was lost, or a follower looks whether it still belongs. A leader that joins again wants to assign anew.
+  if (error !== ErrorCode.NONE || member === undefined) return rejected(error, memberId);
+  // With unchanged metadata, either the response was lost or a follower is checking its membership, so return the
+  // current generation. The leader of a stable group rejoins in order to reassign, which needs a rebalance.
   const same = member.matches(protocols);
   if (
     (group.state === "CompletingRebalance" && same) ||
@@ -112,7 +115,7 @@ function joinAgain(
     return undefined;
   }
   update(context, group, member, request, ticket);
-  rebalanceIfNeeded(context, group, `member ${memberId} joins again: ${reasonOf(request)}`, now);
+  rebalanceIfNeeded(context, group, `member ${memberId} rejoined: ${reasonOf(request)}`, now);
   return undefined;
 }
 
@@ -130,7 +133,7 @@ function add(
   if (group.state === "PreparingRebalance" && group.generation === 0) group.newMemberAdded = true;
   group.add(member, request.protocolType, ticket);
   context.expireAt(group, member, now.ms + newMemberJoinTimeoutMs);
-  rebalanceIfNeeded(context, group, `member ${memberId} joins: ${reasonOf(request)}`, now);
+  rebalanceIfNeeded(context, group, `member ${memberId} joined: ${reasonOf(request)}`, now);
 }
 
 function addPending(context: GroupContext, group: Group, memberId: string, sessionTimeoutMs: number, now: Now): void {
@@ -146,7 +149,7 @@ function addPending(context: GroupContext, group: Group, memberId: string, sessi
   );
 }
 
-/** What the member says now is what holds, and this JoinGroup waits for the generation to come. */
+/** Updates the member from its request, which then waits for the next generation. */
 function update(context: GroupContext, group: Group, member: Member, request: JoinRequest, ticket: number): void {
   if (!member.matches(request.protocols)) group.setProtocols(member, copyProtocols(request.protocols));
   member.rebalanceTimeoutMs = request.rebalanceTimeoutMs;
@@ -155,7 +158,7 @@ function update(context: GroupContext, group: Group, member: Member, request: Jo
   if (before !== undefined) context.effects.push({ kind: "superseded", ticket: before });
 }
 
-/** The client's own words; Apache's clients cut them at 255 characters. */
+/** The client's reason, truncated to 255 characters as Apache's clients do. */
 function reasonOf({ reason }: Pick<JoinRequest, "reason">): string {
   return reason?.slice(0, 255) ?? "no reason given";
 }

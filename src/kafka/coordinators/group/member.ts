@@ -5,11 +5,11 @@ import type { GroupProtocol, StoredMember } from "./types.ts";
 export const noBytes = Buffer.alloc(0);
 
 /**
- * One member of a group. What it keeps of a request is copied: requests are views of frames that are far larger.
- * Source: MemberMetadata.
+ * One member of a group. Bytes kept from a request are copied, because they are views that would retain the whole
+ * frame. Source: MemberMetadata.
  */
 export class Member {
-  /** A static member that comes back gets a new one. */
+  /** Changes when a static member restarts. */
   id: string;
   /** Null: a dynamic member. */
   readonly instanceId: string | null;
@@ -18,15 +18,15 @@ export class Member {
   rebalanceTimeoutMs: number;
   sessionTimeoutMs: number;
   assignment: Buffer = noBytes;
-  /** The JoinGroup that waits for the generation to come; `Group` counts them, so only it sets this. */
+  /** The member's waiting JoinGroup. Only `Group` may set this, because it counts them. */
   joinTicket: number | undefined;
   /** The SyncGroup that waits for the leader's assignment. */
   syncTicket: number | undefined;
-  /** Has not had an answer with a generation yet, so it can't send heartbeats. */
+  /** Has not yet received a generation, so it cannot send heartbeats. */
   isNew = false;
-  /** Infinity: it is waiting for us, so it is not expected to say anything. */
+  /** Infinity while the member waits for a response, because it sends no heartbeats then. */
   expiresAtMs = Infinity;
-  /** What looks at `expiresAtMs`; never later than that, often earlier. */
+  /** The timer that checks `expiresAtMs`. It never fires later than that, but often earlier. */
   deadline: DeadlineHandle | undefined;
   #protocols: readonly GroupProtocol[] = [];
   #metadata: ReadonlyMap<string, Buffer> = new Map();
@@ -49,7 +49,7 @@ export class Member {
     return this.instanceId !== null;
   }
 
-  /** In the order of its preference. `Group` counts who has which, so only it sets them. */
+  /** In order of preference. Once the member is in a group, only `Group` may set them, because it counts them. */
   get protocols(): readonly GroupProtocol[] {
     return this.#protocols;
   }
@@ -61,7 +61,7 @@ export class Member {
     this.#metadata = metadata;
   }
 
-  /** Each name once, whatever the client's list says. */
+  /** Without duplicates, even if the client's list has some. */
   get protocolNames(): Iterable<string> {
     return this.#metadata.keys();
   }
@@ -70,7 +70,7 @@ export class Member {
     return must(this.#metadata.get(protocol), `metadata of member ${this.id} for protocol ${protocol}`);
   }
 
-  /** Whether the member says the same as before, in the same order and to the byte. */
+  /** Whether `protocols` equals the current list in names, order and metadata bytes. */
   matches(protocols: readonly GroupProtocol[]): boolean {
     if (protocols.length !== this.#protocols.length) return false;
     return protocols.every((protocol, at) => {
@@ -83,7 +83,7 @@ export class Member {
   vote(candidates: ReadonlySet<string>): string {
     return must(
       this.#protocols.find(({ name }) => candidates.has(name)),
-      `a protocol that member ${this.id} has in common with its group`,
+      `protocol that member ${this.id} has in common with its group`,
     ).name;
   }
 
@@ -91,7 +91,7 @@ export class Member {
     return this.#described(this.metadataFor(protocol), assignment);
   }
 
-  /** As a group that is not stable shows it. */
+  /** The member as DescribeGroups shows it while the group is not stable: without metadata or assignment. */
   get described(): StoredMember {
     return this.#described(noBytes, noBytes);
   }

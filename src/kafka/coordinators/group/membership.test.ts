@@ -6,18 +6,18 @@ function plays(text: string, rules: Partial<GroupRules> = {}): void {
   expect(new GroupScript(rules).play(dedent(text))).toEqual(dedent(text));
 }
 
-test("a heartbeat by state: preparing 27, awaiting assignments and stable NONE, and who may not send one is told why", () => {
+test("a heartbeat gets REBALANCE_IN_PROGRESS only in PreparingRebalance, and an error from an invalid member", () => {
   plays(`
     beat id=c-a gen=1
       UNKNOWN_MEMBER_ID
     beat id=c-a gen=1 group=
       INVALID_GROUP_ID
     join a
-      ! group rebalances
+      ! Rebalancing group
     beat id=c-a gen=0
       REBALANCE_IN_PROGRESS
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     beat id=c-a gen=1
       NONE
@@ -36,16 +36,16 @@ test("a heartbeat by state: preparing 27, awaiting assignments and stable NONE, 
     beat id=c-a gen=1
       NONE
     join b
-      ! group rebalances
+      ! Rebalancing group
     beat id=c-a gen=1
       REBALANCE_IN_PROGRESS
     leave c-a c-b
-      ! member left
-      ! group has a new generation
+      ! Member left group
+      ! Group started a new generation
       b <- NONE id=c-b gen=2 consumer/range leader=c-b members c-b:A
-      ! member left
-      ! group rebalances
-      ! group is empty
+      ! Member left group
+      ! Rebalancing group
+      ! Group is empty
       append 2: g gen=3 consumer/null leader=null
       NONE NONE NONE
     beat id=c-a gen=2
@@ -53,13 +53,13 @@ test("a heartbeat by state: preparing 27, awaiting assignments and stable NONE, 
   `);
 });
 
-test("a heartbeat restarts the session in every state, and moves no deadline", () => {
+test("a heartbeat restarts the session in every state without moving a timer", () => {
   plays(`
     join a session=6000
-      ! group rebalances
+      ! Rebalancing group
     join b session=6000
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     +4000
@@ -80,12 +80,12 @@ test("a heartbeat restarts the session in every state, and moves no deadline", (
     beat id=c-a gen=1
       NONE
     +2000
-      ! member failed
-      ! group rebalances
+      ! Removed failed group member
+      ! Rebalancing group
     +3999
     +1
-      ! member failed
-      ! group is empty
+      ! Removed failed group member
+      ! Group is empty
       append 2: g gen=2 consumer/null leader=null
   `);
 });
@@ -93,10 +93,10 @@ test("a heartbeat restarts the session in every state, and moves no deadline", (
 test("a member that failed is removed, and the group rebalances without it", () => {
   plays(`
     join a session=6000
-      ! group rebalances
+      ! Rebalancing group
     join b session=10000
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
@@ -106,44 +106,44 @@ test("a member that failed is removed, and the group rebalances without it", () 
       a2 <- NONE consumer/range "x"
       b2 <- NONE consumer/range "y"
     +6000
-      ! member failed
-      ! group rebalances
+      ! Removed failed group member
+      ! Rebalancing group
     beat id=c-b gen=1
       REBALANCE_IN_PROGRESS
     join b3 id=c-b
-      ! group has a new generation
+      ! Group started a new generation
       b3 <- NONE id=c-b gen=2 consumer/range leader=c-b members c-b:A
     beat id=c-a gen=1
       UNKNOWN_MEMBER_ID
   `);
 });
 
-test("who leaves by state: waiting JoinGroups and SyncGroups are answered", () => {
+test("leaving responds to the member's waiting JoinGroup or SyncGroup in each state", () => {
   plays(`
     leave c-a c-b
       NONE UNKNOWN_MEMBER_ID UNKNOWN_MEMBER_ID
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     # joining
     leave c-b
-      ! member left
+      ! Member left group
       b <- UNKNOWN_MEMBER_ID id=
       NONE NONE
     join c
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-c:A
       c <- NONE id=c-c gen=1 consumer/range leader=c-a
     sync c2 id=c-c gen=1
     # awaiting assignments
     leave c-c
-      ! member left
+      ! Member left group
       c2 <- UNKNOWN_MEMBER_ID
-      ! group rebalances
+      ! Rebalancing group
       NONE NONE
     join a2 id=c-a
-      ! group has a new generation
+      ! Group started a new generation
       a2 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A
     sync a3 id=c-a gen=2 assign=c-a:x
       append 1: g gen=2 consumer/range leader=c-a [c-a 10000/60000 A="x"]
@@ -151,9 +151,9 @@ test("who leaves by state: waiting JoinGroups and SyncGroups are answered", () =
       a3 <- NONE consumer/range "x"
     # stable
     leave c-a
-      ! member left
-      ! group rebalances
-      ! group is empty
+      ! Member left group
+      ! Rebalancing group
+      ! Group is empty
       append 2: g gen=3 consumer/null leader=null
       NONE NONE
     # empty
@@ -162,54 +162,54 @@ test("who leaves by state: waiting JoinGroups and SyncGroups are answered", () =
   `);
 });
 
-test("each member that leaves is told for itself: by id, by id and instance, by instance alone, pending", () => {
+test("each leaving member gets its own result: by id, by id and instance, by instance alone, or pending", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
     join d instance=j
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A i-b@i:A j-d@j:A
       b <- NONE id=i-b gen=1 consumer/range leader=c-a
       d <- NONE id=j-d gen=1 consumer/range leader=c-a
     join e known
       e <- MEMBER_ID_REQUIRED id=c-e
     leave c-x c-a@i i-b@k i-b@i @k @j @ c-e c-a
-      ! member fenced
-      ! member left
-      ! group rebalances
-      ! member left
-      ! member left
-      ! group is empty
+      ! Fenced static member
+      ! Member left group
+      ! Rebalancing group
+      ! Member left group
+      ! Member left group
+      ! Group is empty
       append 1: g gen=2 consumer/null leader=null
       NONE UNKNOWN_MEMBER_ID FENCED_INSTANCE_ID UNKNOWN_MEMBER_ID NONE UNKNOWN_MEMBER_ID NONE UNKNOWN_MEMBER_ID NONE NONE
   `);
 });
 
-test("a leader that leaves hands over to the next in the order of joining", () => {
+test("when the leader leaves, the next member in join order leads", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     join c
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A c-c:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
       c <- NONE id=c-c gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x
-      ! the leader has left members without an assignment
+      ! Group leader left members without an assignment
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [c-b 10000/60000 A=""] [c-c 10000/60000 A=""]
     done 1
       a2 <- NONE consumer/range "x"
     leave c-a
-      ! member left
-      ! group rebalances
+      ! Member left group
+      ! Rebalancing group
       NONE NONE
     join b2 id=c-b
     join c2 id=c-c
-      ! group has a new generation
+      ! Group started a new generation
       b2 <- NONE id=c-b gen=2 consumer/range leader=c-b members c-b:A c-c:A
       c2 <- NONE id=c-c gen=2 consumer/range leader=c-b
   `);

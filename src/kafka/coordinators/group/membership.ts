@@ -4,19 +4,19 @@ import type { Group } from "./group.ts";
 import { removeMember, removePending } from "./rebalance.ts";
 import type { MemberRef, Now } from "./types.ts";
 
-/** Heartbeat, from the moment that its group is known. Source: GroupCoordinator.handleHeartbeat at 3.8.0. */
+/** Handles Heartbeat once the group is looked up. Source: GroupCoordinator.handleHeartbeat at 3.8.0. */
 export function heartbeat(context: GroupContext, group: Group, request: MemberRef, now: Now): ErrorCode {
   const error = checkMember(context, group, request.memberId, request.instanceId, "Heartbeat");
   const member = group.members.get(request.memberId);
   if (error !== ErrorCode.NONE || member === undefined) return error;
   if (request.generation !== group.generation) return ErrorCode.ILLEGAL_GENERATION;
   context.restartSession(group, member, now);
-  // While assignments are awaited there is nothing to do but to wait for one's own.
+  // In CompletingRebalance the member has already rejoined and only needs to wait for its assignment.
   return group.state === "PreparingRebalance" ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
 }
 
 /**
- * One member of a LeaveGroup. Without a member id an administrator takes a static member out, by its instance.
+ * Handles one member of a LeaveGroup request. An administrator removes a static member by instance id alone.
  * Source: GroupCoordinator.handleLeaveGroup at 3.8.0.
  */
 export function leaveGroup(
@@ -35,7 +35,7 @@ export function leaveGroup(
   const error = checkMember(context, group, memberId, instanceId, "LeaveGroup");
   const member = group.members.get(memberId);
   if (error !== ErrorCode.NONE || member === undefined) return error;
-  context.log("info", "member left", { group: group.id, member: memberId, instance: instanceId });
-  removeMember(context, group, member, `member ${memberId} leaves`, now);
+  context.log("info", "Member left group", { group: group.id, member: memberId, instance: instanceId });
+  removeMember(context, group, member, `member ${memberId} left`, now);
   return ErrorCode.NONE;
 }

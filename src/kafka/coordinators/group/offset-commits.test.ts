@@ -6,7 +6,7 @@ function plays(text: string, rules: Partial<GroupRules> = {}): void {
   expect(new GroupScript(rules).play(dedent(text))).toEqual(dedent(text));
 }
 
-test("who may commit, while the group does not exist, is empty, awaits assignments, is stable, and joins", () => {
+test("validates the committer for an unknown group and in each group state", () => {
   plays(`
     commit z1 gen=1 t-0=1
       z1 <- ILLEGAL_GENERATION
@@ -30,7 +30,7 @@ test("who may commit, while the group does not exist, is empty, awaits assignmen
     commit e gen=0 instance=i t-0=4
       e <- UNKNOWN_MEMBER_ID
     join a1
-      ! group rebalances
+      ! Rebalancing group
     join b1 instance=i
     # joining
     commit f t-0=5
@@ -40,7 +40,7 @@ test("who may commit, while the group does not exist, is empty, awaits assignmen
     done 4
       g <- NONE
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a1 <- NONE id=c-a1 gen=1 consumer/range leader=c-a1 members c-a1:A i-b1@i:A
       b1 <- NONE id=i-b1 gen=1 consumer/range leader=c-a1
     # awaiting assignments
@@ -68,10 +68,10 @@ test("who may commit, while the group does not exist, is empty, awaits assignmen
     commit o id=c-x gen=1 t-0=8
       o <- UNKNOWN_MEMBER_ID
     commit p instance=i t-0=8
-      ! member fenced
+      ! Fenced static member
       p <- FENCED_INSTANCE_ID
     commit q id=c-a1 gen=1 instance=i t-0=8
-      ! member fenced
+      ! Fenced static member
       q <- FENCED_INSTANCE_ID
     commit r id=i-b1 gen=1 instance=i t-0=8
       append 7: t-0=8/
@@ -82,7 +82,7 @@ test("who may commit, while the group does not exist, is empty, awaits assignmen
   `);
 });
 
-test("a commit is answered, and seen by a fetch, when the log has it", () => {
+test("a commit is acknowledged and visible once it is in the log", () => {
   plays(`
     commit a t-0=5/m t-1=6
       append 1: t-0=5/m t-1=6/
@@ -109,7 +109,7 @@ test("a commit is answered, and seen by a fetch, when the log has it", () => {
   `);
 });
 
-test("a commit that follows another is seen instead of it; meanwhile the first is seen, and unstable", () => {
+test("while a second commit is pending, the first is visible but unstable", () => {
   plays(`
     commit a t-0=5
       append 1: t-0=5/
@@ -134,7 +134,7 @@ test("a commit that follows another is seen instead of it; meanwhile the first i
   `);
 });
 
-test("of commits whose appends end in another order, the later in the log is seen", () => {
+test("when appends complete out of order, the later commit in the log wins", () => {
   plays(`
     commit a t-0=5
       append 1: t-0=5/
@@ -156,7 +156,7 @@ test("of commits whose appends end in another order, the later in the log is see
   `);
 });
 
-test("a failed commit leaves what was there, and does not stay pending", () => {
+test("a failed commit keeps the previous offset and does not stay pending", () => {
   plays(`
     commit a t-0=5
       append 1: t-0=5/
@@ -165,7 +165,7 @@ test("a failed commit leaves what was there, and does not stay pending", () => {
     commit b t-0=6 t-1=7
       append 2: t-0=6/ t-1=7/
     done 2 REQUEST_TIMED_OUT
-      ! commit failed
+      ! Failed to commit offsets
       b <- REQUEST_TIMED_OUT REQUEST_TIMED_OUT
     fetch t-0 t-1 stable
       NONE
@@ -177,14 +177,14 @@ test("a failed commit leaves what was there, and does not stay pending", () => {
   `);
 });
 
-test("a failed commit does not take one before it along that is still being appended", () => {
+test("a failed commit does not affect an earlier one that is still pending", () => {
   plays(`
     commit a t-0=5
       append 1: t-0=5/
     commit b t-0=6
       append 2: t-0=6/
     done 2 NOT_ENOUGH_REPLICAS
-      ! commit failed
+      ! Failed to commit offsets
       b <- COORDINATOR_NOT_AVAILABLE
     done 1
       a <- NONE
@@ -194,7 +194,7 @@ test("a failed commit does not take one before it along that is still being appe
   `);
 });
 
-test("metadata that is too long is refused for its partition, the others are stored; none left is answered at once", () => {
+test("oversized metadata fails only its own partition; with nothing left to store the response is immediate", () => {
   plays(`
     commit a t-0=5/12345678901 t-1=6/1234567890
       append 1: t-1=6/1234567890
@@ -212,12 +212,12 @@ test("metadata that is too long is refused for its partition, the others are sto
     commit c t-0=5/12345678901 t-1=7
       append 3: t-1=7/
     done 3 NOT_LEADER_OR_FOLLOWER
-      ! commit failed
+      ! Failed to commit offsets
       c <- OFFSET_METADATA_TOO_LARGE NOT_COORDINATOR
   `);
 });
 
-test("a refused commit, or one of nothing, leaves no group behind", () => {
+test("a rejected or empty commit leaves no group behind", () => {
   plays(`
     commit a t-0=5/12345678901
       a <- OFFSET_METADATA_TOO_LARGE
@@ -230,7 +230,7 @@ test("a refused commit, or one of nothing, leaves no group behind", () => {
   `);
 });
 
-test("a partition that a commit names twice is stored once, with the last that was said", () => {
+test("a partition listed twice in a commit is stored once, with the last value", () => {
   plays(`
     commit a t-0=5 t-1=7 t-0=6
       append 1: t-0=6/ t-1=7/
@@ -256,17 +256,20 @@ const failures = {
   CORRUPT_MESSAGE: "CORRUPT_MESSAGE",
 };
 
-test.each(Object.entries(failures))("an append of offsets that fails with %s is told as %s", (error, told) => {
-  expect(new GroupScript().play(["commit a t-0=5", `done 1 ${error}`])).toContain(`  a <- ${told}`);
-});
+test.each(Object.entries(failures))(
+  "an append of offsets that fails with %s is reported as %s",
+  (error, clientError) => {
+    expect(new GroupScript().play(["commit a t-0=5", `done 1 ${error}`])).toContain(`  a <- ${clientError}`);
+  },
+);
 
-test("a commit restarts the session while the group is stable and while it joins", () => {
+test("a commit restarts the session in Stable and PreparingRebalance", () => {
   plays(`
     join a session=6000
-      ! group rebalances
+      ! Rebalancing group
     join b session=6000
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
@@ -279,44 +282,44 @@ test("a commit restarts the session while the group is stable and while it joins
     commit a3 id=c-a gen=1 t-0=1
       append 2: t-0=1/
     +1000
-      ! member failed
-      ! group rebalances
+      ! Removed failed group member
+      ! Rebalancing group
     +4000
     commit a4 id=c-a gen=1 t-0=2
       append 3: t-0=2/
     +5999
     +1
-      ! member failed
-      ! group is empty
+      ! Removed failed group member
+      ! Group is empty
       append 4: g gen=2 consumer/null leader=null
   `);
 });
 
-test("a commit that is under way when the group is unloaded is answered by its own outcome", () => {
+test("a commit that is pending when the group is unloaded gets its append's outcome", () => {
   plays(`
     commit a t-0=5
       append 1: t-0=5/
     commit b t-1=5
       append 2: t-1=5/
     unload
-      ! groups unloaded
+      ! Unloaded groups
     done 1
       a <- NONE
     done 2 NOT_LEADER_OR_FOLLOWER
-      ! commit failed
+      ! Failed to commit offsets
       b <- NOT_COORDINATOR
     fetch t-0
       NOT_COORDINATOR
     loading
     loaded
-      ! groups loaded
+      ! Loaded groups
     fetch all
       NONE
       t-0=5/
   `);
 });
 
-test("the commit time is the client's where it gives one, else now, and a retention of its own begins now", () => {
+test("uses the client's commit timestamp if given, and counts a custom retention from now", () => {
   plays(`
     commit a t-0=5 retention=500
       append 1: t-0=5/ expires=1000500
@@ -339,7 +342,7 @@ test("the commit time is the client's where it gives one, else now, and a retent
   });
 });
 
-test("the committed leader epoch is given back", () => {
+test("a fetch returns the committed leader epoch", () => {
   const script = new GroupScript();
   const commit = { groupId: "g", memberId: "", instanceId: null, generation: -1, retentionMs: undefined };
   script.core.commit(
@@ -354,7 +357,7 @@ test("the committed leader epoch is given back", () => {
   expect(script.core.fetchOffsets("g", null, false).offsets[0]?.leaderEpoch).toBe(3);
 });
 
-test("offsets of an open transaction are not given, and make a stable fetch wait", () => {
+test("offsets of an open transaction are not returned, and make the partition unstable", () => {
   const script = new GroupScript();
   const committed = { offset: 5, leaderEpoch: -1, metadata: "", commitWallMs: 0, expireWallMs: undefined };
   script.load([

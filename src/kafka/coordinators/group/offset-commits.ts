@@ -1,13 +1,13 @@
 import { must } from "../../../lib/assert.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import { commitAppendError } from "./append-errors.ts";
-import { checkMember, type AppendUnderWay, type GroupContext } from "./context.ts";
+import { checkMember, type PendingAppend, type GroupContext } from "./context.ts";
 import type { Group } from "./group.ts";
 import type { OffsetEntry } from "./group-offsets.ts";
 import type { CommitRequest, CommittedOffset, FetchedOffset, Now, StoredRecord } from "./types.ts";
 
 /**
- * OffsetCommit and OffsetFetch, from the moment that their group is known.
+ * Handles OffsetCommit once the group is looked up.
  * Source: GroupCoordinator.doCommitOffsets, GroupMetadataManager.storeOffsets and getOffsets at 3.8.0.
  */
 export function commitOffsets(
@@ -19,7 +19,7 @@ export function commitOffsets(
 ): void {
   const error = check(context, group, request);
   if (error !== ErrorCode.NONE) {
-    refuseCommit(context, request, ticket, error);
+    rejectCommit(context, request, ticket, error);
     return;
   }
   const member = group.members.get(request.memberId);
@@ -27,18 +27,19 @@ export function commitOffsets(
   store(context, group, request, ticket, now);
 }
 
-export function refuseCommit(context: GroupContext, request: CommitRequest, ticket: number, error: ErrorCode): void {
+export function rejectCommit(context: GroupContext, request: CommitRequest, ticket: number, error: ErrorCode): void {
   context.effects.push({ kind: "committed", ticket, errors: request.partitions.map(() => error) });
 }
 
-/** A group without members takes offsets from everybody who claims to be none. Source: GroupCoordinator.validateOffsetCommit. */
+/** An empty group accepts any commit with a negative generation. Source: GroupCoordinator.validateOffsetCommit. */
 function check(context: GroupContext, group: Group, { generation, memberId, instanceId }: CommitRequest): ErrorCode {
   if (generation < 0 && group.state === "Empty") return ErrorCode.NONE;
   if (generation < 0 && memberId === "" && instanceId === null) return ErrorCode.UNKNOWN_MEMBER_ID;
   const error = checkMember(context, group, memberId, instanceId, "OffsetCommit");
   if (error !== ErrorCode.NONE) return error;
   if (generation !== group.generation) return ErrorCode.ILLEGAL_GENERATION;
-  // Who joins still commits for the generation before; who has joined has none to commit for.
+  // In PreparingRebalance members still commit for the old generation; in CompletingRebalance they have no assignment
+  // to commit for.
   return group.state === "CompletingRebalance" ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
 }
 
@@ -56,14 +57,14 @@ function store(context: GroupContext, group: Group, request: CommitRequest, tick
     }
     const value = { offset, leaderEpoch, metadata, commitWallMs: commitWallMs ?? now.wallMs, expireWallMs };
     const entry = group.offsets.entry(topic, partition);
-    // A partition that the request names twice has one record: the last counts.
+    // A partition listed twice in the request gets one record, with the last value.
     if (entry.lastToken === token) {
       values[entry.lastIndex] = value;
       continue;
     }
     entry.lastToken = token;
     entry.lastIndex = values.length;
-    entry.underWay++;
+    entry.pendingCommits++;
     entries.push(entry);
     values.push(value);
   }
@@ -76,35 +77,35 @@ function store(context: GroupContext, group: Group, request: CommitRequest, tick
     groupId: group.id,
     topic,
     partition,
-    value: must(values[at], "an offset"),
+    value: must(values[at], "offset"),
   }));
   context.append(group.home.partition, records, token, { kind: "commit", group, ticket, entries, values, errors });
 }
 
 export function onCommitStored(
   context: GroupContext,
-  commit: Extract<AppendUnderWay, { kind: "commit" }>,
+  commit: Extract<PendingAppend, { kind: "commit" }>,
   error: ErrorCode,
   baseOffset: number,
 ): void {
   const { group, ticket, entries, values, errors } = commit;
   const failed = error !== ErrorCode.NONE;
   for (const [at, entry] of entries.entries())
-    group.offsets.settle(entry, must(values[at], "an offset"), failed ? undefined : baseOffset);
+    group.offsets.settle(entry, must(values[at], "offset"), failed ? undefined : baseOffset);
   if (failed) {
-    const told = commitAppendError(error);
-    context.log("info", "commit failed", {
+    const clientError = commitAppendError(error);
+    context.log("info", "Failed to commit offsets", {
       group: group.id,
       partition: group.home.partition,
       error: errorName(error),
-      answer: errorName(told),
+      answer: errorName(clientError),
     });
-    for (const [at, before] of errors.entries()) if (before === ErrorCode.NONE) errors[at] = told;
+    for (const [at, before] of errors.entries()) if (before === ErrorCode.NONE) errors[at] = clientError;
   }
   context.effects.push({ kind: "committed", ticket, errors });
 }
 
-/** `wanted` null: all that are committed. Neither state nor generation matter: offsets outlive members. */
+/** Returns all committed offsets if `wanted` is null. State and generation are not checked: offsets outlive members. */
 export function fetchOffsets(
   group: Group | undefined,
   wanted: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null,

@@ -6,7 +6,7 @@ function plays(text: string, rules: Partial<GroupRules> = {}): void {
   expect(new GroupScript(rules).play(dedent(text))).toEqual(dedent(text));
 }
 
-test("DeleteGroups takes an empty group with its offsets, also those that are being committed, which then stay gone", () => {
+test("DeleteGroups removes an empty group and its offsets, including pending commits", () => {
   plays(`
     commit a t-0=5 t-1=6
       append 1: t-0=5/ t-1=6/
@@ -15,7 +15,7 @@ test("DeleteGroups takes an empty group with its offsets, also those that are be
     commit b t-2=7
       append 2: t-2=7/
     delete g x g
-      ! group deleted
+      ! Deleted group
       append none: -t-0 -t-1 -t-2
       NONE GROUP_ID_NOT_FOUND GROUP_ID_NOT_FOUND
     done 2
@@ -23,8 +23,8 @@ test("DeleteGroups takes an empty group with its offsets, also those that are be
     fetch all
       NONE
     reload
-      ! groups unloaded
-      ! groups loaded
+      ! Unloaded groups
+      ! Loaded groups
     fetch all
       NONE
     list
@@ -32,14 +32,14 @@ test("DeleteGroups takes an empty group with its offsets, also those that are be
   `);
 });
 
-test("DeleteGroups refuses groups that have members, and leaves a tombstone for one that had", () => {
+test("DeleteGroups rejects groups with members, and writes a tombstone for one that had members", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     delete g
       NON_EMPTY_GROUP
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     delete g
       NON_EMPTY_GROUP
@@ -50,14 +50,14 @@ test("DeleteGroups refuses groups that have members, and leaves a tombstone for 
     delete g
       NON_EMPTY_GROUP
     leave c-a
-      ! member left
-      ! group rebalances
-      ! group is empty
+      ! Member left group
+      ! Rebalancing group
+      ! Group is empty
       append 2: g gen=2 consumer/null leader=null
       NONE NONE
     done 2
     delete g
-      ! group deleted
+      ! Deleted group
       append none: -g
       NONE
     delete g
@@ -65,7 +65,7 @@ test("DeleteGroups refuses groups that have members, and leaves a tombstone for 
   `);
 });
 
-test("tombstones go in batches of at most 500", () => {
+test("tombstones are appended in batches of at most 500", () => {
   const script = new GroupScript();
   const offsets = Array.from({ length: 1001 }, (_, partition) => `t-${partition}=1`);
   script.play([`commit a ${offsets.join(" ")}`, "done 1"]);
@@ -73,7 +73,7 @@ test("tombstones go in batches of at most 500", () => {
   expect(appends.map((line) => line.split(" ").length - 4)).toEqual([500, 500, 1]);
 });
 
-test("OffsetDelete: of an empty group everything, whether it is there or not; the last one takes the group along", () => {
+test("OffsetDelete accepts any partition of an empty group, and deletes the group with its last offset", () => {
   plays(`
     deleteOffsets t-0
       GROUP_ID_NOT_FOUND
@@ -90,7 +90,7 @@ test("OffsetDelete: of an empty group everything, whether it is there or not; th
       NONE
       t-1=6/
     deleteOffsets t-1
-      ! group deleted
+      ! Deleted group
       append none: -t-1
       NONE NONE
     list
@@ -98,17 +98,17 @@ test("OffsetDelete: of an empty group everything, whether it is there or not; th
   `);
 });
 
-test("OffsetDelete: of a group of consumers what nobody subscribes to", () => {
+test("OffsetDelete on an active consumer group deletes only unsubscribed topics", () => {
   plays(`
     join a protocols=range:~t+u
-      ! group rebalances
+      ! Rebalancing group
     join b protocols=range:~v
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:~t+u c-b:~v
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x
-      ! the leader has left members without an assignment
+      ! Group leader left members without an assignment
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 ~t+u="x"] [c-b 10000/60000 ~v=""]
     sync b2 id=c-b gen=1
     done 1
@@ -128,29 +128,29 @@ test("OffsetDelete: of a group of consumers what nobody subscribes to", () => {
       v-0=5/
     # also while it rebalances, when the last subscription counts
     join c protocols=range:~w
-      ! group rebalances
+      ! Rebalancing group
     deleteOffsets t-0 w-0
       NONE GROUP_SUBSCRIBED_TO_TOPIC NONE
   `);
 });
 
-test("OffsetDelete: a subscription that can't be read has every topic; other protocol types have no subscription", () => {
+test("OffsetDelete treats an unreadable subscription as all topics; other protocol types have no subscription", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     deleteOffsets t-0
       NONE GROUP_SUBSCRIBED_TO_TOPIC
     join b group=h type=connect
-      ! group rebalances
+      ! Rebalancing group
     deleteOffsets t-0 group=h
       NON_EMPTY_GROUP
   `);
 });
 
-test("offsets of deleted partitions go from every group, and groups that nothing is left of go too", () => {
+test("offsets of deleted partitions are removed from every group, and so are groups left empty", () => {
   plays(`
     commit a group=g t-0=5 t-1=6
       append 1: t-0=5/ t-1=6/
@@ -163,9 +163,9 @@ test("offsets of deleted partitions go from every group, and groups that nothing
     commit c group=h t-0=7
       append 3: t-0=7/
     partitionsDeleted t-0 u-0
-      ! group deleted
+      ! Deleted group
       append none: -t-0 -t-0
-      ! offsets of deleted partitions removed
+      ! Removed offsets of deleted partitions
     done 3
       c <- NONE
     list
@@ -180,7 +180,7 @@ test("offsets of deleted partitions go from every group, and groups that nothing
   `);
 });
 
-test("deleted partitions are gone through once, not for each group", () => {
+test("the deleted partitions are iterated once, not once per group", () => {
   const script = new GroupScript();
   for (let group = 0; group < 50; group++) script.play([`commit a group=g${group} t-0=5 u-0=5`, `done ${group + 1}`]);
   let reads = 0;
@@ -196,14 +196,14 @@ test("deleted partitions are gone through once, not for each group", () => {
   expect(script.play(["fetch all group=g49"]).slice(-2)).toEqual(["  NONE", "  u-0=5/"]);
 });
 
-test("a topic that is made again can be committed to at once, while an old commit still ends", () => {
+test("a recreated topic accepts commits while an old commit is still pending", () => {
   plays(`
     commit a t-0=5
       append 1: t-0=5/
     partitionsDeleted t-0
-      ! group deleted
+      ! Deleted group
       append none: -t-0
-      ! offsets of deleted partitions removed
+      ! Removed offsets of deleted partitions
     commit b t-0=1
       append 2: t-0=1/
     done 1
@@ -217,15 +217,15 @@ test("a topic that is made again can be committed to at once, while an old commi
       NONE
       t-0=1/
     reload
-      ! groups unloaded
-      ! groups loaded
+      ! Unloaded groups
+      ! Loaded groups
     fetch t-0
       NONE
       t-0=1/
   `);
 });
 
-test("offsets without a group expire by the time of their commits, but not while another is written", () => {
+test("a simple consumer's offsets expire by commit time, but not while a commit is pending", () => {
   plays(`
     commit a t-0=5 t-1=6
       append 1: t-0=5/ t-1=6/
@@ -250,13 +250,13 @@ test("offsets without a group expire by the time of their commits, but not while
       0 gone
     +60000
     expireOffsets
-      ! offsets expired
+      ! Removed expired offsets
       append none: -t-1
       1 gone
     +40000
     expireOffsets
-      ! offsets expired
-      ! group deleted
+      ! Removed expired offsets
+      ! Deleted group
       append none: -t-0
       1 gone
     list
@@ -264,12 +264,12 @@ test("offsets without a group expire by the time of their commits, but not while
   `);
 });
 
-test("offsets of an empty group expire by the time since it is empty, whenever they were committed", () => {
+test("an empty group's offsets expire by the time it became empty, regardless of commit time", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     sync a2 id=c-a gen=1 assign=c-a:x
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"]
@@ -281,9 +281,9 @@ test("offsets of an empty group expire by the time since it is empty, whenever t
       a3 <- NONE
     +5000
     leave c-a
-      ! member left
-      ! group rebalances
-      ! group is empty
+      ! Member left group
+      ! Rebalancing group
+      ! Group is empty
       append 3: g gen=2 consumer/null leader=null
       NONE NONE
     done 3
@@ -292,8 +292,8 @@ test("offsets of an empty group expire by the time since it is empty, whenever t
       0 gone
     +1
     expireOffsets
-      ! offsets expired
-      ! group deleted
+      ! Removed expired offsets
+      ! Deleted group
       append none: -t-0 -g
       1 gone
     list
@@ -301,7 +301,7 @@ test("offsets of an empty group expire by the time since it is empty, whenever t
   `);
 });
 
-test("offsets of an empty group whose record has no time expire by the time of their commits", () => {
+test("an empty group's offsets expire by commit time if its record has no state timestamp", () => {
   const script = new GroupScript();
   const committed = { offset: 5, leaderEpoch: -1, metadata: "", commitWallMs: 950_000, expireWallMs: undefined };
   const group = {
@@ -321,20 +321,20 @@ test("offsets of an empty group whose record has no time expire by the time of t
       0 gone
     +1
     expireOffsets
-      ! offsets expired
-      ! group deleted
+      ! Removed expired offsets
+      ! Deleted group
       append none: -t-0 -g
       1 gone
   `);
   expect(script.play(text)).toEqual(text);
 });
 
-test("of a stable group of consumers expire the offsets of topics that nobody subscribes to any more", () => {
+test("a stable consumer group's offsets expire only for unsubscribed topics", () => {
   plays(`
     join a protocols=range:~t session=600000
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:~t
     sync a2 id=c-a gen=1 assign=c-a:x
       append 1: g gen=1 consumer/range leader=c-a [c-a 600000/60000 ~t="x"]
@@ -347,24 +347,24 @@ test("of a stable group of consumers expire the offsets of topics that nobody su
     +100000
     # joining
     join b protocols=range:~v session=600000
-      ! group rebalances
+      ! Rebalancing group
     expireOffsets
       0 gone
     join a4 id=c-a protocols=range:~t session=600000
-      ! group has a new generation
+      ! Group started a new generation
       a4 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:~t c-b:~v
       b <- NONE id=c-b gen=2 consumer/range leader=c-a
     # awaiting assignments
     expireOffsets
       0 gone
     sync a5 id=c-a gen=2 assign=c-a:x
-      ! the leader has left members without an assignment
+      ! Group leader left members without an assignment
       append 3: g gen=2 consumer/range leader=c-a [c-a 600000/60000 ~t="x"] [c-b 600000/60000 ~v=""]
     done 3
       a5 <- NONE consumer/range "x"
     # stable
     expireOffsets
-      ! offsets expired
+      ! Removed expired offsets
       append none: -u-0
       1 gone
     fetch all
@@ -373,16 +373,16 @@ test("of a stable group of consumers expire the offsets of topics that nobody su
   `);
 });
 
-test("of a stable group whose subscriptions are unknown, or of another type, nothing expires", () => {
+test("nothing expires in a stable group with unknown subscriptions or another protocol type", () => {
   plays(`
     join a session=600000
-      ! group rebalances
+      ! Rebalancing group
     join b type=connect group=h session=600000
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
-      ! group has a new generation
+      ! Group started a new generation
       b <- NONE id=c-b gen=1 connect/range leader=c-b members c-b:A
     sync a2 id=c-a gen=1 assign=c-a:x
       append 1: g gen=1 consumer/range leader=c-a [c-a 600000/60000 A="x"]
@@ -406,7 +406,7 @@ test("of a stable group whose subscriptions are unknown, or of another type, not
   `);
 });
 
-test("a client's own retention counts instead of the broker's, but never against a subscription", () => {
+test("a client's retention time overrides the broker's, but not for subscribed topics", () => {
   plays(`
     commit a t-0=5 retention=500
       append 1: t-0=5/ expires=1000500
@@ -421,7 +421,7 @@ test("a client's own retention counts instead of the broker's, but never against
       0 gone
     +1
     expireOffsets
-      ! offsets expired
+      ! Removed expired offsets
       append none: -t-0
       1 gone
     +199499
@@ -429,17 +429,17 @@ test("a client's own retention counts instead of the broker's, but never against
       0 gone
     +1
     expireOffsets
-      ! offsets expired
-      ! group deleted
+      ! Removed expired offsets
+      ! Deleted group
       append none: -t-1
       1 gone
     join c group=h protocols=range:~t session=600000
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       c <- NONE id=c-c gen=1 consumer/range leader=c-c members c-c:~t
     sync c2 id=c-c gen=1 group=h
-      ! the leader has left members without an assignment
+      ! Group leader left members without an assignment
       append 3: h gen=1 consumer/range leader=c-c [c-c 600000/60000 ~t=""]
     done 3
       c2 <- NONE consumer/range ""
@@ -449,13 +449,13 @@ test("a client's own retention counts instead of the broker's, but never against
       c3 <- NONE NONE
     +1000
     expireOffsets
-      ! offsets expired
+      ! Removed expired offsets
       append none: -u-0
       1 gone
   `);
 });
 
-test("a wall clock that steps back expires nothing and breaks nothing; one that steps forth expires what it says", () => {
+test("a wall clock step backward expires nothing; a step forward expires what is then due", () => {
   plays(`
     commit a t-0=5
       append 1: t-0=5/
@@ -469,49 +469,49 @@ test("a wall clock that steps back expires nothing and breaks nothing; one that 
       0 gone
     wall 1
     expireOffsets
-      ! offsets expired
-      ! group deleted
+      ! Removed expired offsets
+      ! Deleted group
       append none: -t-0
       1 gone
   `);
 });
 
-test("an empty group that members were given ids for is kept for them", () => {
+test("an empty group with pending members is kept", () => {
   plays(`
     join a known
       a <- MEMBER_ID_REQUIRED id=c-a
     expireOffsets
       0 gone
     join b id=c-a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       b <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
   `);
 });
 
-test("an empty group without offsets goes; only one that had a generation leaves a tombstone", () => {
+test("an empty group without offsets is deleted, with a tombstone only if it had a generation", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     leave c-a
-      ! member left
-      ! group rebalances
-      ! group is empty
+      ! Member left group
+      ! Rebalancing group
+      ! Group is empty
       append 1: g gen=2 consumer/null leader=null
       NONE NONE
     done 1
     commit b group=h t-0=5
       append 2: t-0=5/
     done 2 NOT_ENOUGH_REPLICAS
-      ! commit failed
+      ! Failed to commit offsets
       b <- COORDINATOR_NOT_AVAILABLE
     expireOffsets
-      ! group deleted
-      ! group deleted
+      ! Deleted group
+      ! Deleted group
       append none: -g
       0 gone
     list

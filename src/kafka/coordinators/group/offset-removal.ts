@@ -5,15 +5,15 @@ import type { PartitionsByTopic } from "./group-offsets.ts";
 import type { CommittedOffset, Now, StoredRecord, TopicPartition } from "./types.ts";
 
 /**
- * How offsets and groups go: deleted by somebody, with their topic, or because their time has passed. Tombstones tell
- * the log; nobody waits for them, since a coordinator that never hears of one finds the same again.
+ * Removes offsets and groups: on request, when their topic is deleted, or when they expire. Each removal appends
+ * tombstones without waiting for the outcome: if one is lost, the next coordinator just loads the old record again.
  * Source: GroupMetadataManager.cleanupGroupMetadata, GroupMetadata.removeExpiredOffsets, GroupCoordinator at 3.8.0.
  */
 
-/** One batch could else become too large to be appended. */
+/** Tombstones per batch, so that a batch does not become too large to append. */
 const tombstonesMax = 500;
 
-/** Gathers tombstones of one partition of the offsets topic. */
+/** Batches the tombstones for one partition of the offsets topic. */
 class Tombstones {
   readonly #context: GroupContext;
   readonly #partition: number;
@@ -51,10 +51,10 @@ class Tombstones {
   }
 }
 
-/** A group that nobody is in and that keeps nothing goes. */
-function dropIfVoid(context: GroupContext, group: Group, tombstones: Tombstones, reason: string): void {
-  if (!group.isVoid) return;
-  context.log("info", "group deleted", {
+/** Deletes the group if it has no members and no offsets. */
+function deleteIfUnused(context: GroupContext, group: Group, tombstones: Tombstones, reason: string): void {
+  if (!group.isUnused) return;
+  context.log("info", "Deleted group", {
     group: group.id,
     partition: group.home.partition,
     generation: group.generation,
@@ -64,13 +64,13 @@ function dropIfVoid(context: GroupContext, group: Group, tombstones: Tombstones,
   tombstones.group(group);
 }
 
-/** DeleteGroups: with what is being committed, so that it does not come back with the next coordinator. */
+/** Handles DeleteGroups. Pending commits get tombstones too, or the next coordinator would load them. */
 export function deleteGroup(context: GroupContext, group: Group): ErrorCode {
   if (group.state !== "Empty") return ErrorCode.NON_EMPTY_GROUP;
   const tombstones = new Tombstones(context, group.home.partition);
   const removed = group.offsets.removeAll(byTopic(group.offsets.entries()));
   for (const entry of removed) tombstones.offset(group, entry);
-  context.log("info", "group deleted", {
+  context.log("info", "Deleted group", {
     group: group.id,
     partition: group.home.partition,
     generation: group.generation,
@@ -83,7 +83,7 @@ export function deleteGroup(context: GroupContext, group: Group): ErrorCode {
   return ErrorCode.NONE;
 }
 
-/** OffsetDelete: not what members consume. */
+/** Handles OffsetDelete. Offsets of topics that the members subscribe to are not deleted. */
 export function deleteOffsets(
   context: GroupContext,
   group: Group,
@@ -105,7 +105,7 @@ export function deleteOffsets(
   return { error: ErrorCode.NONE, partitions: errors };
 }
 
-/** Topics were deleted: their offsets mean nothing any more. */
+/** Removes the offsets of deleted partitions from all groups. Returns the number removed. */
 export function removeDeletedPartitions(
   context: GroupContext,
   homes: Iterable<GroupsPartition>,
@@ -131,7 +131,7 @@ function removeOffsets(
 ): number {
   const removed = group.offsets.removeAll(gone);
   for (const entry of removed) tombstones.offset(group, entry);
-  if (removed.length > 0) dropIfVoid(context, group, tombstones, reason);
+  if (removed.length > 0) deleteIfUnused(context, group, tombstones, reason);
   return removed.length;
 }
 
@@ -145,7 +145,7 @@ function byTopic(partitions: Iterable<TopicPartition>): PartitionsByTopic {
   return topics;
 }
 
-/** Everything of one partition whose time has passed. Gives the number of offsets. */
+/** Removes expired offsets and unused groups in one partition. Returns the number of offsets removed. */
 export function expireOffsets(context: GroupContext, home: GroupsPartition, now: Now): number {
   const tombstones = new Tombstones(context, home.partition);
   let removed = 0;
@@ -159,16 +159,20 @@ export function expireOffsets(context: GroupContext, home: GroupsPartition, now:
       );
       for (const entry of expired) tombstones.offset(group, entry);
       if (expired.length > 0)
-        context.log("info", "offsets expired", { group: group.id, partition: home.partition, offsets: expired.length });
+        context.log("info", "Removed expired offsets", {
+          group: group.id,
+          partition: home.partition,
+          offsets: expired.length,
+        });
       removed += expired.length;
     }
-    dropIfVoid(context, group, tombstones, "nothing of it is left");
+    deleteIfUnused(context, group, tombstones, "it has no members or offsets");
   }
   tombstones.finish();
   return removed;
 }
 
-/** Old clients could ask for a time of their own. */
+/** A retention time requested by an old client overrides the broker's. */
 function isExpired(committed: CommittedOffset, sinceMs: number, retentionMs: number, now: Now): boolean {
   return committed.expireWallMs === undefined
     ? now.wallMs - sinceMs >= retentionMs
@@ -176,16 +180,16 @@ function isExpired(committed: CommittedOffset, sinceMs: number, retentionMs: num
 }
 
 interface Expiry {
-  /** From when on an offset's time runs. */
+  /** When the offset's retention period starts. */
   sinceMs(committed: CommittedOffset): number;
   keeps(topic: string): boolean;
 }
 
-/** Undefined: nothing expires while the group is as it is. */
+/** Returns undefined if no offset can expire in the group's current state. */
 function expiryOf(group: Group): Expiry | undefined {
   const { protocolType, stateWallMs, subscribedTopics } = group;
   const sinceCommit = (committed: CommittedOffset): number => committed.commitWallMs;
-  // Offsets without a group: the commits alone tell that somebody is interested.
+  // Simple consumers have no membership, so only their commits show that an offset is still in use.
   if (protocolType === undefined) return { sinceMs: sinceCommit, keeps: () => false };
   if (group.state === "Empty")
     return { sinceMs: stateWallMs === undefined ? sinceCommit : () => stateWallMs, keeps: () => false };

@@ -7,23 +7,23 @@ import { noBytes, type Member } from "./member.ts";
 import type { JoinResult, Now } from "./types.ts";
 
 /**
- * From a change of members to the next generation: who joins is waited for, who does not join in time goes, then all
- * are answered at once and have to send their SyncGroups. Source: GroupCoordinator.prepareRebalance, onCompleteJoin,
- * onExpirePendingSync at 3.8.0, DelayedJoin, InitialDelayedJoin, DelayedSync.
+ * The rebalance, from a membership change to the next generation: wait for members to rejoin, remove those that do not
+ * in time, respond to all JoinGroups at once, then wait for the SyncGroups. Source: GroupCoordinator.prepareRebalance,
+ * onCompleteJoin, onExpirePendingSync at 3.8.0, DelayedJoin, InitialDelayedJoin, DelayedSync.
  */
 
-/** Where the group isn't rebalancing already. */
+/** Starts a rebalance unless the group is already in the join phase. */
 export function rebalanceIfNeeded(context: GroupContext, group: Group, reason: string, now: Now): void {
   if (group.state !== "PreparingRebalance") prepareRebalance(context, group, reason, now);
 }
 
 export function prepareRebalance(context: GroupContext, group: Group, reason: string, now: Now): void {
-  if (group.state === "CompletingRebalance") giveUpAssignments(context, group, ErrorCode.REBALANCE_IN_PROGRESS, now);
+  if (group.state === "CompletingRebalance") abortAssignments(context, group, ErrorCode.REBALANCE_IN_PROGRESS, now);
   endPendingSync(context, group);
   group.assignmentToken = undefined;
   const from = group.state;
   group.moveTo("PreparingRebalance", now.wallMs);
-  context.log("info", "group rebalances", {
+  context.log("info", "Rebalancing group", {
     group: group.id,
     partition: group.home.partition,
     state: from,
@@ -54,14 +54,13 @@ function join(context: GroupContext, group: Group, atMs: number): Rebalance {
   return { kind: "join", deadline: context.deadlines.set(atMs, { kind: "join", group }) };
 }
 
-/** Where somebody has joined, or somebody that was waited for has gone. */
+/** Ends the join phase if all members have joined. Call after a member joins or an awaited member is removed. */
 export function tryComplete(context: GroupContext, group: Group, now: Now): void {
   if (group.rebalance?.kind === "join" && group.allJoined) complete(context, group, now);
 }
 
-/** The deadline of joining has come. */
 export function onJoinDeadline(context: GroupContext, group: Group, now: Now): void {
-  const rebalance = must(group.rebalance, `the rebalance of group ${group.id}`);
+  const rebalance = must(group.rebalance, `rebalance of group ${group.id}`);
   if (rebalance.kind === "initial" && group.newMemberAdded && rebalance.remainingMs !== 0) {
     group.newMemberAdded = false;
     const delayMs = Math.min(context.rules.initialRebalanceDelayMs, rebalance.remainingMs);
@@ -72,36 +71,39 @@ export function onJoinDeadline(context: GroupContext, group: Group, now: Now): v
 }
 
 function complete(context: GroupContext, group: Group, now: Now): void {
-  assert(group.state === "PreparingRebalance", `group ${group.id} completes joining in ${group.state}`);
+  assert(
+    group.state === "PreparingRebalance",
+    `group ${group.id} cannot complete the join phase in state ${group.state}`,
+  );
   context.deadlines.cancel(group.rebalance?.deadline);
   group.rebalance = undefined;
   for (const member of group.members.values()) {
     if (member.isStatic || member.joinTicket !== undefined) continue;
-    context.log("info", "member failed", {
+    context.log("info", "Removed failed group member", {
       group: group.id,
       member: member.id,
-      reason: "it did not join again in time",
+      reason: "it did not rejoin within the rebalance timeout",
     });
     context.dropMember(group, member);
   }
   if (!group.electJoinedLeader() && group.members.size > 0) {
-    context.log("warn", "no member has joined, so that the group waits for its static members", {
+    context.log("warn", "No member rejoined the group; waiting for its static members", {
       group: group.id,
       generation: group.generation,
       members: group.members.size,
     });
-    // At least a tick later: a client may say that it needs no time at all.
+    // Wait at least 1 ms: a client may set its rebalance timeout to 0, which would loop forever.
     group.rebalance = join(context, group, now.ms + Math.max(group.rebalanceTimeoutMs, 1));
     return;
   }
   group.beginGeneration(now.wallMs);
   if (group.members.size === 0) storeEmpty(context, group);
-  else answerJoins(context, group, now);
+  else respondToJoins(context, group, now);
 }
 
 function storeEmpty(context: GroupContext, group: Group): void {
   const { id: groupId, generation } = group;
-  context.log("info", "group is empty", { group: groupId, partition: group.home.partition, generation });
+  context.log("info", "Group is empty", { group: groupId, partition: group.home.partition, generation });
   const value = group.stored(() => noBytes);
   context.append(group.home.partition, [{ kind: "group", groupId, value }], context.newToken(), {
     kind: "empty group",
@@ -110,8 +112,8 @@ function storeEmpty(context: GroupContext, group: Group): void {
   });
 }
 
-function answerJoins(context: GroupContext, group: Group, now: Now): void {
-  context.log("info", "group has a new generation", {
+function respondToJoins(context: GroupContext, group: Group, now: Now): void {
+  context.log("info", "Group started a new generation", {
     group: group.id,
     partition: group.home.partition,
     generation: group.generation,
@@ -119,7 +121,7 @@ function answerJoins(context: GroupContext, group: Group, now: Now): void {
     leader: group.leaderId,
   });
   for (const member of group.members.values()) {
-    context.answerJoin(group, member, currentGeneration(group, member));
+    context.respondToJoin(group, member, currentGeneration(group, member));
     context.restartSession(group, member, now);
     member.isNew = false;
     group.pendingSync.add(member);
@@ -127,7 +129,7 @@ function answerJoins(context: GroupContext, group: Group, now: Now): void {
   group.syncDeadline = context.deadlines.set(now.ms + group.rebalanceTimeoutMs, { kind: "sync", group });
 }
 
-/** What a member of the current generation is told: the leader also who is to be given something. */
+/** The JoinGroup response for the current generation. The leader's also lists the members to assign to. */
 export function currentGeneration(group: Group, member: Member): JoinResult {
   return {
     error: ErrorCode.NONE,
@@ -141,16 +143,16 @@ export function currentGeneration(group: Group, member: Member): JoinResult {
   };
 }
 
-/** Who waits for its assignment gets an error instead. */
-export function giveUpAssignments(context: GroupContext, group: Group, error: ErrorCode, now: Now): void {
+/** Clears all assignments and fails the waiting SyncGroups with `error`. */
+export function abortAssignments(context: GroupContext, group: Group, error: ErrorCode, now: Now): void {
   for (const member of group.members.values()) {
     member.assignment = noBytes;
-    // Its session may have rung while it waited, which did not count.
-    if (context.answerSync(member, syncError(error))) context.restartSession(group, member, now);
+    // Session timeouts are suspended while a member waits, so restart the session.
+    if (context.respondToSync(member, syncError(error))) context.restartSession(group, member, now);
   }
 }
 
-/** A member has synced. */
+/** Records that the member has sent its SyncGroup. */
 export function endPendingSyncOf(context: GroupContext, group: Group, member: Member): void {
   group.pendingSync.delete(member);
   if (group.pendingSync.size === 0) endPendingSync(context, group);
@@ -162,24 +164,24 @@ function endPendingSync(context: GroupContext, group: Group): void {
   group.syncDeadline = undefined;
 }
 
-/** Members that never sent their SyncGroup hold all others up (KAFKA-12890). */
+/** Removes members that never sent their SyncGroup, since they would block the group (KAFKA-12890). */
 export function onSyncDeadline(context: GroupContext, group: Group, now: Now): void {
   assert(
     group.state === "CompletingRebalance" || group.state === "Stable",
-    `group ${group.id} waits for SyncGroups in ${group.state}`,
+    `group ${group.id} has a sync deadline in state ${group.state}`,
   );
   const overdue = [...group.pendingSync];
   if (overdue.length === 0) return;
-  context.log("info", "pending sync overdue", {
+  context.log("info", "Removing group members that did not send SyncGroup in time", {
     group: group.id,
     generation: group.generation,
     members: overdue.map((member) => member.id),
   });
   for (const member of overdue) context.dropMember(group, member);
-  prepareRebalance(context, group, "members did not send their SyncGroup in time", now);
+  prepareRebalance(context, group, "members did not send SyncGroup in time", now);
 }
 
-/** A member leaves, or is taken to have failed. */
+/** Removes a member that left or timed out, and rebalances. */
 export function removeMember(context: GroupContext, group: Group, member: Member, reason: string, now: Now): void {
   context.dropMember(group, member);
   if (group.state === "PreparingRebalance") tryComplete(context, group, now);
@@ -191,15 +193,18 @@ export function removePending(context: GroupContext, group: Group, memberId: str
   if (group.state === "PreparingRebalance") tryComplete(context, group, now);
 }
 
-/** A session has ended, unless it was prolonged, or the member waits for us. Source: GroupCoordinator.onExpireHeartbeat. */
-export function onSessionRing(context: GroupContext, group: Group, member: Member, now: Now): void {
+/**
+ * Removes the member, unless its session was extended or it is waiting for a response.
+ * Source: GroupCoordinator.onExpireHeartbeat.
+ */
+export function onSessionDeadline(context: GroupContext, group: Group, member: Member, now: Now): void {
   if (member.expiresAtMs > now.ms) return context.expireAt(group, member, member.expiresAtMs);
   if (!member.isNew && (member.joinTicket !== undefined || member.syncTicket !== undefined))
     return context.expireAt(group, member, Infinity);
-  context.log("info", "member failed", {
+  context.log("info", "Removed failed group member", {
     group: group.id,
     member: member.id,
-    reason: member.isNew ? "its JoinGroup has waited too long" : "its session has ended",
+    reason: member.isNew ? "its first JoinGroup timed out" : "its session timed out",
   });
-  removeMember(context, group, member, `member ${member.id} has failed`, now);
+  removeMember(context, group, member, `member ${member.id} failed`, now);
 }

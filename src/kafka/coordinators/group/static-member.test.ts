@@ -6,14 +6,14 @@ function plays(text: string, rules: Partial<GroupRules> = {}): void {
   expect(new GroupScript(rules).play(dedent(text))).toEqual(dedent(text));
 }
 
-test("a static member that starts again in a stable group keeps its place and its assignment; nobody else notices", () => {
+test("a static member that restarts in a stable group keeps its position and assignment without a rebalance", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
     join c
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A i-b@i:A c-c:A
       b <- NONE id=i-b gen=1 consumer/range leader=c-a
       c <- NONE id=c-c gen=1 consumer/range leader=c-a
@@ -26,7 +26,7 @@ test("a static member that starts again in a stable group keeps its place and it
       b2 <- NONE consumer/range "y"
       c2 <- NONE consumer/range "z"
     join d instance=i
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [i-d 10000/60000 A="y"] [c-c 10000/60000 A="z"]
     describe
       NONE Stable consumer/range
@@ -43,38 +43,38 @@ test("a static member that starts again in a stable group keeps its place and it
   `);
 });
 
-test("up to version 8 a leader that starts again is told its old id as the leader's, so that it does not assign", () => {
+test("up to version 8 a restarted leader gets its old id as the leader id, so that it does not assign", () => {
   plays(`
     join a instance=i
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:A
     sync a2 id=i-a gen=1 assign=i-a:x
       append 1: g gen=1 consumer/range leader=i-a [i-a 10000/60000 A="x"]
     done 1
       a2 <- NONE consumer/range "x"
     join b instance=i
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=i-b [i-b 10000/60000 A="x"]
     done 2
       b <- NONE id=i-b gen=1 consumer/range leader=i-a
     sync b2 id=i-b gen=1
       b2 <- NONE consumer/range "x"
     join b3 id=i-b instance=i
-      ! group rebalances
-      ! group has a new generation
+      ! Rebalancing group
+      ! Group started a new generation
       b3 <- NONE id=i-b gen=2 consumer/range leader=i-b members i-b@i:A
   `);
 });
 
-test("from version 9 on a leader that starts again gets all members, to watch their topics, and is told not to assign", () => {
+test("from version 9 a restarted leader gets all members, to watch their topics, and skips the assignment", () => {
   plays(`
     join a instance=i
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=i-a
     sync a2 id=i-a gen=1 assign=i-a:x,c-b:y
@@ -84,20 +84,20 @@ test("from version 9 on a leader that starts again gets all members, to watch th
       a2 <- NONE consumer/range "x"
       b2 <- NONE consumer/range "y"
     join c instance=i skips
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=i-c [i-c 10000/60000 A="x"] [c-b 10000/60000 A="y"]
     done 2
       c <- NONE id=i-c gen=1 consumer/range leader=i-c skips members i-c@i:A c-b:A
   `);
 });
 
-test("from version 9 on a follower that starts again is told the leader and nothing to skip", () => {
+test("from version 9 a restarted follower gets the leader id and no skipAssignment", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A i-b@i:A
       b <- NONE id=i-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,i-b:y
@@ -107,7 +107,7 @@ test("from version 9 on a follower that starts again is told the leader and noth
       a2 <- NONE consumer/range "x"
       b2 <- NONE consumer/range "y"
     join c instance=i skips
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [i-c 10000/60000 A="y"]
     done 2
       c <- NONE id=i-c gen=1 consumer/range leader=c-a
@@ -117,10 +117,10 @@ test("from version 9 on a follower that starts again is told the leader and noth
 test("the old id of a static member is fenced on every API", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A i-b@i:A
       b <- NONE id=i-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,i-b:y
@@ -130,24 +130,24 @@ test("the old id of a static member is fenced on every API", () => {
       a2 <- NONE consumer/range "x"
       b2 <- NONE consumer/range "y"
     join c instance=i
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [i-c 10000/60000 A="y"]
     done 2
       c <- NONE id=i-c gen=1 consumer/range leader=c-a
     join b3 id=i-b instance=i
-      ! member fenced
+      ! Fenced static member
       b3 <- FENCED_INSTANCE_ID id=i-b
     sync b4 id=i-b gen=1 instance=i
-      ! member fenced
+      ! Fenced static member
       b4 <- FENCED_INSTANCE_ID
     beat id=i-b gen=1 instance=i
-      ! member fenced
+      ! Fenced static member
       FENCED_INSTANCE_ID
     commit b5 id=i-b gen=1 instance=i t-0=1
-      ! member fenced
+      ! Fenced static member
       b5 <- FENCED_INSTANCE_ID
     leave i-b@i
-      ! member fenced
+      ! Fenced static member
       NONE FENCED_INSTANCE_ID
     # without its instance the old id is nobody's
     beat id=i-b gen=1
@@ -155,13 +155,13 @@ test("the old id of a static member is fenced on every API", () => {
   `);
 });
 
-test("the new id can't be stored: protocols, timeouts, ids and the leader are what they were", () => {
+test("if storing the new id fails, the protocols, timeouts, ids and leader are restored", () => {
   plays(`
     join a instance=i protocols=x:A,y:A session=10000 rebalance=20000
-      ! group rebalances
+      ! Rebalancing group
     join b protocols=x:B,y:B
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/x leader=i-a members i-a@i:A c-b:B
       b <- NONE id=c-b gen=1 consumer/x leader=i-a
     sync a2 id=i-a gen=1 assign=i-a:x,c-b:y
@@ -171,10 +171,10 @@ test("the new id can't be stored: protocols, timeouts, ids and the leader are wh
       a2 <- NONE consumer/x "x"
       b2 <- NONE consumer/x "y"
     join c instance=i protocols=x:C session=50000 rebalance=90000
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/x leader=i-c [i-c 50000/90000 C="x"] [c-b 10000/60000 B="y"]
     done 2 REQUEST_TIMED_OUT
-      ! group record could not be stored
+      ! Failed to store group metadata
       c <- REBALANCE_IN_PROGRESS id= gen=1 leader=i-a
     describe
       NONE Stable consumer/x
@@ -184,75 +184,75 @@ test("the new id can't be stored: protocols, timeouts, ids and the leader are wh
       NONE
     # y is still what both have
     join d protocols=y:D
-      ! group rebalances
+      ! Rebalancing group
   `);
 });
 
-test("a static member that starts again while another protocol would be chosen makes the group rebalance", () => {
+test("a static member's restart starts a rebalance if it changes the selected protocol", () => {
   plays(`
     join a instance=i protocols=x:A,y:A
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/x leader=i-a members i-a@i:A
     sync a2 id=i-a gen=1 assign=i-a:x
       append 1: g gen=1 consumer/x leader=i-a [i-a 10000/60000 A="x"]
     done 1
       a2 <- NONE consumer/x "x"
     join b instance=i protocols=y:B,x:B
-      ! static member replaced
-      ! group rebalances
-      ! group has a new generation
+      ! Replaced static member
+      ! Rebalancing group
+      ! Group started a new generation
       b <- NONE id=i-b gen=2 consumer/y leader=i-b members i-b@i:B
   `);
 });
 
-test("a static member that starts again while assignments are awaited makes the group rebalance, and the old SyncGroup is fenced", () => {
+test("a static member's restart in CompletingRebalance starts a rebalance and fences the old SyncGroup", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A i-b@i:A
       b <- NONE id=i-b gen=1 consumer/range leader=c-a
     sync b2 id=i-b gen=1
     join c instance=i
-      ! static member replaced
+      ! Replaced static member
       b2 <- FENCED_INSTANCE_ID
-      ! group rebalances
+      ! Rebalancing group
     join a2 id=c-a
-      ! group has a new generation
+      ! Group started a new generation
       a2 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A i-c@i:A
       c <- NONE id=i-c gen=2 consumer/range leader=c-a
   `);
 });
 
-test("a static member that starts again while others join waits with them, and the old JoinGroup is fenced", () => {
+test("a static member that restarts in the join phase waits with the others, and the old JoinGroup is fenced", () => {
   plays(`
     join a instance=i
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
-      ! static member replaced
+      ! Replaced static member
       a <- FENCED_INSTANCE_ID id=i-a
     join c
     +0
-      ! group has a new generation
+      ! Group started a new generation
       b <- NONE id=i-b gen=1 consumer/range leader=i-b members i-b@i:A c-c:A
       c <- NONE id=c-c gen=1 consumer/range leader=i-b
     join a2 id=i-a instance=i
-      ! member fenced
+      ! Fenced static member
       a2 <- FENCED_INSTANCE_ID id=i-a
   `);
 });
 
-test("a static member without an id and without a predecessor joins as a new one", () => {
+test("a static member with a new instance id joins as a new member", () => {
   plays(`
     join a instance=i
-      ! group rebalances
+      ! Rebalancing group
     join b instance=j
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:A j-b@j:A
       b <- NONE id=j-b gen=1 consumer/range leader=i-a
     describe
@@ -262,32 +262,32 @@ test("a static member without an id and without a predecessor joins as a new one
   `);
 });
 
-test("an instance that nobody has, or with another's id, is refused", () => {
+test("rejects an unknown instance id, and an instance id with another member's id", () => {
   plays(`
     join a instance=i
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=i-a
     join c id=c-b instance=j
       c <- UNKNOWN_MEMBER_ID id=c-b
     join d id=c-b instance=i
-      ! member fenced
+      ! Fenced static member
       d <- FENCED_INSTANCE_ID id=c-b
     join e id=c-x
       e <- UNKNOWN_MEMBER_ID id=c-x
   `);
 });
 
-test("a rebalance that begins while the new id is stored takes the waiting JoinGroup over", () => {
+test("a rebalance that starts while the new id is being stored takes over the waiting JoinGroup", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A i-b@i:A
       b <- NONE id=i-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,i-b:y
@@ -297,15 +297,15 @@ test("a rebalance that begins while the new id is stored takes the waiting JoinG
       a2 <- NONE consumer/range "x"
       b2 <- NONE consumer/range "y"
     join c instance=i
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [i-c 10000/60000 A="y"]
     join a3 id=c-a
-      ! group rebalances
-      ! group has a new generation
+      ! Rebalancing group
+      ! Group started a new generation
       a3 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A i-c@i:A
       c <- NONE id=i-c gen=2 consumer/range leader=c-a
     done 2 NOT_ENOUGH_REPLICAS
-      ! group record could not be stored
+      ! Failed to store group metadata
     describe
       NONE CompletingRebalance consumer/
       c-a c /h 10000/60000 =""
@@ -313,13 +313,13 @@ test("a rebalance that begins while the new id is stored takes the waiting JoinG
   `);
 });
 
-test("a rebalance that begins and waits while the new id is stored answers the JoinGroup when it ends, whatever became of the append", () => {
+test("a rebalance that outlasts the new id's append responds to the JoinGroup, whatever the append's outcome", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A i-b@i:A
       b <- NONE id=i-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,i-b:y
@@ -329,14 +329,14 @@ test("a rebalance that begins and waits while the new id is stored answers the J
       a2 <- NONE consumer/range "x"
       b2 <- NONE consumer/range "y"
     join c instance=i
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [i-c 10000/60000 A="y"]
     join d
-      ! group rebalances
+      ! Rebalancing group
     done 2 NOT_ENOUGH_REPLICAS
-      ! group record could not be stored
+      ! Failed to store group metadata
     join a3 id=c-a
-      ! group has a new generation
+      ! Group started a new generation
       a3 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A i-c@i:A c-d:A
       c <- NONE id=i-c gen=2 consumer/range leader=c-a
       d <- NONE id=c-d gen=2 consumer/range leader=c-a
@@ -345,22 +345,22 @@ test("a rebalance that begins and waits while the new id is stored answers the J
   `);
 });
 
-test("a second start before the first is stored: the first is fenced, the second answered by its own append", () => {
+test("a second restart before the first is stored fences the first and waits for its own append", () => {
   plays(`
     join a instance=i
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:A
     sync a2 id=i-a gen=1 assign=i-a:x
       append 1: g gen=1 consumer/range leader=i-a [i-a 10000/60000 A="x"]
     done 1
       a2 <- NONE consumer/range "x"
     join b instance=i
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=i-b [i-b 10000/60000 A="x"]
     join c instance=i
-      ! static member replaced
+      ! Replaced static member
       b <- FENCED_INSTANCE_ID id=i-b
       append 3: g gen=1 consumer/range leader=i-c [i-c 10000/60000 A="x"]
     done 2
@@ -371,53 +371,53 @@ test("a second start before the first is stored: the first is fenced, the second
   `);
 });
 
-test("a static member that is taken out while its new id is stored is answered once", () => {
+test("a static member removed while its new id is being stored gets one response", () => {
   plays(`
     join a instance=i
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:A
     sync a2 id=i-a gen=1 assign=i-a:x
       append 1: g gen=1 consumer/range leader=i-a [i-a 10000/60000 A="x"]
     done 1
       a2 <- NONE consumer/range "x"
     join b instance=i
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=i-b [i-b 10000/60000 A="x"]
     leave @i
-      ! member left
+      ! Member left group
       b <- UNKNOWN_MEMBER_ID id=
-      ! group rebalances
-      ! group is empty
+      ! Rebalancing group
+      ! Group is empty
       append 3: g gen=2 consumer/null leader=null
       NONE NONE
     done 2
   `);
 });
 
-test("a waiting start is not taken for a failed member, and has a whole session after its answer", () => {
+test("a restarted member does not time out while waiting, and gets a full session after the response", () => {
   plays(`
     join a instance=i session=6000
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=i-a gen=1 consumer/range leader=i-a members i-a@i:A
     sync a2 id=i-a gen=1 assign=i-a:x
       append 1: g gen=1 consumer/range leader=i-a [i-a 6000/60000 A="x"]
     done 1
       a2 <- NONE consumer/range "x"
     join b instance=i session=6000
-      ! static member replaced
+      ! Replaced static member
       append 2: g gen=1 consumer/range leader=i-b [i-b 6000/60000 A="x"]
     +6000
     done 2
       b <- NONE id=i-b gen=1 consumer/range leader=i-a
     +5999
     +1
-      ! member failed
-      ! group rebalances
-      ! group is empty
+      ! Removed failed group member
+      ! Rebalancing group
+      ! Group is empty
       append 3: g gen=2 consumer/null leader=null
   `);
 });

@@ -7,9 +7,9 @@ import { currentGeneration, prepareRebalance } from "./rebalance.ts";
 import type { JoinRequest, JoinResult, Now } from "./types.ts";
 
 /**
- * A static member that has started again (KIP-345): it comes without a member id, takes the place of the one before,
- * which is fenced, and keeps its assignment. Only if the group would choose another protocol now, or waits for
- * assignments that name the old id, it rebalances. Source: GroupCoordinator.updateStaticMemberAndRebalance at 3.8.0.
+ * Handles the restart of a static member (KIP-345). It joins without a member id, replaces its previous incarnation,
+ * which is fenced, and keeps its assignment. The group rebalances only if it would now choose another protocol or is
+ * waiting for assignments that use the old id. Source: GroupCoordinator.updateStaticMemberAndRebalance at 3.8.0.
  */
 export function replaceStaticMember(
   context: GroupContext,
@@ -19,15 +19,15 @@ export function replaceStaticMember(
 ): void {
   const { request, oldId, newId, ticket } = join;
   const member = must(group.members.get(oldId), `static member ${oldId}`);
-  context.log("info", "static member replaced", {
+  context.log("info", "Replaced static member", {
     group: group.id,
     instance: request.instanceId,
     member: oldId,
     by: newId,
     state: group.state,
   });
-  context.answerJoin(group, member, joinError(ErrorCode.FENCED_INSTANCE_ID, oldId));
-  context.answerSync(member, syncError(ErrorCode.FENCED_INSTANCE_ID));
+  context.respondToJoin(group, member, joinError(ErrorCode.FENCED_INSTANCE_ID, oldId));
+  context.respondToSync(member, syncError(ErrorCode.FENCED_INSTANCE_ID));
   const { protocols, rebalanceTimeoutMs, sessionTimeoutMs } = member;
   const before = { memberId: oldId, leaderId: group.leaderId, protocols, rebalanceTimeoutMs, sessionTimeoutMs };
   group.rename(member, newId);
@@ -40,14 +40,14 @@ export function replaceStaticMember(
     case "Stable":
       if (group.selectProtocol() === group.protocolName)
         store(context, { group, member, ticket, supportsSkipping: request.supportsSkipping, before });
-      else prepareRebalance(context, group, `static member ${newId} joins with other protocols`, now);
+      else prepareRebalance(context, group, `static member ${newId} rejoined with different protocols`, now);
       return;
     case "CompletingRebalance":
-      return prepareRebalance(context, group, `static member ${newId} joins while assignments are awaited`, now);
+      return prepareRebalance(context, group, `static member ${newId} rejoined during CompletingRebalance`, now);
     case "PreparingRebalance":
       return;
     case "Empty":
-      assert(false, `group ${group.id} is empty and has member ${oldId}`);
+      assert(false, `group ${group.id} is Empty but has member ${oldId}`);
   }
 }
 
@@ -60,19 +60,19 @@ function store(context: GroupContext, replacement: Replacement): void {
   });
 }
 
-/** `error` is already what a member may be told. */
+/** `error` is already mapped to a client-facing error. */
 export function onReplacementStored(context: GroupContext, replacement: Replacement, error: ErrorCode, now: Now): void {
   const { group, member, ticket } = replacement;
-  // A rebalance that began meanwhile has taken this JoinGroup over, or the member is gone, or replaced once more.
+  // Meanwhile a rebalance took over this JoinGroup, or the member was removed or replaced again.
   if (group.state !== "Stable" || member.joinTicket !== ticket) return;
   const result = error === ErrorCode.NONE ? stored(replacement) : revert(replacement, error);
-  context.answerJoin(group, member, result);
+  context.respondToJoin(group, member, result);
   context.restartSession(group, member, now);
 }
 
 /**
- * Up to version 8 a leader is given the id that it had before as the leader's: it would else assign, in a group that
- * is stable and hears no assignment. From version 9 on it is told not to (KIP-814).
+ * Up to JoinGroup version 8, a restarted leader gets its old id as the leader id. Otherwise it would compute an
+ * assignment, which a stable group ignores. From version 9 it is told to skip the assignment (KIP-814).
  */
 function stored({ group, member, supportsSkipping, before }: Replacement): JoinResult {
   const result = currentGeneration(group, member);
@@ -80,7 +80,7 @@ function stored({ group, member, supportsSkipping, before }: Replacement): JoinR
   return { ...result, leaderId: before.leaderId ?? "", members: [] };
 }
 
-/** The log knows the old id only, so everything is as it was. */
+/** The append failed and the log has only the old id, so undo the replacement. */
 function revert({ group, member, before }: Replacement, error: ErrorCode): JoinResult {
   group.rename(member, before.memberId);
   group.setProtocols(member, before.protocols);

@@ -6,23 +6,23 @@ function plays(text: string, rules: Partial<GroupRules> = {}): void {
   expect(new GroupScript(rules).play(dedent(text))).toEqual(dedent(text));
 }
 
-test("who may not sync is told why, in this order", () => {
+test("validates SyncGroup in this order", () => {
   plays(`
     sync z id=c-a gen=1
       z <- UNKNOWN_MEMBER_ID
     join a protocols=range:A
-      ! group rebalances
+      ! Rebalancing group
     join b instance=i
     sync z2 id= gen=1
       z2 <- UNKNOWN_MEMBER_ID
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A i-b@i:A
       b <- NONE id=i-b gen=1 consumer/range leader=c-a
     sync z3 id=c-a gen=1 instance=j
       z3 <- UNKNOWN_MEMBER_ID
     sync z4 id=c-a gen=1 instance=i
-      ! member fenced
+      ! Fenced static member
       z4 <- FENCED_INSTANCE_ID
     sync z5 id=c-x gen=1
       z5 <- UNKNOWN_MEMBER_ID
@@ -35,36 +35,36 @@ test("who may not sync is told why, in this order", () => {
     sync z9 id=c-a gen=1 type=consumer protocol=sticky
       z9 <- INCONSISTENT_GROUP_PROTOCOL
     sync a2 id=c-a gen=1 type=consumer protocol=range
-      ! the leader has left members without an assignment
+      ! Group leader left members without an assignment
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A=""] [i-b 10000/60000 A=""]
   `);
 });
 
-test("while members join, a SyncGroup has come too late", () => {
+test("rejects SyncGroup during the join phase", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     join b
-      ! group rebalances
+      ! Rebalancing group
     sync a2 id=c-a gen=1
       a2 <- REBALANCE_IN_PROGRESS
   `);
 });
 
-test("an empty group has nobody who syncs", () => {
+test("rejects SyncGroup for an empty group", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     leave c-a
-      ! member left
-      ! group rebalances
-      ! group is empty
+      ! Member left group
+      ! Rebalancing group
+      ! Group is empty
       append 1: g gen=2 consumer/null leader=null
       NONE NONE
     sync a2 id=c-a gen=2
@@ -72,14 +72,14 @@ test("an empty group has nobody who syncs", () => {
   `);
 });
 
-test("assignments are told when the log has them, to all who wait and to those who come later", () => {
+test("assignments are sent once stored, both to waiting members and to later ones", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     join c
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A c-c:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
       c <- NONE id=c-c gen=1 consumer/range leader=c-a
@@ -106,17 +106,17 @@ test("assignments are told when the log has them, to all who wait and to those w
   `);
 });
 
-test("whom the leader leaves out gets nothing, which is not null", () => {
+test("a member that the leader omits gets an empty assignment, not null", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x
-      ! the leader has left members without an assignment
+      ! Group leader left members without an assignment
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [c-b 10000/60000 A=""]
     sync b2 id=c-b gen=1
     done 1
@@ -125,23 +125,23 @@ test("whom the leader leaves out gets nothing, which is not null", () => {
   `);
 });
 
-test("assignments that can't be stored: every member is told, the group rebalances, and nobody keeps one", () => {
+test("if storing the assignments fails, all members get an error, none keeps one and the group rebalances", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [c-b 10000/60000 A="y"]
     sync b2 id=c-b gen=1
     done 1 NOT_LEADER_OR_FOLLOWER
-      ! group record could not be stored
+      ! Failed to store group metadata
       a2 <- NOT_COORDINATOR
       b2 <- NOT_COORDINATOR
-      ! group rebalances
+      ! Rebalancing group
     beat id=c-a gen=1
       REBALANCE_IN_PROGRESS
   `);
@@ -160,30 +160,33 @@ const failures = {
   CORRUPT_MESSAGE: "CORRUPT_MESSAGE",
 };
 
-test.each(Object.entries(failures))("an append of assignments that fails with %s is told as %s", (error, told) => {
-  const script = new GroupScript();
-  script.play(["join a", "+0", "sync a2 id=c-a gen=1"]);
-  expect(script.play([`done 1 ${error}`])).toContain(`  a2 <- ${told}`);
-});
+test.each(Object.entries(failures))(
+  "an append of assignments that fails with %s is reported as %s",
+  (error, clientError) => {
+    const script = new GroupScript();
+    script.play(["join a", "+0", "sync a2 id=c-a gen=1"]);
+    expect(script.play([`done 1 ${error}`])).toContain(`  a2 <- ${clientError}`);
+  },
+);
 
-test("the append of a generation that has passed means nothing, even when the next one awaits its assignments", () => {
+test("ignores an earlier generation's append, even when the next one is waiting for assignments", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [c-b 10000/60000 A="y"]
     leave c-b
-      ! member left
+      ! Member left group
       a2 <- REBALANCE_IN_PROGRESS
-      ! group rebalances
+      ! Rebalancing group
       NONE NONE
     join a3 id=c-a
-      ! group has a new generation
+      ! Group started a new generation
       a3 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A
     sync a4 id=c-a gen=2 assign=c-a:z
       append 2: g gen=2 consumer/range leader=c-a [c-a 10000/60000 A="z"]
@@ -196,39 +199,39 @@ test("the append of a generation that has passed means nothing, even when the ne
   `);
 });
 
-test("the failed append of a generation that has passed means nothing either", () => {
+test("ignores an earlier generation's failed append too", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     join b
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync a2 id=c-a gen=1 assign=c-a:x,c-b:y
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"] [c-b 10000/60000 A="y"]
     leave c-b
-      ! member left
+      ! Member left group
       a2 <- REBALANCE_IN_PROGRESS
-      ! group rebalances
+      ! Rebalancing group
       NONE NONE
     join a3 id=c-a
-      ! group has a new generation
+      ! Group started a new generation
       a3 <- NONE id=c-a gen=2 consumer/range leader=c-a members c-a:A
     done 1 NOT_ENOUGH_REPLICAS
-      ! group record could not be stored
+      ! Failed to store group metadata
     describe
       NONE CompletingRebalance consumer/
       c-a c /h 10000/60000 =""
   `);
 });
 
-test("a SyncGroup that is sent again takes the place of the one that waits, and the leader's is stored once", () => {
+test("a resent SyncGroup supersedes the waiting one, and the leader's assignments are stored once", () => {
   plays(`
     join a
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     sync a2 id=c-a gen=1 assign=c-a:x
       append 1: g gen=1 consumer/range leader=c-a [c-a 10000/60000 A="x"]
@@ -242,13 +245,13 @@ test("a SyncGroup that is sent again takes the place of the one that waits, and 
   `);
 });
 
-test("who waits for its assignment does not fail, and has a whole session after it", () => {
+test("a member waiting for its assignment does not time out, and then gets a full session", () => {
   plays(`
     join a session=6000
-      ! group rebalances
+      ! Rebalancing group
     join b session=6000
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A c-b:A
       b <- NONE id=c-b gen=1 consumer/range leader=c-a
     sync b2 id=c-b gen=1
@@ -261,34 +264,34 @@ test("who waits for its assignment does not fail, and has a whole session after 
       b2 <- NONE consumer/range "y"
     +5999
     +1
-      ! member failed
-      ! group rebalances
-      ! member failed
-      ! group is empty
+      ! Removed failed group member
+      ! Rebalancing group
+      ! Removed failed group member
+      ! Group is empty
       append 2: g gen=2 consumer/null leader=null
   `);
 });
 
-test("who waits for assignments that fail has a whole session after that", () => {
+test("a waiting member gets a full session after the assignments fail to be stored", () => {
   plays(`
     join a session=6000
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     sync a2 id=c-a gen=1 assign=c-a:x
       append 1: g gen=1 consumer/range leader=c-a [c-a 6000/60000 A="x"]
     +6000
     done 1 NOT_ENOUGH_REPLICAS
-      ! group record could not be stored
+      ! Failed to store group metadata
       a2 <- COORDINATOR_NOT_AVAILABLE
-      ! group rebalances
+      ! Rebalancing group
     deadline
       in 6000
     +5999
     +1
-      ! member failed
-      ! group is empty
+      ! Removed failed group member
+      ! Group is empty
       append 2: g gen=2 consumer/null leader=null
   `);
 });
@@ -296,9 +299,9 @@ test("who waits for assignments that fail has a whole session after that", () =>
 test("a SyncGroup in a stable group restarts the session", () => {
   plays(`
     join a session=6000
-      ! group rebalances
+      ! Rebalancing group
     +0
-      ! group has a new generation
+      ! Group started a new generation
       a <- NONE id=c-a gen=1 consumer/range leader=c-a members c-a:A
     sync a2 id=c-a gen=1 assign=c-a:x
       append 1: g gen=1 consumer/range leader=c-a [c-a 6000/60000 A="x"]
@@ -309,9 +312,9 @@ test("a SyncGroup in a stable group restarts the session", () => {
       a3 <- NONE consumer/range "x"
     +5000
     +1000
-      ! member failed
-      ! group rebalances
-      ! group is empty
+      ! Removed failed group member
+      ! Rebalancing group
+      ! Group is empty
       append 2: g gen=2 consumer/null leader=null
   `);
 });

@@ -2,10 +2,10 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { checkMember, syncError, type GroupContext } from "./context.ts";
 import type { Group } from "./group.ts";
 import { noBytes, type Member } from "./member.ts";
-import { endPendingSyncOf, giveUpAssignments, prepareRebalance } from "./rebalance.ts";
+import { endPendingSyncOf, abortAssignments, prepareRebalance } from "./rebalance.ts";
 import type { Now, SyncRequest, SyncResult } from "./types.ts";
 
-/** SyncGroup, from the moment that its group is known. Source: GroupCoordinator.doSyncGroup at 3.8.0. */
+/** Handles SyncGroup once the group is looked up. Source: GroupCoordinator.doSyncGroup at 3.8.0. */
 export function syncGroup(context: GroupContext, group: Group, request: SyncRequest, ticket: number, now: Now): void {
   const error = check(context, group, request);
   const member = group.members.get(request.memberId);
@@ -22,7 +22,7 @@ export function syncGroup(context: GroupContext, group: Group, request: SyncRequ
   if (member.syncTicket !== undefined) context.effects.push({ kind: "superseded", ticket: member.syncTicket });
   member.syncTicket = ticket;
   endPendingSyncOf(context, group, member);
-  // One that the leader sends again waits for the append of the first.
+  // A repeated SyncGroup from the leader waits for the first one's append.
   if (group.leaderId === member.id && group.assignmentToken === undefined) store(context, group, request);
 }
 
@@ -45,14 +45,14 @@ function check(context: GroupContext, group: Group, request: SyncRequest): Error
   }
 }
 
-/** The leader's assignments go to the log before anybody is told. */
+/** The leader's assignments are stored before any member receives them. */
 function store(context: GroupContext, group: Group, request: SyncRequest): void {
   const assignments = new Map<string, Buffer>();
   for (const { memberId, assignment } of request.assignments)
     if (group.members.has(memberId)) assignments.set(memberId, Buffer.from(assignment));
   const without = [...group.members.keys()].filter((memberId) => !assignments.has(memberId));
   if (without.length > 0)
-    context.log("warn", "the leader has left members without an assignment", {
+    context.log("warn", "Group leader left members without an assignment", {
       group: group.id,
       generation: group.generation,
       members: without,
@@ -67,7 +67,7 @@ function store(context: GroupContext, group: Group, request: SyncRequest): void 
   });
 }
 
-/** `error` is already what a member may be told. Of a generation that has passed nothing is wanted any more. */
+/** `error` is already mapped to a client-facing error. The outcome for an earlier generation is ignored. */
 export function onAssignmentsStored(
   context: GroupContext,
   group: Group,
@@ -79,15 +79,15 @@ export function onAssignmentsStored(
   if (group.assignmentToken !== token) return;
   group.assignmentToken = undefined;
   if (error !== ErrorCode.NONE) {
-    giveUpAssignments(context, group, error, now);
-    prepareRebalance(context, group, "the assignments could not be stored", now);
+    abortAssignments(context, group, error, now);
+    prepareRebalance(context, group, "failed to store the assignments", now);
     return;
   }
   group.moveTo("Stable", now.wallMs);
   for (const member of group.members.values()) {
     member.assignment = assignments.get(member.id) ?? noBytes;
-    // Its session may have rung while it waited, which did not count.
-    if (context.answerSync(member, assigned(group, member))) context.restartSession(group, member, now);
+    // Session timeouts are suspended while a member waits, so restart the session.
+    if (context.respondToSync(member, assigned(group, member))) context.restartSession(group, member, now);
   }
 }
 

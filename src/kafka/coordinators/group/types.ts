@@ -1,15 +1,15 @@
 import type { LogFields } from "../../../host/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 
-/** What goes into the group coordinator's core and what comes out of it. Nothing here knows bytes on a wire or a disk. */
+/** Inputs and outputs of the group coordinator's core, independent of the wire and disk formats. */
 
-/** The time of an input: `ms` is monotonic and decides deadlines, `wallMs` goes into records and decides expiry. */
+/** The time of an input: `ms` is monotonic and drives deadlines; `wallMs` is stored and drives offset expiry. */
 export interface Now {
   readonly ms: number;
   readonly wallMs: number;
 }
 
-/** A way to assign that a member can take part in, in the order of its preference; `metadata` is the member's own. */
+/** An assignment protocol that a member supports, with the member's metadata for it. */
 export interface GroupProtocol {
   readonly name: string;
   readonly metadata: Buffer;
@@ -27,13 +27,13 @@ export interface JoinRequest {
   readonly sessionTimeoutMs: number;
   readonly protocolType: string;
   readonly protocols: readonly GroupProtocol[];
-  /** A dynamic member without an id gets one first and joins with it (KIP-394). */
+  /** A dynamic member without an id is first given one and must rejoin with it (KIP-394). */
   readonly requireKnownMemberId: boolean;
-  /** The client knows `skipAssignment` (KIP-814). */
+  /** The client supports `skipAssignment` (KIP-814). */
   readonly supportsSkipping: boolean;
-  /** Why it joins, in the client's words (KIP-800). */
+  /** The client's reason for joining (KIP-800). */
   readonly reason: string | null;
-  /** What makes a new member's id unique. */
+  /** Appended to a new member's id to make it unique. */
   readonly memberSuffix: string;
 }
 
@@ -45,7 +45,7 @@ export interface JoinResult {
   readonly protocolName: string | null;
   readonly leaderId: string;
   readonly skipAssignment: boolean;
-  /** The leader's only: all members, with their metadata for the chosen protocol. */
+  /** All members with their metadata for the chosen protocol. Empty except for the leader. */
   readonly members: readonly {
     readonly memberId: string;
     readonly instanceId: string | null;
@@ -53,7 +53,7 @@ export interface JoinResult {
   }[];
 }
 
-/** A member as its own requests name it. `generation` -1: no member of a group. */
+/** How a request identifies its member. `generation` is -1 if the client is not a group member. */
 export interface MemberRef {
   readonly groupId: string;
   readonly memberId: string;
@@ -62,10 +62,10 @@ export interface MemberRef {
 }
 
 export interface SyncRequest extends MemberRef {
-  /** Null where the client does not say. */
+  /** Null if the request's version lacks the field. */
   readonly protocolType: string | null;
   readonly protocolName: string | null;
-  /** The leader's only. */
+  /** Sent by the leader only. */
   readonly assignments: readonly { readonly memberId: string; readonly assignment: Buffer }[];
 }
 
@@ -85,18 +85,18 @@ export interface CommitPartition extends TopicPartition {
   readonly offset: number;
   readonly leaderEpoch: number;
   readonly metadata: string;
-  /** Undefined: now. */
+  /** Undefined means the current time. */
   readonly commitWallMs: number | undefined;
 }
 
 export interface CommitRequest extends MemberRef {
-  /** Undefined: as long as the broker's offsets.retention.minutes says. */
+  /** Undefined means the broker's offsets.retention.minutes. */
   readonly retentionMs: number | undefined;
   readonly partitions: readonly CommitPartition[];
 }
 
 export interface FetchedOffset extends TopicPartition {
-  /** -1 where nothing is committed. */
+  /** -1 if no offset is committed. */
   readonly offset: number;
   readonly leaderEpoch: number;
   readonly metadata: string;
@@ -105,11 +105,11 @@ export interface FetchedOffset extends TopicPartition {
 
 export interface CommittedOffset {
   readonly offset: number;
-  /** The leader epoch of the record before, as the client committed it; -1 where it did not say. */
+  /** The leader epoch of the last consumed record, as committed by the client; -1 if it gave none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
   readonly commitWallMs: number;
-  /** Only where the client asked for a retention of its own (OffsetCommit 2 to 4). */
+  /** Set only if the client requested its own retention time (OffsetCommit versions 2 to 4). */
   readonly expireWallMs: number | undefined;
 }
 
@@ -126,12 +126,12 @@ export interface StoredMember {
 }
 
 export interface StoredGroup {
-  /** "" where the group has none: offsets were committed without members. */
+  /** "" for a group that only commits offsets and never had members. */
   readonly protocolType: string;
   readonly generation: number;
   readonly protocolName: string | null;
   readonly leaderId: string | null;
-  /** Since when the group is in its state; undefined in old records. */
+  /** When the group entered its state; undefined in old records. */
   readonly stateWallMs: number | undefined;
   readonly members: readonly StoredMember[];
 }
@@ -153,7 +153,7 @@ export interface LoadedOffset extends TopicPartition {
   readonly appendedOffset: number;
 }
 
-/** A group as its log tells it. */
+/** A group as rebuilt from the log. */
 export interface LoadedGroup {
   readonly groupId: string;
   /** Undefined: only offsets were found. */
@@ -163,15 +163,15 @@ export interface LoadedGroup {
   readonly transactional: readonly (LoadedOffset & { readonly producerId: number })[];
 }
 
-/** What the core asks its driver to do, in order. A ticket stands for a request that waits, a token for an append. */
+/** Actions for the driver to perform, in order. A ticket identifies a waiting request, a token an append. */
 export type GroupEffect =
   | { readonly kind: "joined"; readonly ticket: number; readonly result: JoinResult }
   | { readonly kind: "synced"; readonly ticket: number; readonly result: SyncResult }
   /** `errors` in the order of the request's partitions. */
   | { readonly kind: "committed"; readonly ticket: number; readonly errors: readonly ErrorCode[] }
-  /** The same member asked again over another connection: nothing true can be said to this one. */
+  /** The member sent the request again on another connection. No response would be accurate, so this one gets none. */
   | { readonly kind: "superseded"; readonly ticket: number }
-  /** `acks` "none" and token 0: nobody waits. */
+  /** With `acks` "none" and token 0, the outcome is not reported to the core. */
   | {
       readonly kind: "append";
       readonly partition: number;

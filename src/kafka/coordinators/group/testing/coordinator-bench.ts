@@ -34,20 +34,20 @@ const CONFIG: GroupConfig = {
 const LOG: Partial<LogConfig> = { cleanupPolicy: ["compact"] };
 
 export interface CoordinatorBenchOptions {
-  /** Timers ring so much too early, as a machine's may. */
+  /** Timers fire this much too early, as real ones may. */
   readonly earlyMs?: number;
   readonly config?: Partial<GroupConfig>;
   readonly tailBytesMax?: number;
   readonly partitionCount?: GroupCoordinatorOptions["partitionCount"];
 }
 
-/** For tests: a coordinator over real partitions of broker 1, which it is told of as `ReplicaManager` does. */
+/** A test coordinator over real partitions of broker 1. Role changes are reported as `ReplicaManager` does it. */
 export class CoordinatorBench {
   readonly partitions: PartitionBench;
   readonly coordinator: GroupCoordinator;
-  /** What min.insync.replicas says. */
+  /** min.insync.replicas */
   inSyncMin = 1;
-  /** Of every line that was logged. */
+  /** The message of every log line. */
   readonly logged: string[] = [];
   readonly #epochs = new Map<number, number>();
 
@@ -98,7 +98,7 @@ export class CoordinatorBench {
     return partition.isLeader ? leaderEpoch : undefined;
   }
 
-  /** Broker 1 leads, newly or on. */
+  /** Makes broker 1 the leader, in a new epoch. */
   lead(index = 0, leadership: Partial<Leadership> = {}): void {
     this.coordinator.onRole(index, this.#become(index, leadership));
   }
@@ -107,7 +107,7 @@ export class CoordinatorBench {
     this.coordinator.onRole(index, this.#become(index, { leader: 2 }));
   }
 
-  /** Leads, and has loaded. */
+  /** Makes broker 1 the leader and waits for the load. */
   async own(index = 0, leadership: Partial<Leadership> = {}): Promise<void> {
     this.lead(index, leadership);
     await this.run(100);
@@ -159,7 +159,7 @@ export class CoordinatorBench {
     });
   }
 
-  /** A member that joins alone and leads, before its assignment. */
+  /** Joins a single member, which becomes the leader and has no assignment yet. */
   async joined(groupId: string): Promise<JoinResult> {
     const result = await this.settle(this.join(groupId));
     assert(result !== "superseded" && result.error === ErrorCode.NONE, "joined");
@@ -182,7 +182,7 @@ export class CoordinatorBench {
     });
   }
 
-  /** What a request of the group meets: its member is unknown where it is served. */
+  /** Probes the group with a heartbeat: UNKNOWN_MEMBER_ID means that it is served here. */
   status(groupId = "g"): ErrorCode {
     return this.coordinator.heartbeat({ groupId, memberId: "nobody", instanceId: null, generation: 0 });
   }
@@ -195,7 +195,7 @@ export class CoordinatorBench {
     return this.partitions.run(ms);
   }
 
-  /** What happens by itself after what the disk still had to do. */
+  /** Counts the events that still occur once pending disk I/O has finished. */
   async eventsLeft(): Promise<number> {
     const { world } = this.partitions;
     await this.run(500);
@@ -204,7 +204,7 @@ export class CoordinatorBench {
     return world.events - events;
   }
 
-  /** Groups that the log's records name, in their order. */
+  /** The group id of each record in the log, in order. Tombstones are prefixed with "-". */
   async stored(): Promise<string[]> {
     const { log } = this.partition();
     const read = await this.settle(

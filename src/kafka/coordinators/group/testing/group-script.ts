@@ -16,16 +16,18 @@ import type {
 } from "../types.ts";
 
 /**
- * A conversation with the group core as text: a line is an input, the lines that are indented below it are what came
- * out. `play` gives the text anew with what comes out now, so that a test compares the two.
+ * Runs a text script against the group core. Each line is an input, and the lines indented below it are its outputs.
+ * `play` returns the script with the actual outputs, so that a test can compare the two.
  *
- *     join a [id=] [group=g] [instance=] [session=10000] [rebalance=60000] [type=consumer] [protocols=range:A,sticky:B] [known] [skips]
+ *     join a [id=] [group=g] [instance=] [session=10000] [rebalance=60000] [type=consumer]
+ *         [protocols=range:A,sticky:B] [known] [skips]
  *     sync a id= gen= [instance=] [type=] [protocol=] [assign=member:bytes,…]
  *     beat id= gen= [instance=]                    leave member… @instance… member@instance
  *     commit a [id=] [gen=-1] [instance=] [retention=] [commitTime=] topic-0=5/metadata …
  *     fetch topic-0 … | all [stable]               list [states=] [types=]        describe        delete group…
  *     deleteOffsets topic-0 …                      partitionsDeleted topic-0 …    expireOffsets
- *     done token [ERROR]                           +1000 (time passes, deadlines ring)   wall 1000 (the wall clock alone steps)
+ *     done token [ERROR]                           +1000 (time passes, deadlines fire)
+ *     wall 1000 (only the wall clock steps)
  *     loading | loaded | unload | reload           deadline
  *
  * The first word after join, sync and commit names the ticket, and makes a new member's id unique: the member of
@@ -64,7 +66,7 @@ export class GroupScript {
     return { ms: this.#ms, wallMs: this.#wallMs };
   }
 
-  /** What is in the log. */
+  /** The records in the log. */
   stored(): LoadedGroup[] {
     return foldLog(this.#log);
   }
@@ -182,7 +184,8 @@ export class GroupScript {
           errorName(fetched.error),
           ...fetched.offsets.map(
             ({ topic, partition, offset, leaderEpoch, metadata, error }) =>
-              `${topic}-${partition}=${offset}/${metadata}${leaderEpoch === -1 ? "" : ` epoch=${leaderEpoch}`}${error === ErrorCode.NONE ? "" : ` ${errorName(error)}`}`,
+              `${topic}-${partition}=${offset}/${metadata}` +
+              `${leaderEpoch === -1 ? "" : ` epoch=${leaderEpoch}`}${error === ErrorCode.NONE ? "" : ` ${errorName(error)}`}`,
           ),
         ];
       }
@@ -203,7 +206,8 @@ export class GroupScript {
           `${errorName(error)} ${state} ${protocolType}/${protocolName}`,
           ...members.map(
             (each) =>
-              `${each.memberId}${each.instanceId === null ? "" : `@${each.instanceId}`} ${each.clientId} ${each.clientHost} ${showMember(each)}`,
+              `${each.memberId}${each.instanceId === null ? "" : `@${each.instanceId}`} ` +
+              `${each.clientId} ${each.clientHost} ${showMember(each)}`,
           ),
         ];
       }
@@ -266,7 +270,10 @@ export class GroupScript {
         return `${this.#tickets[effect.ticket]} <- ${showJoin(effect.result)}`;
       case "synced": {
         const { error, protocolType, protocolName, assignment } = effect.result;
-        return `${this.#tickets[effect.ticket]} <- ${errorName(error)}${error === ErrorCode.NONE ? ` ${protocolType}/${protocolName} "${assignment.toString()}"` : ""}`;
+        return (
+          `${this.#tickets[effect.ticket]} <- ${errorName(error)}` +
+          (error === ErrorCode.NONE ? ` ${protocolType}/${protocolName} "${assignment.toString()}"` : "")
+        );
       }
       case "committed":
         return `${this.#tickets[effect.ticket]} <- ${effect.errors.length === 0 ? "nothing" : effect.errors.map(errorName).join(" ")}`;
@@ -285,7 +292,7 @@ export class GroupScript {
   }
 }
 
-/** What a log says in the end: the last record of each key. */
+/** The compacted view of a log: the last record for each key. */
 export function foldLog(
   log: readonly { readonly records: readonly StoredRecord[]; readonly baseOffset: number }[],
 ): LoadedGroup[] {
@@ -313,7 +320,7 @@ export function foldLog(
   }));
 }
 
-/** Without the indentation that all lines share, and without empty lines at both ends. */
+/** Removes the common indentation and leading and trailing empty lines. */
 export function dedent(text: string): string[] {
   const lines = text.replace(/^\n+|\s+$/g, "").split("\n");
   const indent = Math.min(
@@ -385,7 +392,8 @@ function showRecord(record: StoredRecord): string {
     const { topic, partition, value } = record;
     return value === null
       ? `-${topic}-${partition}`
-      : `${topic}-${partition}=${value.offset}/${value.metadata}${value.expireWallMs === undefined ? "" : ` expires=${value.expireWallMs}`}`;
+      : `${topic}-${partition}=${value.offset}/${value.metadata}` +
+          (value.expireWallMs === undefined ? "" : ` expires=${value.expireWallMs}`);
   }
   const { groupId, value } = record;
   if (value === null) return `-${groupId}`;
