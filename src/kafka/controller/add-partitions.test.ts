@@ -35,7 +35,7 @@ function stage(replicas: readonly (readonly number[])[] = [[2, 3]], moving = fal
   return { zk, run, stored, add };
 }
 
-test("new partitions are placed on from the brokers of the first one; what else the znode holds stays", () => {
+test("assigns new partitions starting from partition 0's broker, and keeps the znode's other keys", () => {
   const { zk, add, stored } = stage();
   expect(add({ count: 4 })).toMatchObject({ kind: "grown" });
   expect(stored()).toEqual([
@@ -47,7 +47,7 @@ test("new partitions are placed on from the brokers of the first one; what else 
   expect(zk.json(paths.topic("t"))).toMatchObject({ topic_id: "kept", version: 2 });
 });
 
-test("new partitions go where the request says", () => {
+test("uses the assignment in the request", () => {
   const { add, stored } = stage();
   expect(add({ count: 3, assignments: [{ brokerIds: [1, 2] }, { brokerIds: [3, 1] }] })).toMatchObject({
     kind: "grown",
@@ -59,41 +59,41 @@ test("new partitions go where the request says", () => {
   ]);
 });
 
-test("what is only to be checked is not written", () => {
+test("writes nothing with validateOnly", () => {
   const { add, stored } = stage();
   expect(add({ count: 3 }, true)).toMatchObject({ kind: "grown" });
   expect(stored()).toEqual([[2, 3]]);
 });
 
 const refusals: readonly [string, Partial<PartitionsToAdd>, ErrorCode][] = [
-  ["a topic that is not there", { name: "u" }, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
-  ["as many partitions as there are", { count: 1 }, ErrorCode.INVALID_PARTITIONS],
+  ["an unknown topic", { name: "u" }, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+  ["the current partition count", { count: 1 }, ErrorCode.INVALID_PARTITIONS],
   ["fewer partitions", { count: 0 }, ErrorCode.INVALID_PARTITIONS],
   ["more partitions than a znode holds", { count: 2_000_000 }, ErrorCode.INVALID_PARTITIONS],
-  ["an assignment too few", { count: 3, assignments: [{ brokerIds: [1, 2] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
+  ["too few assignments", { count: 3, assignments: [{ brokerIds: [1, 2] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
+  ["an unknown broker", { count: 2, assignments: [{ brokerIds: [1, 9] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
+  ["a duplicate broker", { count: 2, assignments: [{ brokerIds: [1, 1] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
   [
-    "a broker that is not there",
-    { count: 2, assignments: [{ brokerIds: [1, 9] }] },
+    "a different replication factor",
+    { count: 2, assignments: [{ brokerIds: [1] }] },
     ErrorCode.INVALID_REPLICA_ASSIGNMENT,
   ],
-  ["one broker twice", { count: 2, assignments: [{ brokerIds: [1, 1] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
-  ["another number of replicas", { count: 2, assignments: [{ brokerIds: [1] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
   ["no replicas", { count: 2, assignments: [{ brokerIds: [] }] }, ErrorCode.INVALID_REPLICA_ASSIGNMENT],
 ];
 for (const [what, asked, errorCode] of refusals) {
-  test(`${what}: refused, and nothing is written`, () => {
+  test(`rejects ${what} and writes nothing`, () => {
     const { add, stored } = stage();
     expect(add(asked)).toMatchObject({ kind: "refused", errorCode });
     expect(stored()).toEqual([[2, 3]]);
   });
 }
 
-test("no partitions are added while some are being reassigned, and more replicas than brokers can't be had", () => {
+test("rejects a topic that is being reassigned, and more replicas than brokers", () => {
   expect(stage([[2, 3]], true).add({})).toMatchObject({ errorCode: ErrorCode.REASSIGNMENT_IN_PROGRESS });
   expect(stage([[1, 2, 3, 4]]).add({})).toMatchObject({ errorCode: ErrorCode.INVALID_REPLICATION_FACTOR });
 });
 
-test("of two requests at the same time the second builds on the first", () => {
+test("the second of two concurrent requests builds on the first", () => {
   const { zk, run, stored } = stage();
   let others = 1;
   const growth = run(

@@ -4,10 +4,10 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { alterIsrResponse } from "../protocol/messages/alter-isr.ts";
 import { paths } from "../znodes/paths.ts";
 import { remove, setData, ZkCode, type ZkReply } from "../znodes/requests.ts";
-import type { Answer } from "./effects.ts";
-import { ClusterModel, type AskedIsr, type ModelBroker } from "./testing/cluster-model.ts";
+import type { ControllerResponse } from "./effects.ts";
+import { ClusterModel, type RequestedIsr, type ModelBroker } from "./testing/cluster-model.ts";
 
-type Response = Extract<Answer, { api: "alterIsr" }>["response"];
+type Response = Extract<ControllerResponse, { api: "alterIsr" }>["response"];
 
 function clusterOf(...ids: number[]): ClusterModel {
   const cluster = new ClusterModel();
@@ -25,7 +25,7 @@ function led(): ClusterModel {
   return cluster;
 }
 
-const asked = (change: Partial<AskedIsr> = {}): AskedIsr => ({
+const asked = (change: Partial<RequestedIsr> = {}): RequestedIsr => ({
   topic: "orders",
   partition: 0,
   leaderEpoch: 0,
@@ -39,11 +39,11 @@ function answered(cluster: ClusterModel, ticket: number): Response {
     const answer = answers.get(ticket);
     if (answer !== undefined && answer !== "refused" && answer.api === "alterIsr") return answer.response;
   }
-  throw new Error(`ticket ${ticket} has no answer`);
+  throw new Error(`ticket ${ticket} has no response`);
 }
 
-/** Asks, lets everything happen, and returns the answer. */
-function ask(cluster: ClusterModel, brokerId: number, ...changes: readonly AskedIsr[]): Response {
+/** Sends the request, runs the cluster until it is idle, and returns the response. */
+function ask(cluster: ClusterModel, brokerId: number, ...changes: readonly RequestedIsr[]): Response {
   const ticket = cluster.alterIsr(brokerId, changes);
   cluster.settle();
   return answered(cluster, ticket);
@@ -65,7 +65,7 @@ const told = (broker: ModelBroker): string[] =>
 const isWrite = (broker: ModelBroker): boolean =>
   broker.waiting.some((request) => request.op === "multi" && request.ops.some(({ op }) => op === "setData"));
 
-test("a leader's ISR is written; the answer has the new version; every broker hears by UpdateMetadata, and nobody by LeaderAndIsr", () => {
+test("writes the ISR, responds with the new version, and sends UpdateMetadata to all brokers but no LeaderAndIsr", () => {
   const cluster = led();
   const response = ask(cluster, 1, asked());
   expect(response).toEqual({
@@ -93,13 +93,13 @@ test("a leader's ISR is written; the answer has the new version; every broker he
   expect(cluster.broker(3).received[0]?.body).toMatchObject({
     topicStates: [{ partitionStates: [{ leader: 1, leaderEpoch: 0, isr: [1, 2], zkVersion: 1 }] }],
   });
-  expect(cluster.controller.logged).toContain("info ISRs altered");
+  expect(cluster.controller.logged).toContain("info Altered ISRs");
   expect(alterIsrResponse.decode(alterIsrResponse.encode(response, 0), 0)).toMatchObject({
     topics: [{ partitions: [{ isr: [1, 2], currentIsrVersion: 1 }] }],
   });
 });
 
-test("a request with another broker epoch, lower or higher, or of an unknown broker is refused as a whole", () => {
+test("rejects the whole request for a lower or higher broker epoch or an unknown broker", () => {
   const cluster = led();
   const { epoch } = cluster.broker(1);
   const tickets = [
@@ -115,7 +115,7 @@ test("a request with another broker epoch, lower or higher, or of an unknown bro
   expect(told(cluster.broker(2))).toEqual([]);
 });
 
-test("each partition is judged by itself, and those that fail are announced with the others", () => {
+test("validates each partition separately, and includes failed ones in UpdateMetadata", () => {
   const cluster = led();
   cluster.createTopic("waiting", [9]);
   cluster.settle();
@@ -143,11 +143,11 @@ test("each partition is judged by itself, and those that fail are announced with
     UNKNOWN_TOPIC_OR_PARTITION,
   ]);
   expect(cluster.partitionState("orders", 0)).toMatchObject({ isr: [1] });
-  // `waiting` has no state to tell of.
+  // `waiting` has no state to send.
   expect(told(cluster.broker(2)).toSorted()).toEqual(["updateMetadata orders-0", "updateMetadata orders-1"]);
 });
 
-test("the leader epoch must be the one in force: a lower one is fenced, a higher one is no valid request", () => {
+test("fences a lower leader epoch and rejects a higher one as invalid", () => {
   const cluster = led();
   cluster.stop(3);
   cluster.settle();
@@ -161,7 +161,7 @@ test("the leader epoch must be the one in force: a lower one is fenced, a higher
   expect(told(cluster.broker(2)).at(-1)).toBe("updateMetadata orders-0");
 });
 
-test("an ISR that is empty, lacks the leader, has a stranger or somebody twice, or comes from a follower is no valid request", () => {
+test("rejects an ISR that is empty, lacks the leader, has a non-replica or a duplicate, or comes from a follower", () => {
   const cluster = led();
   const requests: [number, number[]][] = [
     [1, []],
@@ -180,7 +180,7 @@ test("an ISR that is empty, lacks the leader, has a stranger or somebody twice, 
   expect(cluster.partitionState("orders", 0)).toMatchObject({ isr: [1, 2, 3], zkVersion: 0 });
 });
 
-test("what is in force already succeeds with ZooKeeper's version, whatever the order and the version asked with, and is not written again", () => {
+test("an unchanged ISR succeeds with ZooKeeper's version and no write, regardless of order and requested version", () => {
   const cluster = led();
   expect(ask(cluster, 1, asked({ isr: [3, 1, 2], zkVersion: 5 })).topics[0]?.partitions[0]).toMatchObject({
     errorCode: 0,
@@ -190,7 +190,7 @@ test("what is in force already succeeds with ZooKeeper's version, whatever the o
   expect(cluster.zk.version(paths.partitionState("orders", 0))).toBe(0);
 });
 
-test("the same request again, since its answer was lost, succeeds at the same controller and at the next one", () => {
+test("a request resent after a lost response succeeds at the same controller and at the next one", () => {
   const cluster = led();
   const change = asked({ partition: 1, isr: [2, 1] });
   ask(cluster, 2, change);
@@ -212,7 +212,7 @@ test("the same request again, since its answer was lost, succeeds at the same co
   });
 });
 
-test("a write whose reply ZooKeeper lost is recognised as this controller's own", () => {
+test("recognises its own write after a lost ZooKeeper reply", () => {
   const cluster = led();
   const ticket = cluster.alterIsr(1, [asked()]);
   while (!isWrite(cluster.controller)) cluster.advance(cluster.controller);
@@ -228,7 +228,7 @@ test("a write whose reply ZooKeeper lost is recognised as this controller's own"
   );
 });
 
-test("a version that is not ZooKeeper's is refused; what is there is read, so that it succeeds when asked for", () => {
+test("rejects a version that is not ZooKeeper's and rereads the state, so that a request for that ISR succeeds", () => {
   const cluster = led();
   cluster.expandIsr("orders", 0, [1, 3]);
   cluster.zk.apply(remove(`${paths.isrChanges}/isr_change_0000000000`));
@@ -243,7 +243,7 @@ test("a version that is not ZooKeeper's is refused; what is there is read, so th
   });
 });
 
-test("the leader's version counts, not the controller's: one that has not seen the last change is refused, one from nowhere too", () => {
+test("checks the leader's version, not the controller's: rejects a stale or unknown one", () => {
   const cluster = led();
   ask(cluster, 1, asked());
   for (const zkVersion of [0, 2])
@@ -251,13 +251,14 @@ test("the leader's version counts, not the controller's: one that has not seen t
   expect(cluster.partitionState("orders", 0)).toMatchObject({ isr: [1, 2], zkVersion: 1 });
 });
 
-test("the ISR asked for, but written under an earlier controller, is not this controller's own write", () => {
+test("does not mistake the same ISR written under an earlier controller for its own write", () => {
   const cluster = led();
   cluster.stop(1);
   cluster.start(1);
   cluster.settle();
   expect(cluster.controller.state.context.epoch).toBe(2);
-  // Partition 1 was written by epoch 2, since broker 1 left its ISR; its leader writes as one of an older protocol, with an older epoch.
+  // Partition 1 was written in controller epoch 2, when broker 1 left its ISR. Its leader now writes directly, as under
+  // an older protocol version, with an older controller epoch.
   const { zkVersion, leaderEpoch } = must(cluster.partitionState("orders", 1), "state");
   const state = JSON.stringify({ controller_epoch: 1, leader: 2, version: 1, leader_epoch: leaderEpoch, isr: [2] });
   cluster.zk.apply(setData(paths.partitionState("orders", 1), Buffer.from(state)));
@@ -266,7 +267,7 @@ test("the ISR asked for, but written under an earlier controller, is not this co
   ]);
 });
 
-test("a state of a newer controller is not taken over", () => {
+test("does not adopt a state written by a newer controller", () => {
   const cluster = led();
   const state = JSON.stringify({ controller_epoch: 9, leader: 2, version: 1, leader_epoch: 4, isr: [2] });
   cluster.zk.apply(setData(paths.partitionState("orders", 0), Buffer.from(state)));
@@ -278,12 +279,12 @@ test("a state of a newer controller is not taken over", () => {
   });
 });
 
-test("a write that ZooKeeper refuses is to be sent again, or is final where the topic is being deleted; the others succeed", () => {
+test("a failed write is retriable unless the topic is being deleted, and other partitions succeed", () => {
   const cluster = led();
   cluster.createTopic("going", [2, 9]);
   cluster.createTopic("payments", [2, 3]);
   cluster.settle();
-  // The deletion waits for broker 9 from the beginning of the next controller, so that the leader stays.
+  // The next controller finds the deletion blocked by broker 9 from the start, so the leader stays.
   cluster.deleteTopic("going");
   cluster.stop(1);
   cluster.settle();
@@ -310,14 +311,14 @@ test("a write that ZooKeeper refuses is to be sent again, or is final where the 
   ]);
 });
 
-test("a state that can't be read after a refused write is to be sent again", () => {
+test("an unreadable state after a failed write is a retriable error", () => {
   const cluster = led();
   cluster.zk.apply(setData(paths.partitionState("orders", 0), Buffer.from("{")));
   expect(codes(ask(cluster, 1, asked()))).toEqual([ErrorCode.UNKNOWN_SERVER_ERROR]);
   expect(cluster.controller.state.context.partition("orders", 0)?.leadership).toMatchObject({ isr: [1, 2, 3] });
 });
 
-test("members that are dead or shut down are not refused: a leader would count them for ever", () => {
+test("accepts dead or stopping replicas, which the leader would otherwise count as in sync forever", () => {
   const cluster = led();
   cluster.controlledShutdown(2);
   cluster.settle();
@@ -327,18 +328,18 @@ test("members that are dead or shut down are not refused: a leader would count t
   expect(codes(ask(cluster, 1, asked({ leaderEpoch, isr: [1, 2, 3], zkVersion })))).toEqual([0]);
 });
 
-test("a controller that has moved gives no answer of its own and writes nothing", () => {
+test("a fenced controller writes nothing and produces no response", () => {
   const cluster = led();
   cluster.zk.apply(setData(paths.controllerEpoch, Buffer.from("7")));
   const { controller } = cluster;
   const ticket = cluster.alterIsr(1, [asked()]);
   cluster.settle();
   expect(controller.answers.get(ticket)).toBe("refused");
-  expect(controller.logged).toContain("info no longer the controller");
+  expect(controller.logged).toContain("info Resigned as controller");
   expect(cluster.partitionState("orders", 0)).toMatchObject({ isr: [1, 2, 3] });
 });
 
-test("an answer of ZooKeeper that means nothing makes the controller begin anew, and the leader ask again", () => {
+test("an unexpected ZooKeeper reply causes a controller failover, and the leader retries", () => {
   const cluster = led();
   const { controller } = cluster;
   const request = controller.session.request.bind(controller.session);

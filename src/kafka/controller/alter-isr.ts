@@ -9,17 +9,18 @@ import type { ControllerEvent } from "./effects.ts";
 import type { ControllerState } from "./state.ts";
 import { readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
 
-type Asked = Decoded<typeof alterIsrRequest>["topics"][number]["partitions"][number];
-type Answered = Input<typeof alterIsrResponse>["topics"][number]["partitions"][number];
+type PartitionRequest = Decoded<typeof alterIsrRequest>["topics"][number]["partitions"][number];
+type PartitionResponse = Input<typeof alterIsrResponse>["topics"][number]["partitions"][number];
 type Outcome = ErrorCode | LeaderAndIsr;
 
 /**
- * A leader asks for other ISRs (KIP-497). Each is written if the leader's version of the state is ZooKeeper's, and all
- * brokers hear of it; the leader itself learns by the answer, without LeaderAndIsr. Members are not refused for being
- * dead or shutting down: a leader counts whom it has asked for as in sync until it gets its way.
+ * Handles a leader's AlterIsr request (KIP-497). Each ISR is written if the leader's zkVersion matches ZooKeeper's, and
+ * all brokers get UpdateMetadata; the leader learns the result from the response, not from LeaderAndIsr. Replicas that
+ * are dead or shutting down are not rejected: the leader counts a proposed replica as in sync until its proposal is
+ * accepted.
  *
- * Unlike 2.7.1: an ISR is compared as a set, not as a list; one that is empty, has no leader or strangers in it is
- * refused; and this controller's own write that ZooKeeper refuses, since its reply was lost and it was sent again,
+ * Differences from 2.7.1: ISRs are compared as sets, not lists; an ISR that is empty, lacks the leader or includes a
+ * non-replica is rejected; and if this controller's write fails only because it was resent after a lost reply, it
  * counts as written. Source: KafkaController.scala, processAlterIsr.
  */
 export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { kind: "alterIsr" }): Step<void> {
@@ -29,7 +30,7 @@ export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { k
     effects.push({ kind: "answer", ticket, answer: { api: "alterIsr", response: { errorCode, topics } } });
   };
   if (context.brokers.get(request.brokerId)?.epoch !== request.brokerEpoch) {
-    state.log("info", "an ISR change is refused: it comes from another life of the broker", {
+    state.log("info", "Rejected AlterIsr request with a stale broker epoch", {
       broker: request.brokerId,
       brokerEpoch: request.brokerEpoch,
     });
@@ -39,12 +40,12 @@ export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { k
   const outcomes = new Map<Partition, Outcome>();
   const writes = new Map<Partition, StateWrite>();
   for (const topic of request.topics) {
-    for (const asked of topic.partitions) {
-      const partition = context.partition(topic.name, asked.partitionIndex);
+    for (const requested of topic.partitions) {
+      const partition = context.partition(topic.name, requested.partitionIndex);
       if (partition === undefined) continue;
-      const judged = judge(partition, request.brokerId, asked);
-      if (typeof judged === "object" && "partition" in judged) writes.set(partition, judged);
-      else outcomes.set(partition, judged);
+      const validated = validate(partition, request.brokerId, requested);
+      if (typeof validated === "object" && "partition" in validated) writes.set(partition, validated);
+      else outcomes.set(partition, validated);
     }
   }
   yield* write(state, [...writes.values()], outcomes);
@@ -55,26 +56,26 @@ export function* onAlterIsr(state: ControllerState, event: ControllerEvent & { k
     request.topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) =>
-        answered(partitionIndex, outcomeOf(context.partition(name, partitionIndex), outcomes)),
+        partitionResponse(partitionIndex, outcomeOf(context.partition(name, partitionIndex), outcomes)),
       ),
     })),
   );
 }
 
-/** An outcome, or what is to be written. */
-function judge(partition: Partition, brokerId: number, asked: Asked): Outcome | StateWrite {
+/** Returns the write to make, or the outcome if none is needed. */
+function validate(partition: Partition, brokerId: number, requested: PartitionRequest): Outcome | StateWrite {
   const { leadership, assignment } = partition;
   if (leadership === undefined) return ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-  if (asked.leaderEpoch < leadership.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
-  const isr = new Set<number>(asked.newIsr);
+  if (requested.leaderEpoch < leadership.leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
+  const isr = new Set<number>(requested.newIsr);
   const valid =
-    isr.size === asked.newIsr.length &&
+    isr.size === requested.newIsr.length &&
     isr.has(brokerId) &&
-    asked.newIsr.every((broker) => assignment.replicas.includes(broker));
-  if (asked.leaderEpoch > leadership.leaderEpoch || leadership.leader !== brokerId || !valid)
+    requested.newIsr.every((broker) => assignment.replicas.includes(broker));
+  if (requested.leaderEpoch > leadership.leaderEpoch || leadership.leader !== brokerId || !valid)
     return ErrorCode.INVALID_REQUEST;
-  if (sameIsr(asked.newIsr, leadership.isr)) return leadership;
-  return { partition, leadership: { ...leadership, isr: asked.newIsr, zkVersion: asked.currentIsrVersion } };
+  if (sameIsr(requested.newIsr, leadership.isr)) return leadership;
+  return { partition, leadership: { ...leadership, isr: requested.newIsr, zkVersion: requested.currentIsrVersion } };
 }
 
 function* write(state: ControllerState, writes: readonly StateWrite[], outcomes: Map<Partition, Outcome>): Step<void> {
@@ -84,7 +85,7 @@ function* write(state: ControllerState, writes: readonly StateWrite[], outcomes:
     outcomes.set(partition, leadership);
   }
   if (written.length > 0)
-    state.log("info", "ISRs altered", {
+    state.log("info", "Altered ISRs", {
       partitions: written.map(({ partition, leadership }) => `${nameOf(partition)}: ${leadership.isr.join(", ")}`),
     });
   for (const { partition, error } of failed) fail(state, partition, error, outcomes);
@@ -93,13 +94,13 @@ function* write(state: ControllerState, writes: readonly StateWrite[], outcomes:
   for (const [index, partition] of retry.entries()) {
     const found = stored[index];
     if (found === undefined || found instanceof Error) {
-      fail(state, partition, found ?? new Error("it has no state in ZooKeeper"), outcomes);
+      fail(state, partition, found ?? new Error("the partition has no state in ZooKeeper"), outcomes);
       continue;
     }
     const own = isOwn(state, found, wanted.get(partition));
     outcomes.set(partition, own ? found : ErrorCode.INVALID_UPDATE_VERSION);
     if (!own)
-      state.log("warn", "an ISR change is refused: the leader's version of the state is not ZooKeeper's", {
+      state.log("warn", "Rejected ISR change: the leader's state version does not match ZooKeeper's", {
         partition: nameOf(partition),
         version: wanted.get(partition)?.zkVersion,
         current: found.zkVersion,
@@ -108,7 +109,7 @@ function* write(state: ControllerState, writes: readonly StateWrite[], outcomes:
   }
 }
 
-/** Whether it is what this controller has just asked ZooKeeper to write. */
+/** Whether `found` is the state that this controller just tried to write. */
 function isOwn(state: ControllerState, found: LeaderAndIsr, wanted: LeaderAndIsr | undefined): boolean {
   return (
     wanted !== undefined &&
@@ -119,10 +120,10 @@ function isOwn(state: ControllerState, found: LeaderAndIsr, wanted: LeaderAndIsr
   );
 }
 
-/** Final for the leader where the topic goes; else it asks again. */
+/** The leader gives up if the topic is being deleted, and retries otherwise. */
 function fail(state: ControllerState, partition: Partition, error: Error, outcomes: Map<Partition, Outcome>): void {
   const deleting = state.context.deletionQueued.has(partition.topic);
-  state.log(deleting ? "info" : "error", "an ISR can't be written", { partition: nameOf(partition), error });
+  state.log(deleting ? "info" : "error", "Failed to write ISR to ZooKeeper", { partition: nameOf(partition), error });
   outcomes.set(partition, deleting ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.UNKNOWN_SERVER_ERROR);
 }
 
@@ -130,7 +131,7 @@ function outcomeOf(partition: Partition | undefined, outcomes: ReadonlyMap<Parti
   return (partition === undefined ? undefined : outcomes.get(partition)) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-function answered(partitionIndex: number, outcome: Outcome): Answered {
+function partitionResponse(partitionIndex: number, outcome: Outcome): PartitionResponse {
   if (typeof outcome === "number") return { partitionIndex, errorCode: outcome, isr: [] };
   return {
     partitionIndex,

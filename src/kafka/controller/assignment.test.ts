@@ -1,13 +1,13 @@
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../lib/prng.ts";
-import { growthStart, placeReplicas, type Candidate } from "./assignment.ts";
+import { addedPartitionsStart, placeReplicas, type Candidate } from "./assignment.ts";
 
 const plain = (...ids: number[]): Candidate[] => ids.map((id) => ({ id, rack: null }));
 const racked = (racks: Record<number, string>): Candidate[] =>
   Object.entries(racks).map(([id, rack]) => ({ id: Number(id), rack }));
 
-/** Draws that are always the same, so that the start and the shift are known. */
+/** Fixed random values, so that the start index and the shift are known. */
 const fixed = (value: number): { below: () => number } => ({ below: () => value });
 
 function place(brokers: readonly Candidate[], partitions: number, factor: number, start = 0): number[][] {
@@ -17,7 +17,7 @@ function place(brokers: readonly Candidate[], partitions: number, factor: number
 }
 
 describe("placing replicas", () => {
-  test("without racks: first replicas go round, the others follow by a shift that grows with each round", () => {
+  test("without racks: first replicas go round-robin, the others follow at a shift that grows each round", () => {
     // The table in AdminUtils.scala: five brokers, ten partitions, three replicas.
     expect(place(plain(0, 1, 2, 3, 4), 10, 3)).toEqual([
       [0, 1, 2],
@@ -46,10 +46,10 @@ describe("placing replicas", () => {
     ]);
   });
 
-  test("partitions added to a topic: the first replicas go on where it stopped, the shift begins again at the start", () => {
+  test("added partitions: first replicas continue the round-robin, and the shift resets to the start index", () => {
     const brokers = plain(1, 2, 3, 5);
     const before = place(brokers, 5, 2, 2);
-    const start = growthStart(brokers, before[0]?.[0] ?? -1);
+    const start = addedPartitionsStart(brokers, before[0]?.[0] ?? -1);
     const added = placeReplicas(brokers, 4, 2, { start, firstPartition: 5 });
     expect(start).toBe(2);
     expect(before.map(([first]) => first)).toEqual([3, 5, 1, 2, 3]);
@@ -61,8 +61,8 @@ describe("placing replicas", () => {
         [3, 5],
       ],
     });
-    expect(growthStart(brokers, 4)).toBe(3);
-    expect(growthStart(brokers, 9)).toBe(0);
+    expect(addedPartitionsStart(brokers, 4)).toBe(3);
+    expect(addedPartitionsStart(brokers, 9)).toBe(0);
   });
 
   test.each([
@@ -70,11 +70,11 @@ describe("placing replicas", () => {
     ["replication", plain(1), 1, 0],
     ["replication", plain(1, 2), 1, 3],
     ["racks", [...racked({ 1: "a" }), ...plain(2)], 1, 1],
-  ] as const)("a failure for %s: brokers %j, %d partitions, %d replicas", (reason, brokers, partitions, factor) => {
+  ] as const)("fails with reason %s: brokers %j, %d partitions, %d replicas", (reason, brokers, partitions, factor) => {
     expect(placeReplicas(brokers, partitions, factor, { random: fixed(0) })).toMatchObject({ failure: { reason } });
   });
 
-  test("replicas are different brokers, as many racks as can be have one, and first replicas are spread evenly", () => {
+  test("replicas are on distinct brokers and as many racks as possible, and first replicas are spread evenly", () => {
     const brokersOf = fc
       .uniqueArray(fc.integer({ min: 0, max: 50 }), { minLength: 1, maxLength: 12 })
       .chain((ids) =>

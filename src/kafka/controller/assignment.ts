@@ -8,8 +8,8 @@ export interface Candidate {
 }
 
 /**
- * `random` for a new topic. For partitions added to a topic: the place among the brokers to start at, which serves as
- * the shift too, and the first new partition.
+ * `random` is for a new topic. When adding partitions, `start` is the broker index to start at, also used as the
+ * replica shift, and `firstPartition` is the first new partition.
  */
 export type Placement =
   | { readonly random: Pick<Random, "below"> }
@@ -25,8 +25,8 @@ export interface PlacementFailure {
 }
 
 /**
- * Spreads replicas over brokers, and over racks where every broker has one: partition by partition, in the order of
- * partitions. `brokers` in ascending order of ids. Source: AdminUtils.scala.
+ * Assigns replicas to brokers, rack-aware if every broker has a rack. Returns one replica list per partition, in
+ * partition order. `brokers` must be in ascending id order. Source: AdminUtils.scala.
  */
 export function placeReplicas(
   brokers: readonly Candidate[],
@@ -73,8 +73,8 @@ export function placeReplicas(
   return { replicas };
 }
 
-/** Where to start for partitions added to a topic: the first broker not below partition 0's first replica, or else the first. */
-export function growthStart(brokers: readonly Candidate[], firstReplica: number): number {
+/** The start index for added partitions: the first broker whose id is at least `firstReplica`, otherwise 0. */
+export function addedPartitionsStart(brokers: readonly Candidate[], firstReplica: number): number {
   return Math.max(
     0,
     brokers.findIndex((broker) => broker.id >= firstReplica),
@@ -87,7 +87,7 @@ function walk(order: readonly number[], first: number, shift: number, replicatio
   return chosen;
 }
 
-/** Passes over a rack that has a replica while another has none, and over a broker that has one while another has none. */
+/** Skips brokers that already have a replica, and racks that have one while another rack has none. */
 function walkRacks(
   order: readonly number[],
   racks: ReadonlyMap<number, string>,
@@ -99,7 +99,7 @@ function walkRacks(
   const chosen = [must(order[first], "broker")];
   const used = new Set([racks.get(must(chosen[0], "broker"))]);
   for (let step = 0; chosen.length < replicationFactor; step++) {
-    // Every broker comes round once in order.length - 1 steps, and a rack without a replica has a broker without one.
+    // Every order.length - 1 steps visit all other brokers, and an unused rack always has an unused broker.
     assert(step < order.length * replicationFactor, "no broker is left for a replica");
     const broker = nextBroker(order, first, shift, step);
     const rack = racks.get(broker);
@@ -114,7 +114,7 @@ function nextBroker(order: readonly number[], first: number, shift: number, step
   return must(order[(first + 1 + ((shift + step) % (order.length - 1))) % order.length], "broker");
 }
 
-/** One broker of each rack in turn: racks in the order of their names, a rack's brokers in the order of their ids. */
+/** Takes one broker from each rack in turn, with racks sorted by name and their brokers by id. */
 function alternateRacks(brokers: readonly Candidate[]): number[] {
   const byRack = new Map<string, number[]>();
   for (const broker of brokers) {

@@ -11,9 +11,12 @@ import type { ControllerState } from "./state.ts";
 import { failReplicaDeletion, retryDeletions } from "./topic-deletion.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 
-/** Brokers come, go and come back by their registrations. Source: KafkaController.scala (processBrokerChange and what it calls). */
+/**
+ * Tracks broker startups, failures and bounces through their registrations.
+ * Source: KafkaController.scala (processBrokerChange and its callees).
+ */
 
-/** The child change of /brokers/ids. A broker whose epoch has grown has bounced: it failed, then started. */
+/** Handles a child change of /brokers/ids. A broker with a higher epoch has bounced: it failed, then started. */
 export function* onBrokerChange(state: ControllerState): Step<void> {
   const { context, effects } = state;
   const current = yield* readBrokers(state);
@@ -23,14 +26,14 @@ export function* onBrokerChange(state: ControllerState): Step<void> {
   );
   const dead = [...context.brokers.keys()].filter((id) => !current.has(id)).toSorted((a, b) => a - b);
   if (started.length + bounced.length + dead.length > 0) {
-    state.log("info", "brokers changed", {
+    state.log("info", "Live brokers changed", {
       started: started.map(idOf),
       bounced: bounced.map(idOf),
       dead,
       live: [...current.keys()],
     });
   }
-  // What is sent to a bounced broker before it is started anew carries its old epoch: better lost than refused.
+  // Until a bounced broker is re-added, requests to it carry its old epoch. Drop them rather than have them rejected.
   for (const brokerId of [...bounced.map(idOf), ...dead]) effects.push({ kind: "disconnect", brokerId });
   yield* startBrokers(state, started);
   yield* failBrokers(state, bounced.map(idOf));
@@ -38,7 +41,7 @@ export function* onBrokerChange(state: ControllerState): Step<void> {
   yield* failBrokers(state, dead);
 }
 
-/** The data change of /brokers/ids/N: other endpoints or features. */
+/** Handles a data change of /brokers/ids/N: new endpoints or features. */
 export function* onBrokerModification(state: ControllerState, brokerId: number): Step<void> {
   const { context, batch } = state;
   const known = context.brokers.get(brokerId);
@@ -52,7 +55,7 @@ export function* onBrokerModification(state: ControllerState, brokerId: number):
   batch.send();
 }
 
-/** Registered brokers in ascending order, without those that lack a finalized feature; watches all of them. */
+/** Reads and watches the registered brokers, in ascending id order. Omits those that lack a finalized feature. */
 export function* readBrokers(state: ControllerState): Step<Map<number, LiveBroker>> {
   const names = yield* listChildren(paths.brokerIds, true);
   const ids = names.flatMap((name) => brokerOfPath(`${paths.brokerIds}/${name}`) ?? []).toSorted((a, b) => a - b);
@@ -65,12 +68,12 @@ export function* readBrokers(state: ControllerState): Step<Map<number, LiveBroke
     if (registration === undefined) continue;
     if (hasFinalizedFeatures(state, registration))
       brokers.set(id, { ...registration, epoch: must(reply.stat, "stat of a broker").czxid });
-    else state.log("warn", "a broker is left out: it lacks a finalized feature", { broker: id });
+    else state.log("warn", "Ignoring broker that lacks a finalized feature", { broker: id });
   }
   return brokers;
 }
 
-/** Replicas that can't serve any more: other leaders are elected, and the ISRs shrink. */
+/** Elects new leaders in place of the failed replicas and shrinks the ISRs. */
 export function* takeReplicasOffline(state: ControllerState, replicas: readonly Replica[]): Step<void> {
   const { context, batch } = state;
   const leaderless = context.partitionsWhere(
@@ -92,7 +95,7 @@ export function* takeReplicasOffline(state: ControllerState, replicas: readonly 
   batch.send();
 }
 
-/** An answer to LeaderAndIsr tells which replicas lie in a log directory that has failed. */
+/** Takes replicas offline that the LeaderAndIsr response reports in a failed log directory. */
 export function* onLeaderAndIsrResponse(
   state: ControllerState,
   broker: number,
@@ -100,7 +103,7 @@ export function* onLeaderAndIsrResponse(
 ): Step<void> {
   const { response } = exchange;
   if (response.errorCode !== ErrorCode.NONE) {
-    state.log("error", "a broker refused LeaderAndIsr", { broker, errorCode: response.errorCode });
+    state.log("error", "Broker rejected LeaderAndIsr request", { broker, errorCode: response.errorCode });
     return;
   }
   const failed: Replica[] = [];
@@ -116,7 +119,10 @@ export function* onLeaderAndIsrResponse(
   if (failed.length > 0) yield* takeReplicasOffline(state, failed);
 }
 
-/** Old brokers hear of the new ones, the new ones of everything; then their replicas go online and leaders are sought. */
+/**
+ * Announces the new brokers to the others and sends the new ones all metadata. Then brings their replicas online and
+ * elects leaders for partitions that have none.
+ */
 function* startBrokers(state: ControllerState, started: readonly LiveBroker[]): Step<void> {
   if (started.length === 0) return;
   const { context, batch, effects } = state;
@@ -162,7 +168,7 @@ function decode(state: ControllerState, id: number, data: Buffer | null): Broker
   try {
     return decodeBrokerRegistration(id, data);
   } catch (thrown) {
-    state.log("error", "a broker is left out: its registration can't be read", { broker: id, error: toError(thrown) });
+    state.log("error", "Ignoring broker with an unreadable registration", { broker: id, error: toError(thrown) });
     return undefined;
   }
 }

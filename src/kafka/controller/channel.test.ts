@@ -41,7 +41,7 @@ function stage(outcome: "answer" | "failure"): {
   };
 }
 
-test("an answer that comes after the channel is closed counts for nothing", async () => {
+test("ignores a response that arrives after close", async () => {
   const { world, channel, sent, answered } = stage("answer");
   channel.push(request);
   channel.push(request);
@@ -52,13 +52,13 @@ test("an answer that comes after the channel is closed counts for nothing", asyn
   expect([sent(), answered.length]).toEqual([1, 0]);
 });
 
-test("who waits until the broker has been told waits for what is queued by then, and for no longer than the channel is open", async () => {
+test("flushed() waits for the requests queued so far, or until the channel is closed", async () => {
   const { world, channel, answered } = stage("answer");
   const told: string[] = [];
-  void channel.told().then(() => told.push(`nothing: ${answered.length}`));
+  void channel.flushed().then(() => told.push(`nothing: ${answered.length}`));
   channel.push(request);
   channel.push(request);
-  void channel.told().then(() => told.push(`two: ${answered.length}`));
+  void channel.flushed().then(() => told.push(`two: ${answered.length}`));
   channel.push({
     api: "stopReplica",
     body: {
@@ -70,7 +70,7 @@ test("who waits until the broker has been told waits for what is queued by then,
       topicStates: [],
     },
   });
-  void channel.told().then(() => told.push(`all: ${answered.length}`));
+  void channel.flushed().then(() => told.push(`all: ${answered.length}`));
   const running = channel.run();
   await world.run({ forMs: 25 });
   expect(told).toEqual(["nothing: 0", "two: 2"]);
@@ -79,7 +79,7 @@ test("who waits until the broker has been told waits for what is queued by then,
   expect(told).toEqual(["nothing: 0", "two: 2", "all: 2"]);
 });
 
-test("a channel closed between two attempts ends at once", async () => {
+test("a channel closed between two attempts stops at once", async () => {
   const { world, channel, sent } = stage("failure");
   channel.push(request);
   const running = channel.run();
@@ -90,7 +90,7 @@ test("a channel closed between two attempts ends at once", async () => {
   expect([sent(), world.nowMs]).toEqual([1, before]);
 });
 
-test("a broker that stays away is spoken of once, and once more when it answers", async () => {
+test("logs an unreachable broker once, and again when it responds", async () => {
   const world = new World({ seed: 3 });
   const node = world.addNode("one");
   const { host } = node;
@@ -117,16 +117,18 @@ test("a broker that stays away is spoken of once, and once more when it answers"
   });
   await world.settle(channel.run());
   expect(sent).toBe(10);
-  const said = node.log.lines().map((line) => /does not answer|answers the controller again/.exec(line)?.[0]);
+  const said = node.log
+    .lines()
+    .map((line) => /is not responding|is responding to the controller again/.exec(line)?.[0]);
   expect(said.filter((words) => words !== undefined)).toEqual([
-    "does not answer",
-    "answers the controller again",
-    "does not answer",
-    "answers the controller again",
+    "is not responding",
+    "is responding to the controller again",
+    "is not responding",
+    "is responding to the controller again",
   ]);
 });
 
-test("UpdateMetadata requests that wait become one, behind the one under way and not across other requests", async () => {
+test("merges queued UpdateMetadata requests, but not with the one in flight or across other requests", async () => {
   const world = new World({ seed: 3 });
   const { host } = world.addNode("one");
   const sent: string[] = [];

@@ -15,26 +15,26 @@ const retryMs = 100;
 const versions = { leaderAndIsr: 4, updateMetadata: 6, stopReplica: 3 } as const;
 
 /**
- * The controller's requests to one broker, one at a time and in order. A request is repeated until the broker answers
- * or the channel is closed, which happens when the broker leaves the cluster. Meanwhile UpdateMetadata requests that
- * follow each other become one, so that a broker that does not answer costs no memory for each change of an ISR;
- * LeaderAndIsr and StopReplica are kept one by one, for elections and deletions depend on their order. Source: ControllerChannelManager.scala,
- * RequestSendThread.
+ * Sends the controller's requests to one broker, one at a time and in order. A request is retried until the broker
+ * responds or the channel is closed, which happens when the broker leaves the cluster. Consecutive queued
+ * UpdateMetadata requests are merged, so that the queue of an unresponsive broker does not grow with every ISR change.
+ * LeaderAndIsr and StopReplica are never merged, because elections and deletions depend on their order.
+ * Source: ControllerChannelManager.scala, RequestSendThread.
  */
 export class BrokerChannel {
   readonly #timers: Timers;
   readonly #log: Logger;
   readonly #link: BrokerLink;
   readonly #onResponse: (exchange: ControlExchange) => void;
-  /** The first is under way. */
+  /** The first entry is in flight. */
   readonly #queue: (ControlRequest | MetadataUpdates)[] = [];
-  /** Who waits until so many requests are answered, in order. */
-  readonly #waiting: { readonly answered: number; readonly resolve: () => void }[] = [];
-  #answered = 0;
+  /** Callers of `flushed`, in order, each with the response count it waits for. */
+  readonly #waiting: { readonly responses: number; readonly resolve: () => void }[] = [];
+  #responses = 0;
   #closed = false;
   #running = false;
-  /** The last attempt failed, which has been said. */
-  #silent = false;
+  /** The last attempt failed and has been logged. */
+  #isFailing = false;
   #wake: (() => void) | undefined;
 
   constructor(timers: Timers, log: Logger, link: BrokerLink, onResponse: (exchange: ControlExchange) => void) {
@@ -44,16 +44,16 @@ export class BrokerChannel {
     this.#onResponse = onResponse;
   }
 
-  /** True: `run` must be called. */
+  /** Queues a request. Returns true if the caller must call `run`. */
   push(request: ControlRequest): boolean {
     if (request.api !== "updateMetadata" || !this.#merge(request.body)) this.#queue.push(request);
     return !this.#running;
   }
 
-  /** Resolves when the broker has answered all that it is to be told by now, or the channel is closed. */
-  told(): Promise<void> {
+  /** Resolves when the broker has responded to all requests queued so far, or the channel is closed. */
+  flushed(): Promise<void> {
     if (this.#queue.length === 0) return Promise.resolve();
-    return new Promise((resolve) => this.#waiting.push({ answered: this.#answered + this.#queue.length, resolve }));
+    return new Promise((resolve) => this.#waiting.push({ responses: this.#responses + this.#queue.length, resolve }));
   }
 
   /** Ends when the queue is empty or the channel closed. */
@@ -67,21 +67,24 @@ export class BrokerChannel {
         const exchange = await exchangeOver(this.#link, request);
         if (this.#closed) break;
         this.#queue.shift();
-        this.#answered++;
-        while ((this.#waiting[0]?.answered ?? Infinity) <= this.#answered) this.#waiting.shift()?.resolve();
-        if (this.#silent)
-          this.#log.info("the broker answers the controller again", { api: request.api, queued: this.#queue.length });
-        this.#silent = false;
+        this.#responses++;
+        while ((this.#waiting[0]?.responses ?? Infinity) <= this.#responses) this.#waiting.shift()?.resolve();
+        if (this.#isFailing)
+          this.#log.info("Broker is responding to the controller again", {
+            api: request.api,
+            queued: this.#queue.length,
+          });
+        this.#isFailing = false;
         this.#onResponse(exchange);
       } catch (thrown) {
         if (this.#closed) break;
-        if (!this.#silent)
-          this.#log.warn("a broker does not answer the controller, trying again", {
+        if (!this.#isFailing)
+          this.#log.warn("Broker is not responding to the controller; retrying", {
             api: request.api,
             queued: this.#queue.length,
             error: toError(thrown),
           });
-        this.#silent = true;
+        this.#isFailing = true;
         await this.#pause();
       }
     }

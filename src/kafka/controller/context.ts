@@ -26,7 +26,7 @@ export interface Partition {
   state: PartitionState;
   /** By broker; none means nonExistent. */
   readonly replicaStates: Map<number, ReplicaState>;
-  /** Brokers that have told that the log directory of their replica has failed. */
+  /** Brokers that reported their replica's log directory as failed. */
   readonly offlineDirs: Set<number>;
 }
 
@@ -38,16 +38,16 @@ export interface Replica {
 export const noLeader = -1;
 
 /**
- * What the controller knows of the cluster. It mirrors ZooKeeper: each part is changed after ZooKeeper has taken the
- * change, or on reading it. Invariants: a partition that is online has a leadership; a topic that is queued for
- * deletion stays in `topics` until its znodes are gone; `deletionStarted` and `deletionIneligible` are subsets of
- * `deletionQueued`. Source: ControllerContext.scala.
+ * The controller's view of the cluster. It mirrors ZooKeeper: each part changes only after a successful write or a
+ * read. Invariants: an online partition has a `leadership`; a topic queued for deletion stays in `topics` until its
+ * znodes are removed; `deletionStarted` and `deletionIneligible` are subsets of `deletionQueued`. Source:
+ * ControllerContext.scala.
  */
 export class ControllerContext {
   epoch = 0;
-  /** The version of /controller_epoch: what every write is fenced by. */
+  /** The znode version of /controller_epoch, which fences every write. */
   epochZkVersion = 0;
-  /** Live, or live and shutting down. */
+  /** Live brokers, including those that are shutting down. */
   readonly brokers = new Map<number, LiveBroker>();
   readonly shuttingDown = new Set<number>();
   readonly topics = new Map<string, Map<number, Partition>>();
@@ -72,7 +72,7 @@ export class ControllerContext {
     return this.brokers.has(broker) && !this.shuttingDown.has(broker);
   }
 
-  /** Whether the replica can serve: its broker is live (or shutting down, where that counts) and its log directory works. */
+  /** Whether the replica's broker is live (or, optionally, shutting down) and its log directory is online. */
   isOnline(partition: Partition, broker: number, includeShuttingDown = false): boolean {
     return (includeShuttingDown ? this.brokers.has(broker) : this.isLive(broker)) && !partition.offlineDirs.has(broker);
   }

@@ -7,10 +7,10 @@ import { encodePreferredElection } from "../znodes/notifications.ts";
 import { changeConfig } from "../znodes/operations.ts";
 import { paths } from "../znodes/paths.ts";
 import { create, setData } from "../znodes/requests.ts";
-import type { Answer, ControlRequest } from "./effects.ts";
+import type { ControllerResponse, ControlRequest } from "./effects.ts";
 import { ClusterModel, registrationOf, type ModelBroker } from "./testing/cluster-model.ts";
 
-type Response = Extract<Answer, { api: "controlledShutdown" }>["response"];
+type Response = Extract<ControllerResponse, { api: "controlledShutdown" }>["response"];
 
 function clusterOf(...ids: number[]): ClusterModel {
   const cluster = new ClusterModel();
@@ -45,7 +45,7 @@ function cluster123(): ClusterModel {
   return cluster;
 }
 
-test("others lead what the broker led, it leaves all ISRs, and every broker hears of it before the answer says that nothing remains", () => {
+test("moves the leaders, shrinks the ISRs and notifies all brokers before responding that no partitions remain", () => {
   const cluster = cluster123();
   const response = shutDown(cluster, 2);
   expect(response).toEqual(done);
@@ -56,16 +56,17 @@ test("others lead what the broker led, it leaves all ISRs, and every broker hear
     expect(cluster.broker(id).hosted.get("orders-0")).toEqual({ leader: 3, leaderEpoch: 1 });
     expect(cluster.broker(id).hosted.get("orders-1")).toEqual({ leader: 3, leaderEpoch: 1 });
   }
-  // The broker itself learns whom it follows in what it led, and nothing of what it followed but to stop, with the epoch from before.
+  // The broker gets the new leader of partitions it led. For those it followed it gets only StopReplica, with the
+  // previous leader epoch.
   expect(cluster.broker(2).hosted.get("orders-0")).toEqual({ leader: 3, leaderEpoch: 1 });
   expect(received(cluster.broker(2), "stopReplica")[0]?.topicStates).toEqual([
     { topicName: "orders", partitionStates: [{ partitionIndex: 1, leaderEpoch: 0, deletePartition: false }] },
   ]);
   expect(cluster.broker(1).metadata.get("orders-1")).toEqual({ leader: 3, leaderEpoch: 1, offlineReplicas: [2] });
-  expect(cluster.controller.logged).toContain("info broker shuts down");
+  expect(cluster.controller.logged).toContain("info Handled controlled shutdown request");
 });
 
-test("StopReplica for what the broker follows goes out before the ISRs are written", () => {
+test("sends StopReplica for followed partitions before writing the ISRs", () => {
   const cluster = cluster123();
   cluster.controlledShutdown(2);
   const { controller } = cluster;
@@ -79,7 +80,7 @@ test("StopReplica for what the broker follows goes out before the ISRs are writt
   expect(controller.channels.get(2)?.queue.map(({ api }) => api)).toContain("stopReplica");
 });
 
-test("partitions that nobody else has are left alone and do not count as remaining; without another replica in sync they remain", () => {
+test("ignores single-replica partitions, and reports those without another in-sync replica as remaining", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("alone", [2]);
   cluster.createTopic("last", [2, 3]);
@@ -95,7 +96,7 @@ test("partitions that nobody else has are left alone and do not count as remaini
   expect(cluster.partitionState("last", 0)).toMatchObject({ leader: 2, isr: [2], leaderEpoch: 1 });
   expect(cluster.partitionState("other", 0)).toMatchObject({ leader: 1, isr: [1] });
   expect(received(cluster.broker(2), "stopReplica")).toEqual([]);
-  // A follower comes back and catches up: asked again, nothing remains.
+  // A follower returns and catches up, so nothing remains on retry.
   cluster.start(3);
   cluster.settle();
   cluster.propose(2, "last", 0, [2, 3]);
@@ -104,7 +105,7 @@ test("partitions that nobody else has are left alone and do not count as remaini
   expect(cluster.partitionState("last", 0)).toMatchObject({ leader: 3, isr: [3] });
 });
 
-test("asked twice, it is the same; no leader changes again", () => {
+test("a repeated request changes no leader", () => {
   const cluster = cluster123();
   shutDown(cluster, 2);
   const before = [cluster.partitionState("orders", 0), cluster.partitionState("orders", 1)];
@@ -125,7 +126,7 @@ test("the controller can shut down itself, and stays the controller until it sto
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 2, isr: [2], leaderEpoch: 1 });
 });
 
-test("a broker that is not known, or asks with an older epoch, is refused and changes nothing; -1 and a newer epoch pass", () => {
+test("rejects an unknown broker or an older broker epoch without changes; accepts -1 and a newer epoch", () => {
   const cluster = cluster123();
   const { epoch } = cluster.broker(2);
   expect(shutDown(cluster, 9, 5)).toEqual({ errorCode: ErrorCode.BROKER_NOT_AVAILABLE, remainingPartitions: [] });
@@ -136,11 +137,11 @@ test("a broker that is not known, or asks with an older epoch, is refused and ch
   expect(shutDown(cluster, 3, epoch + 100)).toMatchObject({ errorCode: 0 });
 });
 
-test("a topic that is being deleted is left to its deletion", () => {
+test("skips a topic that is being deleted", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("going", [2, 3, 9], [3, 2, 9], [2, 9]);
   cluster.settle();
-  // The deletion waits for broker 9 from the beginning of the next controller, so that the leaders stay.
+  // The next controller finds the deletion blocked by broker 9 from the start, so the leaders stay.
   cluster.deleteTopic("going");
   cluster.stop(1);
   cluster.settle();
@@ -152,7 +153,7 @@ test("a topic that is being deleted is left to its deletion", () => {
   expect(received(cluster.broker(2), "stopReplica")).toEqual([]);
 });
 
-test("two that shut down do not elect each other", () => {
+test("two stopping brokers are not elected in place of each other", () => {
   const cluster = cluster123();
   shutDown(cluster, 3);
   expect(shutDown(cluster, 2)).toEqual(done);
@@ -161,7 +162,7 @@ test("two that shut down do not elect each other", () => {
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 1, isr: [1] });
 });
 
-test("a broker that shuts down is not in a new topic's ISR, but is told to every broker as live, its replicas as offline", () => {
+test("a stopping broker is not in a new topic's ISR; UpdateMetadata lists it as live and its replicas as offline", () => {
   const cluster = clusterOf(1, 2);
   shutDown(cluster, 2);
   cluster.createTopic("orders", [2, 1], [2]);
@@ -174,7 +175,7 @@ test("a broker that shuts down is not in a new topic's ISR, but is told to every
   expect(cluster.broker(1).metadata.get("orders-0")?.offlineReplicas).toEqual([2]);
 });
 
-test("a broker that shuts down leads nothing again, neither by the rebalance, nor on request, nor by an unclean election, nor for having caught up", () => {
+test("a stopping broker is never elected: not by rebalance, on request, by unclean election or after catching up", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("orders", [2, 1]);
   cluster.createTopic("last", [3, 2]);
@@ -183,7 +184,7 @@ test("a broker that shuts down leads nothing again, neither by the rebalance, no
   );
   cluster.settle();
   shutDown(cluster, 2);
-  // Its follower fetches on, and comes back into the ISR, by either way of telling it.
+  // Its follower keeps fetching and rejoins the ISR, by AlterIsr or by a notification.
   const ticket = cluster.propose(1, "orders", 0, [1, 2]);
   cluster.settle();
   expect(cluster.controller.answers.get(must(ticket, "ticket"))).toMatchObject({
@@ -204,7 +205,7 @@ test("a broker that shuts down leads nothing again, neither by the rebalance, no
   expect(cluster.partitionState("last", 0)).toMatchObject({ leader: -1, isr: [3] });
 });
 
-test("other endpoints leave a shutdown under way as it is", () => {
+test("an endpoint change does not cancel a controlled shutdown", () => {
   const cluster = cluster123();
   shutDown(cluster, 2);
   cluster.zk.apply(
@@ -227,7 +228,7 @@ test("other endpoints leave a shutdown under way as it is", () => {
   });
 });
 
-test("its end and its return make it a broker like the others", () => {
+test("after stopping and restarting, the broker is treated normally", () => {
   const cluster = cluster123();
   shutDown(cluster, 2);
   cluster.stop(2);
@@ -243,7 +244,7 @@ test("its end and its return make it a broker like the others", () => {
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 2, isr: [3, 1, 2] });
 });
 
-test("a bounce, too, ends the shutdown, and a late request of the earlier life is refused", () => {
+test("a bounce also ends the shutdown, and a late request with the old broker epoch is rejected", () => {
   const cluster = cluster123();
   const { epoch } = cluster.broker(2);
   shutDown(cluster, 2);
@@ -255,7 +256,7 @@ test("a bounce, too, ends the shutdown, and a late request of the earlier life i
   expect(cluster.controller.state.context.isLive(2)).toBe(true);
 });
 
-test("lost replies and a leader that changes an ISR meanwhile do not keep the broker in", () => {
+test("lost replies and a concurrent ISR change do not keep the broker in the ISR", () => {
   const cluster = cluster123();
   const { controller } = cluster;
   const ticket = cluster.controlledShutdown(2);
@@ -269,7 +270,7 @@ test("lost replies and a leader that changes an ISR meanwhile do not keep the br
   for (const partition of [0, 1]) expect(cluster.partitionState("orders", partition)?.isr).not.toContain(2);
 });
 
-test("a controller that moves in the middle gives no answer; the next one is asked, and does it", () => {
+test("a controller that is fenced midway does not respond, and the next one completes the retry", () => {
   const cluster = cluster123();
   cluster.zk.apply(setData(paths.controllerEpoch, Buffer.from("7")));
   const { controller } = cluster;

@@ -7,11 +7,12 @@ import { changeReplicaStates } from "./replica-states.ts";
 import type { ControllerState } from "./state.ts";
 
 /**
- * A broker is about to stop: others lead what it leads, and it leaves the ISRs. The answer holds what it leads all the
- * same, for want of another replica in sync; it may ask again. Partitions that nobody else has are left as they are.
+ * Handles ControlledShutdown: moves the broker's leaderships to other replicas and removes it from the ISRs. The
+ * response lists the partitions it still leads because no other replica is in sync; the broker may retry. Partitions
+ * with a single replica are left alone.
  *
- * From then on the broker is not elected and joins no ISR of a new partition, but stays in UpdateMetadata until its
- * registration goes. Source: KafkaController.scala, doControlledShutdown.
+ * From then on the broker is not elected or put in a new partition's ISR, but UpdateMetadata lists it until its
+ * registration is removed. Source: KafkaController.scala, doControlledShutdown.
  */
 export function* onControlledShutdown(
   state: ControllerState,
@@ -49,7 +50,7 @@ export function* onControlledShutdown(
     "offline",
   );
   const remaining = replicated.filter(isLed);
-  state.log("info", "broker shuts down", {
+  state.log("info", "Handled controlled shutdown request", {
     broker: brokerId,
     led: led.length,
     followed: followed.length,

@@ -16,14 +16,14 @@ import type { ControllerConfig } from "./state.ts";
 import { registrationOf } from "./testing/cluster-model.ts";
 import { ZooKeeperModel, type ModelSession } from "./testing/zookeeper-model.ts";
 
-/** The model behind the port, a millisecond away. */
+/** A ZooKeeperPort over the model, with 1 ms of latency. */
 class ModelPort implements ZooKeeperPort {
   readonly #model: ZooKeeperModel;
   readonly #host: Host;
   #listener: ZooKeeperListener | undefined;
   session: ModelSession;
   requests = 0;
-  /** Nothing is answered. */
+  /** No request gets a reply. */
   silent = false;
   /** False: between two sessions. */
   known = true;
@@ -58,7 +58,7 @@ class ModelPort implements ZooKeeperPort {
     };
   }
 
-  /** The session is said to be over, and is not: what it owns stays. */
+  /** Reports the session as expired although it is alive, so its ephemeral znodes stay. */
   abandon(): void {
     this.session.alive = false;
     this.#listener?.sessionExpired();
@@ -87,7 +87,7 @@ interface Call {
   readonly body: unknown;
 }
 
-/** A way to a broker that answers, or fails, as the test says. */
+/** A link to a broker that responds or fails as the test directs. */
 class ScriptedLink implements BrokerLink {
   readonly #world: World;
   readonly #host: Host;
@@ -153,7 +153,7 @@ class Stage {
         },
       },
       beforeRegistration: (sessions) => {
-        // Before anything of the newest one was registered.
+        // Before the broker has registered in the newest session.
         this.noted.push([sessions, this.told.length]);
         return Promise.resolve();
       },
@@ -177,7 +177,7 @@ class Stage {
     );
   }
 
-  /** What is closed leaves nothing to happen. */
+  /** Closing must leave no pending events. */
   async nothingRuns(): Promise<void> {
     const before = this.world.events;
     await this.world.run({ forMs: 20_000 });
@@ -206,7 +206,7 @@ describe("the controller's driver", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("repeats a request every 100 ms until the broker answers", async () => {
+  test("retries a request every 100 ms until the broker responds", async () => {
     const stage = await new Stage().elected();
     const link = must(stage.links[0], "link");
     link.failing = true;
@@ -222,7 +222,7 @@ describe("the controller's driver", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("gives a broker's requests up when the broker leaves", async () => {
+  test("drops a broker's requests when the broker leaves", async () => {
     const stage = await new Stage().elected();
     const other = stage.zk.connect(() => undefined);
     stage.run(registerBroker(registrationOf(2), 1, { id: other.id, earlier: [] }), other);
@@ -241,11 +241,11 @@ describe("the controller's driver", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("a session that lives on though it was said to be over leaves a registration that is the broker's own, however many sessions came to nothing since", async () => {
+  test("recognises its own registration from a session wrongly reported as expired, even several sessions later", async () => {
     const stage = await new Stage().elected();
     const first = stage.port.sessionId;
     const epoch = stage.zk.czxid(paths.broker(1));
-    // Its reply never comes, and the next session is told to be over before anything was done in it.
+    // The reply never arrives, and the next session is reported as expired before it is used.
     stage.port.abandon();
     stage.port.startSession();
     const second = stage.port.sessionId;
@@ -264,7 +264,7 @@ describe("the controller's driver", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("an event under way when the session ends is given up; in the next session the broker registers and is elected again", async () => {
+  test("aborts the current event when the session ends, then registers and is elected in the next session", async () => {
     const stage = await new Stage().elected();
     const first = stage.port.sessionId;
     const epoch = stage.zk.czxid(paths.broker(1));
@@ -285,7 +285,7 @@ describe("the controller's driver", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("a session in which another process has the broker's id is reported", async () => {
+  test("reports a failed registration if another process has taken the broker id", async () => {
     const stage = await new Stage().elected();
     stage.port.expire();
     const thief = stage.zk.connect(() => undefined);
@@ -298,7 +298,7 @@ describe("the controller's driver", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("leaders go back to their preferred replicas 5 s after the election", async () => {
+  test("moves leaders back to their preferred replicas 5 s after the election", async () => {
     const stage = new Stage();
     const other = stage.zk.connect(() => undefined);
     stage.run(registerBroker(registrationOf(2), 1, { id: other.id, earlier: [] }), other);
@@ -317,7 +317,7 @@ describe("the controller's driver", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("gives /controller back when it closes, at once", async () => {
+  test("deletes /controller immediately on close", async () => {
     const stage = await new Stage().elected();
     stage.createTopic("orders", [1]);
     await stage.world.run({ forMs: 3 });
@@ -330,10 +330,10 @@ describe("the controller's driver", () => {
     await stage.nothingRuns();
   });
 
-  test("leaves /controller to another broker that has it, and does not stand again", async () => {
+  test("does not delete another broker's /controller or run again on close", async () => {
     const stage = await new Stage().elected();
     const request = stage.port.request.bind(stage.port);
-    // The other one is elected between the decision to close and the removal.
+    // The other broker is elected between the call to close and the deletion.
     const other = stage.zk.connect(() => undefined);
     stage.port.request = (batch) => {
       if (stage.zk.owner(paths.controller) === stage.port.sessionId) {
@@ -353,7 +353,7 @@ describe("the controller's driver", () => {
     await stage.nothingRuns();
   });
 
-  test("does not stand again as it closes, though /controller is gone and its epoch taken", async () => {
+  test("does not run again on close if /controller is gone and the epoch has changed", async () => {
     const stage = await new Stage().elected();
     stage.zk.apply(setData(paths.controllerEpoch, Buffer.from("2")));
     const stopped = stage.controller.close();
@@ -380,7 +380,7 @@ describe("the controller's driver", () => {
     expect(stage.zk.owner(paths.controller)).toBe(other.id);
   });
 
-  test("closes within a second though ZooKeeper does not answer, and leaves nothing running", async () => {
+  test("closes within a second if ZooKeeper does not respond, and leaves nothing running", async () => {
     const stage = await new Stage().elected();
     stage.port.silent = true;
     stage.controller.enqueue({ kind: "topicChange" });
@@ -395,7 +395,7 @@ describe("the controller's driver", () => {
 });
 
 describe("a session that ends between the broker's registration and the controller's start", () => {
-  test("is noticed: the broker registers in the next one, and says so", async () => {
+  test("is detected: the broker registers in the next session and reports it", async () => {
     const stage = new Stage();
     stage.port.expire();
     await stage.elected();
@@ -405,7 +405,7 @@ describe("a session that ends between the broker's registration and the controll
     await stage.world.settle(stage.controller.close());
   });
 
-  test("with none after it yet, the broker waits for the next one", async () => {
+  test("makes the broker wait if there is no next session yet", async () => {
     const stage = new Stage();
     stage.port.expire();
     stage.port.known = false;
@@ -421,14 +421,14 @@ describe("a session that ends between the broker's registration and the controll
     await stage.world.settle(stage.controller.close());
   });
 
-  test("is none where the registration stands: nothing is registered anew", async () => {
+  test("is not assumed while the registration is intact: the broker does not register again", async () => {
     const stage = await new Stage().elected();
     expect(stage.told).toEqual([]);
     await stage.world.settle(stage.controller.close());
   });
 });
 
-describe("a question to the controller", () => {
+describe("a request to the controller", () => {
   const notController = { errorCode: ErrorCode.NOT_CONTROLLER, topics: [] };
   const noShutdown = { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH, remainingPartitions: [] };
 
@@ -442,7 +442,7 @@ describe("a question to the controller", () => {
     return stage;
   }
 
-  /** Asks both questions, once each; what is missing has not been answered. */
+  /** Sends both requests once. A missing result means that there was no response yet. */
   function askBoth(stage: Stage): { readonly answers: unknown[] } {
     const answers: unknown[] = [];
     const brokerEpoch = must(stage.zk.czxid(paths.broker(1)), "epoch");
@@ -457,7 +457,7 @@ describe("a question to the controller", () => {
     return { answers };
   }
 
-  test("is answered when the event is done", async () => {
+  test("gets its response when the event is done", async () => {
     const stage = await withTopic();
     const { answers } = askBoth(stage);
     await stage.world.run({ forMs: 0.5 });
@@ -481,13 +481,13 @@ describe("a question to the controller", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("is refused at once, without asking ZooKeeper, by a broker that is not the controller", async () => {
+  test("is rejected at once, without a ZooKeeper request, by a broker that is not the controller", async () => {
     const stage = new Stage();
     const { answers } = askBoth(stage);
     await stage.world.run({ forMs: 0 });
     expect(answers).toEqual([notController, noShutdown]);
     expect(stage.port.requests).toBe(0);
-    // Nor does it wait for what the broker is about.
+    // Nor does it wait for the event that the broker is handling.
     stage.port.silent = true;
     stage.controller.start();
     await stage.world.run({ forMs: 10 });
@@ -497,7 +497,7 @@ describe("a question to the controller", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("is refused when the session ends, under way or not yet begun", async () => {
+  test("is rejected when the session ends, whether running or queued", async () => {
     const stage = await withTopic();
     const { answers } = askBoth(stage);
     await stage.world.run({ forMs: 0.5 });
@@ -510,7 +510,7 @@ describe("a question to the controller", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("is refused when the controller has moved before the event, or the one ahead of it, is done", async () => {
+  test("is rejected if the controller moves before its event, or the one ahead of it, is done", async () => {
     const stage = await withTopic();
     stage.zk.apply(setData(paths.controllerEpoch, Buffer.from("7")));
     const { answers } = askBoth(stage);
@@ -520,7 +520,7 @@ describe("a question to the controller", () => {
     await stage.world.settle(stage.controller.close());
   });
 
-  test("is refused when the broker stops, under way or not yet begun, and afterwards", async () => {
+  test("is rejected when the broker stops, whether running, queued or sent afterwards", async () => {
     const stage = await withTopic();
     stage.port.silent = true;
     const { answers } = askBoth(stage);
@@ -534,10 +534,10 @@ describe("a question to the controller", () => {
     expect(late.answers.toSorted(byError)).toEqual([noShutdown, notController]);
   });
 
-  test("is refused when the core breaks, and so are those behind it", async () => {
+  test("is rejected when the core throws, as are those queued behind it", async () => {
     const stage = await withTopic();
     const { answers } = askBoth(stage);
-    // A stat is what a write must have.
+    // The reply to a write must have a stat.
     const request = stage.port.request.bind(stage.port);
     stage.port.request = async (batch) =>
       (await request(batch)).map((reply) => ({

@@ -13,7 +13,7 @@ import type { Step, ZkReply, ZkRequest } from "../znodes/requests.ts";
 import { BrokerChannel } from "./channel.ts";
 import type { ControllerContext } from "./context.ts";
 import { handleEvent } from "./core.ts";
-import type { Answer, ControllerEffect, ControllerEvent, Elected, NamedPartition } from "./effects.ts";
+import type { ControllerResponse, ControllerEffect, ControllerEvent, Elected, NamedPartition } from "./effects.ts";
 import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
 import { ControllerState, SessionLostError, type ControllerConfig } from "./state.ts";
 import { eventOfWatch } from "./watches.ts";
@@ -21,35 +21,35 @@ import { eventOfWatch } from "./watches.ts";
 export interface ControllerOptions {
   readonly host: Pick<Host, "clock" | "timers" | "log" | "fail">;
   readonly config: ControllerConfig;
-  /** In a session in which the broker has registered. */
+  /** The broker must already be registered in its session. */
   readonly zookeeper: ZooKeeperPort;
   readonly links: BrokerLinks;
-  /** A session has begun after others: the broker is about to register in it. Newest first. Awaited, must not reject. */
+  /** Called before the broker registers in a new session, with its session ids, newest first. Must not reject. */
   beforeRegistration(sessions: readonly bigint[]): Promise<void>;
-  /** The broker has registered again, in a new session: its epoch is another one. */
+  /** The broker has registered in a new session, which gives it a new broker epoch. */
   onRegistered(brokerEpoch: number): void;
   /** The broker could not register in a new session; it must stop. */
   onRegistrationFailed(error: Error): void;
 }
 
-/** How long a stop waits for ZooKeeper to take /controller back. */
+/** How long `close` waits for ZooKeeper to delete /controller. */
 const handOverMsMax = 1000;
 
-/** Runs the controller's core: one event after the other, against ZooKeeper and the brokers. */
+/** The driver of the controller's core: handles events one at a time and performs the ZooKeeper and broker I/O. */
 export class Controller {
   readonly #options: ControllerOptions;
   readonly #state: ControllerState;
   readonly #tasks: TaskGroup;
   readonly #channels = new Map<number, BrokerChannel>();
   readonly #timers = new Set<Timer>();
-  /** Who waits for the answer to an event. */
-  readonly #tickets = new Map<number, (answer: Answer | undefined) => void>();
+  /** Callers waiting for the response to an event, by ticket. */
+  readonly #tickets = new Map<number, (answer: ControllerResponse | undefined) => void>();
   #lastTicket = 0;
   #queue: ControllerEvent[] = [];
   #busy = false;
-  /** Counts the sessions: an event that began in another one is given up. */
+  /** Incremented when a session ends. An event that started in an earlier session is aborted. */
   #session = 0;
-  #abandon: (() => void) | undefined;
+  #abortRequest: (() => void) | undefined;
   #unlisten: (() => void) | undefined;
 
   constructor(options: ControllerOptions) {
@@ -63,36 +63,39 @@ export class Controller {
     return this.#state.active;
   }
 
-  /** -1: not known. */
+  /** -1 if unknown. */
   get controllerId(): number {
     return this.#state.controllerId;
   }
 
-  /** 0 where this broker is not the controller. */
+  /** 0 if this broker is not the controller. */
   get epoch(): number {
     return this.#state.context.epoch;
   }
 
-  /** To look at; empty where this broker is not the controller. */
+  /** For reading only. Empty if this broker is not the controller. */
   get context(): ControllerContext {
     return this.#state.context;
   }
 
-  /** Every topic that the controller knows of, those that are being deleted among them; none where this broker is not the controller. */
+  /** All known topics, including those being deleted. Empty if this broker is not the controller. */
   get topics(): ReadonlySet<string> {
     return new Set(this.#state.context.topics.keys());
   }
 
-  /** Topics that are being deleted; undefined where this broker is not the controller. */
+  /** Topics that are being deleted; undefined if this broker is not the controller. */
   get deleting(): ReadonlySet<string> | undefined {
     return this.#state.active ? this.#state.context.deletionQueued : undefined;
   }
 
-  /** Resolves when every broker has heard what it is to be told by now, or after `msMax`: one may not answer. At once where this broker is not the controller. */
+  /**
+   * Resolves when all brokers have responded to the requests queued so far, or after `msMax`, since a broker may be
+   * unresponsive. Resolves at once if this broker is not the controller.
+   */
   async whenTold(msMax: number): Promise<void> {
     let timer: Timer | undefined;
     const late = new Promise<void>((resolve) => (timer = this.#options.host.timers.after(msMax, resolve)));
-    await Promise.race([late, Promise.all(Array.from(this.#channels.values(), (channel) => channel.told()))]);
+    await Promise.race([late, Promise.all(Array.from(this.#channels.values(), (channel) => channel.flushed()))]);
     timer?.cancel();
   }
 
@@ -106,14 +109,14 @@ export class Controller {
       sessionStarted: (sessionId) => this.#tasks.run(() => this.#beginSession(sessionId)),
     });
     const { sessionId } = this.#options.zookeeper;
-    // Without a session the next one's beginning is still to be heard of.
+    // If there is no session now, `sessionStarted` will report the next one.
     if (sessionId !== 0n) this.enqueue({ kind: "start", sessionId });
   }
 
   async #beginSession(sessionId: bigint): Promise<void> {
     const session = this.#session;
     await this.#options.beforeRegistration([sessionId, ...this.#state.sessions]);
-    // It may have ended meanwhile, as may this controller.
+    // The session may have ended, or the controller closed, in the meantime.
     if (session === this.#session) this.enqueue({ kind: "newSession", sessionId });
   }
 
@@ -125,48 +128,48 @@ export class Controller {
   }
 
   /**
-   * A leader asks for other ISRs. NOT_CONTROLLER where this broker is not the controller, or ceases to be so before
-   * it is done: what has been written then is not known.
+   * Handles AlterIsr. Responds with NOT_CONTROLLER if this broker is not the controller or resigns before finishing; in
+   * that case the change may or may not have been written.
    */
   async alterIsr(request: Decoded<typeof alterIsrRequest>): Promise<Input<typeof alterIsrResponse>> {
-    const answer = await this.#put((ticket) => ({ kind: "alterIsr", request, ticket }));
+    const answer = await this.#submit((ticket) => ({ kind: "alterIsr", request, ticket }));
     return answer?.api === "alterIsr" ? answer.response : { errorCode: ErrorCode.NOT_CONTROLLER, topics: [] };
   }
 
-  /** A broker is about to stop. STALE_CONTROLLER_EPOCH where `alterIsr` says NOT_CONTROLLER. */
+  /** Handles ControlledShutdown. Responds with STALE_CONTROLLER_EPOCH where `alterIsr` uses NOT_CONTROLLER. */
   async controlledShutdown({
     brokerId,
     brokerEpoch,
   }: Decoded<typeof controlledShutdownRequest>): Promise<Input<typeof controlledShutdownResponse>> {
-    const answer = await this.#put((ticket) => ({ kind: "controlledShutdown", brokerId, brokerEpoch, ticket }));
+    const answer = await this.#submit((ticket) => ({ kind: "controlledShutdown", brokerId, brokerEpoch, ticket }));
     return answer?.api === "controlledShutdown"
       ? answer.response
       : { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH, remainingPartitions: [] };
   }
 
-  /** Elects leaders for these. Undefined where `alterIsr` says NOT_CONTROLLER. */
+  /** Handles ElectLeaders. Resolves with undefined where `alterIsr` responds with NOT_CONTROLLER. */
   async electLeaders(
     partitions: readonly NamedPartition[],
     strategy: "preferred" | "unclean",
   ): Promise<readonly Elected[] | undefined> {
-    const answer = await this.#put((ticket) => ({ kind: "electLeaders", partitions, strategy, ticket }));
+    const answer = await this.#submit((ticket) => ({ kind: "electLeaders", partitions, strategy, ticket }));
     return answer?.api === "electLeaders" ? answer.elected : undefined;
   }
 
   /**
-   * Gives /controller back where ZooKeeper answers within a second, so that another broker is elected while this one
-   * flushes its logs; else it goes with the session, which is the caller's to end.
+   * Deletes /controller if ZooKeeper responds within a second, so that another broker is elected while this one flushes
+   * its logs. Otherwise the znode disappears when the caller closes the session.
    */
   async close(): Promise<void> {
     this.#unlisten?.();
     this.#endSession({ kind: "stop" });
-    const silence = this.#options.host.timers.after(handOverMsMax, () => this.#giveUp());
+    const timeout = this.#options.host.timers.after(handOverMsMax, () => this.#abortEvent());
     await this.#tasks.settled();
-    silence.cancel();
+    timeout.cancel();
   }
 
-  /** Undefined: refused. */
-  #put(eventOf: (ticket: number) => ControllerEvent): Promise<Answer | undefined> {
+  /** Enqueues a request's event. Resolves with undefined if the request is rejected. */
+  #submit(eventOf: (ticket: number) => ControllerEvent): Promise<ControllerResponse | undefined> {
     if (!this.#state.active) return Promise.resolve(undefined);
     return new Promise((resolve) => {
       const ticket = ++this.#lastTicket;
@@ -177,22 +180,22 @@ export class Controller {
 
   #endSession(event: ControllerEvent): void {
     this.#dropQueue();
-    this.#giveUp();
+    this.#abortEvent();
     this.enqueue(event);
   }
 
-  /** The event under way ends as with a lost session. */
-  #giveUp(): void {
+  /** Aborts the current event with a SessionLostError. */
+  #abortEvent(): void {
     this.#session++;
-    this.#abandon?.();
+    this.#abortRequest?.();
   }
 
   #dropQueue(): void {
-    for (const event of this.#queue.splice(0)) this.#refuse(event);
+    for (const event of this.#queue.splice(0)) this.#reject(event);
   }
 
-  /** Unless it has been answered. */
-  #refuse(event: ControllerEvent): void {
+  /** Rejects the event's request, unless it already has a response. */
+  #reject(event: ControllerEvent): void {
     if (!("ticket" in event)) return;
     this.#tickets.get(event.ticket)?.(undefined);
     this.#tickets.delete(event.ticket);
@@ -204,11 +207,11 @@ export class Controller {
         try {
           await this.#run(handleEvent(this.#state, event, this.#options.host.clock.wallMs()));
         } finally {
-          this.#refuse(event);
+          this.#reject(event);
         }
       }
     } finally {
-      // Something is left where the core has failed.
+      // The queue is non-empty only if the core threw.
       this.#dropQueue();
       this.#busy = false;
     }
@@ -219,16 +222,16 @@ export class Controller {
     let result = step.next();
     this.#applyEffects();
     while (result.done !== true) {
-      const replies = session === this.#session ? await this.#ask(result.value) : new SessionLostError();
+      const replies = session === this.#session ? await this.#request(result.value) : new SessionLostError();
       if (replies instanceof SessionLostError) result = step.throw(replies);
       else result = session === this.#session ? step.next(replies) : step.throw(new SessionLostError());
       this.#applyEffects();
     }
   }
 
-  #ask(batch: readonly ZkRequest[]): Promise<readonly ZkReply[] | SessionLostError> {
+  #request(batch: readonly ZkRequest[]): Promise<readonly ZkReply[] | SessionLostError> {
     return new Promise((resolve) => {
-      this.#abandon = () => resolve(new SessionLostError());
+      this.#abortRequest = () => resolve(new SessionLostError());
       this.#options.zookeeper.request(batch).then(resolve, (thrown: unknown) => resolve(new SessionLostError(thrown)));
     });
   }
@@ -276,7 +279,7 @@ export class Controller {
         return;
       }
       case "answer": {
-        const answer = must(this.#tickets.get(effect.ticket), "who has asked");
+        const answer = must(this.#tickets.get(effect.ticket), "caller waiting for the response");
         this.#tickets.delete(effect.ticket);
         return answer(effect.answer);
       }
@@ -293,7 +296,7 @@ export class Controller {
     }
   }
 
-  /** What the broker has answered so far counts no more. */
+  /** Also discards the broker's queued responses. */
   #disconnect(brokerId: number): void {
     const channel = this.#channels.get(brokerId);
     if (channel === undefined) return;

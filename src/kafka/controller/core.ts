@@ -16,9 +16,9 @@ import { onStopReplicaResponse, onTopicDeletion } from "./topic-deletion.ts";
 import { onPartitionChange, onTopicChange } from "./topics.ts";
 
 /**
- * Handles one event to its end: yields requests to ZooKeeper, appends to `state.effects`. The next event must wait
- * for it. An operational failure half-way leaves a context that may differ from ZooKeeper, so that the controller
- * moves: this broker or another one begins anew. `nowMs` is wall-clock time.
+ * Handles one event to completion, yielding ZooKeeper requests and appending to `state.effects`. The next event must
+ * wait for it. An operational failure midway may leave the context out of sync with ZooKeeper, so the controller
+ * resigns and the next one (possibly this broker) reloads its state. `nowMs` is wall-clock time.
  */
 export function* handleEvent(state: ControllerState, event: ControllerEvent, nowMs: number): Step<void> {
   try {
@@ -30,21 +30,21 @@ export function* handleEvent(state: ControllerState, event: ControllerEvent, now
 }
 
 function* recover(state: ControllerState, event: ControllerEvent, failure: Error): Step<void> {
-  // The event of the session's end follows.
+  // An `expire` or `stop` event follows and cleans up.
   if (failure instanceof SessionLostError) {
-    state.log("warn", "an event of the controller ended with its session", { event: event.kind, error: failure });
+    state.log("warn", "Aborted controller event: the ZooKeeper session ended", { event: event.kind, error: failure });
     return;
   }
   const moved = failure instanceof ControllerMovedError;
-  // The one is a matter of course, at the start of a cluster above all; the other is not.
-  if (moved) state.log("info", "the controller has moved", { event: event.kind, reason: failure.message });
-  else state.log("error", "an event of the controller failed", { event: event.kind, error: failure });
+  // Losing an election is normal, especially at cluster startup, so it is not logged as an error.
+  if (moved) state.log("info", "Controller moved", { event: event.kind, reason: failure.message });
+  else state.log("error", "Failed to handle controller event", { event: event.kind, error: failure });
   try {
     yield* moved ? onMoved(state) : moveController(state);
   } catch (thrown) {
     if (thrown instanceof AssertionFailure) throw thrown;
     if (thrown instanceof ControllerMovedError) return;
-    state.log("error", "the controller could not be given up", { error: toError(thrown) });
+    state.log("error", "Failed to hand over the controller role", { error: toError(thrown) });
     resign(state);
   }
 }
@@ -114,7 +114,10 @@ function* onResponse(state: ControllerState, broker: number, exchange: ControlEx
       return yield* onStopReplicaResponse(state, broker, exchange);
     case "updateMetadata":
       if (exchange.response.errorCode !== ErrorCode.NONE)
-        state.log("error", "a broker refused UpdateMetadata", { broker, errorCode: exchange.response.errorCode });
+        state.log("error", "Broker rejected UpdateMetadata request", {
+          broker,
+          errorCode: exchange.response.errorCode,
+        });
       return;
     default:
       return assertNever(exchange);

@@ -67,7 +67,7 @@ describe("planning topics", () => {
     });
   });
 
-  test("an assignment is taken as it is, whether its brokers are alive or not", () => {
+  test("uses an explicit assignment as is, whether or not its brokers are alive", () => {
     expect(plan({ assignments: { 1: [9, 1], 0: [1, 9] } })).toMatchObject({
       kind: "create",
       replicas: [
@@ -77,7 +77,7 @@ describe("planning topics", () => {
     });
   });
 
-  // Each row breaks its rule and all those of the rows below it that can be broken together with it.
+  // Each row fails its own check and as many of the later rows' checks as can fail at the same time.
   test.each<[string, Wanted]>([
     ["TOPIC_AUTHORIZATION_FAILED", { name: "forbidden", configs: { bad: null }, numPartitions: 0 }],
     ["TOPIC_ALREADY_EXISTS", { name: "taken", configs: { bad: null }, numPartitions: 0 }],
@@ -108,11 +108,11 @@ describe("planning topics", () => {
     ],
     ["INVALID_CONFIG", { configs: { bad: "" } }],
     ["NONE", { name: "with-dot" }],
-  ])("%s comes before what else is wrong with %j", (code, wanted) => {
+  ])("%s takes precedence over the other problems of %j", (code, wanted) => {
     expect(codeOf(plan(wanted))).toBe(code);
   });
 
-  test("some brokers with a rack and some without is an error of the server's", () => {
+  test("a mix of brokers with and without a rack is a server error", () => {
     expect(
       codeOf(
         plan(
@@ -129,7 +129,7 @@ describe("planning topics", () => {
     ).toBe("UNKNOWN_SERVER_ERROR");
   });
 
-  test("a topic named twice is refused each time; two topics that collide with each other only where they are made", () => {
+  test("rejects each duplicate of a topic name, and colliding names unless only validating", () => {
     const requested = ["a.b", "x", "a_b", "x"].map((name) => wantedTopic({ name }));
     expect(planTopics(requested, rules).map(codeOf)).toEqual([
       "NONE",
@@ -145,21 +145,21 @@ describe("planning topics", () => {
     ]);
   });
 
-  test("more partitions than a znode can hold are refused before they are placed", () => {
+  test("rejects more partitions than a znode can hold before assigning replicas", () => {
     expect(codeOf(plan({ numPartitions: 0x7fff_ffff }))).toBe("INVALID_PARTITIONS");
     expect(codeOf(plan({ numPartitions: 90_000, replicationFactor: 1 }))).toBe("INVALID_PARTITIONS");
     expect(codeOf(plan({ numPartitions: 20_000 }))).toBe("NONE");
   });
 });
 
-test("names: what Kafka allows, and what it does not", () => {
+test("validates topic names as Kafka does", () => {
   for (const name of ["a", "A.b_c-9", "x".repeat(249), "...", "__proto__"])
     expect(topicNameProblem(name)).toBeUndefined();
   for (const name of ["", ".", "..", "x".repeat(250), "a b", "ä", "a/b", "a\n"])
     expect(topicNameProblem(name)).toBeDefined();
 });
 
-test("a topic and its settings are written together; whoever comes second is told so, and changes nothing", () => {
+test("writes a topic and its config atomically; a second creation fails and changes nothing", () => {
   const zk = new ZooKeeperModel();
   const written: string[] = [];
   zk.onWrite = (path) => written.push(path);
@@ -184,11 +184,11 @@ test("a topic and its settings are written together; whoever comes second is tol
   });
   expect(run(createTopic({ ...planned, config: new Map() }))).toBe(ErrorCode.TOPIC_ALREADY_EXISTS);
   expect(zk.json(paths.config("topics", "orders"))).toEqual({ version: 1, config: { "retention.ms": "5" } });
-  // Settings that a topic has left behind.
+  // A config left over from an earlier topic.
   zk.apply({ op: "delete", path: paths.topic("orders"), version: -1 });
   expect(run(createTopic({ ...planned, config: new Map([["retention.ms", "6"]]) }))).toBe(ErrorCode.NONE);
   expect(zk.json(paths.config("topics", "orders"))).toEqual({ version: 1, config: { "retention.ms": "6" } });
-  // Without the znode that all settings lie in.
+  // Without the parent znode of topic configs.
   for (const path of [paths.topic("orders"), paths.config("topics", "orders"), "/config/topics"])
     zk.apply({ op: "delete", path, version: -1 });
   expect(() => run(createTopic(planned))).toThrow(

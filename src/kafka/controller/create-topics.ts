@@ -14,7 +14,7 @@ export type CreatableTopic = Decoded<typeof createTopicsRequest>["topics"][numbe
 export interface TopicRules {
   /** Live brokers, by ascending id. */
   readonly brokers: readonly Candidate[];
-  /** Every topic of the cluster, those that are being deleted among them. */
+  /** All topics in the cluster, including those being deleted. */
   readonly topics: ReadonlySet<string>;
   /** num.partitions and default.replication.factor, for a -1 in the request. */
   readonly numPartitions: number;
@@ -22,7 +22,7 @@ export interface TopicRules {
   readonly validateOnly: boolean;
   readonly random: Pick<Random, "below">;
   mayCreate(topic: string): boolean;
-  /** What is wrong with a topic's settings. */
+  /** Validates a topic's config and returns the problem, if any. */
   problemOf(config: EntityConfig, topic: string): string | undefined;
 }
 
@@ -35,56 +35,57 @@ export type TopicPlan =
       /** By partition. */ readonly replicas: readonly (readonly number[])[];
     };
 
-/** The value of numPartitions and replicationFactor that stands for the broker's default, or for an assignment. */
+/** As numPartitions or replicationFactor: use the broker's default or the explicit assignment. */
 const unset = -1;
 
 const nameLengthMax = 249;
 
-/** No znode holds more: jute.maxbuffer is 1 MiB, and a server cuts off a client that sends more. */
+/** Limit for a topic's znode: jute.maxbuffer is 1 MiB, and ZooKeeper disconnects a client that sends more. */
 export const topicBytesMax = 1_000_000;
-/** So many partitions do not fit in any case. */
+/** More partitions than this cannot fit, even with the shortest encoding. */
 export const partitionsMax = topicBytesMax / '"0":[1],'.length;
 
 /**
- * What becomes of each topic of a CreateTopics request, in its order. The first rule that a topic breaks decides:
- * named twice, authorization, existence, null setting, counts beside an assignment, counts, name, collision,
- * assignment, settings. Source: KafkaApis.scala (handleCreateTopicsRequest), AdminManager.scala, AdminZkClient.scala.
+ * Validates each topic of a CreateTopics request and assigns its replicas, in request order. The first failed check
+ * determines the error: duplicate name, authorization, existence, null config value, counts together with an
+ * assignment, counts, name, collision, assignment, config.
+ * Source: KafkaApis.scala (handleCreateTopicsRequest), AdminManager.scala, AdminZkClient.scala.
  */
 export function planTopics(requested: readonly CreatableTopic[], rules: TopicRules): TopicPlan[] {
   const twice = repeated(requested.map(({ name }) => name));
   const topics = new TopicNames(rules.topics);
   return requested.map((topic) => {
     const plan = twice.has(topic.name)
-      ? refuse(topic, ErrorCode.INVALID_REQUEST, "the request names the topic more than once")
+      ? reject(topic, ErrorCode.INVALID_REQUEST, "the request names the topic more than once")
       : planTopic(topic, topics, rules);
-    // Two topics of one request must not collide either, where the first is made before the second is looked at.
+    // Topics in one request must not collide with each other either, unless they are only validated.
     if (plan.kind === "create" && !rules.validateOnly) topics.add(topic.name);
     return plan;
   });
 }
 
 /**
- * Writes the topic and its settings, both or neither; the controller does the rest. TOPIC_ALREADY_EXISTS where another
- * request was faster: its settings stay.
+ * Writes the topic and its config atomically; the controller does the rest. Returns TOPIC_ALREADY_EXISTS if another
+ * request won the race, whose config is then kept.
  */
 export function* createTopic(plan: TopicPlan & { kind: "create" }): Step<ErrorCode> {
   const topic = create(paths.topic(plan.name), encodeTopic(znodeOf(plan.replicas)));
-  const settings = paths.config("topics", plan.name);
+  const configPath = paths.config("topics", plan.name);
   const data = encodeConfig(plan.config);
-  for (let write = create(settings, data); ;) {
+  for (let write = create(configPath, data); ;) {
     const request: ZkRequest = { op: "multi", ops: [topic, write] };
     const reply = yield* askOne(request);
     if (reply.code === ZkCode.OK) return ErrorCode.NONE;
-    const [made, written] = reply.results;
-    if (made?.code === ZkCode.NODE_EXISTS) return ErrorCode.TOPIC_ALREADY_EXISTS;
-    // Settings may be left of a topic that was never made, and be removed meanwhile.
-    if (write.op === "create" && written?.code === ZkCode.NODE_EXISTS) write = setData(settings, data);
-    else if (write.op === "setData" && written?.code === ZkCode.NO_NODE) write = create(settings, data);
+    const [created, written] = reply.results;
+    if (created?.code === ZkCode.NODE_EXISTS) return ErrorCode.TOPIC_ALREADY_EXISTS;
+    // A config znode may be left over from a topic that was never created, and may be removed concurrently.
+    if (write.op === "create" && written?.code === ZkCode.NODE_EXISTS) write = setData(configPath, data);
+    else if (write.op === "setData" && written?.code === ZkCode.NO_NODE) write = create(configPath, data);
     else throw unexpected(request, reply);
   }
 }
 
-/** Why a name can't be a topic's. Source: clients/…/common/internals/Topic.java. */
+/** Returns why a topic name is invalid, if it is. Source: clients/…/common/internals/Topic.java. */
 export function topicNameProblem(name: string): string | undefined {
   if (name === "") return "a topic's name can't be empty";
   if (name === "." || name === "..") return `"${name}" can't be a topic's name`;
@@ -96,52 +97,51 @@ export function topicNameProblem(name: string): string | undefined {
 
 function planTopic(topic: CreatableTopic, topics: TopicNames, rules: TopicRules): TopicPlan {
   if (!rules.mayCreate(topic.name))
-    return refuse(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, "not authorized to create the topic");
-  if (topics.has(topic.name)) return refuse(topic, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${topic.name} exists`);
+    return reject(topic, ErrorCode.TOPIC_AUTHORIZATION_FAILED, "not authorized to create the topic");
+  if (topics.has(topic.name)) return reject(topic, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${topic.name} exists`);
   const nulls = topic.configs.filter((config) => config.value === null).map((config) => config.name);
-  if (nulls.length > 0)
-    return refuse(topic, ErrorCode.INVALID_REQUEST, `settings without a value: ${nulls.join(", ")}`);
+  if (nulls.length > 0) return reject(topic, ErrorCode.INVALID_REQUEST, `configs without a value: ${nulls.join(", ")}`);
   const manual = topic.assignments.length > 0;
   if (manual && (topic.numPartitions !== unset || topic.replicationFactor !== unset)) {
-    return refuse(
+    return reject(
       topic,
       ErrorCode.INVALID_REQUEST,
-      "an assignment leaves no room for a number of partitions or replicas",
+      "a replica assignment can't be combined with a partition count or replication factor",
     );
   }
   let replicas: readonly (readonly number[])[] = [];
   if (!manual) {
     const partitions = topic.numPartitions === unset ? rules.numPartitions : topic.numPartitions;
-    if (partitions > partitionsMax) return refuse(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
+    if (partitions > partitionsMax) return reject(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
     const placed = placeReplicas(
       rules.brokers,
       partitions,
       topic.replicationFactor === unset ? rules.replicationFactor : topic.replicationFactor,
       { random: rules.random },
     );
-    if ("failure" in placed) return refuse(topic, placementErrors[placed.failure.reason], placed.failure.message);
+    if ("failure" in placed) return reject(topic, placementErrors[placed.failure.reason], placed.failure.message);
     replicas = placed.replicas;
   }
   const nameProblem = topicNameProblem(topic.name);
-  if (nameProblem !== undefined) return refuse(topic, ErrorCode.INVALID_TOPIC_EXCEPTION, nameProblem);
+  if (nameProblem !== undefined) return reject(topic, ErrorCode.INVALID_TOPIC_EXCEPTION, nameProblem);
   const colliding = topics.colliding(topic.name);
   if (colliding.length > 0)
-    return refuse(
+    return reject(
       topic,
       ErrorCode.INVALID_TOPIC_EXCEPTION,
-      `but for '.' and '_' its name is that of ${colliding.join(", ")}`,
+      `the name collides with ${colliding.join(", ")}: '.' and '_' are equivalent in metric names`,
     );
   if (manual) {
     const assigned = new Map(topic.assignments.map(({ partitionIndex, brokerIds }) => [partitionIndex, brokerIds]));
     const problem = assignmentProblem(assigned);
-    if (problem !== undefined) return refuse(topic, ErrorCode.INVALID_REPLICA_ASSIGNMENT, problem);
+    if (problem !== undefined) return reject(topic, ErrorCode.INVALID_REPLICA_ASSIGNMENT, problem);
     replicas = [...assigned].toSorted(([a], [b]) => a - b).map(([, brokers]) => brokers);
   }
   if (encodeTopic(znodeOf(replicas)).length > topicBytesMax)
-    return refuse(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
+    return reject(topic, ErrorCode.INVALID_PARTITIONS, tooLarge);
   const config = new Map(topic.configs.map(({ name, value }) => [name, value ?? ""]));
   const configProblem = rules.problemOf(config, topic.name);
-  if (configProblem !== undefined) return refuse(topic, ErrorCode.INVALID_CONFIG, configProblem);
+  if (configProblem !== undefined) return reject(topic, ErrorCode.INVALID_CONFIG, configProblem);
   return { kind: "create", name: topic.name, config, replicas };
 }
 
@@ -158,7 +158,7 @@ export const placementErrors = {
 } as const;
 
 class TopicNames {
-  /** By the name that metrics have, which take '.' for '_'. */
+  /** Keyed by the name as used in metrics, where '.' becomes '_'. */
   readonly #byFlatName = new Map<string, Set<string>>();
 
   constructor(names: Iterable<string>) {
@@ -198,6 +198,6 @@ function assignmentProblem(assigned: ReadonlyMap<number, readonly number[]>): st
   return undefined;
 }
 
-function refuse(topic: CreatableTopic, errorCode: ErrorCode, message: string): TopicPlan {
+function reject(topic: CreatableTopic, errorCode: ErrorCode, message: string): TopicPlan {
   return { kind: "refused", name: topic.name, errorCode, message };
 }

@@ -20,13 +20,13 @@ export interface Elected extends NamedPartition {
     | { readonly kind: "failed"; readonly errorCode: ErrorCode; readonly message: string | null };
 }
 
-/** What the controller tells a broker. */
+/** A request from the controller to a broker. */
 export type ControlRequest =
   | { readonly api: "leaderAndIsr"; readonly body: Input<typeof leaderAndIsrRequest> }
   | { readonly api: "updateMetadata"; readonly body: Input<typeof updateMetadataRequest> }
   | { readonly api: "stopReplica"; readonly body: Input<typeof stopReplicaRequest> };
 
-/** A broker's answer, beside what it answers. */
+/** A control request together with the broker's response. */
 export type ControlExchange =
   | {
       readonly api: "leaderAndIsr";
@@ -44,26 +44,26 @@ export type ControlExchange =
       readonly response: Decoded<typeof stopReplicaResponse>;
     };
 
-/** What the controller answers a broker that has asked. */
-export type Answer =
+/** The controller's response to a request that it received. */
+export type ControllerResponse =
   | { readonly api: "alterIsr"; readonly response: Input<typeof alterIsrResponse> }
   | { readonly api: "controlledShutdown"; readonly response: Input<typeof controlledShutdownResponse> }
   | { readonly api: "electLeaders"; readonly elected: readonly Elected[] };
 
 /**
- * What happens to the controller, one at a time and in order. Events other than `start`, `controllerChange`,
- * `newSession`, `expire` and `stop` mean nothing to a broker that is not the controller. A `ticket` names the question for its answer.
+ * Events are handled one at a time, in order. A broker that is not the controller ignores all except `start`,
+ * `controllerChange`, `newSession`, `expire` and `stop`. A `ticket` links a request to its response.
  */
 export type ControllerEvent =
-  /** The broker has registered, in a session that may have ended before anybody listened, and looks for the controller. */
+  /** The broker has registered and looks for the controller. The session it registered in may already have ended. */
   | { readonly kind: "start"; readonly sessionId: bigint }
-  /** /controller has been made, changed or removed. */
+  /** /controller was created, changed or deleted. */
   | { readonly kind: "controllerChange" }
   /** The session has ended; handled before any request of the next one. */
   | { readonly kind: "expire" }
-  /** A session has begun after another: the broker registers anew, then stands for election. */
+  /** A new session has started: the broker registers again, then runs for controller. */
   | { readonly kind: "newSession"; readonly sessionId: bigint }
-  /** The broker stops; nothing follows. */
+  /** The broker is stopping. This is the last event. */
   | { readonly kind: "stop" }
   | { readonly kind: "brokerChange" }
   | { readonly kind: "brokerModification"; readonly brokerId: number }
@@ -74,7 +74,7 @@ export type ControllerEvent =
   | { readonly kind: "logDirEvent" }
   | { readonly kind: "preferredElection" }
   | { readonly kind: "rebalance" }
-  /** Unclean leader election has been switched on for a topic, or by default. */
+  /** Unclean leader election was enabled for a topic, or as the default if `topic` is undefined. */
   | { readonly kind: "uncleanElection"; readonly topic: string | undefined }
   | { readonly kind: "response"; readonly brokerId: number; readonly exchange: ControlExchange }
   | { readonly kind: "alterIsr"; readonly request: Decoded<typeof alterIsrRequest>; readonly ticket: number }
@@ -84,7 +84,7 @@ export type ControllerEvent =
       readonly strategy: "preferred" | "unclean";
       readonly ticket: number;
     }
-  /** Broker epoch -1: not known. */
+  /** `brokerEpoch` is -1 if unknown. */
   | {
       readonly kind: "controlledShutdown";
       readonly brokerId: number;
@@ -92,19 +92,19 @@ export type ControllerEvent =
       readonly ticket: number;
     };
 
-/** What the handling of an event asks of its driver, in order, at each request to ZooKeeper and at its end. */
+/** Actions for the driver, which applies them in order before each ZooKeeper request and at the end of the event. */
 export type ControllerEffect =
-  /** Requests to the broker may follow. */
+  /** Opens a channel for requests to the broker. */
   | { readonly kind: "connect"; readonly broker: LiveBroker }
-  /** Drops what is queued for the broker; no response of it counts any more. */
+  /** Drops the broker's queued requests and ignores its outstanding responses. */
   | { readonly kind: "disconnect"; readonly brokerId: number }
   | { readonly kind: "send"; readonly brokerId: number; readonly request: ControlRequest }
   /** Drops all connections and timers. */
   | { readonly kind: "resigned" }
-  /** At most one for a ticket; a ticket whose event ends without one is refused by the driver. */
-  | { readonly kind: "answer"; readonly ticket: number; readonly answer: Answer }
+  /** At most one per ticket. If the event ends without one, the driver rejects the request. */
+  | { readonly kind: "answer"; readonly ticket: number; readonly answer: ControllerResponse }
   | { readonly kind: "registered"; readonly brokerEpoch: number }
-  /** In a new session: the broker is not part of the cluster. */
+  /** Registration in a new session failed, so the broker is no longer part of the cluster. */
   | { readonly kind: "registrationFailed"; readonly error: Error }
   | { readonly kind: "enqueue"; readonly event: ControllerEvent }
   | { readonly kind: "startTimer"; readonly delayMs: number; readonly event: ControllerEvent }

@@ -33,7 +33,7 @@ function elect(
   );
 }
 
-test("preferred: leaders go back where the first replica is in sync; others say why not", () => {
+test("preferred: elects the first replica if it is in sync, and reports an error otherwise", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("t", [2, 3], [3, 1], [2, 1]);
   cluster.settle();
@@ -54,7 +54,7 @@ test("preferred: leaders go back where the first replica is in sync; others say 
   expect(cluster.broker(1).metadata.get("t-0")).toMatchObject({ leader: 2 });
 });
 
-test("unclean: a replica out of sync leads at last, though neither topic nor broker allows it by itself", () => {
+test("unclean: elects an out-of-sync replica even if the topic and broker configs forbid it", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("t", [2, 3], [3, 2], [1, 2], [2]);
   cluster.settle();
@@ -74,7 +74,7 @@ test("unclean: a replica out of sync leads at last, though neither topic nor bro
   expect(cluster.partitionState("t", 1)).toMatchObject({ leader: -1 });
 });
 
-test("a topic that is being deleted elects nobody", () => {
+test("holds no election for a topic that is being deleted", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("t", [2, 1]);
   cluster.settle();
@@ -84,14 +84,14 @@ test("a topic that is being deleted elects nobody", () => {
   expect(elect(cluster, "preferred", "t-0")).toEqual({ "t-0": `error ${ErrorCode.INVALID_TOPIC_EXCEPTION}` });
 });
 
-test("a partition that has had no leader yet waits for a replica", () => {
+test("a partition that never had a leader waits for a replica", () => {
   const cluster = clusterOf(1);
   cluster.createTopic("t", [2]);
   cluster.settle();
   expect(elect(cluster, "unclean", "t-0")).toEqual({ "t-0": `error ${ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE}` });
 });
 
-test("unclean election that is switched on for a topic brings its partitions online, and no others", () => {
+test("enabling unclean election for a topic brings only its partitions online", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("t", [2, 3]);
   cluster.createTopic("u", [2, 3]);

@@ -9,27 +9,29 @@ import type { ControllerState } from "./state.ts";
 export type { Elected, NamedPartition } from "./effects.ts";
 
 /**
- * An administrator asks for elections (KIP-183, KIP-460): back to preferred leaders, or of whatever replica is there
- * for partitions without a live leader. Source: KafkaController.scala, processReplicaLeaderElection.
+ * Handles ElectLeaders (KIP-183, KIP-460): elects the preferred replicas, or any live replica for partitions without a
+ * live leader. Source: KafkaController.scala, processReplicaLeaderElection.
  */
 export function* onElectLeaders(state: ControllerState, event: ControllerEvent & { kind: "electLeaders" }): Step<void> {
   const { context, effects } = state;
-  const { partitions: asked, strategy, ticket } = event;
-  const known = asked.map((named) => ({ named, partition: context.partition(named.topic, named.partition) }));
-  const judged = known.map(({ named, partition }) => ({
+  const { partitions: requested, strategy, ticket } = event;
+  const known = requested.map((named) => ({ named, partition: context.partition(named.topic, named.partition) }));
+  const validated = known.map(({ named, partition }) => ({
     named,
     partition,
-    refusal: refusalOf(state, partition, strategy),
+    rejection: rejectionOf(state, partition, strategy),
   }));
-  const able = new Set(
-    judged.flatMap(({ partition, refusal }) => (partition === undefined || refusal !== undefined ? [] : [partition])),
+  const eligible = new Set(
+    validated.flatMap(({ partition, rejection }) =>
+      partition === undefined || rejection !== undefined ? [] : [partition],
+    ),
   );
-  const failures = yield* changePartitionStates(state, [...able], "online", strategy);
+  const failures = yield* changePartitionStates(state, [...eligible], "online", strategy);
   const unavailable =
     strategy === "preferred" ? ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE : ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE;
-  const elected = judged.map(({ named, partition, refusal }): Elected => {
+  const elected = validated.map(({ named, partition, rejection }): Elected => {
     const failure = partition === undefined ? undefined : failures.get(partition);
-    if (refusal !== undefined) return { ...named, outcome: { kind: "failed", ...refusal } };
+    if (rejection !== undefined) return { ...named, outcome: { kind: "failed", ...rejection } };
     if (failure !== undefined)
       return { ...named, outcome: { kind: "failed", errorCode: unavailable, message: failure.message } };
     return { ...named, outcome: { kind: "leader", leader: must(partition?.leadership, "leadership").leader } };
@@ -37,7 +39,7 @@ export function* onElectLeaders(state: ControllerState, event: ControllerEvent &
   effects.push({ kind: "answer", ticket, answer: { api: "electLeaders", elected } });
 }
 
-function refusalOf(
+function rejectionOf(
   state: ControllerState,
   partition: Partition | undefined,
   strategy: "preferred" | "unclean",
@@ -48,7 +50,7 @@ function refusalOf(
   if (context.deletionQueued.has(partition.topic))
     return { errorCode: ErrorCode.INVALID_TOPIC_EXCEPTION, message: "the topic is being deleted" };
   const leader = partition.leadership?.leader;
-  // Without a first leader it waits for a replica as it is.
+  // A partition that never had a leader gets one anyway as soon as a replica is online.
   if (leader === undefined)
     return {
       errorCode:

@@ -21,11 +21,12 @@ import { ControllerMovedError, SessionLostError, type ControllerState } from "./
 import { fencedRemove } from "./zookeeper.ts";
 
 /**
- * Who is the controller: the broker whose session has made /controller, in one transaction with the next value of
- * /controller_epoch. Source: KafkaController.scala (elect, maybeResign, triggerControllerMove), KafkaZkClient.scala.
+ * Controller election. The controller is the broker whose session created /controller, in the same transaction that
+ * incremented /controller_epoch. Source: KafkaController.scala (elect, maybeResign, triggerControllerMove),
+ * KafkaZkClient.scala.
  */
 
-/** Stands for election; first registers again where the session in which the broker registered is over. */
+/** Runs for controller. Registers the broker again first if the session it registered in has ended. */
 export function* start(state: ControllerState, sessionId: bigint, nowMs: number): Step<void> {
   state.sessionId = sessionId;
   const request = exists(paths.broker(state.config.brokerId));
@@ -34,13 +35,13 @@ export function* start(state: ControllerState, sessionId: bigint, nowMs: number)
   else yield* beginSession(state, sessionId, nowMs);
 }
 
-/** Stands for election unless there is a controller. */
+/** Runs for controller unless there already is one. */
 export function* elect(state: ControllerState, nowMs: number): Step<void> {
   if (state.active) return;
   const current = yield* readController(state);
   if (current !== undefined) {
     if (current.owner !== state.sessionId) return;
-    // This session's own, though it is not the controller: a failed attempt whose end could not be written.
+    // This session owns the znode but is not active: an earlier attempt failed and could not delete it.
     const removal = remove(paths.controller);
     expectCode(removal, yield* askOne(removal), ZkCode.NO_NODE);
   }
@@ -48,21 +49,21 @@ export function* elect(state: ControllerState, nowMs: number): Step<void> {
   yield* failOver(state);
 }
 
-/** Reads /controller, watching it, and resigns where it is not this session's. */
+/** Reads and watches /controller, and resigns if this session does not own it. */
 export function* resignIfMoved(state: ControllerState): Step<void> {
   const current = yield* readController(state);
   if (state.active && current?.owner !== state.sessionId) resign(state);
 }
 
-/** After a refused write: whoever is the controller now, it is not this broker, unless it is elected again. */
+/** After a fenced write: this broker is no longer the controller, unless it is elected again. */
 export function* onMoved(state: ControllerState): Step<void> {
   resign(state);
   yield* readController(state);
-  // A controller may have come and gone before the watch stood.
+  // A controller may have come and gone before the watch was set.
   state.effects.push({ kind: "enqueue", event: { kind: "controllerChange" } });
 }
 
-/** Gives the controller's part up, so that a fresh one begins from what ZooKeeper holds. */
+/** Resigns and deletes /controller, so that a new controller starts from the state in ZooKeeper. */
 export function* moveController(state: ControllerState): Step<void> {
   yield* resignIfMoved(state);
   if (!state.active) return;
@@ -73,30 +74,30 @@ export function* moveController(state: ControllerState): Step<void> {
   }
 }
 
-/** The broker stops: another one is elected at once, and need not wait for the end of this session. */
+/** On shutdown, deletes /controller so that another broker is elected without waiting for this session to end. */
 export function* leave(state: ControllerState): Step<void> {
   try {
     if (state.active) yield* fencedRemove(state, [paths.controller]);
   } catch (thrown) {
     if (thrown instanceof AssertionFailure) throw thrown;
-    state.log("info", "/controller is not removed by the broker that stops", { error: toError(thrown) });
+    state.log("info", "Failed to delete /controller during shutdown", { error: toError(thrown) });
   } finally {
     resign(state);
     state.controllerId = -1;
   }
 }
 
-/** Forgets everything. The brokers hear from the next controller. */
+/** Drops all controller state, including unsent requests. The next controller updates the brokers. */
 export function resign(state: ControllerState): void {
   state.batch.clear();
   if (!state.active) return;
   state.active = false;
-  state.log("info", "no longer the controller", { epoch: state.context.epoch });
+  state.log("info", "Resigned as controller", { epoch: state.context.epoch });
   state.context.reset();
   state.effects.push({ kind: "resigned" });
 }
 
-/** After a lost session: what the broker was registered as is gone with it. */
+/** Registers the broker again after a lost session, then runs for controller. */
 export function* beginSession(state: ControllerState, sessionId: bigint, nowMs: number): Step<void> {
   state.sessionId = sessionId;
   const earlier = state.sessions;
@@ -114,7 +115,7 @@ export function* beginSession(state: ControllerState, sessionId: bigint, nowMs: 
 }
 
 function* readController(state: ControllerState): Step<{ owner: bigint } | undefined> {
-  // exists leaves a watch where there is no znode, getData does not.
+  // `exists` sets a watch even if the znode is missing; `getData` does not.
   const requests = [exists(paths.controller, true), getData(paths.controller, true)];
   const replies = yield* ask(requests);
   const reply = expectCode(must(requests[1], "request"), must(replies[1], "reply"), ZkCode.NO_NODE);
@@ -123,7 +124,7 @@ function* readController(state: ControllerState): Step<{ owner: bigint } | undef
   try {
     state.controllerId = decodeController(reply.data);
   } catch (thrown) {
-    state.log("error", "who the controller is can't be read", { error: toError(thrown) });
+    state.log("error", "Failed to parse /controller", { error: toError(thrown) });
   }
   return { owner: must(reply.stat, "stat of /controller").ephemeralOwner };
 }
@@ -133,7 +134,7 @@ interface ControllerEpoch {
   readonly zkVersion: number;
 }
 
-/** Throws ControllerMovedError where another broker was faster. */
+/** Throws ControllerMovedError if another broker won the election. */
 function* register(state: ControllerState, nowMs: number): Step<void> {
   const { brokerId } = state.config;
   const before = yield* readOrCreateEpoch();
@@ -159,7 +160,7 @@ function* register(state: ControllerState, nowMs: number): Step<void> {
   state.context.epochZkVersion = must(zkVersion, "version of /controller_epoch");
   state.active = true;
   state.controllerId = brokerId;
-  state.log("info", "elected as the controller", { epoch });
+  state.log("info", "Elected as controller", { epoch });
 }
 
 function* readEpoch(): Step<ControllerEpoch | undefined> {
@@ -173,8 +174,8 @@ function* readOrCreateEpoch(): Step<ControllerEpoch> {
   const found = yield* readEpoch();
   if (found !== undefined) return found;
   const first = create(paths.controllerEpoch, encodeControllerEpoch(0));
-  const made = expectCode(first, yield* askOne(first), ZkCode.NODE_EXISTS);
-  return made.code === ZkCode.OK
+  const created = expectCode(first, yield* askOne(first), ZkCode.NODE_EXISTS);
+  return created.code === ZkCode.OK
     ? { epoch: 0, zkVersion: 0 }
     : must(yield* readEpoch(), "/controller_epoch, which existed a moment ago");
 }

@@ -12,13 +12,13 @@ import { afterRestarts, recognizeRestarts } from "./restarts.ts";
 import type { ControllerState } from "./state.ts";
 import { loadDeletions, resumeDeletions } from "./topic-deletion.ts";
 import { loadTopics } from "./topics.ts";
-import { readDatedStates } from "./zookeeper.ts";
+import { readStatesWithZxid } from "./zookeeper.ts";
 
 const firstRebalanceMs = 5000;
 
 /**
- * What a broker does on becoming the controller. Every read of something that changes leaves a watch, so that
- * nothing falls between. Source: KafkaController.scala, onControllerFailover.
+ * Initializes a newly elected controller. Every read of mutable state sets a watch, so that no change is missed.
+ * Source: KafkaController.scala, onControllerFailover.
  */
 export function* failOver(state: ControllerState): Step<void> {
   const { context, batch, effects, config } = state;
@@ -27,25 +27,28 @@ export function* failOver(state: ControllerState): Step<void> {
   const restarted = yield* loadContext(state);
   yield* loadDeletions(state);
   yield* recognizeRestarts(state, restarted);
-  // Brokers must know who is alive before they are told whom to follow.
+  // Brokers need the list of live brokers before they can act on LeaderAndIsr.
   batch.addUpdateMetadata(context.brokers.keys(), []);
   batch.send();
   const offline = yield* startReplicaStates(state);
   yield* startPartitionStates(state);
-  // Last, as when a broker fails: Apache's lets whoever has no leader wait until every ISR has shrunk.
+  // Shrink the ISRs last, as on a broker failure. Apache's controller does it first, which delays leader elections.
   yield* changeReplicaStates(state, offline, "offline");
   yield* resumeDeletions(state);
   yield* onPreferredElection(state);
   if (config.autoLeaderRebalanceEnable)
     effects.push({ kind: "startTimer", delayMs: firstRebalanceMs, event: { kind: "rebalance" } });
-  state.log("info", "ready as the controller", {
+  state.log("info", "Controller is ready", {
     epoch: context.epoch,
     brokers: [...context.brokers.keys()],
     topics: context.topics.size,
   });
 }
 
-/** Feature versions in use (KIP-584): none in a new cluster, since 2.7.1 supports none. Source: KafkaController.enableFeatureVersioning. */
+/**
+ * Enables feature versioning (KIP-584). A new cluster has no finalized features, since 2.7.1 supports none. Source:
+ * KafkaController.enableFeatureVersioning.
+ */
 function* enableFeatures(state: ControllerState): Step<void> {
   const request = getData(paths.feature);
   const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
@@ -64,7 +67,7 @@ function* enableFeatures(state: ControllerState): Step<void> {
   state.context.finalizedFeatures = znode.features;
 }
 
-/** Returns the partitions whose leader has registered anew since. */
+/** Returns the partitions whose leader registered again after their state was written. */
 function* loadContext(state: ControllerState): Step<Partition[]> {
   const { context, effects, config } = state;
   for (const broker of (yield* readBrokers(state)).values()) {
@@ -73,10 +76,10 @@ function* loadContext(state: ControllerState): Step<Partition[]> {
   }
   const partitions = yield* loadTopics(state, yield* listChildren(paths.topics, true));
   const restarted: Partition[] = [];
-  for (const [index, stored] of (yield* readDatedStates(partitions)).entries()) {
+  for (const [index, stored] of (yield* readStatesWithZxid(partitions)).entries()) {
     const partition = must(partitions[index], "partition");
     if (stored instanceof Error)
-      state.log("error", "a partition's state can't be read", { partition: nameOf(partition), error: stored });
+      state.log("error", "Failed to read partition state", { partition: nameOf(partition), error: stored });
     else if (stored !== undefined) {
       partition.leadership = stored.leadership;
       if (afterRestarts(context, partition, stored, config.brokerId) !== undefined) restarted.push(partition);

@@ -53,7 +53,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   { weight: 8, arbitrary: fc.record({ kind: fc.constant("steps" as const), count: fc.integer({ min: 1, max: 40 }) }) },
 );
 
-test("whatever brokers and topics do, and in whatever order requests and replies pass, leaders, ISRs and what brokers are told agree", () => {
+test("leaders, ISRs and brokers' metadata agree after random broker and topic changes in any delivery order", () => {
   fc.assert(
     fc.property(
       fc.array(operation, { minLength: 5, maxLength: 40, size: "max" }),
@@ -67,16 +67,16 @@ test("whatever brokers and topics do, and in whatever order requests and replies
         for (const id of brokerIds) cluster.start(id);
         cluster.createTopic("t0", [1, 2, 3], [2, 3, 4]);
         for (const next of operations) perform(cluster, prng, next);
-        // Whoever was to shut down does.
+        // Complete the pending controlled shutdowns.
         for (const { id, stopping } of cluster.brokers.values()) if (stopping) cluster.stop(id);
-        // What is left undone by the brokers that are down is their business; all that are up must agree.
+        // Brokers that are down may be out of date; all live ones must agree.
         for (const id of brokerIds) if (!cluster.brokers.has(id) && prng.chance(1, 2)) cluster.start(id);
         if (cluster.brokers.size === 0) cluster.start(1);
         cluster.settle(prng);
         finishProposals(cluster, prng);
         checkController(cluster);
         checkTopics(cluster, unclean);
-        // And nothing is left to do once all are back.
+        // Once all brokers are back, no work remains.
         for (const id of brokerIds) if (!cluster.brokers.has(id)) cluster.start(id);
         cluster.settle(prng);
         finishProposals(cluster, prng);
@@ -90,7 +90,7 @@ test("whatever brokers and topics do, and in whatever order requests and replies
   );
 });
 
-/** The leader epoch of a partition never goes back while its topic lives, nor does the controller's epoch. */
+/** A partition's leader epoch never decreases while its topic exists, nor does the controller epoch. */
 function watchEpochs(cluster: ClusterModel): void {
   const last = new Map<string, { czxid: number; leaderEpoch: number; controllerEpoch: number }>();
   cluster.zk.onWrite = (path, data, czxid) => {
@@ -143,7 +143,7 @@ function perform(cluster: ClusterModel, prng: Prng, next: Operation): void {
       for (const { state, events } of cluster.brokers.values()) if (state.active) events.push({ kind: "rebalance" });
       return;
     case "loseReplies":
-      // ZooKeeper has acted on the requests; they are sent again.
+      // ZooKeeper applied the requests, and they are resent.
       for (const one of cluster.brokers.values()) if (one.step !== undefined && one.session.alive) cluster.replies(one);
       return;
     case "settle":
@@ -157,10 +157,10 @@ function perform(cluster: ClusterModel, prng: Prng, next: Operation): void {
   }
 }
 
-/** Writes ISRs itself, as before 2.7; the others ask the controller. */
+/** Writes ISRs directly, as before 2.7; the other brokers send AlterIsr. */
 const oldBroker = 4;
 
-/** Leaders, as they know themselves, take followers that run into the ISR, or out of it. */
+/** Brokers that believe they are leaders expand or shrink their ISRs. */
 function changeIsr(cluster: ClusterModel, topicName: string, partition: number, expand: boolean): void {
   const name = `${topicName}-${partition}`;
   const state = cluster.partitionState(topicName, partition);
@@ -183,7 +183,7 @@ function changeIsr(cluster: ClusterModel, topicName: string, partition: number, 
   }
 }
 
-/** Where no controller is to be found, or the request or the answer is lost, the leader asks again later: for the same. */
+/** If there is no controller, or the request or response is lost, the leader resends the same proposal later. */
 function ask(
   cluster: ClusterModel,
   leader: ModelBroker,
@@ -195,7 +195,7 @@ function ask(
     cluster.propose(leader.id, topicName, partition, isr);
 }
 
-/** Every answer tells of the state that ZooKeeper has at that time; a leader in its epoch gets its way in the end. */
+/** Every response matches ZooKeeper's state at that time, and a current leader's proposal eventually succeeds. */
 function watchAnswers(cluster: ClusterModel): void {
   cluster.onAnswer = (_ticket, answer) => {
     if (answer === "refused" || answer.api !== "alterIsr") return;
@@ -213,8 +213,8 @@ function watchAnswers(cluster: ClusterModel): void {
 }
 
 /**
- * Leaders that still wait for an answer ask again, until they have one, and then throw out who does not fetch: a
- * follower that died before the controller heard of its return to the ISR.
+ * Leaders retry their pending proposals until they get a response, then remove followers that do not fetch: those that
+ * died before the controller learned of their return to the ISR.
  */
 function finishProposals(cluster: ClusterModel, prng: Prng): void {
   proposeWhere(cluster, ({ isr, proposal }) => (proposal === undefined ? undefined : isr));

@@ -2,22 +2,22 @@ import { targetReplicas, type LeaderAndIsr } from "../znodes/topic.ts";
 import type { ControllerContext, Partition } from "./context.ts";
 
 /**
- * - offline: the leader is gone, or the partition had none; a replica out of sync only where `uncleanAllowed`.
- * - unclean: the same, with whatever replica is left, as an administrator asks.
- * - preferred: back to the first replica of the assignment.
- * - reassign: to a replica that stays.
- * - controlledShutdown: away from brokers that are shutting down.
+ * - offline: the leader failed or there was none; picks an out-of-sync replica only if `uncleanAllowed`.
+ * - unclean: the same, but always allows an out-of-sync replica; requested by an administrator.
+ * - preferred: picks the first replica of the assignment.
+ * - reassign: picks a target replica of the reassignment.
+ * - controlledShutdown: picks a replica whose broker is not shutting down.
  */
 export type ElectionStrategy = "offline" | "unclean" | "preferred" | "reassign" | "controlledShutdown";
 
 export interface ElectionOutcome {
   /** Undefined: no replica can lead. */
   readonly leadership: LeaderAndIsr | undefined;
-  /** Who is told. */
+  /** The brokers that get LeaderAndIsr. */
   readonly recipients: readonly number[];
 }
 
-/** Each change of leader or ISR is one leader epoch on. */
+/** Each change of leader or ISR by the controller increments the leader epoch. */
 export function nextLeadership(current: LeaderAndIsr, leader: number, isr: readonly number[]): LeaderAndIsr {
   return { ...current, leader, leaderEpoch: current.leaderEpoch + 1, isr };
 }
@@ -55,9 +55,10 @@ export const elections: Readonly<Record<ElectionStrategy, Election>> = {
   unclean: (context, partition, current) => electOffline(context, partition, current, true),
   preferred: (context, partition, current) => {
     const preferred = partition.assignment.replicas[0];
-    const able = preferred !== undefined && context.isOnline(partition, preferred) && current.isr.includes(preferred);
+    const eligible =
+      preferred !== undefined && context.isOnline(partition, preferred) && current.isr.includes(preferred);
     return {
-      leadership: able ? nextLeadership(current, preferred, current.isr) : undefined,
+      leadership: eligible ? nextLeadership(current, preferred, current.isr) : undefined,
       recipients: partition.assignment.replicas,
     };
   },

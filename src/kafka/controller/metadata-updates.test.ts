@@ -33,7 +33,7 @@ function bodyOf({ live, states }: Told): UpdateMetadataBody {
   };
 }
 
-/** As a broker: what it knows, and the partitions whose deletion it has heard of, as often as it has. */
+/** Applies requests as a broker does: returns its metadata and every partition deletion that it saw. */
 class Cache {
   readonly partitions = new Map<string, number>();
   readonly deleted: string[] = [];
@@ -66,7 +66,7 @@ const told: fc.Arbitrary<Told> = fc.record({
   ),
 });
 
-test("a broker knows the same after them as after each, and has heard of every deletion before what was made again", () => {
+test("merged requests leave the same metadata as separate ones, and no deletion is hidden by a recreation", () => {
   fc.assert(
     fc.property(fc.array(told, { minLength: 1, maxLength: 6 }), (requests) => {
       const [each, merged] = [new Cache(), new Cache()];
@@ -81,7 +81,7 @@ test("a broker knows the same after them as after each, and has heard of every d
   );
 });
 
-test("the last state of each partition and the last live brokers remain; what is given is not changed", () => {
+test("keeps each partition's last state and the last live brokers, without modifying its inputs", () => {
   const first = bodyOf({
     live: 1,
     states: [
@@ -115,7 +115,7 @@ test("the last state of each partition and the last live brokers remain; what is
   expect(first).toEqual(before);
 });
 
-test("a partition that is made again after its deletion does not hide the deletion", () => {
+test("recreating a deleted partition does not hide the deletion", () => {
   const updates = new MetadataUpdates(bodyOf({ live: 1, states: [{ topic: "a", partition: 0, leader: -2 }] }));
   expect(
     updates.add(

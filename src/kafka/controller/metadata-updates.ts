@@ -6,9 +6,9 @@ export type UpdateMetadataBody = Input<typeof updateMetadataRequest>;
 type PartitionState = UpdateMetadataBody["topicStates"][number]["partitionStates"][number];
 
 /**
- * UpdateMetadata requests to one broker, one after the other, as one that leaves the broker knowing the same: the last
- * state of each partition, and the live brokers of the last request. Source of what a broker does with them:
- * MetadataCache.scala, updateMetadata.
+ * Merges consecutive UpdateMetadata requests to one broker into one with the same effect: the last state of each
+ * partition, and the live brokers of the last request. Source of how a broker applies them: MetadataCache.scala,
+ * updateMetadata.
  */
 export class MetadataUpdates {
   #last: UpdateMetadataBody;
@@ -19,7 +19,10 @@ export class MetadataUpdates {
     this.#take(first);
   }
 
-  /** False: nothing has changed. A partition that is deleted and made again takes two requests, or its committed offsets would survive. */
+  /**
+   * Returns false, changing nothing, if `body` recreates a deleted partition. The broker must see the deletion as a
+   * separate request, or the partition's committed offsets would survive.
+   */
   add(body: UpdateMetadataBody): boolean {
     const revives = body.topicStates.some(({ topicName, partitionStates }) => {
       const known = this.#topics.get(topicName);

@@ -9,12 +9,12 @@ import type { ControllerState } from "./state.ts";
 import { fencedRemove, readPartitionStates } from "./zookeeper.ts";
 
 /**
- * Znodes by which brokers tell the controller something: read, acted on, removed. Brokers before 2.7-IV2 announce
- * the ISRs that they write so; later ones ask the controller instead. Source: KafkaController.scala
+ * Notification znodes from brokers, which the controller reads, handles and deletes. Brokers before 2.7-IV2 write ISRs
+ * themselves and announce them this way; later ones send AlterIsr. Source: KafkaController.scala
  * (processIsrChangeNotification, processLogDirEventNotification).
  */
 
-/** The child change of /isr_change_notification: every broker hears of the new ISRs. */
+/** Handles a child change of /isr_change_notification by sending the new ISRs to all brokers. */
 export function* onIsrChange(state: ControllerState): Step<void> {
   const { context, batch } = state;
   const znodes = yield* readNotifications(state, paths.isrChanges, decodeIsrChange);
@@ -27,7 +27,7 @@ export function* onIsrChange(state: ControllerState): Step<void> {
   for (const [index, stored] of (yield* readPartitionStates(changed)).entries()) {
     const partition = must(changed[index], "partition");
     if (stored instanceof Error)
-      state.log("error", "a changed ISR can't be read", { partition: nameOf(partition), error: stored });
+      state.log("error", "Failed to read changed ISR", { partition: nameOf(partition), error: stored });
     else if (stored !== undefined) partition.leadership = stored;
   }
   if (changed.length > 0) {
@@ -37,14 +37,17 @@ export function* onIsrChange(state: ControllerState): Step<void> {
   yield* fencedRemove(state, znodes.paths);
 }
 
-/** The child change of /log_dir_event_notification: the broker's answer to LeaderAndIsr will tell which replicas it has lost. */
+/**
+ * Handles a child change of /log_dir_event_notification by sending LeaderAndIsr to the broker, whose response shows
+ * which replicas are offline.
+ */
 export function* onLogDirEvent(state: ControllerState): Step<void> {
   const znodes = yield* readNotifications(state, paths.logDirEvents, decodeLogDirEvent);
   yield* changeReplicaStates(state, state.context.replicasOn(new Set(znodes.values)), "online");
   yield* fencedRemove(state, znodes.paths);
 }
 
-/** At failover: what they tell is in the states that are about to be read. Sets the child watches. */
+/** Deletes all notifications at failover, where the full state is read anyway. Sets the child watches. */
 export function* dropNotifications(state: ControllerState): Step<void> {
   for (const parent of [paths.logDirEvents, paths.isrChanges]) {
     const names = yield* listChildren(parent, true);
@@ -69,7 +72,7 @@ function* readNotifications<T>(
     try {
       values.push(decode(path, reply.data));
     } catch (thrown) {
-      state.log("error", "a notification can't be read and is removed", { path, error: toError(thrown) });
+      state.log("error", "Deleting unreadable notification znode", { path, error: toError(thrown) });
     }
   }
   return { paths: znodes, values };

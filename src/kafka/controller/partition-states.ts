@@ -9,7 +9,7 @@ import { elections, type ElectionStrategy } from "./leader-election.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedWrites, readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
 
-/** From which states each state can be reached. Source: PartitionStateMachine.scala. */
+/** The valid previous states of each state. Source: PartitionStateMachine.scala. */
 const previousStates: Readonly<Record<PartitionState, readonly PartitionState[]>> = {
   new: ["nonExistent"],
   online: ["new", "online", "offline"],
@@ -21,8 +21,8 @@ const previousStates: Readonly<Record<PartitionState, readonly PartitionState[]>
 export type PartitionFailures = ReadonlyMap<Partition, Error>;
 
 /**
- * Moves partitions to a state and tells the brokers. A new partition that goes online gets its first leader and ISR,
- * any other one elects a leader by `strategy`. Partitions that can't move stay as they are and are logged.
+ * Moves partitions to `target` and notifies the brokers. When going online, a new partition gets its first leader and
+ * ISR, and any other elects a leader by `strategy`. Failed transitions are logged and leave the state unchanged.
  */
 export function* changePartitionStates(
   state: ControllerState,
@@ -32,11 +32,11 @@ export function* changePartitionStates(
 ): Step<PartitionFailures> {
   const failures = new Map<Partition, Error>();
   if (partitions.length === 0) return failures;
-  assert(state.batch.empty, "requests to brokers are left from an earlier step");
+  assert(state.batch.empty, "the request batch holds unsent requests from an earlier step");
   const valid: Partition[] = [];
   for (const partition of partitions) {
     if (previousStates[target].includes(partition.state)) valid.push(partition);
-    else failures.set(partition, new Error(`a partition that is ${partition.state} can't become ${target}`));
+    else failures.set(partition, new Error(`invalid partition state transition from ${partition.state} to ${target}`));
   }
   if (target === "online") {
     yield* initialize(
@@ -52,7 +52,7 @@ export function* changePartitionStates(
     );
     for (const partition of valid) {
       if (failures.has(partition)) continue;
-      state.log("info", "partition online", {
+      state.log("info", "Partition is online", {
         partition: nameOf(partition),
         from: partition.state,
         ...partition.leadership,
@@ -63,24 +63,29 @@ export function* changePartitionStates(
     for (const partition of valid) partition.state = target;
   }
   for (const [partition, error] of failures)
-    state.log("error", `partition not ${target}`, { partition: nameOf(partition), state: partition.state, error });
+    state.log("error", "Failed to change partition state", {
+      partition: nameOf(partition),
+      state: partition.state,
+      target,
+      error,
+    });
   state.batch.send();
   return failures;
 }
 
-/** Every partition that is new or offline, but for topics that are being deleted, looks for a leader. */
+/** Elects leaders for all new and offline partitions, except those of topics that are being deleted. */
 export function* bringPartitionsOnline(state: ControllerState, topic?: string): Step<void> {
   const { context } = state;
-  const wanting = context.partitionsWhere(
+  const leaderless = context.partitionsWhere(
     (partition) =>
       (partition.state === "offline" || partition.state === "new") &&
       (topic === undefined || partition.topic === topic) &&
       !context.deletionQueued.has(partition.topic),
   );
-  yield* changePartitionStates(state, wanting, "online");
+  yield* changePartitionStates(state, leaderless, "online");
 }
 
-/** At failover: as the leaders stand, and then a leader for whoever has none. */
+/** At failover, derives each partition's state from its leader, then elects leaders where needed. */
 export function* startPartitionStates(state: ControllerState): Step<void> {
   for (const partition of state.context.partitions()) {
     const { leadership } = partition;
@@ -90,36 +95,36 @@ export function* startPartitionStates(state: ControllerState): Step<void> {
   yield* bringPartitionsOnline(state);
 }
 
-/** The first online replica leads, all online replicas are in sync, the leader epoch is 0. */
+/** Writes the initial state: the first online replica leads, all online replicas are in sync, the leader epoch is 0. */
 function* initialize(
   state: ControllerState,
   partitions: readonly Partition[],
   failures: Map<Partition, Error>,
 ): Step<void> {
   const { context } = state;
-  const firsts: StateWrite[] = [];
+  const initial: StateWrite[] = [];
   for (const partition of partitions) {
     const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
     const [leader] = online;
     if (leader === undefined)
       failures.set(partition, new Error(`none of its replicas ${partition.assignment.replicas.join(", ")} is online`));
     else
-      firsts.push({
+      initial.push({
         partition,
         leadership: { leader, leaderEpoch: 0, isr: online, zkVersion: 0, controllerEpoch: context.epoch },
       });
   }
-  const topics = new Set(firsts.map(({ partition }) => partition.topic));
+  const topics = new Set(initial.map(({ partition }) => partition.topic));
   const parents = [
     ...[...topics].map((topic) => create(paths.partitions(topic), null)),
-    ...firsts.map(({ partition }) => create(paths.partition(partition.topic, partition.index), null)),
+    ...initial.map(({ partition }) => create(paths.partition(partition.topic, partition.index), null)),
   ];
-  const states = firsts.map(({ partition, leadership }) =>
+  const states = initial.map(({ partition, leadership }) =>
     create(paths.partitionState(partition.topic, partition.index), encodePartitionState(leadership)),
   );
   const replies = yield* fencedWrites(state, [...parents, ...states]);
   const lost: StateWrite[] = [];
-  for (const [index, write] of firsts.entries()) {
+  for (const [index, write] of initial.entries()) {
     const reply = must(replies[parents.length + index], "reply");
     if (reply.code === ZkCode.OK) begin(state, write.partition, write.leadership);
     else if (reply.code === ZkCode.NODE_EXISTS) lost.push(write);
@@ -128,7 +133,7 @@ function* initialize(
   yield* adopt(state, lost, failures);
 }
 
-/** A state that exists though this controller has not seen it made is its own write whose reply was lost, or an obstacle. */
+/** Handles state znodes that already exist. One that matches is our own write whose reply was lost; any other fails. */
 function* adopt(state: ControllerState, writes: readonly StateWrite[], failures: Map<Partition, Error>): Step<void> {
   const stored = yield* readPartitionStates(writes.map(({ partition }) => partition));
   for (const [index, { partition, leadership }] of writes.entries()) {
@@ -153,7 +158,7 @@ function begin(state: ControllerState, partition: Partition, leadership: LeaderA
   state.batch.addLeaderAndIsr(leadership.isr, partition, true);
 }
 
-/** Reads the states, elects, writes; again for those that somebody has changed meanwhile. */
+/** Reads the states, elects leaders and writes them. Retries partitions whose state changed concurrently. */
 function* elect(
   state: ControllerState,
   partitions: readonly Partition[],
@@ -173,7 +178,8 @@ function* elect(
         failures.set(
           partition,
           new Error(
-            `no replica can lead (${strategy} election): replicas ${partition.assignment.replicas.join(", ")}, in sync ${leadership.isr.join(", ")}`,
+            `no eligible leader (${strategy} election): replicas ${partition.assignment.replicas.join(", ")}, ` +
+              `ISR ${leadership.isr.join(", ")}`,
           ),
         );
         continue;
@@ -201,7 +207,7 @@ function* readUsableStates(
   for (const [index, partition] of partitions.entries()) {
     const found = stored[index];
     if (found === undefined)
-      failures.set(partition, new Error(`no state in ZooKeeper of a partition that is ${partition.state}`));
+      failures.set(partition, new Error(`the partition is ${partition.state} but has no state in ZooKeeper`));
     else if (found instanceof Error) failures.set(partition, found);
     else if (found.controllerEpoch > state.context.epoch) failures.set(partition, writtenByNewer(state, found));
     else usable.set(partition, found);
@@ -211,21 +217,21 @@ function* readUsableStates(
 
 export function writtenByNewer(state: ControllerState, found: LeaderAndIsr): Error {
   return new Error(
-    `its state was written by a controller of epoch ${found.controllerEpoch}, which is newer than this one's ${state.context.epoch}`,
+    `its state was written by a newer controller (epoch ${found.controllerEpoch}; this controller's is ${state.context.epoch})`,
   );
 }
 
-/** The topics, among those that have a partition without any online replica in sync, that let a replica out of sync lead. */
+/** Of the topics with a partition that has no online in-sync replica, returns those that allow unclean election. */
 function* readUncleanAllowed(
   state: ControllerState,
   current: ReadonlyMap<Partition, LeaderAndIsr>,
   failures: Map<Partition, Error>,
 ): Step<Set<string>> {
   const { context, config } = state;
-  const helpless = [...current].flatMap(([partition, { isr }]) =>
+  const withoutIsr = [...current].flatMap(([partition, { isr }]) =>
     isr.some((replica) => context.isOnline(partition, replica)) ? [] : [partition],
   );
-  const topics = [...new Set(helpless.map((partition) => partition.topic))];
+  const topics = [...new Set(withoutIsr.map((partition) => partition.topic))];
   const reads = topics.map((topic) => getData(paths.config("topics", topic)));
   const allowed = new Set<string>();
   for (const [index, reply] of (yield* ask(reads)).entries()) {
@@ -236,7 +242,7 @@ function* readUncleanAllowed(
       if (own === undefined ? config.uncleanLeaderElectionEnable : own.trim().toLowerCase() === "true")
         allowed.add(topic);
     } catch (error) {
-      for (const partition of helpless) if (partition.topic === topic) failures.set(partition, toError(error));
+      for (const partition of withoutIsr) if (partition.topic === topic) failures.set(partition, toError(error));
     }
   }
   return allowed;

@@ -10,34 +10,34 @@ export interface WatchEvent {
 
 export interface ZooKeeperListener {
   /**
-   * A watch that a request with `watch` has left fires once. Events come in order with replies: before the reply to
-   * any later request. Watches outlive a reconnect, not a session.
+   * A watch set by a request fires once. Events are ordered with replies: an event arrives before the reply to any
+   * later request. Watches survive a reconnect, but not the end of the session.
    */
   watch(event: WatchEvent): void;
-  /** Nothing of the session is left. Called before any request can reach a next session. */
+  /** The session's watches and ephemeral znodes are gone. Called before any request can reach the next session. */
   sessionExpired(): void;
   sessionStarted(sessionId: bigint): void;
 }
 
-/** One ZooKeeper session after another. */
+/** A ZooKeeper client that starts a new session whenever one ends. */
 export interface ZooKeeperPort {
-  /** 0 where there is none. */
+  /** 0 if there is no session. */
   readonly sessionId: bigint;
   /**
-   * Sends the requests in order and resolves with one reply for each. Those whose reply was lost with a connection
-   * are sent again in the same session, in order, so that a create may meet its own znode and a versioned write its
-   * own new version. Rejects only where the session has ended or the client is closed.
+   * Sends the requests in order and resolves with one reply for each. After a connection loss, requests without a reply
+   * are resent in order in the same session, so a create may find its own znode and a versioned write its own new
+   * version. Rejects only if the session has ended or the client is closed.
    */
   request(batch: readonly ZkRequest[]): Promise<readonly ZkReply[]>;
-  /** Returns what ends it. */
+  /** Returns a function that removes the listener. */
   listen(listener: ZooKeeperListener): () => void;
 }
 
-/** A way to one broker's inter-broker listener, connected when it is first needed and again after a failure. */
+/** A connection to one broker's inter-broker listener, opened on first use and again after a failure. */
 export interface BrokerLink {
-  /** At most one at a time is under way. Rejects with an operational error where the broker can't be reached or does not answer. */
+  /** One request at a time. Rejects with an operational error if the broker is unreachable or does not respond. */
   send<A extends Api>(api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]>>;
-  /** What is under way rejects. */
+  /** Rejects the request in flight. */
   close(): void;
 }
 

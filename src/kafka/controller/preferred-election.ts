@@ -10,46 +10,49 @@ import { changePartitionStates } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedRemove } from "./zookeeper.ts";
 
-/** Leaders go back to the first replicas of their partitions. Source: KafkaController.scala (processReplicaLeaderElection, checkAndTriggerAutoLeaderRebalance). */
+/**
+ * Preferred leader election: moves leadership back to each partition's first replica.
+ * Source: KafkaController.scala (processReplicaLeaderElection, checkAndTriggerAutoLeaderRebalance).
+ */
 
-/** The creation of /admin/preferred_replica_election. Watches it. */
+/** Handles the creation of /admin/preferred_replica_election, and watches that path. */
 export function* onPreferredElection(state: ControllerState): Step<void> {
   const requests = [exists(paths.preferredElection, true), getData(paths.preferredElection)];
   const [found, data] = yield* ask(requests);
   if (expectCode(must(requests[0], "request"), must(found, "reply"), ZkCode.NO_NODE).code === ZkCode.NO_NODE) return;
   if (expectCode(must(requests[1], "request"), must(data, "reply"), ZkCode.NO_NODE).code === ZkCode.NO_NODE) return;
-  let asked: TopicPartition[] = [];
+  let requested: TopicPartition[] = [];
   try {
-    asked = decodePreferredElection(data?.data ?? null);
+    requested = decodePreferredElection(data?.data ?? null);
   } catch (thrown) {
-    state.log("error", "a preferred election can't be read and is removed", { error: toError(thrown) });
+    state.log("error", "Deleting unreadable preferred leader election request", { error: toError(thrown) });
   }
   const { context } = state;
-  const partitions = asked.flatMap(({ topic, partition: index }) => {
+  const partitions = requested.flatMap(({ topic, partition: index }) => {
     const partition = context.partition(topic, index);
-    const able = partition?.leadership !== undefined && !context.deletionQueued.has(topic);
-    return able && partition.leadership?.leader !== partition.assignment.replicas[0] ? [partition] : [];
+    const eligible = partition?.leadership !== undefined && !context.deletionQueued.has(topic);
+    return eligible && partition.leadership?.leader !== partition.assignment.replicas[0] ? [partition] : [];
   });
   yield* changePartitionStates(state, [...new Set(partitions)], "online", "preferred");
   yield* fencedRemove(state, [paths.preferredElection]);
-  // The next one may have been made before a watch stood.
+  // The znode may have been created again before a new watch was set.
   state.effects.push({ kind: "enqueue", event: { kind: "preferredElection" } });
 }
 
-/** Every leader.imbalance.check.interval.seconds, where auto.leader.rebalance.enable. */
+/** Runs every leader.imbalance.check.interval.seconds if auto.leader.rebalance.enable is set. */
 export function* onRebalance(state: ControllerState): Step<void> {
   const { config, context, effects } = state;
   effects.push({ kind: "startTimer", delayMs: config.leaderImbalanceCheckIntervalMs, event: { kind: "rebalance" } });
   const partitions = rebalanceCandidates(context, config.leaderImbalancePerBrokerPercentage);
   if (partitions.length > 0)
-    state.log("info", "leaders go back to their preferred replicas", { partitions: partitions.length });
+    state.log("info", "Moving leaders back to their preferred replicas", { partitions: partitions.length });
   yield* changePartitionStates(state, partitions, "online", "preferred");
 }
 
 /**
- * Of each broker that does not lead more than `percentage` of the partitions that prefer it, those that it could
- * lead, and that are not being reassigned. While any is, Apache's controller moves no leader; here nothing ends a
- * reassignment that was under way when it came.
+ * For each broker whose leader imbalance exceeds `percentage`, returns the partitions that prefer it, that it can lead
+ * and that are not being reassigned. Apache's controller skips the whole rebalance during a reassignment. This one does
+ * not, because it never completes a reassignment that it inherits.
  */
 export function rebalanceCandidates(context: ControllerContext, percentage: number): Partition[] {
   const byPreferred = new Map<number, Partition[]>();

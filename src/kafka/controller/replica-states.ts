@@ -7,7 +7,7 @@ import { writtenByNewer } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
 import { readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
 
-/** From which states each state can be reached. Source: ReplicaStateMachine.scala. */
+/** The valid previous states of each state. Source: ReplicaStateMachine.scala. */
 const previousStates: Readonly<Record<ReplicaState, readonly ReplicaState[]>> = {
   new: ["nonExistent"],
   online: ["new", "online", "offline", "deletionIneligible"],
@@ -18,25 +18,31 @@ const previousStates: Readonly<Record<ReplicaState, readonly ReplicaState[]>> = 
   nonExistent: ["deletionSuccessful"],
 };
 
-/** Moves replicas to a state and tells the brokers. Replicas that can't move stay as they are and are logged. */
+/** Moves replicas to `target` and notifies the brokers. Failed transitions are logged and leave the state unchanged. */
 export function* changeReplicaStates(
   state: ControllerState,
   replicas: readonly Replica[],
   target: ReplicaState,
 ): Step<void> {
   if (replicas.length === 0) return;
-  assert(state.batch.empty, "requests to brokers are left from an earlier step");
+  assert(state.batch.empty, "the request batch holds unsent requests from an earlier step");
   const valid: Replica[] = [];
   for (const replica of replicas) {
     if (previousStates[target].includes(replicaState(replica))) valid.push(replica);
-    else refuse(state, replica, target, new Error(`a replica that is ${replicaState(replica)} can't become ${target}`));
+    else
+      logFailure(
+        state,
+        replica,
+        target,
+        new Error(`invalid replica state transition from ${replicaState(replica)} to ${target}`),
+      );
   }
   if (target === "offline") yield* takeOffline(state, valid);
   else for (const replica of valid) move(state, replica, target);
   state.batch.send();
 }
 
-/** At failover: replicas on live brokers are told their state. Returns the others, which have to go offline. */
+/** At failover, sends online replicas their state. Returns the others, which the caller must take offline. */
 export function* startReplicaStates(state: ControllerState): Step<Replica[]> {
   const online: Replica[] = [];
   const offline: Replica[] = [];
@@ -57,7 +63,7 @@ function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaS
   switch (target) {
     case "new":
       if (partition.leadership?.leader === broker) {
-        refuse(state, replica, target, new Error("a new replica can't be the leader"));
+        logFailure(state, replica, target, new Error("a new replica can't be the leader"));
         return;
       }
       if (partition.leadership !== undefined) batch.addLeaderAndIsr([broker], partition, true);
@@ -87,7 +93,7 @@ function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaS
   partition.replicaStates.set(broker, target);
 }
 
-/** Stops the replicas, takes them out of the ISR, and tells the others. */
+/** Stops the replicas, removes them from the ISR and notifies the other replicas. */
 function* takeOffline(state: ControllerState, replicas: readonly Replica[]): Step<void> {
   const { context, batch } = state;
   for (const broker of new Set(replicas.map((replica) => replica.broker))) {
@@ -116,8 +122,8 @@ function* takeOffline(state: ControllerState, replicas: readonly Replica[]): Ste
 }
 
 /**
- * The leader leaves no leader behind; the last replica in sync stays in the ISR. Returns the partitions from which
- * the broker is gone, with their states as ZooKeeper has them.
+ * Removes the broker from the ISRs, unless it is the last in-sync replica. A partition that it led is left without a
+ * leader. Returns the partitions that were handled successfully, with their state as stored in ZooKeeper.
  */
 function* removeFromIsr(state: ControllerState, broker: number, partitions: readonly Partition[]): Step<Partition[]> {
   const removed: Partition[] = [];
@@ -128,10 +134,10 @@ function* removeFromIsr(state: ControllerState, broker: number, partitions: read
       const found = stored[index];
       if (found === undefined) {
         if (!state.context.deletionQueued.has(partition.topic))
-          refuse(state, { partition, broker }, "offline", new Error("the partition has no state in ZooKeeper"));
-      } else if (found instanceof Error) refuse(state, { partition, broker }, "offline", found);
+          logFailure(state, { partition, broker }, "offline", new Error("the partition has no state in ZooKeeper"));
+      } else if (found instanceof Error) logFailure(state, { partition, broker }, "offline", found);
       else if (found.controllerEpoch > state.context.epoch)
-        refuse(state, { partition, broker }, "offline", writtenByNewer(state, found));
+        logFailure(state, { partition, broker }, "offline", writtenByNewer(state, found));
       else if (found.isr.includes(broker)) writes.push({ partition, leadership: without(found, broker) });
       else {
         partition.leadership = { ...found, controllerEpoch: state.context.epoch };
@@ -143,7 +149,7 @@ function* removeFromIsr(state: ControllerState, broker: number, partitions: read
       partition.leadership = leadership;
       removed.push(partition);
     }
-    for (const { partition, error } of failed) refuse(state, { partition, broker }, "offline", error);
+    for (const { partition, error } of failed) logFailure(state, { partition, broker }, "offline", error);
     remaining = retry;
   }
   return removed;
@@ -154,11 +160,12 @@ function without(leadership: LeaderAndIsr, broker: number): LeaderAndIsr {
   return nextLeadership(leadership, leadership.leader === broker ? noLeader : leadership.leader, isr);
 }
 
-function refuse(state: ControllerState, replica: Replica, target: ReplicaState, error: Error): void {
-  state.log("error", `replica not ${target}`, {
+function logFailure(state: ControllerState, replica: Replica, target: ReplicaState, error: Error): void {
+  state.log("error", "Failed to change replica state", {
     partition: nameOf(replica.partition),
     broker: replica.broker,
     state: replicaState(replica),
+    target,
     error,
   });
 }

@@ -27,7 +27,7 @@ function given(...brokers: number[]): {
 }
 
 describe("a batch of requests", () => {
-  test("goes out as LeaderAndIsr, then UpdateMetadata, then StopReplica, with each broker's own epoch, and none to brokers that are gone", () => {
+  test("sends LeaderAndIsr, UpdateMetadata, then StopReplica, with each broker's epoch, to live brokers only", () => {
     const { effects, batch, partition } = given(1, 2);
     batch.addStopReplica(2, partition, false);
     batch.addStopReplica(3, partition, false);
@@ -62,7 +62,7 @@ describe("a batch of requests", () => {
     expect(batch.empty).toBe(true);
   });
 
-  test("a replica that is new in one addition stays new, one that is deleted in one stays deleted", () => {
+  test("keeps isNew and deletePartition if any addition set them", () => {
     const { effects, batch, partition } = given(1, 2);
     batch.addLeaderAndIsr([2], partition, true);
     batch.addLeaderAndIsr([1, 2], partition, false);
@@ -78,7 +78,7 @@ describe("a batch of requests", () => {
     expect(flags).toEqual([true, false, true]);
   });
 
-  test("StopReplica carries the leader epoch, -1 where there is none, -2 where the topic is being deleted", () => {
+  test("StopReplica carries the leader epoch, -1 if there is none, or -2 if the topic is being deleted", () => {
     const { context, effects, batch, partition } = given(1);
     const fresh = context.addPartition("fresh", 0, assign([1]));
     const deleted = context.addPartition("deleted", 0, assign([1]));
@@ -110,12 +110,12 @@ describe("the partitions to rebalance", () => {
   const indexes = (made: ControllerContext, percentage: number): number[] =>
     rebalanceCandidates(made, percentage).map(({ index }) => index);
 
-  test("are those that the preferred replica could lead, of a broker that leads too few", () => {
+  test("are those that an underloaded preferred replica can lead", () => {
     expect(indexes(context(), 10)).toEqual([0]);
     expect(indexes(context(), 20)).toEqual([]);
   });
 
-  test("are none that is being reassigned, nor of topics that are being deleted", () => {
+  test("exclude partitions being reassigned and topics being deleted", () => {
     const reassigning = context();
     reassigning.addPartition("moving", 0, { replicas: [1, 3], adding: [3], removing: [] });
     expect(rebalanceCandidates(reassigning, 10).map(({ topic }) => topic)).toEqual(["orders"]);

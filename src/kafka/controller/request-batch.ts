@@ -12,14 +12,14 @@ type LeaderAndIsrPartition = Input<typeof leaderAndIsrRequest>["topicStates"][nu
 type MetadataPartition = Input<typeof updateMetadataRequest>["topicStates"][number]["partitionStates"][number];
 type StopPartition = Input<typeof stopReplicaRequest>["topicStates"][number]["partitionStates"][number];
 
-/** In place of a leader and of a leader epoch: the topic is being deleted. Source: LeaderAndIsr.scala. */
+/** Sent as the leader or leader epoch of a topic that is being deleted. Source: LeaderAndIsr.scala. */
 export const duringDelete = -2;
 
 /**
- * Gathers what one step of the controller has to tell the brokers, one request of a kind for each. LeaderAndIsr of a
- * partition implies UpdateMetadata of it to all live brokers. `send` emits LeaderAndIsr, then UpdateMetadata, then
- * StopReplica; the first two tell of partitions as they are then. Source: ControllerChannelManager.scala,
- * ControllerBrokerRequestBatch.
+ * Collects one controller step's requests to brokers, at most one of each API per broker. Adding a partition to
+ * LeaderAndIsr also adds it to UpdateMetadata for all live brokers. `send` emits LeaderAndIsr, then UpdateMetadata,
+ * then StopReplica; the first two carry the partition state at the time of sending. Source:
+ * ControllerChannelManager.scala, ControllerBrokerRequestBatch.
  */
 export class RequestBatch {
   readonly #config: { readonly brokerId: number; readonly interBrokerListener: string };
@@ -55,7 +55,7 @@ export class RequestBatch {
     this.addUpdateMetadata(this.#context.brokers.keys(), [partition]);
   }
 
-  /** No partitions: the live brokers only. Partitions without a leadership are left out. */
+  /** With no partitions, sends only the list of live brokers. Partitions that never had a leader are omitted. */
   addUpdateMetadata(brokers: Iterable<number>, partitions: readonly Partition[]): void {
     for (const broker of brokers) if (broker >= 0) this.#metadataBrokers.add(broker);
     for (const partition of partitions) this.#metadata.add(partition);
@@ -80,7 +80,7 @@ export class RequestBatch {
     this.#stopReplica.clear();
   }
 
-  /** Brokers that have gone meanwhile get nothing. */
+  /** Skips brokers that are no longer live. */
   send(): void {
     const { brokers } = this.#context;
     this.#sendLeaderAndIsr();
@@ -107,7 +107,7 @@ export class RequestBatch {
 
   #sendLeaderAndIsr(): void {
     const { brokers } = this.#context;
-    // A partition looks the same to all its replicas, but for the new ones.
+    // A partition's state is the same for all its replicas except for `isNew`, so build each variant once.
     const old = new Map<Partition, LeaderAndIsrPartition>();
     const fresh = new Map<Partition, LeaderAndIsrPartition>();
     for (const [broker, partitions] of this.#leaderAndIsr) {
@@ -181,7 +181,7 @@ function entryOf<V>(map: Map<number, Map<Partition, V>>, broker: number): Map<Pa
 }
 
 function leaderAndIsrOf(partition: Partition, isNew: boolean): LeaderAndIsrPartition {
-  const leadership = must(partition.leadership, "leadership of a partition to tell of");
+  const leadership = must(partition.leadership, "leader and ISR of a partition in LeaderAndIsr");
   return {
     partitionIndex: partition.index,
     controllerEpoch: leadership.controllerEpoch,

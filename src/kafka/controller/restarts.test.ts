@@ -3,7 +3,7 @@ import type { LeaderAndIsr } from "../znodes/topic.ts";
 import { ControllerContext, type LiveBroker } from "./context.ts";
 import { afterRestarts } from "./restarts.ts";
 
-/** Brokers by when they registered; the state is of zxid 100. */
+/** Takes each broker's registration zxid. The partition state was written at zxid 100. */
 function after(
   registered: Readonly<Record<number, number>>,
   leadership: Pick<LeaderAndIsr, "leader" | "isr">,
@@ -22,14 +22,14 @@ function after(
   return found && { leader: found.leader, leaderEpoch: found.leaderEpoch, isr: found.isr, zkVersion: found.zkVersion };
 }
 
-test("a state stands whose leader registered before it, or is gone, or is nobody", () => {
+test("keeps the state if the leader registered before it, is gone or is -1", () => {
   expect(after({ 1: 10, 2: 20, 3: 30 }, { leader: 1, isr: [1, 2, 3] })).toBeUndefined();
   expect(after({ 1: 10, 2: 200, 3: 30 }, { leader: 1, isr: [1, 2, 3] })).toBeUndefined();
   expect(after({ 2: 200 }, { leader: 1, isr: [1, 2] })).toBeUndefined();
   expect(after({ 2: 200 }, { leader: -1, isr: [2] })).toBeUndefined();
 });
 
-test("a leader that has registered since gives way to somebody in sync who has stayed, the controller first; nobody leaves the ISR, for who stayed may be dead", () => {
+test("replaces a restarted leader with an in-sync replica that stayed, preferably the controller, keeping the ISR", () => {
   expect(after({ 1: 200, 2: 20, 3: 30 }, { leader: 1, isr: [1, 3, 2] })).toEqual({
     leader: 2,
     leaderEpoch: 8,
@@ -43,7 +43,7 @@ test("a leader that has registered since gives way to somebody in sync who has s
   expect(after({ 1: 200, 2: 20, 3: 30 }, { leader: 1, isr: [1, 3] }, 2)).toMatchObject({ leader: 3, leaderEpoch: 8 });
 });
 
-test("and leads on in a new epoch where nobody has", () => {
+test("keeps a restarted leader in a new epoch if no in-sync replica stayed", () => {
   expect(after({ 1: 200, 2: 300 }, { leader: 1, isr: [1, 2] })).toEqual({
     leader: 1,
     leaderEpoch: 8,

@@ -5,45 +5,49 @@ import { nameOf, type ControllerContext, type Partition } from "./context.ts";
 import { nextLeadership } from "./leader-election.ts";
 import { writtenByNewer } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
-import { readDatedStates, writePartitionStates, type DatedState, type StateWrite } from "./zookeeper.ts";
+import { readStatesWithZxid, writePartitionStates, type StateWithZxid, type StateWrite } from "./zookeeper.ts";
 
 /**
- * Restarts that no controller has seen. A broker of ours that is started again at once replaces the registration of its
- * dead session, and where that was the controller's session too, the next controller finds everybody registered. What
- * the broker had not flushed may be gone, though: in the same leader epoch it would append other records in the place of
- * those that its followers have. So where a state is older than its leader's registration somebody in sync leads who has
- * stayed, or the same one in a new epoch. Apache's brokers are not back before their session has ended.
+ * Detects broker restarts that no controller saw. An Odradek broker that restarts quickly takes over the registration
+ * of its dead session. If it was also the controller, the next controller finds all brokers registered and sees no
+ * failure. But the broker may have lost unflushed records, and in the same leader epoch it would append different
+ * records at offsets that its followers already have. So if a partition's state is older than its leader's
+ * registration, an in-sync replica that did not restart becomes the leader, or else the same broker leads in a new
+ * epoch. Apache's brokers don't need this: they cannot register until their old session has ended.
  */
 
-/** What a partition's state has to become; undefined where it stands. `self`: the controller's broker, which lives for certain. */
+/**
+ * Returns the partition's new state, or undefined if its leader has not restarted. `self` is the controller's broker,
+ * which is preferred because it is certainly alive.
+ */
 export function afterRestarts(
   context: ControllerContext,
   partition: Partition,
-  { leadership, mzxid }: DatedState,
+  { leadership, mzxid }: StateWithZxid,
   self: number,
 ): LeaderAndIsr | undefined {
-  const isBack = (broker: number): boolean => (context.brokers.get(broker)?.epoch ?? 0) > mzxid;
-  if (!isBack(leadership.leader)) return undefined;
-  // A dead broker stays registered until its session is over: the ISR is left to those who come to know.
+  const hasRestarted = (broker: number): boolean => (context.brokers.get(broker)?.epoch ?? 0) > mzxid;
+  if (!hasRestarted(leadership.leader)) return undefined;
+  // A dead broker stays registered until its session expires, so the others may be dead too. Keep the ISR as it is.
   const stayed = partition.assignment.replicas.filter(
-    (replica) => leadership.isr.includes(replica) && !isBack(replica) && context.isOnline(partition, replica),
+    (replica) => leadership.isr.includes(replica) && !hasRestarted(replica) && context.isOnline(partition, replica),
   );
   return nextLeadership(leadership, stayed.includes(self) ? self : (stayed[0] ?? leadership.leader), leadership.isr);
 }
 
-/** Before any broker is told who leads. */
+/** Must run before any LeaderAndIsr is sent. */
 export function* recognizeRestarts(state: ControllerState, partitions: readonly Partition[]): Step<void> {
   const { context } = state;
   let remaining = partitions.filter(({ topic }) => !context.deletionQueued.has(topic));
   while (remaining.length > 0) {
-    const stored = yield* readDatedStates(remaining);
+    const stored = yield* readStatesWithZxid(remaining);
     const writes: StateWrite[] = [];
     for (const [index, partition] of remaining.entries()) {
       const found = stored[index];
       if (found === undefined) continue;
-      if (found instanceof Error) refuse(state, partition, found);
+      if (found instanceof Error) failPartition(state, partition, found);
       else if (found.leadership.controllerEpoch > context.epoch)
-        refuse(state, partition, writtenByNewer(state, found.leadership));
+        failPartition(state, partition, writtenByNewer(state, found.leadership));
       else {
         const leadership = afterRestarts(context, partition, found, state.config.brokerId);
         if (leadership === undefined) partition.leadership = found.leadership;
@@ -52,22 +56,22 @@ export function* recognizeRestarts(state: ControllerState, partitions: readonly 
     }
     const { written, failed, retry } = yield* writePartitionStates(state, writes);
     for (const { partition, leadership } of written) {
-      state.log("info", "brokers are back that nobody has seen go", {
+      state.log("info", "Started a new leader epoch after an undetected leader restart", {
         partition: nameOf(partition),
         from: must(partition.leadership, "leadership"),
         to: leadership,
       });
       partition.leadership = leadership;
     }
-    for (const { partition, error } of failed) refuse(state, partition, error);
+    for (const { partition, error } of failed) failPartition(state, partition, error);
     remaining = [...retry];
   }
 }
 
-/** Nobody is told to lead it. */
-function refuse(state: ControllerState, partition: Partition, error: Error): void {
+/** Clears the leadership, so that no broker is told to lead the partition. */
+function failPartition(state: ControllerState, partition: Partition, error: Error): void {
   partition.leadership = undefined;
-  state.log("error", "a partition's leader has restarted, and can't be replaced", {
+  state.log("error", "Failed to replace a restarted partition leader", {
     partition: nameOf(partition),
     error,
   });

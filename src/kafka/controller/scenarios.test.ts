@@ -28,7 +28,7 @@ function errors(cluster: ClusterModel): string[] {
   return [...cluster.brokers.values()].flatMap((broker) => broker.logged.filter((line) => line.startsWith("error")));
 }
 
-test("the first broker becomes the controller with epoch 1 and makes /feature", () => {
+test("the first broker becomes the controller with epoch 1 and creates /feature", () => {
   const cluster = clusterOf(1);
   expect(cluster.zk.json(paths.controller)).toMatchObject({ version: 1, brokerid: 1 });
   expect(cluster.zk.data(paths.controllerEpoch)?.toString()).toBe("1");
@@ -46,7 +46,7 @@ test("the first broker becomes the controller with epoch 1 and makes /feature", 
   expect(cluster.controller.timers).toBe(1);
 });
 
-test("a topic made in a cluster of one broker gets its state, LeaderAndIsr with isNew, and UpdateMetadata", () => {
+test("a topic created on a single broker gets its state, LeaderAndIsr with isNew, and UpdateMetadata", () => {
   const cluster = clusterOf(1);
   const before = cluster.broker(1).received.length;
   cluster.createTopic("orders", [1], [1]);
@@ -113,7 +113,7 @@ test("the requests can be encoded in the versions of 2.7", () => {
   });
 });
 
-test("replicas that are not online when the topic is made stay out of the ISR; without any, the partition waits", () => {
+test("replicas offline at topic creation stay out of the ISR; with none online, the partition waits", () => {
   const cluster = clusterOf(1);
   cluster.createTopic("orders", [2, 1], [2]);
   cluster.settle();
@@ -147,7 +147,7 @@ test("a broker's failure elects another leader and shrinks the ISRs; its return 
   expect(errors(cluster)).toEqual([]);
 });
 
-test("brokers hear of a broker that comes or goes without leading anything", () => {
+test("brokers are notified when a broker that leads nothing starts or stops", () => {
   const cluster = clusterOf(1, 2);
   const live = (): number[] | undefined =>
     received(cluster.broker(1), "updateMetadata")
@@ -159,7 +159,7 @@ test("brokers hear of a broker that comes or goes without leading anything", () 
   expect(live()).toEqual([1]);
 });
 
-test("the last replica in sync stays in the ISR, without a leader, and leads again when it is back", () => {
+test("the last in-sync replica stays in the ISR without a leader, and leads again when it returns", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [2]);
   cluster.settle();
@@ -172,7 +172,7 @@ test("the last replica in sync stays in the ISR, without a leader, and leads aga
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 2, isr: [2], leaderEpoch: 2 });
 });
 
-test("a replica out of sync leads only where the topic, or the broker's default, allows an unclean election", () => {
+test("an out-of-sync replica leads only if the topic or the broker default allows unclean election", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("kept", [2, 3]);
   cluster.createTopic("other", [2, 3]);
@@ -200,7 +200,7 @@ test("a replica out of sync leads only where the topic, or the broker's default,
   expect(cluster.partitionState("other", 0)).toMatchObject({ leader: 3, isr: [3] });
 });
 
-test("a bounce is seen by the czxid: all leaders move, and the broker is told everything again", () => {
+test("a bounce is detected by the czxid: all its leaders move, and it gets the full state again", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [2, 1]);
   cluster.settle();
@@ -214,14 +214,14 @@ test("a bounce is seen by the czxid: all leaders move, and the broker is told ev
   expect(again.received.every(({ body }) => body.brokerEpoch === again.epoch)).toBe(true);
 });
 
-test("when the controller fails, another one takes over with the next epoch and what ZooKeeper holds", () => {
+test("when the controller fails, another one takes over with the next epoch and the state in ZooKeeper", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("orders", [1, 2, 3]);
   cluster.settle();
   cluster.stop(1);
   cluster.settle();
   expect(cluster.controller.state.context.epoch).toBe(2);
-  // One change of leaders: at no time it has none.
+  // A single leader change: the partition is never leaderless.
   expect(cluster.partitionState("orders", 0)).toMatchObject({
     leader: 2,
     isr: [2, 3],
@@ -232,7 +232,7 @@ test("when the controller fails, another one takes over with the next epoch and 
   expect(cluster.broker(3).metadata.get("orders-0")).toEqual(cluster.broker(2).metadata.get("orders-0"));
 });
 
-test("a controller that has lost its session without knowing is fenced in the middle of an event, and resigns", () => {
+test("a controller unaware of its lost session is fenced in the middle of an event, and resigns", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [2, 1]);
   cluster.settle();
@@ -240,7 +240,7 @@ test("a controller that has lost its session without knowing is fenced in the mi
   stale.events.push({ kind: "brokerChange" }, { kind: "rebalance" });
   cluster.createTopic("payments", [2, 1]);
   cluster.advance(stale);
-  // The controller's znode goes to broker 2 while broker 1 still works on its event.
+  // Broker 2 takes /controller while broker 1 is still handling its event.
   cluster.zk.apply({ op: "delete", path: paths.controller, version: -1 });
   const other = cluster.broker(2);
   while (!other.state.active || other.step !== undefined) cluster.advance(other);
@@ -268,7 +268,7 @@ test("when /controller is removed by hand, the controller resigns and an electio
   expect(cluster.broker(1).state.context.topics.size).toBe(0);
 });
 
-test("an answer of ZooKeeper that the controller has no use for makes it begin anew", () => {
+test("an unexpected ZooKeeper reply causes a controller failover", () => {
   const cluster = clusterOf(1);
   const { session, state } = cluster.broker(1);
   const request = session.request.bind(session);
@@ -287,17 +287,17 @@ test("an answer of ZooKeeper that the controller has no use for makes it begin a
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 1, controllerEpoch: 2 });
 });
 
-test("a write refused by the epoch's check makes the controller resign and stand again", () => {
+test("a fenced write makes the controller resign and run again", () => {
   const cluster = clusterOf(1);
   cluster.zk.apply(setData(paths.controllerEpoch, Buffer.from("7")));
   cluster.createTopic("orders", [1]);
   cluster.settle();
-  expect(cluster.broker(1).logged).toContain("info no longer the controller");
+  expect(cluster.broker(1).logged).toContain("info Resigned as controller");
   expect(cluster.controller.state.context.epoch).toBe(8);
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 1, controllerEpoch: 8 });
 });
 
-test("an expired session: the controller resigns, registers with a new epoch, and stands again", () => {
+test("after a session expiry the controller resigns, registers with a new epoch and runs again", () => {
   const cluster = clusterOf(1);
   cluster.createTopic("orders", [1]);
   cluster.settle();
@@ -333,7 +333,7 @@ test("lost replies to the creation of a partition's state leave the partition on
   expect(errors(cluster)).toEqual([]);
 });
 
-test("a state that a leader changes during an election is read, and a leader elected, again", () => {
+test("an election is retried if the leader changes the state concurrently", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("orders", [2, 3, 1]);
   cluster.settle();
@@ -349,7 +349,7 @@ test("a state that a leader changes during an election is read, and a leader ele
   expect(cluster.broker(3).hosted.get("orders-0")).toEqual({ leader: 1, leaderEpoch: 1 });
 });
 
-test("a state that a leader changes while a replica leaves the ISR is read and written again", () => {
+test("an ISR shrink is retried if the leader changes the state concurrently", () => {
   const cluster = clusterOf(1, 2, 3);
   cluster.createTopic("orders", [2, 3, 1]);
   cluster.settle();
@@ -371,7 +371,7 @@ test("a state that a leader changes while a replica leaves the ISR is read and w
   );
 });
 
-test("partitions added to a topic go online; those added to a topic that is being deleted are taken back, unknown keys kept", () => {
+test("added partitions go online, but are reverted (keeping unknown keys) if the topic is being deleted", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [1]);
   cluster.createTopic("waiting", [1], [3]);
@@ -428,7 +428,7 @@ test("a deletion removes the topic from every broker, then its znodes", () => {
   expect(errors(cluster)).toEqual([]);
 });
 
-/** How often the controller waits for ZooKeeper while it deletes so many topics. */
+/** Counts the controller's ZooKeeper round trips for deleting this many topics. */
 function roundTripsToDelete(count: number): number {
   const cluster = clusterOf(1, 2);
   const topics = Array.from({ length: count }, (_, index) => `topic-${index}`);
@@ -489,7 +489,7 @@ test("a replica whose broker fails during the deletion is deleted when the broke
   expect(cluster.zk.has(paths.topic("orders"))).toBe(false);
 });
 
-test("a replica that can't delete its log holds the deletion up until its broker starts again, without being asked meanwhile", () => {
+test("a replica that fails to delete its log blocks the deletion, without retries, until its broker restarts", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [1, 2]);
   cluster.settle();
@@ -529,7 +529,7 @@ test("znodes that appear below a topic while it is removed are removed too", () 
   expect(errors(cluster)).toEqual([]);
 });
 
-test("a deletion goes on when, at once, a broker that it waited for starts and another one bounces", () => {
+test("a deletion resumes when the awaited broker starts and another bounces at the same time", () => {
   const cluster = clusterOf(3, 1, 2);
   cluster.createTopic("orders", [1], [2]);
   cluster.settle();
@@ -560,7 +560,7 @@ test("requests to delete unknown topics are removed, and all of them where delet
   expect(locked.partitionState("orders", 0)).toMatchObject({ leader: 1 });
 });
 
-test("an ISR that a leader has written reaches every broker, and the notification goes", () => {
+test("an ISR written by a leader reaches every broker, and the notification is deleted", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [1, 2]);
   cluster.settle();
@@ -573,7 +573,7 @@ test("an ISR that a leader has written reaches every broker, and the notificatio
   });
 });
 
-test("a failed log directory is found by the answers to LeaderAndIsr, and its replicas go offline", () => {
+test("a failed log directory is detected from LeaderAndIsr responses, and its replicas go offline", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [2, 1], [2, 1]);
   cluster.settle();
@@ -588,7 +588,7 @@ test("a failed log directory is found by the answers to LeaderAndIsr, and its re
   expect(cluster.broker(1).metadata.get("orders-0")?.offlineReplicas).toEqual([2]);
 });
 
-test("other endpoints of a live broker are told to every broker", () => {
+test("a live broker's new endpoints are sent to every broker", () => {
   const cluster = clusterOf(1, 2);
   const moved = {
     ...registrationOf(2),
@@ -601,7 +601,7 @@ test("other endpoints of a live broker are told to every broker", () => {
   ]);
 });
 
-test("leaders go back to their preferred replicas, on request and by the periodic rebalance", () => {
+test("leaders move back to their preferred replicas, on request and by the periodic rebalance", () => {
   const cluster = clusterOf(1, 2);
   cluster.createTopic("orders", [2, 1], [1, 2]);
   cluster.settle();
@@ -637,7 +637,7 @@ test("leaders go back to their preferred replicas, on request and by the periodi
   expect(cluster.controller.timers).toBe(3);
 });
 
-test("a znode that can't be read costs its own topic or broker only", () => {
+test("an unreadable znode affects only its own topic or broker", () => {
   const cluster = clusterOf(1);
   cluster.zk.apply(create(paths.topic("broken"), Buffer.from("{")));
   cluster.zk.apply(create(paths.broker(9), Buffer.from('{"version":0}')));
@@ -649,7 +649,7 @@ test("a znode that can't be read costs its own topic or broker only", () => {
   expect(cluster.controller.state.active).toBe(true);
 });
 
-test("a broker without a finalized feature is left out", () => {
+test("a broker that lacks a finalized feature is ignored", () => {
   const cluster = new ClusterModel();
   const feature = { version: 1, status: 1, features: { tiered: { min_version_level: 1, max_version_level: 2 } } };
   cluster.zk.apply(create(paths.feature, Buffer.from(JSON.stringify(feature))));
@@ -671,7 +671,7 @@ test("a broker without a finalized feature is left out", () => {
   expect([...cluster.controller.state.context.brokers.keys()]).toEqual([2]);
 });
 
-test("features that an older inter.broker.protocol.version has switched off are switched on, empty", () => {
+test("feature versioning disabled by an older inter.broker.protocol.version is enabled, with no features", () => {
   const cluster = new ClusterModel();
   cluster.zk.apply(create(paths.feature, Buffer.from('{"version":1,"status":0,"features":{}}')));
   cluster.start(1);

@@ -5,14 +5,14 @@ import { ControllerContext } from "./context.ts";
 import type { ControllerEffect } from "./effects.ts";
 import { RequestBatch } from "./request-batch.ts";
 
-/** Read anew at each use, so that what can be changed while the broker runs may change here. */
+/** Read on every use, so that dynamic config changes take effect. */
 export interface ControllerConfig {
   readonly brokerId: number;
   /** inter.broker.listener.name: where the controller and the brokers reach each other. Upper case. */
   readonly interBrokerListener: string;
   /** delete.topic.enable */
   readonly deleteTopicEnable: boolean;
-  /** unclean.leader.election.enable, where a topic does not say otherwise. */
+  /** unclean.leader.election.enable, the default for topics that do not override it. */
   readonly uncleanLeaderElectionEnable: boolean;
   /** auto.leader.rebalance.enable */
   readonly autoLeaderRebalanceEnable: boolean;
@@ -24,17 +24,17 @@ export interface ControllerConfig {
   readonly registration: BrokerRegistration;
 }
 
-/** Another broker is the controller, or nobody is: a write was refused because /controller_epoch has moved on. */
+/** A write was fenced because /controller_epoch changed: this broker is no longer the controller. */
 export class ControllerMovedError extends OperationalError {
   constructor(brokerId: number, epochZkVersion: number) {
     super(
       "ERR_CONTROLLER_MOVED",
-      `broker ${brokerId} is no longer the controller: /controller_epoch has left version ${epochZkVersion}`,
+      `broker ${brokerId} is no longer the controller: /controller_epoch is no longer at version ${epochZkVersion}`,
     );
   }
 }
 
-/** The driver throws it into a step whose session has ended before the reply; what the requests did is not known. */
+/** Thrown into a step by the driver if the session ends before the reply. The requests' outcome is unknown. */
 export class SessionLostError extends OperationalError {
   constructor(cause?: unknown) {
     super("ERR_ZOOKEEPER_SESSION_LOST", "the ZooKeeper session ended while the controller waited for a reply", {
@@ -43,25 +43,26 @@ export class SessionLostError extends OperationalError {
   }
 }
 
-/** The controller of one broker: active or not. Only `handleEvent` and what it calls change it. */
+/** One broker's controller state, whether active or not. Only `handleEvent` and its callees change it. */
 export class ControllerState {
   readonly config: ControllerConfig;
   readonly context = new ControllerContext();
-  /** Reused: the driver takes what it holds and empties it. */
+  /** Reused: the driver applies the effects and clears the array. */
   readonly effects: ControllerEffect[] = [];
   readonly batch: RequestBatch;
   /** This broker is the controller, in this session. */
   active = false;
-  /** Who is, as far as this broker has read; -1 where nobody is. */
+  /** The controller's broker id as last read; -1 if there is none. */
   controllerId = -1;
   sessionId: bigint;
   /**
-   * The sessions in which the broker last registered, and in which it was about to since, newest first: any of them may
-   * own its registration. Who was told that a session is over may have been told so by a leader without a quorum.
+   * The session in which the broker last registered and all in which it has tried since, newest first. Any of them may
+   * own the registration: a session reported as expired may be alive, if the report came from a ZooKeeper leader
+   * without a quorum.
    */
   sessions: readonly bigint[];
 
-  /** `sessionId`: of the session in which the broker has registered. */
+  /** `sessionId` is the session in which the broker has registered. */
   constructor(config: ControllerConfig, sessionId: bigint) {
     this.config = config;
     this.sessionId = sessionId;

@@ -10,19 +10,19 @@ import type { ControllerState } from "./state.ts";
 import { fencedRemove, fencedRemoveTrees } from "./zookeeper.ts";
 
 /**
- * Topic deletion: /admin/delete_topics/T queues a topic; all its replicas stop, then delete their logs; when every
- * one has, the topic's znodes go. A topic with a replica that is offline, fails to delete, or is being reassigned
- * is ineligible: it stays queued, hidden from clients, until a broker starts or the reassignment ends.
+ * Topic deletion. /admin/delete_topics/T queues a topic. All its replicas are stopped and delete their logs, and then
+ * the topic's znodes are removed. A topic is ineligible while a replica is offline, has failed to delete its log or is
+ * being reassigned: it stays queued, hidden from clients, until a broker starts or the reassignment ends.
  * Source: TopicDeletionManager.scala.
  */
 
-/** The child change of /admin/delete_topics. */
+/** Handles a child change of /admin/delete_topics. */
 export function* onTopicDeletion(state: ControllerState): Step<void> {
   const { context, config } = state;
-  const asked = yield* listChildren(paths.deleteTopics, true);
-  const known = asked.filter((topic) => context.topics.has(topic));
-  const refused = config.deleteTopicEnable ? asked.filter((topic) => !context.topics.has(topic)) : asked;
-  yield* refuse(state, refused);
+  const requested = yield* listChildren(paths.deleteTopics, true);
+  const known = requested.filter((topic) => context.topics.has(topic));
+  const refused = config.deleteTopicEnable ? requested.filter((topic) => !context.topics.has(topic)) : requested;
+  yield* reject(state, refused);
   if (!config.deleteTopicEnable || known.length === 0) return;
   for (const topic of known) {
     context.deletionQueued.add(topic);
@@ -32,15 +32,15 @@ export function* onTopicDeletion(state: ControllerState): Step<void> {
   yield* resumeDeletions(state);
 }
 
-/** At failover, once the context is loaded and before any broker hears of it. */
+/** Runs at failover, after the context is loaded and before any request is sent to a broker. */
 export function* loadDeletions(state: ControllerState): Step<void> {
   const { context, config } = state;
-  const asked = yield* listChildren(paths.deleteTopics, true);
+  const requested = yield* listChildren(paths.deleteTopics, true);
   if (!config.deleteTopicEnable) {
-    yield* refuse(state, asked);
+    yield* reject(state, requested);
     return;
   }
-  for (const topic of asked) {
+  for (const topic of requested) {
     context.deletionQueued.add(topic);
     const waits = context
       .partitionsOf(topic)
@@ -53,17 +53,19 @@ export function* loadDeletions(state: ControllerState): Step<void> {
   }
 }
 
-function* refuse(state: ControllerState, topics: readonly string[]): Step<void> {
+function* reject(state: ControllerState, topics: readonly string[]): Step<void> {
   if (topics.length === 0) return;
-  const why = state.config.deleteTopicEnable ? "they do not exist" : "delete.topic.enable is false";
-  state.log("warn", `topics are not deleted: ${why}`, { topics });
+  const message = state.config.deleteTopicEnable
+    ? "Ignoring deletion of topics that do not exist"
+    : "Ignoring topic deletion because delete.topic.enable is false";
+  state.log("warn", message, { topics });
   yield* fencedRemove(
     state,
     topics.map((topic) => paths.deleteTopic(topic)),
   );
 }
 
-/** What kept these topics waiting may be over: a broker has started, or a reassignment has ended. */
+/** Makes these topics eligible for deletion again, after a broker has started or a reassignment has ended. */
 export function* retryDeletions(state: ControllerState, topics: ReadonlySet<string>): Step<void> {
   const queued = [...topics].filter((topic) => state.context.deletionQueued.has(topic));
   if (queued.length === 0) return;
@@ -71,7 +73,7 @@ export function* retryDeletions(state: ControllerState, topics: ReadonlySet<stri
   yield* resumeDeletions(state);
 }
 
-/** These replicas, of queued topics, can't delete their logs now. */
+/** Marks those replicas whose topic is queued for deletion, and their topics, as ineligible. */
 export function* failReplicaDeletion(state: ControllerState, replicas: readonly Replica[]): Step<void> {
   const failed = replicas.filter(({ partition }) => state.context.deletionQueued.has(partition.topic));
   if (failed.length === 0) return;
@@ -82,11 +84,13 @@ export function* failReplicaDeletion(state: ControllerState, replicas: readonly 
   );
   const topics = new Set(failed.map(({ partition }) => partition.topic));
   for (const topic of topics) state.context.deletionIneligible.add(topic);
-  state.log("info", "topic deletion waits: a replica is offline or could not delete its log", { topics: [...topics] });
+  state.log("info", "Topic deletion is blocked: a replica is offline or failed to delete its log", {
+    topics: [...topics],
+  });
   yield* resumeDeletions(state);
 }
 
-/** A broker's answer to StopReplica, for the replicas that it was to delete. */
+/** Records the StopReplica results of the replicas that the broker was asked to delete. */
 export function* onStopReplicaResponse(
   state: ControllerState,
   broker: number,
@@ -116,7 +120,7 @@ export function* onStopReplicaResponse(
   }
 }
 
-/** Does for each queued topic what can be done now. */
+/** Advances the deletion of each queued topic as far as possible. */
 export function* resumeDeletions(state: ControllerState): Step<void> {
   const { context } = state;
   const done: string[] = [];
@@ -144,20 +148,20 @@ function* complete(state: ControllerState, topics: readonly string[]): Step<void
     topics.flatMap((topic) => context.replicasOf(topic)),
     "nonExistent",
   );
-  // Each topic's three in a row: its name is free as soon as the first has gone.
+  // Remove each topic's three znodes consecutively: its name can be reused as soon as the first is gone.
   yield* fencedRemoveTrees(
     state,
     topics.flatMap((topic) => [paths.topic(topic), paths.config("topics", topic), paths.deleteTopic(topic)]),
   );
   for (const topic of topics) {
     context.removeTopic(topic);
-    state.log("info", "topic deleted", { topic });
+    state.log("info", "Deleted topic", { topic });
   }
 }
 
 function* begin(state: ControllerState, topics: readonly string[]): Step<void> {
   const { context, batch } = state;
-  state.log("info", "topic deletion starts", { topics });
+  state.log("info", "Starting topic deletion", { topics });
   const unseen = topics.filter((topic) => !context.deletionStarted.has(topic));
   const partitions = unseen.flatMap((topic) => context.partitionsOf(topic));
   yield* changePartitionStates(state, partitions, "offline");

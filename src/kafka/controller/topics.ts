@@ -9,9 +9,12 @@ import { changeReplicaStates } from "./replica-states.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedWrites } from "./zookeeper.ts";
 
-/** Topics come, go and grow by their znodes. Source: KafkaController.scala (processTopicChange, processPartitionModifications). */
+/**
+ * Tracks created, deleted and expanded topics through their znodes.
+ * Source: KafkaController.scala (processTopicChange, processPartitionModifications).
+ */
 
-/** The child change of /brokers/topics. */
+/** Handles a child change of /brokers/topics. */
 export function* onTopicChange(state: ControllerState): Step<void> {
   const { context } = state;
   const names = yield* listChildren(paths.topics, true);
@@ -21,7 +24,7 @@ export function* onTopicChange(state: ControllerState): Step<void> {
   yield* createPartitions(state, yield* loadTopics(state, fresh));
 }
 
-/** The data change of /brokers/topics/T: more partitions, but for a topic that is being deleted. */
+/** Handles a data change of /brokers/topics/T: creates the added partitions, unless the topic is being deleted. */
 export function* onPartitionChange(state: ControllerState, topic: string): Step<void> {
   const { context } = state;
   const znode = (yield* readTopics(state, [topic])).get(topic);
@@ -36,7 +39,7 @@ export function* onPartitionChange(state: ControllerState, topic: string): Step<
     );
 }
 
-/** Takes topics into the context, with their partitions; watches them. Those whose znode can't be read have no partitions. */
+/** Loads topics into the context and watches them. A topic whose znode cannot be decoded gets no partitions. */
 export function* loadTopics(state: ControllerState, topics: readonly string[]): Step<Partition[]> {
   const { context } = state;
   const partitions: Partition[] = [];
@@ -56,7 +59,10 @@ function* readTopics(state: ControllerState, topics: readonly string[]): Step<Ma
     try {
       znodes.set(topic, decodeTopic(topic, reply.data));
     } catch (thrown) {
-      state.log("error", "topic without partitions: its znode can't be read", { topic, error: toError(thrown) });
+      state.log("error", "Failed to parse topic znode; treating the topic as having no partitions", {
+        topic,
+        error: toError(thrown),
+      });
       znodes.set(topic, { partitions: new Map(), rest: {} });
     }
   }
@@ -66,20 +72,20 @@ function* readTopics(state: ControllerState, topics: readonly string[]): Step<Ma
 /** New partitions get their first leaders, with LeaderAndIsr (isNew) to their replicas. */
 function* createPartitions(state: ControllerState, partitions: readonly Partition[]): Step<void> {
   if (partitions.length === 0) return;
-  state.log("info", "new partitions", { partitions: partitions.map(nameOf) });
+  state.log("info", "Creating partitions", { partitions: partitions.map(nameOf) });
   yield* changePartitionStates(state, partitions, "new");
   yield* changeReplicaStates(state, replicasOfPartitions(partitions), "new");
   yield* changePartitionStates(state, partitions, "online");
   yield* changeReplicaStates(state, replicasOfPartitions(partitions), "online");
 }
 
-/** Takes back partitions that were added to a topic while it is being deleted. */
+/** Reverts the addition of partitions to a topic that is being deleted. */
 function* restorePartitions(state: ControllerState, topic: string, znode: TopicZnode): Step<void> {
-  state.log("warn", "no partitions are added to a topic that is being deleted", { topic });
-  const made = new Set(yield* listChildren(paths.partitions(topic)));
+  state.log("warn", "Reverting partitions added to a topic that is being deleted", { topic });
+  const created = new Set(yield* listChildren(paths.partitions(topic)));
   const kept = state.context
     .partitionsOf(topic)
-    .filter((partition) => made.has(String(partition.index)) && znode.partitions.has(partition.index));
+    .filter((partition) => created.has(String(partition.index)) && znode.partitions.has(partition.index));
   const write = setData(
     paths.topic(topic),
     encodeTopic({

@@ -10,7 +10,7 @@ const childEvents: ReadonlyMap<string, ControllerEvent> = new Map([
   [paths.logDirEvents, { kind: "logDirEvent" }],
 ]);
 
-/** What a watch that has fired means to the controller; undefined: nothing, since another watch tells it. */
+/** Maps a fired watch to a controller event. Returns undefined if another watch covers the change. */
 export function eventOfWatch({ kind, path }: WatchEvent): ControllerEvent | undefined {
   if (path === paths.controller) return { kind: "controllerChange" };
   if (kind === "childrenChanged") return childEvents.get(path);

@@ -20,8 +20,8 @@ import type { Partition } from "./context.ts";
 import { ControllerMovedError, type ControllerState } from "./state.ts";
 
 /**
- * Writes as the controller: each with a check that /controller_epoch has the version at which this broker was
- * elected. The replies are those of the writes. Throws ControllerMovedError where it has another version.
+ * Sends each write in a multi that checks that /controller_epoch still has the version from this broker's election.
+ * Returns the writes' replies. Throws ControllerMovedError if the check fails.
  */
 export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]): Step<ZkReply[]> {
   const { epochZkVersion } = state.context;
@@ -46,7 +46,7 @@ export function* fencedRemove(state: ControllerState, znodes: readonly string[])
   for (const [index, reply] of replies.entries()) expectCode(must(removals[index], "removal"), reply, ZkCode.NO_NODE);
 }
 
-/** Removes all that is below these znodes, and then them, in their order; again where somebody adds one meanwhile. */
+/** Removes these znodes recursively, in order. Retries if a child is created concurrently. */
 export function* fencedRemoveTrees(state: ControllerState, roots: readonly string[]): Step<void> {
   for (;;) {
     const found: string[] = [];
@@ -69,22 +69,22 @@ export function* fencedRemoveTrees(state: ControllerState, roots: readonly strin
   }
 }
 
-/** A partition's state in ZooKeeper; undefined where there is no znode, an Error where it can't be used. */
+/** A partition's state in ZooKeeper: undefined if there is no znode, an Error if it cannot be read. */
 export type StoredState = LeaderAndIsr | Error | undefined;
 
 export function* readPartitionStates(partitions: readonly Partition[]): Step<StoredState[]> {
-  const stored = yield* readDatedStates(partitions);
+  const stored = yield* readStatesWithZxid(partitions);
   return stored.map((found) => (found === undefined || found instanceof Error ? found : found.leadership));
 }
 
-export interface DatedState {
+export interface StateWithZxid {
   readonly leadership: LeaderAndIsr;
-  /** Of the write that it comes from. */
+  /** The zxid of the znode's last write. */
   readonly mzxid: number;
 }
 
-/** The same, with when each was written. */
-export function* readDatedStates(partitions: readonly Partition[]): Step<(DatedState | Error | undefined)[]> {
+/** Like `readPartitionStates`, but also returns the zxid at which each state was written. */
+export function* readStatesWithZxid(partitions: readonly Partition[]): Step<(StateWithZxid | Error | undefined)[]> {
   const reads = partitions.map((partition) => getData(paths.partitionState(partition.topic, partition.index)));
   const replies = yield* ask(reads);
   return replies.map((reply, index) => {
@@ -117,11 +117,11 @@ export interface StateWrites {
   /** With their new versions. */
   readonly written: readonly StateWrite[];
   readonly failed: readonly { readonly partition: Partition; readonly error: Error }[];
-  /** The partition's leader, or a write of ours whose reply was lost, has changed the state meanwhile: read it again. */
+  /** The state was changed by the partition's leader, or by our own write whose reply was lost. Read it again. */
   readonly retry: readonly Partition[];
 }
 
-/** Compare and set. The controller's epoch becomes this one's. */
+/** Writes each state if its znode version is unchanged, stamping it with this controller's epoch. */
 export function* writePartitionStates(state: ControllerState, writes: readonly StateWrite[]): Step<StateWrites> {
   const requests = writes.map(({ partition, leadership }) =>
     setData(

@@ -21,8 +21,13 @@ import {
   type LeaderAndIsr,
 } from "../../znodes/topic.ts";
 import { handleEvent } from "../core.ts";
-import type { NamedPartition } from "../effects.ts";
-import type { Answer, ControlExchange, ControllerEvent, ControlRequest } from "../effects.ts";
+import type {
+  ControllerResponse,
+  ControlExchange,
+  ControllerEvent,
+  ControlRequest,
+  NamedPartition,
+} from "../effects.ts";
 import { SessionLostError, ControllerState, type ControllerConfig } from "../state.ts";
 import { eventOfWatch } from "../watches.ts";
 import { ZooKeeperModel, type ModelSession } from "./zookeeper-model.ts";
@@ -36,16 +41,16 @@ interface Hosted {
   leader: number;
 }
 
-/** What a leader knows of a partition's state, and what it asks the controller for. */
+/** A leader's view of a partition's state, and its pending ISR proposal. */
 export interface Leading {
   readonly leaderEpoch: number;
   isr: readonly number[];
   zkVersion: number;
-  /** Until it is answered; for good where the answer is final. */
+  /** Kept until there is a response, or permanently after a fatal error. */
   proposal: readonly number[] | undefined;
 }
 
-/** A broker as the controller sees it: it answers requests by the rules of Kafka's brokers, and may be the controller itself. */
+/** A model broker: it handles control requests by the rules of Kafka's brokers, and may be the controller. */
 export class ModelBroker {
   readonly id: number;
   session: ModelSession;
@@ -53,9 +58,9 @@ export class ModelBroker {
   epoch = -1;
   readonly events: ControllerEvent[] = [];
   step: Step<void> | undefined;
-  /** What the step is about. */
+  /** The event that the current step handles. */
   event: ControllerEvent | undefined;
-  /** What the step waits for. */
+  /** The ZooKeeper requests that the current step waits for. */
   waiting: readonly ZkRequest[] = [];
   readonly channels = new Map<number, Channel>();
   /** Every request that has reached this broker. */
@@ -68,9 +73,9 @@ export class ModelBroker {
   /** Partitions whose log directory has failed. */
   readonly brokenDirs = new Set<string>();
   timers = 0;
-  /** What this broker, as the controller, has answered, by ticket. */
-  readonly answers = new Map<number, Answer | "refused">();
-  /** It has asked for a controlled shutdown. */
+  /** This broker's responses as the controller, by ticket. */
+  readonly answers = new Map<number, ControllerResponse | "refused">();
+  /** The broker has requested a controlled shutdown. */
   stopping = false;
 
   constructor(id: number, session: ModelSession, config: ControllerConfig) {
@@ -80,12 +85,12 @@ export class ModelBroker {
   }
 }
 
-/** Several brokers with their controllers on one ZooKeeper model; everything happens when a test says so. */
+/** Several brokers with their controllers on one ZooKeeper model. The test drives every step. */
 export class ClusterModel {
   readonly zk = new ZooKeeperModel();
   readonly brokers = new Map<number, ModelBroker>();
-  /** Sees every answer as it is given. */
-  onAnswer: (ticket: number, answer: Answer | "refused") => void = () => {};
+  /** Called for every response. */
+  onAnswer: (ticket: number, answer: ControllerResponse | "refused") => void = () => {};
   readonly #config: Partial<ControllerConfig>;
   #lastTicket = 0;
   readonly #proposals = new Map<
@@ -100,7 +105,7 @@ export class ClusterModel {
     this.run(createPersistentPaths());
   }
 
-  /** Runs a step to its end, as from a client of its own. */
+  /** Runs a step to completion, as a separate client. */
   run<T>(step: Step<T>, session?: ModelSession): T {
     let result = step.next();
     while (result.done !== true) result = step.next(result.value.map((request) => this.zk.apply(request, session)));
@@ -142,14 +147,14 @@ export class ClusterModel {
     return broker;
   }
 
-  /** The process ends; its session with it. */
+  /** Ends the process and its session. */
   stop(id: number): void {
     const broker = this.broker(id);
     this.brokers.delete(id);
     this.zk.expire(broker.session);
   }
 
-  /** The session ends while the process lives on: it begins another one. */
+  /** Expires the session while the process keeps running and starts a new one. */
   expireSession(id: number): void {
     const broker = this.broker(id);
     this.zk.expire(broker.session);
@@ -185,7 +190,7 @@ export class ClusterModel {
     return reply.data === null ? undefined : decodePartitionState(path, reply.data, must(reply.stat, "stat").version);
   }
 
-  /** What a leader does when followers have caught up: writes the ISR and announces it. */
+  /** As a leader before 2.7: writes the ISR and a change notification. */
   expandIsr(topic: string, partition: number, isr: readonly number[]): void {
     const state = must(this.partitionState(topic, partition), "state");
     this.zk.apply(
@@ -194,11 +199,11 @@ export class ClusterModel {
     this.zk.apply(create(paths.newIsrChange, encodeIsrChange([{ topic, partition }]), "persistentSequential"));
   }
 
-  /** A broker asks the controller for ISRs, in the epoch and with the versions that it gives. */
-  alterIsr(brokerId: number, asked: readonly AskedIsr[], brokerEpoch = this.broker(brokerId).epoch): number {
+  /** Sends AlterIsr with the given broker epoch and versions. */
+  alterIsr(brokerId: number, asked: readonly RequestedIsr[], brokerEpoch = this.broker(brokerId).epoch): number {
     const topics = [...new Set(asked.map(({ topic }) => topic))].map((name) => ({
       name,
-      partitions: asked.filter(({ topic }) => topic === name).map(toAsked),
+      partitions: asked.filter(({ topic }) => topic === name).map(toRequested),
     }));
     return this.#ask((ticket) => ({
       kind: "alterIsr",
@@ -207,7 +212,7 @@ export class ClusterModel {
     }));
   }
 
-  /** A leader asks for an ISR as it knows the partition; where it has asked before and waits, for the same again. */
+  /** Proposes an ISR from the leader's view of the partition, or resends its pending proposal. */
   propose(brokerId: number, topic: string, partition: number, isr: readonly number[]): number | undefined {
     const leading = this.broker(brokerId).leading.get(`${topic}-${partition}`);
     if (leading === undefined) return undefined;
@@ -233,17 +238,17 @@ export class ClusterModel {
     return ticket;
   }
 
-  /** Lets everything happen that can, in an order drawn from `prng` or plainly. */
+  /** Runs until nothing is left to do, in an order drawn from `prng` or else a fixed one. */
   settle(prng?: Prng): void {
     for (let turns = 0; ; turns++) {
       const possible = this.possible();
       if (possible.length === 0) return;
-      if (turns > 20_000) throw new Error("the cluster does not come to rest");
+      if (turns > 20_000) throw new Error("the cluster does not become idle");
       must(prng === undefined ? possible[0] : prng.pick(possible), "action")();
     }
   }
 
-  /** What can happen next: a controller takes up an event or gets its replies, a request arrives and is answered. */
+  /** The possible next actions: a controller takes an event or gets its replies, or a broker handles a request. */
   possible(): (() => void)[] {
     const actions: (() => void)[] = [];
     for (const broker of this.brokers.values()) {
@@ -293,8 +298,8 @@ export class ClusterModel {
     if ("ticket" in event && !broker.answers.has(event.ticket)) this.#answer(broker, event.ticket, "refused");
   }
 
-  #answer(broker: ModelBroker, ticket: number, answer: Answer | "refused"): void {
-    assert(!broker.answers.has(ticket), `one answer to ticket ${ticket}`);
+  #answer(broker: ModelBroker, ticket: number, answer: ControllerResponse | "refused"): void {
+    assert(!broker.answers.has(ticket), `one response for ticket ${ticket}`);
     broker.answers.set(ticket, answer);
     this.onAnswer(ticket, answer);
     const asked = this.#proposals.get(ticket);
@@ -352,8 +357,8 @@ export function registrationOf(id: number, rack: string | null = null): BrokerRe
   };
 }
 
-/** What a leader asks for. */
-export interface AskedIsr {
+/** A leader's proposal for one partition. */
+export interface RequestedIsr {
   readonly topic: string;
   readonly partition: number;
   readonly leaderEpoch: number;
@@ -361,12 +366,12 @@ export interface AskedIsr {
   readonly zkVersion: number;
 }
 
-function toAsked({
+function toRequested({
   partition,
   leaderEpoch,
   isr,
   zkVersion,
-}: AskedIsr): (ControllerEvent & { kind: "alterIsr" })["request"]["topics"][number]["partitions"][number] {
+}: RequestedIsr): (ControllerEvent & { kind: "alterIsr" })["request"]["topics"][number]["partitions"][number] {
   return {
     partitionIndex: partition,
     leaderEpoch: toLeaderEpoch(leaderEpoch),
@@ -375,10 +380,13 @@ function toAsked({
   };
 }
 
-/** What a leader of 2.7 does with an answer; what is final leaves the proposal where it is. Source: Partition.scala, handleAlterIsrResponse. */
+/**
+ * Handles an AlterIsr response as a 2.7 leader does; a fatal error leaves the proposal pending. Source:
+ * Partition.scala, handleAlterIsrResponse.
+ */
 function learn(
   leading: Leading,
-  { response }: Answer & { api: "alterIsr" },
+  { response }: ControllerResponse & { api: "alterIsr" },
   { topic, partition }: { readonly topic: string; readonly partition: number },
 ): void {
   const answered = response.topics
@@ -403,7 +411,7 @@ function forgetResponses(broker: ModelBroker, from: (id: number) => boolean): vo
   broker.events.splice(0, broker.events.length, ...kept);
 }
 
-/** As a broker of 2.7 answers. Source: ReplicaManager.scala, KafkaApis.scala. */
+/** Responds as a 2.7 broker does. Source: ReplicaManager.scala, KafkaApis.scala. */
 function exchangeOf(broker: ModelBroker, request: ControlRequest): ControlExchange {
   broker.received.push(request);
   const { body } = request;

@@ -9,24 +9,24 @@ interface Znode {
   ctime: number;
   version: number;
   owner: bigint;
-  /** Children made so far: the next sequence number. */
+  /** The number of children created so far, which is the next sequence number. */
   made: number;
 }
 
 const nothing: ZkReply = { code: ZkCode.OK, data: null, stat: undefined, children: [], path: "", results: [] };
 
-/** What ZooKeeper does with the requests that this project's Kafka makes, in memory: enough to run the controller's steps in tests. */
+/** An in-memory ZooKeeper that supports the broker's requests, enough to run the controller's steps in tests. */
 export class ZooKeeperModel {
   #znodes = new Map<string, Znode>([
     ["", { data: null, czxid: 0, mzxid: 0, ctime: 0, version: 0, owner: 0n, made: 0 }],
   ]);
-  /** What reads see while they lag. */
+  /** The stale snapshot that reads see while lagging. */
   #earlier: ReadonlyMap<string, Znode> | undefined;
   readonly #sessions = new Map<bigint, ModelSession>();
   #zxid = 0;
   #lastSession = 100n;
   nowMs = 1_000_000;
-  /** Sees every znode's data as it is written. */
+  /** Called with the data of every write. */
   onWrite: (path: string, data: Buffer | null, czxid: number) => void = () => {};
 
   connect(listener: (event: WatchEvent) => void): ModelSession {
@@ -35,7 +35,7 @@ export class ZooKeeperModel {
     return session;
   }
 
-  /** Ends a session: its ephemeral znodes go. */
+  /** Ends a session and removes its ephemeral znodes. */
   expire(session: ModelSession): void {
     this.#sessions.delete(session.id);
     session.alive = false;
@@ -43,12 +43,12 @@ export class ZooKeeperModel {
       if (znode.owner === session.id) this.#commit([{ op: "delete", path, version: -1 }], 0n);
   }
 
-  /** As a member that lags: until the next sync reads see what there is now. */
+  /** Simulates a lagging server: until the next sync, reads see the current state. */
   lag(): void {
     this.#earlier = copyOf(this.#znodes);
   }
 
-  /** As from a client of its own. */
+  /** Runs a request as a separate client. */
   apply(request: ZkRequest, session?: ModelSession): ZkReply {
     switch (request.op) {
       case "getData":
@@ -109,7 +109,7 @@ export class ZooKeeperModel {
     return { ...nothing, data: op === "getData" ? znode.data : null, stat: statOf(znode) };
   }
 
-  /** All or nothing, under one zxid. */
+  /** Applies the operations atomically, under one zxid. */
   #commit(ops: readonly (ZkWrite | ZkCheck)[], owner: bigint): ZkReply {
     const before = copyOf(this.#znodes);
     const events: WatchEvent[] = [];
