@@ -65,14 +65,14 @@ function files(bench: LogBench): Record<string, string> {
   return Object.fromEntries([...bench.files().keys()].map((name) => [name, bench.content(name).toString("base64")]));
 }
 
-test("the same appends give the files that Apache writes, byte for byte", async () => {
+test("the same appends produce the same files as Apache Kafka, byte for byte", async () => {
   const bench = new LogBench(config);
   appendAll(bench);
   await bench.settle(bench.log.close());
   expect(files(bench)).toEqual(apache);
 });
 
-test("a log that Apache closed is opened, and closed again as it was", async () => {
+test("opening and closing a log that Apache Kafka closed leaves it unchanged", async () => {
   const ours = new LogBench(config);
   appendAll(ours);
   const bench = new LogBench(config);
@@ -94,7 +94,7 @@ test("a log that Apache closed is opened, and closed again as it was", async () 
   expect(files(bench)).toEqual(apache);
 });
 
-test("a log that Apache did not close gets its indexes and snapshots built anew as Apache had them", async () => {
+test("recovery rebuilds the same indexes and snapshots that Apache Kafka wrote", async () => {
   const bench = new LogBench(config);
   bench.node.kill();
   bench.node.start();

@@ -1,7 +1,7 @@
 import { longMax } from "../../lib/config/key.ts";
 import type { TimestampType } from "../records/batch.ts";
 
-/** What a log takes from its topic's configuration; each field is the topic key of that name, in camel case. */
+/** The topic configs that a log uses. Each field is the topic config of the same name, in camel case. */
 export interface LogConfig {
   readonly segmentBytes: number;
   readonly segmentMs: number;

@@ -15,7 +15,7 @@ import type { SegmentOptions } from "./segments/segment.ts";
 import type { SnapshotFiles } from "./producers/snapshot-files.ts";
 import type { TailBudget } from "./read/tail-cache.ts";
 
-/** What the logs of a broker share. */
+/** Services shared by all logs of a broker. */
 export interface LogContext {
   readonly clock: Clock;
   readonly timers: Timers;
@@ -28,24 +28,24 @@ export interface LogContext {
   readonly cache: SegmentCache;
   readonly validator: RecordsValidator;
   readonly times: LogTimes;
-  /** Producers that wrote nothing for so long are forgotten. */
+  /** State of producers that have been idle for this long is dropped. */
   readonly producerExpirationMs: number;
-  /** Called, and awaited, after a truncation: an older recovery point on the disk would vouch for what is written next. */
+  /** Awaited after a truncation: a stale checkpointed recovery point would mark the next writes as already flushed. */
   saveRecoveryPoints(logDirectory: string): Promise<void>;
-  /** The disk failed under this log directory: nothing in it can be used any more. */
+  /** Reports an I/O error, which takes the whole log directory offline. */
   onIoError(logDirectory: string, error: Error): void;
 }
 
-/** A partition's own directory; its path changes when the log moves. */
+/** A partition's directory. The path changes when the log is moved. */
 export interface LogPath {
   path: string;
 }
 
-/** A log as its files were found, or as it was created. */
+/** The state of a log that was just loaded or created. */
 export interface LogParts {
   readonly topic: string;
   readonly partition: number;
-  /** The log directory that holds the partition's own. */
+  /** The log directory (an entry of log.dirs) that contains the partition's directory. */
   readonly logDirectory: string;
   readonly directory: LogPath;
   readonly config: LogConfig;
@@ -57,27 +57,27 @@ export interface LogParts {
   readonly endOffset: number;
   readonly recoveryPoint: number;
   readonly highWatermark: number;
-  /** Without another record there is nothing that a stop would have to make durable. */
+  /** Whether closing the log can skip the flush as long as the log is empty. */
   readonly settled: boolean;
 }
 
 export interface Appended {
   readonly kind: "appended";
-  /** -1, as the last one, where the records held no whole batch. */
+  /** -1, like `lastOffset`, if the records contained no complete batch. */
   readonly firstOffset: number;
   readonly lastOffset: number;
-  /** -1 on topics with CreateTime, but for duplicates: those have the original batch's max timestamp. */
+  /** -1 on CreateTime topics, except for duplicates, which get the original batch's max timestamp. */
   readonly logAppendTime: number;
   readonly logStartOffset: number;
-  /** The batch was appended before; nothing was written now. */
+  /** The batch had already been appended, so nothing was written. */
   readonly duplicate: boolean;
 }
 
-/** What a leader sent does not continue this log: it begins below the log's end. */
+/** The batches fetched from the leader start below this log's end offset. */
 export interface OutOfPlace {
   readonly kind: "out-of-place";
   readonly firstOffset: number;
-  /** Of all that was sent. */
+  /** Last offset of all the fetched batches. */
   readonly lastOffset: number;
 }
 
@@ -86,7 +86,7 @@ export interface LeaderAppend {
   readonly origin: "client" | "coordinator";
 }
 
-/** Of the segment that begins at `baseOffset`; `sizeBytes` are those of its file, where it is there already. */
+/** Options for the segment at `baseOffset`. `sizeBytes` is the size of its `.log` file if that already exists. */
 export function segmentOptions(
   context: LogContext,
   directory: LogPath,

@@ -8,7 +8,7 @@ import { defaultLogConfig, type LogConfig } from "./log-config.ts";
 import type { PartitionLog } from "./log.ts";
 import { testBatch } from "./testing.ts";
 
-/** A machine with a manager of logs. */
+/** A simulated machine that runs a LogManager. */
 class Machine {
   readonly world: World;
   readonly node: World["nodes"][number];
@@ -45,7 +45,7 @@ class Machine {
     return this.world.settle(promise, 600_000);
   }
 
-  /** Rejections with a code, as that code. */
+  /** Resolves with the rejection's error code, or "none". */
   async failure(promise: Promise<unknown>): Promise<string | undefined> {
     return promise.then(() => "none", errorCode);
   }
@@ -84,8 +84,8 @@ function append(log: PartitionLog, count: number, timestamp = 1000): void {
     log.appendAsLeader(testBatch({ timestamp }), { leaderEpoch: 0, origin: "client" }, () => undefined);
 }
 
-describe("start and stop", () => {
-  test("a clean stop leaves the mark, the checkpoints and nothing open; the next start takes all of it up", async () => {
+describe("startup and shutdown", () => {
+  test("a clean shutdown writes the marker and checkpoints and closes all files; the next startup loads them", async () => {
     const machine = new Machine();
     const manager = await machine.open();
     const [first, second] = [await machine.create(manager, "a-topic", 3), await machine.create(manager, "b")];
@@ -117,7 +117,7 @@ describe("start and stop", () => {
     expect(machine.names("/d")).not.toContain(".kafka_cleanshutdown");
   });
 
-  test("a directory that another broker uses is refused, until that one is gone", async () => {
+  test("rejects a directory that another broker is using, until that broker stops", async () => {
     const machine = new Machine();
     const other = await machine.open();
     expect(await machine.failure(machine.open())).toBe("ERR_LOG_DIRECTORY_LOCKED");
@@ -127,18 +127,18 @@ describe("start and stop", () => {
     await machine.open();
   });
 
-  test("after a kill the logs are recovered, and a first start has none to speak of", async () => {
+  test("recovers logs after a kill, but not on the first startup", async () => {
     const machine = new Machine();
     const first = await machine.open();
-    expect(machine.node.log.lines().join("\n")).not.toContain("recovering logs");
+    expect(machine.node.log.lines().join("\n")).not.toContain("Recovering logs");
     append(await machine.create(first, "t"), 10);
     machine.kill();
     const manager = await machine.open();
     expect(manager.get("t", 0)?.endOffset).toBe(10);
-    expect(machine.node.log.lines().join("\n")).toContain("recovering logs");
+    expect(machine.node.log.lines().join("\n")).toContain("Recovering logs");
   });
 
-  test("the mark of a clean stop does not outlive the start, not even a loss of power", async () => {
+  test("startup removes the clean shutdown marker durably", async () => {
     for (let seed = 0; seed < 30; seed++) {
       const machine = new Machine({ seed });
       const manager = await machine.open();
@@ -153,7 +153,7 @@ describe("start and stop", () => {
     }
   });
 
-  test("what no broker put there is refused by name, and a partition in two places too", async () => {
+  test("rejects a stray directory, and a partition that is in two log directories", async () => {
     const machine = new Machine();
     await machine.make("/d/lost+found/x");
     expect(await machine.failure(machine.open())).toBe("ERR_LOG_DIRECTORY_NAME");
@@ -163,7 +163,7 @@ describe("start and stop", () => {
     expect(await two.failure(two.open({ directories: ["/d"] }))).toBe("none");
   });
 
-  test("logs on their way to another directory are loaded beside the others", async () => {
+  test("loads future logs alongside current ones", async () => {
     const machine = new Machine();
     await machine.make("/d/t-0/leader-epoch-checkpoint", "0\n0\n");
     await machine.make(`/d/t-0.${"a".repeat(32)}-future/leader-epoch-checkpoint`, "0\n0\n");
@@ -174,7 +174,7 @@ describe("start and stop", () => {
     ]);
   });
 
-  test("a broken recovery or start checkpoint costs a warning, a broken one of high watermarks or epochs the directory", async () => {
+  test("a corrupt recovery point or start offset checkpoint is tolerated; a high watermark or epoch one fails the directory", async () => {
     const machine = new Machine();
     await machine.make("/d/recovery-point-offset-checkpoint", "9\n");
     await machine.make("/d/log-start-offset-checkpoint", "0\n7\n");
@@ -192,8 +192,8 @@ describe("start and stop", () => {
   });
 });
 
-describe("logs come and go", () => {
-  test("a new log goes where there are fewest", async () => {
+describe("creating and deleting logs", () => {
+  test("a new log goes to the directory with the fewest logs", async () => {
     const machine = new Machine();
     const manager = await machine.open({ directories: ["/d", "/e"] });
     for (let partition = 0; partition < 5; partition++) await machine.create(manager, "t", partition);
@@ -203,7 +203,7 @@ describe("logs come and go", () => {
     expect(await machine.create(manager, "t", 4)).toBe(manager.get("t", 4));
   });
 
-  test("logs that are made at the same time share the sync of their directory's names, and all survive a loss of power", async () => {
+  test("logs created concurrently share directory syncs, and all survive a power loss", async () => {
     const machine = new Machine();
     const manager = await machine.open();
     const { disk } = machine.node;
@@ -223,7 +223,7 @@ describe("logs come and go", () => {
     expect([...(await machine.open()).logs]).toHaveLength(20);
   });
 
-  test("a log that is made anew does not begin where one began whose deletion a kill cut short", async () => {
+  test("a recreated log does not inherit the start offset of one whose deletion a kill interrupted", async () => {
     const machine = new Machine();
     const before = await machine.open();
     const old = await machine.create(before, "t");
@@ -240,7 +240,7 @@ describe("logs come and go", () => {
     expect((await machine.open()).get("t", 0)?.endOffset).toBe(10);
   });
 
-  test("a deleted log leaves its name at once, its checkpoints soon, and its files later", async () => {
+  test("a deleted log is renamed immediately, then dropped from the checkpoints, and its files are removed later", async () => {
     const machine = new Machine();
     const manager = await machine.open();
     const log = await machine.create(manager, "t");
@@ -264,7 +264,7 @@ describe("logs come and go", () => {
   test.each([
     ["a read", (log: PartitionLog) => log.read({ offset: 3, maxBytes: 1000, maxOffset: 40, minOneMessage: true })],
     ["a truncation", (log: PartitionLog) => log.truncateTo(20)],
-  ])("%s that is under way when its log is given up leaves neither a file nor a timer", async (_, begin) => {
+  ])("%s in progress when its log is abandoned leaks no file or timer", async (_, begin) => {
     for (let before = 0; ; before++) {
       const machine = new Machine({ config: { segmentBytes: 1024 } });
       const manager = await machine.open({ tailBytesMax: 0, openSegmentBytesMax: 0 });
@@ -286,13 +286,13 @@ describe("logs come and go", () => {
   });
 
   test.each([1, 2, 3, 4, 5, 6])(
-    "seed %i: a log that was said to be deleted does not come back with a loss of power",
+    "seed %i: a log reported as deleted does not reappear after a power loss",
     async (seed) => {
       const machine = new Machine({ seed });
       const manager = await machine.open();
       await machine.create(manager, "other");
       await machine.settle(manager.delete("other", 0));
-      // No checkpoint names it yet, so none has to be written for its deletion.
+      // No checkpoint lists the log yet, so its deletion writes none.
       append(await machine.create(manager, "t"), 10);
       expect(await machine.settle(manager.delete("t", 0))).toBe(true);
       machine.node.powerLoss();
@@ -300,7 +300,7 @@ describe("logs come and go", () => {
     },
   );
 
-  test("a deletion that a stop interrupted is finished after the next start", async () => {
+  test("a deletion that a kill interrupted completes after the next startup", async () => {
     const machine = new Machine();
     const manager = await machine.open();
     append(await machine.create(manager, "t"), 10);
@@ -313,8 +313,8 @@ describe("logs come and go", () => {
   });
 });
 
-describe("a directory that fails", () => {
-  test("from whichever operation of a stop on the disk fails, no file stays open", async () => {
+describe("a log directory failure", () => {
+  test("at any disk operation of a shutdown leaves no file open", async () => {
     for (let sound = 0, operations = Infinity; sound <= operations; sound++) {
       const machine = new Machine({ config: { segmentBytes: 1024 } });
       const manager = await machine.open();
@@ -326,7 +326,7 @@ describe("a directory that fails", () => {
     }
   });
 
-  test("takes its logs along; the others go on, and no log that may lie there is created elsewhere", async () => {
+  test("takes only that directory's logs offline, and blocks recreating a log that may be there", async () => {
     const machine = new Machine();
     const manager = await machine.open({ directories: ["/d", "/e"] });
     const [first, second] = [await machine.create(manager, "t", 0), await machine.create(manager, "t", 1)];
@@ -345,7 +345,7 @@ describe("a directory that fails", () => {
     ]);
   });
 
-  test("is none where its parent may not be opened, or has nothing to sync", async () => {
+  test("does not occur if the parent directory cannot be opened or synced", async () => {
     for (const code of ["EACCES", "EINVAL"]) {
       const machine = new Machine();
       machine.node.disk.inject = (call) => (call.operation === "syncDirectory" && call.path === "/" ? code : undefined);
@@ -353,7 +353,7 @@ describe("a directory that fails", () => {
     }
   });
 
-  test("is passed over for a new log", async () => {
+  test("sends a new log to another directory", async () => {
     const machine = new Machine();
     const manager = await machine.open({ directories: ["/d", "/e"] });
     machine.node.disk.inject = (call) =>
@@ -362,7 +362,7 @@ describe("a directory that fails", () => {
     expect(machine.failed).toEqual([{ directory: "/d", partitions: [] }]);
   });
 
-  test("and leaves none, stops the node", async () => {
+  test("of the last directory stops the node", async () => {
     const machine = new Machine({ expectFailure: true });
     const manager = await machine.open();
     const log = await machine.create(manager, "t");
@@ -371,7 +371,7 @@ describe("a directory that fails", () => {
     expect(machine.world.failures.map((failure) => errorCode(failure.reason))).toEqual(["ERR_NO_LOG_DIRECTORY"]);
   });
 
-  test("says of a log that it could not delete it: it may be there again at the next start", async () => {
+  test("during a deletion is reported, because the log may reappear at the next startup", async () => {
     const machine = new Machine();
     const manager = await machine.open({ directories: ["/d", "/e"] });
     const log = await machine.create(manager, "t");
@@ -382,7 +382,7 @@ describe("a directory that fails", () => {
     expect(await machine.settle(manager.delete("t", 0))).toBe(true);
   });
 
-  test("while its logs are opened, leaves none of them in service", async () => {
+  test("while loading leaves none of the directory's logs in service", async () => {
     const machine = new Machine();
     await machine.make("/e/x");
     const before = await machine.open();
@@ -401,8 +401,8 @@ describe("a directory that fails", () => {
     }
   });
 
-  test.each(["a clean stop", "a kill"])(
-    "in whichever operation of a start after %s the disk fails, no file stays open",
+  test.each(["a clean shutdown", "a kill"])(
+    "at any disk operation of a startup after %s leaves no file open",
     async (end) => {
       for (let at = 1; ; at++) {
         const machine = new Machine({ config: { segmentBytes: 500 } });
@@ -423,7 +423,7 @@ describe("a directory that fails", () => {
     },
   );
 
-  test("in whichever operation of a run the disk fails, it is an offline directory, never a broken invariant", async () => {
+  test("at any disk operation takes the directory offline and never fails an assertion", async () => {
     for (let at = 1; ; at++) {
       const machine = new Machine({ config: { segmentBytes: 500 } });
       await machine.make("/e/x");
@@ -446,7 +446,7 @@ describe("a directory that fails", () => {
       await machine.settle(manager.delete("t", 0));
       await machine.settle(manager.close());
       expect(machine.node.resources.files, `${failed} ${at}`).toEqual([]);
-      // A file that is read no more may fail to be closed.
+      // Every failure except that of a stat must take the directory offline.
       if (failed !== undefined && failed !== "stat")
         expect([at, manager.directories[0]?.failure]).toEqual([at, expect.any(Error)]);
       if (machine.node.disk.calls < at) break;
@@ -454,8 +454,8 @@ describe("a directory that fails", () => {
   });
 });
 
-describe("housekeeping", () => {
-  test("high watermarks are saved every 5 s, recovery points and starts every minute, and only where they changed", async () => {
+describe("periodic tasks", () => {
+  test("checkpoint high watermarks every 5 s, recovery points and start offsets every minute, and only on change", async () => {
     const machine = new Machine();
     const manager = await machine.open();
     manager.start();
@@ -473,7 +473,7 @@ describe("housekeeping", () => {
     await machine.settle(manager.close());
   });
 
-  test("old segments go, idle producers are forgotten, and logs are flushed at their age", async () => {
+  test("delete old segments, expire idle producers and flush logs after flush.ms", async () => {
     const machine = new Machine({ config: { segmentBytes: 300, retentionMs: 100_000, flushMs: 20_000 } });
     const manager = await machine.open({ producerExpirationMs: 400_000, flushCheckMs: 10_000 });
     manager.start();
@@ -495,7 +495,7 @@ describe("housekeeping", () => {
     await machine.settle(manager.close());
   });
 
-  test("where retention is due for many logs at once, others have their turn in between", async () => {
+  test("yield to other work when retention is due for many logs at once", async () => {
     const machine = new Machine({ config: { retentionMs: 100_000 } });
     const manager = await machine.open();
     const logs: PartitionLog[] = [];
@@ -516,7 +516,7 @@ describe("housekeeping", () => {
     await machine.settle(manager.close());
   });
 
-  test("snapshots that no recovery will need are removed with the checkpoint", async () => {
+  test("remove unneeded snapshots after checkpointing recovery points", async () => {
     const machine = new Machine({ config: { segmentBytes: 300 } });
     const manager = await machine.open();
     const log = await machine.create(manager, "t");
@@ -531,7 +531,7 @@ describe("housekeeping", () => {
   });
 });
 
-test("the owner of a directory is read and written, and nobody's is undefined", async () => {
+test("reads and writes a directory's owner, which is undefined without meta.properties", async () => {
   const machine = new Machine();
   await machine.make("/d/x");
   expect(await machine.settle(readDirectoryOwner(machine.host.disk, "/d"))).toBeUndefined();
@@ -560,7 +560,7 @@ describe("compaction", () => {
     return log;
   }
 
-  test("is of the topics that are named alone, notes how far it came, and goes on from there after a stop and after a kill", async () => {
+  test("cleans only the allowed topics, checkpoints its progress, and resumes after a shutdown or a kill", async () => {
     const machine = new Machine({ config });
     let manager = await machine.open(compacting);
     manager.start();
@@ -581,7 +581,7 @@ describe("compaction", () => {
     }
   });
 
-  test("does not run where it is switched off, and is not asked for a topic that only deletes", async () => {
+  test("does not run if disabled, or for a topic with cleanup.policy=delete", async () => {
     const off = new Machine({ config });
     const manager = await off.open({ isCompacted: () => true });
     manager.start();
@@ -595,7 +595,7 @@ describe("compaction", () => {
     expect(await deleting.settle(other.cleaner?.cleanOnce() ?? Promise.resolve(true))).toBe(false);
   });
 
-  test("keeps the notes of other brokers on logs that are there, drops those of logs that are gone or shorter, and takes a damaged file for an empty one", async () => {
+  test("keeps checkpoint entries of existing logs, drops those of missing or shorter ones, and ignores a corrupt file", async () => {
     const machine = new Machine({ config });
     const manager = await machine.open(compacting);
     for (const topic of ["__x", "kept", "short"]) await filled(machine, manager, topic);
@@ -611,7 +611,7 @@ describe("compaction", () => {
     expect(machine.text(CLEANED)?.startsWith("0\n1\n__x 0 ")).toBe(true);
   });
 
-  test("is not thought done of what is written behind a truncation, not even after a crash, nor of a log that was made anew", async () => {
+  test("moves its checkpoint back durably on truncation, and clears it on deletion", async () => {
     const machine = new Machine({ config });
     const manager = await machine.open(compacting);
     const log = await filled(machine, manager, "__x");
@@ -631,7 +631,7 @@ describe("compaction", () => {
     expect(machine.text(CLEANED)).toBe("0\n0\n");
   });
 
-  test("in whichever operation the disk fails, it is an offline directory, and the other one is compacted on", async () => {
+  test("takes the directory offline on any I/O error, and continues in the other directory", async () => {
     for (let at = 1; ; at++) {
       const machine = new Machine({ config });
       const manager = await machine.open({ ...compacting, directories: ["/d", "/e"] });
@@ -654,7 +654,7 @@ describe("compaction", () => {
     }
   });
 
-  test("and retention work on one log: what is too old goes, of the rest the last records stay", async () => {
+  test("combines with retention on a compact,delete topic", async () => {
     const machine = new Machine({
       config: { segmentBytes: 500, cleanupPolicy: ["compact", "delete"], retentionMs: 100_000, fileDeleteDelayMs: 0 },
     });
@@ -675,7 +675,7 @@ describe("compaction", () => {
     expect([log.startOffset, log.endOffset]).toEqual([end, end]);
   });
 
-  test("alone keeps what is old: only what lies below the log's start goes", async () => {
+  test("alone ignores retention.ms, and deletes only segments below the log start offset", async () => {
     const machine = new Machine({ config: { ...config, retentionMs: 1 } });
     const manager = await machine.open();
     const log = await filled(machine, manager, "t");

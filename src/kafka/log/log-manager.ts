@@ -17,11 +17,11 @@ import { createLog, openLog } from "./recovery/open-log.ts";
 import { SegmentCache } from "./segments/segment-cache.ts";
 import { TailBudget } from "./read/tail-cache.ts";
 
-/** After a start the disk has other things to do than housekeeping. */
+/** Delays the first background tasks, because the disk is busy just after startup. */
 const FIRST_TASK_DELAY_MS = 30_000;
-/** What a timer can wait for. */
+/** The longest delay that a timer supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
-/** Opening a log is a handful of small reads, but for what has to be recovered; closing one a handful of syncs. */
+/** Logs opened or closed concurrently. Opening takes a few small reads (unless it recovers), closing a few fsyncs. */
 const LOGS_AT_ONCE = 8;
 const UNIQUE_ID_BYTES = 16;
 
@@ -29,34 +29,38 @@ export interface LogManagerOptions {
   readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "log" | "buffers" | "fail">;
   /** log.dirs, absolute. */
   readonly directories: readonly string[];
-  /** Directories that failed before, while their owner was read. */
+  /** Directories that already failed while their meta.properties was read. */
   readonly failed: ReadonlyMap<string, Error>;
   readonly configOf: (topic: string) => LogConfig;
-  /** log.segment.delete.delay.ms: how long the directory of a deleted partition stays. */
+  /** log.segment.delete.delay.ms: how long a deleted partition's directory is kept. */
   readonly fileDeleteDelayMs: number;
-  /** num.recovery.threads.per.data.dir: of so many segments the records are read at once. */
+  /** num.recovery.threads.per.data.dir: how many segments are recovered concurrently. */
   readonly recoveriesPerDirectory: number;
-  /** log.retention.check.interval.ms, log.flush.scheduler.interval.ms, log.flush.offset.checkpoint.interval.ms, log.flush.start.offset.checkpoint.interval.ms, replica.high.watermark.checkpoint.interval.ms. */
+  /**
+   * The next five are, in order: log.retention.check.interval.ms, log.flush.scheduler.interval.ms,
+   * log.flush.offset.checkpoint.interval.ms, log.flush.start.offset.checkpoint.interval.ms and
+   * replica.high.watermark.checkpoint.interval.ms.
+   */
   readonly retentionCheckMs: number;
   readonly flushCheckMs: number;
   readonly recoveryPointCheckpointMs: number;
   readonly startOffsetCheckpointMs: number;
   readonly highWatermarkCheckpointMs: number;
-  /** transactional.id.expiration.ms, and how often it is looked at. */
+  /** transactional.id.expiration.ms, and the interval between expiration checks. */
   readonly producerExpirationMs: number;
   readonly producerExpirationCheckMs: number;
-  /** Memory for what was appended last, and for the indexes of open segments that are not appended to; of all logs together. */
+  /** Memory limits across all logs: for the tail caches, and for the indexes of open inactive segments. */
   readonly tailBytesMax: number;
   readonly openSegmentBytesMax: number;
-  /** Undefined: nothing is compacted. */
+  /** Undefined disables compaction. */
   readonly cleaner: CleanerSettings | undefined;
-  /** Whether the topic's log is compacted where its policy asks for it. */
+  /** Whether the topic may be compacted, provided that its cleanup.policy includes compact. */
   readonly isCompacted: (topic: string) => boolean;
-  /** A log directory failed while in use; its logs, by name, are gone. */
+  /** Called when a log directory fails after startup. `partitions` names the logs that went offline. */
   onDirectoryFailed(directory: string, error: Error, partitions: readonly string[]): void;
 }
 
-/** Everything about logs in 2.7.1 that is not configured. */
+/** Default options, as in Kafka 2.7.1 where it has the config. */
 export const logManagerDefaults = {
   retentionCheckMs: 300_000,
   flushCheckMs: DELAY_MS_MAX,
@@ -73,20 +77,20 @@ export const logManagerDefaults = {
   isCompacted: () => false,
 } as const;
 
-/** All logs of a broker: loads, creates and deletes them, and keeps house. Source: kafka.log.LogManager. */
+/** Loads, creates and deletes a broker's logs, and runs their periodic tasks. Source: kafka.log.LogManager. */
 export class LogManager {
   readonly #options: LogManagerOptions;
   readonly #context: LogContext;
   readonly #tasks: TaskGroup;
   readonly #directories: LogDirectory[];
   readonly #logs = new Map<string, PartitionLog>();
-  /** Copies that are to replace a log in another directory. */
+  /** Future replicas: copies that will replace a log in another directory. */
   readonly #futureLogs = new Map<string, PartitionLog>();
   readonly #timers = new Set<Timer>();
   readonly times = new LogTimes();
-  /** Undefined: nothing is compacted. */
+  /** Undefined if compaction is disabled. */
   readonly cleaner: LogCleaner | undefined;
-  /** `loading`: a directory that fails is told by the end of `open`. */
+  /** While `loading`, directory failures do not call `onDirectoryFailed`; they are visible once `open` returns. */
   #state: "loading" | "open" | "closed" = "loading";
 
   private constructor(options: LogManagerOptions) {
@@ -128,8 +132,8 @@ export class LogManager {
   }
 
   /**
-   * Locks the directories and loads all logs. Rejects where a directory is in use (ERR_LOG_DIRECTORY_LOCKED), holds
-   * what no broker put there (ERR_LOG_DIRECTORY_NAME, ERR_DUPLICATE_LOG, ERR_SEGMENT_OVERFLOW), or where all failed
+   * Locks the directories and loads all logs. Rejects if a directory is in use (ERR_LOG_DIRECTORY_LOCKED), if it has
+   * unexpected contents (ERR_LOG_DIRECTORY_NAME, ERR_DUPLICATE_LOG, ERR_SEGMENT_OVERFLOW), or if all directories fail
    * (ERR_NO_LOG_DIRECTORY).
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
@@ -159,14 +163,15 @@ export class LogManager {
     return this.#futureLogs.values();
   }
 
-  /** Every configured directory, and why it failed where it did. */
+  /** Every configured directory, with its error if it is offline. */
   get directories(): readonly { readonly path: string; readonly failure: Error | undefined }[] {
     return this.#directories;
   }
 
   /**
-   * The partition's log, created where there is none, in the directory with the fewest. Rejects with ERR_LOG_STORAGE
-   * where no directory can take it, or where it should exist (`isNew` is false) and may lie in one that failed.
+   * Returns the partition's log, creating it if necessary in the directory with the fewest logs. Rejects with
+   * ERR_LOG_STORAGE if no directory is usable, or if the log should already exist (`isNew` is false) and may be in an
+   * offline directory.
    */
   async getOrCreate(topic: string, partition: number, isNew = true): Promise<PartitionLog> {
     const name = partitionName(topic, partition);
@@ -176,14 +181,14 @@ export class LogManager {
     if (!isNew && live.length < this.#directories.length) {
       throw new OperationalError(
         "ERR_LOG_STORAGE",
-        `The log of ${name} may lie in a log directory that has failed. Mend the disk and start the broker again`,
+        `The log of ${name} may be in an offline log directory. Fix the disk and restart the broker`,
       );
     }
     for (const directory of live.length === 1 ? live : this.#fewestFirst(live)) {
       const log = await this.#createIn(directory, topic, partition);
       if (log !== undefined) return log;
     }
-    throw new OperationalError("ERR_LOG_STORAGE", `No log directory is left for ${name}`);
+    throw new OperationalError("ERR_LOG_STORAGE", `No log directory is available for ${name}`);
   }
 
   #fewestFirst(directories: readonly LogDirectory[]): readonly LogDirectory[] {
@@ -191,7 +196,10 @@ export class LogManager {
     return directories.toSorted((a, b) => (counts.get(a) ?? 0) - (counts.get(b) ?? 0));
   }
 
-  /** In the map at once. Its name is durable before anything is written: a crash could otherwise bring back a deleted log that had the same. */
+  /**
+   * Registers the log synchronously. Its directory entry is made durable before anything is written, because a crash
+   * could otherwise bring back a deleted log of the same name.
+   */
   async #createIn(directory: LogDirectory, topic: string, partition: number): Promise<PartitionLog | undefined> {
     const name = partitionName(topic, partition);
     try {
@@ -213,8 +221,9 @@ export class LogManager {
   }
 
   /**
-   * Takes the partition's logs out of service at once; their files are removed later. Resolves when that is durable and no
-   * checkpoint names them any more; with false where the disk failed, and a log may be there again at the next start.
+   * Takes the partition's logs out of service immediately; their files are removed later. Resolves once the deletion is
+   * durable and no checkpoint lists the partition. Resolves with false if the disk failed, in which case a log may
+   * reappear at the next startup.
    */
   async delete(topic: string, partition: number): Promise<boolean> {
     const name = partitionName(topic, partition);
@@ -234,7 +243,7 @@ export class LogManager {
     return gone;
   }
 
-  /** Settings have changed: of one topic, or of all. */
+  /** Reloads the config of one topic's logs, or of all logs. */
   reconfigure(topic?: string): void {
     for (const log of this.#allLogs())
       if (topic === undefined || log.topic === topic) log.config = this.#options.configOf(log.topic);
@@ -258,7 +267,7 @@ export class LogManager {
     directory.cleanerPoints.request();
   }
 
-  /** What is appended behind a truncation was not cleaned, whatever stood there before. */
+  /** Moves the cleaner offset back on truncation, because records appended afterwards have not been compacted. */
   #watched(log: PartitionLog): PartitionLog {
     log.onTruncated = (activeBase) => {
       if ((this.#directoryOf(log)?.cleanedTo.get(log.name) ?? 0) > activeBase) this.#setCleanedTo(log, activeBase);
@@ -289,7 +298,7 @@ export class LogManager {
     );
   }
 
-  /** Starts the housekeeping. */
+  /** Starts the cleaner and the periodic tasks. */
   start(): void {
     this.cleaner?.start();
     const { options, every } = { options: this.#options, every: this.#every.bind(this) };
@@ -307,13 +316,16 @@ export class LogManager {
     });
   }
 
-  /** Retention of all logs; those that are only compacted lose what lies below their start. Returns how many segments went. */
+  /**
+   * Applies retention to all logs. Compact-only logs lose just the segments below their start offset. Returns the
+   * number of segments deleted.
+   */
   async deleteOldSegments(): Promise<number> {
     let count = 0;
     for (const log of this.#allLogs()) {
       const gone = await log.deleteOldSegments();
       count += gone;
-      // What is deleted is renamed in this turn, and all logs may be due at once: requests come in between.
+      // Deletion renames files synchronously and all logs may be due at once, so yield to let requests run.
       if (gone > 0) await new Promise<void>((resolve) => this.#options.host.timers.soon(resolve));
     }
     return count;
@@ -341,7 +353,7 @@ export class LogManager {
     }
   }
 
-  /** Flushes and closes everything and leaves the mark of a clean stop in every directory that works. */
+  /** Flushes and closes all logs, and writes the clean shutdown marker in every online directory. */
   async close(): Promise<void> {
     this.#state = "closed";
     for (const timer of this.#timers) timer.cancel();
@@ -357,7 +369,7 @@ export class LogManager {
       try {
         await log.close();
       } catch (error) {
-        // The first failure ends them all.
+        // The first failure takes the whole directory offline, so later errors are ignored.
         if (directory.failure === undefined) throw error;
       }
     });
@@ -365,7 +377,7 @@ export class LogManager {
     if (directory.failure === undefined) await directory.markCleanStop();
   }
 
-  /** Lets go of everything without writing. */
+  /** Releases all logs and locks without writing. */
   async #giveUp(): Promise<void> {
     for (const log of this.#allLogs()) await log.abandon();
     await this.#tasks.settled();
@@ -402,7 +414,7 @@ export class LogManager {
     const entries = await host.disk.readDirectory(directory.path);
     const names = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
     if (names.length > 0)
-      host.log.info(clean ? "loading logs after a clean stop" : "recovering logs: the last stop was not clean", {
+      host.log.info(clean ? "Loading logs after a clean shutdown" : "Recovering logs after an unclean shutdown", {
         directory: directory.path,
         logs: names.length,
       });
@@ -428,7 +440,7 @@ export class LogManager {
           startOffset: checkpoints.startOffsets.get(key) ?? 0,
           highWatermark: checkpoints.highWatermarks.get(key) ?? 0,
         });
-        // Another one's disk error may have ended the directory meanwhile.
+        // An I/O error in another log may have taken the directory offline in the meantime.
         if (directory.failure !== undefined) return log.abandon();
         this.#add(found.kind === "future" ? this.#futureLogs : this.#logs, log);
       }
@@ -441,7 +453,7 @@ export class LogManager {
     if (directory.failure !== undefined) return;
     const logs = new Map([...this.#logsIn(directory.path)].map((log) => [log.name, log]));
     await directory.checkCleanerPoints(logs);
-    // Where a deletion was cut short: a log that is made anew must not be taken to begin where the old one did.
+    // Drop entries left by an interrupted deletion, so that a recreated log does not inherit the old offsets.
     if (Object.values(checkpoints).some((offsets) => [...offsets.keys()].some((name) => !logs.has(name))))
       await directory.saveCheckpoints();
     await directory.forgetCleanStop();
@@ -452,7 +464,7 @@ export class LogManager {
     if (other !== undefined) {
       throw new OperationalError(
         "ERR_DUPLICATE_LOG",
-        `${log.directory} and ${other.directory} hold the same partition, perhaps since a directory failed while the log moved to another. Remove the one that is known to be older`,
+        `${log.directory} and ${other.directory} contain the same partition, possibly because a directory failed ` + "while the log was being moved. Remove the one that you know to be older",
       );
     }
     logs.set(log.name, this.#watched(log));
@@ -473,7 +485,7 @@ export class LogManager {
     for (const log of this.#allLogs()) if (log.logDirectory === path) yield log;
   }
 
-  /** Runs `task`; an error of the disk ends the directory, others pass. */
+  /** Runs `task`. An I/O error takes the directory offline; other errors propagate. */
   async #onDisk(path: string, task: () => Promise<void>): Promise<void> {
     try {
       await task();
@@ -488,7 +500,7 @@ export class LogManager {
     if (directory === undefined || directory.failure !== undefined) return;
     directory.failure = error;
     this.#options.host.log.error(
-      `a log directory fails, and its logs are offline until the next start: ${plainMessage(error)}`,
+      `Log directory failed; its logs are offline until the broker restarts: ${plainMessage(error)}`,
       { directory: path },
     );
     const gone = [...this.#logsIn(path)];
@@ -514,11 +526,11 @@ export class LogManager {
     );
     return new OperationalError(
       "ERR_NO_LOG_DIRECTORY",
-      `no log directory can be used. ${reasons.join("; ")}. Mend that, then start the broker again: nothing that was acknowledged is lost`,
+      `all log directories have failed. ${reasons.join("; ")}. ` + "Fix the cause and restart the broker; no acknowledged records are lost",
     );
   }
 
-  // ---- time
+  // ---- timers
 
   #after(delayMs: number, task: () => Promise<void>): void {
     const timer = this.#options.host.timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
@@ -537,7 +549,7 @@ export class LogManager {
   }
 }
 
-/** Of the disk, or of what is on it; not of what somebody put where it does not belong. */
+/** True for I/O errors and corrupt checkpoints, false for operator errors such as a stray directory. */
 function isDiskError(error: unknown): boolean {
   const code = errorCode(error);
   return (

@@ -1,12 +1,12 @@
 import { fineBounds, Histogram } from "../../lib/metrics.ts";
 
-/** How long the disk takes, in ms, of all logs of a broker. */
+/** Disk latencies in milliseconds, across all logs of a broker. */
 export class LogTimes {
   readonly #bounds = fineBounds(0.001, 65_000);
-  /** Writes into the page cache that the event loop waited for. */
+  /** Synchronous writes to the page cache, which block the event loop. */
   readonly written = new Histogram(this.#bounds);
-  /** Those that it did not wait for: gathered, and written by another thread. */
+  /** Asynchronous writes, which are coalesced and run in the thread pool. */
   readonly writtenBehind = new Histogram(this.#bounds);
-  /** Flushes of one log to the disk. */
+  /** Flushes of a single log. */
   readonly flushed = new Histogram(this.#bounds);
 }

@@ -13,7 +13,7 @@ const client = { leaderEpoch: 0, origin: "client" } as const;
 const ignore = (): void => undefined;
 
 describe("appends and reads", () => {
-  test("offsets count up over batches, and reads return whole batches from the one that holds the offset", async () => {
+  test("offsets increase across batches, and reads return whole batches from the one that contains the offset", async () => {
     const bench = new LogBench();
     expect([bench.append({ count: 3 }), bench.append({ count: 2 }), bench.append()]).toEqual([0, 3, 5]);
     expect(bench.log.endOffset).toBe(6);
@@ -26,7 +26,7 @@ describe("appends and reads", () => {
     expect(await bench.read(0, { maxOffset: 4 })).toEqual([[0, 2]]);
   });
 
-  test("reads from files and from the tail agree at every offset and limit, and end with a segment", async () => {
+  test("file reads and tail cache reads agree at every offset and limit, and stop at a segment's end", async () => {
     const config = { segmentBytes: 1000, indexIntervalBytes: 200 };
     const warm = new LogBench(config);
     const cold = new LogBench(config, { tailBytesMax: 0, cacheBytesMax: 0 });
@@ -53,7 +53,7 @@ describe("appends and reads", () => {
     expect(await cold.readAll()).toEqual(await warm.readAll());
   });
 
-  test("a first batch that is too large comes whole or cut, as asked", async () => {
+  test("an oversized first batch is returned whole or truncated, depending on minOneMessage", async () => {
     for (const limits of [{}, { tailBytesMax: 0 }]) {
       const bench = new LogBench({}, limits);
       bench.append({ bytes: 500 });
@@ -68,7 +68,7 @@ describe("appends and reads", () => {
     }
   });
 
-  test("offsets outside the log are OFFSET_OUT_OF_RANGE, its end is not", async () => {
+  test("offsets outside the log are OFFSET_OUT_OF_RANGE, but the log end offset is not", async () => {
     const bench = new LogBench();
     bench.append();
     for (const offset of [-1, 2]) {
@@ -79,7 +79,7 @@ describe("appends and reads", () => {
     expect(await bench.read(1)).toEqual([]);
   });
 
-  test("waiting fetches are told how many bytes lie between two offsets", () => {
+  test("availableBytes counts the bytes between two offsets", () => {
     const bench = new LogBench({}, { tailBytesMax: 500 });
     for (let index = 0; index < 10; index++) bench.append({ bytes: 29 });
     const one = bench.log.sizeBytes / 10;
@@ -90,8 +90,8 @@ describe("appends and reads", () => {
   });
 });
 
-describe("what an append is told", () => {
-  test("a topic with LogAppendTime stamps the batch, and says when", async () => {
+describe("append results", () => {
+  test("a LogAppendTime topic stamps the batch and returns the timestamp", async () => {
     const bench = new LogBench({ messageTimestampType: "LogAppendTime" });
     const wallMs = bench.node.host.clock.wallMs();
     expect(bench.log.appendAsLeader(testBatch(), client, ignore)).toMatchObject({ logAppendTime: wallMs });
@@ -102,7 +102,7 @@ describe("what an append is told", () => {
     expect(await bench.settle(bench.log.offsetForTimestamp(wallMs))).toMatchObject({ offset: 0, timestamp: wallMs });
   });
 
-  test("a repeated batch gets the offsets of the first one, and nothing is written", () => {
+  test("a duplicate batch gets the original offsets, and nothing is written", () => {
     const bench = new LogBench();
     const batch = { producerId: 5, producerEpoch: 0, baseSequence: 0, count: 2, timestamp: 777 };
     bench.append(batch);
@@ -119,7 +119,7 @@ describe("what an append is told", () => {
     expect(bench.log.sizeBytes).toBe(size);
   });
 
-  test("refusals leave the log as it was", () => {
+  test("a rejected append leaves the log unchanged", () => {
     const bench = new LogBench({ maxMessageBytes: 1000, segmentBytes: 500 });
     bench.append({ producerId: 1, producerEpoch: 0, baseSequence: 0 });
     const errors = [{ bytes: 2000 }, { bytes: 600 }, { producerId: 1, producerEpoch: 0, baseSequence: 7 }].map(
@@ -136,7 +136,7 @@ describe("what an append is told", () => {
     expect([bench.log.endOffset, bench.log.segments.length]).toEqual([1, 1]);
   });
 
-  test("no whole batch is no error, and nothing is appended", () => {
+  test("an incomplete batch appends nothing and is not an error", () => {
     const bench = new LogBench();
     expect(bench.log.appendAsLeader(testBatch().subarray(0, 70), client, ignore)).toMatchObject({
       kind: "appended",
@@ -148,7 +148,7 @@ describe("what an append is told", () => {
 });
 
 describe("writing", () => {
-  test("small batches are in the file when the append returns; large ones later, in order, but can be read at once", async () => {
+  test("small batches are written synchronously; large ones later and in order, but are readable immediately", async () => {
     const bench = new LogBench();
     bench.append();
     expect(bench.written).toEqual([0]);
@@ -167,7 +167,7 @@ describe("writing", () => {
     expect(bench.content("00000000000000000000.log").length).toBe(bench.log.sizeBytes);
   });
 
-  test("what is not written yet stays in memory whatever the budget is", async () => {
+  test("unwritten batches stay in memory regardless of the budget", async () => {
     const bench = new LogBench({}, { tailBytesMax: 0 });
     bench.append({ bytes: 100_000 });
     expect([bench.log.queuedBytes > 100_000, bench.context.tails.bytes]).toEqual([true, 0]);
@@ -177,7 +177,7 @@ describe("writing", () => {
     expect(await bench.read(0)).toEqual([[0, 0]]);
   });
 
-  test("a batch repeated while the first one is being written is done with it", async () => {
+  test("a duplicate of a batch that is still being written completes after it", async () => {
     const bench = new LogBench();
     const batch = { producerId: 5, producerEpoch: 0, baseSequence: 0, bytes: 100_000 };
     const done: string[] = [];
@@ -188,7 +188,7 @@ describe("writing", () => {
     expect(done).toEqual(["first", "second"]);
   });
 
-  test("flush.messages: the append is done when it is durable", async () => {
+  test("flush.messages: an append completes once it is durable", async () => {
     const bench = new LogBench({ flushMessages: 1 });
     bench.append();
     bench.append();
@@ -199,7 +199,7 @@ describe("writing", () => {
     expect(bench.content("00000000000000000000.log").length).toBe(bench.log.sizeBytes);
   });
 
-  test("flush.messages: a sync that fails is told to the appends that wait for it", async () => {
+  test("flush.messages: a failed sync is reported to the waiting appends", async () => {
     const bench = new LogBench({ flushMessages: 1 });
     bench.node.disk.inject = (call) => (call.operation === "sync" ? "EIO" : undefined);
     const errors: unknown[] = [];
@@ -210,7 +210,7 @@ describe("writing", () => {
     await expect(bench.settle(bench.log.truncateTo(0))).rejects.toThrow("failed");
   });
 
-  test.each(["small", "large"])("an error of the disk fails the log once and for all, in a %s append", async (size) => {
+  test.each(["small", "large"])("an I/O error in a %s append fails the log permanently", async (size) => {
     const bench = new LogBench();
     bench.append();
     bench.node.disk.inject = (call) => (call.operation === "write" ? "EIO" : undefined);
@@ -220,7 +220,7 @@ describe("writing", () => {
         errors.push(error),
       );
     await bench.run(100);
-    // The second is refused: not even the first one's index entry could be written.
+    // The second append is rejected, because the first already failed the log.
     expect(errors.map(errorCode)).toEqual(["EIO"]);
     expect(bench.context.ioErrors).toHaveLength(1);
     expect(bench.log.appendAsLeader(testBatch(), client, ignore)).toMatchObject({
@@ -231,7 +231,7 @@ describe("writing", () => {
     });
   });
 
-  test("a disk that is full when a segment is rolled fails the log", () => {
+  test("a full disk during a segment roll fails the log", () => {
     const bench = new LogBench({ segmentBytes: 300 });
     bench.append({ bytes: 100 });
     bench.node.disk.inject = (call) => (call.operation === "open" ? "ENOSPC" : undefined);
@@ -242,7 +242,7 @@ describe("writing", () => {
   });
 });
 
-test("a flush and a look-up by time end though the disk never catches up with those who write", async () => {
+test("a flush and a timestamp lookup finish even if the write queue never drains", async () => {
   const bench = new LogBench({ segmentBytes: 2_000_000 });
   bench.node.disk.options.latencyMs = [5, 5];
   let over = false;
@@ -262,16 +262,16 @@ test("a flush and a look-up by time end though the disk never catches up with th
   await bench.settle(bench.log.close());
 });
 
-describe("a new segment begins", () => {
+describe("segment rolling", () => {
   const bases = (bench: LogBench): number[] => bench.log.segments.map((segment) => segment.baseOffset);
 
-  test("where the batch would make the segment larger than segment.bytes", () => {
+  test("rolls when the batch would make the segment exceed segment.bytes", () => {
     const bench = new LogBench({ segmentBytes: 2 * testBatch().length });
     for (let index = 0; index < 5; index++) bench.append();
     expect(bases(bench)).toEqual([0, 2, 4]);
   });
 
-  test("where the records are older than segment.ms, by their timestamps, or by the clock where they have none", async () => {
+  test("rolls after segment.ms, measured by record timestamps, or by the clock if there are none", async () => {
     const stamped = new LogBench({ segmentMs: 1000 });
     for (const timestamp of [5000, 6000, 6001, 6002]) stamped.append({ timestamp });
     expect(bases(stamped)).toEqual([0, 2]);
@@ -284,7 +284,7 @@ describe("a new segment begins", () => {
     expect(bases(unstamped)).toEqual([0, 2]);
   });
 
-  test("where an index is full; with room for no entry each batch gets its own", () => {
+  test("rolls when an index is full, and for every batch if an index has no room at all", () => {
     const bench = new LogBench({ segmentIndexBytes: 24, indexIntervalBytes: 0 });
     for (let index = 0; index < 6; index++) bench.append({ timestamp: 1000 + index });
     expect(bases(bench)).toEqual([0, 2, 4]);
@@ -293,14 +293,14 @@ describe("a new segment begins", () => {
     expect(bases(none)).toEqual([0, 1, 2]);
   });
 
-  test("where an offset is too far from the segment's first one", () => {
+  test("rolls when an offset is too far from the base offset", () => {
     const bench = new LogBench();
     bench.replicate({ baseOffset: 0 });
     bench.replicate({ baseOffset: 2 ** 31 - 1 }, { baseOffset: 2 ** 31 + 5 });
     expect(bases(bench)).toEqual([0, 2 ** 31 + 5]);
   });
 
-  test("active indexes have their full size, complete ones that of their entries, the last of the times included", async () => {
+  test("preallocates active indexes, and trims them on roll after the final time index entry", async () => {
     const bench = new LogBench({ segmentBytes: 1000, indexIntervalBytes: 0, segmentIndexBytes: 1001 });
     for (let index = 0; bench.log.segments.length < 2; index++) bench.append({ bytes: 100, timestamp: 1000 + index });
     const [first, second] = bench.log.segments;
@@ -313,7 +313,7 @@ describe("a new segment begins", () => {
     expect(await bench.settle(first?.largestTimestamp() ?? Promise.resolve(0))).toBe(1000 + count - 1);
   });
 
-  test("preallocated segments have their full size until they are complete", async () => {
+  test("keeps a preallocated segment at full size until it rolls", async () => {
     const bench = new LogBench({ segmentBytes: 1000, preallocate: true });
     for (let index = 0; index < 12; index++) bench.append({ bytes: 100 });
     expect(bench.log.segments.length).toBe(3);
@@ -326,7 +326,7 @@ describe("a new segment begins", () => {
 });
 
 describe("a follower", () => {
-  test("takes offsets, gaps and leader epochs as they are", async () => {
+  test("keeps the leader's offsets, gaps and epochs", async () => {
     const bench = new LogBench();
     bench.replicate({ baseOffset: 10, count: 2, leaderEpoch: 3 }, { baseOffset: 20, leaderEpoch: 5 });
     expect(await bench.readAll()).toEqual([
@@ -341,7 +341,7 @@ describe("a follower", () => {
   });
 
   test.each([0, 1024 * 1024])(
-    "is read on over gaps, within a segment and between two, with a tail of %i bytes",
+    "serves reads across gaps within and between segments, with a tail cache of %i bytes",
     async (tailBytesMax) => {
       const bench = new LogBench({ segmentBytes: 3 * testBatch().length }, { tailBytesMax });
       for (const baseOffset of [0, 10, 20, 35, 36, 50, 70]) bench.replicate({ baseOffset });
@@ -355,7 +355,7 @@ describe("a follower", () => {
     },
   );
 
-  test("spreads what it is sent over segments, and says when all of it is written", async () => {
+  test("splits a fetch across segments, and completes once all of it is written", async () => {
     const bench = new LogBench({ segmentBytes: 1000 });
     let done = 0;
     const batches = Array.from({ length: 40 }, (_, index) =>
@@ -366,7 +366,7 @@ describe("a follower", () => {
     expect((await bench.readAll()).length).toBe(40);
   });
 
-  test("refuses what begins below its end, and what is damaged or out of order", () => {
+  test("rejects batches that start below its end offset, are corrupt or are out of order", () => {
     const bench = new LogBench();
     bench.replicate({ baseOffset: 0, count: 5 });
     expect(bench.replicate({ baseOffset: 3, count: 5 })).toEqual({
@@ -387,7 +387,7 @@ describe("a follower", () => {
     expect(bench.log.endOffset).toBe(5);
   });
 
-  test("keeps of a fetch the whole batches", () => {
+  test("appends only the complete batches of a fetch", () => {
     const bench = new LogBench();
     const bytes = Buffer.concat([testBatch({ baseOffset: 0 }), testBatch({ baseOffset: 1 }).subarray(0, 65)]);
     expect(bench.log.appendAsFollower(bytes, ignore)).toMatchObject({ lastOffset: 0 });
@@ -397,7 +397,7 @@ describe("a follower", () => {
 describe("transactions", () => {
   const txn = { producerEpoch: 0, transactional: true };
 
-  test("readers of committed records stop at the oldest open one, and are told what was aborted", () => {
+  test("the last stable offset stops at the oldest open transaction, and aborted ones are listed", () => {
     const bench = new LogBench();
     const marker = (producerId: number, committed: boolean): number =>
       bench.appendBytes(
@@ -426,7 +426,7 @@ describe("transactions", () => {
 });
 
 describe("offsets", () => {
-  test("the high watermark stays between start and end, and advances only forwards", () => {
+  test("the high watermark stays between start and end, and advances only forward", () => {
     const bench = new LogBench();
     bench.append({ count: 10 });
     expect([bench.log.setHighWatermark(99), bench.log.setHighWatermark(4)]).toEqual([10, 4]);
@@ -435,10 +435,10 @@ describe("offsets", () => {
       bench.log.advanceHighWatermark(4),
       bench.log.advanceHighWatermark(7),
     ]).toEqual([false, false, true]);
-    expect(() => bench.log.advanceHighWatermark(11)).toThrow("behind the end");
+    expect(() => bench.log.advanceHighWatermark(11)).toThrow("exceeds the log end offset");
   });
 
-  test("the start moves up to the high watermark, not beyond, and not back", async () => {
+  test("the start offset advances up to the high watermark, and never moves back", async () => {
     const bench = new LogBench({ segmentBytes: 300 });
     for (let index = 0; index < 9; index++) bench.append({ bytes: 100, leaderEpoch: index });
     bench.log.setHighWatermark(5);
@@ -447,14 +447,14 @@ describe("offsets", () => {
     expect(bench.log.advanceStartOffset(2)).toBeUndefined();
     expect([bench.log.startOffset, bench.log.startEpoch]).toEqual([5, 5]);
     expect(bench.log.endOffsetForEpoch(2)).toEqual({ epoch: 2, endOffset: 5 });
-    await expect(bench.read(4)).rejects.toThrow("not in t-0");
+    await expect(bench.read(4)).rejects.toThrow("out of range for t-0");
     expect((await bench.read(5))[0]).toEqual([5, 5]);
     expect(await bench.settle(bench.log.deleteOldSegments())).toBe(5);
   });
 });
 
-describe("a lower limit for indexes", () => {
-  test("cuts off no entry of the active segment", async () => {
+describe("lowering segment.index.bytes", () => {
+  test("loses no index entry of the active segment", async () => {
     const bench = new LogBench({ indexIntervalBytes: 0 });
     for (let count = 0; count < 50; count++) bench.append({ timestamp: 1000 + count });
     const bytes = await bench.settle(bench.log.segments[0]?.indexBytes() ?? Promise.reject(new Error("a segment")));
@@ -485,14 +485,14 @@ describe("truncation", () => {
     return bench;
   };
 
-  test("leaves a prefix, from which the log grows as if there had never been more", async () => {
+  test("leaves a prefix from which the log continues normally", async () => {
     for (const offset of [0, 1, 2, 13, 38, 40, 79]) {
       const bench = filled();
       const before = await bench.readAll();
       expect(await bench.settle(bench.log.truncateTo(offset))).toBe(true);
       const kept = before.filter(([, last]) => last < offset);
       expect(await bench.readAll()).toEqual(kept);
-      // Batches of two go whole.
+      // Each batch has two records and is removed whole.
       const end = offset - (offset % 2);
       expect([bench.log.endOffset, bench.log.highWatermark, bench.log.writtenOffset]).toEqual([end, 0, end]);
       expect(
@@ -506,7 +506,7 @@ describe("truncation", () => {
     }
   });
 
-  test("within what came in one piece hides nothing of the rest from readers", async () => {
+  test("inside a multi-batch append leaves the remaining batches readable", async () => {
     const bench = new LogBench();
     bench.replicate({ baseOffset: 0 });
     bench.replicate({ baseOffset: 1 }, { baseOffset: 2 }, { baseOffset: 3 });
@@ -521,7 +521,7 @@ describe("truncation", () => {
     expect(await bench.readAll()).toEqual([...kept, [3, 3]]);
   });
 
-  test("is not undone by a read that is under way: where that one ends, other batches will stand", async () => {
+  test("discards file positions cached by a concurrent read", async () => {
     for (let before = 0; ; before++) {
       const bench = new LogBench({}, { tailBytesMax: 0 });
       for (let index = 0; index < 4; index++) bench.append({ producerId: 7, producerEpoch: 0, baseSequence: index });
@@ -539,14 +539,14 @@ describe("truncation", () => {
     }
   });
 
-  test("at or behind the end only forgets leader epochs that nobody wrote in", async () => {
+  test("at or above the end offset drops only leader epochs without records", async () => {
     const bench = filled();
     bench.log.assignEpoch(20, 80);
     expect(await bench.settle(bench.log.truncateTo(80))).toBe(false);
     expect([bench.log.latestEpoch, bench.log.endOffset]).toEqual([3, 80]);
   });
 
-  test("forgets what producers did in the dropped part: their numbers go on from the kept one", async () => {
+  test("rolls back producer state, so sequence numbers continue from the last kept batch", async () => {
     const bench = filled();
     await bench.settle(bench.log.truncateTo(50));
     const append = (baseSequence: number) =>
@@ -555,7 +555,7 @@ describe("truncation", () => {
     expect(append(50)).toMatchObject({ kind: "appended", duplicate: false });
   });
 
-  test("an older segment that becomes the active one goes on ageing from its first record", async () => {
+  test("keeps the age of an older segment that becomes active again", async () => {
     const bench = new LogBench({ segmentMs: 1000, segmentBytes: 3 * testBatch().length });
     for (const timestamp of [5000, 5001, 5002, 5003]) bench.append({ timestamp });
     await bench.settle(bench.log.truncateTo(2));
@@ -567,7 +567,7 @@ describe("truncation", () => {
     expect(bench.log.segments.length).toBe(3);
   });
 
-  test("of a log without producers: the next ones are known after a clean stop", async () => {
+  test("of a log without producers still lets later producers survive a clean shutdown", async () => {
     const bench = new LogBench();
     for (let count = 0; count < 10; count++) bench.append();
     await bench.settle(bench.log.close());
@@ -579,7 +579,7 @@ describe("truncation", () => {
     expect([...bench.log.producers.keys()]).toEqual([7]);
   });
 
-  test("that waits for a write which fails is refused, and nothing worse", async () => {
+  test("fails with ERR_LOG_STORAGE if a pending write fails", async () => {
     const bench = new LogBench();
     bench.append({ bytes: 900_000 });
     const truncation = bench.log.truncateTo(0).then(() => undefined, errorCode);
@@ -587,7 +587,7 @@ describe("truncation", () => {
     expect(await bench.settle(truncation)).toBe("ERR_LOG_STORAGE");
   });
 
-  test("refuses appends while it runs, and lets them in again", async () => {
+  test("rejects appends while it runs, and accepts them afterwards", async () => {
     const bench = filled();
     const truncation = bench.log.truncateTo(50);
     expect(bench.log.appendAsLeader(testBatch(), client, ignore)).toMatchObject({
@@ -597,7 +597,7 @@ describe("truncation", () => {
     expect(bench.append()).toBe(50);
   });
 
-  test("waits for what is on its way to the file", async () => {
+  test("waits for pending writes", async () => {
     const bench = new LogBench();
     for (const bytes of [10, 900_000, 10]) bench.append({ bytes });
     await bench.settle(bench.log.truncateTo(2));
@@ -608,7 +608,7 @@ describe("truncation", () => {
     ]);
   });
 
-  test("below the first segment, or in full, starts the log over", async () => {
+  test("below the first segment, or in full, restarts the log at that offset", async () => {
     const bench = new LogBench();
     bench.replicate({ baseOffset: 100, count: 10, leaderEpoch: 1 });
     await bench.settle(bench.log.truncateFullyAndStartAt(1000));
@@ -627,7 +627,7 @@ describe("truncation", () => {
     expect(await bench.readAll()).toEqual([[500, 500]]);
   });
 
-  test("removes files after file.delete.delay.ms, and at the next start what is left", async () => {
+  test("removes files after file.delete.delay.ms", async () => {
     const bench = filled();
     const deleted = (): number => [...bench.files().keys()].filter((name) => name.endsWith(".deleted")).length;
     await bench.settle(bench.log.truncateTo(0));
@@ -647,7 +647,7 @@ describe("retention", () => {
     return bench;
   };
 
-  test("by time: segments whose newest record is too old, from the oldest on, below the high watermark", async () => {
+  test("by time: deletes expired segments below the high watermark, oldest first", async () => {
     const bench = filled({ retentionMs: 7_500 });
     expect(await bench.settle(bench.log.deleteOldSegments())).toBe(0);
     bench.log.setHighWatermark(5);
@@ -664,14 +664,14 @@ describe("retention", () => {
     expect(bench.append()).toBe(12);
   });
 
-  test("by size: as many of the oldest as leave no less than retention.bytes", async () => {
+  test("by size: deletes the oldest segments as long as retention.bytes remain", async () => {
     const bench = filled({ retentionMs: -1, retentionBytes: 5 * testBatch().length });
     bench.log.setHighWatermark(12);
     expect(await bench.settle(bench.log.deleteOldSegments())).toBe(2);
     expect(bench.log.startOffset).toBe(6);
   });
 
-  test("tells its owner that the start has moved, after it has, and only then", async () => {
+  test("calls onStartMoved only after the start offset has moved", async () => {
     const bench = filled({ retentionMs: -1, retentionBytes: 5 * testBatch().length });
     const starts: number[] = [];
     bench.log.onStartMoved = () => starts.push(bench.log.startOffset);
@@ -682,12 +682,12 @@ describe("retention", () => {
     expect(await bench.settle(bench.log.deleteOldSegments())).toBe(2);
     expect(starts).toEqual([2, 6]);
     expect(bench.log.advanceStartOffset(10)).toBeUndefined();
-    // What is below the start goes, and the start stays.
+    // Segments below the start offset are deleted, but the offset does not move.
     expect(await bench.settle(bench.log.deleteOldSegments())).toBe(1);
     expect(starts).toEqual([2, 6, 10]);
   });
 
-  test("a topic that is only compacted loses only what is below its start", async () => {
+  test("a compact-only topic loses only segments below its start offset", async () => {
     const bench = filled({ cleanupPolicy: ["compact"], retentionMs: 1, retentionBytes: 1 });
     bench.log.setHighWatermark(12);
     bench.log.advanceStartOffset(7);
@@ -695,7 +695,7 @@ describe("retention", () => {
     expect(bench.log.segments[0]?.baseOffset).toBe(6);
   });
 
-  test("readers of a segment that goes finish, or read what is left", async () => {
+  test("reads of a segment that is being deleted succeed or return OFFSET_OUT_OF_RANGE", async () => {
     const bench = new LogBench(
       { segmentBytes: 1000, retentionBytes: 1, fileDeleteDelayMs: 0 },
       { tailBytesMax: 0, cacheBytesMax: 0 },
@@ -717,8 +717,8 @@ describe("retention", () => {
   });
 });
 
-describe("lookups by time", () => {
-  test("find the first record, by offset, that is not older, for any timestamps, from memory and from files", async () => {
+describe("timestamp lookups", () => {
+  test("find the first record at or after any timestamp, from memory and from files", async () => {
     const batches = fc.array(fc.array(fc.integer({ min: 0, max: 60 }), { minLength: 1, maxLength: 3 }), {
       minLength: 1,
       maxLength: 25,
@@ -728,7 +728,7 @@ describe("lookups by time", () => {
         const bench = new LogBench({ segmentBytes: 600, indexIntervalBytes: 150 }, { cacheBytesMax: 0 });
         const records: { offset: number; timestamp: number }[] = [];
         for (const timestamps of all) {
-          // The batches of `testBatch` count up by a millisecond.
+          // Timestamps in a `testBatch` increase by one millisecond per record.
           const [timestamp = 0] = timestamps;
           const offset = bench.append({ count: timestamps.length, timestamp });
           for (let index = 0; index < timestamps.length; index++)
@@ -750,7 +750,7 @@ describe("lookups by time", () => {
     );
   });
 
-  test("answer a compressed batch of format 1 with where the one before it ends, wherever the indexes let the search begin", async () => {
+  test("return the previous batch's end for a compressed v1 batch, wherever the index starts the scan", async () => {
     const bench = new LogBench({ indexIntervalBytes: 0 });
     const message = { magic: 1, codec: Codec.none, appendTime: false, key: null, value: Buffer.from("v") } as const;
     for (let first = 0; first < 20; first += 2) {
@@ -771,7 +771,7 @@ describe("lookups by time", () => {
     }
   });
 
-  test("ListOffsets 0 goes by the segments' files", async () => {
+  test("ListOffsets v0 uses the segments' modification times", async () => {
     const bench = new LogBench({ segmentBytes: 2 * testBatch().length });
     for (let index = 0; index < 6; index++) {
       bench.append();

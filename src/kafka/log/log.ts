@@ -45,15 +45,15 @@ import type { WriteDone } from "./append/write-queue.ts";
 export type { Appended, LeaderAppend, OutOfPlace } from "./log-context.ts";
 
 /**
- * One partition's log. Appends are decided and take effect at once; their bytes are in the file when `onWritten` is
- * called, before the append returns or later. One owner calls it: no append may come while a truncation or the close
- * runs (it is refused). An I/O error makes the log fail for good. Source: kafka.log.Log.
+ * One partition's log. Appends are validated and take effect synchronously. Their bytes are in the file when
+ * `onWritten` is called, which may be before or after the append returns. The log has a single owner, and rejects
+ * appends while it is being truncated or closed. An I/O error fails the log permanently. Source: kafka.log.Log.
  */
 export class PartitionLog {
   readonly topic: string;
   readonly partition: number;
   readonly logDirectory: string;
-  /** Called after retention, DeleteRecords or the leader has moved the start forwards. */
+  /** Called after retention, DeleteRecords or the leader has advanced the log start offset. */
   onStartMoved: (() => void) | undefined;
   /** Called after a truncation, before anything is appended, with the base offset of the active segment. */
   onTruncated: ((activeBase: number) => void) | undefined;
@@ -69,9 +69,9 @@ export class PartitionLog {
   #firstUnstableOffset: number | undefined;
 
   readonly #settled: boolean;
-  /** Resolves when the truncation or close that is under way ends. */
+  /** Resolves when the truncation or close in progress ends. */
   #exclusive: Promise<void> | undefined;
-  /** Resolves when the exchange of segments that is under way ends. */
+  /** Resolves when the segment swap in progress ends. */
   #replacing: Promise<void> | undefined;
   #truncations = 0;
   #state: "open" | "retired" | "closed" | "failed" = "open";
@@ -113,7 +113,7 @@ export class PartitionLog {
     return this.#end.config;
   }
 
-  /** New segments obey the new configuration; what is decided at every append does so at once. */
+  /** Configs read on every append apply immediately. The others apply to new segments. */
   set config(config: LogConfig) {
     this.#end.config = config;
   }
@@ -126,7 +126,7 @@ export class PartitionLog {
     return this.#end.offset;
   }
 
-  /** All below is in the files: a leader counts itself in by this offset, not by the end. */
+  /** Everything below is written to the files. The leader counts this offset, not the log end, as its own progress. */
   get writtenOffset(): number {
     return this.#end.queue.writtenOffset;
   }
@@ -141,7 +141,7 @@ export class PartitionLog {
       : Math.min(this.#firstUnstableOffset, this.#highWatermark);
   }
 
-  /** All below is durable. */
+  /** Everything below is durable. */
   get recoveryPoint(): number {
     return this.#end.flusher.recoveryPoint;
   }
@@ -158,12 +158,12 @@ export class PartitionLog {
     return this.#end.segments.all;
   }
 
-  /** Below, records are durable and decided, and none is appended any more: compaction may look at them. */
+  /** Records below are durable, stable and in inactive segments, so they may be compacted. */
   get cleanableOffset(): number {
     return Math.min(this.recoveryPoint, this.lastStableOffset, this.#end.segments.active.baseOffset);
   }
 
-  /** How many truncations that dropped something have begun. */
+  /** The number of truncations started, not counting those with nothing to remove. */
   get truncations(): number {
     return this.#truncations;
   }
@@ -181,7 +181,7 @@ export class PartitionLog {
     return this.#end.producers.producers;
   }
 
-  /** Why the log cannot be used any more. */
+  /** The I/O error that failed the log. */
   get failure(): Error | undefined {
     return this.#failure;
   }
@@ -189,8 +189,8 @@ export class PartitionLog {
   // ---- appends
 
   /**
-   * Appends one produced batch at the log's end; the bytes are changed in place and must not change afterwards.
-   * `onWritten` is called once, and only where the result is "appended".
+   * Appends one produced batch. The buffer is modified in place, and the caller must not change it afterwards.
+   * `onWritten` is called once, and only if the result is "appended".
    */
   appendAsLeader(records: Buffer, append: LeaderAppend, onWritten: WriteDone): Appended | Refusal {
     const unusable = this.#unusable();
@@ -226,7 +226,7 @@ export class PartitionLog {
     return this.#append(batch, wallMs, byAppend ? wallMs : NO_TIMESTAMP, onWritten);
   }
 
-  /** Appends what the leader sent: any number of whole batches, offsets and epochs as they are. */
+  /** Appends any number of complete batches fetched from the leader, keeping their offsets and epochs. */
   appendAsFollower(records: Buffer, onWritten: WriteDone): Appended | Refusal | OutOfPlace {
     const unusable = this.#unusable();
     if (unusable !== undefined) return unusable;
@@ -243,7 +243,7 @@ export class PartitionLog {
     );
   }
 
-  /** Nothing to write: done as soon as all that came before is written. */
+  /** Handles an empty or duplicate append: writes nothing, and calls `onWritten` once all earlier writes are done. */
   #repeated(
     firstOffset: number,
     lastOffset: number,
@@ -261,7 +261,7 @@ export class PartitionLog {
       this.#end.append(bytes, wallMs, onWritten);
     } catch (thrown) {
       this.#ioFailed(thrown);
-      return refused(ErrorCode.KAFKA_STORAGE_ERROR, `The disk failed under ${this.#directory.path}.`);
+      return refused(ErrorCode.KAFKA_STORAGE_ERROR, `Disk error while writing to ${this.#directory.path}.`);
     }
     this.#refreshUnstable();
     return {
@@ -287,7 +287,7 @@ export class PartitionLog {
 
   // ---- offsets
 
-  /** Moves the high watermark, kept between the log's start and end. Returns where it is. */
+  /** Sets the high watermark, clamped to the log's start and end offsets, and returns the new value. */
   setHighWatermark(offset: number): number {
     this.#highWatermark = Math.min(Math.max(offset, this.#startOffset), this.endOffset);
     this.#end.producers.onHighWatermark(this.#highWatermark);
@@ -295,16 +295,16 @@ export class PartitionLog {
     return this.#highWatermark;
   }
 
-  /** Moves the high watermark if that is forwards. True: it moved. */
+  /** Moves the high watermark forward only. Returns true if it moved. */
   advanceHighWatermark(offset: number): boolean {
     assert(
       offset <= this.endOffset,
-      `the high watermark ${offset} of ${this.name} lies behind the end ${this.endOffset}`,
+      `the high watermark ${offset} of ${this.name} exceeds the log end offset ${this.endOffset}`,
     );
     return offset > this.#highWatermark && this.setHighWatermark(offset) === offset;
   }
 
-  /** DeleteRecords, or the leader's start: what is below `offset` is gone. Refused above the high watermark. */
+  /** Advances the log start offset, for DeleteRecords or to follow the leader. Fails above the high watermark. */
   advanceStartOffset(offset: number): Refusal | undefined {
     if (offset > this.#highWatermark) {
       return refused(
@@ -349,13 +349,16 @@ export class PartitionLog {
     return this.#end.epochs.latestEpoch;
   }
 
-  /** The epoch in which the record at the log's start was written, where that is known. */
+  /** The leader epoch of the record at the log start offset, if known. */
   get startEpoch(): number | undefined {
     const [first] = this.#end.epochs.entries;
     return first !== undefined && first.startOffset <= this.#startOffset ? first.epoch : undefined;
   }
 
-  /** A leader of this epoch begins to write here. The file hears of it with the first record: an epoch without any is forgotten at the next start. */
+  /**
+   * Records where a leader epoch starts. The checkpoint is written with the first record, so an epoch without records
+   * is lost on restart.
+   */
   assignEpoch(epoch: number, startOffset: number): void {
     this.#end.epochs.assign(epoch, startOffset);
   }
@@ -366,14 +369,15 @@ export class PartitionLog {
 
   // ---- reads
 
-  /** As `read`, from memory alone; undefined where files would have to be read. */
+  /** Like `read`, but from memory only. Returns undefined if the read needs the files. */
   readTail(limits: ReadLimits): LogRead | Refusal | undefined {
     return this.#unreadable(limits.offset) ?? this.#reader.tail(limits);
   }
 
   /**
-   * Stored bytes from the batch that holds `offset` on: whole batches, or a part of the first one where that is larger
-   * than `maxBytes` and `minOneMessage` is false. OFFSET_OUT_OF_RANGE below the log's start and above its end.
+   * Reads stored bytes, starting at the batch that contains `offset`. Returns complete batches, or part of the first
+   * one if it exceeds `maxBytes` and `minOneMessage` is false. Returns OFFSET_OUT_OF_RANGE for an offset below the log
+   * start offset or above the log end offset.
    */
   async read(limits: ReadLimits): Promise<LogRead | Refusal> {
     for (;;) {
@@ -384,7 +388,9 @@ export class PartitionLog {
     }
   }
 
-  /** Bytes that a read of [from, to) would return; Infinity where that is more than is worth waiting for. */
+  /**
+   * Bytes that a read of [from, to) would return. Infinity if `from` precedes the tail cache, so fetches do not wait.
+   */
   availableBytes(from: number, to: number): number {
     return this.#reader.availableBytes(from, to);
   }
@@ -395,11 +401,11 @@ export class PartitionLog {
       ? undefined
       : refused(
           ErrorCode.OFFSET_OUT_OF_RANGE,
-          `Offset ${offset} is not in ${this.name}, which holds ${this.#startOffset} to ${this.endOffset}.`,
+          `Offset ${offset} is out of range for ${this.name}, which has offsets ${this.#startOffset} to ${this.endOffset}.`,
         );
   }
 
-  /** Aborted transactions that overlap [from, to), for readers of committed records; perhaps more, never fewer. */
+  /** Aborted transactions that overlap [from, to), for read_committed consumers. May include extra ones. */
   abortedTransactions(from: number, to: number): AbortedTxn[] {
     return this.#reader.abortedTransactions(from, to);
   }
@@ -410,13 +416,16 @@ export class PartitionLog {
     return this.guarded(() => this.#reader.offsetForTimestamp(timestamp, this.#startOffset));
   }
 
-  /** The first record with the greatest timestamp of all; perhaps one below the log's start that is still stored. */
+  /** The first record with the log's maximum timestamp. It may be a still-stored record below the log start offset. */
   async offsetOfMaxTimestamp(): Promise<TimestampOffset | undefined> {
     await this.#end.queue.written(this.#end.segments.active);
     return this.guarded(() => this.#reader.offsetOfMaxTimestamp());
   }
 
-  /** ListOffsets 0: where segments begin that were last written at or before `timestamp` (-1 any, -2 the first), newest first. */
+  /**
+   * For ListOffsets v0: base offsets of the segments last modified at or before `timestamp`, newest first. -1 selects
+   * all segments and -2 only the first.
+   */
   async segmentOffsetsBefore(timestamp: number, countMax: number): Promise<number[]> {
     const log = { start: this.#startOffset, end: this.endOffset };
     const offsets = await this.guarded(() =>
@@ -428,11 +437,11 @@ export class PartitionLog {
   // ---- truncation
 
   /**
-   * Drops all records at and above `offset`; the log then ends there, or where the batch begins that `offset` lies
-   * in: batches are dropped whole, and the offsets of one shall be fetched again together (Apache's log would end at
-   * `offset` and refuse that batch). False: the log ends at or below `offset`, and only leader epochs that nobody
-   * wrote in are forgotten.
-   * Rejects where the log cannot be used (ERR_LOG_STORAGE) or fails on the way.
+   * Removes all records at and above `offset`. If `offset` is inside a batch, the whole batch is removed and the log
+   * ends at its base offset, so that the batch is fetched again in full. (Apache's log would end at `offset` and reject
+   * that batch.)
+   * Returns false if the log already ends at or below `offset`; only leader epochs without records are dropped then.
+   * Rejects if the log is unusable (ERR_LOG_STORAGE) or on an I/O error.
    */
   truncateTo(offset: number): Promise<boolean> {
     assert(offset >= 0, `${this.name} cannot be truncated to ${offset}`);
@@ -451,7 +460,7 @@ export class PartitionLog {
     });
   }
 
-  /** Drops everything; the log is empty and starts at `offset`. */
+  /** Removes all records, leaving an empty log that starts at `offset`. */
   truncateFullyAndStartAt(offset: number): Promise<void> {
     return this.#exclusively(async () => {
       this.#truncations++;
@@ -460,7 +469,7 @@ export class PartitionLog {
     });
   }
 
-  /** Nothing may be appended before the cut is durable: a crash could bring the old records back, beside the new ones. */
+  /** The truncation must be durable before any append, or a crash could bring back old records among the new ones. */
   async #settleTruncation(): Promise<void> {
     await this.#end.segments.active.sync();
     await this.#context.disk.syncDirectory(this.#directory.path);
@@ -483,7 +492,7 @@ export class PartitionLog {
         state.reset(offset);
         snapshots.forgetTaken(startOffset);
       } else await replayProducers(this.#context, { state, snapshots, segments, startOffset, upTo: offset });
-      // From here on nothing awaits.
+      // No awaits from here on.
       this.#deleteSegments(
         segments.all.filter((one) => one.baseOffset > segment.baseOffset),
         "truncated",
@@ -512,7 +521,9 @@ export class PartitionLog {
     this.setHighWatermark(Math.min(this.#highWatermark, endOffset));
   }
 
-  /** Runs `task` alone: what is queued is written and synced first, appends are refused and flushes wait. */
+  /**
+   * Runs `task` exclusively. Pending flushes and writes finish first; meanwhile appends are rejected and flushes wait.
+   */
   async #exclusively<T>(task: () => Promise<T>): Promise<T> {
     while (this.#busy !== undefined) await this.#busy;
     if (this.#state !== "open") throw this.#unusableError();
@@ -521,7 +532,7 @@ export class PartitionLog {
     try {
       await this.#end.flusher.settled();
       await this.#end.queue.settled();
-      // A write that was under way may have failed.
+      // A pending write may have failed.
       if (this.#state !== "open") throw this.#unusableError();
       return await task();
     } catch (thrown) {
@@ -533,21 +544,22 @@ export class PartitionLog {
     }
   }
 
-  /** What must end before a truncation, a close or an exchange of segments begins. */
+  /** The operation that must finish before a truncation, close or segment swap can begin. */
   get #busy(): Promise<void> | undefined {
     return this.#exclusive ?? this.#replacing;
   }
 
   // ---- compaction
 
-  /** A new segment with files of its own, `.cleaned`, that is to replace the one at `baseOffset` and others behind it. */
+  /** Creates a `.cleaned` segment that will replace the one at `baseOffset` and possibly those that follow it. */
   createCleaned(baseOffset: number): Segment {
     return Segment.create(segmentOptions(this.#context, this.#directory, this.config, baseOffset), "cleaned");
   }
 
   /**
-   * Puts `cleaned`, complete and durable, in the place of neighbours that it was made from while `truncations` had
-   * begun. False: the log has changed since, or can't be used any more; `cleaned` is not part of it then.
+   * Replaces the adjacent `sources` with `cleaned`, which must be complete and durable. `truncations` is the log's
+   * truncation count when cleaning began. Returns false, without adding `cleaned`, if the log has changed since then or
+   * is no longer usable.
    */
   async replaceSegments(sources: readonly Segment[], cleaned: Segment, truncations: number): Promise<boolean> {
     while (this.#busy !== undefined) await this.#busy;
@@ -579,7 +591,7 @@ export class PartitionLog {
 
   // ---- retention
 
-  /** Deletes old segments as the topic's retention and the log's start ask. Returns how many. */
+  /** Deletes segments that breach retention or are below the log start offset. Returns the number deleted. */
   async deleteOldSegments(): Promise<number> {
     const rules =
       (await this.guarded(() => retentionRules(this.config, this.#retentionView(), this.#context.clock.wallMs()))) ??
@@ -616,7 +628,7 @@ export class PartitionLog {
   /** Takes segments out of the log; their files are removed after file.delete.delay.ms. */
   #deleteSegments(gone: readonly Segment[], why: string): void {
     if (gone.length === 0) return;
-    this.#context.log.info("segments deleted", {
+    this.#context.log.info("Deleted log segments", {
       log: this.name,
       why,
       baseOffsets: gone.map((segment) => segment.baseOffset),
@@ -625,28 +637,31 @@ export class PartitionLog {
     this.#bin.throwAway(gone, this.config.fileDeleteDelayMs);
   }
 
-  /** The recovery point is on the disk: snapshots that no recovery or truncation is likely to need are removed. */
+  /**
+   * Called after the recovery point is checkpointed. Removes snapshots that no recovery or truncation is likely to
+   * need.
+   */
   async pruneSnapshots(): Promise<void> {
     const oldest = oldestSnapshotNeeded(this.#end.segments, this.recoveryPoint);
     await this.guarded(() => this.#end.snapshots.prune((offset) => offset < oldest));
   }
 
-  // ---- flush and end
+  // ---- flush and close
 
-  /** Makes durable what is below `upTo`, and moves the recovery point there. */
+  /** Makes everything below `upTo` durable and advances the recovery point to it. */
   async flush(upTo = this.endOffset): Promise<void> {
     while (this.#exclusive !== undefined) await this.#exclusive;
-    // The log may have been cut meanwhile.
+    // The log may have been truncated in the meantime.
     if (this.#state === "open") await this.guarded(() => this.#end.flusher.flush(Math.min(upTo, this.endOffset)));
   }
 
-  /** Flushes, completes and closes all files, so that the next start needs no recovery. */
+  /** Flushes, trims and closes all files, so that the next startup needs no recovery. */
   async close(): Promise<void> {
     await this.#exclusively(async () => {
       const { segments, flusher, snapshots, producers } = this.#end;
       if (segments.active.active) segments.active.deactivate();
       segments.active.trim();
-      // Of a log that never had a record nothing can be lost.
+      // A log that never had a record has nothing to flush.
       if (this.endOffset > 0 || !this.#settled) {
         await flusher.flush(this.endOffset);
         const snapshot = snapshots.take(producers);
@@ -658,16 +673,16 @@ export class PartitionLog {
     });
   }
 
-  /** The log is to be deleted, or its disk has failed: stops without writing, and reports no errors any more. */
+  /** Closes the log without writing, because it is being deleted or its disk failed. Later errors are not reported. */
   async abandon(): Promise<void> {
     if (this.#state === "open") this.#state = "retired";
     while (this.#busy !== undefined) await this.#busy;
     await this.#end.queue.settled();
-    // A file that cannot even be closed makes no difference any more.
+    // Errors from closing the files no longer matter.
     await this.#closeFiles().catch(() => undefined);
   }
 
-  /** The directory was renamed. */
+  /** Called after the directory is renamed. */
   moved(path: string): void {
     this.#directory.path = path;
   }
@@ -690,7 +705,10 @@ export class PartitionLog {
     });
   }
 
-  /** Awaits I/O on the log's files; an error of the disk makes the log fail, and the result undefined, as a segment that was deleted meanwhile does. */
+  /**
+   * Runs I/O on the log's files. An I/O error fails the log and yields undefined. A concurrently deleted segment also
+   * yields undefined, without failing the log.
+   */
   async guarded<T>(task: () => Promise<T>): Promise<T | undefined> {
     if (this.#state !== "open") return undefined;
     try {

@@ -61,7 +61,7 @@ async function lastOffsets(log: PartitionLog): Promise<number[]> {
   return offsets;
 }
 
-test("small and large batches, over segments, a clean stop and a crash, on this machine's disk", async () => {
+test("small and large batches survive segment rolls, a clean shutdown and a crash on a real disk", async () => {
   const sizes = Array.from({ length: 300 }, (_, index) => (index % 20 === 19 ? 80_000 : 200 + index));
   const all = sizes.map((_, index) => index);
   const first = await open();
@@ -86,7 +86,7 @@ test("small and large batches, over segments, a clean stop and a crash, on this 
   await third.close();
 });
 
-test("a compaction on this machine's disk keeps the last record of a key and the age of its segment, and a start finds nothing to do", async () => {
+test("compaction on a real disk keeps each key's last record and the segment's mtime, and is not redone on restart", async () => {
   const cleaner = { backoffMs: 15_000, dedupeBufferBytes: 1024 * 1024, ioBufferLoadFactor: 0.9, ioBufferBytes: 65_536 };
   const compacted: Partial<LogManagerOptions> = {
     cleaner,

@@ -11,13 +11,13 @@ export interface RetentionView {
 
 export interface RetentionRule {
   readonly why: string;
-  /** Called for the oldest segment first, as long as it says true. */
+  /** Called for each segment, oldest first, until it returns false. */
   unwanted(segment: Segment): boolean;
 }
 
 /**
- * The segments that the rule lets go: from the oldest on, only what lies below the high watermark as a whole, and
- * never an empty active segment. Source: Log.deletableSegments.
+ * The segments that the rule allows deleting, oldest first. Only segments entirely below the high watermark qualify,
+ * and an empty active segment never does. Source: Log.deletableSegments.
  */
 export function deletableSegments(view: RetentionView, rule: RetentionRule): readonly Segment[] {
   const { all } = view.segments;
@@ -32,7 +32,7 @@ export function deletableSegments(view: RetentionView, rule: RetentionRule): rea
   return kept < 0 ? all : all.slice(0, kept);
 }
 
-/** By time, size and the log's start, as the topic's policy asks. Reads the timestamps of the segments that are in question. */
+/** The topic's rules for time, size and log start offset. Reads the timestamps of the candidate segments. */
 export async function retentionRules(config: LogConfig, view: RetentionView, wallMs: number): Promise<RetentionRule[]> {
   const rules: RetentionRule[] = [];
   const deletes = config.cleanupPolicy.includes("delete");
@@ -48,19 +48,19 @@ export async function retentionRules(config: LogConfig, view: RetentionView, wal
   if (deletes && config.retentionBytes >= 0) {
     let bytes: number | undefined;
     rules.push({
-      why: "beyond retention.bytes",
+      why: "exceeds retention.bytes",
       unwanted: (segment) => (bytes = (bytes ?? view.segments.sizeBytes) - segment.sizeBytes) >= config.retentionBytes,
     });
   }
   rules.push({
-    why: "below the log's start",
+    why: "below the log start offset",
     unwanted: (segment) => (view.segments.after(segment)?.baseOffset ?? Infinity) <= view.startOffset,
   });
   return rules;
 }
 
 /**
- * Snapshots below this offset are not needed: no recovery begins so far back, and hardly any truncation does.
+ * Snapshots below this offset are not needed: recovery never starts that far back, and truncation rarely does.
  * Source: Log.minSnapshotsOffsetToRetain.
  */
 export function oldestSnapshotNeeded(segments: SegmentList, recoveryPoint: number): number {

@@ -13,7 +13,7 @@ import { createLog, openLog, type OpenLogOptions } from "./recovery/open-log.ts"
 import { SegmentCache } from "./segments/segment-cache.ts";
 import { TailBudget, type ReadLimits } from "./read/tail-cache.ts";
 
-/** For tests: what logs share, on any host, with what went wrong. */
+/** A LogContext for tests, on any host, that records I/O errors. */
 export interface TestContext extends LogContext {
   readonly ioErrors: Error[];
 }
@@ -38,7 +38,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     cache: new SegmentCache(limits.cacheBytesMax ?? 1024 * 1024, tasks),
     validator: new RecordsValidator(),
     times: new LogTimes(),
-    // The batches of `testBatch` are from 1970.
+    // `testBatch` timestamps are in 1970.
     producerExpirationMs: Infinity,
     ioErrors,
     saveRecoveryPoints: () => Promise.resolve(),
@@ -48,9 +48,9 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
 
 export interface TestBatch extends BatchOptions {
   readonly count?: number;
-  /** Of each record's value. */
+  /** Size of each record's value. */
   readonly bytes?: number;
-  /** Of the first record; those behind it come a millisecond later each. */
+  /** Timestamp of the first record. Each later record adds one millisecond. */
   readonly timestamp?: number;
 }
 
@@ -71,7 +71,7 @@ export class LogBench {
   readonly directory = "/data/t-0";
   context: TestContext;
   log: PartitionLog;
-  /** Appends that were told to be written, by first offset. */
+  /** First offsets of the appends reported as written. */
   readonly written: number[] = [];
   readonly #config: LogConfig;
   readonly #limits: TestLimits;
@@ -91,7 +91,7 @@ export class LogBench {
     });
   }
 
-  /** Appends as a leader; the batch's first offset. */
+  /** Appends as the leader and returns the batch's first offset. */
   append(options: TestBatch & { readonly origin?: "client" | "coordinator" } = {}): number {
     return this.appendBytes(testBatch(options), options.leaderEpoch, options.origin);
   }
@@ -105,7 +105,7 @@ export class LogBench {
     return result.firstOffset;
   }
 
-  /** Appends as a follower does: batches placed at these offsets. */
+  /** Appends as a follower, at the batches' own offsets. */
   replicate(...batches: readonly TestBatch[]): Appended | OutOfPlace {
     const result = this.log.appendAsFollower(Buffer.concat(batches.map((batch) => testBatch(batch))), () => undefined);
     if (result.kind === "refused") throw new Error(result.message);
@@ -136,7 +136,7 @@ export class LogBench {
     return all;
   }
 
-  /** Names in the log's directory, with sizes, and the content of one. */
+  /** The files in the log's directory, with their sizes. */
   files(): Map<string, number> {
     const { entries } = this.node.disk.files.directory(this.directory);
     return new Map([...entries.keys()].toSorted().map((name) => [name, this.content(name).length]));
@@ -146,14 +146,14 @@ export class LogBench {
     return this.node.disk.peek(`${this.directory}/${name}`) ?? Buffer.alloc(0);
   }
 
-  /** Changes a file behind the log's back. */
+  /** Overwrites a file without the log's knowledge. */
   write(name: string, content: Buffer): void {
     const file = this.node.host.disk.openSync(`${this.directory}/${name}`, "truncate");
     file.writeSync([content], 0);
     file.closeSync();
   }
 
-  /** Opens the log anew, in this life of the machine or the next. */
+  /** Reopens the log, whether or not the node has restarted. */
   async reopen(options: Partial<OpenLogOptions>): Promise<void> {
     this.context = testContext(this.node.host, this.#limits);
     this.log = await this.settle(
@@ -173,7 +173,7 @@ export class LogBench {
     );
   }
 
-  /** Lets time pass. */
+  /** Advances simulated time. */
   run(ms: number): Promise<void> {
     return this.world.run({ forMs: ms });
   }

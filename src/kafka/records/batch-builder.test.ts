@@ -17,7 +17,7 @@ import { BatchBuilder } from "./batch-builder.ts";
 import { buildBatch } from "./build.ts";
 import { RecordReader } from "./record-reader.ts";
 
-/** Of kafka-clients 2.7.1, see record-reader.test.ts. */
+/** Written by kafka-clients 2.7.1; see record-reader.test.ts. */
 const golden = JSON.parse(
   readFileSync(new URL("../../../test/golden/legacy-records.json", import.meta.url), "utf8"),
 ) as Record<string, string>;
@@ -25,7 +25,7 @@ const golden = JSON.parse(
 const TEXT = Buffer.from("a value of a log that compresses well. ".repeat(20));
 
 describe("a batch built record by record", () => {
-  test("is byte for byte what Java writes of the same records", () => {
+  test("matches the Java client's output byte for byte", () => {
     const builder = new BatchBuilder(Codec.none);
     builder.add(0, 1_600_000_000_000, Buffer.from("key"), Buffer.from("value"));
     builder.add(1, 1_600_000_000_123, null, Buffer.from("second"));
@@ -35,7 +35,7 @@ describe("a batch built record by record", () => {
   });
 
   for (const [name, codec] of Object.entries(Codec)) {
-    test(`packed with ${name} reads back, and its header tells of what is in it`, () => {
+    test(`round-trips with codec ${name}, and its header describes its records`, () => {
       const builder = new BatchBuilder(codec);
       for (let i = 0; i < 1000; i++)
         builder.add(2 * i, 5000 - i, i % 3 === 0 ? null : Buffer.from(`k${i}`), i % 5 === 0 ? null : TEXT);
@@ -70,7 +70,7 @@ describe("a batch built record by record", () => {
     });
   }
 
-  test("without timestamps has none, and one record may be larger than any buffer before it", () => {
+  test("supports missing timestamps and a record far larger than its buffer", () => {
     const builder = new BatchBuilder(Codec.none);
     builder.add(0, -1, Buffer.alloc(3), null);
     builder.add(1, -1, null, Buffer.alloc(1_000_000, 7));
@@ -82,7 +82,7 @@ describe("a batch built record by record", () => {
   });
 });
 
-test("buildBatch packs with the codec that it is given", () => {
+test("buildBatch compresses with the given codec", () => {
   const records = Array.from({ length: 50 }, (_, i) => ({
     key: Buffer.from(`${i}`),
     value: TEXT,

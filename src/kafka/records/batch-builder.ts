@@ -20,13 +20,13 @@ const FIRST_CAPACITY = 512;
 const VARINT_BYTES_MAX = 10;
 const NO_HEADERS: readonly HeaderToWrite[] = [];
 
-/** Writes one v2 batch record by record, and packs it at the end. For one batch only. */
+/** Builds one v2 batch record by record, and compresses it at the end. Not reusable. */
 export class BatchBuilder {
   count = 0;
 
   readonly #codec: number;
   #buffer = Buffer.allocUnsafe(FIRST_CAPACITY);
-  /** Behind the last record; the header's place is in front of the first. */
+  /** The position after the last record. Space for the header is reserved before the first. */
   #end = BATCH_HEADER_BYTES;
   #lastOffsetDelta = -1;
   #firstTimestamp = NO_TIMESTAMP;
@@ -36,12 +36,12 @@ export class BatchBuilder {
     this.#codec = codec;
   }
 
-  /** Of the records so far. */
+  /** Uncompressed size of the records added so far. */
   get unpackedBytes(): number {
     return this.#end - BATCH_HEADER_BYTES;
   }
 
-  /** Offset deltas must rise. `timestamp` is in milliseconds since the epoch, -1 for none. */
+  /** Offset deltas must increase. `timestamp` is in milliseconds since the epoch, or -1 for none. */
   add(
     offsetDelta: number,
     timestamp: number,
@@ -81,7 +81,7 @@ export class BatchBuilder {
     this.#end = at;
   }
 
-  /** What `header` does not say follows from the records, or is none; the codec is the builder's. */
+  /** Fields missing from `header` are derived from the records or get their defaults. */
   finish(header: Partial<Omit<BatchHeader, "codec">> = {}): Buffer {
     let batch = Buffer.from(this.#buffer.subarray(0, this.#end));
     if (this.#codec !== Codec.none)
@@ -126,7 +126,7 @@ function writeField(into: Buffer, at: number, bytes: Buffer | null): number {
   return start + bytes.copy(into, start);
 }
 
-/** Zigzag, as a number that may pass 32 bits: timestamp deltas do. */
+/** Zigzag encoding with arithmetic instead of bit operations, because timestamp deltas can exceed 32 bits. */
 function zigzag(value: number): number {
   return value < 0 ? -2 * value - 1 : 2 * value;
 }
@@ -141,7 +141,7 @@ function varintLength(value: number): number {
 function writeVarint(into: Buffer, start: number, value: number): number {
   let at = start;
   let rest = zigzag(value);
-  // Most are short; division is for those that pass 32 bits.
+  // Most values are small enough for shifts. Division handles those that exceed 32 bits.
   for (; rest < 0x8000_0000 && rest >= 0x80; rest >>>= 7) into[at++] = (rest & 0x7f) | 0x80;
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) into[at++] = (rest % 0x80) | 0x80;
   into[at++] = rest;

@@ -2,8 +2,8 @@ import { readInt64, writeInt64 } from "../../lib/int64.ts";
 import { crc32, crc32c } from "./crc.ts";
 
 /**
- * Accessors over one batch that lies in a buffer at `at`, for all three formats: a v2 record batch, or a v0/v1
- * message (which may wrap compressed messages). No object per batch.
+ * Accessors for the batch at position `at` in a buffer, for all three formats: a v2 record batch, or a v0/v1
+ * message (which may wrap compressed messages). They allocate no object per batch.
  *
  * v2, 61 bytes then the records: int64 base offset · int32 length of what follows · int32 partition leader epoch ·
  * int8 magic · uint32 CRC-32C of everything after it · int16 attributes · int32 last offset delta · int64 first
@@ -13,11 +13,11 @@ import { crc32, crc32c } from "./crc.ts";
  * Source: DefaultRecordBatch, AbstractLegacyRecordBatch, LegacyRecord and FileLogInputStream of Apache Kafka 2.7.1.
  */
 export const BATCH_HEADER_BYTES = 61;
-/** Offset and length, in front of every batch and message. */
+/** The offset and length fields that precede every batch and message. */
 const LOG_OVERHEAD_BYTES = 12;
-/** As much as tells a batch's size and format. */
+/** The bytes needed to determine a batch's size and format. */
 export const BATCH_PREFIX_BYTES = 17;
-/** Of v0 messages, v1 messages and v2 batches: the least that the length field may say. */
+/** Minimum value of the length field for v0 messages, v1 messages and v2 batches. */
 const LENGTH_MIN = [14, 22, BATCH_HEADER_BYTES - LOG_OVERHEAD_BYTES] as const;
 
 const LENGTH_AT = 8;
@@ -52,8 +52,8 @@ export const Codec = { none: 0, gzip: 1, snappy: 2, lz4: 3, zstd: 4 } as const;
 export type TimestampType = "CreateTime" | "LogAppendTime";
 
 /**
- * Bytes of the batch at `at`, its offset and length included; 0 where fewer than BATCH_PREFIX_BYTES come before
- * `end`, -1 where no batch can begin like this. The batch itself may reach beyond `end`.
+ * Size of the batch at `at`, including its offset and length fields. Returns 0 if fewer than BATCH_PREFIX_BYTES remain
+ * before `end`, and -1 if the length or magic byte is invalid. The batch itself may extend beyond `end`.
  */
 export function declaredBatchSize(buffer: Buffer, at: number, end: number): number {
   if (end - at < BATCH_PREFIX_BYTES) return 0;
@@ -62,7 +62,7 @@ export function declaredBatchSize(buffer: Buffer, at: number, end: number): numb
   return lengthMin === undefined || length < lengthMin ? -1 : length + LOG_OVERHEAD_BYTES;
 }
 
-/** As declaredBatchSize, and 0 where the batch is cut off by `end`. */
+/** Like declaredBatchSize, but returns 0 if the batch extends beyond `end`. */
 export function wholeBatchSize(buffer: Buffer, at: number, end: number): number {
   const size = declaredBatchSize(buffer, at, end);
   return size > end - at ? 0 : size;
@@ -72,7 +72,7 @@ export function batchMagic(buffer: Buffer, at: number): number {
   return buffer.readInt8(at + MAGIC_AT);
 }
 
-/** Whether the checksum holds for the whole batch of `size` bytes. */
+/** Verifies the checksum of the complete batch of `size` bytes. */
 export function batchChecksumHolds(buffer: Buffer, at: number, size: number): boolean {
   return batchMagic(buffer, at) < 2
     ? buffer.readUInt32BE(at + LEGACY_CRC_AT) === crc32(buffer, at + MAGIC_AT, at + size)
@@ -107,7 +107,7 @@ function attributes(buffer: Buffer, at: number): number {
     : buffer.readUInt16BE(at + ATTRIBUTES_AT);
 }
 
-/** A number of `Codec`, or one that no codec has. */
+/** A `Codec` value, or an unknown codec id. */
 export function batchCodec(buffer: Buffer, at: number): number {
   return attributes(buffer, at) & CODEC_MASK;
 }
@@ -149,7 +149,7 @@ export function batchBaseSequence(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at + BASE_SEQUENCE_AT);
 }
 
-/** Counts by the last offset delta, not by the records that compaction left. */
+/** Derived from the last offset delta, not from the record count, which compaction may reduce. */
 export function batchLastSequence(buffer: Buffer, at: number): number {
   const base = batchBaseSequence(buffer, at);
   return base === NO_SEQUENCE ? NO_SEQUENCE : addToSequence(base, batchLastOffsetDelta(buffer, at));
@@ -164,13 +164,13 @@ export function addToSequence(sequence: number, delta: number): number {
   return (((sequence + delta) % 0x8000_0000) + 0x8000_0000) % 0x8000_0000;
 }
 
-/** Neither field is under the checksum. */
+/** The checksum covers neither field. */
 export function setBatchPlace(buffer: Buffer, at: number, baseOffset: number, leaderEpoch: number): void {
   writeInt64(buffer, baseOffset, at);
   buffer.writeInt32BE(leaderEpoch, at + LEADER_EPOCH_AT);
 }
 
-/** Sets the timestamp type and the max timestamp of a v2 batch; computes the checksum anew only where one of them changes. */
+/** Sets a v2 batch's timestamp type and max timestamp. Recomputes the checksum only if one of them changes. */
 export function setBatchTimestamp(
   buffer: Buffer,
   at: number,
@@ -201,7 +201,7 @@ export interface BatchHeader {
   readonly recordCount: number;
 }
 
-/** Completes a v2 batch of `size` bytes at `at`, whose records stand already behind the place of the header. */
+/** Writes the header of a v2 batch of `size` bytes at `at`. The records must already be in place after it. */
 export function writeBatchHeader(buffer: Buffer, at: number, size: number, header: BatchHeader): void {
   writeInt64(buffer, header.baseOffset, at);
   buffer.writeInt32BE(size - LOG_OVERHEAD_BYTES, at + LENGTH_AT);

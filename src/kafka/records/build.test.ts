@@ -10,7 +10,7 @@ const RECORDS = Array.from({ length: 20 }, (_, index) => ({
 }));
 
 test.each(Object.entries(Codec))(
-  "a batch packed with %s is whole, and its records are what was written",
+  "a batch with codec %s is valid and round-trips",
   (name, codec) => {
     const batch = buildBatch(RECORDS, { baseOffset: 7, codec });
     expect([
@@ -29,6 +29,6 @@ test.each(Object.entries(Codec))(
   },
 );
 
-test("a batch is not packed unless told so", () => {
+test("a batch is uncompressed by default", () => {
   expect(batchCodec(buildBatch(RECORDS), 0)).toBe(Codec.none);
 });

@@ -16,8 +16,8 @@ const ABORT = 0;
 const COMMIT = 1;
 
 /**
- * The marker in the control batch of `size` bytes at `at`. Undefined where compaction has emptied the batch, where it
- * is of a kind that brokers without Raft ignore, or where it cannot be read.
+ * Reads the marker in the control batch of `size` bytes at `at`. Returns undefined if compaction has emptied the batch,
+ * if the control type is one that non-Raft brokers ignore, or if the record is malformed.
  */
 export function readEndTxnMarker(batch: Buffer, at: number, size: number): EndTxnMarker | undefined {
   if (batchRecordCount(batch, at) === 0) return undefined;

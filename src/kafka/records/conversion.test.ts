@@ -35,7 +35,7 @@ const golden = JSON.parse(
 const stored = (name: string): Buffer => Buffer.from(golden[name] ?? "", "base64");
 const LIMITS: ConversionLimits = { bytesMax: 1_000_000, unpackedBytesMax: 10_000_000 };
 
-/** Runs it to its end; the number of its steps besides. */
+/** Runs a generator to completion and counts its steps. */
 function run<T>(job: Generator<undefined, T>): { readonly result: T; readonly steps: number } {
   for (let steps = 1; ; steps++) {
     const { done, value } = job.next();
@@ -116,15 +116,15 @@ function wrapper(magic: LegacyMagic, inner: Buffer, fields: Partial<LegacyMessag
   return message(magic, { codec: Codec.gzip, value: compress(Codec.gzip, inner, magic), ...fields });
 }
 
-/** With the checksum made good. */
+/** Recomputes the message's checksum. */
 function sealed(bytes: Buffer): Buffer {
   bytes.writeUInt32BE(crc32(bytes, 16, bytes.length), 12);
   return bytes;
 }
 
-describe("what old producers send", () => {
+describe("up-conversion", () => {
   for (const name of Object.keys(golden).filter((one) => !/^v2|down|append time/.test(one))) {
-    test(`${name} becomes one batch of the same records, numbered from 0, with the same codec, which the validator takes`, () => {
+    test(`turns ${name} into one valid batch with the same records and codec, numbered from 0`, () => {
       const batch = up(stored(name));
       if (!Buffer.isBuffer(batch)) throw new Error(`refused: ${batch}`);
       const before = readAll(stored(name));
@@ -154,14 +154,14 @@ describe("what old producers send", () => {
     }, 10_000);
   }
 
-  test("inner offsets that mean nothing don't matter", () => {
+  test("ignores incorrect inner offsets", () => {
     for (const magic of [0, 1] as const) {
       const inner = Buffer.concat([7, 7, 0].map((offset) => message(magic, { offset })));
       expect(offsets(up(wrapper(magic, inner, { offset: 1 })) as Buffer)).toEqual([0, 1, 2]);
     }
   });
 
-  test("a cut message at the end is ignored, in a set as in a wrapper; nothing whole is nothing", () => {
+  test("ignores a truncated last message, also in a wrapper, and is empty without a complete one", () => {
     const two = Buffer.concat([message(0), message(0)]);
     for (const cut of [1, 12, 25]) expect(offsets(up(two.subarray(0, two.length - cut)) as Buffer)).toEqual([0]);
     expect(offsets(up(wrapper(0, two.subarray(0, two.length - 1))) as Buffer)).toEqual([0]);
@@ -169,7 +169,7 @@ describe("what old producers send", () => {
     expect(up(two.subarray(0, 20))).toBe("empty");
   });
 
-  test("a message, a batch of them, or what a wrapper unpacks to may be too large", () => {
+  test("rejects an oversized message, converted batch or decompressed wrapper", () => {
     const large = message(1, { value: Buffer.alloc(1000) });
     expect(up(large, { bytesMax: 1100 })).toBeInstanceOf(Buffer);
     expect(up(large, { bytesMax: large.length - 1 })).toBe(ErrorCode.MESSAGE_TOO_LARGE);
@@ -181,7 +181,7 @@ describe("what old producers send", () => {
     expect(up(packed, { unpackedBytesMax: 5000 })).toBe(ErrorCode.MESSAGE_TOO_LARGE);
   });
 
-  test("a message that can't be one, or whose checksum does not hold, is corrupt; so is one in a wrapper", () => {
+  test("rejects a malformed message or a bad checksum as corrupt, also in a wrapper", () => {
     const good = message(1);
     const short = Buffer.from(good);
     short.writeInt32BE(21, 8);
@@ -200,7 +200,7 @@ describe("what old producers send", () => {
     expect(up(message(1, { codec: Codec.gzip, value: Buffer.from("no gzip") }))).toBe(ErrorCode.CORRUPT_MESSAGE);
   });
 
-  test("mixed formats, a wrapper in company or within another, without messages, or with a codec of later formats are invalid", () => {
+  test("rejects mixed formats, newer codecs, and wrappers that are nested, empty or not alone", () => {
     const batch = buildBatch([{ key: null, value: null, timestamp: 1 }]);
     const invalid: readonly Buffer[] = [
       Buffer.concat([message(1), message(0)]),
@@ -220,7 +220,7 @@ describe("what old producers send", () => {
     for (const records of invalid) expect(up(records)).toBe(ErrorCode.INVALID_RECORD);
   });
 
-  test("log append time is the log's to set; in format 0 the bit means nothing", () => {
+  test("rejects LogAppendTime from a producer, but ignores the bit in format 0", () => {
     expect(up(message(1, { appendTime: true }))).toBe(ErrorCode.INVALID_TIMESTAMP);
     expect(up(wrapper(1, message(1), { appendTime: true }))).toBe(ErrorCode.INVALID_TIMESTAMP);
     const odd = message(0);
@@ -229,7 +229,7 @@ describe("what old producers send", () => {
   });
 });
 
-/** A stored batch; records at the given deltas. */
+/** A stored batch with records at the given offset deltas. */
 function batchAt(
   baseOffset: number,
   deltas: readonly number[],
@@ -243,9 +243,9 @@ function batchAt(
 
 const CODECS = [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4];
 
-describe("what old consumers get", () => {
+describe("down-conversion", () => {
   for (const name of Object.keys(golden).filter((one) => one.includes("down to"))) {
-    test(`${name}: as Java converts it`, () => {
+    test(`matches the Java client for ${name}`, () => {
       const [, from = "", magic, fetchOffset] = /^(.*) down to (\d) from (\d+)$/.exec(name) ?? [];
       const [ours, theirs] = [
         down(stored(from), { magic: Number(magic) as LegacyMagic, fetchOffset: Number(fetchOffset) }),
@@ -253,12 +253,12 @@ describe("what old consumers get", () => {
       ];
       if (!Buffer.isBuffer(ours)) throw new Error(`refused: ${ours}`);
       expect(readAll(ours)).toEqual(readAll(theirs));
-      // Encoders differ in what they pack, not in what is packed.
+      // Encoders produce different compressed bytes, so compare the decompressed content.
       expect(unwrapped(ours)).toEqual(unwrapped(theirs));
     });
   }
 
-  test("packed batches in log append time: wrapper and messages have the time and say so, as Java's have", () => {
+  test("sets LogAppendTime on both the wrapper and its messages, as the Java client does", () => {
     for (const codec of ["gzip", "lz4"]) {
       expect(unwrapped(down(stored(`v2 ${codec} append time`)) as Buffer)).toEqual(
         unwrapped(stored(`v1 ${codec} append time`)),
@@ -266,7 +266,7 @@ describe("what old consumers get", () => {
     }
   });
 
-  test("records of a plain batch below the fetch offset are left out, of a packed one none is", () => {
+  test("omits records below the fetch offset only from uncompressed batches", () => {
     for (const codec of CODECS) {
       const chunks = [batchAt(10, [0, 1, 2, 3], { codec }), batchAt(14, [0, 1], { codec })];
       for (const magic of [0, 1] as const)
@@ -276,7 +276,7 @@ describe("what old consumers get", () => {
     }
   });
 
-  test("gaps of compacted batches stay", () => {
+  test("preserves the offset gaps of compacted batches", () => {
     for (const codec of CODECS)
       for (const magic of [0, 1] as const)
         expect(offsets(down(batchAt(100, [2, 5, 9], { codec, last: 12 }), { magic, fetchOffset: 100 }))).toEqual([
@@ -284,7 +284,7 @@ describe("what old consumers get", () => {
         ]);
   });
 
-  test("a batch whose records behind the fetch offset were all compacted away is skipped, packed or not", () => {
+  test("skips a batch with no records left at or after the fetch offset, compressed or not", () => {
     for (const codec of CODECS) {
       const compacted = batchAt(100, [0, 1], { codec, last: 9 });
       expect(offsets(down(compacted, { fetchOffset: 105 }))).toEqual([]);
@@ -293,11 +293,11 @@ describe("what old consumers get", () => {
     }
   });
 
-  test("a wrapper of one record at offset 0 reads as that", () => {
+  test("handles a wrapper with one record at offset 0", () => {
     for (const codec of CODECS) expect(offsets(down(batchAt(0, [0], { codec })))).toEqual([0]);
   });
 
-  test("control batches are left out: first, in the midst, alone", () => {
+  test("omits control batches that are first, in the middle or alone", () => {
     const control = buildEndTxnMarker(7, 1, { committed: true, coordinatorEpoch: 3, timestamp: 5 });
     const at = (offset: number): Buffer => (setBatchPlace(control, 0, offset, 1), Buffer.from(control));
     expect(offsets(down([at(0), batchAt(1, [0]), at(2), batchAt(3, [0])]))).toEqual([1, 3]);
@@ -305,7 +305,7 @@ describe("what old consumers get", () => {
     expect(nextOffset([at(0), at(1)])).toBe(2);
   });
 
-  test("zstd ends the messages; where it comes first, it is the answer", () => {
+  test("stops at a zstd batch, and fails if it is the first", () => {
     const zstd = batchAt(2, [0], { codec: Codec.zstd });
     expect(offsets(down([batchAt(0, [0, 1]), zstd, batchAt(3, [0])]))).toEqual([0, 1]);
     expect(offsets(down(Buffer.concat([batchAt(0, [0, 1]), zstd])))).toEqual([0, 1]);
@@ -314,7 +314,7 @@ describe("what old consumers get", () => {
     expect(down([control, zstd])).toBe(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE);
   });
 
-  test("what can't be read ends the messages likewise, and damage is never given a new checksum", () => {
+  test("stops at a corrupt batch, and never gives it a new checksum", () => {
     for (const codec of CODECS) {
       const damaged = batchAt(2, [0, 1, 2], { codec });
       damaged.writeUInt8(damaged.readUInt8(damaged.length - 2) ^ 1, damaged.length - 2);
@@ -326,7 +326,7 @@ describe("what old consumers get", () => {
     expect(down(Buffer.alloc(100))).toBe(ErrorCode.CORRUPT_MESSAGE);
   });
 
-  test("messages of old formats stay as they are, but for format 1 where only 0 is known", () => {
+  test("passes old formats through, except format 1 for a format 0 consumer", () => {
     const [zero, one, two] = [
       message(0, { offset: 0 }),
       wrapper(1, Buffer.concat([message(1, { offset: 0 }), message(1, { offset: 1 })]), { offset: 2 }),
@@ -350,7 +350,7 @@ describe("what old consumers get", () => {
     expect(unwrapped(old).map(({ magic }) => magic)).toEqual([0, 0, 0]);
   });
 
-  test("is needed where a batch of a later format is among what is stored, wherever it is", () => {
+  test("is needed if any stored batch has a newer format", () => {
     const [zero, one, two] = [message(0), message(1), batchAt(3, [0])];
     expect([
       needsDownConversion([zero, zero], 0),
@@ -361,18 +361,18 @@ describe("what old consumers get", () => {
     ]).toEqual([false, true, false, true, false]);
   });
 
-  test("headers are left out", () => {
+  test("omits headers", () => {
     const batch = buildBatch([
       { key: null, value: Buffer.from("v"), timestamp: 7, headers: [{ key: "h", value: Buffer.from("x") }] },
     ]);
     expect(down(batch)).toEqual(message(1, { timestamp: 7 }));
   });
 
-  describe("the limit", () => {
+  describe("the size limit", () => {
     const plain = batchAt(0, [0, 1, 2, 3, 4]);
     const one = message(1, { timestamp: 1000, key: Buffer.from("k0"), value: Buffer.from("value 0") }).length;
 
-    test("is passed by the message that reaches it, and by no other", () => {
+    test("is exceeded only by the message that reaches it", () => {
       for (const [bytesMax, count] of [
         [0, 1],
         [1, 1],
@@ -388,20 +388,22 @@ describe("what old consumers get", () => {
       }
     });
 
-    test("lets a wrapper through whole, and begins none behind it", () => {
+    test("lets a wrapper through whole, but starts no further one", () => {
       const packed = [batchAt(0, [0, 1, 2], { codec: Codec.gzip }), batchAt(3, [0, 1], { codec: Codec.gzip })];
       expect(offsets(down(packed, { bytesMax: 1 }))).toEqual([0, 1, 2]);
       expect(offsets(down(Buffer.concat(packed), { bytesMax: 1 }))).toEqual([0, 1, 2]);
     });
 
-    test("is not reached by what converts to nothing", () => {
+    test("is not reached by batches that convert to nothing", () => {
       const control = buildEndTxnMarker(7, 1, { committed: true, coordinatorEpoch: 3, timestamp: 5 });
       expect(offsets(down([control, batchAt(1, [0])], { bytesMax: 0 }))).toEqual([1]);
     });
   });
 });
 
-/** Of each message or wrapper all that Java's and ours must have in common: bytes of messages, fields and unpacked bytes of wrappers. */
+/**
+ * What our output and Java's must share: the bytes of each message, and each wrapper's fields and decompressed bytes.
+ */
 function unwrapped(bytes: Buffer): {
   magic: number;
   offset: number;
@@ -426,7 +428,7 @@ function unwrapped(bytes: Buffer): {
       codec,
       timestamp: batchMaxTimestamp(bytes, at),
       type: batchTimestampType(bytes, at),
-      // Of one descriptor, since the block sizes are the same here.
+      // The descriptors are equal, since both encoders use the same block size here.
       hc: codec === Codec.lz4 ? packed[6] : undefined,
       content: typeof content === "string" ? content : content.toString("hex"),
     });
@@ -435,7 +437,7 @@ function unwrapped(bytes: Buffer): {
   return seen;
 }
 
-describe("there and back", () => {
+describe("round trips", () => {
   const bytesOrNull = fc.option(
     fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes)),
     { nil: null },
@@ -445,7 +447,7 @@ describe("there and back", () => {
     { minLength: 1, maxLength: 20 },
   );
 
-  test("a batch of any codec through either old format keeps keys, values, order and (in format 1) times", () => {
+  test("a batch of any codec keeps keys, values, order and (in format 1) timestamps through either old format", () => {
     fc.assert(
       fc.property(
         records,
@@ -469,7 +471,7 @@ describe("there and back", () => {
   });
 });
 
-test("anything at all gives a value, in time and without a throw", () => {
+test("conversion of arbitrarily corrupted input terminates without throwing", () => {
   const names = Object.keys(golden).filter((name) => !name.includes("of 700"));
   fc.assert(
     fc.property(
@@ -479,7 +481,7 @@ test("anything at all gives a value, in time and without a throw", () => {
       (name, noise, magic) => {
         const bytes = stored(name);
         for (const [at, byte] of noise) bytes[at % bytes.length] = byte;
-        // The checksum made good, so that what is behind it is reached.
+        // Fix the checksum, so that the later checks are reached.
         const size = wholeBatchSize(bytes, 0, bytes.length);
         if (size > 0 && batchMagic(bytes, 0) < 2) sealed(bytes.subarray(0, size));
         else if (size > 0) bytes.writeUInt32BE(crc32c(bytes, 21, size), 17);
@@ -496,14 +498,14 @@ describe("steps", () => {
   const value = Buffer.alloc(1000, 1);
   const LARGE = { bytesMax: 10_000 * KIB, unpackedBytesMax: 10_000 * KIB };
 
-  test("up: a MiB of messages is checked and converted in pieces of 128 KiB", () => {
+  test("up-conversion of 1 MiB yields every 128 KiB", () => {
     const messages = Buffer.concat(Array.from({ length: 1024 }, () => message(1, { value })));
     expect(run(upConvert(messages, LARGE)).steps).toBeGreaterThanOrEqual(16);
     const packed = wrapper(1, messages);
     expect(run(upConvert(packed, LARGE)).steps).toBeGreaterThanOrEqual(8);
   });
 
-  test("down: of a large packed batch come several wrappers, each packed in a step of its own, all in one answer, none of them below the fetch offset", () => {
+  test("down-conversion splits a large compressed batch into wrappers, omitting those below the fetch offset", () => {
     const batch = buildBatch(
       Array.from({ length: 1500 }, (_, timestamp): RecordToWrite => ({ key: null, value, timestamp })),
       { codec: Codec.gzip },
@@ -521,7 +523,7 @@ describe("steps", () => {
     }
   });
 
-  test("down: likewise", () => {
+  test("down-conversion of 1 MiB yields every 128 KiB", () => {
     for (const codec of CODECS) {
       const batch = buildBatch(
         Array.from({ length: 1024 }, (_, timestamp): RecordToWrite => ({ key: null, value, timestamp })),

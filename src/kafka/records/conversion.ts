@@ -25,14 +25,14 @@ import { RecordReader } from "./record-reader.ts";
 import { refused, type NoBatch, type Refusal } from "./validate.ts";
 
 /**
- * The slow path: what old producers send becomes a v2 batch, and v2 batches become what old consumers can read.
- * Generators, which yield after every 128 KiB of work, so that a broker can do other things in between. One codec's call
- * can't be parted: a step may hold one as well.
+ * The slow path: up-converts messages from old producers to a v2 batch, and down-converts v2 batches for old consumers.
+ * The functions are generators that yield after every 128 KiB of work, so that the broker can do other work in between.
+ * A codec call cannot be split, so a step may also include one whole call.
  */
 export interface ConversionLimits {
-  /** up: of the batch (max.message.bytes) · down: at which no further output is begun. */
+  /** Up-conversion: the maximum batch size (max.message.bytes). Down-conversion: no new output starts beyond this. */
   readonly bytesMax: number;
-  /** Of one batch or wrapper. */
+  /** Maximum decompressed size of one batch or wrapper. */
   readonly unpackedBytesMax: number;
 }
 
@@ -40,15 +40,17 @@ export interface Messages {
   readonly kind: "messages";
   readonly chunks: readonly Buffer[];
   readonly bytes: number;
-  /** Behind the last batch looked at. */
+  /** The offset after the last batch processed. */
   readonly nextOffset: number;
 }
 
 const STEP_BYTES = 128 * 1024;
-/** Messages at which a wrapper is closed: gzip takes some 20 ms for so much, and would take a second for the largest batch. */
+/**
+ * Uncompressed size at which a wrapper is closed. gzip takes about 20 ms for this, but a second for the largest batch.
+ */
 const WRAPPED_BYTES_MAX = 1024 * 1024;
 
-/** Counts work: true when a step is full. */
+/** Counts processed bytes. `spend` returns true when it is time to yield. */
 class Pace {
   #left = STEP_BYTES;
 
@@ -61,8 +63,8 @@ class Pace {
 }
 
 /**
- * Produced messages of format 0 or 1, one v2 batch of them all, with their codec. Messages are numbered anew: some
- * clients never got inner offsets right. A cut message at the end is ignored.
+ * Converts produced v0 or v1 messages into one v2 batch with the same codec. Offsets are reassigned, because some
+ * clients send incorrect inner offsets. A truncated last message is ignored.
  * Source: LogValidator.validateMessagesAndAssignOffsets, Log.analyzeAndValidateRecords.
  */
 export function* upConvert(
@@ -90,23 +92,23 @@ export function* upConvert(
   );
   if (problem !== undefined) return problem;
   if (builder.unpackedBytes > limits.unpackedBytesMax)
-    return tooLarge(`The messages make a batch of ${builder.unpackedBytes} bytes`, limits.unpackedBytesMax);
+    return tooLarge(`The messages convert to a batch of ${builder.unpackedBytes} bytes`, limits.unpackedBytesMax);
   const batch = builder.finish();
   return batch.length > limits.bytesMax
-    ? tooLarge(`The messages make a batch of ${batch.length} bytes`, limits.bytesMax)
+    ? tooLarge(`The messages convert to a batch of ${batch.length} bytes`, limits.bytesMax)
     : { kind: "batch", batch };
 }
 
 interface Outer {
   readonly kind: "messages";
   readonly magic: number;
-  /** Of the one wrapper, or none. */
+  /** The single wrapper's codec, or none. */
   readonly codec: number;
-  /** Of the whole messages. */
+  /** Total size of the complete messages. */
   readonly size: number;
 }
 
-/** What can be told without opening a wrapper. */
+/** Runs the checks that need no decompression. */
 function* checkMessages(records: Buffer, messageBytesMax: number, pace: Pace): Generator<undefined, Outer | Refusal> {
   let magic = -1;
   let codec: number = Codec.none;
@@ -116,16 +118,16 @@ function* checkMessages(records: Buffer, messageBytesMax: number, pace: Pace): G
     const size = wholeBatchSize(records, at, records.length);
     if (size === 0)
       return codec !== Codec.none && count > 1
-        ? invalid("A wrapper must be alone in its message set.")
+        ? invalid("A compressed message must be the only one in its message set.")
         : { kind: "messages", magic, codec, size: at };
-    if (size < 0) return corrupt("A message has an impossible size or format number.");
-    if (size > messageBytesMax) return tooLarge(`A message of ${size} bytes`, messageBytesMax);
-    if (!batchChecksumHolds(records, at, size)) return corrupt("The checksum of a message does not hold.");
+    if (size < 0) return corrupt("A message has an invalid size or magic byte.");
+    if (size > messageBytesMax) return tooLarge(`A message has ${size} bytes`, messageBytesMax);
+    if (!batchChecksumHolds(records, at, size)) return corrupt("A message has an invalid checksum.");
     if (count === 0) magic = batchMagic(records, at);
     if (batchMagic(records, at) !== magic)
       return invalid(`A message of format ${batchMagic(records, at)} follows one of format ${magic}.`);
     if (batchCodec(records, at) > Codec.lz4)
-      return invalid(`A message of format ${magic} can't have the codec ${batchCodec(records, at)}.`);
+      return invalid(`A message of format ${magic} cannot use codec ${batchCodec(records, at)}.`);
     if (magic === 1 && batchTimestampType(records, at) === "LogAppendTime") {
       return refused(ErrorCode.INVALID_TIMESTAMP, "A producer must not set the timestamp type to LogAppendTime.");
     }
@@ -139,16 +141,16 @@ function* checkMessages(records: Buffer, messageBytesMax: number, pace: Pace): G
 function unpackWrapper(wrapper: Buffer, codec: number, bytesMax: number): Buffer | Refusal {
   const fields = new LegacyFields();
   if (!fields.read(wrapper, 0, wrapper.length) || fields.valueLength < 0)
-    return invalid("A wrapper holds no messages.");
+    return invalid("A compressed message contains no inner messages.");
   const unpacked = decompress(codec, wrapper.subarray(fields.valueAt, fields.valueAt + fields.valueLength), {
     magic: batchMagic(wrapper, 0),
     bytesMax,
   });
-  if (unpacked === "too large") return tooLarge("A wrapper unpacks to more bytes", bytesMax);
-  return unpacked === "corrupt" ? corrupt(`A wrapper can't be unpacked with codec ${codec}.`) : unpacked;
+  if (unpacked === "too large") return tooLarge("A compressed message is too large when decompressed", bytesMax);
+  return unpacked === "corrupt" ? corrupt(`A message cannot be decompressed with codec ${codec}.`) : unpacked;
 }
 
-/** Wrapped messages have not been checked yet. */
+/** Also validates inner messages, which `checkMessages` could not see. */
 function* addMessages(
   builder: BatchBuilder,
   messages: Buffer,
@@ -158,13 +160,13 @@ function* addMessages(
   const fields = new LegacyFields();
   for (let at = 0; ;) {
     const size = wholeBatchSize(messages, at, messages.length);
-    if (size === 0) return builder.count === 0 ? invalid("A wrapper holds no messages.") : undefined;
-    if (size < 0) return corrupt("A wrapped message has an impossible size or format number.");
+    if (size === 0) return builder.count === 0 ? invalid("A compressed message contains no inner messages.") : undefined;
+    if (size < 0) return corrupt("An inner message has an invalid size or magic byte.");
     if (batchMagic(messages, at) !== magic)
-      return invalid(`A wrapper of format ${magic} holds a message of format ${batchMagic(messages, at)}.`);
-    if (wrapped && batchCodec(messages, at) !== Codec.none) return invalid("A wrapper holds a wrapper.");
+      return invalid(`A compressed message of format ${magic} contains a message of format ${batchMagic(messages, at)}.`);
+    if (wrapped && batchCodec(messages, at) !== Codec.none) return invalid("Compressed messages cannot be nested.");
     if (wrapped && !batchChecksumHolds(messages, at, size))
-      return corrupt("The checksum of a wrapped message does not hold.");
+      return corrupt("An inner message has an invalid checksum.");
     if (!fields.read(messages, at, size)) return corrupt("A message's key or value is longer than the message.");
     const timestamp = batchMaxTimestamp(messages, at);
     builder.add(
@@ -191,10 +193,10 @@ function invalid(message: string): Refusal {
 }
 
 function tooLarge(what: string, bytesMax: number): Refusal {
-  return refused(ErrorCode.MESSAGE_TOO_LARGE, `${what}, where ${bytesMax} are allowed.`);
+  return refused(ErrorCode.MESSAGE_TOO_LARGE, `${what}; the limit is ${bytesMax} bytes.`);
 }
 
-/** Whether a consumer that knows formats up to `toMagic` can't read what is stored: whole batches, in chunks of such. */
+/** Whether any batch has a format newer than `toMagic`. Each chunk must consist of complete batches. */
 export function needsDownConversion(chunks: readonly Buffer[], toMagic: LegacyMagic): boolean {
   for (const chunk of chunks) {
     for (let at = 0; ;) {
@@ -208,10 +210,11 @@ export function needsDownConversion(chunks: readonly Buffer[], toMagic: LegacyMa
 }
 
 /**
- * Stored batches as messages of format `magic` or below. Those that are so already stay as they are. Of a plain batch
- * comes one message a record, from `fetchOffset` on, since old librdkafka does not skip what it did not ask for; of a packed
- * one, one wrapper of all, or several where it is large. Control batches and headers have no place in these formats. zstd
- * has none either, nor has what can't be read: there the messages end, and where there are none, so the error is the answer.
+ * Converts stored batches to messages of format `magic`. Batches already in that format or an older one are passed
+ * through. An uncompressed batch becomes one message per record, starting at `fetchOffset`, because old librdkafka does
+ * not skip earlier offsets. A compressed batch becomes one wrapper, or several if it is large. Control batches and
+ * headers are dropped, since these formats lack them. The output ends at a zstd or corrupt batch; if there is no output
+ * by then, the error is returned.
  * Source: RecordsUtil.downConvert, MemoryRecordsBuilder.appendLegacyRecord.
  */
 export function* downConvert(
@@ -228,7 +231,7 @@ export function* downConvert(
       if (size === 0) break;
       const problem =
         size < 0
-          ? unreadable("a batch of an impossible size or format number")
+          ? unreadable("a batch has an invalid size or magic byte")
           : yield* convertBatch(chunk, at, size, to, { out, reader, pace });
       if (problem !== undefined) return out.bytes === 0 ? problem : out.finish(nextOffset);
       nextOffset = batchLastOffset(chunk, at) + 1;
@@ -258,13 +261,13 @@ function* convertBatch(
   }
   const codec = batchCodec(chunk, at);
   if (codec === Codec.zstd)
-    return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, "Consumers of this version can't read zstd.");
-  // What is rewritten gets a checksum of its own, under which damage would be hidden.
-  if (!batchChecksumHolds(chunk, at, size)) return unreadable("a batch whose checksum does not hold");
+    return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, "Consumers of this version cannot read zstd.");
+  // Converted messages get new checksums, which would hide existing corruption.
+  if (!batchChecksumHolds(chunk, at, size)) return unreadable("a batch has an invalid checksum");
   reader.open(chunk, at, size, to.unpackedBytesMax);
   const appendTime = batchTimestampType(chunk, at) === "LogAppendTime";
   const keep = ({ lastOffset, maxTimestamp, messages }: Wrapper): void => {
-    // Of a batch that compaction has cut at its end nothing may be left for this consumer.
+    // If compaction removed the batch's last records, nothing may be left at or after the fetch offset.
     if (lastOffset < to.fetchOffset) return;
     const timestamp = appendTime ? batchMaxTimestamp(chunk, at) : maxTimestamp;
     out.keep(
@@ -280,7 +283,7 @@ function* convertBatch(
     );
   };
   let wrapper = codec === Codec.none ? undefined : new Wrapper(to.magic);
-  // All of a packed batch, whatever the limit: to go on in its midst would be to unpack it again.
+  // Convert all of a compressed batch regardless of the limit: resuming in the middle would decompress it again.
   while ((wrapper !== undefined || !out.full) && reader.next()) {
     const message = {
       magic: to.magic,
@@ -308,10 +311,10 @@ function* convertBatch(
 }
 
 function unreadable(what: string): Refusal {
-  return corrupt(`The log holds what can't be read: ${what}.`);
+  return corrupt(`The log contains unreadable data: ${what}.`);
 }
 
-/** Messages, one behind the other, in memory that grows. */
+/** A growable buffer of consecutive messages. */
 class MessageBuffer {
   #buffer = Buffer.allocUnsafe(1024);
   length = 0;
@@ -333,7 +336,7 @@ class MessageBuffer {
   }
 }
 
-/** What a wrapper will hold. In format 1 its offsets count from the first. */
+/** Collects a wrapper's inner messages. In format 1 their offsets are relative to the first. */
 class Wrapper {
   lastOffset = -1;
   maxTimestamp = NO_TIMESTAMP;
@@ -353,7 +356,7 @@ class Wrapper {
   }
 }
 
-/** The output: full once it reaches the limit, but never before the first message. */
+/** The output. It is full once it reaches the limit, but always accepts the first message. */
 class MessageSet {
   bytes = 0;
   readonly #bytesMax: number;

@@ -5,7 +5,7 @@ import { crc32 } from "./crc.ts";
 /**
  * Messages of the formats 0 and 1: int64 offset · int32 length of what follows · uint32 CRC-32 of what follows · int8
  * magic · int8 attributes · [format 1: int64 timestamp] · int32 key length (-1 null) and key · int32 value length (-1
- * null) and value. A wrapper's value is packed messages. Source: LegacyRecord of Apache Kafka 2.7.1.
+ * null) and value. A wrapper's value is a compressed message set. Source: LegacyRecord of Apache Kafka 2.7.1.
  */
 export type LegacyMagic = 0 | 1;
 
@@ -19,7 +19,7 @@ const LOG_APPEND_TIME_BIT = 0x08;
 /** Offset and length. */
 const LOG_OVERHEAD_BYTES = 12;
 
-/** Where the key and the value of a message stand; one object is read into again and again. */
+/** The positions of a message's key and value. One instance is reused across messages. */
 export class LegacyFields {
   keyAt = 0;
   /** -1: null. */
@@ -28,7 +28,7 @@ export class LegacyFields {
   /** -1: null. */
   valueLength = 0;
 
-  /** False where they do not fit the message of `size` bytes; bytes behind the value are nobody's business. */
+  /** Returns false if the fields do not fit in the message's `size` bytes. Bytes after the value are ignored. */
   read(buffer: Buffer, at: number, size: number): boolean {
     const lengthAt = KEY_AT[batchMagic(buffer, at)];
     if (lengthAt === undefined) return false;
@@ -46,7 +46,7 @@ export class LegacyFields {
 export interface LegacyMessage {
   readonly magic: LegacyMagic;
   readonly offset: number;
-  /** Of a wrapper; 0 for a plain message. */
+  /** A wrapper's codec; 0 for an uncompressed message. */
   readonly codec: number;
   /** Format 1 only. */
   readonly timestamp: number;
@@ -55,12 +55,12 @@ export interface LegacyMessage {
   readonly value: Buffer | null;
 }
 
-/** Bytes of a message with its offset and length. */
+/** Size of a message, including its offset and length fields. */
 export function legacyMessageBytes(magic: LegacyMagic, key: Buffer | null, value: Buffer | null): number {
   return KEY_AT[magic] + 8 + (key?.length ?? 0) + (value?.length ?? 0);
 }
 
-/** Returns where it ends. */
+/** Returns the position after the message. */
 export function writeLegacyMessage(into: Buffer, at: number, message: LegacyMessage): number {
   const { magic, offset, codec, timestamp, appendTime, key, value } = message;
   const size = legacyMessageBytes(magic, key, value);

@@ -11,7 +11,7 @@ import {
 } from "./batch.ts";
 
 /**
- * Walks the records of v2 batches; one cursor is opened again and again, so that a record costs no object.
+ * Iterates over the records of v2 batches. A cursor is reusable and allocates no object per record.
  * A record: varint body length · int8 attributes · varlong timestamp delta · varint offset delta · varint key length
  * (-1 null) and key · varint value length (-1 null) and value · varint header count · headers, each a varint length
  * and key, a varint length (-1 null) and value. All varints are zigzag. Source: DefaultRecord.readFrom.
@@ -26,11 +26,11 @@ export class RecordCursor {
   /** -1: null. */
   valueLength = 0;
   headerCount = 0;
-  /** The first header's place in `buffer`. */
+  /** Position of the first header in `buffer`. */
   headersAt = 0;
-  /** Where the record begins in `buffer`, its length included. */
+  /** Position of the record's length prefix in `buffer`. */
   recordAt = 0;
-  /** Why the records cannot be read on; undefined while all is well. */
+  /** Why iteration failed; undefined if it has not. */
   problem: string | undefined;
 
   #position = 0;
@@ -42,12 +42,12 @@ export class RecordCursor {
   #baseSequence = 0;
   #appendTime: number | undefined;
 
-  /** Stands before the first record of the uncompressed v2 batch of `size` bytes. */
+  /** Positions the cursor before the first record of the uncompressed v2 batch of `size` bytes. */
   open(batch: Buffer, at: number, size: number): void {
     this.openSection(batch, at, batch, at + BATCH_HEADER_BYTES, at + size);
   }
 
-  /** As `open`, with the records elsewhere: in the decompressed section[start, end). */
+  /** Like `open`, but reads the records from the decompressed section[start, end). */
   openSection(batch: Buffer, at: number, section: Buffer, start: number, end: number): void {
     this.buffer = section;
     this.problem = undefined;
@@ -60,11 +60,11 @@ export class RecordCursor {
     this.#appendTime = batchTimestampType(batch, at) === "LogAppendTime" ? batchMaxTimestamp(batch, at) : undefined;
   }
 
-  /** Moves to the next record; false at the end and where `problem` tells what is wrong. */
+  /** Moves to the next record. Returns false at the end, or on an error, which sets `problem`. */
   next(): boolean {
     if (this.#remaining <= 0) {
       if (this.problem === undefined && this.#position !== this.#end)
-        this.problem = "bytes are left behind the last record";
+        this.problem = "there are trailing bytes after the last record";
       return false;
     }
     this.#remaining--;
@@ -72,7 +72,7 @@ export class RecordCursor {
     return this.#nextShort() || this.#nextAny();
   }
 
-  /** A record without headers whose varints are short, as most are; of any other it says false and has moved nothing. */
+  /** Fast path for records with short varints and no headers. For any other, returns false without advancing. */
   #nextShort(): boolean {
     const { buffer } = this;
     let at = this.#position;
@@ -114,7 +114,7 @@ export class RecordCursor {
     const length = this.#varint();
     const bodyAt = this.#position;
     if (length < BODY_BYTES_MIN || length > this.#end - bodyAt)
-      return this.#fail("a record is longer or shorter than its batch allows");
+      return this.#fail("a record has an invalid length");
     this.#position++;
     this.#timestampDelta = this.#varlong();
     this.offsetDelta = this.#varint();
@@ -126,11 +126,11 @@ export class RecordCursor {
     this.headersAt = this.#position;
     this.#skipHeaders();
     if (this.problem !== undefined) return this.#fail(this.problem);
-    if (this.#position !== bodyAt + length) return this.#fail("a record's fields do not fill its length");
+    if (this.#position !== bodyAt + length) return this.#fail("a record's fields do not match its length");
     return true;
   }
 
-  /** Where it ends. */
+  /** The position after the current record. */
   get recordEnd(): number {
     return this.#position;
   }
@@ -180,7 +180,7 @@ export class RecordCursor {
     return headers;
   }
 
-  /** A length and as many bytes, of a record that was found to be whole. */
+  /** Reads a length-prefixed field of a record that is already validated. */
   #bytes(): Buffer | null {
     const length = this.#varint();
     const at = this.#skip(length);
@@ -193,7 +193,7 @@ export class RecordCursor {
     return false;
   }
 
-  /** Returns where it began. */
+  /** Returns the position before the skip. */
   #skip(length: number): number {
     const at = this.#position;
     if (length > this.#end - at) this.problem = "a record is longer than its batch";
@@ -242,10 +242,10 @@ export class RecordCursor {
 const EMPTY = Buffer.alloc(0);
 /** Attributes and five varints. */
 const BODY_BYTES_MIN = 6;
-/** What `shortVarint` says of a longer one; no varint of two bytes is so large. */
+/** Returned by `shortVarint` for a longer varint. No two-byte varint has this value. */
 const NOT_SHORT = 0x8000;
 
-/** Of a varint of one or two bytes; anything for what lies beyond the buffer. */
+/** Decodes a varint of one or two bytes. The result is arbitrary beyond the end of the buffer. */
 function shortVarint(buffer: Buffer, at: number): number {
   const low = buffer[at] as number;
   if (low < 0x80) return (low >>> 1) ^ -(low & 1);

@@ -23,7 +23,7 @@ interface Seen {
   readonly value: string | null;
 }
 
-/** Every record of all batches, or the problem that ended it. */
+/** Every record of all batches, and any problem that ended a batch. */
 function readAll(bytes: Buffer, unpackedBytesMax = 1_000_000): (Seen | { readonly problem: string })[] {
   const reader = new RecordReader();
   const seen: (Seen | { readonly problem: string })[] = [];
@@ -52,7 +52,7 @@ const four: readonly Seen[] = [
   { offset: 23, timestamp: 1_600_000_000_051, key: "", value: "" },
 ];
 
-/** What the records of `name` should be. */
+/** The expected records of the golden entry `name`. */
 function expected(name: string): Seen[] {
   const magic = Number(/v(\d)/.exec(name)?.[1]);
   const down = /down to (\d) from (\d+)/.exec(name);
@@ -84,7 +84,7 @@ function expected(name: string): Seen[] {
     }));
 }
 
-describe("what others wrote", () => {
+describe("batches written by other clients", () => {
   for (const [name, text] of Object.entries(golden)) {
     test(`${name} is read`, () => {
       const bytes = Buffer.from(text, "base64");
@@ -93,14 +93,14 @@ describe("what others wrote", () => {
         expect(batchChecksumHolds(bytes, at, size)).toBe(true);
         at += size;
       }
-      // librdkafka gives its messages the time of the run, and in format 0 offsets that mean nothing.
+      // librdkafka stamps messages with the current time, and its format 0 offsets are meaningless.
       if (name.startsWith("librdkafka"))
         expect(readAll(bytes)).toMatchObject(expected(name).map(({ key, value }) => ({ key, value })));
       else expect(readAll(bytes)).toEqual(expected(name));
     });
   }
 
-  test("plain messages are written byte for byte as Java writes them", () => {
+  test("our uncompressed messages match the Java client's byte for byte", () => {
     for (const magic of [0, 1] as const) {
       for (const appendTime of magic === 0 ? [false] : [false, true]) {
         const written = four.map(({ offset, timestamp, key, value }) =>
@@ -144,24 +144,24 @@ const offsets = (bytes: Buffer): unknown[] =>
   readAll(bytes).map((seen) => ("problem" in seen ? seen.problem : seen.offset));
 
 describe("a wrapper", () => {
-  test("of format 1 has the offset of its last message, from which the others count, gaps and all", () => {
+  test("of format 1 has its last message's offset, to which the others are relative, including gaps", () => {
     expect(offsets(wrapper(1, 107, inner(1, 0, 3, 7)))).toEqual([100, 103, 107]);
     expect(offsets(wrapper(1, 107, inner(1, 3, 7)))).toEqual([103, 107]);
   });
 
-  test("of format 1 at offset 0 holds messages that count from 0", () => {
+  test("of format 1 at offset 0 uses its inner offsets unchanged", () => {
     expect(offsets(wrapper(1, 0, inner(1, 0, 1, 2)))).toEqual([0, 1, 2]);
   });
 
-  test("of format 1 whose offset lies below that of its last message is corrupt", () => {
+  test("of format 1 with an offset below its last inner offset is corrupt", () => {
     expect(offsets(wrapper(1, 1, inner(1, 0, 1, 2)))).toEqual(["corrupt"]);
   });
 
-  test("of format 0 holds true offsets, whatever its own", () => {
+  test("of format 0 has absolute inner offsets, regardless of its own", () => {
     expect(offsets(wrapper(0, 7, inner(0, 100, 101)))).toEqual([100, 101]);
   });
 
-  test("in log append time gives its time to every message of format 1", () => {
+  test("with LogAppendTime applies its timestamp to every format 1 message", () => {
     const times = readAll(
       wrapper(1, 2, Buffer.concat([inner(1, 0, 1), inner(0, 2)]), { appendTime: true, timestamp: 5555 }),
     );
@@ -171,17 +171,17 @@ describe("a wrapper", () => {
     ).toEqual([1000, 1001]);
   });
 
-  test("may hold messages of the other format, as some logs do", () => {
+  test("may contain messages of the other format, as in some logs", () => {
     expect(offsets(wrapper(1, 11, Buffer.concat([inner(0, 0), inner(1, 1)])))).toEqual([10, 11]);
   });
 
-  test("ends with the last whole message", () => {
+  test("ends at the last complete message", () => {
     const whole = inner(1, 0, 1, 2);
     expect(offsets(wrapper(1, 11, whole.subarray(0, whole.length - 1)))).toEqual([10, 11]);
     expect(offsets(wrapper(1, 11, Buffer.concat([inner(1, 0, 1), Buffer.alloc(11)])))).toEqual([10, 11]);
   });
 
-  test("without a value, without messages, with a wrapper inside, or packed with zstd is corrupt", () => {
+  test("is corrupt if it has no value, no messages, a nested wrapper or zstd compression", () => {
     expect(offsets(wrapper(1, 5, inner(1, 0), { value: null }))).toEqual(["corrupt"]);
     expect(offsets(wrapper(1, 5, Buffer.alloc(0)))).toEqual(["corrupt"]);
     expect(offsets(wrapper(1, 5, inner(1, 0).subarray(0, 20)))).toEqual(["corrupt"]);
@@ -191,20 +191,20 @@ describe("a wrapper", () => {
     ]);
   });
 
-  test("that holds a v2 batch, or what no message begins with, is corrupt there", () => {
+  test("is corrupt from an inner v2 batch or malformed message on", () => {
     const batch = buildBatch([{ key: null, value: Buffer.from("v"), timestamp: 1 }], { baseOffset: 1 });
     expect(offsets(wrapper(1, 5, Buffer.concat([batch, inner(1, 5)])))).toEqual(["corrupt"]);
     expect(offsets(wrapper(0, 5, Buffer.concat([inner(0, 4), Buffer.alloc(30)])))).toEqual([4, "corrupt"]);
   });
 
-  test("larger than the bound is refused, not unpacked", () => {
+  test("is rejected if it would decompress beyond the limit", () => {
     const large = wrapper(1, 5, message(1, { value: Buffer.alloc(10_000) }));
     expect(readAll(large, 9_999)).toEqual([{ problem: "too large" }]);
     expect(readAll(large, 11_000)).toHaveLength(1);
   });
 });
 
-test("a message whose key or value does not fit it is corrupt", () => {
+test("a message whose key or value exceeds its size is corrupt", () => {
   for (const [magic, keyAt] of [
     [0, 18],
     [1, 26],
@@ -225,20 +225,20 @@ test("a message whose key or value does not fit it is corrupt", () => {
 describe("a v2 batch", () => {
   const golden700 = (codec: string): Buffer => Buffer.from(golden[`v2 ${codec} of 700`] ?? "", "base64");
 
-  test("packed with each codec is refused beyond the bound, and read within it", () => {
+  test("is read within the decompression limit and rejected beyond it, for each codec", () => {
     for (const codec of ["gzip", "snappy", "lz4", "zstd"]) {
       expect(readAll(golden700(codec), 20_000), `of ${codec}`).toEqual([{ problem: "too large" }]);
       expect(readAll(golden700(codec), 60_000), `of ${codec}`).toHaveLength(700);
     }
   });
 
-  test("with a codec that there isn't is corrupt", () => {
+  test("with an unknown codec is corrupt", () => {
     const bytes = golden700("gzip");
     bytes.writeUInt16BE(5, 21);
     expect(readAll(bytes)).toEqual([{ problem: "corrupt" }]);
   });
 
-  test("that compaction emptied holds nothing, packed or not", () => {
+  test("that compaction emptied has no records, compressed or not", () => {
     for (const codec of [Codec.none, Codec.gzip]) {
       const batch = buildBatch([{ key: null, value: null, timestamp: 1 }]).subarray(0, 61);
       batch.writeInt32BE(61 - 12, 8);
@@ -248,7 +248,7 @@ describe("a v2 batch", () => {
     }
   });
 
-  test("tells where each record lies: together they are its section", () => {
+  test("has record ranges that are contiguous and cover its records section", () => {
     const reader = new RecordReader();
     for (const name of ["v2 none", "v2 zstd", "v1 none", "v1 snappy"]) {
       const bytes = Buffer.from(golden[name] ?? "", "base64");
@@ -264,7 +264,7 @@ describe("a v2 batch", () => {
   });
 });
 
-test("one reader opened again and again keeps nothing of what it read before", () => {
+test("a reused reader keeps no state from earlier batches", () => {
   const reader = new RecordReader();
   const broken = wrapper(1, 5, Buffer.alloc(0));
   reader.open(broken, 0, broken.length, 1000);
@@ -293,7 +293,7 @@ test("one reader opened again and again keeps nothing of what it read before", (
   ]);
 });
 
-test("anything at all gives records or a problem, in time and without a throw", () => {
+test("arbitrarily corrupted input yields records or a problem, without hanging or throwing", () => {
   const names = Object.keys(golden).filter((name) => !name.includes("of 700"));
   fc.assert(
     fc.property(
@@ -303,7 +303,7 @@ test("anything at all gives records or a problem, in time and without a throw", 
       (name, noise, sealed) => {
         const bytes = Buffer.from(golden[name] ?? "", "base64");
         for (const [at, byte] of noise) bytes[at % bytes.length] = byte;
-        // Sealed: the outside is sound, only what is in it isn't.
+        // If sealed, restore the outer header so that only the content is corrupt.
         if (sealed) Buffer.from(golden[name] ?? "", "base64").copy(bytes, 0, 0, 18);
         expect(readAll(bytes).length).toBeLessThan(1000);
       },

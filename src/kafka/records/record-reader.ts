@@ -19,30 +19,30 @@ export interface ReadProblem {
 }
 
 /**
- * Walks the records of a batch of any format and codec: a v2 batch, a message of format 0 or 1, or a wrapper of such.
- * One reader is opened again and again. Checksums are the caller's.
- * A wrapper (AbstractLegacyRecordBatch.DeepRecordsIterator): in format 0 the offsets of what it holds are the true ones;
- * in format 1 they count from the first, the wrapper having the offset of the last, or from 0 where it says 0, as old
- * librdkafka wrote. Each message is read in its own format, which in some logs is not the wrapper's (KAFKA-4298). A
- * message that is cut off ends the wrapper.
+ * Iterates over the records of a batch of any format and codec: a v2 batch, a v0/v1 message or a v0/v1 wrapper. A
+ * reader is reusable. It does not verify checksums.
+ * Wrappers follow AbstractLegacyRecordBatch.DeepRecordsIterator. In format 0 the inner offsets are absolute. In format
+ * 1 they are relative, and the wrapper has the absolute offset of the last message; if the wrapper's offset is 0, as
+ * old librdkafka wrote it, the inner offsets are used as they are. Each message is read in its own format, which in
+ * some logs differs from the wrapper's (KAFKA-4298). A truncated message ends the wrapper.
  */
 export class RecordReader {
-  /** Why the records can't be read, or not on; undefined while all is well. */
+  /** Why opening or iteration failed; undefined if it has not. */
   problem: ReadProblem | undefined;
 
   readonly #cursor = new RecordCursor();
   readonly #fields = new LegacyFields();
   #v2 = false;
-  /** Messages of formats 0 and 1, plain ones as they lie, wrapped ones unpacked. */
+  /** The v0/v1 messages: the original bytes if uncompressed, otherwise the decompressed ones. */
   #buffer: Buffer = EMPTY;
   #at = 0;
   #end = 0;
   #messageAt = 0;
   #baseOffset = 0;
-  /** Of a wrapper in log append time, for each of its messages of format 1. */
+  /** The timestamp of a LogAppendTime wrapper, which applies to each of its v1 messages. */
   #appendTime: number | undefined;
 
-  /** Stands before the first record of the whole batch of `size` bytes at `at`; unpacks it where it is packed. */
+  /** Positions the reader before the first record of the complete batch at `at`, decompressing it if necessary. */
   open(bytes: Buffer, at: number, size: number, unpackedBytesMax: number): void {
     this.problem = undefined;
     this.#at = 0;
@@ -52,7 +52,7 @@ export class RecordReader {
     else this.#openMessage(bytes, at, size, unpackedBytesMax);
   }
 
-  /** Moves to the next record; false at the end and where `problem` tells what is wrong. */
+  /** Moves to the next record. Returns false at the end, or on an error, which sets `problem`. */
   next(): boolean {
     if (this.problem !== undefined) return false;
     if (!this.#v2) return this.#nextMessage();
@@ -65,7 +65,7 @@ export class RecordReader {
     return this.#v2 ? this.#cursor.offset : this.#baseOffset + batchBaseOffset(this.#buffer, this.#messageAt);
   }
 
-  /** Milliseconds since the epoch, -1 where there is none. */
+  /** Milliseconds since the epoch, or -1 if there is none. */
   get timestamp(): number {
     if (this.#v2) return this.#cursor.timestamp;
     return batchMagic(this.#buffer, this.#messageAt) === 0
@@ -87,7 +87,7 @@ export class RecordReader {
     return this.#v2 ? this.#cursor.headers() : [];
   }
 
-  /** Where the record lies, for copying it: buffer[recordAt, recordEnd), a v2 record with its length, a message with its offset. */
+  /** The raw record is buffer[recordAt, recordEnd), including a v2 record's length or a v0/v1 message's offset. */
   get buffer(): Buffer {
     return this.#v2 ? this.#cursor.buffer : this.#buffer;
   }
@@ -106,7 +106,7 @@ export class RecordReader {
       this.#cursor.open(bytes, at, size);
       return;
     }
-    // Compaction leaves batches without records, and nothing to unpack.
+    // Compaction can leave a batch without records, which has nothing to decompress.
     const packed = bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
     const section = packed.length === 0 ? packed : this.#unpack(codec, packed, 2, bytesMax);
     if (section !== undefined) this.#cursor.openSection(bytes, at, section, 0, section.length);
@@ -123,9 +123,9 @@ export class RecordReader {
       return;
     }
     const magic = batchMagic(bytes, at);
-    if (codec > Codec.lz4) return this.#fail("corrupt", `a message of format ${magic} can't have the codec ${codec}`);
+    if (codec > Codec.lz4) return this.#fail("corrupt", `a message of format ${magic} cannot use codec ${codec}`);
     if (!this.#fields.read(bytes, at, size) || this.#fields.valueLength < 0)
-      return this.#fail("corrupt", "a wrapper holds no messages");
+      return this.#fail("corrupt", "a compressed message contains no inner messages");
     const messages = this.#unpack(
       codec,
       bytes.subarray(this.#fields.valueAt, this.#fields.valueAt + this.#fields.valueLength),
@@ -134,14 +134,14 @@ export class RecordReader {
     );
     if (messages === undefined) return;
     const last = lastMessage(messages);
-    if (last < 0) return this.#fail("corrupt", "a wrapper holds no messages");
+    if (last < 0) return this.#fail("corrupt", "a compressed message contains no inner messages");
     const offset = batchBaseOffset(bytes, at);
     if (magic === 1 && offset !== 0) {
       this.#baseOffset = offset - batchBaseOffset(messages, last);
       if (this.#baseOffset < 0)
         return this.#fail(
           "corrupt",
-          `a wrapper at offset ${offset} holds messages up to ${batchBaseOffset(messages, last)}`,
+          `a compressed message at offset ${offset} contains inner offsets up to ${batchBaseOffset(messages, last)}`,
         );
     }
     if (batchTimestampType(bytes, at) === "LogAppendTime" && magic === 1)
@@ -155,11 +155,11 @@ export class RecordReader {
     const size = wholeBatchSize(this.#buffer, at, this.#end);
     if (size === 0) return false;
     if (size < 0 || batchMagic(this.#buffer, at) > 1 || !this.#fields.read(this.#buffer, at, size)) {
-      this.#fail("corrupt", "a message has an impossible size or format number");
+      this.#fail("corrupt", "a message has an invalid size or magic byte");
       return false;
     }
     if (batchCodec(this.#buffer, at) !== Codec.none) {
-      this.#fail("corrupt", "a wrapper holds a wrapper");
+      this.#fail("corrupt", "compressed messages are nested");
       return false;
     }
     this.#messageAt = at;
@@ -169,8 +169,8 @@ export class RecordReader {
 
   #unpack(codec: number, packed: Buffer, magic: number, bytesMax: number): Buffer | undefined {
     const unpacked = decompress(codec, packed, { magic, bytesMax });
-    if (unpacked === "too large") this.#fail(unpacked, `a batch unpacks to more than ${bytesMax} bytes`);
-    else if (unpacked === "corrupt") this.#fail(unpacked, `a batch can't be unpacked with codec ${codec}`);
+    if (unpacked === "too large") this.#fail(unpacked, `a batch decompresses to more than ${bytesMax} bytes`);
+    else if (unpacked === "corrupt") this.#fail(unpacked, `a batch cannot be decompressed with codec ${codec}`);
     else return unpacked;
     return undefined;
   }
@@ -186,7 +186,7 @@ function view(bytes: Buffer, at: number, length: number): Buffer | null {
   return length < 0 ? null : bytes.subarray(at, at + length);
 }
 
-/** Where the last whole message begins; -1 where there is none. */
+/** Position of the last complete message, or -1 if there is none. */
 function lastMessage(messages: Buffer): number {
   let last = -1;
   for (let at = 0; ;) {

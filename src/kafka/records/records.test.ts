@@ -31,7 +31,10 @@ import { crc32, crc32c } from "./crc.ts";
 import { RecordCursor } from "./record-cursor.ts";
 import { RecordsValidator, checkProduceFormat, type ProduceRules } from "./validate.ts";
 
-/** Written by Apache's kafka-clients 2.7.1 (MemoryRecords.withRecords, withEndTransactionMarker, DefaultRecordBatch.writeEmptyHeader). */
+/**
+ * Written by Apache's kafka-clients 2.7.1 (MemoryRecords.withRecords, withEndTransactionMarker,
+ * DefaultRecordBatch.writeEmptyHeader).
+ */
 const golden = {
   v2: "00000000000000000000006100000005029840153e00000000000200000174876e800000000174876e807bffffffffffffffffffffffffffff000000032e000000066b65790a76616c7565040468310278046832011a00f60102010c7365636f6e64001200cf0f04046b330100",
   v2gzip:
@@ -93,7 +96,7 @@ function readAll(batch: Buffer): { records: ReadRecord[]; problem: string | unde
 }
 
 describe("checksums", () => {
-  test("CRC-32C gives the check value of its specification and 0 for nothing", () => {
+  test("CRC-32C returns the specified check value, and 0 for empty input", () => {
     expect(crc32c(Buffer.from("123456789"))).toBe(0xe306_9283);
     expect(crc32c(Buffer.alloc(0))).toBe(0);
     expect(crc32(Buffer.from("123456789"))).toBe(0xcbf4_3926);
@@ -111,7 +114,7 @@ describe("checksums", () => {
 });
 
 describe("headers of batches that Apache wrote", () => {
-  test("every batch and message is whole, and its checksum holds until a byte changes", () => {
+  test("every batch and message is complete, and its checksum is valid until a byte changes", () => {
     for (const name of Object.keys(golden) as (keyof typeof golden)[]) {
       const data = bytes(name);
       let at = 0;
@@ -127,7 +130,7 @@ describe("headers of batches that Apache wrote", () => {
     }
   });
 
-  test("a v2 batch tells its fields", () => {
+  test("the accessors read a v2 batch's fields", () => {
     const batch = bytes("v2transactional");
     expect(batchMagic(batch, 0)).toBe(2);
     expect(batchBaseOffset(batch, 0)).toBe(7);
@@ -153,7 +156,7 @@ describe("headers of batches that Apache wrote", () => {
     expect(readAll(batch)).toEqual({ records: [], problem: undefined });
   });
 
-  test("v0 and v1 messages tell offset, size and timestamp, and lack the rest", () => {
+  test("v0 and v1 messages have an offset, size and timestamp, and defaults for the rest", () => {
     const v1 = bytes("v1");
     const second = wholeBatchSize(v1, 0, v1.length);
     expect([batchLastOffset(v1, 0), batchLastOffset(v1, second)]).toEqual([20, 21]);
@@ -163,7 +166,7 @@ describe("headers of batches that Apache wrote", () => {
     expect([batchCodec(bytes("v1gzip"), 0), batchLastOffset(bytes("v1gzip"), 0)]).toEqual([1, 21]);
   });
 
-  test("a cut batch is told from one that cannot be right", () => {
+  test("a truncated batch is distinguished from an invalid one", () => {
     const batch = bytes("v2");
     expect(wholeBatchSize(batch, 0, 16)).toBe(0);
     expect(wholeBatchSize(batch, 0, batch.length - 1)).toBe(0);
@@ -187,7 +190,7 @@ describe("headers of batches that Apache wrote", () => {
 });
 
 describe("in-place changes", () => {
-  test("base offset, leader epoch and append time give the bytes that Apache's own setters give", () => {
+  test("setting base offset, leader epoch and append time matches Apache's setters byte for byte", () => {
     const batch = bytes("v2");
     setBatchPlace(batch, 0, 1000, 77);
     expect(batchChecksumHolds(batch, 0, batch.length)).toBe(true);
@@ -196,7 +199,7 @@ describe("in-place changes", () => {
     expect(readAll(batch).records.map((record) => record.timestamp)).toEqual(Array(3).fill(1_700_000_000_000));
   });
 
-  test("a timestamp that already stands there leaves the checksum as it is, right or wrong", () => {
+  test("setting an unchanged timestamp does not recompute the checksum", () => {
     const batch = bytes("v2");
     batch.writeUInt32BE(1, 17);
     setBatchTimestamp(batch, 0, batch.length, "CreateTime", 1_600_000_000_123);
@@ -205,7 +208,7 @@ describe("in-place changes", () => {
 });
 
 describe("records", () => {
-  test("built batches are Apache's, byte for byte", () => {
+  test("built batches match Apache's byte for byte", () => {
     expect(buildBatch(three, { leaderEpoch: 5 }).toString("hex")).toBe(golden.v2);
     expect(
       buildBatch(three, {
@@ -230,7 +233,7 @@ describe("records", () => {
     });
   });
 
-  test("whatever is built is read back, deltas beyond 32 bits included", () => {
+  test("built records round-trip, including deltas beyond 32 bits", () => {
     const field = fc.option(fc.uint8Array({ maxLength: 200 }).map((data) => Buffer.from(data)));
     const record = fc.record({
       key: field,
@@ -251,7 +254,7 @@ describe("records", () => {
     );
   });
 
-  test("the cursor sees in any bytes what a plain decoder sees", () => {
+  test("the cursor agrees with a simple reference decoder on arbitrary bytes", () => {
     const varint = (from: Buffer, at: number, bytesMax: number): { value: number; next: number } | undefined => {
       let value = 0n;
       for (let index = 0; index < bytesMax; index++) {
@@ -270,7 +273,7 @@ describe("records", () => {
       }
       return undefined;
     };
-    /** Undefined where the section is not `count` records and nothing else. */
+    /** Returns undefined unless the section is exactly `count` records. */
     const decode = (section: Buffer, count: number): (readonly number[])[] | undefined => {
       const records: (readonly number[])[] = [];
       let at = 0;
@@ -345,7 +348,7 @@ describe("records", () => {
     );
   });
 
-  test("arbitrary bytes in place of records end in a problem or in records, never in an exception", () => {
+  test("arbitrary record bytes yield records or a problem, never an exception", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), fc.integer(), (data, count) => {
         const batch = Buffer.concat([bytes("v2").subarray(0, 61), data]);
@@ -361,7 +364,7 @@ describe("records", () => {
 });
 
 describe("control batches", () => {
-  test("markers are written and read as Apache's", () => {
+  test("markers match Apache's and round-trip", () => {
     for (const committed of [true, false]) {
       const marker = { committed, coordinatorEpoch: 17, timestamp: 1_600_000_000_500 };
       const batch = buildEndTxnMarker(4000, 3, marker);
@@ -371,7 +374,7 @@ describe("control batches", () => {
     }
   });
 
-  test("kinds of control record that this broker does not know, and emptied batches, are no markers", () => {
+  test("unknown control types and emptied batches are not markers", () => {
     const batch = bytes("commit");
     batch.writeInt16BE(3, batch.indexOf(Buffer.from([0, 0, 0, 1, 12])) + 2);
     expect(readEndTxnMarker(batch, 0, batch.length)).toBeUndefined();
@@ -379,7 +382,7 @@ describe("control batches", () => {
   });
 });
 
-describe("validation of what is produced", () => {
+describe("produce validation", () => {
   const validator = new RecordsValidator();
   const now = 1_600_000_001_000;
   const lax: ProduceRules = {
@@ -395,7 +398,7 @@ describe("validation of what is produced", () => {
     const result = validate(records, rules);
     return result.kind === "refused" ? result.error : result.kind;
   };
-  /** The golden batch with bytes changed and the checksum made right again. */
+  /** The golden batch with some bytes changed and the checksum recomputed. */
   const changed = (change: (batch: Buffer) => void): Buffer => {
     const batch = bytes("v2");
     change(batch);
@@ -403,7 +406,7 @@ describe("validation of what is produced", () => {
     return batch;
   };
 
-  test("a good batch passes; the bytes of a cut-off second one do not count", () => {
+  test("accepts a valid batch and ignores a truncated second one", () => {
     const good = bytes("v2");
     expect(validate(Buffer.concat([good, good.subarray(0, 50)]))).toEqual({
       kind: "batch",
@@ -415,12 +418,12 @@ describe("validation of what is produced", () => {
     expect(error(Buffer.alloc(0))).toBe("empty");
   });
 
-  test("the max timestamp comes from the records where the header lies", () => {
+  test("takes the max timestamp from the records if the header is wrong", () => {
     const lying = changed((batch) => batch.writeUInt32BE(1, 39));
     expect(validate(lying)).toMatchObject({ kind: "batch", maxTimestamp: 1_600_000_000_123 });
   });
 
-  test("damage is CORRUPT_MESSAGE", () => {
+  test("rejects corrupt data with CORRUPT_MESSAGE", () => {
     const flipped = bytes("v2");
     flipped[70] = 0xff;
     expect(error(flipped)).toBe(ErrorCode.CORRUPT_MESSAGE);
@@ -443,7 +446,7 @@ describe("validation of what is produced", () => {
     });
   });
 
-  test("a compressed batch whose header lacks the greatest timestamp is unpacked for it, as old versions of Sarama write them", () => {
+  test("decompresses a batch whose header lacks the max timestamp, as old Sarama versions write it", () => {
     const placed = bytes("v2gzip");
     setBatchPlace(placed, 0, 0, -1);
     setBatchTimestamp(placed, 0, placed.length, "CreateTime", -1);
@@ -467,7 +470,7 @@ describe("validation of what is produced", () => {
     expect(error(changed((batch) => batch.writeUInt8(7, 22)))).toBe(ErrorCode.INVALID_RECORD);
   });
 
-  test("clients may not write control batches, nor number no sequence; coordinators may", () => {
+  test("only coordinators may write control batches or omit sequence numbers", () => {
     const marker = buildEndTxnMarker(1, 0, { committed: true, coordinatorEpoch: 0, timestamp: now });
     expect(error(marker)).toBe(ErrorCode.INVALID_RECORD);
     expect(error(marker, { origin: "coordinator" })).toBe("batch");
@@ -476,14 +479,14 @@ describe("validation of what is produced", () => {
     expect(error(unnumbered, { origin: "coordinator" })).toBe("batch");
   });
 
-  test("a compacted topic names the records without a key", () => {
+  test("a compacted topic lists the records without a key", () => {
     expect(validate(bytes("v2"), { compacted: true })).toMatchObject({
       error: ErrorCode.INVALID_RECORD,
       recordErrors: [{ batchIndex: 1 }],
     });
   });
 
-  test("timestamps too far from now are named, -1 is allowed, and a topic with LogAppendTime takes any", () => {
+  test("lists out-of-range timestamps, allows -1, and accepts any on a LogAppendTime topic", () => {
     expect(validate(bytes("v2"), { timestampDifferenceMaxMs: 900 })).toMatchObject({
       error: ErrorCode.INVALID_TIMESTAMP,
       recordErrors: [{ batchIndex: 0 }, { batchIndex: 2 }],
@@ -497,7 +500,7 @@ describe("validation of what is produced", () => {
     expect(error(placed, { timestampDifferenceMaxMs: 900 })).toBe(ErrorCode.INVALID_TIMESTAMP);
   });
 
-  test("producers may not claim LogAppendTime", () => {
+  test("producers may not set LogAppendTime", () => {
     const claims = bytes("v2appendTime");
     setBatchPlace(claims, 0, 0, -1);
     expect(validate(claims)).toMatchObject({
@@ -506,7 +509,7 @@ describe("validation of what is produced", () => {
     });
   });
 
-  test("old formats are refused as unsupported, and damaged ones as corrupt", () => {
+  test("rejects old formats as unsupported, or as corrupt if their checksum is wrong", () => {
     expect(error(bytes("v1"))).toBe(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT);
     expect(error(bytes("v0"))).toBe(ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT);
     const damaged = bytes("v1");
@@ -521,7 +524,7 @@ describe("validation of what is produced", () => {
     );
   });
 
-  test("a produce request from version 3 on holds one v2 batch, and zstd only from 7 on", () => {
+  test("Produce v3 and later requires exactly one v2 batch, and zstd requires v7", () => {
     const check = (records: Buffer, version: number) => checkProduceFormat(records, version)?.error;
     expect(check(bytes("v1"), 2)).toBeUndefined();
     expect(check(bytes("v1"), 3)).toBe(ErrorCode.INVALID_RECORD);

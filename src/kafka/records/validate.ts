@@ -25,7 +25,7 @@ import { UNPACKED_BYTES_MAX } from "./compression.ts";
 import { RecordCursor } from "./record-cursor.ts";
 import { RecordReader } from "./record-reader.ts";
 
-/** What a topic and the writer's role demand of a batch that is to be appended. */
+/** The rules for an appended batch, which depend on the topic's config and the batch's origin. */
 export interface ProduceRules {
   /** Coordinators of this broker write control batches and batches without sequence numbers; clients may not. */
   readonly origin: "client" | "coordinator";
@@ -35,7 +35,7 @@ export interface ProduceRules {
   readonly timestampDifferenceMaxMs: number;
 }
 
-/** One record that was refused: `record_errors` of Produce 8 and later. */
+/** One rejected record: an entry of `record_errors` in Produce v8 and later. */
 export interface RecordError {
   readonly batchIndex: number;
   readonly message: string;
@@ -50,14 +50,14 @@ export interface Refusal {
 
 export interface ValidBatch {
   readonly kind: "batch";
-  /** The batch is records[0, size); a cut-off batch behind it is to be ignored. */
+  /** The batch is records[0, size). A truncated batch after it must be ignored. */
   readonly size: number;
   readonly recordCount: number;
-  /** Of the records, whatever the header says; -1 where none has a timestamp. */
+  /** Computed from the records, regardless of the header; -1 if none has a timestamp. */
   readonly maxTimestamp: number;
 }
 
-/** Not one whole batch: nothing to append, and no error. */
+/** There is no complete batch, so there is nothing to append. This is not an error. */
 export interface NoBatch {
   readonly kind: "empty";
 }
@@ -69,19 +69,19 @@ export function refused(error: ErrorCode, message: string, recordErrors?: readon
 }
 
 /**
- * The form that a Produce request of this version may have: from 3 on exactly one v2 batch, zstd only from 7 on.
- * Undefined where all is well. Source: ProduceRequest.validateRecords.
+ * Checks the format that a Produce version allows: exactly one v2 batch from v3 on, and zstd only from v7 on. Returns
+ * undefined if the records are valid. Source: ProduceRequest.validateRecords.
  */
 export function checkProduceFormat(records: Buffer, apiVersion: number): Refusal | undefined {
   if (apiVersion < 3) return undefined;
   const size = wholeBatchSize(records, 0, records.length);
   if (size < 0) return corruptHeader();
   if (size === 0)
-    return refused(ErrorCode.INVALID_RECORD, `A produce request of version ${apiVersion} must hold a record batch.`);
+    return refused(ErrorCode.INVALID_RECORD, `A produce request of version ${apiVersion} must contain a record batch.`);
   if (batchMagic(records, 0) !== 2) {
     return refused(
       ErrorCode.INVALID_RECORD,
-      `A produce request of version ${apiVersion} must hold batches of format 2, not ${batchMagic(records, 0)}.`,
+      `A produce request of version ${apiVersion} must contain batches of format 2, not ${batchMagic(records, 0)}.`,
     );
   }
   if (apiVersion < 7 && batchCodec(records, 0) === Codec.zstd) {
@@ -94,17 +94,18 @@ export function checkProduceFormat(records: Buffer, apiVersion: number): Refusal
     ? undefined
     : refused(
         ErrorCode.INVALID_RECORD,
-        `A produce request of version ${apiVersion} must hold one record batch a partition.`,
+        `A produce request of version ${apiVersion} must contain exactly one record batch per partition.`,
       );
 }
 
 function corruptHeader(): Refusal {
-  return refused(ErrorCode.CORRUPT_MESSAGE, "A record batch has an impossible size or format number.");
+  return refused(ErrorCode.CORRUPT_MESSAGE, "A record batch has an invalid size or magic byte.");
 }
 
 /**
- * Bytes of the whole batches that a leader sent, the first `size` of them to be appended; a cut-off one may follow.
- * `lastOffset` is -1 where there is none. Their checksums must hold and their offsets rise. Source: Log.analyzeAndValidateRecords, for followers.
+ * Validates batches fetched from the leader: checksums must match and offsets must increase. The first `size` bytes are
+ * complete batches to append; a truncated one may follow. `lastOffset` is -1 if there is no complete batch. Source:
+ * Log.analyzeAndValidateRecords, for followers.
  */
 export function checkReplicated(
   records: Buffer,
@@ -115,7 +116,7 @@ export function checkReplicated(
     if (size === 0) return { kind: "batches", size: at, lastOffset };
     if (size < 0) return corruptHeader();
     if (!batchChecksumHolds(records, at, size))
-      return refused(ErrorCode.CORRUPT_MESSAGE, "The checksum of a record batch does not hold.");
+      return refused(ErrorCode.CORRUPT_MESSAGE, "A record batch has an invalid checksum.");
     const next = batchLastOffset(records, at);
     if (
       batchBaseOffset(records, at) <= lastOffset ||
@@ -124,7 +125,7 @@ export function checkReplicated(
     ) {
       return refused(
         ErrorCode.CORRUPT_MESSAGE,
-        `A batch of offsets ${batchBaseOffset(records, at)} to ${next} follows ${lastOffset}.`,
+        `A batch with offsets ${batchBaseOffset(records, at)} to ${next} is out of order after offset ${lastOffset}.`,
       );
     }
     lastOffset = next;
@@ -133,11 +134,11 @@ export function checkReplicated(
 }
 
 /**
- * Decides whether produced records may be appended. Uncompressed batches are walked record by record; of compressed
- * ones only the header is believed, where Apache decompresses them to compare counts, keys, offsets and timestamps.
- * Stricter than 2.7.1 in one thing: offset deltas of an uncompressed batch must count up from 0 (later versions
- * demand it of compressed ones), because a reader would otherwise see offsets twice or out of order.
- * v0 and v1 messages, which would have to be converted, are refused.
+ * Validates produced records. Uncompressed batches are checked record by record. For compressed batches the header is
+ * trusted, whereas Apache decompresses them to verify counts, keys, offsets and timestamps.
+ * One rule is stricter than in 2.7.1: the offset deltas of an uncompressed batch must count up from 0 (later versions
+ * require this of compressed batches), because a reader would otherwise see duplicate or out-of-order offsets.
+ * v0 and v1 messages are rejected; they must be up-converted first.
  * Source: Log.analyzeAndValidateRecords and LogValidator.
  */
 export class RecordsValidator {
@@ -165,7 +166,7 @@ export class RecordsValidator {
       : believe(records, size, rules, wallMs);
   }
 
-  /** Size, checksum and base offset of every batch. */
+  /** Checks the size, checksum and base offset of every batch. */
   #checkIntact(records: Buffer, rules: ProduceRules): Refusal | undefined {
     for (let at = 0; ;) {
       const size = wholeBatchSize(records, at, records.length);
@@ -184,7 +185,7 @@ export class RecordsValidator {
         );
       }
       if (!batchChecksumHolds(records, at, size)) {
-        return refused(ErrorCode.CORRUPT_MESSAGE, "The checksum of a record batch does not hold.");
+        return refused(ErrorCode.CORRUPT_MESSAGE, "A record batch has an invalid checksum.");
       }
       at += size;
     }
@@ -202,11 +203,11 @@ export class RecordsValidator {
       if (record.offsetDelta !== count) {
         return refused(
           ErrorCode.INVALID_RECORD,
-          `Record ${count} of the batch has the offset delta ${record.offsetDelta}.`,
+          `Record ${count} of the batch has the unexpected offset delta ${record.offsetDelta}.`,
         );
       }
       if (rules.compacted && record.keyLength < 0) {
-        (errors ??= []).push({ batchIndex: count, message: "A compacted topic takes no record without a key." });
+        (errors ??= []).push({ batchIndex: count, message: "A record for a compacted topic must have a key." });
       } else if (!ownTime || !timestampAllowed(record.timestamp, rules, wallMs)) {
         badTime = true;
         (errors ??= []).push({
@@ -225,35 +226,36 @@ export class RecordsValidator {
   }
 }
 
-/** What the header alone tells. Source: LogValidator.validateBatch. */
+/** The checks that need only the header. Source: LogValidator.validateBatch. */
 function checkHeader(records: Buffer, rules: ProduceRules): Refusal | undefined {
   const codec = batchCodec(records, 0);
-  if (codec > Codec.zstd) return refused(ErrorCode.INVALID_RECORD, `There is no compression codec ${codec}.`);
+  if (codec > Codec.zstd) return refused(ErrorCode.INVALID_RECORD, `Unknown compression codec ${codec}.`);
   const count = batchRecordCount(records, 0);
   const producerId = batchProducerId(records, 0);
-  if (!Number.isSafeInteger(producerId)) return refused(ErrorCode.INVALID_RECORD, "The producer id is beyond 2^53.");
+  if (!Number.isSafeInteger(producerId)) return refused(ErrorCode.INVALID_RECORD, "The producer id exceeds 2^53.");
   if (rules.origin !== "client") return undefined;
   if (count <= 0 || count !== batchLastOffsetDelta(records, 0) + 1) {
     return refused(
       ErrorCode.INVALID_RECORD,
-      `The batch says ${count} records and a last offset delta of ${batchLastOffsetDelta(records, 0)}.`,
+      `The batch has an invalid record count: ${count}, with a last offset delta of ${batchLastOffsetDelta(records, 0)}.`,
     );
   }
   if (batchIsControl(records, 0)) return refused(ErrorCode.INVALID_RECORD, "Clients may not write control records.");
   if (producerId > NO_PRODUCER_ID && batchBaseSequence(records, 0) < 0) {
     return refused(
       ErrorCode.INVALID_RECORD,
-      `Producer ${producerId} sent the sequence number ${batchBaseSequence(records, 0)}.`,
+      `Producer ${producerId} sent the invalid sequence number ${batchBaseSequence(records, 0)}.`,
     );
   }
   return undefined;
 }
 
 function believe(records: Buffer, size: number, rules: ProduceRules, wallMs: number): ValidBatch | Refusal {
-  if (size === BATCH_HEADER_BYTES) return refused(ErrorCode.INVALID_RECORD, "The compressed batch holds no bytes.");
+  if (size === BATCH_HEADER_BYTES) return refused(ErrorCode.INVALID_RECORD, "The compressed batch has no payload.");
   const first = batchFirstTimestamp(records, 0);
   const told = batchMaxTimestamp(records, 0);
-  // Some clients leave it out: their records would make no segment younger, and retention delete them too early.
+  // Some clients omit the max timestamp. Their records would not raise the segment's, and retention would delete them
+  // too early.
   const maxTimestamp = told < first ? greatestTimestamp(records, size, first) : told;
   if (batchTimestampType(records, 0) === "LogAppendTime")
     return refuseRecords([{ batchIndex: 0, message: APPEND_TIME_REFUSED }], true);
@@ -264,7 +266,7 @@ function believe(records: Buffer, size: number, rules: ProduceRules, wallMs: num
   return { kind: "batch", size, recordCount: batchRecordCount(records, 0), maxTimestamp };
 }
 
-/** Of a compressed batch; `atLeast` where it can't be unpacked. */
+/** Decompresses the batch to find its maximum timestamp. Returns `atLeast` if it cannot be decompressed. */
 function greatestTimestamp(records: Buffer, size: number, atLeast: number): number {
   const reader = new RecordReader();
   let greatest = atLeast;
@@ -286,11 +288,11 @@ const APPEND_TIME_REFUSED = "A producer must not set the timestamp type to LogAp
 
 function outOfRange(timestamp: number, rules: ProduceRules, wallMs: number): string {
   const difference = rules.timestampDifferenceMaxMs;
-  return `The timestamp ${timestamp} lies outside ${wallMs - difference} to ${wallMs + difference}.`;
+  return `The timestamp ${timestamp} is outside the allowed range ${wallMs - difference} to ${wallMs + difference}.`;
 }
 
 function refuseRecords(errors: readonly RecordError[], badTime: boolean): Refusal {
   return badTime
-    ? refused(ErrorCode.INVALID_TIMESTAMP, "Records were refused for their timestamps; see the list.", errors)
-    : refused(ErrorCode.INVALID_RECORD, "Records were refused; see the list.", errors);
+    ? refused(ErrorCode.INVALID_TIMESTAMP, "Some records have invalid timestamps; see the record errors.", errors)
+    : refused(ErrorCode.INVALID_RECORD, "Some records are invalid; see the record errors.", errors);
 }

@@ -1,14 +1,14 @@
 import { badZnode, decodeJson, encodeJson, type ZnodeObject } from "./json.ts";
 import { paths } from "./paths.ts";
 
-/** The number of a security protocol on the wire is its place here. */
+/** A security protocol's id on the wire is its index in this list. */
 export const securityProtocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
 export type SecurityProtocol = (typeof securityProtocols)[number];
 
 export interface Endpoint {
   /** Upper case. */
   readonly listenerName: string;
-  /** IPv6 without brackets; empty where the registration names none. */
+  /** IPv6 addresses have no brackets. Empty if the registration has no host. */
   readonly host: string;
   readonly port: number;
   readonly securityProtocol: SecurityProtocol;
@@ -19,7 +19,7 @@ export interface VersionRange {
   readonly max: number;
 }
 
-/** What a broker says of itself in /brokers/ids/N. Its epoch is not data but the znode's czxid. */
+/** A broker's registration in /brokers/ids/N. The broker epoch is not in the data: it is the znode's czxid. */
 export interface BrokerRegistration {
   readonly id: number;
   readonly endpoints: readonly Endpoint[];
@@ -50,12 +50,12 @@ export function encodeBrokerRegistration(broker: BrokerRegistration, timestampMs
   });
 }
 
-/** Versions 1 to 5 and whatever follows. Throws ERR_ZNODE. */
+/** Decodes versions 1 to 5 and later ones. Throws ERR_ZNODE. */
 export function decodeBrokerRegistration(id: number, data: Buffer | null): BrokerRegistration {
   const path = paths.broker(id);
   const json = decodeJson(path, data);
   const version = json.int("version");
-  if (version < 1) throw badZnode(path, `registration version ${version} is not known`);
+  if (version < 1) throw badZnode(path, `unknown registration version ${version}`);
   return {
     id,
     endpoints:

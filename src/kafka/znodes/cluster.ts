@@ -2,7 +2,7 @@ import { decodeFeatures, encodeFeatures, type VersionRange } from "./broker.ts";
 import { badZnode, decodeJson, encodeJson } from "./json.ts";
 import { paths } from "./paths.ts";
 
-/** /controller: who the controller is. Source: ZkData.scala, ControllerZNode. */
+/** /controller: the current controller. Source: ZkData.scala, ControllerZNode. */
 export function encodeController(brokerId: number, timestampMs: number): Buffer {
   return encodeJson({ version: 1, brokerid: brokerId, timestamp: String(timestampMs) });
 }
@@ -29,7 +29,7 @@ export function decodeClusterId(data: Buffer | null): string {
   return decodeJson(paths.clusterId, data).text("id");
 }
 
-/** The producer ids that a broker has taken for itself, both ends included. Source: ProducerIdManager.scala. */
+/** A range of producer ids allocated to a broker, inclusive at both ends. Source: ProducerIdManager.scala. */
 export interface ProducerIdBlock {
   readonly brokerId: number;
   readonly first: number;
@@ -78,7 +78,7 @@ export function encodeFeatureZnode(znode: FeatureZnode): Buffer {
 export function decodeFeatureZnode(data: Buffer | null): FeatureZnode {
   const json = decodeJson(paths.feature, data);
   const [version, status] = [json.int("version"), json.int("status")];
-  if (version < 1) throw badZnode(paths.feature, `version ${version} is not known`);
+  if (version < 1) throw badZnode(paths.feature, `unknown version ${version}`);
   if (status !== 0 && status !== 1) throw badZnode(paths.feature, `status ${status} is neither 0 nor 1`);
   return { enabled: status === 1, features: decodeFeatures(json.object("features"), minLevel, maxLevel) };
 }
@@ -86,6 +86,6 @@ export function decodeFeatureZnode(data: Buffer | null): FeatureZnode {
 function decimal(path: string, text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
-    throw badZnode(path, `"${text}" is not a whole number below 2^53`);
+    throw badZnode(path, `"${text}" is not a non-negative integer below 2^53`);
   return value;
 }

@@ -14,15 +14,16 @@ export interface ConfigChange {
 
 export interface ConfigChangesRead {
   readonly changes: readonly ConfigChange[];
-  /** Notifications or configurations that can't be read; they are skipped. */
+  /** Errors for notifications or configs that could not be read and were skipped. */
   readonly errors: readonly Error[];
 }
 
 /**
- * Follows /config/changes for one broker: what has been announced since the last call, in order, with the
- * configuration as it is now. The first call gives all that is there, since a change may fall between the reading of
- * all configurations at the start and the first watch. Sets the child watch; call again when it fires and after a
- * new session. Source: ZkNodeChangeNotificationListener.scala, DynamicConfigManager.scala.
+ * Follows /config/changes for one broker. Each `read` returns the changes announced since the previous one, in order,
+ * with each entity's current config. The first call returns all existing notifications, because a change may occur
+ * between loading the configs at startup and setting the first watch. `read` sets the child watch; call it again when
+ * the watch fires and after a new session starts. Source: ZkNodeChangeNotificationListener.scala,
+ * DynamicConfigManager.scala.
  */
 export class ConfigChangeReader {
   #last = -1;

@@ -1,7 +1,7 @@
 import { badZnode, decodeJson, encodeJson } from "./json.ts";
 import { configEntityTypes, type ConfigEntityType } from "./paths.ts";
 
-/** What an entity overrides, by Kafka's own names: the data of /config/<type>/<name>. */
+/** An entity's config overrides, keyed by Kafka's config names: the data of /config/<type>/<name>. */
 export type EntityConfig = ReadonlyMap<string, string>;
 
 /** Source: ZkData.scala, ConfigEntityZNode. */
@@ -18,13 +18,18 @@ export function decodeConfig(path: string, data: Buffer | null): EntityConfig {
   return new Map(config.keys().map((key) => [key, config.text(key)]));
 }
 
-/** Whose configuration has changed. `name` is sanitised; a user's client is `<user>/clients/<client>` of users. */
+/**
+ * An entity with a config. `name` is sanitised. A user's client has type `users` and name `<user>/clients/<client>`.
+ */
 export interface ConfigEntity {
   readonly type: ConfigEntityType;
   readonly name: string;
 }
 
-/** The data of a new /config/changes/config_change_NNNNNNNNNN. Source: ZkData.scala, ConfigEntityChangeNotificationSequenceZNode. */
+/**
+ * The data of a new /config/changes/config_change_NNNNNNNNNN.
+ * Source: ZkData.scala, ConfigEntityChangeNotificationSequenceZNode.
+ */
 export function encodeConfigChange(entity: ConfigEntity): Buffer {
   return encodeJson({ version: 2, entity_path: `${entity.type}/${entity.name}` });
 }
@@ -38,7 +43,7 @@ export function decodeConfigChange(path: string, data: Buffer | null): ConfigEnt
     if (type !== "topics" && type !== "clients") throw json.bad("entity_type", "topics or clients");
     return { type, name: json.text("entity_name") };
   }
-  if (version !== 2) throw badZnode(path, `version ${version} of a change notification is not known`);
+  if (version !== 2) throw badZnode(path, `unknown change notification version ${version}`);
   const entityPath = json.text("entity_path");
   const slash = entityPath.indexOf("/");
   const type = configEntityTypes.find((known) => known === entityPath.slice(0, Math.max(slash, 0)));

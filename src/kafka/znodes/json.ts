@@ -8,17 +8,17 @@ export interface JsonObject {
 const int32Min = -(2 ** 31);
 const int32Max = 2 ** 31 - 1;
 
-/** What a znode holds is not what Kafka writes there: ERR_ZNODE, with the znode's path in the message. */
+/** Creates the ERR_ZNODE error for malformed znode data, with the znode's path in the message. */
 export function badZnode(path: string, problem: string, cause?: unknown): OperationalError {
   return new OperationalError("ERR_ZNODE", `znode ${path}: ${problem}; correct the znode or remove it`, { cause });
 }
 
-/** Compact JSON in UTF-8, as every znode of Kafka's has it. */
+/** Compact UTF-8 JSON, as Kafka writes to its znodes. */
 export function encodeJson(value: JsonObject): Buffer {
   return Buffer.from(JSON.stringify(value));
 }
 
-/** The object in a znode's data. Throws ERR_ZNODE where there is none. */
+/** Parses a znode's data as a JSON object. Throws ERR_ZNODE if it is not one. */
 export function decodeJson(path: string, data: Buffer | null): ZnodeObject {
   if (data === null || data.length === 0) throw badZnode(path, "no data");
   let value: Json;
@@ -34,7 +34,7 @@ function isObject(value: Json | undefined): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** Typed reading of one JSON object; whatever is missing or of another type is ERR_ZNODE. */
+/** Typed accessors for a JSON object. A missing key or a wrong type throws ERR_ZNODE. */
 export class ZnodeObject {
   readonly #path: string;
   readonly #where: string;

@@ -1,11 +1,11 @@
 import { OperationalError } from "../../lib/error.ts";
 
-/** The entity that stands for all others of its type in /config. It is written as it stands, not sanitised. */
+/** The name of the default entity of a type in /config. It is stored literally, not sanitised. */
 export const defaultEntity = "<default>";
 
 /**
- * A user's or client's name as a znode's name: URL encoding over UTF-8, with letters, digits, `.`, `-` and `_` as
- * they are. Source: clients/…/common/utils/Sanitizer.java.
+ * Encodes a user or client name as a znode name: URL encoding of its UTF-8 bytes, except for letters, digits, `.`, `-`
+ * and `_`. Source: clients/…/common/utils/Sanitizer.java.
  */
 export function sanitizeName(name: string): string {
   let sanitized = "";
@@ -16,7 +16,7 @@ export function sanitizeName(name: string): string {
   return sanitized;
 }
 
-/** The name back again; a `+` means a space, as in any URL encoding. Throws ERR_ZNODE_NAME at a broken escape. */
+/** Reverses `sanitizeName`. A `+` means a space, as in URL encoding. Throws ERR_ZNODE_NAME on an invalid escape. */
 export function desanitizeName(sanitized: string): string {
   try {
     return decodeURIComponent(sanitized.replaceAll("+", " "));
@@ -29,12 +29,15 @@ export function desanitizeName(sanitized: string): string {
   }
 }
 
-// oxlint-disable-next-line no-control-regex -- control characters are what is refused
+// oxlint-disable-next-line no-control-regex -- the pattern exists to reject control characters
 const NOT_IN_PATHS = /[\u0000-\u001f\u007f-\u009f\ud800-\uf8ff\ufff0-\uffff]|\/\.{0,2}(?:\/|$)/;
 
-/** A path with a name that somebody else has chosen. Throws ERR_ZNODE_NAME where ZooKeeper can't have it (PathUtils.validatePath). */
+/**
+ * Validates a path that contains a client-supplied name. Throws ERR_ZNODE_NAME if ZooKeeper would reject it
+ * (PathUtils.validatePath).
+ */
 export function checkPath(path: string): string {
   if (NOT_IN_PATHS.test(path))
-    throw new OperationalError("ERR_ZNODE_NAME", `${JSON.stringify(path)} can't be a znode's path`);
+    throw new OperationalError("ERR_ZNODE_NAME", `${JSON.stringify(path)} is not a valid znode path`);
   return path;
 }

@@ -18,7 +18,10 @@ export function decodeIsrChange(path: string, data: Buffer | null): TopicPartiti
   return decodeJson(path, data).objects("partitions").map(decodePartition);
 }
 
-/** /admin/preferred_replica_election: what an administrator asks of the controller. Source: ZkData.scala, PreferredReplicaElectionZNode. */
+/**
+ * /admin/preferred_replica_election: the partitions for which an administrator requests an election.
+ * Source: ZkData.scala, PreferredReplicaElectionZNode.
+ */
 export function encodePreferredElection(partitions: readonly TopicPartition[]): Buffer {
   return encodePartitions(partitions);
 }
@@ -27,7 +30,10 @@ export function decodePreferredElection(data: Buffer | null): TopicPartition[] {
   return decodeJson(paths.preferredElection, data).objects("partitions").map(decodePartition);
 }
 
-/** A new /log_dir_event_notification/log_dir_event_NNNNNNNNNN: a broker has lost a log directory. Source: ZkData.scala, LogDirEventNotificationSequenceZNode. */
+/**
+ * A new /log_dir_event_notification/log_dir_event_NNNNNNNNNN: one of a broker's log directories has failed.
+ * Source: ZkData.scala, LogDirEventNotificationSequenceZNode.
+ */
 export function encodeLogDirEvent(brokerId: number): Buffer {
   return encodeJson({ version: 1, broker: brokerId, event: 1 });
 }

@@ -32,9 +32,9 @@ import {
 } from "./requests.ts";
 import { decodeTopic } from "./topic.ts";
 
-/** Steps that every broker takes, controller or not. Source: core/src/main/scala/kafka/zk/KafkaZkClient.scala. */
+/** ZooKeeper operations that any broker may run. Source: core/src/main/scala/kafka/zk/KafkaZkClient.scala. */
 
-/** Creates a persistent znode and, without data, the parents that it lacks. The code is OK or NODE_EXISTS. */
+/** Creates a persistent znode and any missing parents, which get no data. Returns OK or NODE_EXISTS. */
 export function* createWithParents(path: string, data: Buffer | null): Step<number> {
   const request = create(path, data);
   const reply = expectCode(request, yield* askOne(request), ZkCode.NODE_EXISTS, ZkCode.NO_NODE);
@@ -43,13 +43,13 @@ export function* createWithParents(path: string, data: Buffer | null): Step<numb
   if (parent === "")
     throw new OperationalError(
       "ERR_ZOOKEEPER",
-      `ZooKeeper has no root to create ${path} in; create the chroot of zookeeper.connect`,
+      `cannot create ${path} because the ZooKeeper root does not exist; create the chroot of zookeeper.connect`,
     );
   yield* createWithParents(parent, null);
   return expectCode(request, yield* askOne(request), ZkCode.NODE_EXISTS).code;
 }
 
-/** In two batches, whatever is missing: one round trip, and no write, where a broker has made them before. */
+/** Creates the missing persistent paths in two batches. If all exist, this takes one round trip and no write. */
 export function* createPersistentPaths(): Step<void> {
   const wanted = [...new Set(persistentPaths.flatMap(withParents))];
   const looked = yield wanted.map((path) => exists(path));
@@ -58,19 +58,19 @@ export function* createPersistentPaths(): Step<void> {
   );
   const made = yield* ask(missing.map((path) => create(path, null)));
   for (const [index, path] of missing.entries()) {
-    // Without the chroot, say: what creates one by one tells what is wrong.
+    // A parent is missing, for example the chroot. Creating the znodes one by one reports the cause.
     const { code } = expectCode(create(path, null), must(made[index], path), ZkCode.NODE_EXISTS, ZkCode.NO_NODE);
     if (code === ZkCode.NO_NODE) yield* createWithParents(path, null);
   }
 }
 
-/** `/a/b/c` gives `/a`, `/a/b` and itself. */
+/** For `/a/b/c`, returns `/a`, `/a/b` and `/a/b/c`. */
 function withParents(path: string): string[] {
   const names = path.split("/").slice(1);
   return names.map((_, index) => `/${names.slice(0, index + 1).join("/")}`);
 }
 
-/** The cluster's id: `proposed` where there is none yet. */
+/** Returns the cluster id, storing `proposed` if there is none yet. */
 export function* createOrGetClusterId(proposed: string): Step<string> {
   const request = getData(paths.clusterId);
   const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
@@ -79,7 +79,7 @@ export function* createOrGetClusterId(proposed: string): Step<string> {
   return decodeClusterId(expectCode(request, yield* askOne(request)).data);
 }
 
-/** A number that no other broker has been given, from 1: the version of /brokers/seqid after a write. */
+/** Returns a unique number, starting at 1: the version of /brokers/seqid after a write. */
 export function* generateBrokerId(): Step<number> {
   const request = setData(paths.brokerSequenceId, Buffer.alloc(0));
   let reply = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
@@ -92,13 +92,13 @@ export function* generateBrokerId(): Step<number> {
 
 export interface Session {
   readonly id: bigint;
-  /** The broker's own sessions before this one, in which it has registered or was about to. */
+  /** The broker's previous sessions in which it registered or tried to. */
   readonly earlier: readonly bigint[];
 }
 
 /**
- * Registers the broker and returns its epoch, the czxid of /brokers/ids/N. A znode that an earlier session has left is
- * replaced; one of another owner is ERR_BROKER_ID_IN_USE.
+ * Registers the broker and returns its epoch, the czxid of /brokers/ids/N. Replaces a znode left by one of its own
+ * earlier sessions. Throws ERR_BROKER_ID_IN_USE if another session owns the znode.
  */
 export function* registerBroker(broker: BrokerRegistration, timestampMs: number, session: Session): Step<number> {
   const path = paths.broker(broker.id);
@@ -118,7 +118,7 @@ export function* registerBroker(broker: BrokerRegistration, timestampMs: number,
     if (!session.earlier.includes(stat.ephemeralOwner)) {
       throw new OperationalError(
         "ERR_BROKER_ID_IN_USE",
-        `broker ${broker.id} is registered by another process (${path}); stop that one, or wait until its session has ended`,
+        `broker ${broker.id} is registered by another process (${path}); stop that process, or wait for its session to expire`,
       );
     }
     const removal = remove(path);
@@ -126,7 +126,7 @@ export function* registerBroker(broker: BrokerRegistration, timestampMs: number,
   }
 }
 
-/** Takes the next producer ids for this broker. Throws ERR_ZNODE where they have run out. */
+/** Allocates the next block of producer ids to this broker. Throws ERR_ZNODE if the ids are exhausted. */
 export function* takeProducerIdBlock(brokerId: number): Step<ProducerIdBlock> {
   const path = paths.producerIdBlock;
   for (;;) {
@@ -137,12 +137,12 @@ export function* takeProducerIdBlock(brokerId: number): Step<ProducerIdBlock> {
     if (!Number.isSafeInteger(block.last)) throw badZnode(path, `no producer ids are left after ${last}`);
     const write = setData(path, encodeProducerIdBlock(block), must(current.stat, `stat of ${path}`).version);
     const reply: ZkReply = expectCode(write, yield* askOne(write), ZkCode.BAD_VERSION);
-    // After BAD_VERSION another broker, or a write of ours whose reply was lost, has taken the block: skip it.
+    // BAD_VERSION means that another broker, or our own write whose reply was lost, took the block. Try the next.
     if (reply.code === ZkCode.OK) return block;
   }
 }
 
-/** Whether the znode is there or not. */
+/** Sets the znode's data, creating the znode if necessary. */
 function* writeOrCreate(path: string, data: Buffer): Step<void> {
   const write = setData(path, data);
   const first = expectCode(write, yield* askOne(write), ZkCode.NO_NODE);
@@ -151,7 +151,7 @@ function* writeOrCreate(path: string, data: Buffer): Step<void> {
   expectCode(write, yield* askOne(write));
 }
 
-/** An entity's overrides; none where it has no znode. Throws ERR_ZNODE. */
+/** Reads an entity's config overrides, which are empty if it has no znode. Throws ERR_ZNODE. */
 export function* readConfig(entity: ConfigEntity): Step<EntityConfig> {
   const path = paths.config(entity.type, entity.name);
   const request = getData(path);
@@ -159,9 +159,9 @@ export function* readConfig(entity: ConfigEntity): Step<EntityConfig> {
 }
 
 /**
- * Replaces an entity's overrides by what `change` makes of them, and tells every broker; `change` may be called again
- * with later ones, and says that nothing is to be written by undefined. `current` throws ERR_ZNODE where they can't be
- * read: who keeps nothing of them need not ask.
+ * Replaces an entity's config overrides with the result of `change`, and notifies all brokers. After a conflicting
+ * write `change` is called again. It returns undefined to write nothing. `current` throws ERR_ZNODE if the stored
+ * config is malformed, so a caller that replaces the whole config need not call it.
  */
 export function* changeConfig(
   entity: ConfigEntity,
@@ -171,7 +171,7 @@ export function* changeConfig(
   for (let written: Buffer | undefined; ;) {
     const read = getData(path);
     const found = expectCode(read, yield* askOne(read), ZkCode.NO_NODE);
-    // A write of ours whose reply was lost.
+    // Our previous write succeeded, but its reply was lost.
     if (written !== undefined && found.data?.equals(written) === true) break;
     const next = change(() => decodeConfig(path, found.data));
     if (next === undefined) return;
@@ -186,21 +186,21 @@ export function* changeConfig(
   yield* announceConfigChange(entity);
 }
 
-/** How many partitions the topic has; undefined where there is no such topic. Source: KafkaZkClient.getTopicPartitionCount. */
+/** The topic's partition count, or undefined if it does not exist. Source: KafkaZkClient.getTopicPartitionCount. */
 export function* countPartitions(topic: string): Step<number | undefined> {
   const request = getData(paths.topic(topic));
   const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
   return found.code === ZkCode.NO_NODE ? undefined : decodeTopic(topic, found.data).partitions.size;
 }
 
-/** Throws ERR_ZNODE_NAME where no znode can bear the group's name. Source: KafkaZkClient.setOrCreateConsumerOffset. */
+/** Throws ERR_ZNODE_NAME if the group is not a valid znode name. Source: KafkaZkClient.setOrCreateConsumerOffset. */
 export function* writeConsumerOffset(group: string, topic: string, partition: number, offset: number): Step<void> {
   yield* writeOrCreate(checkPath(paths.consumerOffset(group, topic, partition)), Buffer.from(String(offset)));
 }
 
 /**
- * Undefined where none is stored. Throws ERR_ZNODE_NAME where no znode can bear the group's name, ERR_ZNODE where the
- * znode holds no offset. Source: KafkaZkClient.getConsumerOffset.
+ * Returns undefined if no offset is stored. Throws ERR_ZNODE_NAME if the group is not a valid znode name, and ERR_ZNODE
+ * if the data is not an offset. Source: KafkaZkClient.getConsumerOffset.
  */
 export function* readConsumerOffset(group: string, topic: string, partition: number): Step<number | undefined> {
   const path = checkPath(paths.consumerOffset(group, topic, partition));
@@ -212,7 +212,7 @@ export function* readConsumerOffset(group: string, topic: string, partition: num
   return Number(text);
 }
 
-/** Asks the controller to delete a topic; asking twice is the same. False where there is no such topic. */
+/** Asks the controller to delete a topic. Idempotent. Returns false if the topic does not exist. */
 export function* queueTopicDeletion(topic: string): Step<boolean> {
   const request = exists(paths.topic(topic));
   const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
@@ -221,11 +221,14 @@ export function* queueTopicDeletion(topic: string): Step<boolean> {
   return true;
 }
 
-/** Whether the controller tells brokers of one of these topics: it does from the first leader on, until the topic is to be deleted. */
+/**
+ * Whether the controller includes any of these topics in the metadata that it sends to brokers. It does so from a
+ * topic's first leader election until the topic is marked for deletion.
+ */
 export function* isAnyToldOf(topics: readonly string[]): Step<boolean> {
   const list = getChildren(paths.deleteTopics);
   const [reply] = yield* askCurrent([list]);
-  // Looked at first: the topic's own znodes go before the request to delete it.
+  // Read the deletion markers first, because a topic's own znodes are removed before its marker.
   const deleting = new Set(expectCode(list, must(reply, list.op), ZkCode.NO_NODE).children);
   for (const topic of topics) {
     if (deleting.has(topic)) continue;
@@ -235,7 +238,7 @@ export function* isAnyToldOf(topics: readonly string[]): Step<boolean> {
   return false;
 }
 
-/** Those that have no state znode by now: deleted, or still without a first leader. */
+/** Returns the partitions that have no state znode: they are deleted, or have never had a leader. */
 export function* withoutState<P extends { readonly topic: string; readonly partition: number }>(
   partitions: readonly P[],
 ): Step<P[]> {
@@ -245,13 +248,13 @@ export function* withoutState<P extends { readonly topic: string; readonly parti
   return partitions.filter((_, index) => replies[index]?.code === ZkCode.NO_NODE);
 }
 
-/** Tells every broker to read an entity's configuration again. */
+/** Notifies all brokers to reload an entity's config. */
 export function* announceConfigChange(entity: ConfigEntity): Step<void> {
   const request = create(paths.newConfigChange, encodeConfigChange(entity), "persistentSequential");
   expectCode(request, yield* askOne(request));
 }
 
-/** Tells the controller that this broker has lost a log directory. Source: KafkaZkClient.propagateLogDirEvent. */
+/** Notifies the controller of a log directory failure on this broker. Source: KafkaZkClient.propagateLogDirEvent. */
 export function* announceLogDirFailure(brokerId: number): Step<void> {
   const request = create(paths.newLogDirEvent, encodeLogDirEvent(brokerId), "persistentSequential");
   expectCode(request, yield* askOne(request));

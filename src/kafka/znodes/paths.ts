@@ -1,4 +1,4 @@
-/** Where Kafka 2.7.1 keeps what in ZooKeeper. Source: core/src/main/scala/kafka/zk/ZkData.scala. */
+/** The ZooKeeper paths of Kafka 2.7.1. Source: core/src/main/scala/kafka/zk/ZkData.scala. */
 export const paths = {
   controller: "/controller",
   controllerEpoch: "/controller_epoch",
@@ -21,12 +21,12 @@ export const paths = {
   partitionState: (topic: string, partition: number): string =>
     `/brokers/topics/${topic}/partitions/${partition}/state`,
   deleteTopic: (topic: string): string => `/admin/delete_topics/${topic}`,
-  /** Where consumers of before 0.8.2 commit; the group is any text. */
+  /** Where consumers older than 0.8.2 commit offsets. The group can be any string. */
   consumerOffset: (group: string, topic: string, partition: number): string =>
     `/consumers/${group}/offsets/${topic}/${partition}`,
-  /** `name` is sanitised already; a user's client is `<user>/clients/<client>` of the type users. */
+  /** `name` must be sanitised. A user's client has type `users` and name `<user>/clients/<client>`. */
   config: (type: ConfigEntityType, name: string): string => `/config/${type}/${name}`,
-  /** Names that a sequential create completes with ten digits. */
+  /** Prefixes to which a sequential create appends ten digits. */
   newConfigChange: "/config/changes/config_change_",
   newIsrChange: "/isr_change_notification/isr_change_",
   newLogDirEvent: "/log_dir_event_notification/log_dir_event_",
@@ -35,7 +35,7 @@ export const paths = {
 export const configEntityTypes = ["topics", "clients", "users", "brokers"] as const;
 export type ConfigEntityType = (typeof configEntityTypes)[number];
 
-/** Every broker makes these at its start, without data. */
+/** Every broker creates these at startup, without data. */
 export const persistentPaths: readonly string[] = [
   "/consumers",
   paths.brokerIds,

@@ -1,8 +1,8 @@
 import { OperationalError } from "../../lib/error.ts";
 
 /**
- * What Kafka asks of ZooKeeper, as values. A step (an operation of several requests) is a generator that yields
- * batches of them and is resumed with their replies, one for each in the same order; what runs it owns the client.
+ * ZooKeeper requests as plain values. A step is an operation of several requests: a generator that yields batches of
+ * requests and is resumed with their replies, in the same order. The code that runs the step owns the client.
  */
 export type Step<T> = Generator<readonly ZkRequest[], T, readonly ZkReply[]>;
 
@@ -22,7 +22,7 @@ export type ZkRead = {
 
 export type ZkCheck = { readonly op: "check"; readonly path: string; readonly version: number };
 
-/** What the same session reads next is no older than this. */
+/** Later reads in the same session see everything that was committed before the sync. */
 export type ZkSync = { readonly op: "sync"; readonly path: string };
 
 export type ZkRequest =
@@ -32,26 +32,26 @@ export type ZkRequest =
   | { readonly op: "multi"; readonly ops: readonly (ZkWrite | ZkCheck)[] };
 
 export interface ZkStat {
-  /** Of the znode's creation. */
+  /** The zxid that created the znode. */
   readonly czxid: number;
-  /** Of the last change of its data. */
+  /** The zxid of the last change to its data. */
   readonly mzxid: number;
-  /** Milliseconds since the Unix epoch, of the creation. */
+  /** Creation time in milliseconds since the Unix epoch. */
   readonly ctime: number;
   readonly version: number;
   /** The owner's session; 0 for a persistent znode. */
   readonly ephemeralOwner: bigint;
 }
 
-/** What a request has no answer to give is empty: null data, no stat, no children, an empty path, no results. */
+/** Fields that do not apply to the request are empty: null data, no stat, no children, an empty path, no results. */
 export interface ZkReply {
-  /** Of `ZkCode`; of a multi, the code of the operation that failed. */
+  /** A `ZkCode`. For a multi, the code of the operation that failed. */
   readonly code: number;
   readonly data: Buffer | null;
-  /** After getData, exists and setData; in a multi after setData. */
+  /** Set for getData, exists and setData, including setData in a multi. */
   readonly stat: ZkStat | undefined;
   readonly children: readonly string[];
-  /** The path that a create made. */
+  /** The path of the created znode. */
   readonly path: string;
   /** One for each operation of a multi. */
   readonly results: readonly ZkReply[];
@@ -87,12 +87,15 @@ export const setData = (path: string, data: Buffer | null, version = anyVersion)
 });
 export const remove = (path: string, version = anyVersion): ZkWrite => ({ op: "delete", path, version });
 
-/** Replies to a batch, which must not be empty on the wire. */
+/** Sends a batch and returns its replies. An empty batch is not sent. */
 export function* ask(requests: readonly ZkRequest[]): Step<readonly ZkReply[]> {
   return requests.length === 0 ? [] : yield requests;
 }
 
-/** Replies to reads that show all that this broker may have heard of: the member that it asks may lag behind the one that the controller asks. */
+/**
+ * Sends reads after a sync, so that they reflect everything this broker may have heard from the controller. The
+ * broker's ZooKeeper server may lag behind the controller's.
+ */
 export function* askCurrent(reads: readonly ZkRequest[]): Step<readonly ZkReply[]> {
   return reads.length === 0 ? [] : (yield [{ op: "sync", path: "/" }, ...reads]).slice(1);
 }
@@ -103,7 +106,7 @@ export function* askOne(request: ZkRequest): Step<ZkReply> {
   return reply;
 }
 
-/** ERR_ZOOKEEPER: a reply that the request has no use for. */
+/** Creates the ERR_ZOOKEEPER error for an unexpected reply code. */
 export function unexpected(request: ZkRequest, reply: ZkReply): OperationalError {
   const where =
     request.op === "multi"
@@ -112,7 +115,7 @@ export function unexpected(request: ZkRequest, reply: ZkReply): OperationalError
   const name = Object.entries(ZkCode).find(([, code]) => code === reply.code)?.[0] ?? String(reply.code);
   return new OperationalError(
     "ERR_ZOOKEEPER",
-    `ZooKeeper answered ${name} to ${where}; look at its log and at the znode's ACL`,
+    `ZooKeeper returned ${name} for ${where}; check its log and the znode's ACL`,
   );
 }
 
@@ -122,7 +125,7 @@ export function expectCode(request: ZkRequest, reply: ZkReply, ...also: readonly
   return reply;
 }
 
-/** The children, sorted; none where the znode does not exist. */
+/** Returns the sorted children, or none if the znode does not exist. */
 export function* listChildren(path: string, watch = false): Step<string[]> {
   const request = getChildren(path, watch);
   const reply = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);

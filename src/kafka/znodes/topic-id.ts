@@ -4,10 +4,10 @@ import type { TopicZnode } from "./topic.ts";
 const reserved: readonly string[] = ["AAAAAAAAAAAAAAAAAAAAAA", "AAAAAAAAAAAAAAAAAAAAAQ"];
 
 /**
- * A topic's id towards clients, as 22 characters of URL-safe base64. A `topic_id` in the topic's znode (written by
- * 2.8 and later) wins. Otherwise every broker derives the same one from the cluster's id, the topic's name and the
- * czxid of its znode, so that a topic that is deleted and made again gets another id. It has the form of a random
- * UUID (version 4), is none of the reserved ids and does not start with a dash, like those that Uuid.randomUuid makes.
+ * The topic id that clients see, as 22 characters of URL-safe base64. A `topic_id` in the topic's znode (written by 2.8
+ * and later) takes precedence. Otherwise every broker derives the same id from the cluster id, the topic name and the
+ * znode's czxid, so a deleted and recreated topic gets a new id. Like the ids from Uuid.randomUuid, it has the form of
+ * a version 4 UUID, is not reserved and does not start with a dash.
  */
 export function topicId(clusterId: string, topic: string, topicCzxid: number, rest: TopicZnode["rest"]): string {
   const given = rest["topic_id"];

@@ -1,7 +1,7 @@
 import { badZnode, decodeJson, encodeJson, type Json, type JsonObject, type ZnodeObject } from "./json.ts";
 import { paths } from "./paths.ts";
 
-/** `replicas` holds those that a reassignment adds or removes as well. The first is the preferred leader. */
+/** `replicas` includes those that a reassignment is adding or removing. The first is the preferred leader. */
 export interface ReplicaAssignment {
   readonly replicas: readonly number[];
   readonly adding: readonly number[];
@@ -12,7 +12,7 @@ export function assign(replicas: readonly number[]): ReplicaAssignment {
   return { replicas, adding: [], removing: [] };
 }
 
-/** Where the reassignment, if any, is going. */
+/** The replicas that remain once any reassignment completes. */
 export function targetReplicas(assignment: ReplicaAssignment): readonly number[] {
   return assignment.replicas.filter((replica) => !assignment.removing.includes(replica));
 }
@@ -25,13 +25,13 @@ export function isBeingReassigned(assignment: ReplicaAssignment): boolean {
 export interface TopicZnode {
   /** By partition, ascending. */
   readonly partitions: ReadonlyMap<number, ReplicaAssignment>;
-  /** Every key that is not about replicas, such as `topic_id` of 2.8 and later: kept when the znode is written again. */
+  /** All keys unrelated to replicas, such as `topic_id` in 2.8 and later. They are preserved on rewrite. */
   readonly rest: JsonObject;
 }
 
 /**
- * Version 2, or the higher one that the znode had: a later version's readers find their keys again. Source:
- * ZkData.scala, TopicZNode.
+ * Writes version 2, or keeps the znode's version if it is higher, so that later Kafka versions still read their keys.
+ * Source: ZkData.scala, TopicZNode.
  */
 export function encodeTopic(znode: TopicZnode): Buffer {
   const partitions: Record<string, Json> = {};
@@ -69,14 +69,14 @@ function replicasOf(json: ZnodeObject | undefined, key: string): number[] {
   return json?.has(key) === true ? json.ints(key) : [];
 }
 
-/** …/partitions/P/state: who leads a partition and who is in sync. `zkVersion` is the znode's version, its CAS token. */
+/** …/partitions/P/state: a partition's leader and ISR. `zkVersion` is the znode's version, for conditional updates. */
 export interface LeaderAndIsr {
   /** -1: none. */
   readonly leader: number;
   readonly leaderEpoch: number;
   readonly isr: readonly number[];
   readonly zkVersion: number;
-  /** Of the controller that decided so. */
+  /** Epoch of the controller that decided this state. */
   readonly controllerEpoch: number;
 }
 

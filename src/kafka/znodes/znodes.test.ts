@@ -142,11 +142,11 @@ describe("a broker's registration", () => {
   test.each([
     ["version 0", { version: 0 }],
     ["no version", { host: "x" }],
-    ["an endpoint that is none", { version: 2, endpoints: ["localhost"] }],
+    ["a malformed endpoint", { version: 2, endpoints: ["localhost"] }],
     ["a listener without a protocol", { version: 4, endpoints: ["A://h:1"], listener_security_protocol_map: {} }],
     ["an unknown protocol", { version: 2, endpoints: ["A://h:1"] }],
-    ["endpoints that are no list", { version: 2, endpoints: "PLAINTEXT://h:1" }],
-  ])("with %s is an operational failure that names the znode", (_what, value) => {
+    ["endpoints that are not a list", { version: 2, endpoints: "PLAINTEXT://h:1" }],
+  ])("with %s throws ERR_ZNODE with the znode's path", (_what, value) => {
     expect(failureOf(() => decodeBrokerRegistration(7, text(value)))).toContain("ERR_ZNODE znode /brokers/ids/7: ");
   });
 });
@@ -174,7 +174,7 @@ describe("a topic's znode", () => {
     ]).toEqual([false, true]);
   });
 
-  test("keeps what it does not know when it is written again", () => {
+  test("preserves unknown keys when it is rewritten", () => {
     const data = text({
       version: 3,
       topic_id: "Zm9vYmFyYmF6cXV4cXV1eA",
@@ -207,12 +207,12 @@ describe("a topic's znode", () => {
     '{"partitions":{"0":[1.5]}}',
     '{"partitions":{"99999999999":[1]}}',
     '{"partitions":{},"adding_replicas":3}',
-  ])("that holds %s is an operational failure that names it", (data) => {
+  ])("containing %s throws ERR_ZNODE with its path", (data) => {
     expect(failureOf(() => decodeTopic("orders", text(data)))).toContain("ERR_ZNODE znode /brokers/topics/orders: ");
   });
 });
 
-test("a partition's state carries the znode's version as its token", () => {
+test("a partition's state carries the znode's version as zkVersion", () => {
   const path = paths.partitionState("t", 4);
   const state = { leader: -1, leaderEpoch: 7, isr: [3, 1], controllerEpoch: 2 };
   expect(path).toBe("/brokers/topics/t/partitions/4/state");
@@ -232,7 +232,7 @@ test("a partition's state carries the znode's version as its token", () => {
   );
 });
 
-test("the znodes of the cluster and the controller", () => {
+test("the cluster and controller znodes round-trip", () => {
   expect(encodeController(3, 12).toString()).toBe('{"version":1,"brokerid":3,"timestamp":"12"}');
   expect(decodeController(text('{"version":2,"brokerid":3,"timestamp":"12","kraftControllerEpoch":-1}'))).toBe(3);
   expect([encodeControllerEpoch(9).toString(), decodeControllerEpoch(text("9"))]).toEqual(["9", 9]);
@@ -260,7 +260,7 @@ test("the znodes of the cluster and the controller", () => {
     expect(failureOf(() => decodeFeatureZnode(text(bad)))).toContain("/feature");
 });
 
-test("configurations and the announcement of their changes", () => {
+test("configs and config change notifications round-trip", () => {
   const config = new Map([
     ["a", "1"],
     ["__proto__", "2"],
@@ -288,7 +288,7 @@ test("configurations and the announcement of their changes", () => {
   }
 });
 
-test("notifications and the preferred election name partitions", () => {
+test("notifications and preferred replica elections round-trip", () => {
   const partitions = [
     { topic: "a", partition: 1 },
     { topic: "b", partition: 0 },
@@ -313,7 +313,7 @@ describe("names", () => {
     expect(failureOf(() => desanitizeName("%zz"))).toContain("ERR_ZNODE_NAME");
   });
 
-  test("come back as they were", () => {
+  test("round-trip", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), (name) => {
         expect(desanitizeName(sanitizeName(name))).toBe(name);
@@ -336,7 +336,7 @@ describe("names", () => {
 });
 
 describe("a topic's id", () => {
-  test("is the same everywhere, another one for another cluster, topic or czxid, and looks like a random UUID", () => {
+  test("is deterministic, differs by cluster, topic and czxid, and looks like a random UUID", () => {
     const seen = new Set<string>();
     for (const cluster of ["a", "b"]) {
       for (let czxid = 1; czxid < 400; czxid++) {
@@ -353,7 +353,7 @@ describe("a topic's id", () => {
     expect(topicId("a", "orders", 1, {})).toBe("LntSSYoTRKiqL6JXdwzArw");
   });
 
-  test("is the znode's own where it has one, but for reserved ids and what is no id", () => {
+  test("is the znode's topic_id, unless that is reserved or malformed", () => {
     const derived = topicId("a", "orders", 1, {});
     expect(topicId("a", "orders", 1, { topic_id: "Zm9vYmFyYmF6cXV4cXV1eA" })).toBe("Zm9vYmFyYmF6cXV4cXV1eA");
     for (const given of [
@@ -384,7 +384,7 @@ describe("steps", () => {
   }
   const broker: BrokerRegistration = { id: 1, endpoints: [], rack: null, jmxPort: -1, features: new Map() };
 
-  test("make the persistent paths, also where others make them at once; a second time nothing is written", () => {
+  test("create the persistent paths, even concurrently, and write nothing the second time", () => {
     const { zk } = world();
     for (const path of persistentPaths) expect(zk.data(path)).toBeNull();
     const again = createPersistentPaths();
@@ -399,13 +399,13 @@ describe("steps", () => {
     for (const path of persistentPaths) expect(fresh.data(path)).toBeNull();
   });
 
-  test("give every broker the first cluster id, and each a number of its own", () => {
+  test("give every broker the first cluster id and a unique broker id", () => {
     const { run } = world();
     expect([run(createOrGetClusterId("one")), run(createOrGetClusterId("two"))]).toEqual(["one", "one"]);
     expect([run(generateBrokerId()), run(generateBrokerId())]).toEqual([1, 2]);
   });
 
-  test("register a broker: data in version 1, the czxid as epoch, an old session's znode replaced, another's respected", () => {
+  test("register a broker with the czxid as its epoch, replacing only its own earlier session's znode", () => {
     const { zk, run } = world();
     const [first, second, thief] = [
       zk.connect(() => undefined),
@@ -426,7 +426,7 @@ describe("steps", () => {
     );
   });
 
-  test("take producer ids in blocks that follow each other; a block that somebody else has taken is skipped", () => {
+  test("allocate consecutive producer id blocks, skipping one that another broker took", () => {
     const { zk, run } = world();
     expect(run(takeProducerIdBlock(1))).toEqual({ brokerId: 1, first: 0, last: 999 });
     const step = takeProducerIdBlock(2);
@@ -445,7 +445,7 @@ describe("steps", () => {
     expect(failureOf(() => run(takeProducerIdBlock(1)))).toContain("no producer ids are left");
   });
 
-  test("queue a topic's deletion once, and none of a topic that does not exist", () => {
+  test("queue a topic's deletion once, and only if the topic exists", () => {
     const { zk, run } = world();
     expect(run(queueTopicDeletion("t"))).toBe(false);
     zk.apply(create(paths.topic("t"), text("{}")));
@@ -453,7 +453,7 @@ describe("steps", () => {
     expect(zk.children(paths.deleteTopics)).toEqual(["t"]);
   });
 
-  test("announce each failure of a log directory in a znode of its own, as the controller reads it", () => {
+  test("announce each log directory failure in its own znode, which the controller can decode", () => {
     const { zk, run } = world();
     run(announceLogDirFailure(7));
     run(announceLogDirFailure(7));
@@ -466,7 +466,7 @@ describe("steps", () => {
     }
   });
 
-  test("know of which topics the controller tells brokers: those with a leader that are to stay, as of this moment", () => {
+  test("detect topics that have had a leader and are not being deleted, even on a lagging server", () => {
     const { zk, run } = world();
     for (const path of [paths.topic("new"), paths.topic("led"), paths.partitions("led")]) zk.apply(create(path, null));
     expect([run(isAnyToldOf([])), run(isAnyToldOf(["new", "gone"])), run(isAnyToldOf(["new", "led"]))]).toEqual([
@@ -479,14 +479,14 @@ describe("steps", () => {
     expect(run(isAnyToldOf(["new", "led"]))).toBe(false);
   });
 
-  test("count a topic's partitions as its znode has them", () => {
+  test("count a topic's partitions from its znode", () => {
     const { zk, run } = world();
     expect(run(countPartitions("t"))).toBeUndefined();
     zk.apply(create(paths.topic("t"), text({ version: 1, partitions: { 0: [1], 1: [1], 7: [2] } })));
     expect(run(countPartitions("t"))).toBe(3);
   });
 
-  test("write a consumer's offset as decimal text, parents and all, and read it back", () => {
+  test("write a consumer offset as decimal text, creating parents, and read it back", () => {
     const { zk, run } = world();
     expect(run(readConsumerOffset("g", "t", 3))).toBeUndefined();
     run(writeConsumerOffset("g", "t", 3, 12));
@@ -499,10 +499,10 @@ describe("steps", () => {
     expect(run(readConsumerOffset("g", "t", 3))).toBeUndefined();
   });
 
-  test("of two that write a consumer's first offset at once, the later one's stays, whichever makes the znode", () => {
+  test("keep the later of two concurrent first offset commits, whichever creates the znode", () => {
     const { zk, run } = world();
     const path = paths.consumerOffset("g", "t", 0);
-    // Both are told that there is no znode; each then goes on behind the other.
+    // Both first see that the znode is missing; then they finish one after the other.
     for (const order of [
       ["4", "5"],
       ["5", "4"],
@@ -521,7 +521,7 @@ describe("steps", () => {
     }
   });
 
-  test("take no group whose name no znode can bear, and no text that is no offset", () => {
+  test("reject group names that are invalid znode names, and data that is not an offset", () => {
     const { zk, run } = world();
     for (const group of ["", ".", "..", "a//b", "/a", "a/", "../brokers", "a\u0000", "\ud83d\ude00"]) {
       expect(failureOf(() => run(writeConsumerOffset(group, "t", 0, 1)))).toContain("ERR_ZNODE_NAME");
@@ -539,7 +539,7 @@ describe("steps", () => {
     expect(run(readConsumerOffset("g", "t", 0))).toBe(-7);
   });
 
-  test("follow configuration changes: in order, each once, with what is configured now; old ones are removed", () => {
+  test("deliver config changes once, in order and with current values, and remove old notifications", () => {
     const { zk, run } = world();
     const reader = new ConfigChangeReader();
     const fired: string[] = [];

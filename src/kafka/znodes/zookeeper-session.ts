@@ -19,8 +19,8 @@ export interface ZnodeEvent {
 }
 
 /**
- * Carries out what steps ask of ZooKeeper, on a client. A batch's requests are pipelined. A request whose reply was
- * lost with a connection is sent again in the same session (see ZooKeeperClient).
+ * Runs the requests of steps on a ZooKeeper client. The requests of a batch are pipelined. A request whose reply was
+ * lost with its connection is resent in the same session (see ZooKeeperClient).
  */
 export class ZooKeeperSession {
   readonly client: ZooKeeperClient;
@@ -30,12 +30,12 @@ export class ZooKeeperSession {
     this.client = client;
   }
 
-  /** 0 where there is none. */
+  /** 0 if there is no session. */
   get sessionId(): bigint {
     return this.client.session?.id ?? 0n;
   }
 
-  /** Rejects with ERR_ZOOKEEPER_SESSION where the session has ended or the client is closed. */
+  /** Rejects with ERR_ZOOKEEPER_SESSION if the session has ended or the client is closed. */
   async request(batch: readonly ZkRequest[]): Promise<readonly ZkReply[]> {
     return Promise.all(batch.map((request) => this.#one(request)));
   }
@@ -46,7 +46,7 @@ export class ZooKeeperSession {
     return result.value;
   }
 
-  /** Each watch that a request has left fires once. Returns what ends it. */
+  /** Each watch set by a request fires once. Returns a function that removes the listener. */
   listen(listener: {
     watch(event: ZnodeEvent): void;
     sessionExpired(): void;
@@ -105,7 +105,7 @@ export class ZooKeeperSession {
     return wanted ? this.#fire : undefined;
   }
 
-  // One function for all watches: the client keeps a set of them for each path, so that a path that is read twice fires once.
+  // All watches share one function. The client keeps a set per path, so a path that is read twice fires once.
   readonly #fire = ({ type, path }: ClientEvent): void => {
     const kind = EVENT_KINDS[type];
     if (kind !== undefined) for (const watcher of this.#watchers) watcher({ kind, path });
@@ -159,7 +159,7 @@ function resultReply(result: MultiResult): ZkReply {
   }
 }
 
-/** Throws ERR_ZOOKEEPER_SESSION where the code says that the session has ended. */
+/** Throws ERR_ZOOKEEPER_SESSION if the code means that the session has ended. */
 export function refuseLostSession(code: number): void {
   if (code === ErrorCode.sessionExpired || code === ErrorCode.connectionLoss || code === ErrorCode.authFailed) {
     throw new OperationalError("ERR_ZOOKEEPER_SESSION", `the ZooKeeper session has ended (code ${code})`);

@@ -3,11 +3,11 @@ import type { Saver } from "../files/saver.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
-/** Makes a log durable and keeps its recovery point: all below it survives a loss of power. */
+/** Flushes a log and tracks its recovery point. Everything below the recovery point survives a power loss. */
 export class Flusher {
   recoveryPoint: number;
   lastFlushMs: number;
-  /** Files were created, perhaps the directory itself, since the directories were synced. */
+  /** Whether files, or the directory itself, were created since the last directory fsync. */
   newFiles = true;
 
   readonly #context: LogContext;
@@ -41,10 +41,10 @@ export class Flusher {
     this.lastFlushMs = context.clock.wallMs();
   }
 
-  /** Resolves when all below `upTo` is durable. Flushes that are asked for at the same time share one. */
+  /** Resolves when everything below `upTo` is durable. Concurrent calls share one flush. */
   async flush(upTo: number): Promise<void> {
     this.#target = Math.max(this.#target, upTo);
-    // A truncation may have lowered the target; what others ask for beyond `upTo` is not waited for.
+    // A truncation may have lowered the target. Do not wait for what other callers requested beyond `upTo`.
     while (
       this.recoveryPoint < Math.min(upTo, this.#target) ||
       this.#segments.all.some((segment) => segment.unsynced && !segment.active && segment.baseOffset <= upTo)
@@ -54,12 +54,12 @@ export class Flusher {
     }
   }
 
-  /** Resolves when the flush that is under way, if any, has ended, well or not. */
+  /** Resolves when the flush in progress, if any, has succeeded or failed. */
   async settled(): Promise<void> {
     await this.#running?.catch(() => undefined);
   }
 
-  /** The log ends at `endOffset` now. */
+  /** Called after the log is truncated to `endOffset`. */
   truncated(endOffset: number): void {
     this.recoveryPoint = Math.min(this.recoveryPoint, endOffset);
     this.#target = Math.min(this.#target, endOffset);
@@ -83,7 +83,7 @@ export class Flusher {
       if (segment.unsynced && (!segment.active || segment.baseOffset < target)) await segment.sync();
     }
     times.flushed.observe(clock.monotonicMs() - startMs);
-    // After a truncation other records stand at these offsets.
+    // After a truncation these offsets may hold different records, which this flush did not cover.
     if (truncations !== this.#truncations) return;
     this.recoveryPoint = Math.max(this.recoveryPoint, target);
     this.lastFlushMs = this.#context.clock.wallMs();

@@ -27,15 +27,15 @@ import { WriteQueue, type WriteDone } from "./write-queue.ts";
 
 export interface LogEndHooks {
   onFailure(error: Error): void;
-  /** Runs what may fail as the disk does, beside everything else. */
+  /** Runs an I/O task in the background. An I/O error fails the log. */
   background(task: () => Promise<void>): void;
-  /** Resolves with why what lies below `upTo` is not durable; undefined where it is. */
+  /** Flushes everything below `upTo`. Resolves with the error if that fails, otherwise with undefined. */
   flush(upTo: number): Promise<Error | undefined>;
 }
 
 /**
- * Where a log grows: takes batches into memory, at once, and their bytes to the tail and to the file, now or later.
- * What belongs together changes together here: end offset, active segment, leader epochs, producers.
+ * The write side of a log. Applies batches to the in-memory state synchronously, and passes their bytes to the tail
+ * cache and the write queue. The end offset, active segment, leader epochs and producer state change together here.
  */
 export class LogEnd {
   readonly segments: SegmentList;
@@ -46,15 +46,16 @@ export class LogEnd {
   readonly flusher: Flusher;
   config: LogConfig;
   producers: ProducerState;
-  /** The next record's. */
+  /** The log end offset: the offset of the next record. */
   offset: number;
   readonly #context: LogContext;
   readonly #directory: LogPath;
   readonly #hooks: LogEndHooks;
   readonly #epochSaver: Saver;
   /**
-   * The name of the first segment is durable, soon after the first record at the latest. Before that there must not be
-   * a second segment: alone it would look as if retention had removed what came before.
+   * Whether the first segment's directory entry is durable, which it becomes shortly after the first record at the
+   * latest. No second segment may be created before then: if only the second survived a crash, it would look as if
+   * retention had deleted the earlier records.
    */
   #beginsDurably: boolean;
 
@@ -93,7 +94,10 @@ export class LogEnd {
     this.flusher = new Flusher(context, { ...parts, queue: this.queue, epochSaver: this.#epochSaver });
   }
 
-  /** Appends whole batches, placed and checked. `done` is called once, with the last byte in its file, or durable where flush.messages asks for it. */
+  /**
+   * Appends complete, validated batches whose offsets are assigned. `done` is called once, when the last byte is
+   * written, or flushed if flush.messages requires it.
+   */
   append(bytes: Buffer, wallMs: number, done: WriteDone): void {
     let chunkAt = 0;
     for (let at = 0; at < bytes.length;) {
@@ -124,7 +128,7 @@ export class LogEnd {
     const lastOffset = batchLastOffset(bytes, at);
     assert(
       lastOffset >= this.offset,
-      `offset ${lastOffset} is appended to ${this.#directory.path}, which ends at ${this.offset}`,
+      `cannot append offset ${lastOffset} to ${this.#directory.path}: the log end offset is ${this.offset}`,
     );
     if (batchMagic(bytes, at) < 2) this.epochs.clear();
     else if (batchLeaderEpoch(bytes, at) >= 0)
@@ -138,7 +142,9 @@ export class LogEnd {
     this.producers.endOffset = this.offset;
   }
 
-  /** Hands over the bytes of batches that were taken in, all of one segment and the last ones there. */
+  /**
+   * Writes the bytes of batches already applied to the in-memory state. They are the last ones in the active segment.
+   */
   #write(bytes: Buffer, done: WriteDone): void {
     const segment = this.segments.active;
     const written = this.tail.add(bytes, this.offset - 1);
@@ -158,13 +164,13 @@ export class LogEnd {
     };
   }
 
-  /** A new active segment. Its base is `expectedBase`, or the log's end where that is greater. */
+  /** Rolls a new active segment. Its base offset is the greater of `expectedBase` and the log end offset. */
   roll(expectedBase: number): void {
     const base = Math.max(expectedBase, this.offset);
     const old = this.segments.active;
     if (base === old.baseOffset) {
-      // Indexes without room for a single entry: the empty segment is as good as a new one.
-      assert(old.sizeBytes === 0, `segment ${base} of ${this.#directory.path} is rolled onto itself`);
+      // The indexes are too small for even one entry. The current segment is empty, so keep using it.
+      assert(old.sizeBytes === 0, `cannot roll non-empty segment ${base} of ${this.#directory.path} at its own base offset`);
       return;
     }
     if (!this.#beginsDurably) this.#context.disk.syncDirectorySync(this.#directory.path);
@@ -192,14 +198,14 @@ export class LogEnd {
     this.flusher.newFiles = true;
   }
 
-  /** Brings the file up to date, later, where the epochs have changed. */
+  /** Schedules a write of the leader epoch checkpoint if the epochs have changed. */
   saveEpochs(): void {
     if (!this.epochs.changed) return;
     this.epochs.changed = false;
     this.#epochSaver.request();
   }
 
-  /** The segments were cut, or replaced: the log ends at `offset` now, with nothing on its way to the files. */
+  /** Resets the log end offset after segments were truncated or replaced. No writes may be pending. */
   moveBack(offset: number, producers: ProducerState): void {
     this.offset = offset;
     this.producers = producers;
@@ -212,7 +218,7 @@ export class LogEnd {
   }
 }
 
-/** v0/v1 messages do not tell the first offset of a wrapper: as far below the last one as a segment may reach. */
+/** A v0/v1 wrapper does not store its first offset, so use the lowest base from which its last offset is indexable. */
 function rollBase(bytes: Buffer, at: number): number {
   return batchMagic(bytes, at) < 2 ? Math.max(0, batchLastOffset(bytes, at) - 0x7fff_ffff) : batchBaseOffset(bytes, at);
 }

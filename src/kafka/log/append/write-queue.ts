@@ -4,20 +4,23 @@ import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { LogTimes } from "../log-times.ts";
 import type { Segment } from "../segments/segment.ts";
 
-/** A larger write holds the loop for longer than the thread pool costs. */
+/** A larger synchronous write would block the event loop for longer than a thread pool round trip takes. */
 const SYNC_BYTES_MAX = 64 * 1024;
-/** A write that took this much longer than copying its bytes met the disk instead of the page cache: the next ones leave the loop alone. */
+/**
+ * A write that takes this much longer than copying its bytes must have hit the disk rather than the page cache. The
+ * following writes are then asynchronous, to keep the event loop free.
+ */
 const SLOW_WRITE_MS = 2;
 const COPIED_BYTES_PER_MS = 500_000;
-/** What one gathered write takes at most. */
+/** Maximum size of one vectored write. */
 const GATHERED_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Undefined: the bytes are in the file, though not yet synced. */
+/** An undefined error means that the bytes are in the file, though not yet synced. */
 export type WriteDone = (error: Error | undefined) => void;
 
 interface Queued {
   readonly segment: Segment;
-  /** Empty: nothing to write, only `done` to be called in its turn. */
+  /** An empty buffer is a barrier: nothing is written, but `done` is called in queue order. */
   readonly bytes: Buffer;
   readonly position: number;
   readonly endOffset: number;
@@ -25,11 +28,12 @@ interface Queued {
 }
 
 /**
- * Writes a log's bytes in order: at once while nothing waits, the batch is small and the last write was quick; else
- * gathered and asynchronously, one write at a time. After a failure nothing is written any more.
+ * Writes a log's bytes in order. A write is synchronous if the queue is empty, the batch is small and the previous
+ * write was fast. Otherwise writes are queued, coalesced and issued asynchronously, one at a time. Nothing is written
+ * after a failure.
  */
 export class WriteQueue {
-  /** All below this offset is in the files. */
+  /** Everything below this offset is written to the files. */
   writtenOffset: number;
   failure: Error | undefined;
 
@@ -56,12 +60,12 @@ export class WriteQueue {
     this.#onFailure = options.onFailure;
   }
 
-  /** Bytes that wait, or are being written. */
+  /** Bytes that are queued or being written. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** `done` is called once: before this returns, or later. Records below `endOffset` are then in the file. */
+  /** `done` is called once, possibly before this returns. On success the records below `endOffset` are in the file. */
   write(segment: Segment, bytes: Buffer, position: number, endOffset: number, done: WriteDone): void {
     if (this.failure !== undefined) {
       done(this.failure);
@@ -72,18 +76,18 @@ export class WriteQueue {
     }
   }
 
-  /** Calls `done` once all that was handed over before is written, and before anything later is. */
+  /** Calls `done` after all earlier writes have completed and before any later one does. */
   afterWritten(segment: Segment, done: WriteDone): void {
     if (this.#draining === undefined) done(this.failure);
     else this.#enqueue({ segment, bytes: EMPTY, position: segment.sizeBytes, endOffset: this.writtenOffset, done });
   }
 
-  /** Resolves when all that was handed over by now is written, or has failed: under a constant load there may always be more. */
+  /** Resolves when all writes queued so far have completed or failed. Under steady load the queue may never empty. */
   written(segment: Segment): Promise<void> {
     return new Promise((resolve) => this.afterWritten(segment, () => resolve()));
   }
 
-  /** Resolves when nothing waits; the caller must not let anything new come in between. */
+  /** Resolves when the queue is empty. The caller must prevent new writes in the meantime. */
   async settled(): Promise<void> {
     while (this.#draining !== undefined) await this.#draining;
   }
@@ -115,7 +119,7 @@ export class WriteQueue {
   }
 
   async #drain(): Promise<void> {
-    // What the same turn appends goes into the first write too.
+    // Yield, so that other appends from the same event loop turn join the first write.
     await Promise.resolve();
     while (this.#queue.length > 0 && this.failure === undefined) {
       const run = this.#nextRun();
@@ -143,7 +147,7 @@ export class WriteQueue {
     this.#draining = undefined;
   }
 
-  /** What can go in one write: neighbours in one file. */
+  /** Dequeues the entries that fit in one write: consecutive ranges of the same file. */
   #nextRun(): Queued[] {
     let count = 0;
     let bytes = 0;

@@ -19,33 +19,33 @@ const WINDOW_BYTES_MIN = 1024;
 
 export interface PassOptions {
   readonly log: PartitionLog;
-  /** Empty. */
+  /** Must be empty. */
   readonly map: KeyMap;
-  /** Below, keys are unique. */
+  /** Keys are unique below this offset. */
   readonly firstDirty: number;
-  /** The base of a segment; all below is durable, decided and replicated. */
+  /** A segment's base offset. Everything below it is durable, replicated and outside any open transaction. */
   readonly firstUncleanable: number;
-  /** Of the log, when these offsets were read from it. */
+  /** The log's truncation count when these offsets were read. */
   readonly truncations: number;
   readonly windowBytes: number;
-  /** Looked at after every read. */
+  /** Checked after every read. */
   readonly aborted: () => boolean;
 }
 
 export type PassOutcome =
   | {
       readonly kind: "cleaned";
-      /** Below, keys are unique now. */
+      /** Keys are now unique below this offset. */
       readonly endOffset: number;
-      /** Of the segments that were looked at. */
+      /** Size of the cleaned segments before the pass. */
       readonly bytesBefore: number;
       readonly bytesAfter: number;
     }
-  /** The log was truncated or given up, or somebody asked for it; the checkpoint stays. */
+  /** The log was truncated or abandoned, or an abort was requested. The cleaner checkpoint does not move. */
   | { readonly kind: "aborted" }
   | { readonly kind: "uncleanable"; readonly problem: string };
 
-/** Ends a pass from the midst of its loops. */
+/** Thrown to end a pass from inside its nested loops. */
 class PassEnded extends Error {
   override readonly name = "PassEnded";
   readonly outcome: PassOutcome;
@@ -56,13 +56,13 @@ class PassEnded extends Error {
   }
 }
 
-/** True: enough was seen. */
+/** Returns true to stop the scan. */
 type Visitor = (buffer: Buffer, at: number, size: number) => boolean | void;
 
 /**
- * One compaction of a log: notes the last offset of every key in the dirty part, then copies segments from the log's
- * first on without what is superseded, and puts the copies in their place, neighbours together.
- * I/O errors are thrown as the disk does. Source: Cleaner (kafka.log.LogCleaner).
+ * One compaction pass over a log. Records the last offset of every key in the dirty section, then copies the segments
+ * from the start of the log without superseded records, merging adjacent segments, and swaps the copies in. I/O errors
+ * propagate unchanged. Source: Cleaner (kafka.log.LogCleaner).
  */
 export class CleanerPass {
   readonly #options: PassOptions;
@@ -91,7 +91,7 @@ export class CleanerPass {
     const { firstDirty, firstUncleanable } = this.#options;
     const endOffset = await this.#fillMap();
     if (endOffset <= firstDirty)
-      throw uncleanable(`the keys of the batch at offset ${firstDirty} do not fit log.cleaner.dedupe.buffer.size`);
+      throw uncleanable(`the keys of the batch at offset ${firstDirty} do not fit in log.cleaner.dedupe.buffer.size`);
     const horizonMs = await this.#deleteHorizon();
     const sized = [];
     for (const segment of this.#log.segments.filter((one) => one.baseOffset < endOffset)) {
@@ -100,7 +100,7 @@ export class CleanerPass {
       sized.push({ segment, offsetIndexBytes: offsets, timeIndexBytes: times });
     }
     this.#goOn();
-    // Beyond `endOffset` too, for the last segment is copied as a whole.
+    // Includes transactions beyond `endOffset`, because the last segment is copied in full.
     const transactions = new CleanedTransactions(this.#log.abortedTransactions(0, firstUncleanable));
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
     for (const group of groupSegments(sized, {
@@ -116,13 +116,13 @@ export class CleanerPass {
     return { kind: "cleaned", endOffset, bytesBefore: this.#bytesBefore, bytesAfter: this.#bytesAfter };
   }
 
-  /** After an await, and before a file is opened: those of a log that was given up are closed already. */
+  /** Call after each await and before opening a file, because an abandoned log's files are already closed. */
   #goOn(): void {
     if (this.#options.aborted() || !this.#log.isOpen || this.#log.truncations !== this.#options.truncations)
       throw new PassEnded({ kind: "aborted" });
   }
 
-  /** Notes the keys of the dirty part; where the map is full, of so much of it as fits. Returns where that ends. */
+  /** Adds the keys of the dirty section to the map until it is full. Returns the end offset of the mapped range. */
   async #fillMap(): Promise<number> {
     const { firstDirty, firstUncleanable, map } = this.#options;
     const { segments } = this.#log;
@@ -144,13 +144,13 @@ export class CleanerPass {
         return false;
       });
       if (full) return endOffset;
-      // A gap may end the segment.
+      // The segment may end with an offset gap.
       endOffset = Math.max(endOffset, next);
     }
     return endOffset;
   }
 
-  /** False: the map is full. */
+  /** Returns false if the map is full. */
   #noteKeys(buffer: Buffer, at: number, size: number, map: KeyMap): boolean {
     const reader = this.#reader;
     reader.open(buffer, at, size, UNPACKED_BYTES_MAX);
@@ -162,7 +162,7 @@ export class CleanerPass {
     return true;
   }
 
-  /** Marks of deletion, and markers of transactions, in segments that were last written by then have been seen by all who had to. */
+  /** Tombstones and transaction markers in segments last modified at or before this time may be removed. */
   async #deleteHorizon(): Promise<number> {
     const lastClean = this.#log.segments.findLast((segment) => segment.baseOffset < this.#options.firstDirty);
     return lastClean === undefined ? 0 : (await lastClean.modifiedMs()) - this.#log.config.deleteRetentionMs;
@@ -187,7 +187,7 @@ export class CleanerPass {
       await cleaned.setModified(modifiedMs);
       replaced = await this.#log.replaceSegments(sources, cleaned, this.#options.truncations);
     } finally {
-      // The files of a log that was given up are left to the next start, and to whoever removes them.
+      // An abandoned log's files are cleaned up at the next startup, or removed with its directory.
       if (!replaced) await (this.#log.isOpen ? cleaned.remove() : cleaned.close());
     }
     if (!replaced) throw new PassEnded({ kind: "aborted" });
@@ -243,7 +243,7 @@ export class CleanerPass {
     return bytes;
   }
 
-  /** Its last batch tells a producer's sequence number, and where it has none its last marker tells the epoch. */
+  /** A producer's last batch preserves its sequence number. If it has no batch, its last marker preserves its epoch. */
   #isLastOfProducer(buffer: Buffer, at: number, control: boolean): boolean {
     const producer = this.#log.producers.get(batchProducerId(buffer, at));
     if (producer === undefined) return false;
@@ -253,7 +253,10 @@ export class CleanerPass {
       : batchLastOffset(buffer, at) === last.lastOffset;
   }
 
-  /** Visits the segment's batches from the one that holds `offset` on, perhaps from some before it. True: as the visitor said. */
+  /**
+   * Visits the segment's batches, starting at or before the one that contains `offset`. Returns true if the visitor
+   * stopped the scan.
+   */
   #walk(segment: Segment, offset: number, visit: Visitor, afterWindow?: () => Promise<void>): Promise<boolean> {
     this.#goOn();
     return segment.use(async (file) => {
@@ -265,14 +268,14 @@ export class CleanerPass {
         let at = 0;
         let size = declaredBatchSize(window, 0, filled);
         for (; size > 0 && size <= filled - at; size = declaredBatchSize(window, at, filled)) {
-          if (!batchChecksumHolds(window, at, size)) throw damaged(window, at, "its checksum does not hold");
+          if (!batchChecksumHolds(window, at, size)) throw damaged(window, at, "checksum mismatch");
           if (visit(window, at, size) === true) return true;
           at += size;
         }
         if (size < 0 || size > end - position - at)
-          throw uncleanable(`segment ${segment.baseOffset} holds no whole batch at position ${position + at}`);
+          throw uncleanable(`segment ${segment.baseOffset} has no complete batch at position ${position + at}`);
         if (at === 0 && size === 0)
-          throw uncleanable(`segment ${segment.baseOffset} is cut off at position ${position}`);
+          throw uncleanable(`segment ${segment.baseOffset} is truncated at position ${position}`);
         await afterWindow?.();
         if (at === 0) window = Buffer.allocUnsafeSlow(size);
         position += at;
@@ -285,12 +288,12 @@ export class CleanerPass {
 interface CopyRules {
   readonly endOffset: number;
   readonly transactions: CleanedTransactions;
-  /** Neither marks of deletion nor markers of transactions go. */
+  /** Whether tombstones and transaction markers are retained. */
   readonly keepsDeletions: boolean;
 }
 
 function damaged(buffer: Buffer, at: number, problem: string): PassEnded {
-  return uncleanable(`the batch that ends at offset ${batchLastOffset(buffer, at)} is damaged: ${problem}`);
+  return uncleanable(`the batch that ends at offset ${batchLastOffset(buffer, at)} is corrupt: ${problem}`);
 }
 
 function uncleanable(problem: string): PassEnded {

@@ -14,15 +14,15 @@ const TRANSACTIONAL = [1, 2];
 const IDEMPOTENT = 3;
 
 /**
- * A log that is compacted, killed and left without power, beside one that keeps all. It is flushed before a loss of
- * power: of a compacted log a recovery can't tell what was lost between two segments from what was cleaned away.
+ * A log that is compacted, killed and loses power, compared with a reference log that is never compacted. It is flushed
+ * before each power loss, because recovery cannot tell records lost between segments from compacted ones.
  */
 class History {
   readonly prng: Prng;
   readonly bench: CleanerBench;
   readonly all = new LogBench({ segmentBytes: 1e8, cleanupPolicy: ["compact"] }, { tailBytesMax: 1e8 });
   #records = 0;
-  /** What is read from it is as it was appended. */
+  /** The tail cache returns batches as they were appended, without compaction. */
   readonly #tailBytesMax: number;
   readonly seen = new Set<string>();
 
@@ -62,7 +62,7 @@ class History {
       else if (draw < 18) await this.#pass(prng.chance(1, 2) ? prng.pick(["kill", "powerLoss"]) : undefined);
       else if (draw < 19 && prng.chance(1, 3)) await this.#crash(prng.pick(["kill", "powerLoss"]));
     }
-    // What is open ends, and all is cleaned.
+    // End all open transactions and compact everything.
     for (const producerId of TRANSACTIONAL) this.#endTxn(producerId);
     for (let count = bench.log.segments.length; bench.log.segments.length === count;) this.#append();
     for (const producerId of TRANSACTIONAL) this.#endTxn(producerId);
@@ -72,7 +72,7 @@ class History {
     await bench.settle(bench.log.close());
     expect(bench.node.resources.files).toEqual([]);
     await bench.reopen({ clean: true });
-    await this.#check("a clean stop");
+    await this.#check("a clean shutdown");
   }
 
   #append(): void {
@@ -160,7 +160,7 @@ class History {
     this.#take(marker);
   }
 
-  /** A pass, to its end or to a crash in its midst. */
+  /** Runs one pass, either to completion or until a crash. */
   async #pass(crash: "kill" | "powerLoss" | undefined): Promise<void> {
     const { bench } = this;
     if (crash === undefined) {
@@ -183,7 +183,7 @@ class History {
     await bench.world.run({ until: () => settled || struck, withinMs: 60_000 });
     bench.node.disk.inject = undefined;
     if (struck) await this.#restart(crash, recoveryPoint);
-    else await this.#check("a pass that was not struck");
+    else await this.#check("a pass that did not crash");
   }
 
   async #crash(crash: "kill" | "powerLoss"): Promise<void> {
@@ -199,7 +199,7 @@ class History {
     bench.node.start();
     await bench.reopen({ clean: false, recoveryPoint });
     bench.cleaner = bench.newCleaner();
-    if (bench.node.log.lines().some((line) => line.includes("compaction completed at start")))
+    if (bench.node.log.lines().some((line) => line.includes("Completing interrupted segment swap")))
       this.seen.add("completed");
     await this.#check(crash);
   }
@@ -243,7 +243,7 @@ function producersOf({ log }: LogBench): unknown {
 }
 
 test(
-  "whatever was written, cleaned and interrupted: the last values, the end and the producers are those of a log that keeps all, what is left is as it was written, and keys are unique where it is clean",
+  "random compactions and crashes preserve values, offsets and producers, and leave unique keys in the clean section",
   { timeout: 300_000 },
   async () => {
     const seen = new Set<string>();

@@ -12,7 +12,7 @@ import { CleanerBench } from "./testing.ts";
 
 const HOUR_MS = 3600_000;
 
-/** [base, last, count], control batches with a "c". */
+/** [base, last, count] of each batch, plus "c" for a control batch. */
 async function batchesOf(bench: CleanerBench): Promise<(string | number)[][]> {
   const bytes = await bench.bytes();
   const found: (string | number)[][] = [];
@@ -28,7 +28,7 @@ async function batchesOf(bench: CleanerBench): Promise<(string | number)[][]> {
   return found;
 }
 
-/** Offsets of what is stored of these keys. */
+/** Offsets of the stored records with these keys. */
 async function offsetsOf(bench: CleanerBench, ...keys: readonly string[]): Promise<number[]> {
   return (await bench.stored()).filter((one) => keys.includes(one.key ?? "null")).map((one) => one.offset);
 }
@@ -48,8 +48,8 @@ const txn = (producerId: number, baseSequence = 0): object => ({
   transactional: true,
 });
 
-describe("what stays", () => {
-  test("is the last record of each key, at its own offset, and nothing without a key", async () => {
+describe("compaction", () => {
+  test("keeps the last record of each key at its offset, and drops records without a key", async () => {
     const bench = new CleanerBench();
     for (let round = 0; round < 6; round++) bench.put([`a=${round}`, `b=${round}`, `only-${round}=x`]);
     bench.log.appendAsFollower(
@@ -70,7 +70,7 @@ describe("what stays", () => {
     for (const one of await bench.stored()) expect(one).toEqual(known.get(one.offset));
   });
 
-  test("with a batch, a segment or all of them superseded, ends where it ended, and grows on", async () => {
+  test("keeps the log end offset when whole segments are superseded, and accepts further appends", async () => {
     const bench = new CleanerBench();
     for (let round = 0; round < 40; round++) bench.put([`a=${"x".repeat(100)}`]);
     await bench.ready();
@@ -82,7 +82,7 @@ describe("what stays", () => {
     expect((await bench.fold()).get("a")).toBe("last");
   });
 
-  test("of a key that was deleted is the mark, until its segment was last written delete.retention.ms before the newest clean one", async () => {
+  test("keeps a tombstone until its segment is delete.retention.ms older than the newest clean one", async () => {
     const bench = new CleanerBench({ deleteRetentionMs: HOUR_MS });
     bench.put(["a=1", "b=1"]);
     bench.put(["a", "c=1"]);
@@ -95,7 +95,7 @@ describe("what stays", () => {
     await bench.clean();
     bench.put(["e=1"]);
     await bench.roll();
-    // The newest clean segment is an hour less a second younger: not yet.
+    // The newest clean segment is one second less than an hour newer, so the tombstone stays.
     await bench.clean();
     expect(await offsetsOf(bench, "a")).toEqual([2]);
     await bench.run(2000);
@@ -107,7 +107,7 @@ describe("what stays", () => {
     expect([await offsetsOf(bench, "a"), (await bench.fold()).has("a")]).toEqual([[], false]);
   });
 
-  test("keeps the time of the segments it came from, so that marks of deletion do not stay for ever", async () => {
+  test("preserves segment modification times, so that tombstones eventually expire", async () => {
     const bench = new CleanerBench({ segmentBytes: 400 });
     bench.put(["a=1"]);
     await bench.roll();
@@ -119,7 +119,7 @@ describe("what stays", () => {
     expect(await bench.settle(bench.log.segments[0]?.modifiedMs() ?? Promise.resolve(1))).toBe(modified);
   });
 
-  test("is all that the map had no room for: the next pass goes on there", async () => {
+  test("stops when the key map is full and resumes there in the next pass", async () => {
     const bench = new CleanerBench({}, { settings: { dedupeBufferBytes: 24 * 10, ioBufferLoadFactor: 0.5 } });
     for (let round = 0; round < 4; round++)
       for (const key of ["a", "b", "c", "d", "e", "f", "g"]) bench.put([`${key}=${round}`, `${key}${round}=x`]);
@@ -135,7 +135,7 @@ describe("what stays", () => {
   });
 });
 
-describe("what may be cleaned", () => {
+describe("the cleanable range", () => {
   async function twoRounds(config: object = {}): Promise<CleanerBench> {
     const bench = new CleanerBench(config);
     for (let round = 0; round < 12; round++) bench.put([`a=${round}${"x".repeat(60)}`]);
@@ -143,13 +143,13 @@ describe("what may be cleaned", () => {
     return bench;
   }
 
-  test("is never the active segment", async () => {
+  test("excludes the active segment", async () => {
     const bench = await twoRounds({ segmentBytes: 100_000 });
     bench.log.setHighWatermark(bench.log.endOffset);
     expect([await bench.clean(), (await bench.stored()).length]).toEqual([false, 12]);
   });
 
-  test("is durable", async () => {
+  test("excludes unflushed segments", async () => {
     const bench = new CleanerBench();
     bench.node.disk.options.syncMs = [1e6, 1e6];
     for (let round = 0; round < 12; round++) bench.put([`a=${round}${"x".repeat(60)}`]);
@@ -158,7 +158,7 @@ describe("what may be cleaned", () => {
     expect(await bench.clean()).toBe(false);
   });
 
-  test("is below the high watermark and every transaction that is open", async () => {
+  test("ends below the high watermark and any open transaction", async () => {
     const bench = await twoRounds();
     expect(await bench.clean()).toBe(false);
     const [, second, third] = bench.log.segments;
@@ -175,7 +175,7 @@ describe("what may be cleaned", () => {
     expect(await open.clean()).toBe(true);
   });
 
-  test("waits for min.compaction.lag.ms, and is due after max.compaction.lag.ms whatever its share", async () => {
+  test("respects min.compaction.lag.ms, and is cleaned after max.compaction.lag.ms regardless of the dirty ratio", async () => {
     const bench = new CleanerBench({ minCompactionLagMs: 10_000 });
     const put = (value: number): void =>
       void bench.appendBytes(
@@ -204,7 +204,7 @@ describe("what may be cleaned", () => {
     expect(await late.clean()).toBe(false);
   });
 
-  test("is cleaned when more of it is dirty than min.cleanable.dirty.ratio, and then looked at from the log's start where the note can't be", async () => {
+  test("is cleaned above min.cleanable.dirty.ratio, from the log start if the checkpoint is out of range", async () => {
     const bench = await twoRounds({ minCleanableDirtyRatio: 0.6 });
     bench.log.setHighWatermark(bench.log.endOffset);
     bench.firstDirty = bench.log.segments[1]?.baseOffset;
@@ -219,7 +219,7 @@ describe("what may be cleaned", () => {
 });
 
 describe("transactions", () => {
-  test("that were aborted lose their records at once and their markers a pass later, past the horizon, and readers are told as long as there is something to tell", async () => {
+  test("an aborted one loses its records first, and its marker and index entry only after the delete horizon", async () => {
     const bench = new CleanerBench({ deleteRetentionMs: 0 });
     bench.put(["base=1"]);
     await bench.roll();
@@ -230,7 +230,7 @@ describe("transactions", () => {
     const marker = endTxn(bench, 5, false);
     bench.put(["c=committed"], txn(6));
     const commit = endTxn(bench, 6, true);
-    // Another batch of each, so that theirs are not the last ones.
+    // Add another batch per producer, so that the earlier ones are not kept as the producer's last.
     bench.put(["x=1"], txn(5, 2));
     endTxn(bench, 5, true);
     bench.put(["y=1"], txn(6, 1));
@@ -255,13 +255,13 @@ describe("transactions", () => {
       await bench.clean();
     }
     expect([await has(marker), bench.log.abortedTransactions(0, 1000).length]).toEqual([false, 0]);
-    // Its record is still there.
+    // The commit marker stays because its record does.
     expect(await has(commit)).toBe(true);
     const after = await bench.fold();
     for (const [key, value] of before) expect([key, after.get(key)]).toEqual([key, value]);
   });
 
-  test("leave the last batch of each producer, empty if need be, and its sequence numbers go on after a restart", async () => {
+  test("each producer's last batch is kept, empty if necessary, so sequence numbers continue after a restart", async () => {
     const bench = new CleanerBench();
     bench.put(["a=1", "b=1"], { producerId: 9, producerEpoch: 2, baseSequence: 0 });
     const last = bench.put(["a=2", "b=2"], { producerId: 9, producerEpoch: 2, baseSequence: 2 });
@@ -280,7 +280,7 @@ describe("transactions", () => {
     expect(bench.put(["a=4"], { producerId: 9, producerEpoch: 2, baseSequence: 4 })).toBe(bench.log.endOffset - 1);
   });
 
-  test("that end beyond what the map took are still aborted", async () => {
+  test("one that ends beyond the mapped range stays aborted", async () => {
     const bench = new CleanerBench(
       { segmentBytes: 2000, deleteRetentionMs: 0 },
       { settings: { dedupeBufferBytes: 24 * 10, ioBufferLoadFactor: 0.5 } },
@@ -303,8 +303,8 @@ describe("transactions", () => {
   });
 });
 
-describe("a log that can't be cleaned", () => {
-  test("for a damaged batch is left alone until the next start, says so, and serves on", async () => {
+describe("an uncleanable log", () => {
+  test("with a corrupt batch is reported once, skipped until restart, and stays usable", async () => {
     const bench = new CleanerBench();
     for (let round = 0; round < 12; round++) bench.put([`a=${round}${"x".repeat(60)}`]);
     await bench.ready();
@@ -313,7 +313,7 @@ describe("a log that can't be cleaned", () => {
     bytes[100] = (bytes[100] ?? 0) ^ 1;
     bench.write(name, bytes);
     expect([await bench.clean(), await bench.clean()]).toEqual([false, false]);
-    expect(bench.node.log.lines().filter((line) => line.includes("not compacted until the next start")).length).toBe(1);
+    expect(bench.node.log.lines().filter((line) => line.includes("Failed to compact log")).length).toBe(1);
     expect([
       bench.log.isOpen,
       bench.firstDirty,
@@ -322,7 +322,7 @@ describe("a log that can't be cleaned", () => {
     bench.put(["b=1"]);
   });
 
-  test("since the keys of one batch do not fit the map says so", async () => {
+  test("with a batch whose keys do not fit in the key map names the config to raise", async () => {
     const bench = new CleanerBench({}, { settings: { dedupeBufferBytes: 24 * 4 } });
     bench.put(["a=1", "b=1", "c=1", "d=1", "e=1"]);
     await bench.roll();
@@ -331,7 +331,7 @@ describe("a log that can't be cleaned", () => {
   });
 });
 
-describe("the exchange of segments", () => {
+describe("a segment swap", () => {
   async function dirty(config: object = {}): Promise<CleanerBench> {
     const bench = new CleanerBench({ segmentBytes: 1000, ...config }, { settings: { ioBufferBytes: 1024 * 1024 } });
     for (let round = 0; round < 36; round++) bench.put([`k${round % 6}=${round}-${"x".repeat(60)}`]);
@@ -339,7 +339,7 @@ describe("the exchange of segments", () => {
     return bench;
   }
 
-  test("leaves indexes that are those a recovery builds", async () => {
+  test("leaves the same indexes that recovery builds", async () => {
     const bench = await dirty();
     await bench.clean();
     await bench.run(2000);
@@ -354,7 +354,7 @@ describe("the exchange of segments", () => {
   });
 
   test(
-    "is not noticed by reads, lookups of times and appends, at whatever operation of the disk they come",
+    "does not affect reads, timestamp lookups or appends that arrive at any disk operation",
     { timeout: 120_000 },
     async () => {
       for (let n = 1; ; n++) {
@@ -401,7 +401,7 @@ describe("the exchange of segments", () => {
     ["retention", (bench: CleanerBench) => bench.log.deleteOldSegments().then(() => undefined)],
   ] as const) {
     test(
-      `and a ${what} that comes at whatever operation of the disk do not harm each other`,
+      `is safe against a concurrent ${what} that starts at any disk operation`,
       { timeout: 120_000 },
       async () => {
         let aborted = 0;
@@ -429,7 +429,7 @@ describe("the exchange of segments", () => {
           expect([n, bench.context.ioErrors]).toEqual([n, []]);
           const wasOpen = bench.log.isOpen;
           if (wasOpen) {
-            // What comes now stands at offsets where other records stood.
+            // After a truncation, these records reuse earlier offsets.
             for (let round = 0; round < 10; round++) bench.put([`new${round}=1`]);
             await bench.ready();
             await bench.run(2000);
@@ -460,7 +460,7 @@ describe("the exchange of segments", () => {
     );
   }
 
-  test("is refused after a truncation, though the sources lie below it: what superseded their records may be gone", async () => {
+  test("is rejected after a truncation above the sources, which may have removed the superseding records", async () => {
     const bench = await dirty();
     const { log } = bench;
     const { truncations } = log;
@@ -477,7 +477,7 @@ describe("the exchange of segments", () => {
     expect([[...(await bench.fold()).keys()], log.segments[0] === sources[0]]).toEqual([fold, true]);
   });
 
-  test("can be ended by name and by the close of the cleaner, and leaves nothing", async () => {
+  test("is aborted by abort() or by closing the cleaner, and leaves no files", async () => {
     for (const end of [
       (bench: CleanerBench) => bench.cleaner.abort(bench.log.name),
       (bench: CleanerBench) => void bench.cleaner.close(),
@@ -489,13 +489,13 @@ describe("the exchange of segments", () => {
         return undefined;
       };
       expect([await bench.clean(), bench.firstDirty]).toEqual([false, undefined]);
-      expect(bench.node.log.lines().join("\n")).toContain("cleaning aborted");
+      expect(bench.node.log.lines().join("\n")).toContain("Aborted log compaction");
       expect([...bench.files().keys()].filter((file) => file.endsWith(".cleaned"))).toEqual([]);
     }
   });
 });
 
-test("the cleaner looks every backoff, goes on at once after a pass, and stops when it is closed", async () => {
+test("the cleaner runs after each backoff, continues immediately after a pass, and stops when closed", async () => {
   const bench = new CleanerBench(
     {},
     { settings: { dedupeBufferBytes: 24 * 10, ioBufferLoadFactor: 0.5, backoffMs: 5000 } },

@@ -7,10 +7,10 @@ import type { Segment } from "../segments/segment.ts";
 import { CleanerPass, type PassOutcome } from "./cleaner-pass.ts";
 import { KeyMap } from "./key-map.ts";
 
-/** What a timer can wait for. */
+/** The longest delay that a timer supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** log.cleaner.*, by the ends of their names. */
+/** The log.cleaner.* broker configs. */
 export interface CleanerSettings {
   readonly backoffMs: number;
   readonly dedupeBufferBytes: number;
@@ -20,9 +20,9 @@ export interface CleanerSettings {
 
 export interface LogCleanerOptions {
   readonly host: Pick<Host, "clock" | "timers" | "log" | "fail">;
-  /** Those that are to be compacted. */
+  /** The logs to compact. */
   readonly logs: () => Iterable<PartitionLog>;
-  /** Below, keys are unique; undefined where nothing is known. */
+  /** The checkpointed offset below which keys are unique, or undefined if there is none. */
   readonly firstDirty: (log: PartitionLog) => number | undefined;
   readonly setFirstDirty: (log: PartitionLog, offset: number) => void;
   readonly settings: CleanerSettings;
@@ -33,7 +33,7 @@ interface Candidate {
   readonly firstDirty: number;
   readonly firstUncleanable: number;
   readonly truncations: number;
-  /** Of its bytes, how many are dirty. */
+  /** Dirty bytes as a fraction of clean plus dirty bytes. */
   readonly ratio: number;
 }
 
@@ -47,7 +47,7 @@ export class LogCleaner {
   readonly #options: LogCleanerOptions;
   readonly #tasks: TaskGroup;
   readonly #map: KeyMap;
-  /** Their batches can't be read; until the next start they are left alone. */
+  /** Logs that could not be cleaned. They are skipped until the broker restarts. */
   readonly #uncleanable = new WeakSet<PartitionLog>();
   #running: Running | undefined;
   #timer: Timer | undefined;
@@ -59,7 +59,7 @@ export class LogCleaner {
     this.#map = new KeyMap(options.settings.dedupeBufferBytes, options.settings.ioBufferLoadFactor);
   }
 
-  /** Looks for work every backoff, and after a pass at once. */
+  /** Checks for work after every backoff interval, and immediately after a completed pass. */
   start(): void {
     this.#wait(this.#options.settings.backoffMs);
   }
@@ -74,12 +74,12 @@ export class LogCleaner {
     });
   }
 
-  /** Ends the pass over that log, if one is under way, as soon as it looks. */
+  /** Aborts the pass over the named log, if one is running, at its next abort check. */
   abort(name: string): void {
     if (this.#running?.name === name) this.#running.aborted = true;
   }
 
-  /** Ends the pass that is under way; no other begins. */
+  /** Aborts the running pass and prevents new ones. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#timer?.cancel();
@@ -87,7 +87,7 @@ export class LogCleaner {
     await this.#tasks.settled();
   }
 
-  /** One pass over the dirtiest log that asks for it. False: there was none, or it was not brought to its end. */
+  /** Runs one pass over the dirtiest eligible log. Returns false if there is none or the pass did not complete. */
   async cleanOnce(): Promise<boolean> {
     const candidate = await this.#dirtiest();
     if (candidate === undefined || this.#closed) return false;
@@ -117,7 +117,7 @@ export class LogCleaner {
       case "cleaned": {
         const { endOffset, bytesBefore, bytesAfter } = outcome;
         this.#options.setFirstDirty(log, endOffset);
-        logger.info("log cleaned", {
+        logger.info("Compacted log", {
           log: log.name,
           firstDirty,
           endOffset,
@@ -128,11 +128,11 @@ export class LogCleaner {
         break;
       }
       case "aborted":
-        logger.info("cleaning aborted", { log: log.name, firstDirty });
+        logger.info("Aborted log compaction", { log: log.name, firstDirty });
         break;
       case "uncleanable":
         this.#uncleanable.add(log);
-        logger.error("a log is not compacted until the next start: it grows", {
+        logger.error("Failed to compact log; it will grow uncompacted until the broker restarts", {
           log: log.name,
           directory: log.directory,
           problem: outcome.problem,
@@ -151,7 +151,7 @@ export class LogCleaner {
     return best;
   }
 
-  /** Undefined where it is clean enough. */
+  /** Returns undefined if the log does not need cleaning. */
   async #candidate(log: PartitionLog): Promise<Candidate | undefined> {
     const { truncations } = log;
     const firstDirty = this.#firstDirty(log);
@@ -169,7 +169,7 @@ export class LogCleaner {
       : undefined;
   }
 
-  /** What was noted, unless that can't be, as for a log that lost its end or its beginning. */
+  /** The checkpointed offset, or the log start offset if the checkpoint is missing or outside the log's range. */
   #firstDirty(log: PartitionLog): number {
     const noted = this.#options.firstDirty(log);
     if (noted === undefined) return log.startOffset;
@@ -178,7 +178,7 @@ export class LogCleaner {
     return log.startOffset;
   }
 
-  /** The base of the first segment that a pass must not touch. */
+  /** The base offset of the first segment that a pass must not touch. */
   async #firstUncleanable(log: PartitionLog, dirty: readonly Segment[]): Promise<number> {
     const limit = log.segments.findLast((segment) => segment.baseOffset <= log.cleanableOffset)?.baseOffset ?? 0;
     const lagMs = log.config.minCompactionLagMs;
@@ -191,7 +191,9 @@ export class LogCleaner {
     return limit;
   }
 
-  /** Whether a record waits for longer than max.compaction.lag.ms; a segment is as old as its first batch. */
+  /**
+   * Whether a record has been uncompacted for over max.compaction.lag.ms. A segment's age is that of its first batch.
+   */
   async #isOverdue(log: PartitionLog, cleanable: readonly Segment[]): Promise<boolean> {
     const oldestMs = this.#options.host.clock.wallMs() - log.config.maxCompactionLagMs;
     if (oldestMs <= 0) return false;

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { CleanerBench, type Stored } from "./testing.ts";
 
-/** Names that only an exchange of segments under way leaves. */
+/** File names that exist only during a segment swap. */
 const UNDER_WAY = /\.(cleaned|swap)$/;
 
 interface Filled {
@@ -14,7 +14,7 @@ interface Filled {
   readonly callsBefore: number;
 }
 
-/** Five segments and the active one: keys written again and again, deleted, in transactions that were aborted. */
+/** Five inactive segments and the active one, with overwritten keys, tombstones and aborted transactions. */
 async function filled(seed = 1): Promise<Filled> {
   const bench = new CleanerBench(
     { segmentBytes: 900, deleteRetentionMs: 0 },
@@ -22,7 +22,7 @@ async function filled(seed = 1): Promise<Filled> {
   );
   for (const path of ["/", bench.logDirectory, bench.directory])
     await bench.settle(bench.node.host.disk.syncDirectory(path));
-  // A clean part, so that marks of deletion may go.
+  // Create a clean section, so that tombstones can be removed.
   bench.put(["gone=1", "k0=old", "k1=old"]);
   await bench.roll();
   expect(await bench.clean()).toBe(true);
@@ -47,7 +47,7 @@ async function filled(seed = 1): Promise<Filled> {
     if (index % 6 === 2) bench.put(["gone", `k${index % 5}`]);
   }
   await bench.ready();
-  // So that some of the five stand alone and others go together.
+  // With this size, some of the five segments are merged and others are not.
   bench.log.config = { ...bench.log.config, segmentBytes: 1900 };
   return {
     bench,
@@ -67,7 +67,7 @@ function producersOf(bench: CleanerBench): unknown {
   ]);
 }
 
-/** After a stop in the midst of a pass, and the start: the log means what it meant. */
+/** Checks that the log's logical content is unchanged after a crash during a pass and a restart. */
 async function check({ bench, written, fold, producers }: Filled, endOffset: number, why: string): Promise<void> {
   expect([why, await bench.fold()]).toEqual([why, fold]);
   for (const [index, segment] of bench.log.segments.entries()) {
@@ -85,7 +85,7 @@ async function check({ bench, written, fold, producers }: Filled, endOffset: num
 
 describe("a pass over five segments", () => {
   test(
-    "whose n-th disk operation fails, for every n, leaves a log that means the same after the next start",
+    "preserves the log's content across a restart, whichever disk operation fails",
     { timeout: 180_000 },
     async () => {
       const failures = new Map<string, number>();
@@ -110,7 +110,7 @@ describe("a pass over five segments", () => {
         }
         failures.set(failed, (failures.get(failed) ?? 0) + 1);
         const why = `${failed} ${n}`;
-        // A directory that is synced in the background of the bin, or a file that is only closed, may fail unnoticed.
+        // Every failure except that of a stat must fail the log.
         if (failed !== "stat") expect([why, bench.context.ioErrors.length, bench.log.isOpen]).toEqual([why, 1, false]);
         await bench.settle(bench.log.isOpen ? bench.log.close() : bench.log.abandon());
         bench.node.kill();
@@ -135,7 +135,7 @@ describe("a pass over five segments", () => {
 
   for (const crash of ["kill", "powerLoss"] as const) {
     test(
-      `and a ${crash === "kill" ? "kill" : "loss of power"} in front of the n-th disk operation, for every n: the keys' last values, the end and the producers are what they were, and later passes work`,
+      `survives a ${crash} before any disk operation: values, end offset and producers are unchanged, and later passes work`,
       { timeout: 180_000 },
       async () => {
         let completed = 0;
@@ -163,7 +163,7 @@ describe("a pass over five segments", () => {
           struckIn.add(struck);
           bench.node.start();
           await bench.reopen({ clean: false, recoveryPoint: end, highWatermark: end });
-          if (bench.node.log.lines().some((line) => line.includes("compaction completed at start"))) completed++;
+          if (bench.node.log.lines().some((line) => line.includes("Completing interrupted segment swap"))) completed++;
           await check(state, end, `${crash} ${n}`);
           bench.cleaner = bench.newCleaner();
           bench.log.setHighWatermark(end);
@@ -189,7 +189,7 @@ describe("a pass over five segments", () => {
   }
 
   test(
-    "and a loss of power in front of every sync of the directory, drawn again and again: no segment comes back beside the one that took its place",
+    "never brings back a replaced segment after a power loss before any directory sync",
     { timeout: 180_000 },
     async () => {
       for (let seed = 1000; seed < 1006; seed++) {

@@ -5,7 +5,7 @@ import { KeyMap } from "./key-map.ts";
 const key = (number: number): Buffer => Buffer.from(`key-${number}`);
 
 describe("the key map", () => {
-  test("says what a map says, while it grows and after it was cleared", () => {
+  test("behaves like a Map while it grows and after it is cleared", () => {
     const prng = new Prng(1);
     const map = new KeyMap(8 * 1024 * 1024, 0.9);
     for (let round = 0; round < 2; round++) {
@@ -25,7 +25,7 @@ describe("the key map", () => {
     }
   });
 
-  test("is full at its load factor: known keys are still taken, new ones are not, and all that it took stays", () => {
+  test("rejects new keys at its load factor, but keeps and updates existing ones", () => {
     const map = new KeyMap(24 * 100, 0.9);
     for (let number = 0; number < 90; number++) expect(map.put(key(number), number)).toBe(true);
     expect([map.put(key(90), 90), map.size]).toEqual([false, 90]);
@@ -33,14 +33,14 @@ describe("the key map", () => {
     expect([map.get(key(3)), map.get(key(89)), map.get(key(90))]).toEqual([100, 89, -1]);
   });
 
-  test("leaves one slot empty whatever the load factor, so that a search ends", () => {
+  test("leaves one slot empty at any load factor, so that probing terminates", () => {
     const map = new KeyMap(24 * 10, 1);
     let taken = 0;
     while (map.put(key(taken), taken)) taken++;
     expect([taken, map.get(key(1000))]).toEqual([9, -1]);
   });
 
-  test("takes keys of any bytes, and none", () => {
+  test("accepts binary and empty keys", () => {
     const map = new KeyMap(1024, 0.9);
     map.put(Buffer.alloc(0), 5);
     map.put(Buffer.from([0]), 6);

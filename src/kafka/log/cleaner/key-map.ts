@@ -2,14 +2,14 @@ import { createHash } from "node:crypto";
 import { assert } from "../../../lib/assert.ts";
 
 const HASH_WORDS = 4;
-/** MD5 and the offset. */
+/** An MD5 hash and an offset. */
 const SLOT_BYTES = 24;
 const START_BYTES = 64 * 1024;
 const EMPTY = -1;
 
 /**
- * The last offset of each key. Keys are known by their MD5: two with the same one would be taken for one key.
- * Open addressing over typed arrays, which double up to `bytesMax`. Source: kafka.log.SkimpyOffsetMap.
+ * Maps each key to its last offset. Keys are identified by their MD5 hash, so colliding keys count as one. Uses open
+ * addressing over typed arrays, which double in size up to `bytesMax`. Source: kafka.log.SkimpyOffsetMap.
  */
 export class KeyMap {
   readonly #slotsMax: number;
@@ -28,7 +28,7 @@ export class KeyMap {
     return this.#size;
   }
 
-  /** Forgets everything, and lets go of the memory. */
+  /** Removes all entries and releases the memory. */
   clear(): void {
     this.#allocate(Math.min(this.#slotsMax, Math.floor(START_BYTES / SLOT_BYTES)));
     this.#size = 0;
@@ -39,9 +39,9 @@ export class KeyMap {
     this.#offsets = new Float64Array(slots).fill(EMPTY);
   }
 
-  /** In place of what the key had. False: there is no room for one key more. */
+  /** Sets or replaces the key's offset. Returns false if the key is new and the map is full. */
   put(key: Buffer, offset: number): boolean {
-    assert(offset >= 0, `the key map takes no offset ${offset}`);
+    assert(offset >= 0, `cannot add negative offset ${offset} to the key map`);
     const hash = hashOf(key);
     let slot = this.#slotOf(hash, 0);
     if (this.#offsets[slot] === EMPTY) {
@@ -56,12 +56,12 @@ export class KeyMap {
     return true;
   }
 
-  /** -1 where the key was not put. */
+  /** Returns -1 if the key is absent. */
   get(key: Buffer): number {
     return this.#offsets[this.#slotOf(hashOf(key), 0)] as number;
   }
 
-  /** One slot always stays empty: a search ends there. */
+  /** One slot always stays empty, so that probing terminates. */
   get #sizeMax(): number {
     const slots = this.#offsets.length;
     return Math.min(Math.floor(slots * this.#loadFactor), slots - 1);
@@ -81,7 +81,7 @@ export class KeyMap {
     return this.#size < this.#sizeMax;
   }
 
-  /** Where the hash in words[at…] is, or would be put. */
+  /** The slot that holds the hash in words[at…], or the empty slot where it belongs. */
   #slotOf(words: Int32Array, at: number): number {
     const hashes = this.#hashes;
     const slots = this.#offsets.length;

@@ -44,7 +44,7 @@ function read(bytes: Buffer): Seen[] {
   return seen;
 }
 
-/** What stays of the batch, which stands in the midst of other bytes, of the records at these offsets. */
+/** Filters the batch, embedded among other bytes, down to the records at these offsets. */
 function retained(batch: Buffer, offsets: readonly number[], retainEmpty = false): Buffer | undefined {
   const around = Buffer.concat([Buffer.alloc(7, 1), batch, Buffer.alloc(9, 2)]);
   const result = retainRecords(new RecordReader(), around, 7, batch.length, {
@@ -78,11 +78,11 @@ for (const codec of [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd
   describe(`a batch with codec ${codec}`, () => {
     const batch = packed(buildBatch(records, options), codec);
 
-    test("of which all stays is the bytes that it was", () => {
+    test("is unchanged if every record is kept", () => {
       expect(retained(batch, [100, 101, 102, 103])?.equals(batch)).toBe(true);
     });
 
-    test("of which some stay keeps their offsets, times and headers, its own offsets, epoch, producer and sequence numbers, and says how many and how new they are", () => {
+    test("keeps its offsets, epoch and producer fields when partly filtered, and updates count and max timestamp", () => {
       const some = retained(batch, [101, 103]) ?? Buffer.alloc(0);
       expect(read(some)).toEqual([
         { offset: 101, timestamp: 40, key: "k1" },
@@ -109,7 +109,7 @@ for (const codec of [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd
         batchLastSequence(some, 0),
       ]).toEqual([12, 3, 2 ** 31 - 2, 1]);
       expect(some.length).toBeLessThan(batch.length);
-      // And once more, with the last one gone.
+      // Filter again, this time dropping the last record.
       const fewer = retained(some, [101]) ?? Buffer.alloc(0);
       expect([read(fewer), batchLastOffset(fewer, 0), batchMaxTimestamp(fewer, 0)]).toEqual([
         [{ offset: 101, timestamp: 40, key: "k1" }],
@@ -118,7 +118,7 @@ for (const codec of [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd
       ]);
     });
 
-    test("of which nothing stays is gone, or empty where it tells of its producer, and an empty one can be read again", () => {
+    test("is dropped if no record is kept, or becomes a readable empty batch with retainEmpty", () => {
       expect(retained(batch, [])).toBeUndefined();
       const empty = retained(batch, [], true) ?? Buffer.alloc(0);
       expect([
@@ -141,7 +141,7 @@ for (const codec of [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd
       expect(retained(empty, [])).toBeUndefined();
     });
 
-    test("in log append time keeps that time", () => {
+    test("keeps its LogAppendTime timestamp", () => {
       const appended = Buffer.from(batch);
       setBatchTimestamp(appended, 0, appended.length, "LogAppendTime", 5000);
       const some = retained(appended, [101]) ?? Buffer.alloc(0);
@@ -154,7 +154,7 @@ for (const codec of [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd
   });
 }
 
-describe("messages of the old formats", () => {
+describe("v0 and v1 messages", () => {
   const message = (magic: 0 | 1, offset: number, timestamp: number): Buffer =>
     legacyMessage({
       magic,
@@ -166,7 +166,7 @@ describe("messages of the old formats", () => {
       value: Buffer.alloc(10, offset),
     });
 
-  test("stay or go as they are", () => {
+  test("are kept unchanged or dropped if uncompressed", () => {
     for (const magic of [0, 1] as const) {
       const plain = message(magic, 5, 70);
       expect([retained(plain, [5])?.equals(plain), retained(plain, [])]).toEqual([true, undefined]);
@@ -175,7 +175,7 @@ describe("messages of the old formats", () => {
 
   for (const codec of [Codec.gzip, Codec.snappy, Codec.lz4]) {
     for (const magic of [0, 1] as const) {
-      test(`of format ${magic} in a wrapper with codec ${codec} keep their offsets and times when others go, whichever those are`, () => {
+      test(`of format ${magic} in a wrapper with codec ${codec} keep their offsets and timestamps when others are dropped`, () => {
         const base = 200;
         const inner = [50, 40, 90, 60].map((timestamp, index) =>
           message(magic, magic === 0 ? base + index : index, timestamp),
@@ -203,7 +203,7 @@ describe("messages of the old formats", () => {
     }
   }
 
-  test("in a wrapper with log append time keep the wrapper's", () => {
+  test("in a LogAppendTime wrapper keep the wrapper's timestamp", () => {
     const inner = [0, 1, 2].map((offset) => message(1, offset, 10));
     const wrapper = legacyMessage({
       magic: 1,
@@ -225,7 +225,7 @@ describe("messages of the old formats", () => {
   });
 });
 
-test("a batch that can't be read says why, and nothing of it is kept", () => {
+test("an unreadable batch yields a problem and no bytes", () => {
   const batch = buildBatch(records, options);
   batch.writeInt32BE(5, 57);
   const result = retainRecords(new RecordReader(), batch, 0, batch.length, { keep: () => true, retainEmpty: true });

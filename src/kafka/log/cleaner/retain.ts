@@ -23,14 +23,14 @@ import { legacyMessage } from "../../records/legacy.ts";
 import type { RecordReader } from "../../records/record-reader.ts";
 
 export interface Retention {
-  /** Whether the record stays that the reader stands on. */
+  /** Whether to keep the reader's current record. */
   keep(record: RecordReader): boolean;
-  /** A batch of which nothing stays becomes an empty one, which tells of its producer; v2 only. */
+  /** If no record is kept, emit an empty batch that preserves the producer's state (v2 only). */
   readonly retainEmpty: boolean;
 }
 
 export interface Retained {
-  /** What stays of the batch: a view of it where all does. Undefined: nothing. */
+  /** The filtered batch: a view of the original if every record is kept, undefined if nothing is left. */
   readonly bytes: Buffer | undefined;
   /** Why the batch can't be read. */
   readonly problem: string | undefined;
@@ -39,9 +39,9 @@ export interface Retained {
 const NOTHING: Retained = { bytes: undefined, problem: undefined };
 
 /**
- * What stays of the whole batch of `size` bytes at `at`, of any format and codec. Records are copied as they lie: they
- * count from the batch's base offset and first timestamp, which it keeps, and its last offset delta, which tells the
- * producer's last sequence number. Source: MemoryRecords.filterTo, buildRetainedRecordsInto.
+ * Filters the complete batch of `size` bytes at `at`, in any format and codec. Records are copied unchanged: they are
+ * relative to the batch's base offset and first timestamp, which are preserved. So is the last offset delta, which
+ * determines the producer's last sequence number. Source: MemoryRecords.filterTo, buildRetainedRecordsInto.
  */
 export function retainRecords(
   reader: RecordReader,
@@ -112,7 +112,7 @@ function emptyBatch(batch: Buffer, at: number): Buffer {
   return bytes;
 }
 
-/** Inner offsets of format 1 count back from the last one, which tells the wrapper's: they stay true as they are. */
+/** In format 1 the inner offsets are relative to the last one, which maps to the wrapper's, so they need no rewrite. */
 function wrapperOf(
   batch: Buffer,
   at: number,

@@ -8,23 +8,23 @@ export interface SizedSegment {
 
 export interface GroupLimits {
   readonly logBytes: number;
-  /** Of each index. */
+  /** Limit for each index. */
   readonly indexBytes: number;
-  /** No segment here holds a record at or above it. */
+  /** No input segment has a record at or above this offset. */
   readonly firstUncleanable: number;
 }
 
 const OFFSET_SPAN_MAX = 2 ** 31 - 1;
 
 /**
- * Neighbours that fit one segment, each to be cleaned into one: else a log of old records would be a heap of tiny
- * files. A segment that is too large on its own is a group of its own. Source: Cleaner.groupSegmentsBySize.
+ * Groups adjacent segments that fit in one, so that compaction does not leave many tiny files. Each group is cleaned
+ * into one segment. An oversized segment forms its own group. Source: Cleaner.groupSegmentsBySize.
  */
 export function groupSegments<S extends SizedSegment>(segments: readonly S[], limits: GroupLimits): S[][] {
   const groups: S[][] = [];
   let sum = { log: 0, offsets: 0, times: 0 };
   for (const [index, one] of segments.entries()) {
-    // Where the next one begins bounds this one's last offset.
+    // The next segment's base offset is an upper bound for this one's last offset.
     const end = segments[index + 1]?.segment.baseOffset ?? limits.firstUncleanable;
     const next = {
       log: sum.log + one.segment.sizeBytes,

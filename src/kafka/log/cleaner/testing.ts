@@ -34,10 +34,10 @@ export const compactedConfig: Partial<LogConfig> = {
   fileDeleteDelayMs: 1000,
 };
 
-/** One compacted log on a simulated machine, read from its files alone, and a cleaner for it. */
+/** A compacted log and its cleaner on a simulated machine. By default all reads go to the files. */
 export class CleanerBench extends LogBench {
   readonly settings: CleanerSettings;
-  /** What a checkpoint would hold. */
+  /** Stands in for the cleaner checkpoint. */
   firstDirty: number | undefined;
   cleaner: LogCleaner;
 
@@ -56,7 +56,7 @@ export class CleanerBench extends LogBench {
     this.cleaner = this.newCleaner();
   }
 
-  /** Belongs to this life of the machine. */
+  /** A cleaner is valid only until the simulated node restarts. */
   newCleaner(): LogCleaner {
     return new LogCleaner({
       host: this.node.host,
@@ -69,7 +69,7 @@ export class CleanerBench extends LogBench {
     });
   }
 
-  /** Records of one batch, as `key=value`, or `key` alone for the mark that it is deleted. Returns the first offset. */
+  /** Appends one batch. Each text is `key=value`, or `key` alone for a tombstone. Returns the first offset. */
   put(texts: readonly string[], options: BatchOptions = {}): number {
     const records = texts.map((text, index) => {
       const [key = "", value] = text.split("=");
@@ -78,14 +78,14 @@ export class CleanerBench extends LogBench {
     return this.appendBytes(buildBatch(records, options), 0, "coordinator");
   }
 
-  /** Begins a new segment, so that all before it can be cleaned. */
+  /** Rolls a new segment, so that all earlier ones can be cleaned. */
   async roll(): Promise<void> {
     const count = this.log.segments.length;
     while (this.log.segments.length === count) this.put([`roll-${this.log.endOffset}=${"r".repeat(200)}`]);
     await this.ready();
   }
 
-  /** All that was appended is durable and replicated. */
+  /** Flushes the log and moves the high watermark to its end. */
   async ready(): Promise<void> {
     await this.settle(this.log.flush());
     this.log.setHighWatermark(this.log.endOffset);
@@ -113,7 +113,7 @@ export class CleanerBench extends LogBench {
     return Buffer.concat(chunks);
   }
 
-  /** What a reader of committed records makes of the log: the last value of each key. */
+  /** The last value of each key, as a read_committed consumer sees it. */
   async fold(): Promise<Map<string, string>> {
     return foldOf(await this.stored());
   }
@@ -126,7 +126,7 @@ export interface Stored {
   readonly value: string | null;
 }
 
-/** The records that a reader of committed ones sees. */
+/** The records that a read_committed consumer sees. */
 export function storedRecords(bytes: Buffer, log: Pick<PartitionLog, "abortedTransactions" | "endOffset">): Stored[] {
   const aborted = log.abortedTransactions(0, log.endOffset);
   const reader = new RecordReader();
@@ -168,7 +168,7 @@ export function foldOf(records: readonly Stored[]): Map<string, string> {
   return new Map([...fold].toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** The v2 batch with its records packed. */
+/** A copy of the v2 batch with its records compressed. */
 export function packed(batch: Buffer, codec: number): Buffer {
   if (codec === Codec.none) return batch;
   const bytes = Buffer.concat([

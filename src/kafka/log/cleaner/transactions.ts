@@ -4,23 +4,23 @@ import type { AbortedTxn } from "../indexes/txn-index.ts";
 
 interface Ongoing {
   readonly txn: AbortedTxn;
-  /** A batch of it was met. */
+  /** Whether the scan has seen a batch of this transaction. */
   seen: boolean;
 }
 
 /**
- * What a walk over a log's batches knows of the transactions that they belong to: records of aborted ones go, and a
- * marker may go once nothing of its transaction is left in front of it. Source: CleanedTransactionMetadata (LogCleaner).
+ * Tracks transactions during a cleaner scan. Records of aborted transactions are discarded, and a marker becomes
+ * removable once no record of its transaction precedes it. Source: CleanedTransactionMetadata (LogCleaner).
  */
 export class CleanedTransactions {
-  /** By first offset; those before `#next` have begun. */
+  /** Sorted by first offset. Those before `#next` have begun. */
   readonly #aborted: readonly AbortedTxn[];
   #next = 0;
   readonly #ongoingAborted = new Map<number, Ongoing>();
-  /** Producers of which a batch was met that is not aborted, since their last marker. */
+  /** Producers with a non-aborted batch since their last marker. */
   readonly #ongoingCommitted = new Set<number>();
 
-  /** `aborted`: all that overlap what is walked over. */
+  /** `aborted` lists all aborted transactions that overlap the scanned range. */
   constructor(aborted: readonly AbortedTxn[]) {
     this.#aborted = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
   }
@@ -37,13 +37,13 @@ export class CleanedTransactions {
     }
   }
 
-  /** For a batch of records. */
+  /** Called for each data batch. */
   onBatch(batch: Buffer, at: number): "discard" | "keep" {
     this.#beginUpTo(batchLastOffset(batch, at));
     if (!batchIsTransactional(batch, at)) return "keep";
     const producerId = batchProducerId(batch, at);
     const ongoing = this.#ongoingAborted.get(producerId);
-    // Behind its marker a transaction is over, though the marker be gone.
+    // A transaction ends at its marker's offset, even if the marker itself was removed.
     if (ongoing !== undefined && batchBaseOffset(batch, at) <= ongoing.txn.lastOffset) {
       ongoing.seen = true;
       return "discard";
@@ -53,8 +53,8 @@ export class CleanedTransactions {
   }
 
   /**
-   * For a control batch of `size` bytes. `stays`: batches of its transaction were met in this walk, and `aborted` is
-   * the transaction if readers must go on being told of it.
+   * Called for each control batch. The marker is `retained` if the scan saw batches of its transaction. `aborted` is
+   * then set if the transaction must stay in the transaction index.
    */
   onMarker(
     batch: Buffer,

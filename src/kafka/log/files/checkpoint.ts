@@ -4,7 +4,7 @@ import type { LeaderEpochStart } from "./leader-epochs.ts";
 import { partitionName } from "./names.ts";
 
 /**
- * Checkpoints are text: a line with version 0, a line with the number of entries, a line an entry.
+ * Checkpoints are text files: a line with the version (0), a line with the entry count, then one line per entry.
  * Source: kafka.server.checkpoints.{CheckpointFile,OffsetCheckpointFile,LeaderEpochCheckpointFile}.
  */
 const VERSION = "0";
@@ -21,7 +21,7 @@ export function formatOffsets(offsets: PartitionOffsets): string {
   );
 }
 
-/** Throws ERR_CHECKPOINT where the text is none; an empty one has no entries. */
+/** Throws ERR_CHECKPOINT if the text is malformed. Empty text has no entries. */
 export function parseOffsets(text: string, path: string): Map<string, number> {
   const offsets = new Map<string, number>();
   for (const [topic = "", partition, offset] of parse(text, 3, path)) {
@@ -50,9 +50,9 @@ function parse(text: string, fields: number, path: string): string[][] {
   if (lines.at(-1) === "") lines.pop();
   const [version, count, ...entries] = lines;
   if (version === undefined || (version === VERSION && count === undefined)) return [];
-  if (version !== VERSION) throw broken(path, `it has version ${version}, not ${VERSION}`);
+  if (version !== VERSION) throw broken(path, `unsupported version ${version}, expected ${VERSION}`);
   if (wholeNumber(count, path) !== entries.length)
-    throw broken(path, `it says ${count} entries and has ${entries.length}`);
+    throw broken(path, `expected ${count} entries, found ${entries.length}`);
   return entries.map((line) => {
     const parts = line.split(/\s+/);
     if (parts.length !== fields) throw broken(path, `"${line}" does not have ${fields} fields`);
@@ -63,15 +63,15 @@ function parse(text: string, fields: number, path: string): string[][] {
 function wholeNumber(text: string | undefined, path: string): number {
   const value = Number(text);
   if (text === undefined || !/^-?\d+$/.test(text) || !Number.isSafeInteger(value))
-    throw broken(path, `"${text}" is not a whole number`);
+    throw broken(path, `"${text}" is not an integer`);
   return value;
 }
 
 function broken(path: string, why: string): OperationalError {
-  return new OperationalError("ERR_CHECKPOINT", `The checkpoint ${path} cannot be read: ${why}`);
+  return new OperationalError("ERR_CHECKPOINT", `Malformed checkpoint file ${path}: ${why}`);
 }
 
-/** The file's text, empty where there is no file. */
+/** Returns an empty string if the file does not exist. */
 export async function readTextFile(disk: Disk, path: string): Promise<string> {
   try {
     return (await disk.readFile(path)).toString("utf8");

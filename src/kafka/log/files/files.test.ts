@@ -3,7 +3,7 @@ import { formatLeaderEpochs, formatOffsets, parseLeaderEpochs, parseOffsets } fr
 import { deletedDirectoryName, parsePartitionDirectory, parseSegmentFile, segmentFileName } from "./names.ts";
 
 describe("checkpoints", () => {
-  test("offsets are a line each: topic, partition, offset", () => {
+  test("offsets are one line each: topic, partition, offset", () => {
     const offsets = new Map([
       ["a-topic-3", 42],
       ["b-0", 0],
@@ -13,7 +13,7 @@ describe("checkpoints", () => {
     expect(formatOffsets(new Map())).toBe("0\n0\n");
   });
 
-  test("leader epochs are a line each: epoch, start offset", () => {
+  test("leader epochs are one line each: epoch, start offset", () => {
     const entries = [
       { epoch: 0, startOffset: 0 },
       { epoch: 7, startOffset: 12_345_678_901 },
@@ -26,13 +26,13 @@ describe("checkpoints", () => {
     for (const text of ["", "0", "0\n"]) expect(parseOffsets(text, "x").size).toBe(0);
   });
 
-  test("another version, a wrong count and a broken line say which file is wrong and how", () => {
+  test("a wrong version, a wrong count or a malformed line is reported with the file's path", () => {
     for (const [text, why] of [
       ["1\n0\n", "version 1"],
-      ["0\n2\na 0 1\n", "2 entries and has 1"],
+      ["0\n2\na 0 1\n", "expected 2 entries, found 1"],
       ["0\n1\na 0\n", "3 fields"],
-      ["0\n1\na 0 x\n", "not a whole number"],
-      ["0\nx\n", "not a whole number"],
+      ["0\n1\na 0 x\n", "not an integer"],
+      ["0\nx\n", "not an integer"],
     ] as const) {
       expect(() => parseOffsets(text, "/d/file")).toThrow("/d/file");
       expect(() => parseOffsets(text, "/d/file")).toThrow(why);
@@ -41,7 +41,7 @@ describe("checkpoints", () => {
 });
 
 describe("names", () => {
-  test("directories: the partition stands behind the last dash, marks behind the last dot", () => {
+  test("directories: the partition follows the last dash, and the delete or future suffix the last dot", () => {
     const id = "0123456789abcdef0123456789abcdef";
     expect(parsePartitionDirectory("my-topic.x-12", "/d")).toEqual({
       topic: "my-topic.x",
@@ -57,7 +57,7 @@ describe("names", () => {
     expect(deletedDirectoryName("t".repeat(249), 11, id)).toHaveLength(255);
   });
 
-  test("what no broker would have named is refused, with what to do", () => {
+  test("rejects other directory names and reports their path", () => {
     for (const name of [
       "lost+found",
       "t",
@@ -74,7 +74,7 @@ describe("names", () => {
     }
   });
 
-  test("segment files: twenty digits, a kind, perhaps a stage", () => {
+  test("segment files: twenty digits, a kind and an optional stage", () => {
     expect(segmentFileName(42, "timeindex")).toBe("00000000000000000042.timeindex");
     expect(parseSegmentFile("00000000000000000042.log")).toEqual({ offset: 42, kind: "log", stage: "live" });
     expect(parseSegmentFile("00000000000000000042.index.swap")).toEqual({ offset: 42, kind: "index", stage: "swap" });

@@ -20,7 +20,7 @@ describe("assignment", () => {
     ]);
   });
 
-  test("entries that contradict the new one are dropped", () => {
+  test("entries that conflict with the new one are dropped", () => {
     const history = epochs([1, 10], [2, 20], [3, 30]);
     history.assign(4, 20);
     expect(entriesOf(history)).toEqual([
@@ -40,7 +40,7 @@ describe("assignment", () => {
   });
 });
 
-test("where an epoch ended: by the next one, by the log's end, or unknown", () => {
+test("an epoch ends at the next epoch's start or at the log end, or its end is unknown", () => {
   const history = epochs([2, 10], [4, 20]);
   const end = (epoch: number) => history.endOffsetFor(epoch, 33);
   expect(end(-1)).toBeUndefined();
@@ -52,7 +52,7 @@ test("where an epoch ended: by the next one, by the log's end, or unknown", () =
   expect(epochs().endOffsetFor(0, 33)).toBeUndefined();
 });
 
-test("a truncation at the end drops epochs that begin there or later", () => {
+test("truncateFromEnd drops epochs that start at or after the offset", () => {
   const history = epochs([1, 10], [2, 20], [3, 30]);
   history.truncateFromEnd(20);
   expect(entriesOf(history)).toEqual([[1, 10]]);
@@ -61,7 +61,7 @@ test("a truncation at the end drops epochs that begin there or later", () => {
   expect(history.changed).toBe(false);
 });
 
-test("a truncation at the start keeps the epoch that holds there, beginning there", () => {
+test("truncateFromStart keeps the epoch that covers the offset, and starts it there", () => {
   const history = epochs([1, 10], [2, 20], [3, 30]);
   history.truncateFromStart(25);
   expect(entriesOf(history)).toEqual([

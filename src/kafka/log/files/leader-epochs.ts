@@ -2,7 +2,7 @@ import { assert } from "../../../lib/assert.ts";
 
 export interface LeaderEpochStart {
   readonly epoch: number;
-  /** Of the first record that a leader of this epoch wrote. */
+  /** Offset of the first record written in this epoch. */
   readonly startOffset: number;
 }
 
@@ -13,15 +13,15 @@ export interface EpochEnd {
 }
 
 /**
- * Which leader epoch begins at which offset; both only rise. Changes set `changed`, for the owner to write the file.
- * Source: kafka.server.epoch.LeaderEpochFileCache.
+ * Maps leader epochs to their start offsets; both strictly increase. Updates set `changed`, so that the owner knows to
+ * write the checkpoint file. Source: kafka.server.epoch.LeaderEpochFileCache.
  */
 export class LeaderEpochs {
   #entries: LeaderEpochStart[] = [];
-  /** The file no longer says what this says. */
+  /** Whether the checkpoint file is out of date. */
   changed = false;
 
-  /** What a file held; entries out of order are dropped as `assign` drops them. */
+  /** Loads checkpointed entries. Out-of-order entries are dropped, as in `assign`. */
   static of(entries: Iterable<LeaderEpochStart>): LeaderEpochs {
     const epochs = new LeaderEpochs();
     for (const entry of entries) epochs.assign(entry.epoch, entry.startOffset);
@@ -37,7 +37,7 @@ export class LeaderEpochs {
     return this.#entries.at(-1)?.epoch;
   }
 
-  /** The epoch begins at this offset, unless it is already the latest and began earlier. Entries that contradict it go. */
+  /** Records an epoch's start, unless it is already the latest and started earlier. Drops conflicting entries. */
   assign(epoch: number, startOffset: number): void {
     assert(epoch >= 0 && startOffset >= 0, `leader epoch ${epoch} cannot start at offset ${startOffset}`);
     const latest = this.#entries.at(-1);
@@ -47,7 +47,7 @@ export class LeaderEpochs {
     this.changed = true;
   }
 
-  /** The greatest epoch not above the given one, and where it ended. Undefined where that cannot be said. */
+  /** The greatest epoch not above the given one, and its end offset. Undefined if unknown. */
   endOffsetFor(epoch: number, logEndOffset: number): EpochEnd | undefined {
     if (epoch < 0) return undefined;
     if (epoch === this.latestEpoch) return { epoch, endOffset: logEndOffset };
@@ -57,12 +57,12 @@ export class LeaderEpochs {
     return { epoch: this.#entries[higher - 1]?.epoch ?? epoch, endOffset: next.startOffset };
   }
 
-  /** Forgets epochs that begin at or behind the log's new end. */
+  /** Drops epochs that start at or after the new log end offset. */
   truncateFromEnd(endOffset: number): void {
     this.#dropFromEnd((entry) => entry.startOffset >= endOffset);
   }
 
-  /** Forgets epochs before the log's new start; the one that holds there begins there now. */
+  /** Drops epochs before the new log start offset. The epoch that covers that offset now starts there. */
   truncateFromStart(startOffset: number): void {
     const kept = this.#entries.findIndex((entry) => entry.startOffset > startOffset);
     const dropped = kept < 0 ? this.#entries.length : kept;

@@ -24,23 +24,29 @@ export interface Checkpoints {
   readonly highWatermarks: PartitionOffsets;
 }
 
-/** One of a broker's log directories: its lock, its checkpoints and the mark of a clean stop. Source: kafka.log.LogManager. */
+/**
+ * One of a broker's log directories, with its lock, checkpoints and clean shutdown marker. Source:
+ * kafka.log.LogManager.
+ */
 export class LogDirectory {
   readonly path: string;
-  /** Why nothing in it can be used. */
+  /** The error that took the directory offline. */
   failure: Error | undefined;
   readonly recoveryPoints: Saver;
   readonly startOffsets: Saver;
   readonly highWatermarks: Saver;
   readonly cleanerPoints: Saver;
-  /** By partition name: below, compaction has made keys unique. Also of logs that this broker does not compact, for one that does. */
+  /**
+   * The offset below which compaction has made keys unique, by partition name. Also kept for logs that this broker does
+   * not compact, in case a broker that does later takes over the directory.
+   */
   readonly cleanedTo = new Map<string, number>();
   readonly #disk: Disk;
   #lock: FileLock | undefined;
   #namesSync: Promise<void> | undefined;
   #nextNamesSync: Promise<void> | undefined;
 
-  /** `logs`: those in this directory now. A checkpoint that cannot be written ends the directory: `onFailure`. */
+  /** `logs` returns the logs currently in this directory. A failed checkpoint write calls `onFailure`. */
   constructor(options: {
     path: string;
     disk: Disk;
@@ -72,7 +78,7 @@ export class LogDirectory {
     this.cleanerPoints = saver(CLEANER_FILE, (log) => this.cleanedTo.get(log.name));
   }
 
-  /** Throws ERR_LOG_DIRECTORY_LOCKED where another broker, of whatever make, uses the directory. */
+  /** Throws ERR_LOG_DIRECTORY_LOCKED if another broker, Odradek or Apache Kafka, is using the directory. */
   async lock(): Promise<void> {
     await this.#disk.makeDirectory(this.path);
     await syncAncestor(this.#disk, this.path.slice(0, this.path.lastIndexOf("/")) || "/");
@@ -80,7 +86,7 @@ export class LogDirectory {
     if (this.#lock !== undefined) return;
     throw new OperationalError(
       "ERR_LOG_DIRECTORY_LOCKED",
-      `Another broker uses the log directory ${this.path}: it holds the lock on ${LOCK_FILE}. Stop it, or give this broker log.dirs of its own`,
+      `Another broker is using the log directory ${this.path}: it holds the lock on ${LOCK_FILE}. ` + "Stop it, or set a different log.dirs for this broker",
     );
   }
 
@@ -89,7 +95,10 @@ export class LogDirectory {
     this.#lock = undefined;
   }
 
-  /** What recovery, the log's start and compaction rest on may be missing or damaged, at the price of reading more. */
+  /**
+   * The recovery point, log start offset and cleaner checkpoints may be missing or corrupt, at the cost of more
+   * reading.
+   */
   async readCheckpoints(logger: Logger): Promise<Checkpoints> {
     const read = async (name: string): Promise<Map<string, number>> => {
       const path = `${this.path}/${name}`;
@@ -100,7 +109,7 @@ export class LogDirectory {
         return await read(name);
       } catch (error) {
         if (errorCode(error) !== "ERR_CHECKPOINT") throw error;
-        logger.warn("a checkpoint cannot be used and counts as empty", { directory: this.path, name, error });
+        logger.warn("Failed to parse checkpoint file; treating it as empty", { directory: this.path, name, error });
         return new Map();
       }
     };
@@ -112,7 +121,10 @@ export class LogDirectory {
     };
   }
 
-  /** The logs are loaded: forgets what is noted of those that are gone, or that end below it. A log must not grow into such a note. */
+  /**
+   * Called once the logs are loaded. Drops cleaner offsets of logs that no longer exist or that end below the offset:
+   * otherwise records appended later would be mistaken for compacted ones.
+   */
   async checkCleanerPoints(logs: ReadonlyMap<string, PartitionLog>): Promise<void> {
     let wrong = false;
     for (const [name, offset] of this.cleanedTo) {
@@ -125,7 +137,7 @@ export class LogDirectory {
     await this.cleanerPoints.settled();
   }
 
-  /** The partitions' directories that are in it by now stay. Who asks while a sync is under way shares the next one. */
+  /** Fsyncs the directory, making its current entries durable. Callers that arrive during a sync share the next one. */
   syncNames(): Promise<void> {
     if (this.#namesSync === undefined) {
       this.#namesSync = this.#disk.syncDirectory(this.path).finally(() => (this.#namesSync = undefined));
@@ -140,7 +152,7 @@ export class LogDirectory {
     return this.#nextNamesSync;
   }
 
-  /** As the logs are now; the cleaner's where it was asked for, for most directories have none. */
+  /** Writes current checkpoints. The cleaner's is written only if already requested, as most directories have none. */
   async saveCheckpoints(): Promise<void> {
     const savers = [this.recoveryPoints, this.startOffsets, this.highWatermarks];
     for (const saver of savers) saver.request();
@@ -151,13 +163,13 @@ export class LogDirectory {
     return (await this.#disk.stat(`${this.path}/${CLEAN_SHUTDOWN_FILE}`)) !== undefined;
   }
 
-  /** Durably, before anything is written: a mark that came back after a crash would vouch for damaged logs. */
+  /** Must be durable before any write: a marker that reappeared after a crash would make damaged logs skip recovery. */
   async forgetCleanStop(): Promise<void> {
     await this.#disk.remove(`${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     await this.#disk.syncDirectory(this.path);
   }
 
-  /** The last thing that is written: all logs are closed, all checkpoints saved. */
+  /** Must be the last write, after all logs are closed and all checkpoints saved. */
   async markCleanStop(): Promise<void> {
     await syncFile(this.#disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     await this.#disk.syncDirectory(this.path);
@@ -176,7 +188,7 @@ function offsetsOf(
   return offsets;
 }
 
-/** Whose a log directory is; undefined where it is nobody's yet. Throws ERR_META_PROPERTIES, or as the disk does. */
+/** Reads meta.properties; undefined if the directory has none yet. Throws ERR_META_PROPERTIES or an I/O error. */
 export async function readDirectoryOwner(disk: Disk, directory: string): Promise<DirectoryOwner | undefined> {
   const path = `${directory}/${META_PROPERTIES_FILE}`;
   try {

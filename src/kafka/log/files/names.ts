@@ -4,7 +4,7 @@ import { OperationalError } from "../../../lib/error.ts";
 export interface PartitionDirectory {
   readonly topic: string;
   readonly partition: number;
-  /** `future`: being copied from another log directory. `delete`: waiting for its removal. */
+  /** `future`: being copied from another log directory. `delete`: awaiting deletion. */
   readonly kind: "current" | "future" | "delete";
 }
 
@@ -16,7 +16,7 @@ export function partitionName(topic: string, partition: number): string {
   return `${topic}-${partition}`;
 }
 
-/** Throws ERR_LOG_DIRECTORY_NAME for a name that no log of Kafka has: nothing else may lie in a log directory. */
+/** Throws ERR_LOG_DIRECTORY_NAME if the name is not a partition directory's. No other subdirectories are allowed. */
 export function parsePartitionDirectory(name: string, parent: string): PartitionDirectory {
   const marked = name.endsWith("-delete") || name.endsWith("-future");
   const kind = MARKED.exec(name)?.[1];
@@ -26,13 +26,13 @@ export function parsePartitionDirectory(name: string, parent: string): Partition
   if (match?.[1] === undefined || partition > 0x7fff_ffff || (marked && kind === undefined)) {
     throw new OperationalError(
       "ERR_LOG_DIRECTORY_NAME",
-      `${parent}/${name} is not named topic-partition, topic-partition.<id>-delete or topic-partition.<id>-future. A log directory may hold nothing but logs: move it elsewhere`,
+      `${parent}/${name} is not named topic-partition, topic-partition.<id>-delete or topic-partition.<id>-future. ` + "A log directory may contain only partition directories: move it elsewhere",
     );
   }
   return { topic: match[1], partition, kind: kind === "future" || kind === "delete" ? kind : "current" };
 }
 
-/** `uniqueId`: 32 hexadecimal digits. The topic is cut where the name would be too long for a file system. */
+/** `uniqueId` is 32 hexadecimal digits. The topic name is shortened if the result would exceed the file name limit. */
 export function deletedDirectoryName(topic: string, partition: number, uniqueId: string): string {
   const suffix = `-${partition}.${uniqueId}-delete`;
   return topic.slice(0, NAME_BYTES_MAX - suffix.length) + suffix;
@@ -40,12 +40,12 @@ export function deletedDirectoryName(topic: string, partition: number, uniqueId:
 
 export type SegmentFileKind = "log" | "index" | "timeindex" | "txnindex" | "snapshot";
 
-/** `00000000000000000042.log`; a snapshot is named by the offset that follows the last one in it. */
+/** For example `00000000000000000042.log`. A snapshot is named after the first offset that it does not cover. */
 export function segmentFileName(offset: number, kind: SegmentFileKind): string {
   return `${String(offset).padStart(20, "0")}.${kind}`;
 }
 
-/** `cleaned`, `swap`: stages in which a compacted segment replaces others · `deleted`: to be removed. */
+/** `cleaned` and `swap` are the stages in which a compacted segment replaces others. `deleted` awaits removal. */
 export type SegmentStage = "live" | "cleaned" | "swap" | "deleted";
 
 export interface SegmentFile {
@@ -54,7 +54,7 @@ export interface SegmentFile {
   readonly stage: SegmentStage;
 }
 
-/** What the names of a segment's files end with. */
+/** The file name suffix for a stage. */
 export function stageSuffix(stage: SegmentStage): string {
   return stage === "live" ? "" : `.${stage}`;
 }

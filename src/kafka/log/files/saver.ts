@@ -1,8 +1,8 @@
 import type { TaskGroup } from "../../../lib/task-group.ts";
 
 /**
- * Keeps a file up to date in the background: one write at a time, and requests that come meanwhile share the next
- * one. `write` saves what is true when it is called.
+ * Keeps a file up to date in the background. One write runs at a time, and requests that arrive during it share the
+ * next one. `write` must save the state at the time it is called.
  */
 export class Saver {
   readonly #tasks: TaskGroup;
@@ -23,13 +23,13 @@ export class Saver {
     this.#tasks.run(() => saving);
   }
 
-  /** Resolves when all that was requested is saved, or rejects as `write` did. */
+  /** Resolves when all requested writes are done, or rejects with the error from `write`. */
   async settled(): Promise<void> {
     while (this.#saving !== undefined) await this.#saving;
   }
 
   async #save(): Promise<void> {
-    // What one turn asks for is saved once, and `#saving` is set before this ends.
+    // Yield, so that requests from one event loop turn share a write and `#saving` is set before this returns.
     await Promise.resolve();
     try {
       while (this.#wanted) {

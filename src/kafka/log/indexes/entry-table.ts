@@ -3,12 +3,12 @@ import { assert } from "../../../lib/assert.ts";
 
 const GROW_FROM_BYTES = 512;
 const FIRST_READ_BYTES = 4096;
-/** As many zeros hold a whole slot of an offset or time index, wherever they begin: no entry is behind them. */
+/** This many zeros span a whole offset or time index slot at any alignment, so no entry can follow them. */
 const END_ZEROS = Buffer.alloc(24);
 
 /**
- * An offset or time index file. Of one that was not trimmed, 10 MB of zeros for the most part, no more than a few of
- * them: a broker that was stopped while it loaded its logs leaves two such files a partition.
+ * Reads an offset or time index file, stopping soon after the last entry. An untrimmed index is 10 MB of mostly zeros,
+ * and a broker that is stopped while loading its logs leaves two of them per partition.
  */
 export async function readEntries(disk: Disk, path: string): Promise<Buffer> {
   const file = await disk.open(path, "read");
@@ -27,14 +27,14 @@ export async function readEntries(disk: Disk, path: string): Promise<Buffer> {
   }
 }
 
-/** Entries of one size, in memory as they are on disk; knows how many of them the file already holds. */
+/** Fixed-size entries, held in memory in their on-disk format. Tracks how many are already written to the file. */
 export class EntryTable {
   readonly entryBytes: number;
   bytes: Buffer;
   count: number;
   #persistedCount: number;
 
-  /** `loaded`: a file's content, cut to whole entries. */
+  /** `loaded` is the file's content. A partial last entry is ignored. */
   constructor(entryBytes: number, loaded: Buffer) {
     this.entryBytes = entryBytes;
     this.bytes = loaded;
@@ -42,7 +42,7 @@ export class EntryTable {
     this.#persistedCount = this.count;
   }
 
-  /** Makes room for one more entry and returns where it is to be written in `bytes`. */
+  /** Reserves one more entry and returns its position in `bytes`. */
   append(): number {
     const at = this.count * this.entryBytes;
     if (at + this.entryBytes > this.bytes.length) {
@@ -68,12 +68,12 @@ export class EntryTable {
     return (this.count - this.#persistedCount) * this.entryBytes;
   }
 
-  /** Where in the file the unpersisted entries belong. */
+  /** The file position of the first unpersisted entry. */
   get persistedBytes(): number {
     return this.#persistedCount * this.entryBytes;
   }
 
-  /** The entries that the file lacks; the caller writes them at `persistedBytes` and then calls `markPersisted`. */
+  /** The entries not yet in the file. The caller writes them at `persistedBytes` and then calls `markPersisted`. */
   unpersisted(): Buffer {
     return this.bytes.subarray(this.persistedBytes, this.sizeBytes);
   }

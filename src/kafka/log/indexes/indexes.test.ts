@@ -9,12 +9,12 @@ import { TimeIndex } from "./time-index.ts";
 import { TxnIndex } from "./txn-index.ts";
 
 const empty = Buffer.alloc(0);
-/** What the file of a table would hold. */
+/** The bytes that the index file would contain. */
 const stored = ({ table }: { table: OffsetIndex["table"] }): Buffer =>
   Buffer.from(table.bytes.subarray(0, table.sizeBytes));
 
 describe("offset index", () => {
-  test("the entry found is the greatest one not above the offset, for any entries", () => {
+  test("finds the greatest entry not above the offset", () => {
     const steps = fc.array(
       fc.record({ offset: fc.integer({ min: 1, max: 50 }), position: fc.integer({ min: 1, max: 1000 }) }),
       { maxLength: 100 },
@@ -51,7 +51,7 @@ describe("offset index", () => {
     ]).toEqual([false, true, false]);
   });
 
-  test("it is full at its size rounded down to entries, and refuses what does not rise", () => {
+  test("is full at its size limit rounded down to whole entries, and rejects non-increasing offsets", () => {
     const index = new OffsetIndex(0, 23, empty);
     index.append(1, 10);
     expect(index.isFull).toBe(false);
@@ -61,7 +61,7 @@ describe("offset index", () => {
     expect(() => index.append(3, 30)).toThrow("full");
   });
 
-  test("the zeros of a file that was not trimmed are no entries", () => {
+  test("ignores the trailing zeros of an untrimmed file", () => {
     const index = new OffsetIndex(0, 800, empty);
     index.append(3, 100);
     index.append(9, 200);
@@ -73,7 +73,7 @@ describe("offset index", () => {
 });
 
 describe("time index", () => {
-  test("the offset found belongs to the greatest timestamp not above the one asked for", () => {
+  test("finds the offset of the greatest timestamp not above the target", () => {
     const index = new TimeIndex(100, 1200, empty);
     index.append(1000, 110);
     index.append(2000, 120);
@@ -83,7 +83,7 @@ describe("time index", () => {
     expect(stored(index).toString("hex")).toBe("00000000000003e80000000a00000000000007d000000014");
   });
 
-  test("timestamps that do not rise are ignored; the last place is kept for closing", () => {
+  test("ignores non-increasing timestamps, and reserves the last slot for closing", () => {
     const index = new TimeIndex(0, 36, empty);
     index.append(-1, 0);
     expect(index.table.count).toBe(0);
@@ -100,7 +100,7 @@ describe("time index", () => {
     expect(index.lastTimestamp).toBe(10);
   });
 
-  test("the zeros of a file that was not trimmed are no entries, but a timestamp of 0 is one", () => {
+  test("ignores the trailing zeros of an untrimmed file, but keeps an entry with timestamp 0", () => {
     const index = new TimeIndex(0, 120, empty);
     index.append(0, 0);
     index.append(7, 1);
@@ -127,7 +127,7 @@ describe("transaction index", () => {
     return { found: found.map((txn) => txn.lastOffset), done };
   };
 
-  test("it finds what overlaps a range, and tells when later segments have nothing to add", () => {
+  test("finds transactions that overlap a range, and reports when later segments need no search", () => {
     expect(collect(0, 3)).toEqual({ found: [10], done: true });
     expect(collect(0, 11)).toEqual({ found: [10], done: true });
     expect(collect(11, 12)).toEqual({ found: [20], done: true });
@@ -143,13 +143,13 @@ describe("transaction index", () => {
     expect(new TxnIndex(bytes).entry(1)).toEqual(txns[1]);
   });
 
-  test("a truncation drops transactions whose markers are gone", () => {
+  test("truncation drops transactions whose markers were removed", () => {
     const cut = index();
     cut.truncateTo(20);
     expect(cut.table.count).toBe(1);
   });
 
-  test("an entry of another version, or from before the segment, is a problem", () => {
+  test("reports an entry with another version or from before the segment", () => {
     expect(index().problem(0)).toBeUndefined();
     expect(index().problem(11)).toMatch("ends at 10");
     const bytes = stored(index());
@@ -158,7 +158,7 @@ describe("transaction index", () => {
   });
 });
 
-test("a table knows what its file lacks, through appends, truncations and writes", () => {
+test("a table tracks its unpersisted entries across appends, truncations and writes", () => {
   const { table } = new OffsetIndex(0, 8000, empty);
   const index = new OffsetIndex(0, 8000, empty);
   expect(table.unpersistedBytes).toBe(0);
@@ -171,7 +171,7 @@ test("a table knows what its file lacks, through appends, truncations and writes
   expect([index.table.persistedBytes, index.table.unpersistedBytes]).toEqual([8, 0]);
 });
 
-test("of index files that were not trimmed a segment holds the entries, all of them, and not the 10 MB of zeros behind", async () => {
+test("a segment loads all entries of untrimmed index files, but not the 10 MB of trailing zeros", async () => {
   const world = new World({ seed: 1 });
   const { host } = world.addNode("broker");
   const { disk } = host;

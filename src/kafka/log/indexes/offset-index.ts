@@ -3,21 +3,20 @@ import { EntryTable } from "./entry-table.ts";
 
 const ENTRY_BYTES = 8;
 
-/** Offsets in an index count from the segment's base and must fit an int32. */
+/** Index offsets are relative to the segment's base offset and must fit in an int32. */
 export function fitsSegment(baseOffset: number, offset: number): boolean {
   return offset >= baseOffset && offset - baseOffset <= 0x7fff_ffff;
 }
 
 /**
- * `.index`: sparse, from the last offset of a batch to the position where that batch begins. An entry: int32 offset
- * minus base, int32 position; offsets and positions rise strictly, and no entry has position 0.
- * Source: kafka.log.OffsetIndex.
+ * `.index`: a sparse map from a batch's last offset to the batch's file position. An entry is an int32 relative offset
+ * and an int32 position. Both strictly increase, and no entry has position 0. Source: kafka.log.OffsetIndex.
  */
 export class OffsetIndex {
   readonly baseOffset: number;
   readonly maxBytes: number;
   readonly table: EntryTable;
-  /** What was loaded had more than entries: the file was not completed. */
+  /** Whether the loaded file had bytes after its last entry, which means that it was never trimmed. */
   readonly untrimmed: boolean;
 
   /** `loaded` may end in the zeros of a file that was not trimmed. */
@@ -34,14 +33,14 @@ export class OffsetIndex {
     return this.table.sizeBytes >= this.maxBytes;
   }
 
-  /** The base offset where there are no entries. */
+  /** The base offset if the index is empty. */
   get lastOffset(): number {
     return this.table.count === 0 ? this.baseOffset : this.#offset(this.table.count - 1);
   }
 
   append(offset: number, position: number): void {
     assert(!this.isFull, `the offset index of segment ${this.baseOffset} is full`);
-    assert(fitsSegment(this.baseOffset, offset), `offset ${offset} does not fit segment ${this.baseOffset}`);
+    assert(fitsSegment(this.baseOffset, offset), `offset ${offset} is out of range for segment ${this.baseOffset}`);
     assert(
       this.table.count === 0 || offset > this.lastOffset,
       `offset ${offset} is not above ${this.lastOffset} in the index of segment ${this.baseOffset}`,
@@ -52,7 +51,7 @@ export class OffsetIndex {
     this.table.bytes.writeInt32BE(position, at + 4);
   }
 
-  /** Where to begin looking for `offset`: the batch there begins at or before the one that holds it. */
+  /** The file position to scan from for `offset`: at or before the batch that contains it. */
   positionFor(offset: number): number {
     const count = this.#slotsWhere((slot) => this.#offset(slot) <= offset);
     return count === 0 ? 0 : this.#position(count - 1);
@@ -76,7 +75,7 @@ export class OffsetIndex {
   }
 }
 
-/** How many of the slots 0, 1, … come before the first for which `holds` is false; it must not become true again. */
+/** Binary search for the number of leading slots that satisfy `holds`. Once false, it must stay false. */
 export function countWhere(count: number, holds: (slot: number) => boolean): number {
   let low = 0;
   let high = count;

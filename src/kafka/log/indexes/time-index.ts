@@ -7,15 +7,15 @@ import { countWhere, fitsSegment } from "./offset-index.ts";
 const ENTRY_BYTES = 12;
 
 /**
- * `.timeindex`: sparse, from a timestamp to the last offset of the batch that held it when no earlier record of the
- * segment had a greater one. An entry: int64 timestamp, int32 offset minus base; timestamps rise strictly.
- * Source: kafka.log.TimeIndex.
+ * `.timeindex`: a sparse map from the segment's maximum timestamp so far to the last offset of the batch that contained
+ * it. An entry is an int64 timestamp and an int32 relative offset. Timestamps strictly increase. Source:
+ * kafka.log.TimeIndex.
  */
 export class TimeIndex {
   readonly baseOffset: number;
   readonly maxBytes: number;
   readonly table: EntryTable;
-  /** What was loaded had more than entries: the file was not completed. */
+  /** Whether the loaded file had bytes after its last entry, which means that it was never trimmed. */
   readonly untrimmed: boolean;
 
   /** `loaded` may end in the zeros of a file that was not trimmed. */
@@ -29,7 +29,7 @@ export class TimeIndex {
     this.table.truncate(entries);
   }
 
-  /** One place is kept for the entry that closes the segment. */
+  /** One slot is reserved for the final entry, which is added when the segment is rolled or closed. */
   get isFull(): boolean {
     return this.table.sizeBytes >= this.maxBytes - ENTRY_BYTES;
   }
@@ -38,16 +38,16 @@ export class TimeIndex {
     return this.table.count === 0 ? NO_TIMESTAMP : this.#timestamp(this.table.count - 1);
   }
 
-  /** The base offset where there are no entries. */
+  /** The base offset if the index is empty. */
   get lastOffset(): number {
     return this.table.count === 0 ? this.baseOffset : this.#offset(this.table.count - 1);
   }
 
-  /** Ignored where the timestamp is not above the last one. `closing` may take the last place. */
+  /** Ignored unless the timestamp is above the last one. With `closing`, the entry may use the reserved slot. */
   append(timestamp: number, offset: number, closing = false): void {
     if (timestamp <= this.lastTimestamp) return;
     assert(closing || !this.isFull, `the time index of segment ${this.baseOffset} is full`);
-    assert(fitsSegment(this.baseOffset, offset), `offset ${offset} does not fit segment ${this.baseOffset}`);
+    assert(fitsSegment(this.baseOffset, offset), `offset ${offset} is out of range for segment ${this.baseOffset}`);
     assert(
       offset >= this.lastOffset,
       `offset ${offset} is below ${this.lastOffset} in the time index of segment ${this.baseOffset}`,
@@ -57,7 +57,7 @@ export class TimeIndex {
     this.table.bytes.writeInt32BE(offset - this.baseOffset, at + 8);
   }
 
-  /** All records up to this offset have timestamps not above `timestamp`; the base offset where no entry tells. */
+  /** No record up to the returned offset has a timestamp above `timestamp`. The base offset if no entry qualifies. */
   offsetFor(timestamp: number): number {
     const count = countWhere(this.table.count, (slot) => this.#timestamp(slot) <= timestamp);
     return count === 0 ? this.baseOffset : this.#offset(count - 1);

@@ -8,15 +8,16 @@ const VERSION = 0;
 export interface AbortedTxn {
   readonly producerId: number;
   readonly firstOffset: number;
-  /** Of the abort marker. */
+  /** Offset of the abort marker. */
   readonly lastOffset: number;
-  /** Exclusive: everything below was decided once the marker was written. */
+  /** The last stable offset just after the marker was written (exclusive). */
   readonly lastStableOffset: number;
 }
 
 /**
- * `.txnindex`: the aborted transactions whose markers lie in the segment, by marker. An entry: int16 version 0, int64
- * producer id, int64 first offset, int64 last offset, int64 last stable offset. Source: kafka.log.TransactionIndex.
+ * `.txnindex`: the aborted transactions whose markers are in the segment, in marker order. An entry is int16 version 0,
+ * int64 producer id, int64 first offset, int64 last offset, int64 last stable offset. Source:
+ * kafka.log.TransactionIndex.
  */
 export class TxnIndex {
   readonly table: EntryTable;
@@ -25,7 +26,7 @@ export class TxnIndex {
     this.table = new EntryTable(ENTRY_BYTES, loaded);
   }
 
-  /** Why what was loaded cannot belong to the segment; undefined where it can. */
+  /** Sanity-checks the loaded entries against the segment. Returns the problem, if any. */
   problem(baseOffset: number): string | undefined {
     for (let slot = 0; slot < this.table.count; slot++) {
       if (this.table.bytes.readInt16BE(slot * ENTRY_BYTES) !== VERSION) return "an entry has a version other than 0";
@@ -50,8 +51,8 @@ export class TxnIndex {
   }
 
   /**
-   * Adds to `found` what overlaps [fetchOffset, upperBound). True: later segments have nothing to add, because all
-   * below the bound was decided here.
+   * Adds the transactions that overlap [fetchOffset, upperBound) to `found`. Returns true if later segments need not be
+   * searched, because every transaction below the bound was complete by this point.
    */
   collect(fetchOffset: number, upperBound: number, found: AbortedTxn[]): boolean {
     for (let slot = 0; slot < this.table.count; slot++) {
@@ -62,7 +63,7 @@ export class TxnIndex {
     return false;
   }
 
-  /** Drops transactions whose markers lie at or above `offset`. */
+  /** Drops transactions whose markers are at or above `offset`. */
   truncateTo(offset: number): void {
     let count = this.table.count;
     while (count > 0 && this.#lastOffset(count - 1) >= offset) count--;

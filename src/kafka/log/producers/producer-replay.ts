@@ -6,20 +6,20 @@ import type { SegmentList } from "../segments/segment-list.ts";
 import type { SnapshotFiles } from "./snapshot-files.ts";
 
 const WINDOW_BYTES = 256 * 1024;
-/** A truncation hardly ever reaches further back than this many segments. */
+/** Snapshots are taken for this many of the newest segments. A truncation rarely reaches further back. */
 const SNAPSHOT_SEGMENTS = 2;
 
 export interface Replay {
   readonly state: ProducerState;
   readonly snapshots: SnapshotFiles;
   readonly segments: SegmentList;
-  /** The log's start. */
+  /** The log start offset. */
   readonly startOffset: number;
-  /** Batches that end below this offset are taken in. */
+  /** Batches that end below this offset are replayed. */
   readonly upTo: number;
 }
 
-/** Brings `state` to what the log's batches make of it: from the newest snapshot that fits, and the batches behind it. */
+/** Rebuilds `state` from the newest usable snapshot and the batches after it. */
 export async function replayProducers(context: LogContext, replay: Replay): Promise<void> {
   const { state, snapshots, segments, startOffset, upTo } = replay;
   await snapshots.load(state, startOffset, upTo, context.clock.wallMs(), context.producerExpirationMs);

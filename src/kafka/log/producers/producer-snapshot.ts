@@ -9,9 +9,9 @@ const CHECKED_FROM = 6;
 const ENTRY_BYTES = 46;
 
 /**
- * `.snapshot`: int16 version 1 · uint32 CRC-32C of all that follows · int32 count · entries of int64 producer id,
- * int16 epoch, int32 last sequence, int64 last offset, int32 offset delta, int64 timestamp, int32 coordinator epoch,
- * int64 first offset of the open transaction. -1 for what there is not. Source: kafka.log.ProducerStateManager.
+ * `.snapshot`: int16 version 1 · uint32 CRC-32C of all that follows · int32 count · entries of int64 producer id, int16
+ * epoch, int32 last sequence, int64 last offset, int32 offset delta, int64 timestamp, int32 coordinator epoch, int64
+ * first offset of the open transaction. Absent values are -1. Source: kafka.log.ProducerStateManager.
  */
 export function encodeSnapshot(producers: ReadonlyMap<number, ProducerEntry>): Buffer {
   const bytes = Buffer.alloc(HEADER_BYTES + producers.size * ENTRY_BYTES);
@@ -34,7 +34,7 @@ export function encodeSnapshot(producers: ReadonlyMap<number, ProducerEntry>): B
   return bytes;
 }
 
-/** Undefined where the file is damaged or of another version: an older snapshot has to serve. */
+/** Returns undefined if the file is corrupt or has another version. The caller falls back to an older snapshot. */
 export function decodeSnapshot(bytes: Buffer): ProducerEntry[] | undefined {
   if (bytes.length < HEADER_BYTES || bytes.readInt16BE(0) !== VERSION) return undefined;
   if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, CHECKED_FROM)) return undefined;

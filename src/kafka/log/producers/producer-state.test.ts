@@ -15,7 +15,7 @@ interface Step {
   readonly timestamp?: number;
 }
 
-/** A log that keeps nothing but its producers. */
+/** A fake log that keeps only producer state. */
 class Producers {
   readonly state = new ProducerState();
 
@@ -54,7 +54,7 @@ class Producers {
 }
 
 describe("sequence numbers", () => {
-  test("they count on by records, and a gap or a step back is out of order", () => {
+  test("increase by the record count; a gap or a step back is out of order", () => {
     const producers = new Producers();
     expect(producers.data({ sequence: 0, count: 3 })).toBe("at 0");
     expect(producers.data({ sequence: 3 })).toBe("at 3");
@@ -62,11 +62,11 @@ describe("sequence numbers", () => {
     expect(producers.data({ sequence: 1 })).toBe(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
   });
 
-  test("a producer that is not known may begin anywhere", () => {
+  test("may start anywhere for an unknown producer", () => {
     expect(new Producers().data({ sequence: 77 })).toBe("at 0");
   });
 
-  test("they wrap from 2^31-1 to 0, within a batch and between batches", () => {
+  test("wrap from 2^31-1 to 0, within a batch and between batches", () => {
     const producers = new Producers();
     expect(producers.data({ sequence: 2 ** 31 - 2, count: 3 })).toBe("at 0");
     expect(producers.data({ sequence: 1 })).toBe("at 3");
@@ -76,7 +76,7 @@ describe("sequence numbers", () => {
     expect(exact.data({ sequence: 0 })).toBe("at 1");
   });
 
-  test("the last five batches are known again, exactly as they were", () => {
+  test("identify exact duplicates of the last five batches", () => {
     const producers = new Producers();
     for (let index = 0; index < 6; index++) producers.data({ sequence: 2 * index, count: 2 });
     expect(producers.data({ sequence: 2, count: 2 })).toBe("duplicate of 2");
@@ -85,7 +85,7 @@ describe("sequence numbers", () => {
     expect(producers.data({ sequence: 2, count: 1 })).toBe(ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER);
   });
 
-  test("coordinators are not asked for them", () => {
+  test("are not checked for coordinators", () => {
     const producers = new Producers();
     producers.data({ sequence: 0 }, "coordinator");
     expect(producers.data({ sequence: 0 }, "coordinator")).toBe("at 1");
@@ -93,7 +93,7 @@ describe("sequence numbers", () => {
 });
 
 describe("epochs", () => {
-  test("an older one is refused, a newer one begins at 0", () => {
+  test("an older epoch is rejected, and a newer one starts at sequence 0", () => {
     const producers = new Producers();
     producers.data({ epoch: 3, sequence: 0 });
     expect(producers.data({ epoch: 2, sequence: 1 })).toBe(ErrorCode.INVALID_PRODUCER_EPOCH);
@@ -102,7 +102,7 @@ describe("epochs", () => {
     expect(producers.data({ epoch: 4, sequence: 1 })).toBe("at 2");
   });
 
-  test("after a marker of a newer epoch the producer begins at 0, and its predecessor is fenced", () => {
+  test("a marker with a newer epoch resets the sequence to 0 and fences the previous epoch", () => {
     const producers = new Producers();
     producers.data({ epoch: 0, sequence: 0, transactional: true });
     expect(producers.marker(false, { epoch: 1 })).toBe("at 1");
@@ -111,7 +111,7 @@ describe("epochs", () => {
     expect(producers.data({ epoch: 1, sequence: 0, transactional: true })).toBe("at 2");
   });
 
-  test("markers of an older producer epoch or an older coordinator are refused", () => {
+  test("markers with an older producer epoch or coordinator epoch are rejected", () => {
     const producers = new Producers();
     producers.data({ epoch: 5, transactional: true });
     expect(producers.marker(true, { epoch: 4 })).toBe(ErrorCode.INVALID_PRODUCER_EPOCH);
@@ -122,7 +122,7 @@ describe("epochs", () => {
 });
 
 describe("transactions", () => {
-  test("a plain batch inside an open transaction is refused", () => {
+  test("a non-transactional batch inside an open transaction is rejected", () => {
     const producers = new Producers();
     producers.data({ sequence: 0, transactional: true });
     expect(producers.data({ sequence: 1 })).toBe(ErrorCode.INVALID_TXN_STATE);
@@ -147,7 +147,7 @@ describe("transactions", () => {
     expect(log.state.firstUnstableOffset).toBeUndefined();
   });
 
-  test("a completed transaction tells its range, its fate, and what was decided then", () => {
+  test("a completed transaction reports its range, its outcome and the last stable offset", () => {
     const log = new Producers();
     log.data({ pid: 1, transactional: true });
     log.data({ pid: 2, transactional: true });
@@ -166,7 +166,7 @@ describe("transactions", () => {
   });
 });
 
-test("idle producers are forgotten, those with an open transaction never", () => {
+test("idle producers expire, unless they have an open transaction", () => {
   const log = new Producers();
   log.data({ pid: 1, timestamp: 1000 });
   log.data({ pid: 2, timestamp: 2000 });
@@ -184,7 +184,7 @@ describe("snapshots", () => {
     return log;
   };
 
-  test("they keep the newest batch of each producer, and its open transaction", () => {
+  test("keep each producer's newest batch and open transaction", () => {
     const log = filled();
     const entries = decodeSnapshot(encodeSnapshot(log.state.producers));
     expect(entries).toEqual([
@@ -206,7 +206,7 @@ describe("snapshots", () => {
     expect(again.data({ pid: 2, epoch: 1, sequence: 0 })).toBe("at 7");
   });
 
-  test("a damaged file, or one of another version, is none", () => {
+  test("decode to undefined if corrupt, truncated or of another version", () => {
     const bytes = encodeSnapshot(filled().state.producers);
     for (let at = 0; at < bytes.length; at++) {
       const damaged = Buffer.from(bytes);

@@ -18,7 +18,7 @@ import {
 import { readEndTxnMarker } from "../../records/control.ts";
 import { refused, type Refusal } from "../../records/validate.ts";
 
-/** A sender may have this many batches in flight, so this many are remembered to know repetitions. */
+/** A producer may have this many batches in flight, so this many are kept to detect duplicates. */
 const REMEMBERED_BATCHES = 5;
 const NO_OFFSET = -1;
 
@@ -32,7 +32,7 @@ export interface AppendedBatch {
 export interface ProducerEntry {
   readonly producerId: number;
   epoch: number;
-  /** Oldest first, all of `epoch`; a snapshot keeps the newest only. */
+  /** Batches of the current epoch, oldest first. A snapshot keeps only the newest. */
   batches: AppendedBatch[];
   coordinatorEpoch: number;
   lastTimestamp: number;
@@ -43,14 +43,14 @@ export interface ProducerEntry {
 export interface CompletedTxn {
   readonly producerId: number;
   readonly firstOffset: number;
-  /** Of the marker. */
+  /** Offset of the marker. */
   readonly lastOffset: number;
   readonly aborted: boolean;
-  /** Exclusive: what was decided once the marker was written. */
+  /** The last stable offset just after the marker was written (exclusive). */
   readonly lastStableOffset: number;
 }
 
-/** The batch was appended before; answer as then. */
+/** The batch was already appended. The response repeats the original offsets and timestamp. */
 export interface Duplicate {
   readonly kind: "duplicate";
   readonly firstOffset: number;
@@ -69,16 +69,16 @@ interface DecidedTxn {
 }
 
 /**
- * What a partition knows of its idempotent and transactional producers: the fold of its batches. `check` decides,
- * `apply` changes. Source: kafka.log.ProducerStateManager (ProducerAppendInfo, ProducerStateEntry).
+ * A partition's state for idempotent and transactional producers, derived from its batches. `check` validates a batch
+ * and `apply` updates the state. Source: kafka.log.ProducerStateManager (ProducerAppendInfo, ProducerStateEntry).
  */
 export class ProducerState {
   readonly #producers = new Map<number, ProducerEntry>();
-  /** By first offset, ascending: a transaction always begins behind all earlier ones. */
+  /** Open transactions by first offset. Insertion order is ascending, because each starts after all earlier ones. */
   readonly #open = new Map<number, OpenTxn>();
-  /** Decided, but the marker is not below the high watermark; by marker, ascending. */
+  /** Completed transactions whose marker is not yet below the high watermark, in marker order. */
   #unreplicated: DecidedTxn[] = [];
-  /** The state is the fold of all batches below this offset. */
+  /** The state reflects all batches below this offset. */
   endOffset = 0;
 
   get producers(): ReadonlyMap<number, ProducerEntry> {
@@ -89,7 +89,7 @@ export class ProducerState {
     return this.#producers.size === 0 && this.#unreplicated.length === 0;
   }
 
-  /** The start of the oldest transaction that is open, or decided by a marker that is not replicated yet. */
+  /** First offset of the oldest transaction that is open or whose marker is not replicated yet. */
   get firstUnstableOffset(): number | undefined {
     const [open] = this.#open.keys();
     let first = open;
@@ -100,8 +100,8 @@ export class ProducerState {
   }
 
   /**
-   * Whether this batch, which has a producer id, may be appended now. Clients number their batches, coordinators do
-   * not; nothing is asked of what was replicated, for the leader checked it.
+   * Checks whether a batch with a producer id may be appended now. Sequence numbers are checked for clients only, since
+   * coordinators do not set them. Replicated batches are not checked, because the leader did that.
    */
   check(batch: Buffer, at: number, size: number, origin: "client" | "coordinator"): Duplicate | Refusal | undefined {
     const producerId = batchProducerId(batch, at);
@@ -115,7 +115,7 @@ export class ProducerState {
     if (epoch < entry.epoch) {
       return refused(
         ErrorCode.INVALID_PRODUCER_EPOCH,
-        `Producer ${producerId} writes with epoch ${epoch}, but epoch ${entry.epoch} was seen.`,
+        `Producer ${producerId} sent epoch ${epoch}, which is older than its current epoch ${entry.epoch}.`,
       );
     }
     if (batchIsControl(batch, at)) {
@@ -123,7 +123,7 @@ export class ProducerState {
       return marker !== undefined && marker.coordinatorEpoch < entry.coordinatorEpoch
         ? refused(
             ErrorCode.TRANSACTION_COORDINATOR_FENCED,
-            `The coordinator of producer ${producerId} writes with epoch ${marker.coordinatorEpoch}, but epoch ${entry.coordinatorEpoch} was seen.`,
+            `The coordinator of producer ${producerId} sent epoch ${marker.coordinatorEpoch}, ` + `which is older than the current coordinator epoch ${entry.coordinatorEpoch}.`,
           )
         : undefined;
     }
@@ -132,11 +132,11 @@ export class ProducerState {
       if (outOfOrder !== undefined) return outOfOrder;
     }
     return entry.currentTxnFirstOffset !== NO_OFFSET && !batchIsTransactional(batch, at)
-      ? refused(ErrorCode.INVALID_TXN_STATE, `Producer ${producerId} writes outside the transaction that it opened.`)
+      ? refused(ErrorCode.INVALID_TXN_STATE, `Producer ${producerId} sent a non-transactional batch during an open transaction.`)
       : undefined;
   }
 
-  /** Takes in a batch with a producer id, as stored. Returns the transaction that it completed. */
+  /** Applies a stored batch that has a producer id. Returns the transaction that it completes, if any. */
   apply(batch: Buffer, at: number, size: number): CompletedTxn | undefined {
     const producerId = batchProducerId(batch, at);
     if (!batchIsControl(batch, at)) {
@@ -192,27 +192,29 @@ export class ProducerState {
     return entry;
   }
 
-  /** Markers below the high watermark are replicated: their transactions hold nothing back any more. */
+  /**
+   * Markers below the high watermark are replicated, so their transactions no longer hold back the last stable offset.
+   */
   onHighWatermark(highWatermark: number): void {
     const [oldest] = this.#unreplicated;
     if (oldest === undefined || oldest.lastOffset >= highWatermark) return;
     this.#unreplicated = this.#unreplicated.filter((txn) => txn.lastOffset >= highWatermark);
   }
 
-  /** The log starts at `offset` now. Producers stay known even where all their records are gone. */
+  /** Called when the log start offset advances. Producers are kept even if all their records are deleted. */
   onLogStart(offset: number): void {
     this.onHighWatermark(offset);
     this.endOffset = Math.max(this.endOffset, offset);
   }
 
-  /** Forgets producers without an open transaction that wrote nothing for `expirationMs`. */
+  /** Drops producers that have no open transaction and have been idle for `expirationMs`. */
   expire(wallMs: number, expirationMs: number): void {
     for (const entry of this.#producers.values()) {
       if (isExpired(entry, wallMs, expirationMs)) this.#producers.delete(entry.producerId);
     }
   }
 
-  /** Starts over at `offset` with what a snapshot of that offset held. */
+  /** Resets the state to the entries of a snapshot taken at `offset`. */
   reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
     this.#producers.clear();
     this.#open.clear();
@@ -226,7 +228,7 @@ export class ProducerState {
     }
     open.sort((a, b) => a.firstOffset - b.firstOffset);
     for (const txn of open) {
-      assert(txn.firstOffset < offset, `a snapshot at ${offset} holds a transaction from ${txn.firstOffset}`);
+      assert(txn.firstOffset < offset, `the snapshot at offset ${offset} has a transaction that starts at ${txn.firstOffset}`);
       this.#open.set(txn.firstOffset, txn);
     }
   }
@@ -247,7 +249,7 @@ function emptyEntry(producerId: number): ProducerEntry {
   };
 }
 
-/** Sequences begin anew with an epoch. */
+/** Sequence numbers restart with each epoch. */
 function setEpoch(entry: ProducerEntry, epoch: number): void {
   if (entry.epoch === epoch) return;
   entry.epoch = epoch;
@@ -277,7 +279,7 @@ function checkSequence(entry: ProducerEntry, epoch: number, sequence: number): R
       ? undefined
       : refused(
           ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-          `Producer ${entry.producerId} begins epoch ${epoch} with the sequence number ${sequence} instead of 0.`,
+          `Producer ${entry.producerId} started epoch ${epoch} with sequence number ${sequence} instead of 0.`,
         );
   }
   const last = entry.batches.at(-1)?.lastSequence ?? NO_SEQUENCE;
@@ -285,6 +287,6 @@ function checkSequence(entry: ProducerEntry, epoch: number, sequence: number): R
     ? undefined
     : refused(
         ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-        `Producer ${entry.producerId} sent the sequence number ${sequence}, but ${last} was the last one.`,
+        `Producer ${entry.producerId} sent sequence number ${sequence} out of order; the last one was ${last}.`,
       );
 }

@@ -22,7 +22,7 @@ export class SnapshotFiles {
     return this.#offsets;
   }
 
-  /** Writes what the state is at its end offset, unless that was done. Returns the path of a file that was written. */
+  /** Writes a snapshot at the state's end offset, unless one was already taken. Returns the path if it wrote a file. */
   take(state: ProducerState): string | undefined {
     const offset = state.endOffset;
     if (offset <= this.#takenOffset) return undefined;
@@ -38,7 +38,10 @@ export class SnapshotFiles {
     return path;
   }
 
-  /** Resets `state` to the newest intact snapshot in (logStart, upTo], or to nothing known at `logStart`. Damaged ones are removed. */
+  /**
+   * Resets `state` to the newest valid snapshot in (logStart, upTo], or to an empty state at `logStart`. Removes the
+   * corrupt snapshots that it encounters.
+   */
   async load(
     state: ProducerState,
     logStart: number,
@@ -68,7 +71,7 @@ export class SnapshotFiles {
     for (const offset of this.#offsets.filter(unwanted)) await this.#remove(offset);
   }
 
-  /** As `prune`, in the background; in memory they are gone at once. */
+  /** Like `prune`, but removes the files in the background. The in-memory list is updated immediately. */
   pruneLater(background: (task: () => Promise<void>) => void, unwanted: (offset: number) => boolean): void {
     const gone = this.#offsets.filter(unwanted);
     if (gone.length === 0) return;
@@ -80,7 +83,7 @@ export class SnapshotFiles {
     });
   }
 
-  /** The log starts over: nothing is known below `offset`, and nothing was taken. */
+  /** Called when the producer state is reset to `offset`, so that snapshots above it can be taken again. */
   forgetTaken(offset: number): void {
     this.#takenOffset = offset;
   }

@@ -20,16 +20,19 @@ import { SegmentGone, type BatchPlace, type Segment } from "../segments/segment.
 import { batchRange, type ReadLimits, type TailCache } from "./tail-cache.ts";
 import type { AbortedTxn } from "../indexes/txn-index.ts";
 
-/** Ends of reads whose position is remembered, for readers that go on from there. */
+/** How many end-of-read file positions are cached for sequential readers. */
 const PLACES_MAX = 32;
 const SCAN_WINDOW_BYTES = 64 * 1024;
 
 export interface LogRead {
   readonly kind: "read";
-  /** Stored bytes, one after the other; they must not be changed. Whoever asked for them holds them (BufferPool), and may release each once. */
+  /**
+   * Consecutive stored bytes, which must not be modified. The caller holds a BufferPool reference to each chunk and may
+   * release it once.
+   */
   readonly chunks: readonly Buffer[];
   readonly bytes: number;
-  /** Behind the last whole batch; the offset asked for where there is none. */
+  /** The offset after the last complete batch, or the requested offset if there is none. */
   readonly nextOffset: number;
 }
 
@@ -39,12 +42,12 @@ export interface TimestampOffset {
   readonly leaderEpoch: number | undefined;
 }
 
-/** Reads of a log: from the tail's memory, else from the segments' files. */
+/** Reads a log from the tail cache or from the segment files. */
 export class LogReader {
   readonly #segments: SegmentList;
   readonly #tail: TailCache;
   readonly #buffers: BufferPool;
-  /** Where the batch that holds an offset begins. */
+  /** Cached file position of the batch that contains an offset. */
   readonly #places = new Map<number, { readonly segment: Segment; readonly position: number }>();
   #truncations = 0;
 
@@ -54,7 +57,10 @@ export class LogReader {
     this.#buffers = buffers;
   }
 
-  /** Of one segment, as from a file: Apache's follower gives up a partition that it is sent more of at once than segment.bytes. */
+  /**
+   * Reads from the tail cache. Like a file read, it stays within one segment, because an Apache follower fails a
+   * partition if it receives more than segment.bytes at once.
+   */
   tail(limits: ReadLimits): LogRead | undefined {
     if (limits.offset >= limits.maxOffset) return nothingAt(limits.offset);
     for (let segment = this.#segments.floor(limits.offset) ?? this.#segments.first; ;) {
@@ -64,12 +70,12 @@ export class LogReader {
       if (read === undefined) return undefined;
       if (read.bytes > 0 || isLast)
         return { kind: "read", chunks: read.chunks, bytes: read.bytes, nextOffset: read.nextOffset };
-      // A gap lies between them.
+      // There is an offset gap before the next segment.
       segment = next;
     }
   }
 
-  /** What is not in the tail is written. */
+  /** Reads from the files. Anything that is not in the tail cache has been written to them. */
   async files(limits: ReadLimits): Promise<LogRead> {
     for (
       let segment = this.#segments.floor(limits.offset);
@@ -78,23 +84,23 @@ export class LogReader {
     ) {
       const read = await this.#file(segment, limits);
       if (read !== undefined) return read;
-      // The cleaner may have put another in its place, and in that of its neighbours, meanwhile.
+      // The cleaner may have replaced this segment and its neighbours in the meantime.
       if (segment.stage === "deleted") throw new SegmentGone();
     }
     return nothingAt(limits.offset);
   }
 
-  /** Undefined where no batch of the segment reaches the offset. */
+  /** Returns undefined if the segment has no batch at or after the offset. */
   async #file(segment: Segment, limits: ReadLimits): Promise<LogRead | undefined> {
     const truncations = this.#truncations;
     const known = this.#places.get(limits.offset);
     const place: Partial<BatchPlace> | undefined =
       known?.segment === segment ? known : await segment.locate(limits.offset);
     const position = place?.position;
-    // A remembered place may be the segment's end, with a gap behind it.
+    // A cached position may be the end of the segment, followed by an offset gap.
     if (position === undefined || position >= segment.writtenBytes) return undefined;
     const bytes = await this.#bytes(segment, position, limits, place?.sizeBytes ?? 0);
-    // Other batches may stand there by now.
+    // After a truncation, different batches may be at that position.
     if (truncations !== this.#truncations) throw new SegmentGone();
     const range = batchRange(bytes, limits);
     if (range.nextOffset > limits.offset) this.#remember(range.nextOffset, segment, position + range.end);
@@ -134,7 +140,7 @@ export class LogReader {
     this.#places.clear();
   }
 
-  /** Infinity for what is older than the tail. */
+  /** Returns Infinity if `from` precedes the tail cache. */
   availableBytes(from: number, to: number): number {
     return from < this.#tail.startOffset ? Infinity : this.#tail.bytesBetween(from, to);
   }
@@ -188,7 +194,7 @@ function nothingAt(offset: number): LogRead {
 function findInSegment(segment: Segment, timestamp: number, startOffset: number): Promise<TimestampOffset | undefined> {
   return segment.use(async (file) => {
     const from = Math.max(segment.timeIndex.offsetFor(timestamp), startOffset);
-    // Where a compressed batch of format 1 begins, only the one before it tells: the scan begins in front of that.
+    // A compressed v1 batch's first offset is known only from the previous batch, so start the scan before it.
     let position = segment.offsetIndex.positionFor(from - 1);
     let previousEnd = segment.baseOffset;
     for (;;) {
@@ -219,8 +225,8 @@ function findInSegment(segment: Segment, timestamp: number, startOffset: number)
 }
 
 /**
- * The first record of the batch with such a timestamp, at or above `startOffset`. Of a compressed batch, which is not
- * opened, its first offset: perhaps a few records early, never late.
+ * Finds the batch's first record at or above both `timestamp` and `startOffset`. A compressed batch is not
+ * decompressed: its first offset is returned, which may be a few records early but is never late.
  */
 function findInBatch(batch: Buffer, timestamp: number, startOffset: number): TimestampOffset | undefined {
   const epoch = batchLeaderEpoch(batch, 0);

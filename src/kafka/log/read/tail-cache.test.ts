@@ -15,7 +15,7 @@ function stage(batches: number) {
   const budget = new TailBudget(batches * BATCH.length, pool);
   const tail = new TailCache(budget, 0);
   let offset = 0;
-  /** As a request brings it: the request's hold on it ends at once. */
+  /** Appends like a produce request, which releases its own reference immediately. */
   const append = (batch = pool.copyOf(BATCH)): (() => void) => {
     batch.writeBigInt64BE(BigInt(offset), 0);
     const written = tail.add(batch, offset++);
@@ -26,8 +26,8 @@ function stage(batches: number) {
   return { pool, budget, tail, append, read };
 }
 
-describe("the memory of a tail", () => {
-  test("is given back when the budget drops what is written", () => {
+describe("tail cache memory", () => {
+  test("is released when the budget evicts a written entry", () => {
     const { pool, append } = stage(3);
     for (let times = 0; times < 3; times++) append()();
     expect(pool.freeBytes).toBe(0);
@@ -35,7 +35,7 @@ describe("the memory of a tail", () => {
     expect(pool.freeBytes).toBeGreaterThan(BATCH.length);
   });
 
-  test("is not held for what a deleted topic had, though another log's older end stays", async () => {
+  test("is released for a deleted topic, even while an older entry of another log stays cached", async () => {
     const { budget, append } = stage(1000);
     append()();
     const collected: WeakRef<Buffer>[] = [];
@@ -49,14 +49,14 @@ describe("the memory of a tail", () => {
       deleted.truncateTo(0);
     })();
     append()();
-    // What this turn has seen lives until its end.
+    // A WeakRef keeps its target alive until the current turn ends.
     await vi.waitFor(() => {
       collectGarbage();
       expect(collected.filter((each) => each.deref() !== undefined)).toEqual([]);
     });
   });
 
-  test("is given back though an earlier write of another log hangs", () => {
+  test("is released even if an earlier write of another log is stalled", () => {
     const { pool, budget, append } = stage(1);
     append();
     const other = new TailCache(budget, 0);
@@ -69,7 +69,7 @@ describe("the memory of a tail", () => {
     expect([pool.freeBytes > BATCH.length, other.startOffset]).toEqual([true, 1]);
   });
 
-  test("is kept while it is still to be written, though a truncation has dropped it", () => {
+  test("is kept until the write completes, even after a truncation drops the entry", () => {
     const { pool, tail, append } = stage(3);
     const written = append();
     tail.truncateTo(0);
@@ -78,7 +78,7 @@ describe("the memory of a tail", () => {
     expect(pool.freeBytes).toBeGreaterThan(BATCH.length);
   });
 
-  test("is kept for whoever has read it, until that one releases it", () => {
+  test("is kept until a reader releases it", () => {
     const { pool, append, read } = stage(1);
     append()();
     const chunk = read(0)?.chunks[0] ?? Buffer.alloc(0);
@@ -89,7 +89,7 @@ describe("the memory of a tail", () => {
     expect(pool.freeBytes).toBeGreaterThan(BATCH.length);
   });
 
-  test("of small batches is little more than their size, whatever was allocated between them", () => {
+  test("for small batches is close to their size, whatever is allocated between them", () => {
     const { append, read } = stage(100);
     const small = testBatch({ bytes: 200 });
     const sent = Array.from({ length: 1000 }, () => {
@@ -107,7 +107,7 @@ describe("the memory of a tail", () => {
     expect(keptAlive).toBeLessThan(1.1 * sent.length * small.length);
   });
 
-  test("of a small part of a large request is a copy, and the request's own is held until the part is written", () => {
+  test("for a small part of a large request is a copy, and the request is held until the part is written", () => {
     const { pool, tail, read } = stage(9);
     const request = pool.take(20 * BATCH.length);
     BATCH.copy(request);

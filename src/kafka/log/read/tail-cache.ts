@@ -2,24 +2,25 @@ import type { BufferPool } from "../../../lib/buffer-pool.ts";
 import { assert } from "../../../lib/assert.ts";
 import { BATCH_HEADER_BYTES, batchLastOffset, declaredBatchSize } from "../../records/batch.ts";
 
-/** A view of a larger buffer keeps all of it alive: from this factor on a copy is cheaper. */
+/** A view keeps its whole backing buffer alive, so copy it if that buffer is more than this many times larger. */
 const KEPT_ALIVE_FACTOR_MAX = 4;
-/** Batches too small to be lent lie one behind the other in buffers of this size. */
+/** Batches too small for the buffer pool are packed into slabs of this size. */
 const SLAB_BYTES = 8192;
 
 interface TailEntry {
   readonly tail: TailCache;
-  /** Held by the entry until it is dropped and written. */
+  /** The entry holds a reference until it is both dropped and written. */
   readonly bytes: Buffer;
   readonly lastOffset: number;
-  /** Not in the file yet: readers find it here only. */
+  /** Not in the file yet, so readers can only find it here. */
   unwritten: boolean;
   dropped: boolean;
 }
 
 /**
- * The memory that all tails of a broker share for what is in the files already; what was written first goes first. What
- * is still to be written is in memory anyway, and a disk that hangs takes nothing from the logs of others.
+ * The memory limit shared by all tail caches of a broker. It counts only entries already written to the files, and
+ * evicts them in write order. Unwritten entries must stay in memory anyway, and not counting them keeps a stalled disk
+ * from evicting the entries of other logs.
  */
 export class TailBudget {
   readonly buffers: BufferPool;
@@ -27,7 +28,7 @@ export class TailBudget {
   #queue: TailEntry[] = [];
   #head = 0;
   #bytes = 0;
-  /** How many in the queue are dropped, and still there with their bytes. */
+  /** How many entries in the queue are dropped but still reference their bytes. */
   #dropped = 0;
   #slab = Buffer.alloc(0);
   #slabEnd = 0;
@@ -42,8 +43,8 @@ export class TailBudget {
   }
 
   /**
-   * A copy to be kept, which the caller holds. A small one does not come from Node's own slabs: it would keep alive all
-   * the requests and answers that lie there beside it, many times its size.
+   * Returns a long-lived copy, which the caller owns. Small copies avoid Node's shared buffer pool, where they would
+   * keep alive the neighbouring requests and responses, many times their own size.
    */
   copyOf(bytes: Buffer): Buffer {
     if (bytes.length >= Math.min(this.buffers.bytesMin, SLAB_BYTES)) return this.buffers.copyOf(bytes);
@@ -56,14 +57,14 @@ export class TailBudget {
     return this.#slab.subarray(start, this.#slabEnd);
   }
 
-  /** `entry` is written, and its tail keeps it. */
+  /** Starts counting an entry that is written and still cached. */
   add(entry: TailEntry): void {
     this.#queue.push(entry);
     this.#bytes += entry.bytes.length;
     this.#shrink();
   }
 
-  /** An entry that was added was dropped by its tail. */
+  /** Stops counting an entry that its tail cache has dropped. */
   dropped(entry: TailEntry): void {
     this.#bytes -= entry.bytes.length;
     this.#dropped++;
@@ -77,7 +78,7 @@ export class TailBudget {
       if (!oldest.dropped) oldest.tail.dropOldest(oldest);
       this.#dropped--;
     }
-    // What a deleted topic leaves may lie behind what stays for ever.
+    // Compact the queue: a deleted topic's dropped entries may be stuck behind entries that are never evicted.
     if ((this.#head + this.#dropped) * 2 > this.#queue.length) {
       this.#queue = this.#queue.slice(this.#head).filter((entry) => !entry.dropped);
       this.#head = 0;
@@ -89,11 +90,11 @@ export class TailBudget {
 export interface TailRead {
   readonly chunks: Buffer[];
   readonly bytes: number;
-  /** The offset behind the last batch. */
+  /** The offset after the last batch. */
   readonly nextOffset: number;
 }
 
-/** What was appended to one log last, as it was appended: reads at the log's end need no I/O. */
+/** Caches a log's most recent appends, so that reads near the log end need no I/O. */
 export class TailCache {
   readonly #budget: TailBudget;
   #entries: TailEntry[] = [];
@@ -106,11 +107,11 @@ export class TailCache {
     this.startOffset = startOffset;
   }
 
-  /** Whole batches, which nobody changes any more. Call the returned function when they are in the file. */
+  /** Adds complete batches, which must not be modified afterwards. Call the returned function once they are written. */
   add(bytes: Buffer, lastOffset: number): () => void {
     const { buffers } = this.#budget;
     const kept = bytes.buffer.byteLength > KEPT_ALIVE_FACTOR_MAX * bytes.length ? this.#budget.copyOf(bytes) : bytes;
-    // The bytes themselves are still to be written.
+    // Retain the original bytes even if they were copied, because they still have to be written.
     buffers.retain(bytes);
     const entry: TailEntry = { tail: this, bytes: kept, lastOffset, unwritten: true, dropped: false };
     this.#entries.push(entry);
@@ -133,7 +134,10 @@ export class TailCache {
     return bytes;
   }
 
-  /** What `batchRange` would choose of all the log's bytes; whoever asks holds the chunks from then on. Undefined where `offset` is not in the cache any more. */
+  /**
+   * Returns what `batchRange` would select from the whole log; the caller gets a reference to each chunk. Returns
+   * undefined if `offset` is no longer cached.
+   */
   read(limits: ReadLimits): TailRead | undefined {
     const { offset, maxBytes, maxOffset } = limits;
     if (offset < this.startOffset) return undefined;
@@ -163,12 +167,13 @@ export class TailCache {
     return { chunks, bytes, nextOffset };
   }
 
-  /** Forgets what ends at or above `offset`; the log ends there now. */
+  /** Drops entries that end at or above `offset`, the new log end offset. */
   truncateTo(offset: number): void {
     let cut = false;
     while (this.#entries.length > this.#head) {
       const newest = this.#entries.at(-1) as TailEntry;
-      // What stays of an entry that is cut is in the file alone: entries before it would make readers step over that.
+      // If an entry is partly truncated, its remainder is only in the file. Drop all earlier entries too, or readers
+      // would skip that remainder.
       if (newest.lastOffset < offset && !cut) break;
       cut ||= batchLastOffset(newest.bytes, 0) < offset;
       this.#entries.pop();
@@ -178,7 +183,7 @@ export class TailCache {
   }
 
   dropOldest(entry: TailEntry): void {
-    assert(this.#entries[this.#head] === entry, "the budget drops what is oldest in its tail");
+    assert(this.#entries[this.#head] === entry, "the evicted entry must be the oldest in its tail cache");
     this.#head++;
     this.#drop(entry);
     this.startOffset = entry.lastOffset + 1;
@@ -211,22 +216,23 @@ export class TailCache {
 export interface ReadLimits {
   readonly offset: number;
   readonly maxBytes: number;
-  /** Exclusive: the log's end, the high watermark or the last stable offset. */
+  /** Exclusive: the log end offset, the high watermark or the last stable offset. */
   readonly maxOffset: number;
-  /** Return the first batch whole, however large it is. Otherwise it is cut at `maxBytes`. */
+  /** Return the first batch in full, however large it is. Otherwise it is truncated to `maxBytes`. */
   readonly minOneMessage: boolean;
 }
 
 export interface BatchRange {
   readonly start: number;
   readonly end: number;
-  /** The offset behind the last whole batch of the range; the offset asked for where there is none. */
+  /** The offset after the range's last complete batch, or the requested offset if there is none. */
   readonly nextOffset: number;
 }
 
 /**
- * Which part of `bytes`, that begin with a batch, to return: whole batches from the first that ends at or above
- * `offset`, up to `maxBytes`, none that ends at or above `maxOffset`. The last batch may be cut off, behind its header.
+ * Selects the part of `bytes` to return: complete batches, starting with the first that ends at or above `offset`, up
+ * to `maxBytes`, and excluding any that ends at or above `maxOffset`. `bytes` must start at a batch boundary; its last
+ * batch may be truncated after the header.
  */
 export function batchRange(bytes: Buffer, limits: ReadLimits): BatchRange {
   let start = 0;

@@ -32,30 +32,30 @@ export interface NewLogOptions {
   readonly topic: string;
   readonly partition: number;
   readonly logDirectory: string;
-  /** The partition's directory in it. */
+  /** Name of the partition's directory in `logDirectory`. */
   readonly name: string;
   readonly config: LogConfig;
 }
 
 export interface OpenLogOptions extends NewLogOptions {
-  /** The last stop was clean: nothing needs to be recovered. */
+  /** The last shutdown was clean, so no recovery is needed. */
   readonly clean: boolean;
-  /** Whose turn it is to read a segment's records. */
+  /** Limits how many segments are recovered concurrently. */
   readonly recoveries: Slots;
-  /** As the checkpoints say; 0 where they do not. */
+  /** The next three come from the checkpoints, and are 0 if the log has no entry. */
   readonly recoveryPoint: number;
   readonly startOffset: number;
   readonly highWatermark: number;
 }
 
-/** A new, empty log. Throws ERR_LOG_EXISTS where the directory already holds one. */
+/** Creates an empty log. Throws ERR_LOG_EXISTS if the directory already contains one. */
 export function createLog(context: LogContext, options: NewLogOptions): PartitionLog {
   const directory: LogPath = { path: `${options.logDirectory}/${options.name}` };
   context.disk.makeDirectorySync(directory.path);
   if (exists(context, `${directory.path}/${segmentFileName(0, "log")}`)) {
     throw new OperationalError(
       "ERR_LOG_EXISTS",
-      `${directory.path} holds a log already, which was not there when this broker started. Restart the broker to load it, or move it away`,
+      `${directory.path} already contains a log that was not there when this broker started. ` + "Restart the broker to load it, or move it elsewhere",
     );
   }
   const segment = Segment.create(segmentOptions(context, directory, options.config, 0));
@@ -85,8 +85,8 @@ function exists(context: LogContext, path: string): boolean {
 }
 
 /**
- * The log in a directory, as Apache's broker or this one left it. After an unclean stop every batch from the recovery
- * point on is read and checked, and the log ends in front of the first that is damaged. Source: Log.loadSegments.
+ * Loads a log written by this broker or by Apache Kafka. After an unclean shutdown, validates every batch from the
+ * recovery point on and truncates the log at the first corrupt one. Source: Log.loadSegments.
  */
 export async function openLog(context: LogContext, options: OpenLogOptions): Promise<PartitionLog> {
   const opening = new LogOpening(context, options);
@@ -127,7 +127,7 @@ class LogOpening {
       if (recoverFrom !== undefined && segment.baseOffset >= recoverFrom) continue;
       const producers = await this.#producersAt(segment.baseOffset, rebuild);
       await this.#rebuild(segment, producers, undefined);
-      // The next one begins here, instead of at the log's start.
+      // Lets the next rebuild replay from here instead of from the log start.
       snapshots.take(producers);
     }
     if (recoverFrom !== undefined) await this.#recover(recoverFrom, rebuild);
@@ -154,7 +154,7 @@ class LogOpening {
     await active.knowFirstTimestamp();
     await active.use(() => Promise.resolve(active.activate()));
     const producers = await this.#finalProducers(segments, snapshots, startOffset, endOffset);
-    // The recovery point vouches for these files from now on, and whoever made them may have been killed before it synced their names.
+    // The recovery point now covers these files, but the previous process may have died before syncing the directory.
     if (!clean && endOffset > 0) await this.#context.disk.syncDirectory(this.#directory.path);
     return new PartitionLog(this.#context, {
       ...this.#options,
@@ -174,7 +174,7 @@ class LogOpening {
     return `${this.#directory.path}/${segmentFileName(file.offset, file.kind)}${stage}`;
   }
 
-  /** Finishes deletions and replacements that a stop interrupted. Returns the files that remain. */
+  /** Completes deletions and segment swaps that a shutdown interrupted. Returns the remaining files. */
   async #settleFiles(): Promise<SegmentFile[]> {
     const { disk } = this.#context;
     const files = await this.#list();
@@ -183,13 +183,13 @@ class LogOpening {
     const firstCleaned = Math.min(...cleaned.map((file) => file.offset));
     const swaps = files.filter((file) => file.stage === "swap");
     if (cleaned.length === 0 && swaps.length === 0) return files.filter((file) => file.stage === "live");
-    // A replacement is complete only when all of its files have left the stage `.cleaned`, the first one last.
+    // A swap is committed only when all its files have left the `.cleaned` stage; the first segment is renamed last.
     for (const swap of swaps) {
       const isAlive =
         swap.kind !== "log" &&
         swap.offset < firstCleaned &&
         !swaps.some((one) => one.kind === "log" && one.offset === swap.offset);
-      // Its `.log` is in place already and this index not: all of them are built anew, this one above all.
+      // The `.log` is already live but this index is not. Remove the offset index to force a rebuild of all indexes.
       if (isAlive) await this.#forgetIndex(swap.offset);
       if (swap.kind !== "log" || swap.offset >= firstCleaned) await disk.remove(this.#path(swap, ".swap"));
     }
@@ -211,7 +211,7 @@ class LogOpening {
     return files.toSorted((a, b) => a.offset - b.offset);
   }
 
-  /** The swap file takes the place of the segments whose records it holds; its indexes are rebuilt later. */
+  /** Replaces the segments that the swap file covers. Its indexes are rebuilt later. */
   async #completeSwap(swap: SegmentFile): Promise<void> {
     const { disk } = this.#context;
     let endOffset = swap.offset;
@@ -223,7 +223,7 @@ class LogOpening {
     } finally {
       await file.close();
     }
-    this.#context.log.info("compaction completed at start", { log: this.#directory.path, baseOffset: swap.offset });
+    this.#context.log.info("Completing interrupted segment swap", { log: this.#directory.path, baseOffset: swap.offset });
     for (const old of await this.#list()) {
       const replaced = old.offset === swap.offset || (old.offset > swap.offset && old.offset < endOffset);
       if (old.stage === "live" && old.kind !== "snapshot" && replaced) await disk.remove(this.#path(old));
@@ -231,7 +231,7 @@ class LogOpening {
     await disk.rename(this.#path(swap, ".swap"), this.#path(swap));
   }
 
-  /** `damaged`: segments whose indexes must be built anew. */
+  /** `damaged` lists the segments whose indexes must be rebuilt. */
   async #segmentsOf(files: readonly SegmentFile[]): Promise<{ segments: SegmentList; damaged: Segment[] }> {
     const { disk } = this.#context;
     const kindsOf = new Map<number, Set<string>>();
@@ -251,10 +251,10 @@ class LogOpening {
       if (kinds.has("txnindex")) await segment.loadTxns();
       if (!kinds.has("timeindex"))
         await (await disk.open(this.#path({ offset: baseOffset, kind: "timeindex" }), "write")).close();
-      const problem = kinds.has("index") ? segment.txns.problem(baseOffset) : "there is no offset index";
+      const problem = kinds.has("index") ? segment.txns.problem(baseOffset) : "the offset index is missing";
       if (problem === undefined) continue;
       damaged.push(segment);
-      this.#context.log.warn("a segment's indexes are built anew", { log: this.#directory.path, baseOffset, problem });
+      this.#context.log.warn("Rebuilding segment indexes", { log: this.#directory.path, baseOffset, problem });
     }
     return { segments: new SegmentList(this.segmentsSeen), damaged };
   }
@@ -264,7 +264,7 @@ class LogOpening {
     return LeaderEpochs.of(parseLeaderEpochs(await readTextFile(this.#context.disk, path), path));
   }
 
-  /** The base of the segment that the recovery point lies in, or of the one before it where that was not completed. */
+  /** Base offset of the segment with the recovery point, or of the previous segment if its indexes are incomplete. */
   async #firstToRecover(segments: SegmentList, damaged: readonly Segment[]): Promise<number | undefined> {
     const [first] = segments.from(this.#options.recoveryPoint);
     if (first === undefined) return undefined;
@@ -293,13 +293,13 @@ class LogOpening {
   }
 
   /**
-   * Whether nothing is missing between a segment that ends at `endOffset`, perhaps since it was cut, and the next one.
-   * Where nothing was synced the end of a segment may be lost and the next one kept, which Apache does not notice.
-   * Compacted topics have gaps of their own.
+   * Whether `next` continues a segment that ends at `endOffset` without missing records. Without an fsync, a crash can
+   * lose the end of one segment and keep the next, which Apache does not detect. In compacted topics gaps are normal,
+   * unless recovery just truncated the segment.
    */
   #follows(next: Segment, endOffset: number, cut: boolean): boolean {
     if (next.baseOffset === endOffset || (!cut && this.#options.config.cleanupPolicy.includes("compact"))) return true;
-    this.#context.log.warn("a log ends in front of missing records", {
+    this.#context.log.warn("Truncating log at a gap between segments", {
       log: this.#directory.path,
       endOffset,
       nextSegment: next.baseOffset,
@@ -321,8 +321,9 @@ class LogOpening {
   }
 
   /**
-   * Reads the segment's batches, builds its indexes from them and cuts it behind the last good one. True: it was cut.
-   * Below `durableTo` a wrong checksum is no torn write, and no reason to give up what was committed behind it.
+   * Rebuilds the segment's indexes from its batches and truncates it after the last valid one. Returns true if it
+   * truncated. Below `durableTo` a checksum mismatch cannot be a torn write, so it does not justify discarding the
+   * committed records that follow.
    */
   #rebuild(
     segment: Segment,
@@ -353,13 +354,13 @@ class LogOpening {
         (buffer, at, size) => {
           const next = batchLastOffset(buffer, at);
           const isWhole = batchChecksumHolds(buffer, at, size);
-          if (!isWhole && next >= durableTo) problem = "its checksum does not hold";
+          if (!isWhole && next >= durableTo) problem = "checksum mismatch";
           else if (next <= lastOffset || next < batchBaseOffset(buffer, at))
-            problem = `its offset ${next} follows ${lastOffset}`;
+            problem = `out-of-order offset ${next} after ${lastOffset}`;
           if (problem !== undefined) return true;
           if (!isWhole)
             this.#context.log.error(
-              "a batch that was durable is damaged, and readers will refuse it: make this replica anew from a whole one",
+              "Found a corrupt batch below the recovery point, which readers will reject; rebuild this replica from a healthy one",
               { log: this.#directory.path, lastOffset: next },
             );
           if (!fitsSegment(segment.baseOffset, next)) throw this.#overflow(segment.baseOffset, next);
@@ -369,12 +370,12 @@ class LogOpening {
           return false;
         },
       );
-      if (scan.reason === "corrupt") problem = "its size or format is impossible";
-      if (scan.reason === "cut") problem = "it is cut off";
+      if (scan.reason === "corrupt") problem = "invalid batch size or magic byte";
+      if (scan.reason === "cut") problem = "incomplete batch";
       await segment.finishRecovery(sizeBytes);
     });
     if (problem === undefined) return false;
-    this.#context.log.warn("a log ends in front of a damaged batch", {
+    this.#context.log.warn("Truncated log at a corrupt batch", {
       log: this.#directory.path,
       segment: segment.baseOffset,
       problem,
@@ -387,13 +388,13 @@ class LogOpening {
   #overflow(baseOffset: number, offset: number): OperationalError {
     return new OperationalError(
       "ERR_SEGMENT_OVERFLOW",
-      `${this.#path({ offset: baseOffset, kind: "log" })} holds offset ${offset}, too far from its first one for an index: a segment of a Kafka before 2.0. Start Apache Kafka 2.7 on the directory once, which splits it`,
+      `${this.#path({ offset: baseOffset, kind: "log" })} contains offset ${offset}, which is too far from the base offset to index. ` + "Kafka versions before 2.0 could write such segments. Start Apache Kafka 2.7 on the directory once to split it",
     );
   }
 
   async #dropWhatEndsBelow(startOffset: number, segments: SegmentList): Promise<void> {
     if (segments.all.length === 0 || (await segments.active.nextOffset()) >= startOffset) return;
-    this.#context.log.warn("a log that ends below its start is emptied: segments are missing", {
+    this.#context.log.warn("Emptying log that ends below its start offset; segments are missing", {
       log: this.#directory.path,
       startOffset,
     });
@@ -416,7 +417,7 @@ class LogOpening {
   ): Promise<ProducerState> {
     const state = new ProducerState();
     if (this.#options.clean && snapshots.offsets.length === 0) {
-      // Written before producers had state: there is nothing to find, and nothing shall be searched for next time.
+      // The log predates producer state, so there is nothing to replay. Empty snapshots avoid a scan next time.
       for (const offset of [...segments.all.slice(-2).map((segment) => segment.baseOffset), endOffset]) {
         state.reset(offset);
         snapshots.take(state);
@@ -457,8 +458,8 @@ function takeIn(
 }
 
 /**
- * Whether a segment below the recovery point was completed before the stop: it may have been rolled after the last
- * flush, which leaves its records durable but not the end of its indexes.
+ * Whether a segment below the recovery point was finalized before the shutdown. If it was rolled after the last flush,
+ * its records are durable but its last index entries may not be.
  */
 function isComplete(segment: Segment, config: LogConfig): Promise<boolean> {
   return segment.use(async (file) => {

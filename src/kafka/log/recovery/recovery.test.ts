@@ -8,7 +8,7 @@ import { LogBench, offsetsIn, testBatch, type TestBatch } from "../testing.ts";
 
 const name = (offset: number, kind: string): string => `${String(offset).padStart(20, "0")}.${kind}`;
 
-/** Everything in a log that a reader, a follower or a producer could tell. */
+/** Everything about a log that a consumer, follower or producer could observe. */
 async function meaning(bench: LogBench): Promise<object> {
   const { log } = bench;
   const times = [];
@@ -53,8 +53,8 @@ function filled(config: Partial<LogConfig> = {}): LogBench {
   return bench;
 }
 
-describe("a log that was not closed", () => {
-  test("is rebuilt, indexes and all, to what it was", async () => {
+describe("after an unclean shutdown, recovery", () => {
+  test("restores the log and its indexes", async () => {
     const bench = filled();
     const before = await meaning(bench);
     bench.node.kill();
@@ -63,7 +63,7 @@ describe("a log that was not closed", () => {
     expect(await meaning(bench)).toEqual(before);
   });
 
-  test("has, once recovered and closed, the files that a clean close leaves", async () => {
+  test("leaves the same files as a clean close, once the log is closed", async () => {
     const clean = filled();
     await clean.settle(clean.log.close());
     const crashed = filled();
@@ -76,7 +76,7 @@ describe("a log that was not closed", () => {
     for (const file of files.keys()) expect(crashed.content(file).equals(clean.content(file)) ? "" : file).toBe("");
   });
 
-  test("loses of a batch that was cut in two only that batch, wherever it was cut", async () => {
+  test("drops only the torn batch, wherever it is torn", async () => {
     const whole = filled({ segmentBytes: 1e6 });
     const before = await whole.readAll();
     const bytes = whole.content(name(0, "log"));
@@ -93,11 +93,11 @@ describe("a log that was not closed", () => {
     }
   });
 
-  test("ends in front of a damaged batch, and what stood behind it is gone, in that segment and the later ones", async () => {
+  test("truncates at a corrupt batch, and removes the rest of that segment and all later ones", async () => {
     for (const [damage, change] of [
       ["a flipped bit", (bytes: Buffer, at: number) => void (bytes[at + 80] = (bytes[at + 80] as number) ^ 1)],
       ["zeros", (bytes: Buffer, at: number) => void bytes.fill(0, at)],
-      ["an offset that does not rise", (bytes: Buffer, at: number) => void bytes.writeInt32BE(0, at + 4)],
+      ["a non-increasing offset", (bytes: Buffer, at: number) => void bytes.writeInt32BE(0, at + 4)],
     ] as const) {
       const bench = filled();
       const before = await bench.readAll();
@@ -121,7 +121,7 @@ describe("a log that was not closed", () => {
     }
   });
 
-  test("is read from the recovery point on only: what lies before was made durable", async () => {
+  test("reads only from the recovery point on", async () => {
     const bench = filled();
     await bench.settle(bench.log.flush());
     const recoveryPoint = bench.log.segments.at(-2)?.baseOffset ?? 0;
@@ -134,7 +134,7 @@ describe("a log that was not closed", () => {
       return undefined;
     };
     await bench.reopen({ clean: false, recoveryPoint });
-    // The segment in front of the recovery point is looked at, for it may have been completed after the last flush.
+    // The segment before the recovery point is checked too, because it may have rolled after the last flush.
     const older = bench.log.segments
       .slice(0, -3)
       .map((segment) => `${bench.directory}/${name(segment.baseOffset, "log")}`);
@@ -143,7 +143,7 @@ describe("a log that was not closed", () => {
     expect(await meaning(bench)).toEqual(before);
   });
 
-  test("is not cut at a bit that has rotted before the recovery point, where that segment's indexes have to be completed", async () => {
+  test("does not truncate at a corrupt batch below the recovery point while rebuilding that segment's indexes", async () => {
     const bench = filled();
     await bench.settle(bench.log.flush());
     const [previous = 0, recoveryPoint = 0] = bench.log.segments.slice(-2).map((segment) => segment.baseOffset);
@@ -155,10 +155,10 @@ describe("a log that was not closed", () => {
     bench.node.disk.rot(`${bench.directory}/${name(previous, "log")}`, BATCH_HEADER_BYTES);
     await bench.reopen({ clean: false, recoveryPoint });
     expect([bench.log.endOffset, bench.content(name(previous, "timeindex"))]).toEqual([endOffset, times]);
-    expect(bench.node.log.lines().join()).toContain("a batch that was durable is damaged");
+    expect(bench.node.log.lines().join()).toContain("Found a corrupt batch below the recovery point");
   });
 
-  test("has the zeros of preallocation cut off", async () => {
+  test("trims preallocated zeros", async () => {
     const bench = new LogBench({ preallocate: true, segmentBytes: 1e6 });
     bench.append({ count: 3 });
     const size = bench.log.sizeBytes;
@@ -168,7 +168,7 @@ describe("a log that was not closed", () => {
     expect([bench.log.endOffset, bench.log.sizeBytes, bench.files().get(name(0, "log"))]).toEqual([3, size, size]);
   });
 
-  test("holds messages of the old formats", async () => {
+  test("handles v0 and v1 messages", async () => {
     const v0 = Buffer.from(
       "0000000000000014000000162356c1370000000000036b65790000000576616c7565000000000000001500000014a6f2489d0000ffffffff000000067365636f6e64",
       "hex",
@@ -194,8 +194,8 @@ describe("a log that was not closed", () => {
   });
 });
 
-describe("a log that was closed", () => {
-  test("is the same after a stop and a start, and nothing is read again", async () => {
+describe("after a clean shutdown, loading", () => {
+  test("restores the log unchanged", async () => {
     const bench = filled();
     const before = await meaning(bench);
     await bench.settle(bench.log.close());
@@ -204,7 +204,7 @@ describe("a log that was closed", () => {
     expect(await meaning(bench)).toEqual(before);
   });
 
-  test("has indexes built anew where they are missing or wrong", async () => {
+  test("rebuilds missing or invalid indexes", async () => {
     for (const damage of [
       (bench: LogBench, base: number) => bench.node.host.disk.removeSync(`${bench.directory}/${name(base, "index")}`),
       (bench: LogBench, base: number) => bench.write(name(base, "txnindex"), Buffer.alloc(34, 1)),
@@ -221,7 +221,7 @@ describe("a log that was closed", () => {
     }
   });
 
-  test("has only what belongs to it: other indexes, and what was deleted or half compacted, goes", async () => {
+  test("removes orphaned indexes and leftover files of deletions and compactions", async () => {
     const bench = filled();
     const before = await meaning(bench);
     await bench.settle(bench.log.close());
@@ -240,7 +240,7 @@ describe("a log that was closed", () => {
     expect(await meaning(bench)).toEqual(before);
   });
 
-  test("has a compaction completed that was interrupted: the new segment replaces those whose records it holds", async () => {
+  test("completes an interrupted swap, replacing the segments that the new one covers", async () => {
     const bench = filled();
     const before = await bench.readAll();
     await bench.settle(bench.log.close());
@@ -254,7 +254,7 @@ describe("a log that was closed", () => {
     expect(await bench.readAll()).toEqual(before);
   });
 
-  test("has a compaction completed of which only indexes were left to be renamed: they are built anew, the one of aborted transactions too", async () => {
+  test("completes a swap that had only indexes left to rename, rebuilding all of them", async () => {
     for (const left of [["txnindex"], ["timeindex", "txnindex"], ["index", "timeindex", "txnindex"]]) {
       const bench = filled();
       const before = await meaning(bench);
@@ -274,7 +274,7 @@ describe("a log that was closed", () => {
     }
   });
 
-  test("has a compaction undone of which a file is not yet renamed, and completed where all are, whatever has become of the old files", async () => {
+  test("rolls back a swap if any file is still .cleaned, and otherwise completes it", async () => {
     for (const [stage, old, completed] of [
       ["cleaned", "", false],
       ["mixed", "", false],
@@ -302,7 +302,7 @@ describe("a log that was closed", () => {
     }
   });
 
-  test("from a broker without producer state gets empty snapshots instead of a search", async () => {
+  test("writes empty snapshots instead of scanning a log that predates producer state", async () => {
     const bench = filled();
     await bench.settle(bench.log.close());
     for (const file of bench.files().keys())
@@ -312,14 +312,14 @@ describe("a log that was closed", () => {
     expect([...bench.files().keys()].filter((file) => file.endsWith(".snapshot"))).toHaveLength(3);
   });
 
-  test("that ends below its start is emptied", async () => {
+  test("empties a log that ends below its start offset", async () => {
     const bench = filled();
     await bench.settle(bench.log.close());
     await bench.reopen({ clean: true, startOffset: 500 });
     expect([bench.log.startOffset, bench.log.endOffset, await bench.readAll()]).toEqual([500, 500, []]);
   });
 
-  test("a damaged snapshot is passed over, and the log read from the one before", async () => {
+  test("skips a corrupt snapshot and replays from the previous one", async () => {
     const bench = filled();
     const before = await meaning(bench);
     await bench.settle(bench.log.close());
@@ -330,10 +330,10 @@ describe("a log that was closed", () => {
   });
 });
 
-/** What was appended, as stored: the log must be a beginning of it. */
+/** The appended batches as stored. The log must be a prefix of them. */
 interface Model {
   batches: { readonly first: number; readonly last: number; readonly bytes: Buffer }[];
-  /** Below, a loss of power takes nothing. */
+  /** Everything below this offset survives a power loss. */
   durable: number;
 }
 
@@ -371,7 +371,7 @@ async function storedBatches(log: PartitionLog, bench: LogBench): Promise<Buffer
   return Buffer.concat(chunks);
 }
 
-/** Lives of one log, each ended by a crash in the midst of whatever was going on. */
+/** Runs one log through several restarts, each after a crash at a random point. */
 async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<void> {
   const prng = new Prng(seed).fork("plan");
   const bench = new LogBench(
@@ -409,7 +409,7 @@ async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<v
       } else if (draw < 18 && truncating === undefined && prng.chance(1, 3)) {
         const offset = prng.below(bench.log.endOffset + 1);
         truncating = { offset };
-        // Until it is done the log may be as long as before.
+        // Until the truncation completes, the log may still have its old length.
         const { batches } = model;
         const truncate = async (): Promise<void> => {
           await bench.log.truncateTo(offset);
@@ -445,7 +445,7 @@ async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<v
     expect(kept.length).toBeGreaterThanOrEqual(model.batches.filter((batch) => batch.last < survives).length);
     model.batches = model.batches.slice(0, kept.length);
     model.durable = bench.log.recoveryPoint;
-    // What the log says of itself is what its bytes say.
+    // The recovered state must match what a fresh log derives from the same bytes.
     const reread = await meaning(bench);
     await bench.settle(bench.log.close());
     const copy = new LogBench({ segmentBytes: 1e8 });
@@ -462,12 +462,12 @@ async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<v
 describe("crashes", () => {
   const seeds = Array.from({ length: 50 }, (_, seed) => seed);
 
-  test("killed, recovered, and then without power: what the recovery point vouches for is there", async () => {
+  test("records below the recovery point survive a kill, a recovery and then a power loss", async () => {
     for (const seed of seeds) {
       const bench = new LogBench({}, { seed });
       for (const path of ["/", bench.logDirectory]) await bench.settle(bench.node.host.disk.syncDirectory(path));
       bench.append({ bytes: 300 });
-      // Perhaps in the midst of what the first record brings about.
+      // The kill may land during the background I/O that the first record triggers.
       await bench.run(seed / 2);
       bench.node.kill();
       bench.node.start();
@@ -480,7 +480,7 @@ describe("crashes", () => {
     }
   });
 
-  test("an empty log that was stopped in good order takes records after a loss of power, preallocated or not", async () => {
+  test("a cleanly closed empty log accepts records after a power loss, preallocated or not", async () => {
     for (const preallocate of [false, true]) {
       for (const seed of seeds) {
         const bench = new LogBench({ preallocate, segmentBytes: 1000 }, { seed });
@@ -495,7 +495,7 @@ describe("crashes", () => {
     }
   });
 
-  test("a loss of power right after the first roll: the log may lose its end, never its beginning", async () => {
+  test("a power loss just after the first roll may lose the log's end, but never its start", async () => {
     for (const seed of seeds) {
       const bench = new LogBench({ segmentBytes: 1000 }, { seed });
       for (const path of ["/", bench.logDirectory]) await bench.settle(bench.node.host.disk.syncDirectory(path));
@@ -507,14 +507,14 @@ describe("crashes", () => {
     }
   });
 
-  test("a killed process: the log keeps every batch that was told to be written, and stays a beginning of what was appended", async () => {
+  test("after a kill, the log is a prefix of the appends and has every batch reported as written", async () => {
     for (const seed of seeds)
       await liveThrough(seed, "kill").catch((error: unknown) =>
         Promise.reject(new Error(`seed ${seed}`, { cause: error })),
       );
   });
 
-  test("a loss of power: the log keeps every batch below its recovery point, and stays a beginning of what was appended", async () => {
+  test("after a power loss, the log is a prefix of the appends and has every batch below its recovery point", async () => {
     for (const seed of seeds)
       await liveThrough(seed, "powerLoss").catch((error: unknown) =>
         Promise.reject(new Error(`seed ${seed}`, { cause: error })),

@@ -3,19 +3,19 @@ import { errorCode } from "../../../lib/error.ts";
 import { BATCH_HEADER_BYTES, declaredBatchSize } from "../../records/batch.ts";
 import { LogBench } from "../testing.ts";
 
-/** What a broker serves of a closed segment in which a bit has rotted: nobody checks it again before it is asked for. */
+/** Tests reads of a closed segment with a flipped bit. Nothing revalidates such a segment before it is read. */
 
 const BATCHES = 12;
 const SEGMENT = "00000000000000000000.log";
 
-/** A log of several segments of which nothing is in memory. */
+/** A log of several segments with nothing cached in memory. */
 function bench(): LogBench {
   const log = new LogBench({ segmentBytes: 600, indexIntervalBytes: 1 }, { tailBytesMax: 0, cacheBytesMax: 0 });
   for (let count = 0; count < BATCHES; count++) log.append({ count: 2, bytes: 40, timestamp: 1000 * count });
   return log;
 }
 
-/** All that clients and followers ask of a log; what came of it, errors by their codes. */
+/** Runs each kind of read that clients and followers use. Returns the outcomes, with errors as their codes. */
 async function serve(log: LogBench): Promise<string[]> {
   const outcomes: string[] = [];
   const asked = async (question: Promise<unknown>): Promise<void> => {
@@ -36,7 +36,7 @@ async function serve(log: LogBench): Promise<string[]> {
 }
 
 test.each([0, 1])(
-  "of batch %i of a closed segment, whichever bit of its header it is, every question is answered or refused by name, and other segments are served as ever",
+  "with any header bit of batch %i flipped, reads succeed or fail with an error code, and other segments still work",
   async (batch) => {
     const content = bench().content(SEGMENT);
     const sizeBytes = declaredBatchSize(content, 0, content.length);
@@ -60,7 +60,7 @@ test.each([0, 1])(
       if ((await log.readAll()).join() !== before) changed += 1;
     }
     expect(problems).toEqual([]);
-    // Of the size, the format, or the offsets.
+    // The bits of the size, magic and offset fields change what is read.
     expect(changed).toBeGreaterThan(50);
   },
 );

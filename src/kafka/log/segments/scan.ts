@@ -1,23 +1,23 @@
 import type { File } from "../../../host/disk.ts";
 import { BATCH_HEADER_BYTES, BATCH_PREFIX_BYTES, batchIsControl, declaredBatchSize } from "../../records/batch.ts";
 
-/** Called with the batch of `size` bytes in buffer[at…], which stands at `position` in the file. True: stop here. */
+/** Called with the batch of `size` bytes at buffer[at…], whose file position is `position`. Returns true to stop. */
 export type BatchVisitor = (buffer: Buffer, at: number, size: number, position: number) => boolean | void;
 
 export interface ScanOptions {
-  /** Which batches the visitor needs as a whole; of others it may look at the header only. */
+  /** Which batches the visitor needs in full. For the others it may read only the header. */
   readonly bodies: "all" | "control" | "none";
   readonly windowBytes: number;
 }
 
 export interface ScanResult {
-  /** Where the last batch that was passed ends; where the visitor stopped, that batch begins. */
+  /** The end of the last visited batch or, if the visitor stopped the scan, the start of that batch. */
   readonly position: number;
-  /** `cut`: a batch begins that reaches beyond the end. `corrupt`: no batch can begin like this. */
+  /** `truncated`: a batch extends beyond the end. `corrupt`: a batch has an invalid size or magic byte. */
   readonly reason: "end" | "stopped" | "cut" | "corrupt";
 }
 
-/** Walks the batches of file[start, end), of any format, through one window of memory. */
+/** Scans the batches in file[start, end), in any format, through one reusable buffer. */
 export async function scanBatches(
   file: File,
   start: number,

@@ -2,10 +2,10 @@ import type { Timer, Timers } from "../../../host/clock.ts";
 import { closeAll } from "../../../lib/close-all.ts";
 import type { Segment } from "./segment.ts";
 
-/** What a timer can wait for. */
+/** The longest delay that a timer supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** Segments that are out of their log; their files stay, marked as deleted, for a while. */
+/** Renames segments that were removed from their log to `.deleted`, and deletes their files after a delay. */
 export class SegmentBin {
   readonly #timers: Timers;
   readonly #background: (task: () => Promise<void>) => void;
@@ -20,16 +20,16 @@ export class SegmentBin {
     const timer = this.#timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
       this.#background(async () => {
         for (const segment of segments) await segment.remove();
-        // Only now: where the disk fails, the rest is still to be closed.
+        // Only after the removals: if one fails, `close` must still find the remaining segments.
         this.#waiting.delete(timer);
       });
     });
-    // Before anything can fail: nobody else would close them.
+    // Register them before a rename can fail, because nothing else would close them.
     this.#waiting.set(timer, segments);
     for (const segment of segments) segment.markDeleted();
   }
 
-  /** The files that still wait are removed at the next start. */
+  /** Files that still await deletion are removed at the next startup. */
   async close(): Promise<void> {
     const segments = [...this.#waiting.values()].flat();
     for (const timer of this.#waiting.keys()) timer.cancel();

@@ -1,20 +1,20 @@
 import type { TaskGroup } from "../../../lib/task-group.ts";
 
-/** Something that holds memory and a file handle until it is told to let go. */
+/** Holds memory and a file handle until it is released. */
 export interface Cached {
   readonly weightBytes: number;
   readonly inUse: boolean;
   release(): Promise<void>;
 }
 
-/** A handle and the objects around it. */
+/** Estimated cost of a file handle and its associated objects. */
 const OWN_WEIGHT_BYTES = 16 * 1024;
 
-/** Inactive segments that are open, of all logs: the least recently used ones are released. */
+/** An LRU cache of the open inactive segments of all logs. */
 export class SegmentCache {
   readonly #bytesMax: number;
   readonly #tasks: TaskGroup;
-  /** In the order of use, with the weight that was counted. */
+  /** Least recently used first, each with the weight that was counted for it. */
   readonly #open = new Map<Cached, number>();
   #bytes = 0;
 
@@ -23,7 +23,7 @@ export class SegmentCache {
     this.#tasks = tasks;
   }
 
-  /** `segment` is open and was used just now. */
+  /** Marks an open segment as most recently used. */
   touch(segment: Cached): void {
     this.forget(segment);
     const weight = segment.weightBytes + OWN_WEIGHT_BYTES;
@@ -34,12 +34,12 @@ export class SegmentCache {
       if (this.#bytes <= this.#bytesMax || oldest === segment) return;
       if (oldest.inUse) continue;
       this.forget(oldest);
-      // All of it is durable: an error in closing changes nothing.
+      // The segment is already durable, so an error on close is harmless.
       this.#tasks.run(() => oldest.release().catch(() => undefined));
     }
   }
 
-  /** `segment` is active, closed or gone. */
+  /** Stops tracking a segment that became active, or was closed or deleted. */
   forget(segment: Cached): void {
     this.#bytes -= this.#open.get(segment) ?? 0;
     this.#open.delete(segment);

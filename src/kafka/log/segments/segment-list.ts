@@ -2,7 +2,7 @@ import { assert, must } from "../../../lib/assert.ts";
 import { countWhere } from "../indexes/offset-index.ts";
 import type { Segment } from "./segment.ts";
 
-/** The segments of a log, by base offset, ascending; the last one is appended to. */
+/** A log's segments in ascending order of base offset. The last one is the active segment. */
 export class SegmentList {
   #segments: Segment[];
 
@@ -28,7 +28,9 @@ export class SegmentList {
     return bytes;
   }
 
-  /** The segment with the greatest base offset not above `offset`, and those behind it; all where there is none. */
+  /**
+   * The segment with the greatest base offset not above `offset` and all later ones, or all segments if there is none.
+   */
   from(offset: number): readonly Segment[] {
     return this.#segments.slice(Math.max(0, this.#countTo(offset) - 1));
   }
@@ -45,7 +47,7 @@ export class SegmentList {
   add(segment: Segment): void {
     assert(
       segment.baseOffset > (this.#segments.at(-1)?.baseOffset ?? -1),
-      `segment ${segment.baseOffset} is added behind ${this.#segments.at(-1)?.baseOffset}`,
+      `cannot add segment ${segment.baseOffset} after segment ${this.#segments.at(-1)?.baseOffset}`,
     );
     this.#segments = [...this.#segments, segment];
   }
@@ -54,11 +56,11 @@ export class SegmentList {
     this.#segments = this.#segments.filter((segment) => !gone.includes(segment));
   }
 
-  /** `by` stands in the place of neighbours, with the base offset of the first of them. */
+  /** Replaces adjacent segments with `by`, which must have the base offset of the first of them. */
   replace(gone: readonly Segment[], by: Segment): void {
     assert(
       gone[0]?.baseOffset === by.baseOffset,
-      `segment ${by.baseOffset} takes the place of one that begins at ${gone[0]?.baseOffset}`,
+      `segment ${by.baseOffset} cannot replace segments that start at ${gone[0]?.baseOffset}`,
     );
     this.#segments = this.#segments.flatMap((segment) =>
       segment === gone[0] ? by : gone.includes(segment) ? [] : segment,

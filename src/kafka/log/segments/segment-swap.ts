@@ -2,18 +2,20 @@ import type { Disk } from "../../../host/disk.ts";
 import type { Segment } from "./segment.ts";
 
 export interface SwapSteps {
-  /** Whether the log is still one whose files may be changed. */
+  /** Whether the log's files may still be changed. */
   isOpen(): boolean;
-  /** Takes the sources out of the log, their files marked as deleted, and `cleaned` into it; in one turn. */
+  /** Synchronously replaces the source segments with `cleaned` in the log, and marks their files as deleted. */
   exchange(): void;
 }
 
 /**
- * Puts a complete and durable `.cleaned` segment in the place of those that it was made from, so that a crash at any
- * moment leaves the old records or the new ones: its files become `.swap`; once that is durable a start completes the
- * exchange, before it is undone. Only then the sources go, and once that is durable the files take their live names.
- * The caller keeps truncation, retention and the close away. False: the log was given up before the exchange.
- * Source: Log.replaceSegments.
+ * Replaces the source segments with a complete, durable `.cleaned` segment, so that a crash at any point leaves either
+ * the old records or the new ones:
+ * 1. Rename the new files to `.swap`. Once that is durable, recovery completes the swap; until then it rolls it back.
+ * 2. Mark the sources as deleted, and make that durable.
+ * 3. Rename the new files to their live names.
+ * The caller must prevent concurrent truncation, retention and close. Returns false if the log was abandoned before
+ * step 2. Source: Log.replaceSegments.
  */
 export async function swapSegments(
   disk: Disk,
@@ -26,7 +28,7 @@ export async function swapSegments(
   if (!steps.isOpen()) return false;
   steps.exchange();
   await disk.syncDirectory(directory.path);
-  // What was given up now is completed by the next start, if ever there is one.
+  // If the log was abandoned just now, the next startup completes the swap, provided that the log still exists.
   if (!steps.isOpen()) return true;
   cleaned.moveTo("live");
   await disk.syncDirectory(directory.path);

@@ -11,30 +11,33 @@ import type { Cached, SegmentCache } from "./segment-cache.ts";
 import { TimeIndex } from "../indexes/time-index.ts";
 import { TxnIndex, type AbortedTxn } from "../indexes/txn-index.ts";
 
-/** Index entries are written when this many bytes have gathered, a crash rebuilds them anyway; the first one at once, for tools that look at a live index. */
+/**
+ * Index entries are buffered up to this many bytes, since recovery rebuilds them after a crash anyway. The first entry
+ * is written immediately, for tools that inspect a live index.
+ */
 const INDEX_WRITE_BYTES = 512;
-/** Enough to find a batch between two entries of an index in one read. */
+/** Large enough to find a batch between two index entries in one read. */
 const LOCATE_WINDOW_BYTES = 8192;
 
 export interface SegmentOptions {
   readonly disk: Disk;
   readonly cache: SegmentCache;
-  /** Where the files are; the log changes it when it moves. */
+  /** The partition's directory. The log updates the path when it moves. */
   readonly directory: { readonly path: string };
   readonly baseOffset: number;
   readonly config: LogConfig;
-  /** Of `.log`: 0 for a segment that is new. */
+  /** Size of the `.log` file; 0 for a new segment. */
   readonly sizeBytes: number;
   /** When this process first saw the segment. */
   readonly createdMs: number;
-  /** How much earlier than segment.ms this segment ends. */
+  /** How much earlier than segment.ms this segment rolls. */
   readonly rollJitterMs: number;
 }
 
 export interface BatchPlace {
   readonly position: number;
   readonly sizeBytes: number;
-  /** Of a v0/v1 wrapper its last one: the format does not tell the first. */
+  /** For a v0/v1 wrapper this is its last offset, because the format does not store the first. */
   readonly baseOffset: number;
 }
 
@@ -48,20 +51,20 @@ interface IndexFiles {
   readonly times: File;
 }
 
-/** The segment was deleted, cut or closed while it was read: look at the log anew. */
+/** The segment was deleted, truncated or closed during a read. Retry against the log's current segments. */
 export class SegmentGone extends Error {
   override readonly name = "SegmentGone";
 }
 
 /**
- * A piece of a log: `.log` and its three indexes, named by the first offset that may be in it. The last segment of a
- * log is active: appended to, its files open, its indexes pre-sized as Kafka's are. Others are opened when they are
- * read and released by the cache. `.log` is written by the log's queue; everything else here.
- * Source: kafka.log.LogSegment, AbstractIndex.
+ * A log segment: a `.log` file and its three indexes, named after the base offset. The last segment of a log is active:
+ * it takes appends, its files stay open and its indexes are preallocated, as in Kafka. Other segments are opened on
+ * demand and released by the SegmentCache. The log's WriteQueue writes `.log`; this class writes the indexes. Source:
+ * kafka.log.LogSegment, AbstractIndex.
  */
 export class Segment implements Cached {
   readonly baseOffset: number;
-  /** Bytes of `.log`, those included that are still being written. */
+  /** Size of `.log`, including pending writes. */
   sizeBytes: number;
   /** Bytes of `.log` that can be read from the file. */
   writtenBytes: number;
@@ -69,7 +72,7 @@ export class Segment implements Cached {
   #hasTxnFile = false;
   /** Max timestamp of the first batch, by which the segment's age is measured. */
   firstTimestamp = NO_TIMESTAMP;
-  /** As the names of its files tell. */
+  /** The stage that the file name suffixes indicate. */
   stage: SegmentStage = "live";
 
   readonly #options: SegmentOptions;
@@ -79,17 +82,17 @@ export class Segment implements Cached {
   #log: File | undefined;
   #indexes: Indexes | undefined;
   #indexFiles: IndexFiles | undefined;
-  /** The index files differ from what was synced. */
+  /** Whether the index files have changed since the last sync. */
   #indexesChanged = false;
   #txnFile: File | undefined;
   #bytesSinceEntry = 0;
-  /** -1: no record has a timestamp. Undefined: the time index was not looked at yet. */
+  /** -1 if no record has a timestamp. Undefined until the time index is loaded. */
   #maxTimestamp: number | undefined;
   #offsetOfMaxTimestamp = 0;
   #preallocated = false;
   #users = 0;
   #whenUnused: (() => void)[] = [];
-  /** Something was written that no sync has made durable. */
+  /** Whether there are writes that no sync has made durable yet. */
   unsynced = false;
 
   constructor(options: SegmentOptions) {
@@ -100,7 +103,7 @@ export class Segment implements Cached {
     this.#createdMs = options.createdMs;
   }
 
-  /** A new, empty, active segment; files that lie in its place are emptied. `cleaned`: one that is to replace others. */
+  /** Creates an empty active segment, overwriting any existing files. A `cleaned` segment will replace others. */
   static create(options: SegmentOptions, stage: "live" | "cleaned" = "live"): Segment {
     const segment = new Segment(options);
     segment.stage = stage;
@@ -139,7 +142,7 @@ export class Segment implements Cached {
     return (this.#indexes?.offsets.table.sizeBytes ?? 0) + (this.#indexes?.times.table.sizeBytes ?? 0);
   }
 
-  /** `.log`, open. */
+  /** The open `.log` file. */
   get file(): File {
     return must(this.#log, `the open file of segment ${this.baseOffset}`);
   }
@@ -152,7 +155,7 @@ export class Segment implements Cached {
     return must(this.#indexes, `the indexes of segment ${this.baseOffset}`).times;
   }
 
-  /** -1 where no record has a timestamp; for a segment that is open. */
+  /** -1 if no record has a timestamp. The segment must have been opened. */
   get maxTimestamp(): number {
     return must(this.#maxTimestamp, `the max timestamp of segment ${this.baseOffset}`);
   }
@@ -161,7 +164,7 @@ export class Segment implements Cached {
     return `${this.#options.directory.path}/${segmentFileName(this.baseOffset, kind)}${stageSuffix(stage)}`;
   }
 
-  /** Runs `task` with the file and the indexes open; they stay so until it ends. */
+  /** Runs `task`, keeping the file and the indexes open until it ends. */
   async use<T>(task: (file: File) => Promise<T>): Promise<T> {
     if (this.#closed) throw new SegmentGone();
     this.#users++;
@@ -204,7 +207,7 @@ export class Segment implements Cached {
     }
   }
 
-  /** For a segment that was not filled by this process, before it is appended to. */
+  /** Loads `firstTimestamp` from the file. A segment that this process did not write needs this before any append. */
   knowFirstTimestamp(): Promise<void> {
     return this.use(async (file) => {
       await scanBatches(file, 0, this.writtenBytes, { bodies: "none", windowBytes: 0 }, (buffer, at) => {
@@ -214,13 +217,13 @@ export class Segment implements Cached {
     });
   }
 
-  /** The greatest timestamp of a record, or the file's modification time where records have none. */
+  /** The greatest record timestamp, or the file's modification time if no record has one. */
   async largestTimestamp(): Promise<number> {
     if (this.#maxTimestamp === undefined) await this.use(() => Promise.resolve());
     return this.maxTimestamp >= 0 ? this.maxTimestamp : this.modifiedMs();
   }
 
-  /** The greatest timestamp of the batches in front of `position`, where the first batch at or above `offset` begins. */
+  /** The greatest timestamp of the batches before `position`, the start of the first batch at or above `offset`. */
   maxTimestampBefore(
     offset: number,
     position: number,
@@ -246,12 +249,12 @@ export class Segment implements Cached {
     for (;;) {
       const path = this.#path("log");
       const stat = await this.#options.disk.stat(path);
-      // The file may have got another name meanwhile.
+      // The file may have been renamed in the meantime.
       if (stat !== undefined || path === this.#path("log")) return stat?.modifiedMs ?? 0;
     }
   }
 
-  /** For a segment that takes the place of others: it is as old as they are. Nothing may be on its way to the file. */
+  /** Gives a cleaned segment the modification time of those that it replaces. No writes may be pending. */
   setModified(wallMs: number): Promise<void> {
     return this.#options.disk.setModifiedTime(this.#path("log"), wallMs);
   }
@@ -262,13 +265,13 @@ export class Segment implements Cached {
     );
   }
 
-  /** The transactions of `.txnindex`, for a segment that has such a file. */
+  /** Loads `.txnindex`, which must exist. */
   async loadTxns(): Promise<void> {
     this.txns = new TxnIndex(await this.#options.disk.readFile(this.#path("txnindex")));
     this.#hasTxnFile = true;
   }
 
-  /** The first batch that ends at or above `offset`, among those that are written. Undefined where there is none. */
+  /** Finds the first written batch that ends at or above `offset`, if any. */
   locate(offset: number): Promise<BatchPlace | undefined> {
     return this.use(async (file) => {
       let found: BatchPlace | undefined;
@@ -288,7 +291,7 @@ export class Segment implements Cached {
     });
   }
 
-  /** The offset behind the last batch; the base offset of an empty segment. Reads from the last index entry on. */
+  /** The offset after the last batch, or the base offset if the segment is empty. Scans from the last index entry. */
   nextOffset(): Promise<number> {
     return this.use(async (file) => {
       let next = this.baseOffset;
@@ -306,13 +309,13 @@ export class Segment implements Cached {
     });
   }
 
-  /** `.log` holds the first `bytes` bytes; what a sync that began earlier made durable does not count them. */
+  /** Records that the first `bytes` bytes of `.log` are written. A sync that started earlier does not cover them. */
   wroteTo(bytes: number): void {
     this.writtenBytes = bytes;
     this.unsynced = true;
   }
 
-  /** Makes this the segment that is appended to: opens its files for writing and pre-sizes the indexes. */
+  /** Makes this the active segment: opens its files for writing and preallocates the indexes. */
   activate(): void {
     const { disk, cache } = this.#options;
     cache.forget(this);
@@ -321,9 +324,9 @@ export class Segment implements Cached {
     this.#log ??= disk.openSync(this.#path("log"), "write");
     this.#indexFiles ??= this.#openIndexFiles("write");
     this.#writeIndexes();
-    // Down and up again: what lies behind the entries must be zeros.
+    // Shrink the file and then grow it, so that everything after the entries is zeros.
     this.#indexFiles.offsets.truncateSync(this.offsetIndex.table.sizeBytes);
-    // The limit may have been lowered since the entries were made.
+    // The size limit may have been lowered since the entries were written.
     this.#indexFiles.offsets.truncateSync(Math.max(this.offsetIndex.maxBytes, this.offsetIndex.table.sizeBytes));
     this.#indexFiles.times.truncateSync(this.timeIndex.table.sizeBytes);
     this.#indexFiles.times.truncateSync(Math.max(this.timeIndex.maxBytes, this.timeIndex.table.sizeBytes));
@@ -331,7 +334,7 @@ export class Segment implements Cached {
     this.unsynced = true;
   }
 
-  /** Nothing more will be appended: closes the time index with the greatest timestamp and trims both indexes. */
+  /** Ends appends: adds the final time index entry with the maximum timestamp, and trims both indexes. */
   deactivate(): void {
     this.timeIndex.append(this.maxTimestamp, this.#offsetOfMaxTimestamp, true);
     this.#writeIndexes();
@@ -343,12 +346,12 @@ export class Segment implements Cached {
     this.unsynced = true;
   }
 
-  /** Cuts off what was preallocated and not used; nothing may be on its way to the file. */
+  /** Removes the unused preallocated space from `.log`. No writes may be pending. */
   trim(): void {
     if (!this.#preallocated) return;
     assert(
       this.sizeBytes === this.writtenBytes,
-      `segment ${this.baseOffset} is trimmed while bytes are on their way to it`,
+      `cannot trim segment ${this.baseOffset} while writes are pending`,
     );
     this.#preallocated = false;
     this.file.truncateSync(this.sizeBytes);
@@ -372,12 +375,12 @@ export class Segment implements Cached {
     return age > ageMax - this.#options.rollJitterMs;
   }
 
-  /** Takes the batch, which will stand at the end of `.log`, into size, indexes and times. */
+  /** Updates the size, indexes and timestamps for a batch that will be written at the end of `.log`. */
   note(buffer: Buffer, at: number, size: number): void {
     const lastOffset = batchLastOffset(buffer, at);
     const timestamp = batchMaxTimestamp(buffer, at);
     if (!fitsSegment(this.baseOffset, lastOffset))
-      assert(false, `offset ${lastOffset} does not fit segment ${this.baseOffset}`);
+      assert(false, `offset ${lastOffset} is out of range for segment ${this.baseOffset}`);
     const position = this.sizeBytes;
     if (position === 0) this.firstTimestamp = timestamp;
     if (timestamp > this.maxTimestamp) {
@@ -412,7 +415,7 @@ export class Segment implements Cached {
     return (this.#txnFile ??= this.#options.disk.openSync(this.#path("txnindex"), "write"));
   }
 
-  /** Before a recovery reads all batches again: empty indexes, nothing known of the records. */
+  /** Clears the indexes, size and timestamps before recovery rereads all batches. */
   startRecovery(): void {
     this.#startIndexes();
     this.sizeBytes = 0;
@@ -447,23 +450,23 @@ export class Segment implements Cached {
     }
   }
 
-  /** After a recovery of `foundBytes`: cuts `.log` behind the last good batch and makes everything of the segment durable. */
+  /** Ends recovery of a file of `foundBytes`: truncates `.log` after the last valid batch and syncs the segment. */
   async finishRecovery(foundBytes: number): Promise<void> {
     this.writtenBytes = this.sizeBytes;
     if (foundBytes > this.sizeBytes) await this.file.truncate(this.sizeBytes);
     this.deactivate();
-    // Of some thousand partitions many are empty, and a disk takes its time for each.
+    // Skip the fsync for empty segments: among thousands of partitions many are empty, and each fsync is slow.
     if (foundBytes > 0) await this.sync();
   }
 
   /**
-   * Cuts the segment at `position`, where the first batch at or above `offset` begins. `maxTimestamp` and its offset
-   * are those of the records that stay. Nothing may be on its way to the file.
+   * Truncates the segment at `position`, the start of the first batch at or above `offset`. `maxTimestamp` and its
+   * offset describe the remaining records. No writes may be pending.
    */
   truncate(offset: number, position: number, maxTimestamp: number, offsetOfMaxTimestamp: number, wallMs: number): void {
     assert(
       this.sizeBytes === this.writtenBytes,
-      `segment ${this.baseOffset} is cut while bytes are on their way to it`,
+      `cannot truncate segment ${this.baseOffset} while writes are pending`,
     );
     this.offsetIndex.truncateTo(offset);
     this.timeIndex.truncateTo(offset);
@@ -495,7 +498,7 @@ export class Segment implements Cached {
     }
   }
 
-  /** Makes all that was written durable. All bytes of `.log` up to the caller's offset must have been written. */
+  /** Makes all written data durable. The caller must first wait for the `.log` writes that it wants covered. */
   async sync(): Promise<void> {
     this.#users++;
     try {
@@ -522,7 +525,7 @@ export class Segment implements Cached {
     return open;
   }
 
-  /** Lets go of files and memory; the next `use` opens them again. */
+  /** Closes the files and frees the indexes. The next `use` reopens them. */
   async release(): Promise<void> {
     if (!this.inUse) await this.#closeFiles();
   }
@@ -535,8 +538,8 @@ export class Segment implements Cached {
   }
 
   /**
-   * Renames the files. A start that finds some of them with the old names takes them for what `.log` is: it goes
-   * first, and last where it comes alive, for live indexes without it are not looked at.
+   * Renames the files to another stage. If a crash interrupts this, recovery goes by the stage of `.log`. So `.log` is
+   * renamed first, except when going live: then it is last, because live indexes without a `.log` are ignored.
    */
   moveTo(stage: SegmentStage): void {
     const kinds: SegmentFileKind[] = this.#hasTxnFile
@@ -547,20 +550,20 @@ export class Segment implements Cached {
     this.stage = stage;
   }
 
-  /** So that it is found as deleted whatever happens next. */
+  /** Renames the files to `.deleted`, so that the next startup removes them if this process does not. */
   markDeleted(): void {
     this.#options.cache.forget(this);
     this.moveTo("deleted");
   }
 
-  /** Removes the files, once nobody reads them, of a segment that is out of its log or never came into it. */
+  /** Removes the files once all reads have finished. The segment must not be part of a log. */
   async remove(): Promise<void> {
     await this.close();
     for (const kind of ["log", "index", "timeindex", "txnindex"] as const)
       await this.#options.disk.remove(this.#path(kind));
   }
 
-  /** Closes the files for good, once nobody reads them, without writing anything. */
+  /** Closes the files permanently once all reads have finished, without writing anything. */
   async close(): Promise<void> {
     while (this.#users > 0) await new Promise<void>((resolve) => this.#whenUnused.push(resolve));
     this.#options.cache.forget(this);

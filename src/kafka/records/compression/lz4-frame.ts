@@ -1,15 +1,15 @@
 import { xxhash32 } from "./xxhash32.ts";
 
 /**
- * What can be told of an LZ4 frame without unpacking it: uint32le magic number · FLG · BD · [int64le content size] ·
- * HC · blocks, each a uint32le size (highest bit: stored as it is), its bytes and [a checksum] · uint32le 0 ·
- * [a checksum]. Source: lz4_Frame_format.md; KafkaLZ4BlockInputStream and KafkaLZ4BlockOutputStream.
+ * What is known about an LZ4 frame without decompressing it. Layout: uint32le magic number · FLG · BD · [int64le
+ * content size] · HC · blocks, each a uint32le size (highest bit: uncompressed), its bytes and [a checksum] · uint32le
+ * 0 · [a checksum]. Source: lz4_Frame_format.md; KafkaLZ4BlockInputStream and KafkaLZ4BlockOutputStream.
  */
 export interface Lz4Frame {
-  /** Of HC, the checksum of the descriptor. */
+  /** Position of HC, the descriptor checksum. */
   readonly checksumAt: number;
   readonly blockBytesMax: number;
-  /** No frame of these blocks unpacks to more. */
+  /** Upper bound on the decompressed size. */
   readonly unpackedBytesMax: number;
 }
 
@@ -23,10 +23,10 @@ const BLOCK_CHECKSUM = 0x10;
 const CONTENT_SIZE = 0x08;
 const RESERVED_OR_DICTIONARY = 0x03;
 const STORED = 0x8000_0000;
-/** A byte of a block gives no more: 255 is what a byte adds to a length. */
+/** Maximum compression ratio: one input byte adds at most 255 to a match length. */
 const RATIO_MAX = 255;
 
-/** Undefined where it is no frame, or a cut one, or one that wants a dictionary. What follows the frame is not looked at. */
+/** Returns undefined if the frame is invalid, truncated or needs a dictionary. Ignores bytes after the frame. */
 export function walkLz4Frame(bytes: Buffer): Lz4Frame | undefined {
   if (bytes.length < BD_AT + 2 || bytes.readUInt32LE(0) !== MAGIC) return undefined;
   const flags = bytes.readUInt8(FLG_AT);
@@ -48,12 +48,14 @@ export function walkLz4Frame(bytes: Buffer): Lz4Frame | undefined {
   return undefined;
 }
 
-/** As the specification has it: over the descriptor. */
+/** The checksum as specified, over the descriptor only. */
 export function descriptorChecksum(bytes: Buffer, checksumAt: number): number {
   return (xxhash32(bytes.subarray(MAGIC_BYTES, checksumAt)) >>> 8) & 0xff;
 }
 
-/** As Kafka's clients computed it for messages of format 0, and its readers of that time expect it: the magic number taken in (KAFKA-3160). */
+/**
+ * The incorrect checksum that Kafka clients write and expect for format 0: it includes the magic number (KAFKA-3160).
+ */
 export function oldDescriptorChecksum(bytes: Buffer, checksumAt: number): number {
   return (xxhash32(bytes.subarray(0, checksumAt)) >>> 8) & 0xff;
 }

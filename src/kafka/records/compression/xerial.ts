@@ -1,20 +1,20 @@
 /**
- * Snappy as Java's snappy-java frames it: eight bytes of magic number, int32 version, int32 the oldest version that can
- * read it, then blocks, each an int32 length and a raw snappy block. A block begins with its unpacked length (a varint).
+ * The snappy-java (xerial) framing: an eight-byte magic number, int32 version, int32 minimum compatible version, then
+ * blocks, each an int32 length and a raw snappy block. A block starts with its uncompressed length as a varint.
  * Source: SnappyOutputStream, SnappyInputStream and SnappyCodec of snappy-java 1.1.7.
  */
 const MAGIC = Buffer.from([0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00]);
 const HEADER_BYTES = 16;
 const VERSION = 1;
-/** What snappy-java packs at a time. */
+/** The block size that snappy-java uses. */
 export const XERIAL_BLOCK_BYTES = 32 * 1024;
 
-/** Places of the raw blocks in `bytes`: one where it is not framed at all. Undefined where the frame can't be read. */
+/** Byte ranges of the raw blocks; unframed input is a single block. Returns undefined if the framing is invalid. */
 export function snappyBlocks(bytes: Buffer): { readonly start: number; readonly end: number }[] | undefined {
   if (!isHeader(bytes, 0)) return [{ start: 0, end: bytes.length }];
   const blocks: { start: number; end: number }[] = [];
   for (let at = HEADER_BYTES; at < bytes.length;) {
-    // Streams one behind the other read as one.
+    // Concatenated streams are read as one.
     if (isHeader(bytes, at)) {
       at += HEADER_BYTES;
       continue;
@@ -33,7 +33,7 @@ function isHeader(bytes: Buffer, at: number): boolean {
   return bytes.length - at >= HEADER_BYTES && bytes.compare(MAGIC, 0, MAGIC.length, at, at + MAGIC.length) === 0;
 }
 
-/** Undefined where the block does not begin with a length. */
+/** Returns undefined if the block does not start with a valid length. */
 export function unpackedLength(bytes: Buffer, start: number, end: number): number | undefined {
   let length = 0;
   for (let at = start; at < end && at < start + 5; at++) {

@@ -1,4 +1,7 @@
-/** xxHash32 with seed 0 of fewer than 16 bytes, unsigned, which is all that a frame's header has. Source: the xxHash specification, section XXH32. */
+/**
+ * Unsigned xxHash32 with seed 0. Supports only inputs shorter than 16 bytes, which is enough for an LZ4 frame header.
+ * Source: the xxHash specification, section XXH32.
+ */
 export function xxhash32(bytes: Uint8Array): number {
   let hash = (PRIME_5 + bytes.length) | 0;
   let at = 0;

@@ -1,10 +1,10 @@
 /**
- * The most that Zstandard frames, one behind the other, can unpack to; undefined where they can't be read. A frame:
- * uint32le magic number · descriptor · [window] · [dictionary id] · [content size] · blocks, each three bytes (last, type,
- * size) and its content · [a checksum]. Source: RFC 8878, section 3.
+ * Computes an upper bound on the decompressed size of concatenated Zstandard frames, or undefined if they are invalid.
+ * A frame is: uint32le magic number · descriptor · [window] · [dictionary id] · [content size] · blocks, each a
+ * three-byte header (last, type, size) and its content · [a checksum]. Source: RFC 8878, section 3.
  */
 const MAGIC = 0xfd2f_b528;
-/** The lowest four bits are free; such a frame gives nothing. */
+/** The lowest four bits may have any value. A skippable frame produces no output. */
 const SKIPPABLE_MAGIC = 0x184d_2a50;
 export const ZSTD_BLOCK_BYTES_MAX = 128 * 1024;
 const RAW = 0;
