@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { buildBatch } from "../records/build.ts";
 import { buildEndTxnMarker } from "../records/control.ts";
-import { LogBench } from "./testing.ts";
+import { LogFixture } from "./testing.ts";
 
 /**
  * A partition directory that Apache Kafka 2.7.1 wrote: kafka.log.Log with segment.bytes=900, index.interval.bytes=200,
@@ -33,7 +33,7 @@ const apache: Readonly<Record<string, string>> = {
 
 const config = { segmentBytes: 900, indexIntervalBytes: 200 };
 
-function appendAll(bench: LogBench): void {
+function appendAll(fixture: LogFixture): void {
   for (let index = 0; index < 18; index++) {
     const epoch = Math.floor(index / 6);
     const producerId = 4000 + (index % 3);
@@ -43,7 +43,7 @@ function appendAll(bench: LogBench): void {
       value: Buffer.alloc(20, index),
       timestamp: timestamp + delta,
     }));
-    bench.appendBytes(
+    fixture.appendBytes(
       buildBatch(records, {
         producerId,
         producerEpoch: 1,
@@ -53,7 +53,7 @@ function appendAll(bench: LogBench): void {
       epoch,
     );
     if (index % 6 === 5)
-      bench.appendBytes(
+      fixture.appendBytes(
         buildEndTxnMarker(4002, 1, { committed: index === 11, coordinatorEpoch: 2, timestamp }),
         epoch,
         "coordinator",
@@ -61,46 +61,48 @@ function appendAll(bench: LogBench): void {
   }
 }
 
-function files(bench: LogBench): Record<string, string> {
-  return Object.fromEntries([...bench.files().keys()].map((name) => [name, bench.content(name).toString("base64")]));
+function files(fixture: LogFixture): Record<string, string> {
+  return Object.fromEntries(
+    [...fixture.files().keys()].map((name) => [name, fixture.content(name).toString("base64")]),
+  );
 }
 
 test("the same appends produce the same files as Apache Kafka, byte for byte", async () => {
-  const bench = new LogBench(config);
-  appendAll(bench);
-  await bench.settle(bench.log.close());
-  expect(files(bench)).toEqual(apache);
+  const fixture = new LogFixture(config);
+  appendAll(fixture);
+  await fixture.settle(fixture.log.close());
+  expect(files(fixture)).toEqual(apache);
 });
 
 test("opening and closing a log that Apache Kafka closed leaves it unchanged", async () => {
-  const ours = new LogBench(config);
+  const ours = new LogFixture(config);
   appendAll(ours);
-  const bench = new LogBench(config);
-  await bench.settle(bench.log.close());
-  for (const [name, content] of Object.entries(apache)) bench.write(name, Buffer.from(content, "base64"));
-  await bench.reopen({ clean: true, recoveryPoint: 39, highWatermark: 39 });
-  expect(await bench.readAll()).toEqual(await ours.readAll());
-  expect([bench.log.endOffset, bench.log.lastStableOffset, bench.log.latestEpoch]).toEqual([39, 39, 2]);
-  expect(bench.log.abortedTransactions(0, 39)).toEqual(ours.log.abortedTransactions(0, 39));
-  const numbers = (log: LogBench): unknown[] =>
+  const fixture = new LogFixture(config);
+  await fixture.settle(fixture.log.close());
+  for (const [name, content] of Object.entries(apache)) fixture.write(name, Buffer.from(content, "base64"));
+  await fixture.reopen({ clean: true, recoveryPoint: 39, highWatermark: 39 });
+  expect(await fixture.readAll()).toEqual(await ours.readAll());
+  expect([fixture.log.endOffset, fixture.log.lastStableOffset, fixture.log.latestEpoch]).toEqual([39, 39, 2]);
+  expect(fixture.log.abortedTransactions(0, 39)).toEqual(ours.log.abortedTransactions(0, 39));
+  const numbers = (log: LogFixture): unknown[] =>
     [...log.log.producers.values()].map((one) => [
       one.producerId,
       one.epoch,
       one.coordinatorEpoch,
       one.batches.at(-1)?.lastSequence,
     ]);
-  expect(numbers(bench)).toEqual(numbers(ours));
-  await bench.settle(bench.log.close());
-  expect(files(bench)).toEqual(apache);
+  expect(numbers(fixture)).toEqual(numbers(ours));
+  await fixture.settle(fixture.log.close());
+  expect(files(fixture)).toEqual(apache);
 });
 
 test("recovery rebuilds the same indexes and snapshots that Apache Kafka wrote", async () => {
-  const bench = new LogBench(config);
-  bench.node.kill();
-  bench.node.start();
+  const fixture = new LogFixture(config);
+  fixture.node.kill();
+  fixture.node.start();
   for (const [name, content] of Object.entries(apache))
-    if (name.endsWith(".log")) bench.write(name, Buffer.from(content, "base64"));
-  await bench.reopen({ clean: false });
-  await bench.settle(bench.log.close());
-  expect(files(bench)).toEqual(apache);
+    if (name.endsWith(".log")) fixture.write(name, Buffer.from(content, "base64"));
+  await fixture.reopen({ clean: false });
+  await fixture.settle(fixture.log.close());
+  expect(files(fixture)).toEqual(apache);
 });

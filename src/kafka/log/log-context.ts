@@ -58,7 +58,7 @@ export interface LogParts {
   readonly recoveryPoint: number;
   readonly highWatermark: number;
   /** Whether closing the log can skip the flush as long as the log is empty. */
-  readonly settled: boolean;
+  readonly skipFlushIfEmpty: boolean;
 }
 
 export interface Appended {

@@ -251,9 +251,9 @@ describe("creating and deleting logs", () => {
     expect(log.appendAsLeader(testBatch(), { leaderEpoch: 0, origin: "client" }, () => undefined).kind).toBe("refused");
     await machine.settle(deletion);
     expect(machine.text("/d/recovery-point-offset-checkpoint")).toBe("0\n0\n");
-    const anew = await machine.create(manager, "t");
-    expect(anew.endOffset).toBe(0);
-    append(anew, 1);
+    const recreated = await machine.create(manager, "t");
+    expect(recreated.endOffset).toBe(0);
+    append(recreated, 1);
     await machine.run(59_000);
     expect(machine.names("/d").filter((name) => name.startsWith("t-"))).toHaveLength(2);
     await machine.run(2_000);
@@ -547,8 +547,13 @@ test("reads and writes a directory's owner, which is undefined without meta.prop
 });
 
 describe("compaction", () => {
-  const settings = { backoffMs: 1000, dedupeBufferBytes: 1024 * 1024, ioBufferLoadFactor: 0.9, ioBufferBytes: 65_536 };
-  const compacting = { cleaner: settings, isCompacted: (topic: string): boolean => topic.startsWith("__") };
+  const cleanerConfig = {
+    backoffMs: 1000,
+    dedupeBufferBytes: 1024 * 1024,
+    ioBufferLoadFactor: 0.9,
+    ioBufferBytes: 65_536,
+  };
+  const compacting = { cleaner: cleanerConfig, isCompacted: (topic: string): boolean => topic.startsWith("__") };
   const config: Partial<LogConfig> = { segmentBytes: 500, cleanupPolicy: ["compact"] };
   const CLEANED = "/d/cleaner-offset-checkpoint";
 
@@ -623,9 +628,9 @@ describe("compaction", () => {
     append(log, 30);
     machine.kill();
     const again = await machine.open(compacting);
-    const anew = again.get("__x", 0) as PartitionLog;
-    anew.setHighWatermark(anew.endOffset);
-    await machine.settle(anew.flush());
+    const recreated = again.get("__x", 0) as PartitionLog;
+    recreated.setHighWatermark(recreated.endOffset);
+    await machine.settle(recreated.flush());
     expect(await machine.settle(again.cleaner?.cleanOnce() ?? Promise.resolve(false))).toBe(true);
     await machine.settle(again.delete("__x", 0));
     expect(machine.text(CLEANED)).toBe("0\n0\n");

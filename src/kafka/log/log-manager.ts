@@ -6,7 +6,7 @@ import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { RecordsValidator } from "../records/validate.ts";
-import { LogCleaner, type CleanerSettings } from "./cleaner/cleaner.ts";
+import { LogCleaner, type CleanerConfig } from "./cleaner/cleaner.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { LogContext } from "./log-context.ts";
 import { LogDirectory } from "./files/log-directory.ts";
@@ -22,7 +22,7 @@ const FIRST_TASK_DELAY_MS = 30_000;
 /** The longest delay that a timer supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 /** Logs opened or closed concurrently. Opening takes a few small reads (unless it recovers), closing a few fsyncs. */
-const LOGS_AT_ONCE = 8;
+const LOG_CONCURRENCY = 8;
 const UNIQUE_ID_BYTES = 16;
 
 export interface LogManagerOptions {
@@ -53,7 +53,7 @@ export interface LogManagerOptions {
   readonly tailBytesMax: number;
   readonly openSegmentBytesMax: number;
   /** Undefined disables compaction. */
-  readonly cleaner: CleanerSettings | undefined;
+  readonly cleaner: CleanerConfig | undefined;
   /** Whether the topic may be compacted, provided that its cleanup.policy includes compact. */
   readonly isCompacted: (topic: string) => boolean;
   /** Called when a log directory fails after startup. `partitions` names the logs that went offline. */
@@ -115,7 +115,7 @@ export class LogManager {
         const directory = this.#directories.find((one) => one.path === path);
         directory?.recoveryPoints.request();
         await directory?.recoveryPoints.settled();
-        await directory?.cleanerPoints.settled();
+        await directory?.cleanerCheckpoint.settled();
       },
       onIoError: (path, error) => this.#fail(path, error),
     };
@@ -125,9 +125,9 @@ export class LogManager {
         : new LogCleaner({
             host,
             logs: () => this.#compactedLogs(),
-            firstDirty: (log) => this.#directoryOf(log)?.cleanedTo.get(log.name),
-            setFirstDirty: (log, offset) => this.#setCleanedTo(log, offset),
-            settings: options.cleaner,
+            firstDirty: (log) => this.#directoryOf(log)?.cleanerOffsets.get(log.name),
+            setFirstDirty: (log, offset) => this.#setCleanerOffset(log, offset),
+            cleanerConfig: options.cleaner,
           });
   }
 
@@ -141,7 +141,7 @@ export class LogManager {
     try {
       await manager.#load();
     } catch (error) {
-      await manager.#giveUp();
+      await manager.#abandonAll();
       throw error;
     }
     return manager;
@@ -210,8 +210,8 @@ export class LogManager {
         name,
         config: this.#options.configOf(topic),
       });
-      this.#logs.set(name, this.#watched(log));
-      await directory.syncNames();
+      this.#logs.set(name, this.#watchTruncation(log));
+      await directory.syncEntries();
       return log;
     } catch (error) {
       if (!isDiskError(error)) throw error;
@@ -235,9 +235,9 @@ export class LogManager {
       if (logs === this.#logs) this.cleaner?.abort(name);
       gone = this.#retire(log) && gone;
       const directory = this.#directoryOf(log);
-      if (logs === this.#logs && directory?.cleanedTo.delete(name) === true) directory.cleanerPoints.request();
+      if (logs === this.#logs && directory?.cleanerOffsets.delete(name) === true) directory.cleanerCheckpoint.request();
       if (directory === undefined) continue;
-      await Promise.all([this.#onDisk(directory.path, () => directory.syncNames()), directory.saveCheckpoints()]);
+      await Promise.all([this.#onDisk(directory.path, () => directory.syncEntries()), directory.saveCheckpoints()]);
       gone &&= directory.failure === undefined;
     }
     return gone;
@@ -260,17 +260,18 @@ export class LogManager {
       if (log.config.cleanupPolicy.includes("compact") && this.#options.isCompacted(log.topic)) yield log;
   }
 
-  #setCleanedTo(log: PartitionLog, offset: number): void {
+  #setCleanerOffset(log: PartitionLog, offset: number): void {
     const directory = this.#directoryOf(log);
     if (this.#logs.get(log.name) !== log || directory === undefined) return;
-    directory.cleanedTo.set(log.name, offset);
-    directory.cleanerPoints.request();
+    directory.cleanerOffsets.set(log.name, offset);
+    directory.cleanerCheckpoint.request();
   }
 
   /** Moves the cleaner offset back on truncation, because records appended afterwards have not been compacted. */
-  #watched(log: PartitionLog): PartitionLog {
+  #watchTruncation(log: PartitionLog): PartitionLog {
     log.onTruncated = (activeBase) => {
-      if ((this.#directoryOf(log)?.cleanedTo.get(log.name) ?? 0) > activeBase) this.#setCleanedTo(log, activeBase);
+      if ((this.#directoryOf(log)?.cleanerOffsets.get(log.name) ?? 0) > activeBase)
+        this.#setCleanerOffset(log, activeBase);
     };
     return log;
   }
@@ -340,10 +341,10 @@ export class LogManager {
     return this.#save((directory) => directory.highWatermarks);
   }
 
-  async #save(saverOf: (directory: LogDirectory) => LogDirectory["recoveryPoints"]): Promise<void> {
+  async #save(writerOf: (directory: LogDirectory) => LogDirectory["recoveryPoints"]): Promise<void> {
     for (const directory of this.#live()) {
-      saverOf(directory).request();
-      await saverOf(directory).settled();
+      writerOf(directory).request();
+      await writerOf(directory).settled();
     }
   }
 
@@ -361,11 +362,11 @@ export class LogManager {
     await Promise.all(
       this.#live().map((directory) => this.#onDisk(directory.path, () => this.#closeDirectory(directory))),
     );
-    await this.#giveUp();
+    await this.#abandonAll();
   }
 
   async #closeDirectory(directory: LogDirectory): Promise<void> {
-    await forEach([...this.#logsIn(directory.path)], LOGS_AT_ONCE, async (log) => {
+    await forEach([...this.#logsIn(directory.path)], LOG_CONCURRENCY, async (log) => {
       try {
         await log.close();
       } catch (error) {
@@ -374,11 +375,11 @@ export class LogManager {
       }
     });
     await directory.saveCheckpoints();
-    if (directory.failure === undefined) await directory.markCleanStop();
+    if (directory.failure === undefined) await directory.writeCleanShutdownMarker();
   }
 
   /** Releases all logs and locks without writing. */
-  async #giveUp(): Promise<void> {
+  async #abandonAll(): Promise<void> {
     for (const log of this.#allLogs()) await log.abandon();
     await this.#tasks.settled();
     for (const directory of this.#directories) await directory.unlock();
@@ -409,7 +410,7 @@ export class LogManager {
 
   async #loadDirectory(directory: LogDirectory): Promise<void> {
     const { host } = this.#options;
-    const clean = await directory.wasStoppedCleanly();
+    const clean = await directory.hasCleanShutdownMarker();
     const checkpoints = await directory.readCheckpoints(host.log);
     const entries = await host.disk.readDirectory(directory.path);
     const names = entries.filter((entry) => entry.kind === "directory").map((entry) => entry.name);
@@ -446,17 +447,17 @@ export class LogManager {
       }
     };
     await Promise.all(
-      Array.from({ length: Math.max(LOGS_AT_ONCE, this.#options.recoveriesPerDirectory) }, () =>
+      Array.from({ length: Math.max(LOG_CONCURRENCY, this.#options.recoveriesPerDirectory) }, () =>
         this.#onDisk(directory.path, loadNext),
       ),
     );
     if (directory.failure !== undefined) return;
     const logs = new Map([...this.#logsIn(directory.path)].map((log) => [log.name, log]));
-    await directory.checkCleanerPoints(logs);
+    await directory.pruneCleanerOffsets(logs);
     // Drop entries left by an interrupted deletion, so that a recreated log does not inherit the old offsets.
     if (Object.values(checkpoints).some((offsets) => [...offsets.keys()].some((name) => !logs.has(name))))
       await directory.saveCheckpoints();
-    await directory.forgetCleanStop();
+    await directory.removeCleanShutdownMarker();
   }
 
   #add(logs: Map<string, PartitionLog>, log: PartitionLog): void {
@@ -464,10 +465,11 @@ export class LogManager {
     if (other !== undefined) {
       throw new OperationalError(
         "ERR_DUPLICATE_LOG",
-        `${log.directory} and ${other.directory} contain the same partition, possibly because a directory failed ` + "while the log was being moved. Remove the one that you know to be older",
+        `${log.directory} and ${other.directory} contain the same partition, possibly because a directory failed ` +
+          "while the log was being moved. Remove the one that you know to be older",
       );
     }
-    logs.set(log.name, this.#watched(log));
+    logs.set(log.name, this.#watchTruncation(log));
   }
 
   // ---- failures
@@ -526,7 +528,8 @@ export class LogManager {
     );
     return new OperationalError(
       "ERR_NO_LOG_DIRECTORY",
-      `all log directories have failed. ${reasons.join("; ")}. ` + "Fix the cause and restart the broker; no acknowledged records are lost",
+      `all log directories have failed. ${reasons.join("; ")}. ` +
+        "Fix the cause and restart the broker; no acknowledged records are lost",
     );
   }
 

@@ -23,7 +23,7 @@ import {
   type LogPath,
   type OutOfPlace,
 } from "./log-context.ts";
-import { LogEnd } from "./append/log-end.ts";
+import { LogAppender } from "./append/log-appender.ts";
 import { LogReader, type LogRead, type TimestampOffset } from "./read/log-reader.ts";
 import { partitionName } from "./files/names.ts";
 import { replayProducers } from "./producers/producer-replay.ts";
@@ -35,7 +35,7 @@ import {
   type RetentionRule,
   type RetentionView,
 } from "./retention.ts";
-import { SegmentBin } from "./segments/segment-bin.ts";
+import { SegmentDeleter } from "./segments/segment-deleter.ts";
 import { swapSegments } from "./segments/segment-swap.ts";
 import { Segment, SegmentGone } from "./segments/segment.ts";
 import type { ReadLimits } from "./read/tail-cache.ts";
@@ -59,16 +59,16 @@ export class PartitionLog {
   onTruncated: ((activeBase: number) => void) | undefined;
   readonly #context: LogContext;
   readonly #directory: LogPath;
-  readonly #end: LogEnd;
+  readonly #appender: LogAppender;
   readonly #reader: LogReader;
-  readonly #bin: SegmentBin;
+  readonly #deleter: SegmentDeleter;
 
   // startOffset ≤ lastStableOffset ≤ highWatermark ≤ endOffset
   #startOffset: number;
   #highWatermark: number;
   #firstUnstableOffset: number | undefined;
 
-  readonly #settled: boolean;
+  readonly #skipFlushIfEmpty: boolean;
   /** Resolves when the truncation or close in progress ends. */
   #exclusive: Promise<void> | undefined;
   /** Resolves when the segment swap in progress ends. */
@@ -83,10 +83,10 @@ export class PartitionLog {
     this.partition = parts.partition;
     this.logDirectory = parts.logDirectory;
     this.#directory = parts.directory;
-    this.#settled = parts.settled;
+    this.#skipFlushIfEmpty = parts.skipFlushIfEmpty;
     this.#startOffset = parts.startOffset;
     this.#highWatermark = Math.min(Math.max(parts.highWatermark, parts.startOffset), parts.endOffset);
-    this.#end = new LogEnd(context, parts, {
+    this.#appender = new LogAppender(context, parts, {
       onFailure: (error) => this.#fail(error),
       background: this.#background,
       flush: async (upTo) => {
@@ -94,8 +94,8 @@ export class PartitionLog {
         return this.#state === "open" ? undefined : (this.#failure ?? this.#unusableError());
       },
     });
-    this.#reader = new LogReader(this.#end.segments, this.#end.tail, context.buffers);
-    this.#bin = new SegmentBin(context.timers, this.#background);
+    this.#reader = new LogReader(this.#appender.segments, this.#appender.tail, context.buffers);
+    this.#deleter = new SegmentDeleter(context.timers, this.#background);
     this.setHighWatermark(this.#highWatermark);
   }
 
@@ -110,12 +110,12 @@ export class PartitionLog {
   }
 
   get config(): LogConfig {
-    return this.#end.config;
+    return this.#appender.config;
   }
 
   /** Configs read on every append apply immediately. The others apply to new segments. */
   set config(config: LogConfig) {
-    this.#end.config = config;
+    this.#appender.config = config;
   }
 
   get startOffset(): number {
@@ -123,12 +123,12 @@ export class PartitionLog {
   }
 
   get endOffset(): number {
-    return this.#end.offset;
+    return this.#appender.offset;
   }
 
   /** Everything below is written to the files. The leader counts this offset, not the log end, as its own progress. */
   get writtenOffset(): number {
-    return this.#end.queue.writtenOffset;
+    return this.#appender.queue.writtenOffset;
   }
 
   get highWatermark(): number {
@@ -143,24 +143,24 @@ export class PartitionLog {
 
   /** Everything below is durable. */
   get recoveryPoint(): number {
-    return this.#end.flusher.recoveryPoint;
+    return this.#appender.flusher.recoveryPoint;
   }
 
   get lastFlushMs(): number {
-    return this.#end.flusher.lastFlushMs;
+    return this.#appender.flusher.lastFlushMs;
   }
 
   get sizeBytes(): number {
-    return this.#end.segments.sizeBytes;
+    return this.#appender.segments.sizeBytes;
   }
 
   get segments(): readonly Segment[] {
-    return this.#end.segments.all;
+    return this.#appender.segments.all;
   }
 
   /** Records below are durable, stable and in inactive segments, so they may be compacted. */
   get cleanableOffset(): number {
-    return Math.min(this.recoveryPoint, this.lastStableOffset, this.#end.segments.active.baseOffset);
+    return Math.min(this.recoveryPoint, this.lastStableOffset, this.#appender.segments.active.baseOffset);
   }
 
   /** The number of truncations started, not counting those with nothing to remove. */
@@ -174,11 +174,11 @@ export class PartitionLog {
 
   /** Bytes appended that are not in the files yet. */
   get queuedBytes(): number {
-    return this.#end.queue.queuedBytes;
+    return this.#appender.queue.queuedBytes;
   }
 
   get producers(): ReadonlyMap<number, ProducerEntry> {
-    return this.#end.producers.producers;
+    return this.#appender.producers.producers;
   }
 
   /** The I/O error that failed the log. */
@@ -206,7 +206,7 @@ export class PartitionLog {
     };
     const valid = this.#context.validator.validate(records, rules, wallMs);
     if (valid.kind === "refused") return valid;
-    if (valid.kind === "empty") return this.#repeated(-1, -1, NO_TIMESTAMP, false, onWritten);
+    if (valid.kind === "empty") return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
     if (valid.size > config.segmentBytes) {
       return refused(
         ErrorCode.RECORD_LIST_TOO_LARGE,
@@ -214,9 +214,9 @@ export class PartitionLog {
       );
     }
     if (batchProducerId(records, 0) > NO_PRODUCER_ID) {
-      const verdict = this.#end.producers.check(records, 0, valid.size, append.origin);
+      const verdict = this.#appender.producers.check(records, 0, valid.size, append.origin);
       if (verdict?.kind === "duplicate")
-        return this.#repeated(verdict.firstOffset, verdict.lastOffset, verdict.timestamp, true, onWritten);
+        return this.#appendNothing(verdict.firstOffset, verdict.lastOffset, verdict.timestamp, true, onWritten);
       if (verdict !== undefined) return verdict;
     }
     const batch = valid.size === records.length ? records : records.subarray(0, valid.size);
@@ -232,7 +232,7 @@ export class PartitionLog {
     if (unusable !== undefined) return unusable;
     const checked = checkReplicated(records);
     if (checked.kind === "refused") return checked;
-    if (checked.size === 0) return this.#repeated(-1, -1, NO_TIMESTAMP, false, onWritten);
+    if (checked.size === 0) return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
     const firstOffset = batchBaseOffset(records, 0);
     if (firstOffset < this.endOffset) return { kind: "out-of-place", firstOffset, lastOffset: checked.lastOffset };
     return this.#append(
@@ -244,21 +244,21 @@ export class PartitionLog {
   }
 
   /** Handles an empty or duplicate append: writes nothing, and calls `onWritten` once all earlier writes are done. */
-  #repeated(
+  #appendNothing(
     firstOffset: number,
     lastOffset: number,
     logAppendTime: number,
     duplicate: boolean,
     onWritten: WriteDone,
   ): Appended {
-    this.#end.queue.afterWritten(this.#end.segments.active, onWritten);
+    this.#appender.queue.afterWritten(this.#appender.segments.active, onWritten);
     return { kind: "appended", firstOffset, lastOffset, logAppendTime, logStartOffset: this.#startOffset, duplicate };
   }
 
   #append(bytes: Buffer, wallMs: number, logAppendTime: number, onWritten: WriteDone): Appended | Refusal {
     const firstOffset = batchBaseOffset(bytes, 0);
     try {
-      this.#end.append(bytes, wallMs, onWritten);
+      this.#appender.append(bytes, wallMs, onWritten);
     } catch (thrown) {
       this.#ioFailed(thrown);
       return refused(ErrorCode.KAFKA_STORAGE_ERROR, `Disk error while writing to ${this.#directory.path}.`);
@@ -290,7 +290,7 @@ export class PartitionLog {
   /** Sets the high watermark, clamped to the log's start and end offsets, and returns the new value. */
   setHighWatermark(offset: number): number {
     this.#highWatermark = Math.min(Math.max(offset, this.#startOffset), this.endOffset);
-    this.#end.producers.onHighWatermark(this.#highWatermark);
+    this.#appender.producers.onHighWatermark(this.#highWatermark);
     this.#refreshUnstable();
     return this.#highWatermark;
   }
@@ -317,12 +317,12 @@ export class PartitionLog {
   }
 
   #moveStart(offset: number): void {
-    const { flusher, epochs, producers, snapshots } = this.#end;
+    const { flusher, epochs, producers, snapshots } = this.#appender;
     const moved = offset > this.#startOffset;
     this.#startOffset = offset;
     flusher.recoveryPoint = Math.max(flusher.recoveryPoint, offset);
     epochs.truncateFromStart(offset);
-    this.#end.saveEpochs();
+    this.#appender.saveEpochs();
     producers.onLogStart(offset);
     snapshots.pruneLater(this.#background, (taken) => taken < offset);
     this.#refreshUnstable();
@@ -330,7 +330,7 @@ export class PartitionLog {
   }
 
   #refreshUnstable(): void {
-    const first = this.#end.producers.firstUnstableOffset;
+    const first = this.#appender.producers.firstUnstableOffset;
     this.#firstUnstableOffset = first === undefined ? undefined : Math.max(first, this.#startOffset);
     const stable = this.lastStableOffset;
     assert(
@@ -340,18 +340,18 @@ export class PartitionLog {
   }
 
   expireProducers(wallMs: number): void {
-    this.#end.producers.expire(wallMs, this.#context.producerExpirationMs);
+    this.#appender.producers.expire(wallMs, this.#context.producerExpirationMs);
   }
 
   // ---- leader epochs
 
   get latestEpoch(): number | undefined {
-    return this.#end.epochs.latestEpoch;
+    return this.#appender.epochs.latestEpoch;
   }
 
   /** The leader epoch of the record at the log start offset, if known. */
   get startEpoch(): number | undefined {
-    const [first] = this.#end.epochs.entries;
+    const [first] = this.#appender.epochs.entries;
     return first !== undefined && first.startOffset <= this.#startOffset ? first.epoch : undefined;
   }
 
@@ -360,11 +360,11 @@ export class PartitionLog {
    * is lost on restart.
    */
   assignEpoch(epoch: number, startOffset: number): void {
-    this.#end.epochs.assign(epoch, startOffset);
+    this.#appender.epochs.assign(epoch, startOffset);
   }
 
   endOffsetForEpoch(epoch: number): EpochEnd | undefined {
-    return this.#end.epochs.endOffsetFor(epoch, this.endOffset);
+    return this.#appender.epochs.endOffsetFor(epoch, this.endOffset);
   }
 
   // ---- reads
@@ -412,13 +412,13 @@ export class PartitionLog {
 
   /** The first record, at or above the log's start, whose timestamp is not below `timestamp`. */
   async offsetForTimestamp(timestamp: number): Promise<TimestampOffset | undefined> {
-    await this.#end.queue.written(this.#end.segments.active);
+    await this.#appender.queue.written(this.#appender.segments.active);
     return this.guarded(() => this.#reader.offsetForTimestamp(timestamp, this.#startOffset));
   }
 
   /** The first record with the log's maximum timestamp. It may be a still-stored record below the log start offset. */
   async offsetOfMaxTimestamp(): Promise<TimestampOffset | undefined> {
-    await this.#end.queue.written(this.#end.segments.active);
+    await this.#appender.queue.written(this.#appender.segments.active);
     return this.guarded(() => this.#reader.offsetOfMaxTimestamp());
   }
 
@@ -447,15 +447,15 @@ export class PartitionLog {
     assert(offset >= 0, `${this.name} cannot be truncated to ${offset}`);
     return this.#exclusively(async () => {
       if (offset >= this.endOffset) {
-        this.#end.epochs.truncateFromEnd(this.endOffset);
-        this.#end.saveEpochs();
+        this.#appender.epochs.truncateFromEnd(this.endOffset);
+        this.#appender.saveEpochs();
         return false;
       }
       this.#truncations++;
-      const segment = this.#end.segments.floor(offset);
-      if (segment === undefined) this.#startOver(offset);
+      const segment = this.#appender.segments.floor(offset);
+      if (segment === undefined) this.#resetLog(offset);
       else await this.#truncateIn(segment, offset);
-      await this.#settleTruncation();
+      await this.#syncTruncation();
       return true;
     });
   }
@@ -464,33 +464,33 @@ export class PartitionLog {
   truncateFullyAndStartAt(offset: number): Promise<void> {
     return this.#exclusively(async () => {
       this.#truncations++;
-      this.#startOver(offset);
-      await this.#settleTruncation();
+      this.#resetLog(offset);
+      await this.#syncTruncation();
     });
   }
 
   /** The truncation must be durable before any append, or a crash could bring back old records among the new ones. */
-  async #settleTruncation(): Promise<void> {
-    await this.#end.segments.active.sync();
+  async #syncTruncation(): Promise<void> {
+    await this.#appender.segments.active.sync();
     await this.#context.disk.syncDirectory(this.#directory.path);
-    this.onTruncated?.(this.#end.segments.active.baseOffset);
+    this.onTruncated?.(this.#appender.segments.active.baseOffset);
     await this.#context.saveRecoveryPoints(this.logDirectory);
   }
 
   #truncateIn(segment: Segment, target: number): Promise<void> {
-    const { segments, snapshots, epochs } = this.#end;
+    const { segments, snapshots, epochs } = this.#appender;
     return segment.use(async () => {
       const first = await segment.locate(target);
       const position = first?.position ?? segment.sizeBytes;
       const offset = Math.min(target, first?.baseOffset ?? target);
       const max = await segment.maxTimestampBefore(offset, position);
-      await segment.knowFirstTimestamp();
+      await segment.loadFirstTimestamp();
       const startOffset = Math.min(this.#startOffset, offset);
       const state = new ProducerState();
       await snapshots.prune((taken) => taken > offset || taken <= startOffset);
-      if (this.#end.producers.isEmpty) {
+      if (this.#appender.producers.isEmpty) {
         state.reset(offset);
-        snapshots.forgetTaken(startOffset);
+        snapshots.resetLastSnapshotOffset(startOffset);
       } else await replayProducers(this.#context, { state, snapshots, segments, startOffset, upTo: offset });
       // No awaits from here on.
       this.#deleteSegments(
@@ -503,20 +503,20 @@ export class PartitionLog {
     });
   }
 
-  #startOver(offset: number): void {
-    const { segments, snapshots, epochs, producers } = this.#end;
+  #resetLog(offset: number): void {
+    const { segments, snapshots, epochs, producers } = this.#appender;
     this.#deleteSegments(segments.all, "truncated");
-    this.#end.addSegment(offset);
+    this.#appender.addSegment(offset);
     epochs.clear();
     producers.reset(offset);
     snapshots.pruneLater(this.#background, () => true);
-    snapshots.forgetTaken(offset);
+    snapshots.resetLastSnapshotOffset(offset);
     this.#moveEnd(offset, offset, producers);
   }
 
   #moveEnd(startOffset: number, endOffset: number, producers: ProducerState): void {
     this.#startOffset = startOffset;
-    this.#end.moveBack(endOffset, producers);
+    this.#appender.resetEndOffset(endOffset, producers);
     this.#reader.truncated();
     this.setHighWatermark(Math.min(this.#highWatermark, endOffset));
   }
@@ -530,8 +530,8 @@ export class PartitionLog {
     let end = (): void => undefined;
     this.#exclusive = new Promise((resolve) => (end = resolve));
     try {
-      await this.#end.flusher.settled();
-      await this.#end.queue.settled();
+      await this.#appender.flusher.settled();
+      await this.#appender.queue.settled();
       // A pending write may have failed.
       if (this.#state !== "open") throw this.#unusableError();
       return await task();
@@ -567,7 +567,7 @@ export class PartitionLog {
     this.#replacing = new Promise((resolve) => (end = resolve));
     const replaced = await this.guarded(() =>
       cleaned.use(async () => {
-        const { segments } = this.#end;
+        const { segments } = this.#appender;
         if (
           !this.isOpen ||
           truncations !== this.#truncations ||
@@ -576,9 +576,9 @@ export class PartitionLog {
           return false;
         return swapSegments(this.#context.disk, this.#directory, cleaned, {
           isOpen: () => this.isOpen,
-          exchange: () => {
+          swap: () => {
             segments.replace(sources, cleaned);
-            this.#bin.throwAway(sources, this.config.fileDeleteDelayMs);
+            this.#deleter.scheduleDeletion(sources, this.config.fileDeleteDelayMs);
           },
         });
       }),
@@ -603,7 +603,7 @@ export class PartitionLog {
 
   #retentionView(): RetentionView {
     return {
-      segments: this.#end.segments,
+      segments: this.#appender.segments,
       startOffset: this.#startOffset,
       highWatermark: this.#highWatermark,
       endOffset: this.endOffset,
@@ -612,11 +612,11 @@ export class PartitionLog {
 
   #deleteBy(rule: RetentionRule): number {
     if (this.#unusable() !== undefined || this.#replacing !== undefined) return 0;
-    const { segments } = this.#end;
+    const { segments } = this.#appender;
     const gone = deletableSegments(this.#retentionView(), rule);
     if (gone.length === 0) return 0;
     try {
-      if (gone.length === segments.all.length) this.#end.roll(this.endOffset);
+      if (gone.length === segments.all.length) this.#appender.roll(this.endOffset);
       this.#deleteSegments(gone, rule.why);
       this.#moveStart(Math.max(this.#startOffset, segments.first.baseOffset));
     } catch (thrown) {
@@ -633,8 +633,8 @@ export class PartitionLog {
       why,
       baseOffsets: gone.map((segment) => segment.baseOffset),
     });
-    this.#end.segments.remove(gone);
-    this.#bin.throwAway(gone, this.config.fileDeleteDelayMs);
+    this.#appender.segments.remove(gone);
+    this.#deleter.scheduleDeletion(gone, this.config.fileDeleteDelayMs);
   }
 
   /**
@@ -642,8 +642,8 @@ export class PartitionLog {
    * need.
    */
   async pruneSnapshots(): Promise<void> {
-    const oldest = oldestSnapshotNeeded(this.#end.segments, this.recoveryPoint);
-    await this.guarded(() => this.#end.snapshots.prune((offset) => offset < oldest));
+    const oldest = oldestSnapshotNeeded(this.#appender.segments, this.recoveryPoint);
+    await this.guarded(() => this.#appender.snapshots.prune((offset) => offset < oldest));
   }
 
   // ---- flush and close
@@ -652,17 +652,17 @@ export class PartitionLog {
   async flush(upTo = this.endOffset): Promise<void> {
     while (this.#exclusive !== undefined) await this.#exclusive;
     // The log may have been truncated in the meantime.
-    if (this.#state === "open") await this.guarded(() => this.#end.flusher.flush(Math.min(upTo, this.endOffset)));
+    if (this.#state === "open") await this.guarded(() => this.#appender.flusher.flush(Math.min(upTo, this.endOffset)));
   }
 
   /** Flushes, trims and closes all files, so that the next startup needs no recovery. */
   async close(): Promise<void> {
     await this.#exclusively(async () => {
-      const { segments, flusher, snapshots, producers } = this.#end;
+      const { segments, flusher, snapshots, producers } = this.#appender;
       if (segments.active.active) segments.active.deactivate();
       segments.active.trim();
       // A log that never had a record has nothing to flush.
-      if (this.endOffset > 0 || !this.#settled) {
+      if (this.endOffset > 0 || !this.#skipFlushIfEmpty) {
         await flusher.flush(this.endOffset);
         const snapshot = snapshots.take(producers);
         if (snapshot !== undefined) await syncFile(this.#context.disk, snapshot);
@@ -677,7 +677,7 @@ export class PartitionLog {
   async abandon(): Promise<void> {
     if (this.#state === "open") this.#state = "retired";
     while (this.#busy !== undefined) await this.#busy;
-    await this.#end.queue.settled();
+    await this.#appender.queue.settled();
     // Errors from closing the files no longer matter.
     await this.#closeFiles().catch(() => undefined);
   }
@@ -688,9 +688,9 @@ export class PartitionLog {
   }
 
   async #closeFiles(): Promise<void> {
-    const { tail, segments } = this.#end;
+    const { tail, segments } = this.#appender;
     tail.truncateTo(0);
-    await closeAll([this.#bin, ...segments.all]);
+    await closeAll([this.#deleter, ...segments.all]);
   }
 
   // ---- failures

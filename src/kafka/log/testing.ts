@@ -64,7 +64,7 @@ export function testBatch({ count = 1, bytes = 10, timestamp = 1_000, ...options
 }
 
 /** One log, `t-0`, on a simulated machine. */
-export class LogBench {
+export class LogFixture {
   readonly world: World;
   readonly node: World["nodes"][number];
   readonly logDirectory = "/data";

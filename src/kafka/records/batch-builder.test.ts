@@ -54,9 +54,9 @@ describe("a batch built record by record", () => {
         9999,
         "LogAppendTime",
       ]);
-      if (codec !== Codec.none) expect(batch.length).toBeLessThan(builder.unpackedBytes / 2);
+      if (codec !== Codec.none) expect(batch.length).toBeLessThan(builder.uncompressedBytes / 2);
       const reader = new RecordReader();
-      reader.open(batch, 0, batch.length, builder.unpackedBytes);
+      reader.open(batch, 0, batch.length, builder.uncompressedBytes);
       for (let i = 0; i < 1000; i++) {
         expect(reader.next()).toBe(true);
         expect([reader.offset, reader.timestamp, reader.key()?.toString(), reader.value()?.equals(TEXT)]).toEqual([

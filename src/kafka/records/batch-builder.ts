@@ -37,7 +37,7 @@ export class BatchBuilder {
   }
 
   /** Uncompressed size of the records added so far. */
-  get unpackedBytes(): number {
+  get uncompressedBytes(): number {
     return this.#end - BATCH_HEADER_BYTES;
   }
 

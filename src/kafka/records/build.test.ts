@@ -9,25 +9,22 @@ const RECORDS = Array.from({ length: 20 }, (_, index) => ({
   timestamp: 1000 + index,
 }));
 
-test.each(Object.entries(Codec))(
-  "a batch with codec %s is valid and round-trips",
-  (name, codec) => {
-    const batch = buildBatch(RECORDS, { baseOffset: 7, codec });
-    expect([
-      wholeBatchSize(batch, 0, batch.length),
-      batchChecksumHolds(batch, 0, batch.length),
-      batchCodec(batch, 0),
-      batchRecordCount(batch, 0),
-    ]).toEqual([batch.length, true, codec, RECORDS.length]);
-    const read = [];
-    const reader = new RecordReader();
-    reader.open(batch, 0, batch.length, 1e6);
-    while (reader.next())
-      read.push({ offset: reader.offset - 7, key: reader.key(), value: reader.value(), timestamp: reader.timestamp });
-    expect([reader.problem, read]).toEqual([undefined, RECORDS.map((record, offset) => ({ offset, ...record }))]);
-    expect(batch.length < buildBatch(RECORDS).length).toBe(name !== "none");
-  },
-);
+test.each(Object.entries(Codec))("a batch with codec %s is valid and round-trips", (name, codec) => {
+  const batch = buildBatch(RECORDS, { baseOffset: 7, codec });
+  expect([
+    wholeBatchSize(batch, 0, batch.length),
+    batchChecksumHolds(batch, 0, batch.length),
+    batchCodec(batch, 0),
+    batchRecordCount(batch, 0),
+  ]).toEqual([batch.length, true, codec, RECORDS.length]);
+  const read = [];
+  const reader = new RecordReader();
+  reader.open(batch, 0, batch.length, 1e6);
+  while (reader.next())
+    read.push({ offset: reader.offset - 7, key: reader.key(), value: reader.value(), timestamp: reader.timestamp });
+  expect([reader.problem, read]).toEqual([undefined, RECORDS.map((record, offset) => ({ offset, ...record }))]);
+  expect(batch.length < buildBatch(RECORDS).length).toBe(name !== "none");
+});
 
 test("a batch is uncompressed by default", () => {
   expect(batchCodec(buildBatch(RECORDS), 0)).toBe(Codec.none);

@@ -51,7 +51,7 @@ const STEP_BYTES = 128 * 1024;
 const WRAPPED_BYTES_MAX = 1024 * 1024;
 
 /** Counts processed bytes. `spend` returns true when it is time to yield. */
-class Pace {
+class WorkBudget {
   #left = STEP_BYTES;
 
   spend(bytes: number): boolean {
@@ -73,26 +73,26 @@ export function* upConvert(
 ): Generator<undefined, { readonly kind: "batch"; readonly batch: Buffer } | NoBatch | Refusal> {
   const size = wholeBatchSize(records, 0, records.length);
   if (size === 0) return { kind: "empty" };
-  const pace = new Pace();
-  const outer = yield* checkMessages(records, limits.bytesMax, pace);
+  const budget = new WorkBudget();
+  const outer = yield* checkMessages(records, limits.bytesMax, budget);
   if (outer.kind === "refused") return outer;
   const builder = new BatchBuilder(outer.codec);
   let messages = records.subarray(0, outer.size);
   if (outer.codec !== Codec.none) {
-    const unpacked = unpackWrapper(messages, outer.codec, limits.unpackedBytesMax);
-    if (!Buffer.isBuffer(unpacked)) return unpacked;
-    if (pace.spend(unpacked.length)) yield;
-    messages = unpacked;
+    const decompressed = decompressWrapper(messages, outer.codec, limits.unpackedBytesMax);
+    if (!Buffer.isBuffer(decompressed)) return decompressed;
+    if (budget.spend(decompressed.length)) yield;
+    messages = decompressed;
   }
   const problem = yield* addMessages(
     builder,
     messages,
     { magic: outer.magic, wrapped: outer.codec !== Codec.none },
-    pace,
+    budget,
   );
   if (problem !== undefined) return problem;
-  if (builder.unpackedBytes > limits.unpackedBytesMax)
-    return tooLarge(`The messages convert to a batch of ${builder.unpackedBytes} bytes`, limits.unpackedBytesMax);
+  if (builder.uncompressedBytes > limits.unpackedBytesMax)
+    return tooLarge(`The messages convert to a batch of ${builder.uncompressedBytes} bytes`, limits.unpackedBytesMax);
   const batch = builder.finish();
   return batch.length > limits.bytesMax
     ? tooLarge(`The messages convert to a batch of ${batch.length} bytes`, limits.bytesMax)
@@ -109,7 +109,11 @@ interface Outer {
 }
 
 /** Runs the checks that need no decompression. */
-function* checkMessages(records: Buffer, messageBytesMax: number, pace: Pace): Generator<undefined, Outer | Refusal> {
+function* checkMessages(
+  records: Buffer,
+  messageBytesMax: number,
+  budget: WorkBudget,
+): Generator<undefined, Outer | Refusal> {
   let magic = -1;
   let codec: number = Codec.none;
   let count = 0;
@@ -134,20 +138,20 @@ function* checkMessages(records: Buffer, messageBytesMax: number, pace: Pace): G
     if (batchCodec(records, at) !== Codec.none) codec = batchCodec(records, at);
     count++;
     at += size;
-    if (pace.spend(size)) yield;
+    if (budget.spend(size)) yield;
   }
 }
 
-function unpackWrapper(wrapper: Buffer, codec: number, bytesMax: number): Buffer | Refusal {
+function decompressWrapper(wrapper: Buffer, codec: number, bytesMax: number): Buffer | Refusal {
   const fields = new LegacyFields();
   if (!fields.read(wrapper, 0, wrapper.length) || fields.valueLength < 0)
     return invalid("A compressed message contains no inner messages.");
-  const unpacked = decompress(codec, wrapper.subarray(fields.valueAt, fields.valueAt + fields.valueLength), {
+  const decompressed = decompress(codec, wrapper.subarray(fields.valueAt, fields.valueAt + fields.valueLength), {
     magic: batchMagic(wrapper, 0),
     bytesMax,
   });
-  if (unpacked === "too large") return tooLarge("A compressed message is too large when decompressed", bytesMax);
-  return unpacked === "corrupt" ? corrupt(`A message cannot be decompressed with codec ${codec}.`) : unpacked;
+  if (decompressed === "too large") return tooLarge("A compressed message is too large when decompressed", bytesMax);
+  return decompressed === "corrupt" ? corrupt(`A message cannot be decompressed with codec ${codec}.`) : decompressed;
 }
 
 /** Also validates inner messages, which `checkMessages` could not see. */
@@ -155,18 +159,20 @@ function* addMessages(
   builder: BatchBuilder,
   messages: Buffer,
   { magic, wrapped }: { readonly magic: number; readonly wrapped: boolean },
-  pace: Pace,
+  budget: WorkBudget,
 ): Generator<undefined, Refusal | undefined> {
   const fields = new LegacyFields();
   for (let at = 0; ;) {
     const size = wholeBatchSize(messages, at, messages.length);
-    if (size === 0) return builder.count === 0 ? invalid("A compressed message contains no inner messages.") : undefined;
+    if (size === 0)
+      return builder.count === 0 ? invalid("A compressed message contains no inner messages.") : undefined;
     if (size < 0) return corrupt("An inner message has an invalid size or magic byte.");
     if (batchMagic(messages, at) !== magic)
-      return invalid(`A compressed message of format ${magic} contains a message of format ${batchMagic(messages, at)}.`);
+      return invalid(
+        `A compressed message of format ${magic} contains a message of format ${batchMagic(messages, at)}.`,
+      );
     if (wrapped && batchCodec(messages, at) !== Codec.none) return invalid("Compressed messages cannot be nested.");
-    if (wrapped && !batchChecksumHolds(messages, at, size))
-      return corrupt("An inner message has an invalid checksum.");
+    if (wrapped && !batchChecksumHolds(messages, at, size)) return corrupt("An inner message has an invalid checksum.");
     if (!fields.read(messages, at, size)) return corrupt("A message's key or value is longer than the message.");
     const timestamp = batchMaxTimestamp(messages, at);
     builder.add(
@@ -176,7 +182,7 @@ function* addMessages(
       slice(messages, fields.valueAt, fields.valueLength),
     );
     at += size;
-    if (pace.spend(size)) yield;
+    if (budget.spend(size)) yield;
   }
 }
 
@@ -223,7 +229,7 @@ export function* downConvert(
 ): Generator<undefined, Messages | Refusal> {
   const out = new MessageSet(to.bytesMax);
   const reader = new RecordReader();
-  const pace = new Pace();
+  const budget = new WorkBudget();
   let nextOffset = to.fetchOffset;
   for (const chunk of chunks) {
     for (let at = 0; !out.full;) {
@@ -232,7 +238,7 @@ export function* downConvert(
       const problem =
         size < 0
           ? unreadable("a batch has an invalid size or magic byte")
-          : yield* convertBatch(chunk, at, size, to, { out, reader, pace });
+          : yield* convertBatch(chunk, at, size, to, { out, reader, budget });
       if (problem !== undefined) return out.bytes === 0 ? problem : out.finish(nextOffset);
       nextOffset = batchLastOffset(chunk, at) + 1;
       at += size;
@@ -241,10 +247,10 @@ export function* downConvert(
   return out.finish(nextOffset);
 }
 
-interface Tools {
+interface ConversionState {
   readonly out: MessageSet;
   readonly reader: RecordReader;
-  readonly pace: Pace;
+  readonly budget: WorkBudget;
 }
 
 function* convertBatch(
@@ -252,7 +258,7 @@ function* convertBatch(
   at: number,
   size: number,
   to: { readonly magic: LegacyMagic; readonly fetchOffset: number } & ConversionLimits,
-  { out, reader, pace }: Tools,
+  { out, reader, budget }: ConversionState,
 ): Generator<undefined, Refusal | undefined> {
   if (batchIsControl(chunk, at)) return undefined;
   if (batchMagic(chunk, at) <= to.magic) {
@@ -301,12 +307,12 @@ function* convertBatch(
       wrapper = new Wrapper(to.magic);
       yield;
     }
-    if (pace.spend(reader.recordEnd - reader.recordAt)) yield;
+    if (budget.spend(reader.recordEnd - reader.recordAt)) yield;
   }
   if (reader.problem !== undefined) return unreadable(reader.problem.message);
   if (wrapper === undefined) return undefined;
   keep(wrapper);
-  if (pace.spend(size)) yield;
+  if (budget.spend(size)) yield;
   return undefined;
 }
 

@@ -113,8 +113,7 @@ export class RecordCursor {
   #nextAny(): boolean {
     const length = this.#varint();
     const bodyAt = this.#position;
-    if (length < BODY_BYTES_MIN || length > this.#end - bodyAt)
-      return this.#fail("a record has an invalid length");
+    if (length < BODY_BYTES_MIN || length > this.#end - bodyAt) return this.#fail("a record has an invalid length");
     this.#position++;
     this.#timestampDelta = this.#varlong();
     this.offsetDelta = this.#varint();

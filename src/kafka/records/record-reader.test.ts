@@ -8,9 +8,9 @@ import { legacyMessage, type LegacyMagic, type LegacyMessage } from "./legacy.ts
 import { RecordReader } from "./record-reader.ts";
 
 /**
- * Written by kafka-clients 2.7.1 (MemoryRecords.builder at offset 20, 700 records at offset 0; MemoryRecords.downConvert),
- * by kafka-python 2.0.2 (LegacyRecordBatchBuilder) and by librdkafka 2.0.2 (what kcat sent to a broker that said it was
- * 0.8.2 or 0.10.0). In base64.
+ * Base64 of batches written by kafka-clients 2.7.1 (MemoryRecords.builder at offset 20, 700 records at offset 0;
+ * MemoryRecords.downConvert), by kafka-python 2.0.2 (LegacyRecordBatchBuilder) and by librdkafka 2.0.2 (what kcat sent
+ * to a broker that claimed to be 0.8.2 or 0.10.0).
  */
 const golden = JSON.parse(
   readFileSync(new URL("../../../test/golden/legacy-records.json", import.meta.url), "utf8"),

@@ -107,8 +107,8 @@ export class RecordReader {
       return;
     }
     // Compaction can leave a batch without records, which has nothing to decompress.
-    const packed = bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
-    const section = packed.length === 0 ? packed : this.#unpack(codec, packed, 2, bytesMax);
+    const compressed = bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
+    const section = compressed.length === 0 ? compressed : this.#decompress(codec, compressed, 2, bytesMax);
     if (section !== undefined) this.#cursor.openSection(bytes, at, section, 0, section.length);
   }
 
@@ -126,7 +126,7 @@ export class RecordReader {
     if (codec > Codec.lz4) return this.#fail("corrupt", `a message of format ${magic} cannot use codec ${codec}`);
     if (!this.#fields.read(bytes, at, size) || this.#fields.valueLength < 0)
       return this.#fail("corrupt", "a compressed message contains no inner messages");
-    const messages = this.#unpack(
+    const messages = this.#decompress(
       codec,
       bytes.subarray(this.#fields.valueAt, this.#fields.valueAt + this.#fields.valueLength),
       magic,
@@ -167,11 +167,11 @@ export class RecordReader {
     return true;
   }
 
-  #unpack(codec: number, packed: Buffer, magic: number, bytesMax: number): Buffer | undefined {
-    const unpacked = decompress(codec, packed, { magic, bytesMax });
-    if (unpacked === "too large") this.#fail(unpacked, `a batch decompresses to more than ${bytesMax} bytes`);
-    else if (unpacked === "corrupt") this.#fail(unpacked, `a batch cannot be decompressed with codec ${codec}`);
-    else return unpacked;
+  #decompress(codec: number, compressed: Buffer, magic: number, bytesMax: number): Buffer | undefined {
+    const decompressed = decompress(codec, compressed, { magic, bytesMax });
+    if (decompressed === "too large") this.#fail(decompressed, `a batch decompresses to more than ${bytesMax} bytes`);
+    else if (decompressed === "corrupt") this.#fail(decompressed, `a batch cannot be decompressed with codec ${codec}`);
+    else return decompressed;
     return undefined;
   }
 

@@ -162,8 +162,8 @@ export class RecordsValidator {
     const header = checkHeader(records, rules);
     if (header !== undefined) return header;
     return batchCodec(records, 0) === Codec.none
-      ? this.#walk(records, size, rules, wallMs)
-      : believe(records, size, rules, wallMs);
+      ? this.#validateRecords(records, size, rules, wallMs)
+      : validateCompressedHeader(records, size, rules, wallMs);
   }
 
   /** Checks the size, checksum and base offset of every batch. */
@@ -191,10 +191,10 @@ export class RecordsValidator {
     }
   }
 
-  #walk(records: Buffer, size: number, rules: ProduceRules, wallMs: number): ValidBatch | Refusal {
+  #validateRecords(records: Buffer, size: number, rules: ProduceRules, wallMs: number): ValidBatch | Refusal {
     const record = this.#cursor;
     record.open(records, 0, size);
-    const ownTime = batchTimestampType(records, 0) === "CreateTime";
+    const isCreateTime = batchTimestampType(records, 0) === "CreateTime";
     let errors: RecordError[] | undefined;
     let badTime = false;
     let maxTimestamp = NO_TIMESTAMP;
@@ -208,11 +208,11 @@ export class RecordsValidator {
       }
       if (rules.compacted && record.keyLength < 0) {
         (errors ??= []).push({ batchIndex: count, message: "A record for a compacted topic must have a key." });
-      } else if (!ownTime || !timestampAllowed(record.timestamp, rules, wallMs)) {
+      } else if (!isCreateTime || !timestampAllowed(record.timestamp, rules, wallMs)) {
         badTime = true;
         (errors ??= []).push({
           batchIndex: count,
-          message: ownTime ? outOfRange(record.timestamp, rules, wallMs) : APPEND_TIME_REFUSED,
+          message: isCreateTime ? outOfRange(record.timestamp, rules, wallMs) : APPEND_TIME_REFUSED,
         });
       } else if (record.timestamp > maxTimestamp) {
         maxTimestamp = record.timestamp;
@@ -250,13 +250,18 @@ function checkHeader(records: Buffer, rules: ProduceRules): Refusal | undefined 
   return undefined;
 }
 
-function believe(records: Buffer, size: number, rules: ProduceRules, wallMs: number): ValidBatch | Refusal {
+function validateCompressedHeader(
+  records: Buffer,
+  size: number,
+  rules: ProduceRules,
+  wallMs: number,
+): ValidBatch | Refusal {
   if (size === BATCH_HEADER_BYTES) return refused(ErrorCode.INVALID_RECORD, "The compressed batch has no payload.");
   const first = batchFirstTimestamp(records, 0);
-  const told = batchMaxTimestamp(records, 0);
+  const headerMax = batchMaxTimestamp(records, 0);
   // Some clients omit the max timestamp. Their records would not raise the segment's, and retention would delete them
   // too early.
-  const maxTimestamp = told < first ? greatestTimestamp(records, size, first) : told;
+  const maxTimestamp = headerMax < first ? greatestTimestamp(records, size, first) : headerMax;
   if (batchTimestampType(records, 0) === "LogAppendTime")
     return refuseRecords([{ batchIndex: 0, message: APPEND_TIME_REFUSED }], true);
   for (const timestamp of [first, maxTimestamp]) {

@@ -52,9 +52,9 @@ export function* createWithParents(path: string, data: Buffer | null): Step<numb
 /** Creates the missing persistent paths in two batches. If all exist, this takes one round trip and no write. */
 export function* createPersistentPaths(): Step<void> {
   const wanted = [...new Set(persistentPaths.flatMap(withParents))];
-  const looked = yield wanted.map((path) => exists(path));
+  const existing = yield wanted.map((path) => exists(path));
   const missing = wanted.filter(
-    (path, index) => expectCode(exists(path), must(looked[index], path), ZkCode.NO_NODE).code === ZkCode.NO_NODE,
+    (path, index) => expectCode(exists(path), must(existing[index], path), ZkCode.NO_NODE).code === ZkCode.NO_NODE,
   );
   const made = yield* ask(missing.map((path) => create(path, null)));
   for (const [index, path] of missing.entries()) {

@@ -509,12 +509,12 @@ describe("steps", () => {
     ]) {
       zk.apply({ op: "delete", path, version: -1 });
       const steps = order.map((offset) => writeConsumerOffset("g", "t", 0, Number(offset)));
-      const asked = steps.map((step) => step.next());
-      const told = asked.map((result) =>
+      const requests = steps.map((step) => step.next());
+      const replies = requests.map((result) =>
         result.done === true ? [] : result.value.map((request) => zk.apply(request)),
       );
       for (const [index, step] of steps.entries()) {
-        let result = step.next(told[index] ?? []);
+        let result = step.next(replies[index] ?? []);
         while (result.done !== true) result = step.next(result.value.map((request) => zk.apply(request)));
       }
       expect(run(readConsumerOffset("g", "t", 0))).toBe(Number(order[1]));

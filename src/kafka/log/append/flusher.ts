@@ -1,5 +1,5 @@
 import type { LogContext, LogPath } from "../log-context.ts";
-import type { Saver } from "../files/saver.ts";
+import type { CoalescingWriter } from "../files/coalescing-writer.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import type { WriteQueue } from "./write-queue.ts";
 
@@ -15,7 +15,7 @@ export class Flusher {
   readonly #logDirectory: string;
   readonly #segments: SegmentList;
   readonly #queue: WriteQueue;
-  readonly #epochSaver: Saver;
+  readonly #epochWriter: CoalescingWriter;
   #target = 0;
   #truncations = 0;
   #running: Promise<void> | undefined;
@@ -27,7 +27,7 @@ export class Flusher {
       logDirectory: string;
       segments: SegmentList;
       queue: WriteQueue;
-      epochSaver: Saver;
+      epochWriter: CoalescingWriter;
       recoveryPoint: number;
     },
   ) {
@@ -36,7 +36,7 @@ export class Flusher {
     this.#logDirectory = options.logDirectory;
     this.#segments = options.segments;
     this.#queue = options.queue;
-    this.#epochSaver = options.epochSaver;
+    this.#epochWriter = options.epochWriter;
     this.recoveryPoint = options.recoveryPoint;
     this.lastFlushMs = context.clock.wallMs();
   }
@@ -73,7 +73,7 @@ export class Flusher {
     const truncations = this.#truncations;
     await this.#queue.written(this.#segments.active);
     if (this.#queue.failure !== undefined) throw this.#queue.failure;
-    await this.#epochSaver.settled();
+    await this.#epochWriter.settled();
     if (this.newFiles) {
       this.newFiles = false;
       await this.#context.disk.syncDirectory(this.#directory.path);

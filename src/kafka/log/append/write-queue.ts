@@ -13,7 +13,7 @@ const SYNC_BYTES_MAX = 64 * 1024;
 const SLOW_WRITE_MS = 2;
 const COPIED_BYTES_PER_MS = 500_000;
 /** Maximum size of one vectored write. */
-const GATHERED_BYTES_MAX = 4 * 1024 * 1024;
+const COALESCED_BYTES_MAX = 4 * 1024 * 1024;
 
 /** An undefined error means that the bytes are in the file, though not yet synced. */
 export type WriteDone = (error: Error | undefined) => void;
@@ -103,8 +103,8 @@ export class WriteQueue {
     }
     const elapsedMs = this.#clock.monotonicMs() - startMs;
     this.#times.written.observe(elapsedMs);
-    this.#slow = tookLong(elapsedMs, bytes.length);
-    segment.wroteTo(position + bytes.length);
+    this.#slow = wasSlow(elapsedMs, bytes.length);
+    segment.markWritten(position + bytes.length);
     this.writtenOffset = endOffset;
     done(undefined);
   }
@@ -138,7 +138,7 @@ export class WriteQueue {
       }
       const elapsedMs = this.#clock.monotonicMs() - startMs;
       this.#times.writtenBehind.observe(elapsedMs);
-      this.#slow = tookLong(
+      this.#slow = wasSlow(
         elapsedMs,
         run.reduce((sum, queued) => sum + queued.bytes.length, 0),
       );
@@ -152,7 +152,10 @@ export class WriteQueue {
     let count = 0;
     let bytes = 0;
     for (const queued of this.#queue) {
-      if (queued.segment !== this.#queue[0]?.segment || (count > 0 && bytes + queued.bytes.length > GATHERED_BYTES_MAX))
+      if (
+        queued.segment !== this.#queue[0]?.segment ||
+        (count > 0 && bytes + queued.bytes.length > COALESCED_BYTES_MAX)
+      )
         break;
       count++;
       bytes += queued.bytes.length;
@@ -164,7 +167,7 @@ export class WriteQueue {
     for (const { segment, bytes, position, endOffset, done } of run) {
       this.#queuedBytes -= bytes.length;
       if (bytes.length > 0) {
-        segment.wroteTo(position + bytes.length);
+        segment.markWritten(position + bytes.length);
         this.writtenOffset = endOffset;
       }
       done(undefined);
@@ -181,7 +184,7 @@ export class WriteQueue {
   }
 }
 
-function tookLong(elapsedMs: number, bytes: number): boolean {
+function wasSlow(elapsedMs: number, bytes: number): boolean {
   return elapsedMs > SLOW_WRITE_MS + bytes / COPIED_BYTES_PER_MS;
 }
 

@@ -95,11 +95,11 @@ export class CleanerPass {
     const horizonMs = await this.#deleteHorizon();
     const sized = [];
     for (const segment of this.#log.segments.filter((one) => one.baseOffset < endOffset)) {
-      this.#goOn();
+      this.#checkAborted();
       const { offsets, times } = await segment.indexBytes();
       sized.push({ segment, offsetIndexBytes: offsets, timeIndexBytes: times });
     }
-    this.#goOn();
+    this.#checkAborted();
     // Includes transactions beyond `endOffset`, because the last segment is copied in full.
     const transactions = new CleanedTransactions(this.#log.abortedTransactions(0, firstUncleanable));
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
@@ -117,7 +117,7 @@ export class CleanerPass {
   }
 
   /** Call after each await and before opening a file, because an abandoned log's files are already closed. */
-  #goOn(): void {
+  #checkAborted(): void {
     if (this.#options.aborted() || !this.#log.isOpen || this.#log.truncations !== this.#options.truncations)
       throw new PassEnded({ kind: "aborted" });
   }
@@ -137,7 +137,7 @@ export class CleanerPass {
         else if (
           transactions.onBatch(buffer, at) === "keep" &&
           lastOffset >= firstDirty &&
-          !this.#noteKeys(buffer, at, size, map)
+          !this.#mapKeys(buffer, at, size, map)
         )
           return true;
         endOffset = Math.max(endOffset, lastOffset + 1);
@@ -151,14 +151,14 @@ export class CleanerPass {
   }
 
   /** Returns false if the map is full. */
-  #noteKeys(buffer: Buffer, at: number, size: number, map: KeyMap): boolean {
+  #mapKeys(buffer: Buffer, at: number, size: number, map: KeyMap): boolean {
     const reader = this.#reader;
     reader.open(buffer, at, size, UNPACKED_BYTES_MAX);
     while (reader.next()) {
       const key = reader.key();
       if (key !== null && reader.offset >= this.#options.firstDirty && !map.put(key, reader.offset)) return false;
     }
-    if (reader.problem !== undefined) throw damaged(buffer, at, reader.problem.message);
+    if (reader.problem !== undefined) throw corruptBatch(buffer, at, reader.problem.message);
     return true;
   }
 
@@ -175,12 +175,12 @@ export class CleanerPass {
     const [first] = sources;
     const last = sources.at(-1);
     if (first === undefined || last === undefined) return;
-    this.#goOn();
+    this.#checkAborted();
     const cleaned = this.#log.createCleaned(first.baseOffset);
     let replaced = false;
     try {
       for (const source of sources)
-        await this.#copy(source, cleaned, { ...walk, keepsDeletions: (await source.modifiedMs()) > walk.horizonMs });
+        await this.#copy(source, cleaned, { ...walk, retainTombstones: (await source.modifiedMs()) > walk.horizonMs });
       const modifiedMs = await last.modifiedMs();
       cleaned.deactivate();
       await cleaned.sync();
@@ -206,9 +206,9 @@ export class CleanerPass {
       },
       async () => {
         const position = cleaned.sizeBytes;
-        for (const bytes of kept) cleaned.note(bytes, 0, bytes.length);
+        for (const bytes of kept) cleaned.trackBatch(bytes, 0, bytes.length);
         if (kept.length > 0) await cleaned.file.write(kept, position);
-        cleaned.wroteTo(cleaned.sizeBytes);
+        cleaned.markWritten(cleaned.sizeBytes);
         kept = [];
       },
     );
@@ -219,27 +219,27 @@ export class CleanerPass {
     at: number,
     size: number,
     cleaned: Segment,
-    { endOffset, transactions, keepsDeletions }: CopyRules,
+    { endOffset, transactions, retainTombstones }: CopyRules,
   ): Buffer | undefined {
     const control = batchIsControl(buffer, at);
-    let gone: boolean;
+    let discard: boolean;
     if (control) {
       const marker = transactions.onMarker(buffer, at, size);
-      if (marker.kind === "stays" && marker.aborted !== undefined) cleaned.noteAborted(marker.aborted);
-      gone = marker.kind === "may go" && !keepsDeletions;
+      if (marker.kind === "retained" && marker.aborted !== undefined) cleaned.addAbortedTxn(marker.aborted);
+      discard = marker.kind === "removable" && !retainTombstones;
     } else {
-      gone = transactions.onBatch(buffer, at) === "discard";
+      discard = transactions.onBatch(buffer, at) === "discard";
     }
     const retainEmpty = this.#isLastOfProducer(buffer, at, control);
-    if (gone && !retainEmpty) return undefined;
+    if (discard && !retainEmpty) return undefined;
     const { map } = this.#options;
     const keep = (record: RecordReader): boolean => {
-      if (gone || control || record.offset >= endOffset) return !gone;
+      if (discard || control || record.offset >= endOffset) return !discard;
       const key = record.key();
-      return key !== null && record.offset >= map.get(key) && (keepsDeletions || record.value() !== null);
+      return key !== null && record.offset >= map.get(key) && (retainTombstones || record.value() !== null);
     };
     const { bytes, problem } = retainRecords(this.#reader, buffer, at, size, { keep, retainEmpty });
-    if (problem !== undefined) throw damaged(buffer, at, problem);
+    if (problem !== undefined) throw corruptBatch(buffer, at, problem);
     return bytes;
   }
 
@@ -258,17 +258,17 @@ export class CleanerPass {
    * stopped the scan.
    */
   #walk(segment: Segment, offset: number, visit: Visitor, afterWindow?: () => Promise<void>): Promise<boolean> {
-    this.#goOn();
+    this.#checkAborted();
     return segment.use(async (file) => {
       const end = segment.writtenBytes;
       let window = this.#window;
       for (let position = segment.offsetIndex.positionFor(offset); position < end;) {
         const filled = await file.read(window.subarray(0, Math.min(window.length, end - position)), position);
-        this.#goOn();
+        this.#checkAborted();
         let at = 0;
         let size = declaredBatchSize(window, 0, filled);
         for (; size > 0 && size <= filled - at; size = declaredBatchSize(window, at, filled)) {
-          if (!batchChecksumHolds(window, at, size)) throw damaged(window, at, "checksum mismatch");
+          if (!batchChecksumHolds(window, at, size)) throw corruptBatch(window, at, "checksum mismatch");
           if (visit(window, at, size) === true) return true;
           at += size;
         }
@@ -289,10 +289,10 @@ interface CopyRules {
   readonly endOffset: number;
   readonly transactions: CleanedTransactions;
   /** Whether tombstones and transaction markers are retained. */
-  readonly keepsDeletions: boolean;
+  readonly retainTombstones: boolean;
 }
 
-function damaged(buffer: Buffer, at: number, problem: string): PassEnded {
+function corruptBatch(buffer: Buffer, at: number, problem: string): PassEnded {
   return uncleanable(`the batch that ends at offset ${batchLastOffset(buffer, at)} is corrupt: ${problem}`);
 }
 

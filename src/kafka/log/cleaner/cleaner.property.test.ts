@@ -5,8 +5,8 @@ import { buildBatch, type RecordToWrite } from "../../records/build.ts";
 import { compress } from "../../records/compression.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { legacyMessage } from "../../records/legacy.ts";
-import { LogBench } from "../testing.ts";
-import { CleanerBench, foldOf, packed, storedRecords, type Stored } from "./testing.ts";
+import { LogFixture } from "../testing.ts";
+import { CleanerFixture, lastValuesOf, packed, storedRecords, type Stored } from "./testing.ts";
 
 const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);
 const STEPS = 90;
@@ -19,8 +19,8 @@ const IDEMPOTENT = 3;
  */
 class History {
   readonly prng: Prng;
-  readonly bench: CleanerBench;
-  readonly all = new LogBench({ segmentBytes: 1e8, cleanupPolicy: ["compact"] }, { tailBytesMax: 1e8 });
+  readonly fixture: CleanerFixture;
+  readonly all = new LogFixture({ segmentBytes: 1e8, cleanupPolicy: ["compact"] }, { tailBytesMax: 1e8 });
   #records = 0;
   /** The tail cache returns batches as they were appended, without compaction. */
   readonly #tailBytesMax: number;
@@ -30,7 +30,7 @@ class History {
     this.prng = new Prng(seed).fork("plan");
     const { prng } = this;
     this.#tailBytesMax = prng.pick([0, 0, 3000]);
-    this.bench = new CleanerBench(
+    this.fixture = new CleanerFixture(
       {
         segmentBytes: prng.between(600, 4000),
         indexIntervalBytes: prng.pick([0, 200, 4096]),
@@ -40,7 +40,7 @@ class History {
       },
       {
         seed,
-        settings: {
+        cleanerConfig: {
           ioBufferBytes: prng.pick([0, 4096, 65_536]),
           dedupeBufferBytes: prng.pick([24 * 24, 24 * 60, 65_536]),
         },
@@ -51,38 +51,38 @@ class History {
   }
 
   async live(): Promise<void> {
-    const { bench, prng } = this;
-    for (const path of ["/", bench.logDirectory, bench.directory])
-      await bench.settle(bench.node.host.disk.syncDirectory(path));
+    const { fixture, prng } = this;
+    for (const path of ["/", fixture.logDirectory, fixture.directory])
+      await fixture.settle(fixture.node.host.disk.syncDirectory(path));
     for (let step = 0; step < STEPS; step++) {
       const draw = prng.below(20);
       if (draw < 13) this.#append();
-      else if (draw < 15) await bench.ready();
-      else if (draw < 16) await bench.run(prng.below(40));
+      else if (draw < 15) await fixture.ready();
+      else if (draw < 16) await fixture.run(prng.below(40));
       else if (draw < 18) await this.#pass(prng.chance(1, 2) ? prng.pick(["kill", "powerLoss"]) : undefined);
       else if (draw < 19 && prng.chance(1, 3)) await this.#crash(prng.pick(["kill", "powerLoss"]));
     }
     // End all open transactions and compact everything.
     for (const producerId of TRANSACTIONAL) this.#endTxn(producerId);
-    for (let count = bench.log.segments.length; bench.log.segments.length === count;) this.#append();
+    for (let count = fixture.log.segments.length; fixture.log.segments.length === count;) this.#append();
     for (const producerId of TRANSACTIONAL) this.#endTxn(producerId);
-    await bench.ready();
-    while (await bench.clean()) await this.#check("passes at the end");
-    await bench.run(200);
-    await bench.settle(bench.log.close());
-    expect(bench.node.resources.files).toEqual([]);
-    await bench.reopen({ clean: true });
+    await fixture.ready();
+    while (await fixture.clean()) await this.#check("passes at the end");
+    await fixture.run(200);
+    await fixture.settle(fixture.log.close());
+    expect(fixture.node.resources.files).toEqual([]);
+    await fixture.reopen({ clean: true });
     await this.#check("a clean shutdown");
   }
 
   #append(): void {
-    const { prng, bench } = this;
+    const { prng, fixture } = this;
     const draw = prng.below(10);
     if (draw === 0) {
       this.#endTxn(prng.pick(TRANSACTIONAL));
       return;
     }
-    const base = bench.log.endOffset + (prng.chance(1, 10) ? prng.between(1, 5) : 0);
+    const base = fixture.log.endOffset + (prng.chance(1, 10) ? prng.between(1, 5) : 0);
     this.#take(
       draw < 3
         ? this.#legacy(base)
@@ -91,7 +91,7 @@ class History {
   }
 
   #take(bytes: Buffer): void {
-    for (const one of [this.bench, this.all]) {
+    for (const one of [this.fixture, this.all]) {
       const result = one.log.appendAsFollower(Buffer.from(bytes), () => undefined);
       if (result.kind !== "appended") throw new Error(JSON.stringify(result));
     }
@@ -110,7 +110,7 @@ class History {
     const records = this.#drawn();
     const codec = this.prng.pick([Codec.none, Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd]);
     this.seen.add(`v2/${codec}`);
-    const last = this.bench.log.producers.get(producerId)?.batches.at(-1)?.lastSequence ?? -1;
+    const last = this.fixture.log.producers.get(producerId)?.batches.at(-1)?.lastSequence ?? -1;
     const producer =
       producerId < 0
         ? {}
@@ -150,85 +150,85 @@ class History {
   }
 
   #endTxn(producerId: number): void {
-    if ((this.bench.log.producers.get(producerId)?.currentTxnFirstOffset ?? -1) < 0) return;
+    if ((this.fixture.log.producers.get(producerId)?.currentTxnFirstOffset ?? -1) < 0) return;
     const marker = buildEndTxnMarker(producerId, 0, {
       committed: this.prng.chance(1, 2),
       coordinatorEpoch: 0,
       timestamp: 1000,
     });
-    setBatchPlace(marker, 0, this.bench.log.endOffset, 0);
+    setBatchPlace(marker, 0, this.fixture.log.endOffset, 0);
     this.#take(marker);
   }
 
   /** Runs one pass, either to completion or until a crash. */
   async #pass(crash: "kill" | "powerLoss" | undefined): Promise<void> {
-    const { bench } = this;
+    const { fixture } = this;
     if (crash === undefined) {
-      if (await bench.clean()) this.seen.add("cleaned");
+      if (await fixture.clean()) this.seen.add("cleaned");
       await this.#check("a pass");
       return;
     }
-    if (crash === "powerLoss") await bench.settle(bench.log.flush());
-    const strikeAt = bench.node.disk.calls + this.prng.between(1, 150);
+    if (crash === "powerLoss") await fixture.settle(fixture.log.flush());
+    const crashAt = fixture.node.disk.calls + this.prng.between(1, 150);
     let settled = false;
-    const { recoveryPoint } = bench.log;
-    let struck = false;
-    bench.node.disk.inject = (call) => {
-      if (call.index !== strikeAt) return undefined;
-      struck = true;
-      bench.node[crash]();
+    const { recoveryPoint } = fixture.log;
+    let triggered = false;
+    fixture.node.disk.inject = (call) => {
+      if (call.index !== crashAt) return undefined;
+      triggered = true;
+      fixture.node[crash]();
       return "ESHUTDOWN";
     };
-    void bench.cleaner.cleanOnce().then(() => (settled = true));
-    await bench.world.run({ until: () => settled || struck, withinMs: 60_000 });
-    bench.node.disk.inject = undefined;
-    if (struck) await this.#restart(crash, recoveryPoint);
+    void fixture.cleaner.cleanOnce().then(() => (settled = true));
+    await fixture.world.run({ until: () => settled || triggered, withinMs: 60_000 });
+    fixture.node.disk.inject = undefined;
+    if (triggered) await this.#restart(crash, recoveryPoint);
     else await this.#check("a pass that did not crash");
   }
 
   async #crash(crash: "kill" | "powerLoss"): Promise<void> {
-    if (crash === "powerLoss") await this.bench.settle(this.bench.log.flush());
-    const { recoveryPoint } = this.bench.log;
-    this.bench.node[crash]();
+    if (crash === "powerLoss") await this.fixture.settle(this.fixture.log.flush());
+    const { recoveryPoint } = this.fixture.log;
+    this.fixture.node[crash]();
     await this.#restart(crash, recoveryPoint);
   }
 
   async #restart(crash: string, recoveryPoint: number): Promise<void> {
-    const { bench } = this;
+    const { fixture } = this;
     this.seen.add(crash);
-    bench.node.start();
-    await bench.reopen({ clean: false, recoveryPoint });
-    bench.cleaner = bench.newCleaner();
-    if (bench.node.log.lines().some((line) => line.includes("Completing interrupted segment swap")))
+    fixture.node.start();
+    await fixture.reopen({ clean: false, recoveryPoint });
+    fixture.cleaner = fixture.newCleaner();
+    if (fixture.node.log.lines().some((line) => line.includes("Completing interrupted segment swap")))
       this.seen.add("completed");
     await this.#check(crash);
   }
 
   async #check(after: string): Promise<void> {
-    const { bench, all } = this;
-    const stored = await this.#stored(bench);
+    const { fixture, all } = this;
+    const stored = await this.#stored(fixture);
     const written = await this.#stored(all);
-    expect([after, [...foldOf(stored)]]).toEqual([after, [...foldOf(written)]]);
+    expect([after, [...lastValuesOf(stored)]]).toEqual([after, [...lastValuesOf(written)]]);
     const known = new Map(written.map((one) => [one.offset, one]));
     expect([after, stored.filter((one) => !same(one, known.get(one.offset)))]).toEqual([after, []]);
-    const clean = stored.filter((one) => one.offset < (bench.firstDirty ?? 0)).map((one) => one.key);
+    const clean = stored.filter((one) => one.offset < (fixture.firstDirty ?? 0)).map((one) => one.key);
     if (this.#tailBytesMax === 0) expect([after, clean.length]).toEqual([after, new Set(clean).size]);
-    expect([after, bench.log.endOffset, bench.log.startOffset]).toEqual([after, all.log.endOffset, 0]);
-    expect([after, producersOf(bench)]).toEqual([after, producersOf(all)]);
+    expect([after, fixture.log.endOffset, fixture.log.startOffset]).toEqual([after, all.log.endOffset, 0]);
+    expect([after, producersOf(fixture)]).toEqual([after, producersOf(all)]);
   }
 
-  async #stored(bench: LogBench): Promise<Stored[]> {
+  async #stored(fixture: LogFixture): Promise<Stored[]> {
     const chunks: Buffer[] = [];
-    for (let offset = 0; offset < bench.log.endOffset;) {
-      const read = await bench.settle(
-        bench.log.read({ offset, maxBytes: 1e8, maxOffset: bench.log.endOffset, minOneMessage: true }),
+    for (let offset = 0; offset < fixture.log.endOffset;) {
+      const read = await fixture.settle(
+        fixture.log.read({ offset, maxBytes: 1e8, maxOffset: fixture.log.endOffset, minOneMessage: true }),
       );
       if (read.kind === "refused") throw new Error(read.message);
       if (read.bytes === 0) break;
       chunks.push(...read.chunks);
       offset = read.nextOffset;
     }
-    return storedRecords(Buffer.concat(chunks), bench.log);
+    return storedRecords(Buffer.concat(chunks), fixture.log);
   }
 }
 
@@ -236,7 +236,7 @@ function same(one: Stored, other: Stored | undefined): boolean {
   return other !== undefined && one.timestamp === other.timestamp && one.key === other.key && one.value === other.value;
 }
 
-function producersOf({ log }: LogBench): unknown {
+function producersOf({ log }: LogFixture): unknown {
   return [...log.producers.values()]
     .map((entry) => [entry.producerId, entry.epoch, entry.batches.at(-1)?.lastSequence, entry.currentTxnFirstOffset])
     .toSorted((a, b) => Number(a[0]) - Number(b[0]));

@@ -11,7 +11,7 @@ import { KeyMap } from "./key-map.ts";
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
 /** The log.cleaner.* broker configs. */
-export interface CleanerSettings {
+export interface CleanerConfig {
   readonly backoffMs: number;
   readonly dedupeBufferBytes: number;
   readonly ioBufferLoadFactor: number;
@@ -25,7 +25,7 @@ export interface LogCleanerOptions {
   /** The checkpointed offset below which keys are unique, or undefined if there is none. */
   readonly firstDirty: (log: PartitionLog) => number | undefined;
   readonly setFirstDirty: (log: PartitionLog, offset: number) => void;
-  readonly settings: CleanerSettings;
+  readonly cleanerConfig: CleanerConfig;
 }
 
 interface Candidate {
@@ -56,12 +56,12 @@ export class LogCleaner {
   constructor(options: LogCleanerOptions) {
     this.#options = options;
     this.#tasks = new TaskGroup((error) => options.host.fail(error));
-    this.#map = new KeyMap(options.settings.dedupeBufferBytes, options.settings.ioBufferLoadFactor);
+    this.#map = new KeyMap(options.cleanerConfig.dedupeBufferBytes, options.cleanerConfig.ioBufferLoadFactor);
   }
 
   /** Checks for work after every backoff interval, and immediately after a completed pass. */
   start(): void {
-    this.#wait(this.#options.settings.backoffMs);
+    this.#wait(this.#options.cleanerConfig.backoffMs);
   }
 
   #wait(delayMs: number): void {
@@ -69,7 +69,7 @@ export class LogCleaner {
     this.#timer = this.#options.host.timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
       this.#tasks.run(async () => {
         const cleaned = await this.cleanOnce();
-        this.#wait(cleaned ? 0 : this.#options.settings.backoffMs);
+        this.#wait(cleaned ? 0 : this.#options.cleanerConfig.backoffMs);
       });
     });
   }
@@ -94,7 +94,7 @@ export class LogCleaner {
     const { log, firstDirty, firstUncleanable, truncations } = candidate;
     const running: Running = { name: log.name, aborted: false };
     this.#running = running;
-    const windowBytes = this.#options.settings.ioBufferBytes / 2;
+    const windowBytes = this.#options.cleanerConfig.ioBufferBytes / 2;
     const pass = new CleanerPass({
       log,
       map: this.#map,
@@ -171,9 +171,9 @@ export class LogCleaner {
 
   /** The checkpointed offset, or the log start offset if the checkpoint is missing or outside the log's range. */
   #firstDirty(log: PartitionLog): number {
-    const noted = this.#options.firstDirty(log);
-    if (noted === undefined) return log.startOffset;
-    if (noted >= log.startOffset && noted <= log.endOffset) return noted;
+    const checkpointed = this.#options.firstDirty(log);
+    if (checkpointed === undefined) return log.startOffset;
+    if (checkpointed >= log.startOffset && checkpointed <= log.endOffset) return checkpointed;
     this.#options.setFirstDirty(log, log.startOffset);
     return log.startOffset;
   }
@@ -198,7 +198,7 @@ export class LogCleaner {
     const oldestMs = this.#options.host.clock.wallMs() - log.config.maxCompactionLagMs;
     if (oldestMs <= 0) return false;
     for (const segment of cleanable) {
-      if (segment.firstTimestamp === NO_TIMESTAMP) await segment.knowFirstTimestamp();
+      if (segment.firstTimestamp === NO_TIMESTAMP) await segment.loadFirstTimestamp();
       if (segment.firstTimestamp > 0 && segment.firstTimestamp < oldestMs) return true;
     }
     return false;

@@ -22,7 +22,7 @@ import { UNPACKED_BYTES_MAX, compress } from "../../records/compression.ts";
 import { legacyMessage } from "../../records/legacy.ts";
 import type { RecordReader } from "../../records/record-reader.ts";
 
-export interface Retention {
+export interface RecordFilter {
   /** Whether to keep the reader's current record. */
   keep(record: RecordReader): boolean;
   /** If no record is kept, emit an empty batch that preserves the producer's state (v2 only). */
@@ -48,7 +48,7 @@ export function retainRecords(
   batch: Buffer,
   at: number,
   size: number,
-  retention: Retention,
+  retention: RecordFilter,
 ): Retained {
   const kept: Buffer[] = [];
   let all = true;
@@ -96,11 +96,11 @@ function batchOf(batch: Buffer, at: number, kept: readonly Buffer[], maxTimestam
   const codec = batchCodec(batch, at);
   const records = codec === Codec.none ? kept : [compress(codec, Buffer.concat(kept), 2)];
   const bytes = Buffer.concat([Buffer.allocUnsafe(BATCH_HEADER_BYTES), ...records]);
-  const ownTime = batchTimestampType(batch, at) === "CreateTime";
+  const isCreateTime = batchTimestampType(batch, at) === "CreateTime";
   writeBatchHeader(bytes, 0, bytes.length, {
     ...headerOf(batch, at),
     recordCount: kept.length,
-    maxTimestamp: ownTime ? maxTimestamp : batchMaxTimestamp(batch, at),
+    maxTimestamp: isCreateTime ? maxTimestamp : batchMaxTimestamp(batch, at),
   });
   return bytes;
 }

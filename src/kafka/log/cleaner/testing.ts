@@ -23,8 +23,8 @@ import { UNPACKED_BYTES_MAX, compress } from "../../records/compression.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
-import { LogBench, type TestLimits } from "../testing.ts";
-import { LogCleaner, type CleanerSettings } from "./cleaner.ts";
+import { LogFixture, type TestLimits } from "../testing.ts";
+import { LogCleaner, type CleanerConfig } from "./cleaner.ts";
 
 export const compactedConfig: Partial<LogConfig> = {
   cleanupPolicy: ["compact"],
@@ -35,23 +35,23 @@ export const compactedConfig: Partial<LogConfig> = {
 };
 
 /** A compacted log and its cleaner on a simulated machine. By default all reads go to the files. */
-export class CleanerBench extends LogBench {
-  readonly settings: CleanerSettings;
+export class CleanerFixture extends LogFixture {
+  readonly cleanerConfig: CleanerConfig;
   /** Stands in for the cleaner checkpoint. */
   firstDirty: number | undefined;
   cleaner: LogCleaner;
 
   constructor(
     config: Partial<LogConfig> = {},
-    options: TestLimits & { readonly seed?: number; readonly settings?: Partial<CleanerSettings> } = {},
+    options: TestLimits & { readonly seed?: number; readonly cleanerConfig?: Partial<CleanerConfig> } = {},
   ) {
     super({ ...compactedConfig, ...config }, { tailBytesMax: 0, ...options });
-    this.settings = {
+    this.cleanerConfig = {
       backoffMs: 1000,
       dedupeBufferBytes: 1024 * 1024,
       ioBufferLoadFactor: 0.9,
       ioBufferBytes: 4096,
-      ...options.settings,
+      ...options.cleanerConfig,
     };
     this.cleaner = this.newCleaner();
   }
@@ -65,7 +65,7 @@ export class CleanerBench extends LogBench {
       setFirstDirty: (_log, offset) => {
         this.firstDirty = offset;
       },
-      settings: this.settings,
+      cleanerConfig: this.cleanerConfig,
     });
   }
 
@@ -114,8 +114,8 @@ export class CleanerBench extends LogBench {
   }
 
   /** The last value of each key, as a read_committed consumer sees it. */
-  async fold(): Promise<Map<string, string>> {
-    return foldOf(await this.stored());
+  async lastValues(): Promise<Map<string, string>> {
+    return lastValuesOf(await this.stored());
   }
 }
 
@@ -158,7 +158,7 @@ export function storedRecords(bytes: Buffer, log: Pick<PartitionLog, "abortedTra
   return found;
 }
 
-export function foldOf(records: readonly Stored[]): Map<string, string> {
+export function lastValuesOf(records: readonly Stored[]): Map<string, string> {
   const fold = new Map<string, string>();
   for (const { key, value } of records) {
     if (key === null) continue;

@@ -60,17 +60,19 @@ export class CleanedTransactions {
     batch: Buffer,
     at: number,
     size: number,
-  ): { readonly kind: "may go" } | { readonly kind: "stays"; readonly aborted: AbortedTxn | undefined } {
+  ): { readonly kind: "removable" } | { readonly kind: "retained"; readonly aborted: AbortedTxn | undefined } {
     this.#beginUpTo(batchLastOffset(batch, at));
     const marker = readEndTxnMarker(batch, at, size);
-    if (marker === undefined) return { kind: "may go" };
+    if (marker === undefined) return { kind: "removable" };
     const producerId = batchProducerId(batch, at);
     if (marker.committed)
-      return this.#ongoingCommitted.delete(producerId) ? { kind: "stays", aborted: undefined } : { kind: "may go" };
+      return this.#ongoingCommitted.delete(producerId)
+        ? { kind: "retained", aborted: undefined }
+        : { kind: "removable" };
     const ongoing = this.#ongoingAborted.get(producerId);
     this.#ongoingAborted.delete(producerId);
     return ongoing?.seen === true && batchBaseOffset(batch, at) <= ongoing.txn.lastOffset
-      ? { kind: "stays", aborted: ongoing.txn }
-      : { kind: "may go" };
+      ? { kind: "retained", aborted: ongoing.txn }
+      : { kind: "removable" };
   }
 }

@@ -16,7 +16,7 @@ import {
   META_PROPERTIES_FILE,
   RECOVERY_POINT_FILE,
 } from "./names.ts";
-import { Saver } from "./saver.ts";
+import { CoalescingWriter } from "./coalescing-writer.ts";
 
 export interface Checkpoints {
   readonly recoveryPoints: PartitionOffsets;
@@ -32,19 +32,19 @@ export class LogDirectory {
   readonly path: string;
   /** The error that took the directory offline. */
   failure: Error | undefined;
-  readonly recoveryPoints: Saver;
-  readonly startOffsets: Saver;
-  readonly highWatermarks: Saver;
-  readonly cleanerPoints: Saver;
+  readonly recoveryPoints: CoalescingWriter;
+  readonly startOffsets: CoalescingWriter;
+  readonly highWatermarks: CoalescingWriter;
+  readonly cleanerCheckpoint: CoalescingWriter;
   /**
    * The offset below which compaction has made keys unique, by partition name. Also kept for logs that this broker does
    * not compact, in case a broker that does later takes over the directory.
    */
-  readonly cleanedTo = new Map<string, number>();
+  readonly cleanerOffsets = new Map<string, number>();
   readonly #disk: Disk;
   #lock: FileLock | undefined;
-  #namesSync: Promise<void> | undefined;
-  #nextNamesSync: Promise<void> | undefined;
+  #entriesSync: Promise<void> | undefined;
+  #nextEntriesSync: Promise<void> | undefined;
 
   /** `logs` returns the logs currently in this directory. A failed checkpoint write calls `onFailure`. */
   constructor(options: {
@@ -57,9 +57,9 @@ export class LogDirectory {
     const { path, disk, tasks, logs, onFailure } = options;
     this.path = path;
     this.#disk = disk;
-    const saver = (name: string, offsetOf: (log: PartitionLog) => number | undefined): Saver => {
+    const writer = (name: string, offsetOf: (log: PartitionLog) => number | undefined): CoalescingWriter => {
       let saved: string | undefined;
-      return new Saver(tasks, async () => {
+      return new CoalescingWriter(tasks, async () => {
         const text = formatOffsets(offsetsOf(logs(), offsetOf));
         if (text === saved || this.failure !== undefined) return;
         try {
@@ -70,12 +70,12 @@ export class LogDirectory {
         }
       });
     };
-    this.recoveryPoints = saver(RECOVERY_POINT_FILE, (log) => log.recoveryPoint);
-    this.startOffsets = saver(LOG_START_FILE, (log) =>
+    this.recoveryPoints = writer(RECOVERY_POINT_FILE, (log) => log.recoveryPoint);
+    this.startOffsets = writer(LOG_START_FILE, (log) =>
       log.startOffset > (log.segments[0]?.baseOffset ?? 0) ? log.startOffset : undefined,
     );
-    this.highWatermarks = saver(HIGH_WATERMARK_FILE, (log) => log.highWatermark);
-    this.cleanerPoints = saver(CLEANER_FILE, (log) => this.cleanedTo.get(log.name));
+    this.highWatermarks = writer(HIGH_WATERMARK_FILE, (log) => log.highWatermark);
+    this.cleanerCheckpoint = writer(CLEANER_FILE, (log) => this.cleanerOffsets.get(log.name));
   }
 
   /** Throws ERR_LOG_DIRECTORY_LOCKED if another broker, Odradek or Apache Kafka, is using the directory. */
@@ -86,7 +86,8 @@ export class LogDirectory {
     if (this.#lock !== undefined) return;
     throw new OperationalError(
       "ERR_LOG_DIRECTORY_LOCKED",
-      `Another broker is using the log directory ${this.path}: it holds the lock on ${LOCK_FILE}. ` + "Stop it, or set a different log.dirs for this broker",
+      `Another broker is using the log directory ${this.path}: it holds the lock on ${LOCK_FILE}. ` +
+        "Stop it, or set a different log.dirs for this broker",
     );
   }
 
@@ -113,7 +114,7 @@ export class LogDirectory {
         return new Map();
       }
     };
-    for (const [name, offset] of await lenient(CLEANER_FILE)) this.cleanedTo.set(name, offset);
+    for (const [name, offset] of await lenient(CLEANER_FILE)) this.cleanerOffsets.set(name, offset);
     return {
       recoveryPoints: await lenient(RECOVERY_POINT_FILE),
       startOffsets: await lenient(LOG_START_FILE),
@@ -125,52 +126,52 @@ export class LogDirectory {
    * Called once the logs are loaded. Drops cleaner offsets of logs that no longer exist or that end below the offset:
    * otherwise records appended later would be mistaken for compacted ones.
    */
-  async checkCleanerPoints(logs: ReadonlyMap<string, PartitionLog>): Promise<void> {
+  async pruneCleanerOffsets(logs: ReadonlyMap<string, PartitionLog>): Promise<void> {
     let wrong = false;
-    for (const [name, offset] of this.cleanedTo) {
+    for (const [name, offset] of this.cleanerOffsets) {
       const log = logs.get(name);
       if (log !== undefined && offset <= log.endOffset) continue;
-      this.cleanedTo.delete(name);
+      this.cleanerOffsets.delete(name);
       wrong = true;
     }
-    if (wrong) this.cleanerPoints.request();
-    await this.cleanerPoints.settled();
+    if (wrong) this.cleanerCheckpoint.request();
+    await this.cleanerCheckpoint.settled();
   }
 
   /** Fsyncs the directory, making its current entries durable. Callers that arrive during a sync share the next one. */
-  syncNames(): Promise<void> {
-    if (this.#namesSync === undefined) {
-      this.#namesSync = this.#disk.syncDirectory(this.path).finally(() => (this.#namesSync = undefined));
-      return this.#namesSync;
+  syncEntries(): Promise<void> {
+    if (this.#entriesSync === undefined) {
+      this.#entriesSync = this.#disk.syncDirectory(this.path).finally(() => (this.#entriesSync = undefined));
+      return this.#entriesSync;
     }
-    this.#nextNamesSync ??= this.#namesSync
+    this.#nextEntriesSync ??= this.#entriesSync
       .catch(() => undefined)
       .then(() => {
-        this.#nextNamesSync = undefined;
-        return this.syncNames();
+        this.#nextEntriesSync = undefined;
+        return this.syncEntries();
       });
-    return this.#nextNamesSync;
+    return this.#nextEntriesSync;
   }
 
   /** Writes current checkpoints. The cleaner's is written only if already requested, as most directories have none. */
   async saveCheckpoints(): Promise<void> {
-    const savers = [this.recoveryPoints, this.startOffsets, this.highWatermarks];
-    for (const saver of savers) saver.request();
-    for (const saver of [...savers, this.cleanerPoints]) await saver.settled();
+    const writers = [this.recoveryPoints, this.startOffsets, this.highWatermarks];
+    for (const writer of writers) writer.request();
+    for (const writer of [...writers, this.cleanerCheckpoint]) await writer.settled();
   }
 
-  async wasStoppedCleanly(): Promise<boolean> {
+  async hasCleanShutdownMarker(): Promise<boolean> {
     return (await this.#disk.stat(`${this.path}/${CLEAN_SHUTDOWN_FILE}`)) !== undefined;
   }
 
   /** Must be durable before any write: a marker that reappeared after a crash would make damaged logs skip recovery. */
-  async forgetCleanStop(): Promise<void> {
+  async removeCleanShutdownMarker(): Promise<void> {
     await this.#disk.remove(`${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     await this.#disk.syncDirectory(this.path);
   }
 
   /** Must be the last write, after all logs are closed and all checkpoints saved. */
-  async markCleanStop(): Promise<void> {
+  async writeCleanShutdownMarker(): Promise<void> {
     await syncFile(this.#disk, `${this.path}/${CLEAN_SHUTDOWN_FILE}`);
     await this.#disk.syncDirectory(this.path);
   }

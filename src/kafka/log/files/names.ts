@@ -26,7 +26,8 @@ export function parsePartitionDirectory(name: string, parent: string): Partition
   if (match?.[1] === undefined || partition > 0x7fff_ffff || (marked && kind === undefined)) {
     throw new OperationalError(
       "ERR_LOG_DIRECTORY_NAME",
-      `${parent}/${name} is not named topic-partition, topic-partition.<id>-delete or topic-partition.<id>-future. ` + "A log directory may contain only partition directories: move it elsewhere",
+      `${parent}/${name} is not named topic-partition, topic-partition.<id>-delete or topic-partition.<id>-future. ` +
+        "A log directory may contain only partition directories: move it elsewhere",
     );
   }
   return { topic: match[1], partition, kind: kind === "future" || kind === "delete" ? kind : "current" };

@@ -19,7 +19,7 @@ import { readEndTxnMarker } from "../../records/control.ts";
 import { refused, type Refusal } from "../../records/validate.ts";
 
 /** A producer may have this many batches in flight, so this many are kept to detect duplicates. */
-const REMEMBERED_BATCHES = 5;
+const RETAINED_BATCHES = 5;
 const NO_OFFSET = -1;
 
 export interface AppendedBatch {
@@ -63,7 +63,7 @@ interface OpenTxn {
   readonly firstOffset: number;
 }
 
-interface DecidedTxn {
+interface UnreplicatedTxn {
   readonly firstOffset: number;
   readonly lastOffset: number;
 }
@@ -77,7 +77,7 @@ export class ProducerState {
   /** Open transactions by first offset. Insertion order is ascending, because each starts after all earlier ones. */
   readonly #open = new Map<number, OpenTxn>();
   /** Completed transactions whose marker is not yet below the high watermark, in marker order. */
-  #unreplicated: DecidedTxn[] = [];
+  #unreplicated: UnreplicatedTxn[] = [];
   /** The state reflects all batches below this offset. */
   endOffset = 0;
 
@@ -123,7 +123,8 @@ export class ProducerState {
       return marker !== undefined && marker.coordinatorEpoch < entry.coordinatorEpoch
         ? refused(
             ErrorCode.TRANSACTION_COORDINATOR_FENCED,
-            `The coordinator of producer ${producerId} sent epoch ${marker.coordinatorEpoch}, ` + `which is older than the current coordinator epoch ${entry.coordinatorEpoch}.`,
+            `The coordinator of producer ${producerId} sent epoch ${marker.coordinatorEpoch}, ` +
+              `which is older than the current coordinator epoch ${entry.coordinatorEpoch}.`,
           )
         : undefined;
     }
@@ -132,7 +133,10 @@ export class ProducerState {
       if (outOfOrder !== undefined) return outOfOrder;
     }
     return entry.currentTxnFirstOffset !== NO_OFFSET && !batchIsTransactional(batch, at)
-      ? refused(ErrorCode.INVALID_TXN_STATE, `Producer ${producerId} sent a non-transactional batch during an open transaction.`)
+      ? refused(
+          ErrorCode.INVALID_TXN_STATE,
+          `Producer ${producerId} sent a non-transactional batch during an open transaction.`,
+        )
       : undefined;
   }
 
@@ -168,7 +172,7 @@ export class ProducerState {
     const firstOffset = batchBaseOffset(batch, at);
     const lastOffset = batchLastOffset(batch, at);
     setEpoch(entry, batchProducerEpoch(batch, at));
-    if (entry.batches.length === REMEMBERED_BATCHES) entry.batches.shift();
+    if (entry.batches.length === RETAINED_BATCHES) entry.batches.shift();
     const timestamp = batchMaxTimestamp(batch, at);
     entry.batches.push({
       lastSequence: batchLastSequence(batch, at),
@@ -228,7 +232,10 @@ export class ProducerState {
     }
     open.sort((a, b) => a.firstOffset - b.firstOffset);
     for (const txn of open) {
-      assert(txn.firstOffset < offset, `the snapshot at offset ${offset} has a transaction that starts at ${txn.firstOffset}`);
+      assert(
+        txn.firstOffset < offset,
+        `the snapshot at offset ${offset} has a transaction that starts at ${txn.firstOffset}`,
+      );
       this.#open.set(txn.firstOffset, txn);
     }
   }

@@ -10,7 +10,7 @@ export class SnapshotFiles {
   /** Ascending. */
   #offsets: number[];
   /** No snapshot is taken at or below this offset. */
-  #takenOffset = 0;
+  #lastSnapshotOffset = 0;
 
   constructor(disk: Disk, directory: { readonly path: string }, offsets: Iterable<number>) {
     this.#disk = disk;
@@ -25,7 +25,7 @@ export class SnapshotFiles {
   /** Writes a snapshot at the state's end offset, unless one was already taken. Returns the path if it wrote a file. */
   take(state: ProducerState): string | undefined {
     const offset = state.endOffset;
-    if (offset <= this.#takenOffset) return undefined;
+    if (offset <= this.#lastSnapshotOffset) return undefined;
     const path = this.#path(offset);
     const file = this.#disk.openSync(path, "truncate");
     try {
@@ -33,7 +33,7 @@ export class SnapshotFiles {
     } finally {
       file.closeSync();
     }
-    this.#takenOffset = offset;
+    this.#lastSnapshotOffset = offset;
     this.#offsets = [...this.#offsets.filter((one) => one !== offset), offset].toSorted((a, b) => a - b);
     return path;
   }
@@ -57,13 +57,13 @@ export class SnapshotFiles {
           offset,
           entries.filter((entry) => !isExpired(entry, wallMs, expirationMs)),
         );
-        this.#takenOffset = offset;
+        this.#lastSnapshotOffset = offset;
         return;
       }
       await this.#remove(offset);
     }
     state.reset(logStart);
-    this.#takenOffset = logStart;
+    this.#lastSnapshotOffset = logStart;
   }
 
   /** Removes the snapshots whose offset satisfies `unwanted`. */
@@ -84,8 +84,8 @@ export class SnapshotFiles {
   }
 
   /** Called when the producer state is reset to `offset`, so that snapshots above it can be taken again. */
-  forgetTaken(offset: number): void {
-    this.#takenOffset = offset;
+  resetLastSnapshotOffset(offset: number): void {
+    this.#lastSnapshotOffset = offset;
   }
 
   async #remove(offset: number): Promise<void> {

@@ -16,12 +16,12 @@ import {
 import { RecordCursor } from "../../records/record-cursor.ts";
 import { scanBatches } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
-import { SegmentGone, type BatchPlace, type Segment } from "../segments/segment.ts";
+import { SegmentGone, type BatchLocation, type Segment } from "../segments/segment.ts";
 import { batchRange, type ReadLimits, type TailCache } from "./tail-cache.ts";
 import type { AbortedTxn } from "../indexes/txn-index.ts";
 
 /** How many end-of-read file positions are cached for sequential readers. */
-const PLACES_MAX = 32;
+const CACHED_POSITIONS_MAX = 32;
 const SCAN_WINDOW_BYTES = 64 * 1024;
 
 export interface LogRead {
@@ -48,7 +48,7 @@ export class LogReader {
   readonly #tail: TailCache;
   readonly #buffers: BufferPool;
   /** Cached file position of the batch that contains an offset. */
-  readonly #places = new Map<number, { readonly segment: Segment; readonly position: number }>();
+  readonly #positions = new Map<number, { readonly segment: Segment; readonly position: number }>();
   #truncations = 0;
 
   constructor(segments: SegmentList, tail: TailCache, buffers: BufferPool) {
@@ -93,8 +93,8 @@ export class LogReader {
   /** Returns undefined if the segment has no batch at or after the offset. */
   async #file(segment: Segment, limits: ReadLimits): Promise<LogRead | undefined> {
     const truncations = this.#truncations;
-    const known = this.#places.get(limits.offset);
-    const place: Partial<BatchPlace> | undefined =
+    const known = this.#positions.get(limits.offset);
+    const place: Partial<BatchLocation> | undefined =
       known?.segment === segment ? known : await segment.locate(limits.offset);
     const position = place?.position;
     // A cached position may be the end of the segment, followed by an offset gap.
@@ -126,18 +126,18 @@ export class LogReader {
   }
 
   #remember(offset: number, segment: Segment, position: number): void {
-    this.#places.delete(offset);
-    this.#places.set(offset, { segment, position });
-    if (this.#places.size <= PLACES_MAX) return;
-    for (const oldest of this.#places.keys()) {
-      this.#places.delete(oldest);
+    this.#positions.delete(offset);
+    this.#positions.set(offset, { segment, position });
+    if (this.#positions.size <= CACHED_POSITIONS_MAX) return;
+    for (const oldest of this.#positions.keys()) {
+      this.#positions.delete(oldest);
       return;
     }
   }
 
   truncated(): void {
     this.#truncations++;
-    this.#places.clear();
+    this.#positions.clear();
   }
 
   /** Returns Infinity if `from` precedes the tail cache. */

@@ -55,7 +55,8 @@ export function createLog(context: LogContext, options: NewLogOptions): Partitio
   if (exists(context, `${directory.path}/${segmentFileName(0, "log")}`)) {
     throw new OperationalError(
       "ERR_LOG_EXISTS",
-      `${directory.path} already contains a log that was not there when this broker started. ` + "Restart the broker to load it, or move it elsewhere",
+      `${directory.path} already contains a log that was not there when this broker started. ` +
+        "Restart the broker to load it, or move it elsewhere",
     );
   }
   const segment = Segment.create(segmentOptions(context, directory, options.config, 0));
@@ -70,7 +71,7 @@ export function createLog(context: LogContext, options: NewLogOptions): Partitio
     endOffset: 0,
     recoveryPoint: 0,
     highWatermark: 0,
-    settled: !options.config.preallocate,
+    skipFlushIfEmpty: !options.config.preallocate,
   });
 }
 
@@ -89,16 +90,16 @@ function exists(context: LogContext, path: string): boolean {
  * recovery point on and truncates the log at the first corrupt one. Source: Log.loadSegments.
  */
 export async function openLog(context: LogContext, options: OpenLogOptions): Promise<PartitionLog> {
-  const opening = new LogOpening(context, options);
+  const loader = new LogLoader(context, options);
   try {
-    return await opening.open();
+    return await loader.open();
   } catch (error) {
-    await closeAll(opening.segmentsSeen).catch(() => undefined);
+    await closeAll(loader.segmentsSeen).catch(() => undefined);
     throw error;
   }
 }
 
-class LogOpening {
+class LogLoader {
   /** Every segment that may have files open. */
   readonly segmentsSeen: Segment[] = [];
   readonly #context: LogContext;
@@ -113,7 +114,7 @@ class LogOpening {
 
   async open(): Promise<PartitionLog> {
     const { clean, config, startOffset: checkpointedStart } = this.#options;
-    const found = await this.#settleFiles();
+    const found = await this.#completeInterruptedOperations();
     const { segments, damaged } = await this.#segmentsOf(found);
     const snapshots = new SnapshotFiles(
       this.#context.disk,
@@ -131,7 +132,7 @@ class LogOpening {
       snapshots.take(producers);
     }
     if (recoverFrom !== undefined) await this.#recover(recoverFrom, rebuild);
-    await this.#dropWhatEndsBelow(checkpointedStart, segments);
+    await this.#removeSegmentsIfBelowStart(checkpointedStart, segments);
     if (segments.all.length === 0) {
       segments.add(Segment.create(segmentOptions(this.#context, this.#directory, config, checkpointedStart)));
       this.segmentsSeen.push(segments.active);
@@ -151,7 +152,7 @@ class LogOpening {
       );
       epochs.changed = false;
     }
-    await active.knowFirstTimestamp();
+    await active.loadFirstTimestamp();
     await active.use(() => Promise.resolve(active.activate()));
     const producers = await this.#finalProducers(segments, snapshots, startOffset, endOffset);
     // The recovery point now covers these files, but the previous process may have died before syncing the directory.
@@ -166,7 +167,7 @@ class LogOpening {
       startOffset,
       endOffset,
       recoveryPoint: endOffset,
-      settled: clean && !config.preallocate,
+      skipFlushIfEmpty: clean && !config.preallocate,
     });
   }
 
@@ -175,7 +176,7 @@ class LogOpening {
   }
 
   /** Completes deletions and segment swaps that a shutdown interrupted. Returns the remaining files. */
-  async #settleFiles(): Promise<SegmentFile[]> {
+  async #completeInterruptedOperations(): Promise<SegmentFile[]> {
     const { disk } = this.#context;
     const files = await this.#list();
     for (const file of files) if (file.stage === "deleted") await disk.remove(this.#path(file, ".deleted"));
@@ -190,7 +191,7 @@ class LogOpening {
         swap.offset < firstCleaned &&
         !swaps.some((one) => one.kind === "log" && one.offset === swap.offset);
       // The `.log` is already live but this index is not. Remove the offset index to force a rebuild of all indexes.
-      if (isAlive) await this.#forgetIndex(swap.offset);
+      if (isAlive) await this.#removeOffsetIndex(swap.offset);
       if (swap.kind !== "log" || swap.offset >= firstCleaned) await disk.remove(this.#path(swap, ".swap"));
     }
     for (const file of cleaned) await disk.remove(this.#path(file, ".cleaned"));
@@ -200,7 +201,7 @@ class LogOpening {
     return (await this.#list()).filter((file) => file.stage === "live");
   }
 
-  async #forgetIndex(offset: number): Promise<void> {
+  async #removeOffsetIndex(offset: number): Promise<void> {
     await this.#context.disk.remove(this.#path({ offset, kind: "index" }));
     await this.#context.disk.syncDirectory(this.#directory.path);
   }
@@ -223,7 +224,10 @@ class LogOpening {
     } finally {
       await file.close();
     }
-    this.#context.log.info("Completing interrupted segment swap", { log: this.#directory.path, baseOffset: swap.offset });
+    this.#context.log.info("Completing interrupted segment swap", {
+      log: this.#directory.path,
+      baseOffset: swap.offset,
+    });
     for (const old of await this.#list()) {
       const replaced = old.offset === swap.offset || (old.offset > swap.offset && old.offset < endOffset);
       if (old.stage === "live" && old.kind !== "snapshot" && replaced) await disk.remove(this.#path(old));
@@ -282,8 +286,8 @@ class LogOpening {
       log.snapshots.take(producers);
       const next = log.segments.after(segment);
       const durableTo = next !== undefined && next.baseOffset <= this.#options.recoveryPoint ? next.baseOffset : 0;
-      const cut = await this.#rebuild(segment, producers, log.epochs, durableTo);
-      if (next === undefined || this.#follows(next, producers.endOffset, cut)) continue;
+      const truncated = await this.#rebuild(segment, producers, log.epochs, durableTo);
+      if (next === undefined || this.#follows(next, producers.endOffset, truncated)) continue;
       const gone = log.segments.all.filter((one) => one.baseOffset > segment.baseOffset);
       log.segments.remove(gone);
       for (const one of gone) await this.#remove(one);
@@ -297,8 +301,9 @@ class LogOpening {
    * lose the end of one segment and keep the next, which Apache does not detect. In compacted topics gaps are normal,
    * unless recovery just truncated the segment.
    */
-  #follows(next: Segment, endOffset: number, cut: boolean): boolean {
-    if (next.baseOffset === endOffset || (!cut && this.#options.config.cleanupPolicy.includes("compact"))) return true;
+  #follows(next: Segment, endOffset: number, truncated: boolean): boolean {
+    if (next.baseOffset === endOffset || (!truncated && this.#options.config.cleanupPolicy.includes("compact")))
+      return true;
     this.#context.log.warn("Truncating log at a gap between segments", {
       log: this.#directory.path,
       endOffset,
@@ -353,25 +358,25 @@ class LogOpening {
         { bodies: "all", windowBytes: WINDOW_BYTES },
         (buffer, at, size) => {
           const next = batchLastOffset(buffer, at);
-          const isWhole = batchChecksumHolds(buffer, at, size);
-          if (!isWhole && next >= durableTo) problem = "checksum mismatch";
+          const checksumValid = batchChecksumHolds(buffer, at, size);
+          if (!checksumValid && next >= durableTo) problem = "checksum mismatch";
           else if (next <= lastOffset || next < batchBaseOffset(buffer, at))
             problem = `out-of-order offset ${next} after ${lastOffset}`;
           if (problem !== undefined) return true;
-          if (!isWhole)
+          if (!checksumValid)
             this.#context.log.error(
               "Found a corrupt batch below the recovery point, which readers will reject; rebuild this replica from a healthy one",
               { log: this.#directory.path, lastOffset: next },
             );
           if (!fitsSegment(segment.baseOffset, next)) throw this.#overflow(segment.baseOffset, next);
           lastOffset = next;
-          segment.note(buffer, at, size);
-          takeIn(segment, producers, epochs, buffer, at, size);
+          segment.trackBatch(buffer, at, size);
+          applyBatch(segment, producers, epochs, buffer, at, size);
           return false;
         },
       );
       if (scan.reason === "corrupt") problem = "invalid batch size or magic byte";
-      if (scan.reason === "cut") problem = "incomplete batch";
+      if (scan.reason === "truncated") problem = "incomplete batch";
       await segment.finishRecovery(sizeBytes);
     });
     if (problem === undefined) return false;
@@ -388,11 +393,12 @@ class LogOpening {
   #overflow(baseOffset: number, offset: number): OperationalError {
     return new OperationalError(
       "ERR_SEGMENT_OVERFLOW",
-      `${this.#path({ offset: baseOffset, kind: "log" })} contains offset ${offset}, which is too far from the base offset to index. ` + "Kafka versions before 2.0 could write such segments. Start Apache Kafka 2.7 on the directory once to split it",
+      `${this.#path({ offset: baseOffset, kind: "log" })} contains offset ${offset}, which is too far from the base offset to index. ` +
+        "Kafka versions before 2.0 could write such segments. Start Apache Kafka 2.7 on the directory once to split it",
     );
   }
 
-  async #dropWhatEndsBelow(startOffset: number, segments: SegmentList): Promise<void> {
+  async #removeSegmentsIfBelowStart(startOffset: number, segments: SegmentList): Promise<void> {
     if (segments.all.length === 0 || (await segments.active.nextOffset()) >= startOffset) return;
     this.#context.log.warn("Emptying log that ends below its start offset; segments are missing", {
       log: this.#directory.path,
@@ -438,7 +444,7 @@ interface Rebuild {
   readonly startOffset: number;
 }
 
-function takeIn(
+function applyBatch(
   segment: Segment,
   producers: ProducerState,
   epochs: LeaderEpochs | undefined,
@@ -451,7 +457,7 @@ function takeIn(
     if (epochs !== undefined && epoch > (epochs.latestEpoch ?? -1)) epochs.assign(epoch, batchBaseOffset(buffer, at));
     if (batchProducerId(buffer, at) > NO_PRODUCER_ID) {
       const completed = producers.apply(buffer, at, size);
-      if (completed?.aborted === true) segment.noteAborted(completed);
+      if (completed?.aborted === true) segment.addAbortedTxn(completed);
     }
   }
   producers.endOffset = batchLastOffset(buffer, at) + 1;

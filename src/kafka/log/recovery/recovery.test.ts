@@ -4,18 +4,18 @@ import { BATCH_HEADER_BYTES } from "../../records/batch.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import type { LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
-import { LogBench, offsetsIn, testBatch, type TestBatch } from "../testing.ts";
+import { LogFixture, offsetsIn, testBatch, type TestBatch } from "../testing.ts";
 
 const name = (offset: number, kind: string): string => `${String(offset).padStart(20, "0")}.${kind}`;
 
 /** Everything about a log that a consumer, follower or producer could observe. */
-async function meaning(bench: LogBench): Promise<object> {
-  const { log } = bench;
+async function observableState(fixture: LogFixture): Promise<object> {
+  const { log } = fixture;
   const times = [];
   for (let timestamp = 900; timestamp < 1400; timestamp += 50)
-    times.push(await bench.settle(log.offsetForTimestamp(timestamp)));
+    times.push(await fixture.settle(log.offsetForTimestamp(timestamp)));
   return {
-    batches: await bench.readAll(),
+    batches: await fixture.readAll(),
     end: log.endOffset,
     epochs: Array.from({ length: 8 }, (_, epoch) => log.endOffsetForEpoch(epoch)),
     aborted: log.abortedTransactions(0, log.endOffset),
@@ -30,8 +30,8 @@ async function meaning(bench: LogBench): Promise<object> {
 }
 
 /** A log of several segments with epochs, idempotent producers, and transactions. */
-function filled(config: Partial<LogConfig> = {}): LogBench {
-  const bench = new LogBench({ segmentBytes: 1500, indexIntervalBytes: 200, ...config });
+function filled(config: Partial<LogConfig> = {}): LogFixture {
+  const fixture = new LogFixture({ segmentBytes: 1500, indexIntervalBytes: 200, ...config });
   for (let index = 0; index < 60; index++) {
     const producerId = index % 3;
     const options: TestBatch = {
@@ -42,25 +42,25 @@ function filled(config: Partial<LogConfig> = {}): LogBench {
       baseSequence: Math.floor(index / 3),
       transactional: producerId === 2,
     };
-    bench.append({ ...options, leaderEpoch: Math.floor(index / 15) });
+    fixture.append({ ...options, leaderEpoch: Math.floor(index / 15) });
     if (index % 10 === 9)
-      bench.appendBytes(
+      fixture.appendBytes(
         buildEndTxnMarker(2, 0, { committed: index % 20 === 9, coordinatorEpoch: 1, timestamp: 1000 + index }),
         Math.floor(index / 15),
         "coordinator",
       );
   }
-  return bench;
+  return fixture;
 }
 
 describe("after an unclean shutdown, recovery", () => {
   test("restores the log and its indexes", async () => {
-    const bench = filled();
-    const before = await meaning(bench);
-    bench.node.kill();
-    bench.node.start();
-    await bench.reopen({ clean: false });
-    expect(await meaning(bench)).toEqual(before);
+    const fixture = filled();
+    const before = await observableState(fixture);
+    fixture.node.kill();
+    fixture.node.start();
+    await fixture.reopen({ clean: false });
+    expect(await observableState(fixture)).toEqual(before);
   });
 
   test("leaves the same files as a clean close, once the log is closed", async () => {
@@ -82,12 +82,12 @@ describe("after an unclean shutdown, recovery", () => {
     const bytes = whole.content(name(0, "log"));
     const lastBatch = bytes.length - testBatch({ bytes: 60, producerId: 2 }).length;
     for (let cut = bytes.length - 1; cut > lastBatch; cut -= 3) {
-      const bench = filled({ segmentBytes: 1e6 });
-      bench.node.kill();
-      bench.node.start();
-      bench.write(name(0, "log"), bytes.subarray(0, cut));
-      await bench.reopen({ clean: false });
-      const after = await bench.readAll();
+      const fixture = filled({ segmentBytes: 1e6 });
+      fixture.node.kill();
+      fixture.node.start();
+      fixture.write(name(0, "log"), bytes.subarray(0, cut));
+      await fixture.reopen({ clean: false });
+      const after = await fixture.readAll();
       expect(after).toEqual(before.slice(0, after.length));
       expect(before.length - after.length).toBe(offsetsIn(bytes).length - offsetsIn(bytes.subarray(0, cut)).length);
     }
@@ -99,73 +99,77 @@ describe("after an unclean shutdown, recovery", () => {
       ["zeros", (bytes: Buffer, at: number) => void bytes.fill(0, at)],
       ["a non-increasing offset", (bytes: Buffer, at: number) => void bytes.writeInt32BE(0, at + 4)],
     ] as const) {
-      const bench = filled();
-      const before = await bench.readAll();
-      const [, second] = bench.log.segments;
+      const fixture = filled();
+      const before = await fixture.readAll();
+      const [, second] = fixture.log.segments;
       const base = second?.baseOffset ?? 0;
-      const bytes = Buffer.from(bench.content(name(base, "log")));
+      const bytes = Buffer.from(fixture.content(name(base, "log")));
       const kept = offsetsIn(bytes).slice(0, 3);
       change(bytes, 3 * testBatch({ bytes: 60, producerId: 1 }).length);
-      bench.node.kill();
-      bench.node.start();
-      bench.write(name(base, "log"), bytes);
-      await bench.reopen({ clean: false });
+      fixture.node.kill();
+      fixture.node.start();
+      fixture.write(name(base, "log"), bytes);
+      await fixture.reopen({ clean: false });
       const expected = [...before.filter(([, last]) => last < base), ...kept];
-      expect([damage, await bench.readAll()]).toEqual([damage, expected]);
-      expect([...bench.files().keys()].filter((file) => file.endsWith(".log"))).toEqual([
+      expect([damage, await fixture.readAll()]).toEqual([damage, expected]);
+      expect([...fixture.files().keys()].filter((file) => file.endsWith(".log"))).toEqual([
         name(0, "log"),
         name(base, "log"),
       ]);
-      bench.append({ timestamp: 5000 });
-      expect((await bench.readAll()).length).toBe(expected.length + 1);
+      fixture.append({ timestamp: 5000 });
+      expect((await fixture.readAll()).length).toBe(expected.length + 1);
     }
   });
 
   test("reads only from the recovery point on", async () => {
-    const bench = filled();
-    await bench.settle(bench.log.flush());
-    const recoveryPoint = bench.log.segments.at(-2)?.baseOffset ?? 0;
-    const before = await meaning(bench);
-    bench.node.kill();
-    bench.node.start();
+    const fixture = filled();
+    await fixture.settle(fixture.log.flush());
+    const recoveryPoint = fixture.log.segments.at(-2)?.baseOffset ?? 0;
+    const before = await observableState(fixture);
+    fixture.node.kill();
+    fixture.node.start();
     const read = new Set<string>();
-    bench.node.disk.inject = (call) => {
+    fixture.node.disk.inject = (call) => {
       if (call.operation === "read") read.add(call.path);
       return undefined;
     };
-    await bench.reopen({ clean: false, recoveryPoint });
+    await fixture.reopen({ clean: false, recoveryPoint });
     // The segment before the recovery point is checked too, because it may have rolled after the last flush.
-    const older = bench.log.segments
+    const older = fixture.log.segments
       .slice(0, -3)
-      .map((segment) => `${bench.directory}/${name(segment.baseOffset, "log")}`);
+      .map((segment) => `${fixture.directory}/${name(segment.baseOffset, "log")}`);
     expect(older.filter((path) => read.has(path))).toEqual([]);
-    bench.node.disk.inject = undefined;
-    expect(await meaning(bench)).toEqual(before);
+    fixture.node.disk.inject = undefined;
+    expect(await observableState(fixture)).toEqual(before);
   });
 
   test("does not truncate at a corrupt batch below the recovery point while rebuilding that segment's indexes", async () => {
-    const bench = filled();
-    await bench.settle(bench.log.flush());
-    const [previous = 0, recoveryPoint = 0] = bench.log.segments.slice(-2).map((segment) => segment.baseOffset);
-    const { endOffset } = bench.log;
-    const times = bench.content(name(previous, "timeindex"));
-    bench.node.kill();
-    bench.node.start();
-    bench.write(name(previous, "timeindex"), Buffer.alloc(0));
-    bench.node.disk.rot(`${bench.directory}/${name(previous, "log")}`, BATCH_HEADER_BYTES);
-    await bench.reopen({ clean: false, recoveryPoint });
-    expect([bench.log.endOffset, bench.content(name(previous, "timeindex"))]).toEqual([endOffset, times]);
-    expect(bench.node.log.lines().join()).toContain("Found a corrupt batch below the recovery point");
+    const fixture = filled();
+    await fixture.settle(fixture.log.flush());
+    const [previous = 0, recoveryPoint = 0] = fixture.log.segments.slice(-2).map((segment) => segment.baseOffset);
+    const { endOffset } = fixture.log;
+    const times = fixture.content(name(previous, "timeindex"));
+    fixture.node.kill();
+    fixture.node.start();
+    fixture.write(name(previous, "timeindex"), Buffer.alloc(0));
+    fixture.node.disk.rot(`${fixture.directory}/${name(previous, "log")}`, BATCH_HEADER_BYTES);
+    await fixture.reopen({ clean: false, recoveryPoint });
+    expect([fixture.log.endOffset, fixture.content(name(previous, "timeindex"))]).toEqual([endOffset, times]);
+    expect(fixture.node.log.lines().join()).toContain("Found a corrupt batch below the recovery point");
   });
 
   test("trims preallocated zeros", async () => {
-    const bench = new LogBench({ preallocate: true, segmentBytes: 1e6 });
-    bench.append({ count: 3 });
-    const size = bench.log.sizeBytes;
-    bench.node.kill();
-    bench.node.start();
-    await bench.reopen({ clean: false });
-    expect([bench.log.endOffset, bench.log.sizeBytes, bench.files().get(name(0, "log"))]).toEqual([3, size, size]);
+    const fixture = new LogFixture({ preallocate: true, segmentBytes: 1e6 });
+    fixture.append({ count: 3 });
+    const size = fixture.log.sizeBytes;
+    fixture.node.kill();
+    fixture.node.start();
+    await fixture.reopen({ clean: false });
+    expect([fixture.log.endOffset, fixture.log.sizeBytes, fixture.files().get(name(0, "log"))]).toEqual([
+      3,
+      size,
+      size,
+    ]);
   });
 
   test("handles v0 and v1 messages", async () => {
@@ -181,13 +185,13 @@ describe("after an unclean shutdown, recovery", () => {
       [Buffer.concat([v0, v1]), [20, 21, 22]],
       [Buffer.concat([v0, v1.subarray(0, -1), Buffer.from([0])]), [20, 21]],
     ] as const) {
-      const bench = new LogBench();
-      bench.node.kill();
-      bench.node.start();
-      bench.write(name(0, "log"), bytes);
-      await bench.reopen({ clean: false });
-      expect((await bench.readAll()).map(([, last]) => last)).toEqual(expected);
-      expect(await bench.settle(bench.log.offsetForTimestamp(1))).toEqual(
+      const fixture = new LogFixture();
+      fixture.node.kill();
+      fixture.node.start();
+      fixture.write(name(0, "log"), bytes);
+      await fixture.reopen({ clean: false });
+      expect((await fixture.readAll()).map(([, last]) => last)).toEqual(expected);
+      expect(await fixture.settle(fixture.log.offsetForTimestamp(1))).toEqual(
         expected.length === 3 ? { offset: 22, timestamp: 1_600_000_000_000, leaderEpoch: undefined } : undefined,
       );
     }
@@ -196,36 +200,37 @@ describe("after an unclean shutdown, recovery", () => {
 
 describe("after a clean shutdown, loading", () => {
   test("restores the log unchanged", async () => {
-    const bench = filled();
-    const before = await meaning(bench);
-    await bench.settle(bench.log.close());
-    expect(bench.node.resources.files).toEqual([]);
-    await bench.reopen({ clean: true });
-    expect(await meaning(bench)).toEqual(before);
+    const fixture = filled();
+    const before = await observableState(fixture);
+    await fixture.settle(fixture.log.close());
+    expect(fixture.node.resources.files).toEqual([]);
+    await fixture.reopen({ clean: true });
+    expect(await observableState(fixture)).toEqual(before);
   });
 
   test("rebuilds missing or invalid indexes", async () => {
     for (const damage of [
-      (bench: LogBench, base: number) => bench.node.host.disk.removeSync(`${bench.directory}/${name(base, "index")}`),
-      (bench: LogBench, base: number) => bench.write(name(base, "txnindex"), Buffer.alloc(34, 1)),
+      (fixture: LogFixture, base: number) =>
+        fixture.node.host.disk.removeSync(`${fixture.directory}/${name(base, "index")}`),
+      (fixture: LogFixture, base: number) => fixture.write(name(base, "txnindex"), Buffer.alloc(34, 1)),
     ]) {
-      const bench = filled();
-      const before = await meaning(bench);
-      await bench.settle(bench.log.close());
-      const files = new Map([...bench.files().keys()].map((file) => [file, bench.content(file)]));
-      for (const segment of bench.log.segments) damage(bench, segment.baseOffset);
-      await bench.reopen({ clean: true });
-      expect(await meaning(bench)).toEqual(before);
-      await bench.settle(bench.log.close());
-      for (const [file, content] of files) expect(bench.content(file).equals(content) ? "" : file).toBe("");
+      const fixture = filled();
+      const before = await observableState(fixture);
+      await fixture.settle(fixture.log.close());
+      const files = new Map([...fixture.files().keys()].map((file) => [file, fixture.content(file)]));
+      for (const segment of fixture.log.segments) damage(fixture, segment.baseOffset);
+      await fixture.reopen({ clean: true });
+      expect(await observableState(fixture)).toEqual(before);
+      await fixture.settle(fixture.log.close());
+      for (const [file, content] of files) expect(fixture.content(file).equals(content) ? "" : file).toBe("");
     }
   });
 
   test("removes orphaned indexes and leftover files of deletions and compactions", async () => {
-    const bench = filled();
-    const before = await meaning(bench);
-    await bench.settle(bench.log.close());
-    const files = [...bench.files().keys()];
+    const fixture = filled();
+    const before = await observableState(fixture);
+    await fixture.settle(fixture.log.close());
+    const files = [...fixture.files().keys()];
     for (const file of [
       name(7, "index"),
       name(7, "timeindex"),
@@ -234,43 +239,46 @@ describe("after a clean shutdown, loading", () => {
       name(0, "index.cleaned"),
       name(5, "log.swap"),
     ])
-      bench.write(file, Buffer.alloc(20));
-    await bench.reopen({ clean: true });
-    expect([...bench.files().keys()]).toEqual(files);
-    expect(await meaning(bench)).toEqual(before);
+      fixture.write(file, Buffer.alloc(20));
+    await fixture.reopen({ clean: true });
+    expect([...fixture.files().keys()]).toEqual(files);
+    expect(await observableState(fixture)).toEqual(before);
   });
 
   test("completes an interrupted swap, replacing the segments that the new one covers", async () => {
-    const bench = filled();
-    const before = await bench.readAll();
-    await bench.settle(bench.log.close());
-    const [first, second, third] = bench.log.segments;
-    const merged = Buffer.concat([bench.content(name(0, "log")), bench.content(name(second?.baseOffset ?? 0, "log"))]);
+    const fixture = filled();
+    const before = await fixture.readAll();
+    await fixture.settle(fixture.log.close());
+    const [first, second, third] = fixture.log.segments;
+    const merged = Buffer.concat([
+      fixture.content(name(0, "log")),
+      fixture.content(name(second?.baseOffset ?? 0, "log")),
+    ]);
     expect(first?.baseOffset).toBe(0);
-    bench.write(name(0, "log.swap"), merged);
-    bench.write(name(0, "index.swap"), Buffer.alloc(8));
-    await bench.reopen({ clean: true });
-    expect(bench.log.segments.slice(0, 2).map((segment) => segment.baseOffset)).toEqual([0, third?.baseOffset]);
-    expect(await bench.readAll()).toEqual(before);
+    fixture.write(name(0, "log.swap"), merged);
+    fixture.write(name(0, "index.swap"), Buffer.alloc(8));
+    await fixture.reopen({ clean: true });
+    expect(fixture.log.segments.slice(0, 2).map((segment) => segment.baseOffset)).toEqual([0, third?.baseOffset]);
+    expect(await fixture.readAll()).toEqual(before);
   });
 
   test("completes a swap that had only indexes left to rename, rebuilding all of them", async () => {
     for (const left of [["txnindex"], ["timeindex", "txnindex"], ["index", "timeindex", "txnindex"]]) {
-      const bench = filled();
-      const before = await meaning(bench);
-      await bench.settle(bench.log.close());
-      const files = new Map([...bench.files().keys()].map((file) => [file, bench.content(file)]));
-      const base = bench.log.segments.find((segment) => segment.txns.table.count > 0)?.baseOffset ?? -1;
+      const fixture = filled();
+      const before = await observableState(fixture);
+      await fixture.settle(fixture.log.close());
+      const files = new Map([...fixture.files().keys()].map((file) => [file, fixture.content(file)]));
+      const base = fixture.log.segments.find((segment) => segment.txns.table.count > 0)?.baseOffset ?? -1;
       for (const kind of left)
-        bench.node.host.disk.renameSync(
-          `${bench.directory}/${name(base, kind)}`,
-          `${bench.directory}/${name(base, kind)}.swap`,
+        fixture.node.host.disk.renameSync(
+          `${fixture.directory}/${name(base, kind)}`,
+          `${fixture.directory}/${name(base, kind)}.swap`,
         );
-      await bench.reopen({ clean: true });
-      expect(await meaning(bench)).toEqual(before);
-      await bench.settle(bench.log.close());
-      for (const [file, content] of files) expect([file, bench.content(file).equals(content)]).toEqual([file, true]);
-      expect([...bench.files().keys()]).toEqual([...files.keys()]);
+      await fixture.reopen({ clean: true });
+      expect(await observableState(fixture)).toEqual(before);
+      await fixture.settle(fixture.log.close());
+      for (const [file, content] of files) expect([file, fixture.content(file).equals(content)]).toEqual([file, true]);
+      expect([...fixture.files().keys()]).toEqual([...files.keys()]);
     }
   });
 
@@ -281,52 +289,52 @@ describe("after a clean shutdown, loading", () => {
       ["swap", "", true],
       ["swap", ".deleted", true],
     ] as const) {
-      const bench = filled();
-      const before = await bench.readAll();
-      await bench.settle(bench.log.close());
-      const [, second] = bench.log.segments;
+      const fixture = filled();
+      const before = await fixture.readAll();
+      await fixture.settle(fixture.log.close());
+      const [, second] = fixture.log.segments;
       const base = second?.baseOffset ?? 0;
-      const merged = Buffer.concat([bench.content(name(0, "log")), bench.content(name(base, "log"))]);
-      bench.write(`${name(0, "log")}.${stage === "cleaned" ? "cleaned" : "swap"}`, merged);
-      bench.write(`${name(0, "index")}.${stage === "swap" ? "swap" : "cleaned"}`, Buffer.alloc(8));
+      const merged = Buffer.concat([fixture.content(name(0, "log")), fixture.content(name(base, "log"))]);
+      fixture.write(`${name(0, "log")}.${stage === "cleaned" ? "cleaned" : "swap"}`, merged);
+      fixture.write(`${name(0, "index")}.${stage === "swap" ? "swap" : "cleaned"}`, Buffer.alloc(8));
       if (old !== "")
         for (const kind of ["log", "index", "timeindex"])
-          bench.node.host.disk.renameSync(
-            `${bench.directory}/${name(0, kind)}`,
-            `${bench.directory}/${name(0, kind)}${old}`,
+          fixture.node.host.disk.renameSync(
+            `${fixture.directory}/${name(0, kind)}`,
+            `${fixture.directory}/${name(0, kind)}${old}`,
           );
-      await bench.reopen({ clean: true });
-      expect([stage, old, bench.log.segments[0]?.sizeBytes === merged.length]).toEqual([stage, old, completed]);
-      expect(await bench.readAll()).toEqual(before);
-      expect([...bench.files().keys()].filter((file) => /\.(cleaned|swap|deleted)$/.test(file))).toEqual([]);
+      await fixture.reopen({ clean: true });
+      expect([stage, old, fixture.log.segments[0]?.sizeBytes === merged.length]).toEqual([stage, old, completed]);
+      expect(await fixture.readAll()).toEqual(before);
+      expect([...fixture.files().keys()].filter((file) => /\.(cleaned|swap|deleted)$/.test(file))).toEqual([]);
     }
   });
 
   test("writes empty snapshots instead of scanning a log that predates producer state", async () => {
-    const bench = filled();
-    await bench.settle(bench.log.close());
-    for (const file of bench.files().keys())
-      if (file.endsWith(".snapshot")) bench.node.host.disk.removeSync(`${bench.directory}/${file}`);
-    await bench.reopen({ clean: true });
-    expect(bench.log.producers.size).toBe(0);
-    expect([...bench.files().keys()].filter((file) => file.endsWith(".snapshot"))).toHaveLength(3);
+    const fixture = filled();
+    await fixture.settle(fixture.log.close());
+    for (const file of fixture.files().keys())
+      if (file.endsWith(".snapshot")) fixture.node.host.disk.removeSync(`${fixture.directory}/${file}`);
+    await fixture.reopen({ clean: true });
+    expect(fixture.log.producers.size).toBe(0);
+    expect([...fixture.files().keys()].filter((file) => file.endsWith(".snapshot"))).toHaveLength(3);
   });
 
   test("empties a log that ends below its start offset", async () => {
-    const bench = filled();
-    await bench.settle(bench.log.close());
-    await bench.reopen({ clean: true, startOffset: 500 });
-    expect([bench.log.startOffset, bench.log.endOffset, await bench.readAll()]).toEqual([500, 500, []]);
+    const fixture = filled();
+    await fixture.settle(fixture.log.close());
+    await fixture.reopen({ clean: true, startOffset: 500 });
+    expect([fixture.log.startOffset, fixture.log.endOffset, await fixture.readAll()]).toEqual([500, 500, []]);
   });
 
   test("skips a corrupt snapshot and replays from the previous one", async () => {
-    const bench = filled();
-    const before = await meaning(bench);
-    await bench.settle(bench.log.close());
-    const newest = [...bench.files().keys()].findLast((file) => file.endsWith(".snapshot")) ?? "";
-    bench.write(newest, Buffer.alloc(50));
-    await bench.reopen({ clean: true });
-    expect(await meaning(bench)).toEqual(before);
+    const fixture = filled();
+    const before = await observableState(fixture);
+    await fixture.settle(fixture.log.close());
+    const newest = [...fixture.files().keys()].findLast((file) => file.endsWith(".snapshot")) ?? "";
+    fixture.write(newest, Buffer.alloc(50));
+    await fixture.reopen({ clean: true });
+    expect(await observableState(fixture)).toEqual(before);
   });
 });
 
@@ -337,7 +345,7 @@ interface Model {
   durable: number;
 }
 
-function appendDrawn(bench: LogBench, model: Model, prng: Prng, sequences: Map<number, number>): void {
+function appendRandom(fixture: LogFixture, model: Model, prng: Prng, sequences: Map<number, number>): void {
   const producerId = prng.pick([-1, 1, 2]);
   const large = prng.chance(1, 8);
   const count = large ? 1 : prng.between(1, 4);
@@ -352,18 +360,20 @@ function appendDrawn(bench: LogBench, model: Model, prng: Prng, sequences: Map<n
   };
   if (producerId >= 0) sequences.set(producerId, baseSequence + count);
   const batch = testBatch(options);
-  const first = bench.appendBytes(batch, bench.log.latestEpoch ?? 0);
+  const first = fixture.appendBytes(batch, fixture.log.latestEpoch ?? 0);
   model.batches.push({ first, last: first + count - 1, bytes: batch });
   if (!prng.chance(1, 10)) return;
   const marker = buildEndTxnMarker(2, 0, { committed: prng.chance(1, 2), coordinatorEpoch: 0, timestamp: 1000 });
-  const at = bench.appendBytes(marker, bench.log.latestEpoch ?? 0, "coordinator");
+  const at = fixture.appendBytes(marker, fixture.log.latestEpoch ?? 0, "coordinator");
   model.batches.push({ first: at, last: at, bytes: marker });
 }
 
-async function storedBatches(log: PartitionLog, bench: LogBench): Promise<Buffer> {
+async function storedBatches(log: PartitionLog, fixture: LogFixture): Promise<Buffer> {
   const chunks: Buffer[] = [];
   for (let offset = log.startOffset; offset < log.endOffset;) {
-    const read = await bench.settle(log.read({ offset, maxBytes: 1e6, maxOffset: log.endOffset, minOneMessage: true }));
+    const read = await fixture.settle(
+      log.read({ offset, maxBytes: 1e6, maxOffset: log.endOffset, minOneMessage: true }),
+    );
     if (read.kind === "refused" || read.bytes === 0) break;
     chunks.push(...read.chunks);
     offset = read.nextOffset;
@@ -372,9 +382,9 @@ async function storedBatches(log: PartitionLog, bench: LogBench): Promise<Buffer
 }
 
 /** Runs one log through several restarts, each after a crash at a random point. */
-async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<void> {
+async function runCrashCycles(seed: number, crash: "kill" | "powerLoss"): Promise<void> {
   const prng = new Prng(seed).fork("plan");
-  const bench = new LogBench(
+  const fixture = new LogFixture(
     {
       segmentBytes: 100_000,
       indexIntervalBytes: prng.pick([0, 500, 4096]),
@@ -383,79 +393,79 @@ async function liveThrough(seed: number, crash: "kill" | "powerLoss"): Promise<v
     },
     { seed, tailBytesMax: prng.pick([0, 50_000]), cacheBytesMax: prng.pick([0, 100_000]) },
   );
-  for (const path of ["/", bench.logDirectory]) await bench.settle(bench.node.host.disk.syncDirectory(path));
+  for (const path of ["/", fixture.logDirectory]) await fixture.settle(fixture.node.host.disk.syncDirectory(path));
   const model: Model = { batches: [], durable: 0 };
   for (let life = 0; life < 3; life++) {
     const sequences = new Map(
-      [...bench.log.producers.values()].map((entry) => [
+      [...fixture.log.producers.values()].map((entry) => [
         entry.producerId,
         (entry.batches.at(-1)?.lastSequence ?? -1) + 1,
       ]),
     );
-    bench.written.length = 0;
-    bench.context.saveRecoveryPoints = () => {
-      model.durable = bench.log.recoveryPoint;
+    fixture.written.length = 0;
+    fixture.context.saveRecoveryPoints = () => {
+      model.durable = fixture.log.recoveryPoint;
       return Promise.resolve();
     };
     let truncating: { offset: number } | undefined;
     for (let step = prng.between(3, 60); step > 0; step--) {
       const draw = prng.below(20);
       if (draw < 14) {
-        if (truncating === undefined) appendDrawn(bench, model, prng, sequences);
+        if (truncating === undefined) appendRandom(fixture, model, prng, sequences);
       } else if (draw < 16) {
-        void bench.log.flush();
+        void fixture.log.flush();
       } else if (draw < 17) {
-        if (truncating === undefined) model.durable = bench.log.recoveryPoint;
+        if (truncating === undefined) model.durable = fixture.log.recoveryPoint;
       } else if (draw < 18 && truncating === undefined && prng.chance(1, 3)) {
-        const offset = prng.below(bench.log.endOffset + 1);
+        const offset = prng.below(fixture.log.endOffset + 1);
         truncating = { offset };
         // Until the truncation completes, the log may still have its old length.
         const { batches } = model;
         const truncate = async (): Promise<void> => {
-          await bench.log.truncateTo(offset);
+          await fixture.log.truncateTo(offset);
           model.batches = batches.filter((batch) => batch.last < offset);
-          bench.written.splice(0, Infinity, ...bench.written.filter((first) => first < bench.log.endOffset));
+          fixture.written.splice(0, Infinity, ...fixture.written.filter((first) => first < fixture.log.endOffset));
           sequences.clear();
-          for (const entry of bench.log.producers.values())
+          for (const entry of fixture.log.producers.values())
             sequences.set(entry.producerId, (entry.batches.at(-1)?.lastSequence ?? -1) + 1);
           truncating = undefined;
         };
         void truncate();
         model.durable = Math.min(model.durable, batches.findLast((batch) => batch.last < offset)?.last ?? 0);
       } else {
-        await bench.run(prng.below(5));
+        await fixture.run(prng.below(5));
       }
     }
     const written = Math.max(
       0,
-      ...bench.written.map((first) => (model.batches.find((batch) => batch.first === first)?.last ?? -1) + 1),
+      ...fixture.written.map((first) => (model.batches.find((batch) => batch.first === first)?.last ?? -1) + 1),
     );
     const survives = crash === "kill" && truncating === undefined ? written : model.durable;
-    bench.node[crash]();
-    bench.node.start();
-    if (bench.node.disk.files.find(bench.directory) === undefined) {
+    fixture.node[crash]();
+    fixture.node.start();
+    if (fixture.node.disk.files.find(fixture.directory) === undefined) {
       expect(survives).toBe(0);
       return;
     }
-    await bench.reopen({ clean: false, recoveryPoint: model.durable });
-    const stored = await storedBatches(bench.log, bench);
+    await fixture.reopen({ clean: false, recoveryPoint: model.durable });
+    const stored = await storedBatches(fixture.log, fixture);
     const appended = Buffer.concat(model.batches.map((batch) => batch.bytes));
     expect(stored.equals(appended.subarray(0, stored.length))).toBe(true);
     const kept = offsetsIn(stored);
     expect(kept.length).toBeGreaterThanOrEqual(model.batches.filter((batch) => batch.last < survives).length);
     model.batches = model.batches.slice(0, kept.length);
-    model.durable = bench.log.recoveryPoint;
+    model.durable = fixture.log.recoveryPoint;
     // The recovered state must match what a fresh log derives from the same bytes.
-    const reread = await meaning(bench);
-    await bench.settle(bench.log.close());
-    const copy = new LogBench({ segmentBytes: 1e8 });
+    const reread = await observableState(fixture);
+    await fixture.settle(fixture.log.close());
+    const copy = new LogFixture({ segmentBytes: 1e8 });
     if (stored.length > 0) expect(copy.log.appendAsFollower(stored, () => undefined).kind).toBe("appended");
-    const { end: copyEnd, ...expected } = (await meaning(copy)) as { end: number };
+    const { end: copyEnd, ...expected } = (await observableState(copy)) as { end: number };
     const { end, ...found } = reread as { end: number };
     expect(end >= copyEnd).toBe(true);
     if (end === copyEnd) expect(found).toEqual(expected);
-    await bench.reopen({ clean: true, recoveryPoint: end });
-    expect(await meaning(bench)).toEqual(reread);
+    await fixture.reopen({ clean: true, recoveryPoint: end });
+    expect(await observableState(fixture)).toEqual(reread);
   }
 }
 
@@ -464,59 +474,60 @@ describe("crashes", () => {
 
   test("records below the recovery point survive a kill, a recovery and then a power loss", async () => {
     for (const seed of seeds) {
-      const bench = new LogBench({}, { seed });
-      for (const path of ["/", bench.logDirectory]) await bench.settle(bench.node.host.disk.syncDirectory(path));
-      bench.append({ bytes: 300 });
+      const fixture = new LogFixture({}, { seed });
+      for (const path of ["/", fixture.logDirectory]) await fixture.settle(fixture.node.host.disk.syncDirectory(path));
+      fixture.append({ bytes: 300 });
       // The kill may land during the background I/O that the first record triggers.
-      await bench.run(seed / 2);
-      bench.node.kill();
-      bench.node.start();
-      await bench.reopen({});
-      const { recoveryPoint } = bench.log;
-      bench.node.powerLoss();
-      bench.node.start();
-      await bench.reopen({ recoveryPoint });
-      expect([seed, bench.log.endOffset]).toEqual([seed, recoveryPoint]);
+      await fixture.run(seed / 2);
+      fixture.node.kill();
+      fixture.node.start();
+      await fixture.reopen({});
+      const { recoveryPoint } = fixture.log;
+      fixture.node.powerLoss();
+      fixture.node.start();
+      await fixture.reopen({ recoveryPoint });
+      expect([seed, fixture.log.endOffset]).toEqual([seed, recoveryPoint]);
     }
   });
 
   test("a cleanly closed empty log accepts records after a power loss, preallocated or not", async () => {
     for (const preallocate of [false, true]) {
       for (const seed of seeds) {
-        const bench = new LogBench({ preallocate, segmentBytes: 1000 }, { seed });
-        for (const path of ["/", bench.logDirectory]) await bench.settle(bench.node.host.disk.syncDirectory(path));
-        await bench.settle(bench.log.close());
-        bench.node.powerLoss();
-        bench.node.start();
-        bench.node.host.disk.makeDirectorySync(bench.directory);
-        await bench.reopen({ clean: true });
-        expect([seed, bench.append({ bytes: 300 })]).toEqual([seed, 0]);
+        const fixture = new LogFixture({ preallocate, segmentBytes: 1000 }, { seed });
+        for (const path of ["/", fixture.logDirectory])
+          await fixture.settle(fixture.node.host.disk.syncDirectory(path));
+        await fixture.settle(fixture.log.close());
+        fixture.node.powerLoss();
+        fixture.node.start();
+        fixture.node.host.disk.makeDirectorySync(fixture.directory);
+        await fixture.reopen({ clean: true });
+        expect([seed, fixture.append({ bytes: 300 })]).toEqual([seed, 0]);
       }
     }
   });
 
   test("a power loss just after the first roll may lose the log's end, but never its start", async () => {
     for (const seed of seeds) {
-      const bench = new LogBench({ segmentBytes: 1000 }, { seed });
-      for (const path of ["/", bench.logDirectory]) await bench.settle(bench.node.host.disk.syncDirectory(path));
-      while (bench.log.segments.length < 2) bench.append({ bytes: 300 });
-      bench.node.powerLoss();
-      bench.node.start();
-      await bench.reopen({});
-      expect([seed, bench.log.startOffset]).toEqual([seed, 0]);
+      const fixture = new LogFixture({ segmentBytes: 1000 }, { seed });
+      for (const path of ["/", fixture.logDirectory]) await fixture.settle(fixture.node.host.disk.syncDirectory(path));
+      while (fixture.log.segments.length < 2) fixture.append({ bytes: 300 });
+      fixture.node.powerLoss();
+      fixture.node.start();
+      await fixture.reopen({});
+      expect([seed, fixture.log.startOffset]).toEqual([seed, 0]);
     }
   });
 
   test("after a kill, the log is a prefix of the appends and has every batch reported as written", async () => {
     for (const seed of seeds)
-      await liveThrough(seed, "kill").catch((error: unknown) =>
+      await runCrashCycles(seed, "kill").catch((error: unknown) =>
         Promise.reject(new Error(`seed ${seed}`, { cause: error })),
       );
   });
 
   test("after a power loss, the log is a prefix of the appends and has every batch below its recovery point", async () => {
     for (const seed of seeds)
-      await liveThrough(seed, "powerLoss").catch((error: unknown) =>
+      await runCrashCycles(seed, "powerLoss").catch((error: unknown) =>
         Promise.reject(new Error(`seed ${seed}`, { cause: error })),
       );
   });

@@ -14,7 +14,7 @@ export interface ScanResult {
   /** The end of the last visited batch or, if the visitor stopped the scan, the start of that batch. */
   readonly position: number;
   /** `truncated`: a batch extends beyond the end. `corrupt`: a batch has an invalid size or magic byte. */
-  readonly reason: "end" | "stopped" | "cut" | "corrupt";
+  readonly reason: "end" | "stopped" | "truncated" | "corrupt";
 }
 
 /** Scans the batches in file[start, end), in any format, through one reusable buffer. */
@@ -34,12 +34,13 @@ export async function scanBatches(
     if (size < 0) return { position, reason: "corrupt" };
     const available = filled - at;
     const needed = size === 0 ? BATCH_PREFIX_BYTES : bytesNeeded(window, at, size, available, options);
-    if (position + needed > end || size > end - position) return { position, reason: position === end ? "end" : "cut" };
+    if (position + needed > end || size > end - position)
+      return { position, reason: position === end ? "end" : "truncated" };
     if (available < needed) {
       if (window.length < needed) window = Buffer.allocUnsafe(needed);
       filled = await file.read(window.subarray(0, Math.min(window.length, end - position)), position);
       windowAt = position;
-      if (filled < needed) return { position, reason: "cut" };
+      if (filled < needed) return { position, reason: "truncated" };
     } else {
       if (visit(window, at, size, position) === true) return { position, reason: "stopped" };
       position += size;

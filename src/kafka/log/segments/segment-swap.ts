@@ -5,7 +5,7 @@ export interface SwapSteps {
   /** Whether the log's files may still be changed. */
   isOpen(): boolean;
   /** Synchronously replaces the source segments with `cleaned` in the log, and marks their files as deleted. */
-  exchange(): void;
+  swap(): void;
 }
 
 /**
@@ -26,7 +26,7 @@ export async function swapSegments(
   cleaned.moveTo("swap");
   await disk.syncDirectory(directory.path);
   if (!steps.isOpen()) return false;
-  steps.exchange();
+  steps.swap();
   await disk.syncDirectory(directory.path);
   // If the log was abandoned just now, the next startup completes the swap, provided that the log still exists.
   if (!steps.isOpen()) return true;

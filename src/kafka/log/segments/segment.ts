@@ -34,7 +34,7 @@ export interface SegmentOptions {
   readonly rollJitterMs: number;
 }
 
-export interface BatchPlace {
+export interface BatchLocation {
   readonly position: number;
   readonly sizeBytes: number;
   /** For a v0/v1 wrapper this is its last offset, because the format does not store the first. */
@@ -208,7 +208,7 @@ export class Segment implements Cached {
   }
 
   /** Loads `firstTimestamp` from the file. A segment that this process did not write needs this before any append. */
-  knowFirstTimestamp(): Promise<void> {
+  loadFirstTimestamp(): Promise<void> {
     return this.use(async (file) => {
       await scanBatches(file, 0, this.writtenBytes, { bodies: "none", windowBytes: 0 }, (buffer, at) => {
         this.firstTimestamp = batchMaxTimestamp(buffer, at);
@@ -272,9 +272,9 @@ export class Segment implements Cached {
   }
 
   /** Finds the first written batch that ends at or above `offset`, if any. */
-  locate(offset: number): Promise<BatchPlace | undefined> {
+  locate(offset: number): Promise<BatchLocation | undefined> {
     return this.use(async (file) => {
-      let found: BatchPlace | undefined;
+      let found: BatchLocation | undefined;
       const start = this.offsetIndex.positionFor(offset);
       await scanBatches(
         file,
@@ -310,7 +310,7 @@ export class Segment implements Cached {
   }
 
   /** Records that the first `bytes` bytes of `.log` are written. A sync that started earlier does not cover them. */
-  wroteTo(bytes: number): void {
+  markWritten(bytes: number): void {
     this.writtenBytes = bytes;
     this.unsynced = true;
   }
@@ -349,10 +349,7 @@ export class Segment implements Cached {
   /** Removes the unused preallocated space from `.log`. No writes may be pending. */
   trim(): void {
     if (!this.#preallocated) return;
-    assert(
-      this.sizeBytes === this.writtenBytes,
-      `cannot trim segment ${this.baseOffset} while writes are pending`,
-    );
+    assert(this.sizeBytes === this.writtenBytes, `cannot trim segment ${this.baseOffset} while writes are pending`);
     this.#preallocated = false;
     this.file.truncateSync(this.sizeBytes);
     this.unsynced = true;
@@ -376,7 +373,7 @@ export class Segment implements Cached {
   }
 
   /** Updates the size, indexes and timestamps for a batch that will be written at the end of `.log`. */
-  note(buffer: Buffer, at: number, size: number): void {
+  trackBatch(buffer: Buffer, at: number, size: number): void {
     const lastOffset = batchLastOffset(buffer, at);
     const timestamp = batchMaxTimestamp(buffer, at);
     if (!fitsSegment(this.baseOffset, lastOffset))
@@ -403,7 +400,7 @@ export class Segment implements Cached {
     this.unsynced = true;
   }
 
-  noteAborted(txn: AbortedTxn): void {
+  addAbortedTxn(txn: AbortedTxn): void {
     this.txns.append(txn);
     this.#openTxnFile().writeSync([this.txns.table.unpersisted()], this.txns.table.persistedBytes);
     this.txns.table.markPersisted();
@@ -464,10 +461,7 @@ export class Segment implements Cached {
    * offset describe the remaining records. No writes may be pending.
    */
   truncate(offset: number, position: number, maxTimestamp: number, offsetOfMaxTimestamp: number, wallMs: number): void {
-    assert(
-      this.sizeBytes === this.writtenBytes,
-      `cannot truncate segment ${this.baseOffset} while writes are pending`,
-    );
+    assert(this.sizeBytes === this.writtenBytes, `cannot truncate segment ${this.baseOffset} while writes are pending`);
     this.offsetIndex.truncateTo(offset);
     this.timeIndex.truncateTo(offset);
     this.txns.truncateTo(offset);

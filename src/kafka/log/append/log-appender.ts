@@ -18,14 +18,14 @@ import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogParts, type LogPath } from "../log-context.ts";
 import { LEADER_EPOCH_FILE } from "../files/names.ts";
 import type { ProducerState } from "../producers/producer-state.ts";
-import { Saver } from "../files/saver.ts";
+import { CoalescingWriter } from "../files/coalescing-writer.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import { Segment } from "../segments/segment.ts";
 import type { SnapshotFiles } from "../producers/snapshot-files.ts";
 import { TailCache } from "../read/tail-cache.ts";
 import { WriteQueue, type WriteDone } from "./write-queue.ts";
 
-export interface LogEndHooks {
+export interface LogAppenderHooks {
   onFailure(error: Error): void;
   /** Runs an I/O task in the background. An I/O error fails the log. */
   background(task: () => Promise<void>): void;
@@ -37,7 +37,7 @@ export interface LogEndHooks {
  * The write side of a log. Applies batches to the in-memory state synchronously, and passes their bytes to the tail
  * cache and the write queue. The end offset, active segment, leader epochs and producer state change together here.
  */
-export class LogEnd {
+export class LogAppender {
   readonly segments: SegmentList;
   readonly epochs: LeaderEpochs;
   readonly snapshots: SnapshotFiles;
@@ -50,16 +50,16 @@ export class LogEnd {
   offset: number;
   readonly #context: LogContext;
   readonly #directory: LogPath;
-  readonly #hooks: LogEndHooks;
-  readonly #epochSaver: Saver;
+  readonly #hooks: LogAppenderHooks;
+  readonly #epochWriter: CoalescingWriter;
   /**
    * Whether the first segment's directory entry is durable, which it becomes shortly after the first record at the
    * latest. No second segment may be created before then: if only the second survived a crash, it would look as if
    * retention had deleted the earlier records.
    */
-  #beginsDurably: boolean;
+  #firstSegmentDurable: boolean;
 
-  constructor(context: LogContext, parts: LogParts, hooks: LogEndHooks) {
+  constructor(context: LogContext, parts: LogParts, hooks: LogAppenderHooks) {
     this.#context = context;
     this.#directory = parts.directory;
     this.#hooks = hooks;
@@ -69,7 +69,7 @@ export class LogEnd {
     this.config = parts.config;
     this.producers = parts.producers;
     this.offset = parts.endOffset;
-    this.#beginsDurably = parts.endOffset > 0;
+    this.#firstSegmentDurable = parts.endOffset > 0;
     this.queue = new WriteQueue({
       writtenOffset: parts.endOffset,
       clock: context.clock,
@@ -78,7 +78,7 @@ export class LogEnd {
       onFailure: (error) => hooks.onFailure(error),
     });
     this.tail = new TailCache(context.tails, parts.endOffset);
-    this.#epochSaver = new Saver(context.tasks, async () => {
+    this.#epochWriter = new CoalescingWriter(context.tasks, async () => {
       try {
         await replaceTextFile(
           context.disk,
@@ -86,12 +86,12 @@ export class LogEnd {
           LEADER_EPOCH_FILE,
           formatLeaderEpochs(this.epochs.entries),
         );
-        this.#beginsDurably = true;
+        this.#firstSegmentDurable = true;
       } catch (error) {
         hooks.onFailure(toError(error));
       }
     });
-    this.flusher = new Flusher(context, { ...parts, queue: this.queue, epochSaver: this.#epochSaver });
+    this.flusher = new Flusher(context, { ...parts, queue: this.queue, epochWriter: this.#epochWriter });
   }
 
   /**
@@ -115,7 +115,7 @@ export class LogEnd {
         chunkAt = at;
         this.roll(rollBase(bytes, at));
       }
-      this.#takeIn(bytes, at, size);
+      this.#applyBatch(bytes, at, size);
       at += size;
     }
     this.saveEpochs();
@@ -123,7 +123,7 @@ export class LogEnd {
     this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done);
   }
 
-  #takeIn(bytes: Buffer, at: number, size: number): void {
+  #applyBatch(bytes: Buffer, at: number, size: number): void {
     const segment = this.segments.active;
     const lastOffset = batchLastOffset(bytes, at);
     assert(
@@ -133,11 +133,11 @@ export class LogEnd {
     if (batchMagic(bytes, at) < 2) this.epochs.clear();
     else if (batchLeaderEpoch(bytes, at) >= 0)
       this.epochs.assign(batchLeaderEpoch(bytes, at), batchBaseOffset(bytes, at));
-    segment.note(bytes, at, size);
+    segment.trackBatch(bytes, at, size);
     this.offset = lastOffset + 1;
     if (batchProducerId(bytes, at) > NO_PRODUCER_ID) {
       const completed = this.producers.apply(bytes, at, size);
-      if (completed?.aborted === true) segment.noteAborted(completed);
+      if (completed?.aborted === true) segment.addAbortedTxn(completed);
     }
     this.producers.endOffset = this.offset;
   }
@@ -170,11 +170,14 @@ export class LogEnd {
     const old = this.segments.active;
     if (base === old.baseOffset) {
       // The indexes are too small for even one entry. The current segment is empty, so keep using it.
-      assert(old.sizeBytes === 0, `cannot roll non-empty segment ${base} of ${this.#directory.path} at its own base offset`);
+      assert(
+        old.sizeBytes === 0,
+        `cannot roll non-empty segment ${base} of ${this.#directory.path} at its own base offset`,
+      );
       return;
     }
-    if (!this.#beginsDurably) this.#context.disk.syncDirectorySync(this.#directory.path);
-    this.#beginsDurably = true;
+    if (!this.#firstSegmentDurable) this.#context.disk.syncDirectorySync(this.#directory.path);
+    this.#firstSegmentDurable = true;
     old.deactivate();
     this.queue.afterWritten(old, (error) => {
       if (error === undefined) this.#trim(old);
@@ -202,11 +205,11 @@ export class LogEnd {
   saveEpochs(): void {
     if (!this.epochs.changed) return;
     this.epochs.changed = false;
-    this.#epochSaver.request();
+    this.#epochWriter.request();
   }
 
   /** Resets the log end offset after segments were truncated or replaced. No writes may be pending. */
-  moveBack(offset: number, producers: ProducerState): void {
+  resetEndOffset(offset: number, producers: ProducerState): void {
     this.offset = offset;
     this.producers = producers;
     this.producers.endOffset = offset;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { errorCode } from "../../../lib/error.ts";
 import { BATCH_HEADER_BYTES, declaredBatchSize } from "../../records/batch.ts";
-import { LogBench } from "../testing.ts";
+import { LogFixture } from "../testing.ts";
 
 /** Tests reads of a closed segment with a flipped bit. Nothing revalidates such a segment before it is read. */
 
@@ -9,18 +9,18 @@ const BATCHES = 12;
 const SEGMENT = "00000000000000000000.log";
 
 /** A log of several segments with nothing cached in memory. */
-function bench(): LogBench {
-  const log = new LogBench({ segmentBytes: 600, indexIntervalBytes: 1 }, { tailBytesMax: 0, cacheBytesMax: 0 });
+function fixture(): LogFixture {
+  const log = new LogFixture({ segmentBytes: 600, indexIntervalBytes: 1 }, { tailBytesMax: 0, cacheBytesMax: 0 });
   for (let count = 0; count < BATCHES; count++) log.append({ count: 2, bytes: 40, timestamp: 1000 * count });
   return log;
 }
 
 /** Runs each kind of read that clients and followers use. Returns the outcomes, with errors as their codes. */
-async function serve(log: LogBench): Promise<string[]> {
+async function serve(log: LogFixture): Promise<string[]> {
   const outcomes: string[] = [];
-  const asked = async (question: Promise<unknown>): Promise<void> => {
+  const record = async (request: Promise<unknown>): Promise<void> => {
     outcomes.push(
-      await log.settle(question).then(
+      await log.settle(request).then(
         () => "answered",
         (error: unknown) => errorCode(error) ?? `no code: ${String(error)}`,
       ),
@@ -29,26 +29,26 @@ async function serve(log: LogBench): Promise<string[]> {
   for (let offset = 0; offset <= log.log.endOffset; offset++) {
     for (const maxBytes of [1, 200, 100_000])
       for (const minOneMessage of [true, false])
-        await asked(log.log.read({ offset, maxBytes, maxOffset: log.log.endOffset, minOneMessage }));
+        await record(log.log.read({ offset, maxBytes, maxOffset: log.log.endOffset, minOneMessage }));
   }
-  for (const timestamp of [0, 1500, 100_000]) await asked(log.log.offsetForTimestamp(timestamp));
+  for (const timestamp of [0, 1500, 100_000]) await record(log.log.offsetForTimestamp(timestamp));
   return outcomes;
 }
 
 test.each([0, 1])(
   "with any header bit of batch %i flipped, reads succeed or fail with an error code, and other segments still work",
   async (batch) => {
-    const content = bench().content(SEGMENT);
+    const content = fixture().content(SEGMENT);
     const sizeBytes = declaredBatchSize(content, 0, content.length);
     const problems: string[] = [];
     let changed = 0;
     for (let bit = 0; bit < 8 * BATCH_HEADER_BYTES; bit++) {
-      const log = bench();
+      const log = fixture();
       const before = (await log.readAll()).join();
-      const rotten = Buffer.from(content);
+      const corrupted = Buffer.from(content);
       const byte = batch * sizeBytes + (bit >> 3);
-      rotten.writeUInt8(rotten.readUInt8(byte) ^ (1 << (bit & 7)), byte);
-      log.write(SEGMENT, rotten);
+      corrupted.writeUInt8(corrupted.readUInt8(byte) ^ (1 << (bit & 7)), byte);
+      log.write(SEGMENT, corrupted);
       problems.push(
         ...(await serve(log)).filter((outcome) => outcome.startsWith("no code")),
         ...log.context.ioErrors.map(String),

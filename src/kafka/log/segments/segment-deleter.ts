@@ -6,7 +6,7 @@ import type { Segment } from "./segment.ts";
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
 /** Renames segments that were removed from their log to `.deleted`, and deletes their files after a delay. */
-export class SegmentBin {
+export class SegmentDeleter {
   readonly #timers: Timers;
   readonly #background: (task: () => Promise<void>) => void;
   readonly #waiting = new Map<Timer, readonly Segment[]>();
@@ -16,7 +16,7 @@ export class SegmentBin {
     this.#background = background;
   }
 
-  throwAway(segments: readonly Segment[], delayMs: number): void {
+  scheduleDeletion(segments: readonly Segment[], delayMs: number): void {
     const timer = this.#timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
       this.#background(async () => {
         for (const segment of segments) await segment.remove();

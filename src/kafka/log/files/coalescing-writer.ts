@@ -4,7 +4,7 @@ import type { TaskGroup } from "../../../lib/task-group.ts";
  * Keeps a file up to date in the background. One write runs at a time, and requests that arrive during it share the
  * next one. `write` must save the state at the time it is called.
  */
-export class Saver {
+export class CoalescingWriter {
   readonly #tasks: TaskGroup;
   readonly #write: () => Promise<void>;
   #wanted = false;
