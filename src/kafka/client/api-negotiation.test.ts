@@ -20,14 +20,14 @@ function versionOf(range: readonly [number, number] | undefined, bounds = {}): n
   }
 }
 
-test("the version is the highest that the messages, the broker and the caller have", () => {
+test("picks the highest version supported by the schema, the broker and the caller", () => {
   expect(versionOf([0, 11])).toBe(11);
   expect(versionOf([0, 99])).toBe(fetch.request.versions.last);
   expect(versionOf([0, 11], { last: 10 })).toBe(10);
   expect(versionOf([4, 11], { first: 4, last: 4 })).toBe(4);
 });
 
-test("where there is no such version, or the broker does not have the API, it is ERR_UNSUPPORTED_VERSION", () => {
+test("throws ERR_UNSUPPORTED_VERSION if there is no common version or the broker lacks the API", () => {
   for (const [range, bounds] of [
     [undefined, {}],
     [[12, 13], { last: 11 }],
@@ -37,7 +37,7 @@ test("where there is no such version, or the broker does not have the API, it is
     expect(versionOf(range, bounds)).toBe("ERR_UNSUPPORTED_VERSION");
 });
 
-test("a connection asks ApiVersions 3 first, and sends what both have", async () => {
+test("tries ApiVersions v3 first, then sends the common version", async () => {
   const cluster = await ScriptedCluster.start(1);
   cluster.serve(listGroups, 0, 2);
   cluster.every(listGroups, () => ({ errorCode: 0, groups: [] }));
@@ -56,7 +56,7 @@ test("a connection asks ApiVersions 3 first, and sends what both have", async ()
   expect([version, cluster.asked]).toEqual([2, ["1: ApiVersions 3", "1: ListGroups 2"]]);
 });
 
-test("a broker that answers ApiVersions 3 with version 0's body is asked for version 0", async () => {
+test("falls back to ApiVersions v0 when the broker responds to v3 with a v0 body", async () => {
   const world = new World({ seed: 3 });
   const [old, client] = [world.addNode("old"), world.addNode("client")];
   const asked: number[] = [];

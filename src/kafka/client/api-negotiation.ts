@@ -7,22 +7,22 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { apiVersions } from "../protocol/messages/api-versions.ts";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
 
-/** What a broker serves, by API key. */
+/** The versions that a broker supports, by API key. */
 export type ServedVersions = ReadonlyMap<number, VersionRange>;
 
-/** Bounds of the caller's own, beside those of the messages and of the broker. */
+/** The caller's version limits, applied on top of the schema's and the broker's. */
 export interface VersionBounds {
   readonly first?: number;
   readonly last?: number;
 }
 
 export interface Answer<A extends Api> {
-  /** In which the request went. */
+  /** The API version used for the request. */
   readonly version: number;
   readonly response: Decoded<A["response"]>;
 }
 
-/** The highest version that all sides have. Throws ERR_UNSUPPORTED_VERSION where there is none. */
+/** The highest version that both sides support. Throws ERR_UNSUPPORTED_VERSION if there is none. */
 export function commonVersion(
   api: Pick<Api, "key" | "name" | "request">,
   served: ServedVersions,
@@ -32,16 +32,17 @@ export function commonVersion(
   const own = api.request.versions;
   const version = Math.min(own.last, last, range?.last ?? -1);
   if (range !== undefined && version >= Math.max(own.first, first, range.first)) return version;
-  const theirs = range === undefined ? "does not serve it" : `serves its versions ${range.first} to ${range.last}`;
+  const theirs = range === undefined ? "does not support it" : `supports versions ${range.first} to ${range.last}`;
   throw new OperationalError(
     "ERR_UNSUPPORTED_VERSION",
-    `${api.name} can't be asked: this client has its versions ${Math.max(own.first, first)} to ${Math.min(own.last, last)}, and the broker ${theirs}`,
+    `cannot send ${api.name}: this client supports versions ${Math.max(own.first, first)} ` +
+      `to ${Math.min(own.last, last)}, but the broker ${theirs}`,
   );
 }
 
 /**
- * A connection to a broker that has said what it serves: ApiVersions 3 is asked first; a broker that does not have it
- * answers as version 0 does, which can't be read as version 3 (KIP-511), and is asked for version 0 over another connection.
+ * A connection whose API versions have been negotiated. It tries ApiVersions v3 first. A broker that does not support
+ * v3 responds in the v0 format, which fails to decode as v3 (KIP-511); the client then reconnects and uses v0.
  */
 export class NegotiatedConnection {
   readonly served: ServedVersions;
@@ -52,7 +53,7 @@ export class NegotiatedConnection {
     this.served = served;
   }
 
-  /** Rejects as `BrokerConnection.connect` and `send` do, or with ERR_UNSUPPORTED_VERSION. */
+  /** Rejects like `BrokerConnection.connect` and `send`, or with ERR_UNSUPPORTED_VERSION. */
   static async connect(host: Host, options: BrokerConnectionOptions): Promise<NegotiatedConnection> {
     try {
       return await open(host, options, NEWEST);
@@ -66,7 +67,7 @@ export class NegotiatedConnection {
     return this.#connection.closed;
   }
 
-  /** `request` builds it for the version in which it goes. */
+  /** `request` builds the request for the negotiated version. */
   async send<A extends Api>(
     api: A,
     request: (version: number) => Input<A["request"]>,
@@ -76,7 +77,7 @@ export class NegotiatedConnection {
     return { version, response: await this.#connection.send(api, version, request(version), options.timeoutMs) };
   }
 
-  /** As `send`, of a request that is never answered; returns the version in which it went. */
+  /** Like `send`, for a request that has no response. Returns the version used. */
   post<A extends Api>(api: A, request: (version: number) => Input<A["request"]>, versions?: VersionBounds): number {
     const version = commonVersion(api, this.served, versions);
     this.#connection.post(api, version, request(version));
@@ -90,7 +91,7 @@ export class NegotiatedConnection {
 
 const NEWEST = apiVersions.request.versions.last;
 const OLDEST = 0;
-/** As Apache's clients say where they do not know. */
+/** What Apache's clients report when they do not know their version. */
 const SOFTWARE_VERSION = "unknown";
 
 async function open(host: Host, options: BrokerConnectionOptions, version: number): Promise<NegotiatedConnection> {
@@ -103,7 +104,7 @@ async function open(host: Host, options: BrokerConnectionOptions, version: numbe
     if (code !== ErrorCode.NONE)
       throw new OperationalError(
         "ERR_UNSUPPORTED_VERSION",
-        `${options.host}:${options.port} answers ${errorName(code)} to ApiVersions ${version}`,
+        `${options.host}:${options.port} returned ${errorName(code)} for ApiVersions ${version}`,
       );
     return new NegotiatedConnection(
       connection,

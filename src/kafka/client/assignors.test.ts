@@ -21,7 +21,7 @@ function assigned(
   );
 }
 
-test("range gives each a run of each topic, the first ones one more", () => {
+test("range gives each member a contiguous range per topic, with extras to the first members", () => {
   expect(assigned(rangeAssignor, [member("b", "t"), member("a", "tu"), member("c", "u")], { t: 3, u: 2 })).toEqual({
     a: "t0 t1 u0",
     b: "t2",
@@ -34,7 +34,7 @@ test("range gives each a run of each topic, the first ones one more", () => {
   });
 });
 
-test("round robin goes around over all topics, past those who do not subscribe", () => {
+test("round robin cycles across all topics and skips members that do not subscribe", () => {
   expect(assigned(roundRobinAssignor, [member("b", "tu"), member("a", "tu")], { t: 3, u: 3 })).toEqual({
     a: "t0 t2 u1",
     b: "t1 u0 u2",
@@ -45,12 +45,12 @@ test("round robin goes around over all topics, past those who do not subscribe",
   });
 });
 
-test("static members come first, by instance id, whatever their member ids are", () => {
+test("static members come first, ordered by instance ID regardless of member ID", () => {
   const members = [member("a", "t"), member("z", "t", "i1"), member("b", "t", "i2")];
   expect(assigned(rangeAssignor, members, { t: 3 })).toEqual({ z: "t0", b: "t1", a: "t2" });
 });
 
-test("of a topic that does not exist nobody gets anything, and everybody is in the assignment", () => {
+test("an unknown topic assigns nothing, and every member gets an entry", () => {
   for (const assignor of [rangeAssignor, roundRobinAssignor])
     expect(assigned(assignor, [member("a", "x"), member("b", "xt")], { t: 1 })).toEqual({ a: "", b: "t0" });
 });

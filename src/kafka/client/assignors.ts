@@ -1,16 +1,16 @@
 import type { TopicPartition } from "./kafka-client.ts";
 
-/** A member as the leader sees it. */
+/** A group member as seen by the group leader. */
 export interface Subscriber {
   readonly memberId: string;
   readonly instanceId: string | null;
   readonly topics: readonly string[];
 }
 
-/** How a leader shares out partitions; `name` is what members agree on. */
+/** A partition assignment strategy. `name` is the protocol name that members agree on. */
 export interface Assignor {
   readonly name: string;
-  /** By member id, every member; of a topic without partitions nobody gets any. */
+  /** Returns an entry for every member, keyed by member ID. Topics missing from `partitions` are skipped. */
   assign(
     members: readonly Subscriber[],
     partitions: ReadonlyMap<string, readonly number[]>,
@@ -18,8 +18,8 @@ export interface Assignor {
 }
 
 /**
- * Topic by topic, each member a run of neighbours, the first ones one more where it does not come out even.
- * Source: clients/…/consumer/RangeAssignor.java.
+ * Gives each member a contiguous range of each topic's partitions. If they do not divide evenly, the first members get
+ * one extra. Source: clients/…/consumer/RangeAssignor.java.
  */
 export const rangeAssignor: Assignor = {
   name: "range",
@@ -42,7 +42,7 @@ export const rangeAssignor: Assignor = {
 };
 
 /**
- * All partitions of all topics in turn to the next member that subscribes to the topic.
+ * Assigns the partitions of all topics in turn, each to the next member that subscribes to its topic.
  * Source: clients/…/consumer/RoundRobinAssignor.java.
  */
 export const roundRobinAssignor: Assignor = {
@@ -70,7 +70,10 @@ function topicsOf(members: readonly Subscriber[]): string[] {
   return [...new Set(members.flatMap(({ topics }) => topics))].toSorted(compare);
 }
 
-/** Static members first, by instance id, so that a restart changes nothing; the others by member id. Source: AbstractPartitionAssignor.MemberInfo. */
+/**
+ * Sorts static members first, by instance ID, so that a restart keeps their assignment; then the others by member ID.
+ * Source: AbstractPartitionAssignor.MemberInfo.
+ */
 function inOrder(members: readonly Subscriber[]): Subscriber[] {
   return members.toSorted((a, b) => {
     if (a.instanceId !== null && b.instanceId !== null) return compare(a.instanceId, b.instanceId);

@@ -9,7 +9,7 @@ import type { Api } from "../protocol/api.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../protocol/header.ts";
 
-/** A response larger than any that a broker sends is a stream out of step. */
+/** No broker sends a larger response, so a larger length means that the stream is out of sync. */
 const RESPONSE_BYTES_MAX = 0x7fff_ffff;
 
 export interface BrokerConnectionOptions {
@@ -18,7 +18,7 @@ export interface BrokerConnectionOptions {
   readonly clientId: string;
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
-  /** Large responses lie in buffers of the host's pool: who is done with one may release it, by any view of it. */
+  /** Read large responses into the host's pooled buffers. The caller may release a buffer through any view of it. */
   readonly lendsResponses?: boolean;
 }
 
@@ -32,8 +32,8 @@ interface Waiting {
 }
 
 /**
- * One connection to one broker: requests go out as they are sent, responses come back in the same order. A request
- * that is not answered in time, or out of order, ends the connection and every request that waits on it.
+ * One connection to one broker. Requests are pipelined, and responses arrive in request order. A timeout or an
+ * out-of-order response closes the connection and fails all requests in flight.
  */
 export class BrokerConnection {
   readonly #host: Host;
@@ -74,7 +74,10 @@ export class BrokerConnection {
     return this.#failure !== undefined;
   }
 
-  /** Rejects where the connection ends, or no answer comes within `timeoutMs` (REQUEST_TIMED_OUT); an error code in the response is a value. */
+  /**
+   * Rejects if the connection closes or no response arrives within `timeoutMs` (REQUEST_TIMED_OUT). An error code in
+   * the response does not cause a rejection.
+   */
   send<A extends Api>(
     api: A,
     version: number,
@@ -85,12 +88,12 @@ export class BrokerConnection {
     const { correlationId, chunks } = this.#encode(api, version, request);
     return new Promise((resolve, reject) => {
       const timer = this.#host.timers.after(timeoutMs, () => {
-        // What is given up, and may be sent again, should not be delivered all the same.
+        // Reset the connection so that a timed-out request, which may be retried, is not delivered late.
         this.#connection.reset();
         this.#end(
           new OperationalError(
             "REQUEST_TIMED_OUT",
-            `${this.#options.host}:${this.#options.port} did not answer ${api.name} within ${timeoutMs} ms`,
+            `${this.#options.host}:${this.#options.port} did not respond to ${api.name} within ${timeoutMs} ms`,
           ),
         );
       });
@@ -99,14 +102,14 @@ export class BrokerConnection {
     });
   }
 
-  /** A request that is never answered: Produce with acks 0. Throws where the connection has ended. */
+  /** Sends a request that has no response (Produce with acks=0). Throws if the connection is closed. */
   post<A extends Api>(api: A, version: number, request: Input<A["request"]>): void {
     if (this.#failure !== undefined) throw this.#failure;
     for (const chunk of this.#encode(api, version, request).chunks) this.#connection.write(chunk);
   }
 
   close(): void {
-    this.#end(new OperationalError("ECONNABORTED", "the connection was closed from this side"));
+    this.#end(new OperationalError("ECONNABORTED", "the connection was closed locally"));
   }
 
   #encode<A extends Api>(
@@ -133,7 +136,7 @@ export class BrokerConnection {
       this.#end(
         new OperationalError(
           "EPROTO",
-          `${this.#options.host}:${this.#options.port} sent a frame of ${this.#decoder.refusedLength} bytes`,
+          `${this.#options.host}:${this.#options.port} sent an invalid frame length of ${this.#decoder.refusedLength} bytes`,
         ),
       );
   }
@@ -141,7 +144,7 @@ export class BrokerConnection {
   #answer(frame: Buffer): void {
     const waiting = this.#waiting.shift();
     if (waiting === undefined) {
-      this.#outOfStep("a response that nothing waits for");
+      this.#outOfStep("a response with no request in flight");
       return;
     }
     waiting.timer.cancel();
@@ -155,8 +158,8 @@ export class BrokerConnection {
       }
     }
     const what = reader.bad
-      ? `a ${waiting.api.name} response that can't be read`
-      : `response ${header.correlationId} in the place of ${waiting.correlationId}`;
+      ? `a malformed ${waiting.api.name} response`
+      : `a response with correlation ID ${header.correlationId} instead of ${waiting.correlationId}`;
     waiting.reject(this.#outOfStep(what));
   }
 

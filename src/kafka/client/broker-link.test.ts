@@ -4,7 +4,7 @@ import { errorCode } from "../../lib/error.ts";
 import { apiVersions } from "../protocol/messages/api-versions.ts";
 import { BrokerLink } from "./broker-link.ts";
 
-test("a link that is closed while it connects rejects what waits at once, and leaves no connection", async () => {
+test("closing while connecting rejects pending requests immediately and leaks no connection", async () => {
   const world = new World({ seed: 9 });
   const far = world.addNode("far");
   const near = world.addNode("near");

@@ -4,13 +4,13 @@ import { OperationalError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
 
-/** A way to one broker: connected when it is first needed, and again after a failure. */
+/** A lazy connection to one broker: it connects on first use and reconnects after a failure. */
 export class BrokerLink {
   readonly #host: Host;
   readonly #options: BrokerConnectionOptions;
   #connection: BrokerConnection | undefined;
   #connecting: Promise<BrokerConnection> | undefined;
-  /** Gives up a connection that is being made. */
+  /** Aborts the connection attempt in progress. */
   #abandon: ((error: Error) => void) | undefined;
   #closed = false;
 
@@ -19,13 +19,13 @@ export class BrokerLink {
     this.#options = options;
   }
 
-  /** Rejects where the broker can't be reached or does not answer in time. */
+  /** Rejects if the broker is unreachable or does not respond in time. */
   async send<A extends Api>(api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]>> {
     const connection = await this.#connect();
     return connection.send(api, version, request);
   }
 
-  /** What is under way rejects, now. */
+  /** Requests in flight reject immediately. */
   close(): void {
     this.#closed = true;
     this.#connection?.close();
@@ -56,5 +56,5 @@ export class BrokerLink {
 }
 
 function closedHere(): OperationalError {
-  return new OperationalError("ECONNABORTED", "the link was closed from this side");
+  return new OperationalError("ECONNABORTED", "the broker link was closed locally");
 }

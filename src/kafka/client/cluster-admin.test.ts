@@ -20,7 +20,7 @@ async function stage(brokers = 3) {
 
 const codeOf = (promise: Promise<unknown>): Promise<string | undefined> => promise.then(() => undefined, errorCode);
 
-test("topics come by name, partitions by number, with what is being moved; internal ones where they are asked for", async () => {
+test("lists sorted topics and partitions with reassignments, and internal topics on request", async () => {
   const { cluster, admin } = await stage();
   cluster.topics = [
     topicLedBy("b", [1, -1]),
@@ -67,7 +67,7 @@ test("topics come by name, partitions by number, with what is being moved; inter
   ]);
 });
 
-test("a cluster that does not tell of reassignments, or may not, has none; a controller that is none any more is looked for", async () => {
+test("reports no reassignments if unsupported or unauthorized, and follows a moved controller", async () => {
   const { cluster, admin } = await stage();
   cluster.topics = [topicLedBy("a", [3])];
   const refuse = (code: number) => ({ throttleTimeMs: 0, errorCode: code, errorMessage: null, topics: [] });
@@ -90,7 +90,7 @@ test("a cluster that does not tell of reassignments, or may not, has none; a con
   expect(await cluster.world.settle(new ClusterAdmin(cluster.client()).topics({ internal: false }))).toHaveLength(1);
 });
 
-test("a topic is made by the controller, with the broker's defaults for what is not said, or as it is assigned", async () => {
+test("creates a topic on the controller, with broker defaults or an explicit assignment", async () => {
   const { cluster, admin } = await stage();
   cluster.controllerId = 2;
   const asked: unknown[] = [];
@@ -142,7 +142,7 @@ test("a topic is made by the controller, with the broker's defaults for what is 
     "no such key",
     "TOPIC_ALREADY_EXISTS",
   ]);
-  // Before version 4, -1 is no number of partitions.
+  // Before version 4, -1 is not a valid partition count.
   cluster.serve(createTopics, 0, 3);
   const old = new ClusterAdmin(cluster.client());
   expect(await cluster.world.settle(codeOf(old.createTopic({ name: "t", partitions: 1 })))).toBe(
@@ -153,7 +153,7 @@ test("a topic is made by the controller, with the broker's defaults for what is 
   );
 });
 
-test("changes follow the controller, and are sent again after a failure, until the time is over", async () => {
+test("follows the controller and retries failed changes until the timeout", async () => {
   const { cluster, admin } = await stage();
   const make = (code: number) => ({ topics: [{ name: "t", errorCode: code, errorMessage: null }] });
   cluster.on(1, createTopics, () => {
@@ -174,7 +174,7 @@ test("changes follow the controller, and are sent again after a failure, until t
   });
 });
 
-test("topics are deleted by name in both shapes of the request", async () => {
+test("deletes topics by name in both request formats", async () => {
   for (const last of [5, 6]) {
     const { cluster, admin } = await stage(1);
     cluster.serve(deleteTopics, 0, last);
@@ -194,7 +194,7 @@ test("topics are deleted by name in both shapes of the request", async () => {
   }
 });
 
-test("partitions are added, with or without an assignment", async () => {
+test("adds partitions with or without an assignment", async () => {
   const { cluster, admin } = await stage(1);
   const asked: unknown[] = [];
   cluster.every(createPartitions, ({ topics: [topic], validateOnly }) => {
@@ -217,7 +217,7 @@ test("partitions are added, with or without an assignment", async () => {
   ]);
 });
 
-test("settings of a broker are its own to tell and to change, others are any broker's; sources have names", async () => {
+test("sends broker config requests to that broker and others to any, and names config sources", async () => {
   const { cluster, admin } = await stage();
   const values = [
     {
@@ -321,7 +321,7 @@ test("settings of a broker are its own to tell and to change, others are any bro
   ]);
 });
 
-test("offsets are asked of each leader once, in the order of the question; what stays open is a code", async () => {
+test("requests offsets once per leader, keeps query order, and returns error codes for failures", async () => {
   const { cluster, admin } = await stage();
   cluster.topics = [topicLedBy("t", [1, 2, 1, -1])];
   cluster.every(listOffsets, ({ topics, isolationLevel }) => ({
@@ -363,7 +363,7 @@ test("offsets are asked of each leader once, in the order of the question; what 
   expect(cluster.world.nowMs - begun).toBeLessThan(500);
 });
 
-test("a leader that moves is followed within one question", async () => {
+test("follows a leader that moves during an offset lookup", async () => {
   const { cluster, admin } = await stage();
   cluster.topics = [topicLedBy("t", [1])];
   const answer = (code: number) => ({
@@ -379,7 +379,7 @@ test("a leader that moves is followed within one question", async () => {
   ]);
 });
 
-test("brokers of ours: topics are made, described, found to be there, and deleted", async () => {
+test("simulated brokers: creates, describes and deletes topics, and detects duplicates", async () => {
   const brokers = await SimulatedBrokers.start(2);
   const admin = new ClusterAdmin(brokers.client());
   const settle = <T>(promise: Promise<T>): Promise<T> => brokers.world.settle(promise);
@@ -417,7 +417,7 @@ test("brokers of ours: topics are made, described, found to be there, and delete
   ]);
 });
 
-test("brokers of ours: partitions are added, settings are changed and told with where they come from", async () => {
+test("simulated brokers: adds partitions, alters configs and describes their sources", async () => {
   const brokers = await SimulatedBrokers.start(2);
   const admin = new ClusterAdmin(brokers.client());
   const settle = <T>(promise: Promise<T>): Promise<T> => brokers.world.settle(promise);

@@ -16,9 +16,9 @@ import { refusal, type KafkaClient, type TopicPartition } from "./kafka-client.t
 import { partitionOffsets, type OffsetOptions, type OffsetPlace, type PartitionEnd } from "./partition-offsets.ts";
 
 export interface ClusterDescription {
-  /** Null: the broker does not say. */
+  /** Null if the broker does not report one. */
   readonly clusterId: string | null;
-  /** -1: none. */
+  /** -1 if there is no controller. */
   readonly controllerId: number;
   readonly brokers: readonly {
     readonly id: number;
@@ -30,43 +30,43 @@ export interface ClusterDescription {
 
 export interface PartitionDescription {
   readonly index: number;
-  /** -1: none. */
+  /** -1 if there is no leader. */
   readonly leader: number;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
-  /** Of a reassignment that is under way. */
+  /** Replicas being added and removed by a reassignment in progress. */
   readonly adding: readonly number[];
   readonly removing: readonly number[];
 }
 
 export interface TopicDescription {
   readonly name: string;
-  /** Of all zeros where the broker knows none. */
+  /** All zeros if the broker reports no topic ID. */
   readonly id: string;
   readonly internal: boolean;
-  /** By index. */
+  /** Sorted by index. */
   readonly partitions: readonly PartitionDescription[];
 }
 
 export interface NewTopic {
   readonly name: string;
-  /** Without it, the broker's default. */
+  /** Defaults to the broker's setting. */
   readonly partitions?: number | undefined;
   readonly replicationFactor?: number | undefined;
-  /** Instead of both: replicas of partition 0, 1, … */
+  /** The replicas of partition 0, 1, … Overrides `partitions` and `replicationFactor`. */
   readonly assignment?: readonly (readonly number[])[] | undefined;
   readonly configs?: ReadonlyMap<string, string>;
 }
 
 export interface NewPartitions {
   readonly topic: string;
-  /** How many there are to be, those that there are included. */
+  /** The new total, including existing partitions. */
   readonly count: number;
-  /** Replicas of each that is added. */
+  /** The replicas of each new partition. */
   readonly assignment?: readonly (readonly number[])[] | undefined;
 }
 
-/** `message` is the broker's own, where it gave one. */
+/** `message` is the broker's error message, if any. */
 export interface Outcome {
   readonly code: number;
   readonly message: string | null;
@@ -76,7 +76,7 @@ export type ConfigResourceType = "topic" | "broker" | "broker-logger";
 
 export interface ConfigResource {
   readonly type: ConfigResourceType;
-  /** A broker's id; "": what all brokers share. */
+  /** A topic name or broker ID; "" means the cluster-wide broker defaults. */
   readonly name: string;
 }
 
@@ -89,13 +89,13 @@ export interface ConfigValue {
 export interface DescribedConfig extends ConfigValue {
   readonly readOnly: boolean;
   readonly sensitive: boolean;
-  /** From the one that counts to the default. */
+  /** In order of precedence, from the effective value to the default. */
   readonly synonyms: readonly ConfigValue[];
 }
 
 export interface ConfigAnswer extends Outcome {
   readonly resource: ConfigResource;
-  /** In the order of the answer. */
+  /** In response order. */
   readonly entries: readonly DescribedConfig[];
 }
 
@@ -120,25 +120,25 @@ const RESOURCE_TYPES: Readonly<Record<ConfigResourceType, number>> = { topic: 2,
 /** clients/…/admin/AlterConfigOp.java, OpType. */
 const CHANGES: Readonly<Record<ConfigChange["kind"], number>> = { set: 0, delete: 1, append: 2, subtract: 3 };
 
-/** From here on CreateTopics takes -1 for the broker's defaults (KIP-464). */
+/** The first CreateTopics version that accepts -1 for the broker's defaults (KIP-464). */
 const DEFAULTS_FROM = 4;
-/** From here on DeleteTopics takes names or ids. */
+/** The first DeleteTopics version that accepts topic names or IDs. */
 const TOPIC_STATES_FROM = 6;
-/** From here on DescribeConfigs tells sources and synonyms. */
+/** The first DescribeConfigs version that returns sources and synonyms. */
 const SOURCES_FROM = 1;
 const BROKERS_DEFAULT = -1;
-/** What an answer takes beyond the work that it waits for. */
+/** Added to the operation's timeout to get the request timeout. */
 const GRACE_MS = 5000;
 
 export interface ClusterAdminOptions {
-  /** How long the cluster may take over one change. */
+  /** How long the cluster may take for one operation. */
   readonly timeoutMs?: number;
 }
 
 /**
- * What people ask of a cluster's topics and settings. Error codes of single topics and resources are values; what
- * rejects is operational, or carries the name of the error code that a whole request was refused with. A request whose
- * answer was lost is sent again: a topic that was made by the first one then exists already, as with Apache's client.
+ * Admin operations on topics and configs. Per-topic and per-resource error codes are returned as values. Methods reject
+ * on an operational failure, or with the name of a top-level error code. A request whose response was lost is retried,
+ * so a topic created by the first attempt is reported as already existing, as with Apache's client.
  */
 export class ClusterAdmin {
   readonly #client: KafkaClient;
@@ -160,7 +160,7 @@ export class ClusterAdmin {
     };
   }
 
-  /** All of them, by name. */
+  /** All topics, sorted by name. */
   async topics({ internal }: { readonly internal: boolean }): Promise<TopicDescription[]> {
     const [{ topics }, reassigned] = await Promise.all([this.#client.metadata(null), this.#reassignments()]);
     const described = topics
@@ -211,10 +211,10 @@ export class ClusterAdmin {
       ({ topics }) => topics,
       usesDefaults ? { first: DEFAULTS_FROM } : {},
     );
-    return outcomeOf(must(result, `the answer for topic ${name}`));
+    return outcomeOf(must(result, `the result for topic ${name}`));
   }
 
-  /** By name. */
+  /** Returns the results keyed by topic name. */
   async deleteTopics(names: readonly string[]): Promise<ReadonlyMap<string, Outcome>> {
     const results = await this.#asController(
       deleteTopics,
@@ -239,10 +239,10 @@ export class ClusterAdmin {
       () => ({ topics: [{ name: topic, count, assignments }], timeoutMs: this.#timeoutMs, validateOnly }),
       ({ results }) => results,
     );
-    return outcomeOf(must(result, `the answer for topic ${topic}`));
+    return outcomeOf(must(result, `the result for topic ${topic}`));
   }
 
-  /** In the order of `resources`: of a broker it is asked itself, of the others any broker. */
+  /** Returns results in the order of `resources`. A broker's config is requested from that broker, others from any. */
   async describeConfigs(
     resources: readonly ConfigResource[],
     { synonyms }: { readonly synonyms: boolean },
@@ -275,7 +275,7 @@ export class ClusterAdmin {
               ({ resourceType, resourceName }) =>
                 resourceType === RESOURCE_TYPES[resource.type] && resourceName === resource.name,
             ),
-            `the settings of ${resource.type} ${resource.name}`,
+            `the config of ${resource.type} ${resource.name}`,
           );
           const entries = told.configs.map((entry): DescribedConfig => ({
             name: entry.name,
@@ -289,12 +289,10 @@ export class ClusterAdmin {
         }
       }),
     );
-    return resources.map((resource) =>
-      must(answers.get(resource), `the settings of ${resource.type} ${resource.name}`),
-    );
+    return resources.map((resource) => must(answers.get(resource), `the config of ${resource.type} ${resource.name}`));
   }
 
-  /** All of the changes, or none. */
+  /** Applies all of the changes or none. */
   async alterConfigs(
     resource: ConfigResource,
     changes: readonly ConfigChange[],
@@ -311,10 +309,10 @@ export class ClusterAdmin {
         validateOnly,
       })),
     );
-    return outcomeOf(must(response.responses[0], `the answer for ${resource.type} ${resource.name}`));
+    return outcomeOf(must(response.responses[0], `the result for ${resource.type} ${resource.name}`));
   }
 
-  /** In the order of `partitions`. */
+  /** Returns results in the order of `partitions`. */
   offsets(
     partitions: readonly TopicPartition[],
     at: OffsetPlace,
@@ -327,7 +325,7 @@ export class ClusterAdmin {
     );
   }
 
-  /** Of all partitions that are being moved, by name; none where the cluster does not say. */
+  /** Reassignments in progress, keyed by `topic-partition`. Empty if the request is unsupported or unauthorized. */
   async #reassignments(): Promise<ReadonlyMap<string, Reassignment>> {
     const client = this.#client;
     try {
@@ -343,7 +341,7 @@ export class ClusterAdmin {
       );
       if (response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return new Map();
       if (response.errorCode !== ErrorCode.NONE)
-        throw refusal("the reassignments", response.errorCode, response.errorMessage);
+        throw refusal("failed to list partition reassignments", response.errorCode, response.errorMessage);
       return new Map(
         response.topics.flatMap(({ name, partitions }) =>
           partitions.map(
@@ -358,7 +356,7 @@ export class ClusterAdmin {
     }
   }
 
-  /** A change that only the controller makes; who is none any more says so, for every topic. */
+  /** Sends a request to the controller, and retries if a former controller returns NOT_CONTROLLER for the topics. */
   async #asController<A extends Api, R extends { readonly errorCode: number }>(
     api: A,
     request: (version: number) => Input<A["request"]>,
@@ -389,7 +387,7 @@ interface Reassignment {
 
 const STAYS: Reassignment = { adding: [], removing: [] };
 
-/** Who knows the resource: a broker what is its own. */
+/** The broker to send to: a broker's own config is known only to that broker. */
 function responsible({ type, name }: ConfigResource): number | "any" {
   return type === "topic" || name === "" ? "any" : Number(name);
 }
@@ -408,7 +406,7 @@ function outcomeOf({
   return { code, message: message === "" ? null : message };
 }
 
-/** What an outcome says to people: the broker's words, or else the code's name. */
+/** The broker's error message, or else the name of the error code. */
 export function outcomeText({ code, message }: Outcome): string {
   return message ?? errorName(code);
 }

@@ -29,7 +29,7 @@ const defaults = {
   metadataMaxAgeMs: 60_000,
 } as const;
 
-/** A partition of one broker's topic: one record an offset, from `start` on. */
+/** A scripted partition log: one record per offset, starting at `start`. */
 interface Log {
   start: number;
   readonly values: string[];
@@ -119,7 +119,7 @@ function endOf(log: Log | undefined): number {
 const all: ConsumerSource = { kind: "topics", topics: ["t"] };
 const codeOf = (promise: Promise<unknown>): Promise<string | undefined> => promise.then(() => undefined, errorCode);
 
-test("all partitions of a topic are read from where the policy says, and on as records come; nothing comes within the time: nothing", async () => {
+test("reads all partitions from the reset position, follows new records, and returns none on timeout", async () => {
   const { cluster, consumer, logs, poll } = await stage(all, {}, [1, 2]);
   logs[0]?.values.push("a", "b");
   logs[1]?.values.push("c");
@@ -134,7 +134,7 @@ test("all partitions of a topic are read from where the policy says, and on as r
   expect([consumer.assignment.length, consumer.position({ topic: "t", partition: 0 })]).toEqual([2, 3]);
 });
 
-test("given partitions are read from their offset, others from the latest one", async () => {
+test("reads given partitions from their offset, or from the latest offset if none is given", async () => {
   const { logs, poll } = await stage(
     {
       kind: "partitions",
@@ -153,7 +153,7 @@ test("given partitions are read from their offset, others from the latest one", 
   expect(await poll()).toEqual(["1/1 new"]);
 });
 
-test("a pattern means whole names, and the brokers' own topics only where it is said", async () => {
+test("a pattern matches whole names, and internal topics only when enabled", async () => {
   for (const [pattern, internal, expected] of [
     [/t|tt/, false, ["t", "tt"]],
     [/.*/, false, ["t", "tt", "ttt"]],
@@ -171,7 +171,7 @@ test("a pattern means whole names, and the brokers' own topics only where it is 
   }
 });
 
-test("partitions and topics that come later are found, and read from their start", async () => {
+test("discovers new partitions and topics and reads them from the beginning", async () => {
   const { cluster, logs, poll, troubles } = await stage(
     { kind: "topics", topics: ["t"] },
     { metadataMaxAgeMs: 500, reset: "latest" },
@@ -191,7 +191,7 @@ test("partitions and topics that come later are found, and read from their start
   expect([troubles, late.troubles[0]]).toEqual([[], "UNKNOWN_TOPIC_OR_PARTITION"]);
 });
 
-test("a leader that moves, or goes down, is followed without a gap or a repetition, and not asked again and again", async () => {
+test("follows a moved or failed leader without gaps, duplicates or busy retries", async () => {
   const { cluster, logs, fetched, codes, poll } = await stage(all);
   logs[0]?.values.push("a");
   expect(await poll()).toEqual(["0/0 a"]);
@@ -213,7 +213,7 @@ test("a leader that moves, or goes down, is followed without a gap or a repetiti
   expect(rest).toEqual(["0/2 c"]);
 });
 
-test("an offset that is not there any more follows the policy: from the start, from the end, or an error that stays", async () => {
+test("applies the reset policy to an out-of-range offset: earliest, latest or a permanent error", async () => {
   const source: ConsumerSource = { kind: "partitions", partitions: [{ topic: "t", partition: 0, offset: 1 }] };
   const earliest = await stage(source);
   Object.assign(earliest.logs[0] as Log, { start: 5, values: ["f"] });
@@ -232,7 +232,7 @@ test("an offset that is not there any more follows the policy: from the start, f
   expect(await nowhere.cluster.world.settle(codeOf(nowhere.consumer.poll(1000)))).toBe("ERR_NO_OFFSET");
 });
 
-test("records that were lost with their leader are read over: from where the logs part", async () => {
+test("resumes from the divergence point after records are lost in a leader change", async () => {
   const { cluster, logs, fetched, poll } = await stage(all);
   logs[0]?.values.push("a", "b", "c");
   expect(await poll()).toHaveLength(3);
@@ -272,7 +272,7 @@ test("records that were lost with their leader are read over: from where the log
   expect(fetched.at(-1)?.lastFetchedEpoch).toBe(7);
 });
 
-test("what lasts is told by every poll; a closed consumer says so, and a poll that waits ends", async () => {
+test("every poll rejects after a fatal error or close, and close ends a waiting poll", async () => {
   const { cluster, consumer, codes } = await stage(all);
   codes.push(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   for (let times = 0; times < 2; times++)
@@ -311,7 +311,7 @@ const group = (groupId: string, more: Partial<GroupChoice> = {}): GroupChoice =>
   ...more,
 });
 
-/** Polls until `count` records are there. */
+/** Polls until `count` records have arrived. */
 async function readOf(
   brokers: SimulatedBrokers,
   consumer: Consumer,
@@ -347,7 +347,7 @@ function write(client: KafkaClient, values: readonly string[], options: Partial<
 const numbers = (count: number, from = 0): string[] =>
   Array.from({ length: count }, (_, index) => String(from + index));
 
-test("brokers of ours: what is written in every codec, with every acks, is read, once and in order", async () => {
+test("simulated brokers: reads records of every codec and acks setting once and in order", async () => {
   const brokers = await SimulatedBrokers.start(1);
   const client = brokers.client();
   for (const [index, codec] of Object.values(Codec).entries())
@@ -362,7 +362,7 @@ test("brokers of ours: what is written in every codec, with every acks, is read,
   expect(headers.slice(0, 2)).toEqual([[{ key: "h", value: null }], "k"]);
 });
 
-test("brokers of ours: a leader is killed in the midst of writing and reading, and every record is there once", async () => {
+test("simulated brokers: delivers every record exactly once when a leader is killed under load", async () => {
   const brokers = await SimulatedBrokers.start(3, [
     "default.replication.factor=3",
     "min.insync.replicas=2",
@@ -392,7 +392,7 @@ test("brokers of ours: a leader is killed in the midst of writing and reading, a
   expect(await brokers.world.settle(consumer.poll(1000))).toEqual([]);
 });
 
-test("brokers of ours: a group goes on where its last member said that it was done, and only there", async () => {
+test("simulated brokers: a group resumes exactly after the last record marked as consumed", async () => {
   const brokers = await SimulatedBrokers.start(1);
   const client = brokers.client();
   await brokers.world.settle(write(client, numbers(10)));
@@ -406,7 +406,7 @@ test("brokers of ours: a group goes on where its last member said that it was do
     (await brokers.world.settle(admin.offsets("g"))).map(({ offset, leaderEpoch }) => [offset, leaderEpoch]),
   ).toEqual([[4, 0]]);
   expect((await brokers.world.settle(admin.describe(["g"])))[0]?.groupState).toBe("Empty");
-  // Without commits of its own, only what is asked for is committed.
+  // Without auto-commit, only explicit commits count.
   const second = new Consumer(client, { ...defaults, source: group("g") });
   expect(await readOf(brokers, second, 6, (record) => second.consumed(record))).toEqual(numbers(6, 4));
   await brokers.world.run({ forMs: 3000 });
@@ -416,7 +416,7 @@ test("brokers of ours: a group goes on where its last member said that it was do
   await brokers.world.settle(second.close());
 });
 
-test("brokers of ours: members share a topic out, take over from one that leaves, and from one that polls no more", async () => {
+test("simulated brokers: members share a topic and take over from one that leaves or stops polling", async () => {
   const brokers = await SimulatedBrokers.start(1);
   const client = brokers.client();
   await brokers.world.settle(write(client, ["x"]));
@@ -429,7 +429,7 @@ test("brokers of ours: members share a topic out, take over from one that leaves
   };
   await poll(one, two);
   expect([one.assignment.length, two.assignment.length]).toEqual([1, 1]);
-  // It sends heartbeats, but nobody takes its records.
+  // It still sends heartbeats, but is no longer polled.
   await poll(one);
   await poll(one);
   expect([one.assignment.length, two.assignment.length]).toEqual([2, 0]);

@@ -15,9 +15,9 @@ import { partitionOffsets, type OffsetPlace } from "./partition-offsets.ts";
 export type { ConsumedRecord } from "./fetched-batches.ts";
 
 export interface TopicChoice {
-  /** Names, or those that match as a whole name. */
+  /** Topic names, or a pattern that must match the whole name. */
   readonly topics: readonly string[] | RegExp;
-  /** Whether a pattern means the brokers' own topics too. */
+  /** Whether a pattern also matches internal topics. */
   readonly internal?: boolean;
 }
 
@@ -27,10 +27,10 @@ export interface GroupChoice extends TopicChoice {
   readonly instanceId?: string | undefined;
   readonly sessionTimeoutMs: number;
   readonly heartbeatMs: number;
-  /** Who does not poll for so long leaves the group; and so long may a rebalance take. */
+  /** The consumer leaves the group if it does not poll for this long. Also used as the rebalance timeout. */
   readonly pollIntervalMsMax: number;
   readonly assignors?: readonly Assignor[];
-  /** Undefined: only `commit` commits. */
+  /** Undefined disables auto-commit. */
   readonly autoCommitMs?: number | undefined;
 }
 
@@ -44,30 +44,30 @@ export type ConsumerSource =
 
 export interface ConsumerOptions {
   readonly source: ConsumerSource;
-  /** Where to begin without an offset, or where that offset is gone; "none" rejects. */
+  /** Where to start if there is no offset or it is out of range. With "none", `poll` rejects. */
   readonly reset: "earliest" | "latest" | "none";
   readonly readCommitted: boolean;
   readonly fetchBytesMin: number;
   readonly fetchBytesMax: number;
   readonly fetchWaitMs: number;
   readonly partitionBytesMax: number;
-  /** After so long topics and their partitions are asked for anew. */
+  /** The metadata refresh interval. */
   readonly metadataMaxAgeMs: number;
-  /** Whether asking for a topic may make it. */
+  /** Whether metadata requests may auto-create topics. */
   readonly createTopics?: boolean;
-  /** Told of what goes wrong and is tried again. */
+  /** Called for errors that are retried. */
   readonly onTrouble?: (error: Error) => void;
 }
 
-/** What is read of a partition, from when it is assigned until it is given up. */
+/** The state of a partition while it is assigned. */
 interface Reading extends TopicPartition {
-  /** Undefined until it is known where to begin. */
+  /** Undefined until the start offset is resolved. */
   position: number | undefined;
-  /** Of the last record read; -1: not known. */
+  /** The leader epoch of the last record read; -1 if unknown. */
   leaderEpoch: number;
-  /** Where to begin; "committed": as the group says. */
+  /** Where to start. "committed" means the group's committed offset. */
   start: OffsetPlace | "committed" | "none";
-  /** Its leader was not where it was thought to be, and is asked for anew. */
+  /** The cached leader is stale; fetching pauses until metadata is refreshed. */
   doubted: boolean;
   fetching: boolean;
   buffered: readonly ConsumedRecord[];
@@ -79,22 +79,22 @@ interface Consumed extends TopicPartition {
 }
 
 const RETRY_MS = 100;
-/** What only time brings about is looked for so often while a poll waits. */
+/** How often a waiting poll checks for time-based work. */
 const LOOK_AFTER_MS = 1000;
-/** Batches of format 2, and positions checked by their leader's epoch (KIP-595); topic ids come after. */
+/** Needs v2 record batches, and validates positions by leader epoch (KIP-595). Later versions use topic IDs. */
 const FETCH_VERSIONS = { first: 4, last: 12 } as const;
 const CHANNEL = "fetch";
-/** What an answer takes beyond the time that it may wait for records. */
+/** Added to the fetch wait time to get the request timeout. */
 const FETCH_GRACE_MS = 30_000;
 
-/** Of commits and heartbeats: the member has to join again. */
+/** Commit and heartbeat errors after which the member must rejoin. */
 const REJOIN: ReadonlySet<string> = new Set(["REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID"]);
 
 /**
- * Reads records of given partitions, of topics, or as a member of a group. All that has to be done is begun in `poll`,
- * and goes on behind it: fetches of partitions of which nothing is left, joins, heartbeats, commits. What is committed is
- * what the caller has said is `consumed`. Source: clients/…/consumer/KafkaConsumer.java and internals/{Fetcher,
- * ConsumerCoordinator}.java. Left out: fetch sessions, reading from followers, cooperative rebalances.
+ * Consumes given partitions, whole topics, or a group assignment. `poll` starts all work, which then continues in the
+ * background: fetches for partitions with empty buffers, joins, heartbeats and commits. Only records marked as
+ * `consumed` are committed. Not implemented: fetch sessions, fetching from followers, cooperative rebalancing.
+ * Source: clients/…/consumer/KafkaConsumer.java and internals/{Fetcher,ConsumerCoordinator}.java.
  */
 export class Consumer {
   readonly #client: KafkaClient;
@@ -103,16 +103,16 @@ export class Consumer {
   readonly #readings = new Map<string, Reading>();
   readonly #consumed = new Map<string, Consumed>();
   readonly #tasks: TaskGroup;
-  /** What is under way, or waits before it may be tried again. */
+  /** The kinds of task that are running or backing off. */
   readonly #busy = new Set<string>();
   readonly #timers = new Set<Timer>();
-  /** Of a pattern, or as they are named; and how many partitions each has. */
+  /** The subscribed topics (named or matched); `#shape` also encodes their partition counts. */
   #topics: readonly string[] = [];
   #shape = "";
-  /** As long as this member of the group owns it. */
+  /** Set while this member owns an assignment. */
   #assignment: Assignment | undefined;
   #mustJoin = true;
-  /** When topics are to be asked for next; undefined: they were never. */
+  /** When the next metadata refresh is due; undefined before the first one. */
   #learnAtMs: number | undefined;
   #polling = false;
   #heartbeatMs = 0;
@@ -140,20 +140,20 @@ export class Consumer {
     }
   }
 
-  /** What it reads now. */
+  /** The currently assigned partitions. */
   get assignment(): readonly TopicPartition[] {
     return [...this.#readings.values()].map(({ topic, partition }) => ({ topic, partition }));
   }
 
-  /** Where it reads on; undefined until it is known, and of what it does not read. */
+  /** The next offset to be returned; undefined if it is not yet known or the partition is not assigned. */
   position({ topic, partition }: TopicPartition): number | undefined {
     const reading = this.#readings.get(`${topic}-${partition}`);
     return reading?.buffered[0]?.offset ?? reading?.position;
   }
 
   /**
-   * The next records of one partition, as soon as there are any; none after `timeoutMs`. Rejects, from then on each
-   * time, with what another attempt would not mend: the name of an error code, or that there is no offset to begin at.
+   * Returns the next records of one partition as soon as there are any, or none after `timeoutMs`. After a
+   * non-retriable error (a protocol error code's name, or ERR_NO_OFFSET), this and every later call reject with it.
    */
   async poll(timeoutMs: number): Promise<readonly ConsumedRecord[]> {
     const { clock } = this.#client.host;
@@ -166,7 +166,7 @@ export class Consumer {
         this.#advance();
         const records = this.#take();
         if (records.length > 0) {
-          // The next ones may come while these are looked at.
+          // Prefetch while the caller processes these records.
           this.#advance();
           return records;
         }
@@ -180,14 +180,14 @@ export class Consumer {
     }
   }
 
-  /** The caller is done with the record, and with those before it in its partition: what a commit says. */
+  /** Marks the record, and all earlier ones in its partition, as processed and ready to commit. */
   consumed({ topic, partition, offset, leaderEpoch }: ConsumedRecord): void {
     const name = `${topic}-${partition}`;
-    // What was given up meanwhile belongs to somebody else.
+    // Ignore a partition that has been revoked since: it belongs to another member now.
     if (this.#readings.has(name)) this.#consumed.set(name, { topic, partition, offset: offset + 1, leaderEpoch });
   }
 
-  /** What is consumed and not committed yet; nothing without a group. Rejects as GroupMember.commit does. */
+  /** Commits the consumed offsets; does nothing without a group. Rejects like GroupMember.commit. */
   async commit(): Promise<void> {
     const offsets = [...this.#consumed.values()];
     if (this.#member === undefined || offsets.length === 0) return;
@@ -204,7 +204,7 @@ export class Consumer {
     }
   }
 
-  /** Commits, where it does so by itself, and leaves the group. What is being fetched ends with the client. */
+  /** Commits if auto-commit is enabled, then leaves the group. Fetches in flight end when the client is closed. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
@@ -217,7 +217,7 @@ export class Consumer {
     await this.#attempt(() => must(this.#member, "member").leave());
   }
 
-  /** Begins whatever there is to do. */
+  /** Starts any work that is due. */
   #advance(): void {
     const { source } = this.#options;
     const nowMs = this.#client.host.clock.monotonicMs();
@@ -244,7 +244,7 @@ export class Consumer {
     });
   }
 
-  /** Goes on with heartbeats and commits while nobody polls. */
+  /** Keeps heartbeats and commits going between polls. */
   #tick(): void {
     const { source } = this.#options;
     if (source.kind !== "group" || this.#closed || this.#assignment === undefined) return;
@@ -259,7 +259,7 @@ export class Consumer {
     this.#assignment = undefined;
   }
 
-  /** A kind of work once at a time; what fails and may pass is begun again after a pause. */
+  /** Runs at most one task of each kind. After a retriable failure, that kind can run again after a backoff. */
   #run(kind: string, task: () => Promise<void>): void {
     if (this.#busy.has(kind) || this.#closed) return;
     this.#busy.add(kind);
@@ -294,12 +294,12 @@ export class Consumer {
     }
   }
 
-  /** What topics there are, and who leads their partitions. */
+  /** Refreshes the topics and their partition leaders. */
   async #learn(): Promise<void> {
     const { source, createTopics: create = false, metadataMaxAgeMs } = this.#options;
     const nowMs = this.#client.host.clock.monotonicMs();
     const first = this.#learnAtMs === undefined;
-    // What is doubted from here on may be doubted of this answer.
+    // Only clear flags set before this request: a later one may mean that this response is stale too.
     const doubted = [...this.#readings.values()].filter((reading) => reading.doubted);
     if (source.kind === "partitions") {
       const topics = [...new Set(source.partitions.map(({ topic }) => topic))];
@@ -310,7 +310,7 @@ export class Consumer {
       const missing = source.partitions.find((wanted) => this.#client.partition(wanted) === undefined);
       if (missing !== undefined)
         this.#options.onTrouble?.(
-          refusal(`${missing.topic}-${missing.partition}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
+          refusal(`cannot read ${missing.topic}-${missing.partition}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
         );
       for (const reading of doubted) reading.doubted = false;
     } else {
@@ -326,7 +326,7 @@ export class Consumer {
         ({ errorCode: code }) =>
           code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION,
       );
-      if (refused !== undefined) throw refusal(`topic ${refused.name ?? ""}`, refused.errorCode);
+      if (refused !== undefined) throw refusal(`cannot read topic ${refused.name ?? ""}`, refused.errorCode);
       const missing = chosen.find(({ errorCode: code }) => code !== ErrorCode.NONE);
       const names = chosen.map(({ name }) => name ?? "").toSorted();
       if (source.kind === "topics")
@@ -337,8 +337,8 @@ export class Consumer {
       else this.#subscribe(names);
       for (const reading of doubted) reading.doubted = false;
       if (missing !== undefined) {
-        // Looked for again soon; those that are there are read meanwhile.
-        this.#options.onTrouble?.(refusal(`topic ${missing.name ?? ""}`, missing.errorCode));
+        // Retry soon, and keep consuming the topics that exist.
+        this.#options.onTrouble?.(refusal(`cannot read topic ${missing.name ?? ""}`, missing.errorCode));
         this.#learnAtMs = nowMs + Math.min(metadataMaxAgeMs, LOOK_AFTER_MS);
         return;
       }
@@ -346,7 +346,7 @@ export class Consumer {
     this.#learnAtMs = nowMs + metadataMaxAgeMs;
   }
 
-  /** Partitions that come later are read from their start: nothing was written to them before. */
+  /** Partitions that appear later are read from the beginning, since all their records are new. */
   #assignAll(topics: readonly string[], first: boolean): void {
     for (const topic of topics) {
       for (const partition of this.#client.partitionsOf(topic)) {
@@ -357,7 +357,7 @@ export class Consumer {
   }
 
   #assign({ topic, partition }: TopicPartition, start: Reading["start"]): void {
-    // An offset is a place by itself, and no time.
+    // Here a number is an offset, not a timestamp, so it needs no lookup.
     const position = typeof start === "number" ? start : undefined;
     this.#readings.set(`${topic}-${partition}`, {
       topic,
@@ -371,7 +371,7 @@ export class Consumer {
     });
   }
 
-  /** Another choice of topics makes every member join again, more partitions the one that shares them out. */
+  /** Any member rejoins when its topics change; the group leader also rejoins when a partition count changes. */
   #subscribe(topics: readonly string[]): void {
     const member = must(this.#member, "member");
     const shape = topics.map((topic) => `${topic} ${this.#client.partitionsOf(topic).length}`).join(",");
@@ -390,7 +390,7 @@ export class Consumer {
 
   async #join(member: GroupMember): Promise<void> {
     const { source } = this.#options;
-    // Before others own them: what was consumed is told, where it still can be.
+    // Try to commit before the partitions are reassigned.
     if (source.kind === "group" && source.autoCommitMs !== undefined && this.#assignment !== undefined)
       await this.#attempt(() => this.commit());
     this.#giveUp();
@@ -398,7 +398,7 @@ export class Consumer {
     const assignment = await member.join();
     if (this.#closed) return this.#attempt(() => member.leave());
     this.#assignment = assignment;
-    // Another choice of topics meanwhile is for the next one.
+    // If the subscription changed during the join, join again.
     this.#mustJoin = this.#topics !== topics;
     const nowMs = this.#client.host.clock.monotonicMs();
     this.#heartbeatMs = nowMs;
@@ -407,7 +407,7 @@ export class Consumer {
     if (source.kind === "group") this.#after(source.heartbeatMs, () => this.#tick());
   }
 
-  /** Finds where to begin, for those that don't know. */
+  /** Resolves the start offsets of partitions that have no position. */
   async #begin(lost: readonly Reading[]): Promise<void> {
     const byGroup = lost.filter(({ start }) => start === "committed");
     if (byGroup.length > 0) {
@@ -428,7 +428,8 @@ export class Consumer {
     if (orphan !== undefined)
       throw new OperationalError(
         "ERR_NO_OFFSET",
-        `nothing says where to begin with ${orphan.topic}-${orphan.partition}: no offset is committed, or it is not there any more, and there is no reset policy`,
+        `no start offset for ${orphan.topic}-${orphan.partition}: ` +
+          "the committed offset is missing or out of range, and there is no reset policy",
       );
     const ends = await partitionOffsets(
       this.#client,
@@ -441,12 +442,12 @@ export class Consumer {
     }
     const failed = ends.find(({ code }) => code !== ErrorCode.NONE);
     if (failed !== undefined)
-      throw refusal(`the offset of ${failed.topic}-${failed.partition} to begin at`, failed.code);
+      throw refusal(`failed to look up the start offset of ${failed.topic}-${failed.partition}`, failed.code);
   }
 
   /**
-   * One request to each leader that has none under way, and of which nothing is left to give: one that waited for more
-   * of some partitions would hold up what there is of others.
+   * Sends one fetch to each leader that has no fetch in flight and no buffered records. Otherwise a long poll for the
+   * drained partitions would delay the next fetch for the others.
    */
   #fetchAll(): void {
     const perLeader = new Map<number, Reading[]>();
@@ -502,7 +503,8 @@ export class Consumer {
         timeoutMs: maxWaitMs + FETCH_GRACE_MS,
         versions: FETCH_VERSIONS,
       });
-      if (response.errorCode !== ErrorCode.NONE) throw refusal(`a fetch from broker ${leader}`, response.errorCode);
+      if (response.errorCode !== ErrorCode.NONE)
+        throw refusal(`failed to fetch from broker ${leader}`, response.errorCode);
       const told = new Map(
         response.responses.flatMap(({ topic, partitions }) =>
           partitions.map((partition) => [`${topic}-${partition.partitionIndex}`, partition] as const),
@@ -510,7 +512,7 @@ export class Consumer {
       );
       for (const { reading, position } of asked) {
         const answer = told.get(`${reading.topic}-${reading.partition}`);
-        // Given up meanwhile, or moved.
+        // Skip partitions that were revoked or repositioned during the fetch.
         if (
           answer !== undefined &&
           this.#readings.get(`${reading.topic}-${reading.partition}`) === reading &&
@@ -533,21 +535,21 @@ export class Consumer {
       if (this.#options.reset === "none")
         throw new OperationalError(
           "OFFSET_OUT_OF_RANGE",
-          `offset ${position} of ${name} is not there any more, and there is no reset policy`,
+          `offset ${position} of ${name} is out of range, and there is no reset policy`,
         );
       this.#options.onTrouble?.(
         new OperationalError(
           "OFFSET_OUT_OF_RANGE",
-          `offset ${position} of ${name} is not there any more: going on at the ${this.#options.reset} one`,
+          `offset ${position} of ${name} is out of range: resetting to the ${this.#options.reset} offset`,
         ),
       );
       [reading.position, reading.start] = [undefined, this.#options.reset];
     } else if (isLeaderMoving(code)) {
       this.#doubt([reading]);
     } else if (code !== ErrorCode.NONE) {
-      throw refusal(`${name} at offset ${position}`, code);
+      throw refusal(`failed to fetch ${name} at offset ${position}`, code);
     } else if (divergingEpoch.endOffset >= 0) {
-      // What was read was lost with its leader: the log goes on before it.
+      // Records already read were lost in a leader change; resume from where the logs diverge.
       [reading.position, reading.leaderEpoch] = [Math.min(position, divergingEpoch.endOffset), divergingEpoch.epoch];
     } else {
       const aborted = this.#options.readCommitted ? (answer.abortedTransactions ?? []) : undefined;
@@ -566,7 +568,7 @@ export class Consumer {
     }
   }
 
-  /** All that is buffered of one partition, which stands behind the others then. */
+  /** Takes one partition's buffered records and moves that partition to the back of the queue. */
   #take(): readonly ConsumedRecord[] {
     for (const [name, reading] of this.#readings) {
       if (reading.buffered.length === 0) continue;
@@ -579,7 +581,7 @@ export class Consumer {
     return [];
   }
 
-  /** Who leads is asked for anew, after a pause. */
+  /** Schedules a metadata refresh after a backoff. */
   #doubt(readings: readonly Reading[]): void {
     for (const reading of readings) reading.doubted = true;
     if (this.#busy.has("doubt")) return;
@@ -614,7 +616,7 @@ export class Consumer {
 
 type FetchedPartition = Decoded<typeof fetch.response>["responses"][number]["partitions"][number];
 
-/** Error codes of the protocol that tell of something which goes on being so. */
+/** Error codes that retrying cannot fix. */
 const LASTING: ReadonlySet<string> = new Set([
   "TOPIC_AUTHORIZATION_FAILED",
   "GROUP_AUTHORIZATION_FAILED",

@@ -14,12 +14,12 @@ interface Stage {
   readonly world: World;
   readonly host: Host;
   readonly link: ControllerLink;
-  /** What was asked of whom, and when: `broker@ms: newIsr`. */
+  /** The requests sent, as `broker@ms: newIsr`. */
   readonly asked: string[];
   readonly opened: number[];
   readonly closed: number[];
   controller: BrokerEndpoint | undefined;
-  /** By broker; what is missing answers NONE. */
+  /** Scripted responses by broker; the default is NONE. */
   readonly answers: Map<number, Answer>;
   readonly send: (broker: number) => Promise<number>;
 }
@@ -84,20 +84,20 @@ function stage(): Stage {
   return state;
 }
 
-test("requests go out one after the other, in their order, over one connection", async () => {
+test("sends requests one at a time, in order, over one connection", async () => {
   const { world, send, asked, opened } = stage();
   expect(await world.settle(Promise.all([send(7), send(8), send(9)]))).toEqual([0, 0, 0]);
   expect([asked, opened]).toEqual([["1@0: 7", "1@10: 8", "1@20: 9"], [1]]);
 });
 
-test("an error that is not about who the controller is comes back as it is", async () => {
+test("returns errors other than NOT_CONTROLLER unchanged", async () => {
   const { world, send, answers, asked } = stage();
   answers.set(1, ErrorCode.STALE_BROKER_EPOCH);
   expect(await world.settle(send(7))).toBe(ErrorCode.STALE_BROKER_EPOCH);
   expect(asked.length).toBe(1);
 });
 
-test("NOT_CONTROLLER, and no answer: over a new connection after 100 ms, before what waits behind it", async () => {
+test("retries NOT_CONTROLLER and timeouts on a new connection after 100 ms, ahead of queued requests", async () => {
   for (const answer of [ErrorCode.NOT_CONTROLLER, "refusal"] as const) {
     const { world, send, answers, asked, opened, closed } = stage();
     answers.set(1, answer);
@@ -111,7 +111,7 @@ test("NOT_CONTROLLER, and no answer: over a new connection after 100 ms, before 
   }
 });
 
-test("the next attempt goes to whoever is the controller by then", async () => {
+test("retries with the current controller", async () => {
   const { world, send, answers, asked } = state();
   answers.set(1, ErrorCode.NOT_CONTROLLER);
   await world.settle(send(7));
@@ -124,7 +124,7 @@ test("the next attempt goes to whoever is the controller by then", async () => {
   }
 });
 
-test("a request to a controller that has moved since the one before opens another way", async () => {
+test("opens a new link when the controller has moved since the previous request", async () => {
   const made = stage();
   await made.world.settle(made.send(7));
   made.controller = at(2);
@@ -137,7 +137,7 @@ test("a request to a controller that has moved since the one before opens anothe
   ]);
 });
 
-test("without a controller it looks again every 100 ms", async () => {
+test("checks every 100 ms while there is no controller", async () => {
   const made = stage();
   made.controller = undefined;
   made.world.after(250, () => (made.controller = at(3)));
@@ -145,7 +145,7 @@ test("without a controller it looks again every 100 ms", async () => {
   expect(made.asked).toEqual(["3@300: 7"]);
 });
 
-test("close rejects, at once, what is under way, what waits behind it, and what comes later", async () => {
+test("close immediately rejects in-flight, queued and later requests", async () => {
   for (const answer of ["silence", ErrorCode.NOT_CONTROLLER] as const) {
     const { world, link, send, answers } = stage();
     answers.set(1, answer);

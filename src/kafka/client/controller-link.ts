@@ -8,7 +8,7 @@ import type { BrokerLink } from "./broker-link.ts";
 
 const RETRY_MS = 100;
 
-/** Where a broker listens for others. */
+/** A broker's inter-broker listener. */
 export interface BrokerEndpoint {
   readonly id: number;
   readonly host: string;
@@ -19,15 +19,15 @@ type Way = Pick<BrokerLink, "send" | "close">;
 
 export interface ControllerLinkOptions {
   readonly host: Pick<Host, "timers" | "log">;
-  /** The controller, as far as this broker knows. */
+  /** The controller according to this broker's metadata. */
   endpoint(): BrokerEndpoint | undefined;
   open(endpoint: BrokerEndpoint): Way;
 }
 
 /**
- * The way from a broker to whichever broker is the controller: requests one after the other, in the order of `send`,
- * each repeated until a controller has answered it. Source: kafka/server/BrokerToControllerChannelManagerImpl.scala;
- * beyond it, a controller that is known to have moved is not asked any more.
+ * Sends requests from a broker to the current controller, one at a time and in order. Each is retried until the active
+ * controller responds. Source: kafka/server/BrokerToControllerChannelManagerImpl.scala; in addition, this stops using a
+ * broker as soon as the controller is known to have moved.
  */
 export class ControllerLink {
   readonly #options: ControllerLinkOptions;
@@ -36,7 +36,7 @@ export class ControllerLink {
   #open: { readonly endpoint: BrokerEndpoint; readonly way: Way } | undefined;
   #closed = false;
   #wake: (() => void) | undefined;
-  /** Said once for each row of failures. */
+  /** Limits the warning to one per run of consecutive failures. */
   #complained = false;
 
   constructor(options: ControllerLinkOptions) {
@@ -44,7 +44,9 @@ export class ControllerLink {
     this.#log = options.host.log.child("to controller");
   }
 
-  /** `isElsewhere`: the answer is not a controller's. Rejects (ECONNABORTED) only when the link is closed. */
+  /**
+   * `isNotController` detects a response from a former controller. Rejects (ECONNABORTED) only if the link is closed.
+   */
   send<A extends Api>(
     api: A,
     version: number,
@@ -56,7 +58,7 @@ export class ControllerLink {
     return answered;
   }
 
-  /** What is under way, and what waits behind it, rejects. */
+  /** Rejects the request in flight and all queued requests. */
   close(): void {
     this.#closed = true;
     this.#open?.way.close();
@@ -73,7 +75,7 @@ export class ControllerLink {
       if (this.#closed)
         throw new OperationalError(
           "ECONNABORTED",
-          `the way to the controller was closed before ${api.name} was answered`,
+          `the controller link was closed before the ${api.name} response arrived`,
         );
       const way = this.#wayToController();
       if (way !== undefined) {
@@ -113,7 +115,7 @@ export class ControllerLink {
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
       if (!this.#closed && !this.#complained)
-        this.#log.warn("the controller does not answer, trying again", {
+        this.#log.warn("Controller is unreachable, retrying", {
           api: api.name,
           controller: this.#open?.endpoint.id,
           error: toError(thrown),

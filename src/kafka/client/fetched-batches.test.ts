@@ -21,7 +21,7 @@ const read = (bytes: Buffer, from = 0, aborted?: readonly { producerId: number; 
 const valuesOf = ({ records }: ReturnType<typeof readFetched>): string[] =>
   records.map(({ offset, value }) => `${offset}${String(value)}`);
 
-test("a record comes with all that it has, in every codec", () => {
+test("decodes every record field in every codec", () => {
   for (const codec of Object.values(Codec)) {
     const headers = [
       { key: "h", value: Buffer.from("v") },
@@ -45,7 +45,7 @@ test("a record comes with all that it has, in every codec", () => {
   }
 });
 
-test("what lies before the offset asked for is left out; a batch that is cut off waits", () => {
+test("skips records before the fetch offset and leaves a partial batch for the next fetch", () => {
   const bytes = Buffer.concat([batch(4, ["a", "b", "c"]), batch(9, ["d"], { leaderEpoch: 5 })]);
   const whole = read(bytes, 5);
   expect([valuesOf(whole), whole.next, whole.leaderEpoch, whole.problem]).toEqual([
@@ -59,7 +59,7 @@ test("what lies before the offset asked for is left out; a batch that is cut off
   expect(read(Buffer.alloc(0), 5)).toMatchObject({ records: [], next: 5, leaderEpoch: undefined });
 });
 
-test("control batches are never shown; aborted transactions only to who reads everything", () => {
+test("always hides control batches, and hides aborted transactions under read_committed", () => {
   const transactional = (offset: number, producerId: number, value: string) =>
     batch(offset, [value], { producerId, producerEpoch: 0, baseSequence: 0, transactional: true });
   const bytes = Buffer.concat([
@@ -83,12 +83,12 @@ test("control batches are never shown; aborted transactions only to who reads ev
   expect(valuesOf(read(bytes, 0, aborted))).toEqual(["1b", "2plain", "5d"]);
 });
 
-test("damaged bytes are a problem, behind the records before them", () => {
+test("reports corrupt bytes after returning the records before them", () => {
   const good = batch(0, ["a"]);
   const damaged = Buffer.from(batch(1, ["b"]));
   damaged.writeUInt8(damaged.readUInt8(damaged.length - 1) ^ 1, damaged.length - 1);
   const told = read(Buffer.concat([good, damaged]));
-  expect([valuesOf(told), told.next, told.problem]).toEqual([["0a"], 1, "the batch at offset 1 is damaged"]);
+  expect([valuesOf(told), told.next, told.problem]).toEqual([["0a"], 1, "the batch at offset 1 is corrupt"]);
   const nonsense = read(Buffer.concat([good, Buffer.alloc(40)]));
-  expect([valuesOf(nonsense), nonsense.problem]).toEqual([["0a"], "no batch can begin as the bytes at offset 1 do"]);
+  expect([valuesOf(nonsense), nonsense.problem]).toEqual([["0a"], "invalid batch header at offset 1"]);
 });

@@ -15,9 +15,9 @@ import type { TopicPartition } from "./kafka-client.ts";
 
 export interface ConsumedRecord extends TopicPartition {
   readonly offset: number;
-  /** Of the leader under which it was written; -1: not known. */
+  /** The leader epoch in which the record was written; -1 if unknown. */
   readonly leaderEpoch: number;
-  /** Milliseconds since the epoch; -1: none. */
+  /** Milliseconds since the epoch; -1 if absent. */
   readonly timestamp: number;
   readonly timestampType: TimestampType;
   readonly key: Buffer | null;
@@ -27,28 +27,28 @@ export interface ConsumedRecord extends TopicPartition {
 
 export interface FetchedBytes extends TopicPartition {
   readonly bytes: Buffer;
-  /** Records before it were not asked for. */
+  /** The fetch offset; earlier records are skipped. */
   readonly from: number;
-  /** Of read_committed, by their first offset; undefined: all that is there is read. */
+  /** The aborted transactions to skip under read_committed; undefined under read_uncommitted. */
   readonly aborted: readonly { readonly producerId: number; readonly firstOffset: number }[] | undefined;
 }
 
 export interface FetchedRecords {
   readonly records: readonly ConsumedRecord[];
-  /** Where to read on. */
+  /** The next fetch offset. */
   readonly next: number;
-  /** Of the last batch; undefined: there was none. */
+  /** The leader epoch of the last batch; undefined if there was no batch. */
   readonly leaderEpoch: number | undefined;
-  /** Why the bytes at `next` can't be read; undefined while all is well. */
+  /** Why the bytes at `next` cannot be decoded; undefined if there was no error. */
   readonly problem: string | undefined;
 }
 
-/** More than any broker takes in one batch, packed ever so well. */
+/** The limit on a batch's decompressed size; more than any broker accepts, even at a high compression ratio. */
 const UNPACKED_BYTES_MAX = 0x4000_0000;
 
 /**
- * The records of a Fetch answer that a reader is to see: none of control batches, and none of aborted transactions
- * where it reads what is committed only. A batch that is cut off at the end waits for the next fetch.
+ * Decodes the records of a Fetch response that a consumer should see. Skips control batches and, under read_committed,
+ * aborted transactions. A partial batch at the end is left for the next fetch.
  * Source: clients/…/consumer/internals/Fetcher.java, CompletedFetch.
  */
 export function readFetched({ topic, partition, bytes, from, aborted }: FetchedBytes): FetchedRecords {
@@ -63,10 +63,9 @@ export function readFetched({ topic, partition, bytes, from, aborted }: FetchedB
     size !== 0;
     at += size, size = wholeBatchSize(bytes, at, bytes.length)
   ) {
-    if (size < 0)
-      return { records, next, leaderEpoch, problem: `no batch can begin as the bytes at offset ${next} do` };
+    if (size < 0) return { records, next, leaderEpoch, problem: `invalid batch header at offset ${next}` };
     if (!batchChecksumHolds(bytes, at, size))
-      return { records, next, leaderEpoch, problem: `the batch at offset ${next} is damaged` };
+      return { records, next, leaderEpoch, problem: `the batch at offset ${next} is corrupt` };
     const last = batchLastOffset(bytes, at);
     for (let [abort] = pendingAborts; abort !== undefined && abort.firstOffset <= last; [abort] = pendingAborts)
       aborting.add((pendingAborts.shift() as typeof abort).producerId);

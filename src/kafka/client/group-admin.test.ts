@@ -27,7 +27,7 @@ async function stage(): Promise<{ readonly cluster: ScriptedCluster; readonly ad
 
 const codeOf = (promise: Promise<unknown>): Promise<string | undefined> => promise.then(() => undefined, errorCode);
 
-test("list asks every broker, waits for those that load, and rejects where one does not answer", async () => {
+test("list queries every broker, waits for loading coordinators, and rejects if one does not respond", async () => {
   const { cluster, admin } = await stage();
   let loading = 2;
   for (const id of [1, 2, 3]) {
@@ -47,7 +47,7 @@ test("list asks every broker, waits for those that load, and rejects where one d
   expect(await cluster.world.settle(codeOf(admin.list()))).toBe("ECONNREFUSED");
 });
 
-test("describe and delete ask each group's own coordinator, and keep the order", async () => {
+test("describe and delete use each group's coordinator and preserve order", async () => {
   const { cluster, admin } = await stage();
   cluster.every(describeGroups, ({ groups }) => ({
     groups: groups.map((groupId) => ({
@@ -83,12 +83,12 @@ test("describe and delete ask each group's own coordinator, and keep the order",
   ]);
 });
 
-test("a group's coordinator is told with where it is", async () => {
+test("returns a group's coordinator with its address", async () => {
   const { cluster, admin } = await stage();
   expect(await cluster.world.settle(admin.coordinator("g2"))).toEqual({ id: 2, host: "kafka2", port: 9092 });
 });
 
-test("offsets are all that are committed, and are set as by nobody in particular", async () => {
+test("fetches all committed offsets, and resets them without group membership", async () => {
   const { cluster, admin } = await stage();
   cluster.every(offsetFetch, ({ groups }) => ({
     topics: [],
@@ -128,7 +128,7 @@ test("offsets are all that are committed, and are set as by nobody in particular
   expect(who).toEqual(["", -1]);
 });
 
-test("offsets are deleted by partition; a group that is refused rejects", async () => {
+test("deletes offsets per partition, and rejects on a group-level error", async () => {
   const { cluster, admin } = await stage();
   cluster.every(offsetDelete, ({ topics }) => ({
     errorCode: 0,
@@ -154,7 +154,7 @@ test("offsets are deleted by partition; a group that is refused rejects", async 
   );
 });
 
-test("static members are removed by their instance ids", async () => {
+test("removes static members by instance ID", async () => {
   const { cluster, admin } = await stage();
   cluster.every(leaveGroup, ({ members }) => ({
     errorCode: 0,

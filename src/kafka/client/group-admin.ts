@@ -12,20 +12,20 @@ import { refusal, type KafkaClient, type TopicPartition } from "./kafka-client.t
 export interface ListedGroup {
   readonly groupId: string;
   readonly protocolType: string;
-  /** "" where the broker is too old to say. */
+  /** "" if the broker is too old to report it. */
   readonly state: string;
   readonly coordinator: number;
 }
 
 export type DescribedGroup = Decoded<typeof describeGroups.response>["groups"][number];
 
-/** Static members can be named in LeaveGroup from here on. */
+/** The first LeaveGroup version that accepts static members. */
 const INSTANCE_IDS = 3;
 
 /**
- * What people ask of groups. Every answer comes from the group's own coordinator, or, for `list`, from all brokers:
- * each knows those that it coordinates. Error codes of single groups and partitions are values; what rejects is
- * operational, or carries the name of the error code that a whole request was refused with.
+ * Admin operations on groups. Requests go to the group's coordinator, except `list`, which queries every broker for the
+ * groups it coordinates. Per-group and per-partition error codes are returned as values. Methods reject on an
+ * operational failure, or with the name of a top-level error code.
  */
 export class GroupAdmin {
   readonly #client: KafkaClient;
@@ -34,7 +34,7 @@ export class GroupAdmin {
     this.#client = client;
   }
 
-  /** Groups of all brokers that the cluster names. Rejects where one of them does not answer. */
+  /** Lists the groups of all brokers in the metadata. Rejects if any broker does not respond. */
   async list(): Promise<ListedGroup[]> {
     const client = this.#client;
     await client.metadata([]);
@@ -48,7 +48,8 @@ export class GroupAdmin {
           },
           () => client.send(id, listGroups, () => ({ statesFilter: [], typesFilter: [] })),
         );
-        if (response.errorCode !== ErrorCode.NONE) throw refusal(`the groups of broker ${id}`, response.errorCode);
+        if (response.errorCode !== ErrorCode.NONE)
+          throw refusal(`failed to list the groups of broker ${id}`, response.errorCode);
         return response.groups.map(({ groupId, protocolType, groupState: state }): ListedGroup => ({
           groupId,
           protocolType,
@@ -63,11 +64,11 @@ export class GroupAdmin {
   /** The broker that coordinates the group. */
   async coordinator(groupId: string): Promise<{ readonly id: number; readonly host: string; readonly port: number }> {
     const id = await this.#client.retry({ again: () => false }, () => this.#client.coordinatorOf(groupId));
-    const { host, port } = must(this.#client.endpointOf(id), `where broker ${id} is`);
+    const { host, port } = must(this.#client.endpointOf(id), `the address of broker ${id}`);
     return { id, host, port };
   }
 
-  /** In the order of `groupIds`; a group that nobody knows is Dead, without members. */
+  /** Returns results in the order of `groupIds`. An unknown group is reported as Dead, with no members. */
   describe(groupIds: readonly string[]): Promise<DescribedGroup[]> {
     return Promise.all(
       groupIds.map(async (groupId) => {
@@ -92,22 +93,25 @@ export class GroupAdmin {
           () => ({ groupsNames: [groupId] }),
           ({ results }) => results[0]?.errorCode ?? ErrorCode.NONE,
         );
-        return must(response.results[0], `the answer for group ${groupId}`).errorCode;
+        return must(response.results[0], `the result for group ${groupId}`).errorCode;
       }),
     );
   }
 
-  /** All that the group has committed. */
+  /** All of the group's committed offsets. */
   offsets(groupId: string): Promise<PartitionOffset[]> {
     return fetchOffsets(this.#client, groupId, null);
   }
 
-  /** Sets them, of a group without members. Error codes in the order of `offsets`. */
+  /** Overwrites the offsets of a group that has no members. Returns error codes in the order of `offsets`. */
   resetOffsets(groupId: string, offsets: readonly OffsetToCommit[]): Promise<number[]> {
     return commitOffsets(this.#client, groupId, offsets, { memberId: "", generation: -1 });
   }
 
-  /** Error codes in the order of `partitions`. Rejects where the whole group is refused (NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND, …). */
+  /**
+   * Returns error codes in the order of `partitions`. Rejects on a group-level error (NON_EMPTY_GROUP,
+   * GROUP_ID_NOT_FOUND, …).
+   */
   async deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<number[]> {
     const topics = perTopic(partitions, ({ partition: partitionIndex }) => ({ partitionIndex }));
     const { response } = await this.#client.sendToCoordinator(
@@ -117,18 +121,18 @@ export class GroupAdmin {
       ({ errorCode }) => errorCode,
     );
     if (response.errorCode !== ErrorCode.NONE)
-      throw refusal(`offsets of group ${groupId} can't be deleted`, response.errorCode);
+      throw refusal(`failed to delete offsets of group ${groupId}`, response.errorCode);
     const codes = new Map(
       response.topics.flatMap(({ name, partitions: told }) =>
         told.map(({ partitionIndex, errorCode }) => [`${name}-${partitionIndex}`, errorCode] as const),
       ),
     );
     return partitions.map(({ topic, partition }) =>
-      must(codes.get(`${topic}-${partition}`), `the answer for ${topic}-${partition}`),
+      must(codes.get(`${topic}-${partition}`), `the result for ${topic}-${partition}`),
     );
   }
 
-  /** Takes static members out of a group. Error codes in the order of `instanceIds`. */
+  /** Removes static members from a group. Returns error codes in the order of `instanceIds`. */
   async removeMembers(groupId: string, instanceIds: readonly string[]): Promise<number[]> {
     const members = instanceIds.map((groupInstanceId) => ({
       memberId: "",
@@ -143,7 +147,7 @@ export class GroupAdmin {
       { versions: { first: INSTANCE_IDS } },
     );
     if (response.errorCode !== ErrorCode.NONE)
-      throw refusal(`members of group ${groupId} can't be removed`, response.errorCode);
+      throw refusal(`failed to remove members of group ${groupId}`, response.errorCode);
     return response.members.map(({ errorCode }) => errorCode);
   }
 }

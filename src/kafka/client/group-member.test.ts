@@ -37,7 +37,7 @@ interface Stage {
   coordinator: number;
 }
 
-/** Answers to joins and syncs, one after the other, the last one again and again. */
+/** Scripts the JoinGroup and SyncGroup responses in order; the last one repeats. */
 async function stage(
   script: { joins?: Joined[]; syncs?: { errorCode?: number; assignment?: Buffer }[] } = {},
   options: Partial<GroupMemberOptions> = {},
@@ -95,7 +95,7 @@ async function stage(
 
 const codeOf = (promise: Promise<unknown>): Promise<string | undefined> => promise.then(() => undefined, errorCode);
 
-test("a member without an id takes the one that it is given, joins with it, and gets its assignment", async () => {
+test("a new member rejoins with the ID it is given and receives its assignment", async () => {
   const { cluster, member, joins, syncs } = await stage({
     joins: [{ errorCode: ErrorCode.MEMBER_ID_REQUIRED, memberId: "m1", generationId: -1 }, {}],
   });
@@ -137,7 +137,7 @@ test("a member without an id takes the one that it is given, joins with it, and 
   ).toEqual([[4, "m1", "consumer", "range", []]]);
 });
 
-test("the leader shares out what all subscribe to; with skipAssignment it does not", async () => {
+test("the leader assigns all subscribed topics, unless skipAssignment is set", async () => {
   const members = [
     { memberId: "m2", metadata: encodeSubscription({ topics: ["t"] }, 1) },
     { memberId: "m1", metadata: encodeSubscription({ topics: ["t"] }, 0) },
@@ -160,12 +160,12 @@ test("the leader shares out what all subscribe to; with skipAssignment it does n
   }
 });
 
-test("a member that the leader left out owns nothing", async () => {
+test("a member omitted by the leader gets an empty assignment", async () => {
   const { cluster, member } = await stage({ syncs: [{ assignment: Buffer.alloc(0) }] });
   expect((await cluster.world.settle(member.join())).partitions).toEqual([]);
 });
 
-test("it joins again: with its id where the group is being shared out anew, without where it is not known any more", async () => {
+test("rejoins with its member ID during a rebalance, and without it when the ID is unknown", async () => {
   for (const [code, id] of [
     [ErrorCode.REBALANCE_IN_PROGRESS, "m1"],
     [ErrorCode.ILLEGAL_GENERATION, "m1"],
@@ -181,7 +181,7 @@ test("it joins again: with its id where the group is being shared out anew, with
   expect(joins.map(({ memberId }) => memberId)).toEqual(["", "m1", ""]);
 });
 
-test("it waits for a coordinator that loads, and follows one that moves or goes down", async () => {
+test("waits for a loading coordinator, and follows one that moves or fails", async () => {
   const loading = await stage({
     joins: [
       { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS },
@@ -223,7 +223,7 @@ test("it waits for a coordinator that loads, and follows one that moves or goes 
   await down.cluster.world.settle(Promise.all([down.member.join(), again.join()]));
 });
 
-test("where another attempt would end no better, the join rejects with the error's name", async () => {
+test("join rejects with the error's name on a non-retriable error", async () => {
   for (const code of [
     ErrorCode.FENCED_INSTANCE_ID,
     ErrorCode.GROUP_MAX_SIZE_REACHED,
@@ -237,7 +237,7 @@ test("where another attempt would end no better, the join rejects with the error
   }
 });
 
-test("a closed client ends a join that waits", async () => {
+test("closing the client ends a waiting join", async () => {
   const { cluster, client, member } = await stage();
   cluster.every(joinGroup, () => new Promise(() => undefined));
   const joining = codeOf(member.join());
@@ -246,7 +246,7 @@ test("a closed client ends a join that waits", async () => {
   expect(await cluster.world.settle(joining)).toBe("ECONNABORTED");
 });
 
-test("a heartbeat tells whether to join again, and who is fenced", async () => {
+test("a heartbeat reports whether to rejoin, and rejects if the member is fenced", async () => {
   const { cluster, member } = await stage({}, { instanceId: "i" });
   await cluster.world.settle(member.join());
   const seen: unknown[] = [];
@@ -276,7 +276,7 @@ test("a heartbeat tells whether to join again, and who is fenced", async () => {
   expect(await cluster.world.settle(codeOf(member.heartbeat()))).toBe("FENCED_INSTANCE_ID");
 });
 
-test("a commit names the member and its generation, and rejects with what it was refused with", async () => {
+test("a commit carries the member ID and generation, and rejects with the broker's error", async () => {
   for (const last of [2, 9]) {
     const { cluster, member } = await stage();
     cluster.serve(offsetCommit, 0, last);
@@ -343,7 +343,7 @@ test("a commit names the member and its generation, and rejects with what it was
       ),
     ).toBe("ILLEGAL_GENERATION");
     expect([member.memberId, member.generation]).toEqual(["m1", -1]);
-    // Who is in no generation is no simple consumer either, for whom an empty group would take this.
+    // A member without a generation must not commit as a simple consumer, which an empty group would accept.
     const asked = seen.length;
     code = ErrorCode.NONE;
     expect(await cluster.world.settle(codeOf(member.commit([{ topic: "t", partition: 0, offset: 9 }])))).toBe(
@@ -353,7 +353,7 @@ test("a commit names the member and its generation, and rejects with what it was
   }
 });
 
-test("a commit goes to the next coordinator, even where its first partition is refused for a reason of its own", async () => {
+test("retries a commit with the next coordinator even if its first partition has an unrelated error", async () => {
   const { cluster, member } = await stage();
   await cluster.world.settle(member.join());
   const made = cluster;
@@ -378,7 +378,7 @@ test("a commit goes to the next coordinator, even where its first partition is r
   expect(made.takeAsked()).toEqual(["1: OffsetCommit 9", "1: FindCoordinator 5", "1: OffsetCommit 9"]);
 });
 
-test("committed offsets come in both shapes of the answer, and errors by their names", async () => {
+test("reads committed offsets in both response formats, and rejects with error names", async () => {
   for (const last of [7, 9]) {
     const { cluster, member } = await stage();
     cluster.serve(offsetFetch, 0, last);
@@ -411,7 +411,7 @@ test("committed offsets come in both shapes of the answer, and errors by their n
   }
 });
 
-test("leaving names the member in both shapes; a static member, and one that never joined, say nothing", async () => {
+test("leaves in both request formats; a static or never-joined member sends nothing", async () => {
   for (const last of [2, 5]) {
     const { cluster, member } = await stage();
     cluster.serve(leaveGroup, 0, last);

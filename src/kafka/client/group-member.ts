@@ -20,14 +20,14 @@ import { refusal, type KafkaClient, type TopicPartition } from "./kafka-client.t
 export interface GroupMemberOptions {
   readonly groupId: string;
   readonly topics: readonly string[];
-  /** A static member (KIP-345): the same one after a restart. */
+  /** Makes this a static member (KIP-345), which keeps its identity across restarts. */
   readonly instanceId?: string | undefined;
   readonly sessionTimeoutMs: number;
-  /** How long the others may take to join once a rebalance has begun. */
+  /** How long members may take to join once a rebalance has begun. */
   readonly rebalanceTimeoutMs: number;
-  /** In the order of preference; without them range, then roundrobin. */
+  /** In order of preference. Defaults to range, then roundrobin. */
   readonly assignors?: readonly Assignor[];
-  /** Of JoinGroup; without them the newest that the broker has. */
+  /** The JoinGroup versions to use. Defaults to the newest that the broker supports. */
   readonly joinVersions?: VersionBounds;
 }
 
@@ -41,20 +41,20 @@ export interface Assignment {
 }
 
 const PROTOCOL_TYPE = "consumer";
-/** Read by every client there is; later versions only add what assignors of other kinds use. */
+/** Every client can read version 0; later versions only add fields that other assignors need. */
 const CONSUMER_PROTOCOL_VERSION = 0;
-/** What an answer takes beyond the rebalance that it waits for. */
+/** Added to the rebalance timeout to get the request timeout. */
 const JOIN_GRACE_MS = 5000;
 const RETRY_MS = 100;
-/** From here on LeaveGroup takes a list of members. */
+/** The first LeaveGroup version that takes a list of members. */
 const LEAVES_IN_LISTS = 3;
 
 type JoinResponse = Decoded<typeof joinGroup.response>;
 
 /**
- * One member of a consumer group, without a loop of its own: who owns it joins, sends heartbeats, commits and leaves.
- * Eager: what is assigned is given up before the next join. Requests to the coordinator share one connection, so that
- * those of this member stay in their order.
+ * One member of a consumer group. It has no background loop: the caller joins, sends heartbeats, commits and leaves. It
+ * uses eager rebalancing, so all partitions are revoked before each join. Requests to the coordinator share one
+ * connection, which keeps them in order.
  */
 export class GroupMember {
   readonly #client: KafkaClient;
@@ -75,19 +75,19 @@ export class GroupMember {
     return this.#memberId;
   }
 
-  /** -1: of none. */
+  /** -1 if the member is not in a generation. */
   get generation(): number {
     return this.#generation;
   }
 
-  /** Counts from the next `join` on. */
+  /** Takes effect at the next `join`. */
   subscribe(topics: readonly string[]): void {
     this.#topics = topics;
   }
 
   /**
-   * Joins and waits for the assignment, as often as it takes. Rejects with the error code's name where another attempt
-   * would end no better: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, INVALID_…
+   * Joins the group and waits for the assignment, retrying as needed. Rejects with the name of a non-retriable error
+   * code: FENCED_INSTANCE_ID, GROUP_MAX_SIZE_REACHED, INCONSISTENT_GROUP_PROTOCOL, INVALID_…
    */
   async join(): Promise<Assignment> {
     for (;;) {
@@ -103,7 +103,10 @@ export class GroupMember {
     }
   }
 
-  /** "rejoin": a rebalance is under way, or the coordinator does not know this member any more. Rejects with FENCED_INSTANCE_ID, or where no coordinator answers. */
+  /**
+   * Returns "rejoin" if a rebalance is in progress or the coordinator no longer knows this member. Rejects with
+   * FENCED_INSTANCE_ID, or if no coordinator responds.
+   */
   async heartbeat(): Promise<"ok" | "rejoin"> {
     const { groupId } = this.#options;
     const { response } = await this.#client.sendToCoordinator(
@@ -122,14 +125,20 @@ export class GroupMember {
         retryTimeoutMs: this.#options.sessionTimeoutMs,
       },
     );
-    return this.#outcome("a heartbeat", response.errorCode);
+    return this.#outcome("heartbeat", response.errorCode);
   }
 
-  /** Rejects with the error code's name where a partition is refused, and without asking where it is in no generation; after REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION and UNKNOWN_MEMBER_ID it has to join again. */
+  /**
+   * Rejects with the error code's name if any partition fails, and without sending a request if the member is not in a
+   * generation. After REBALANCE_IN_PROGRESS, ILLEGAL_GENERATION or UNKNOWN_MEMBER_ID the member must rejoin.
+   */
   async commit(offsets: readonly OffsetToCommit[]): Promise<void> {
-    // A coordinator would take a commit of generation -1 for a simple consumer's, once the group is empty.
+    // Once the group is empty, the coordinator would accept generation -1 as a commit from a simple consumer.
     if (this.#generation < 0)
-      throw refusal(`a commit for group ${this.#options.groupId} by who is not in it`, ErrorCode.UNKNOWN_MEMBER_ID);
+      throw refusal(
+        `cannot commit offsets without being a member of group ${this.#options.groupId}`,
+        ErrorCode.UNKNOWN_MEMBER_ID,
+      );
     const as = { memberId: this.#memberId, generation: this.#generation, instanceId: this.#options.instanceId };
     const errors = await commitOffsets(this.#client, this.#options.groupId, offsets, as, {
       channel: this.#channel,
@@ -138,15 +147,15 @@ export class GroupMember {
     const [worst] = errors.filter((code) => code !== ErrorCode.NONE);
     if (worst === undefined) return;
     if (as.memberId === this.#memberId) this.#forgetWhere(worst);
-    throw refusal(`a commit of group ${this.#options.groupId}`, worst);
+    throw refusal(`failed to commit offsets of group ${this.#options.groupId}`, worst);
   }
 
-  /** Of the given partitions, -1 where nothing is committed. */
+  /** The committed offsets of the given partitions; -1 where there is none. */
   committed(partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
     return fetchOffsets(this.#client, this.#options.groupId, partitions, { channel: this.#channel });
   }
 
-  /** One attempt: who can't say goodbye is missed in time. A static member only stops (KIP-345). */
+  /** Makes a single attempt; if it fails, the session times out instead. A static member sends nothing (KIP-345). */
   async leave(): Promise<void> {
     const { groupId, instanceId } = this.#options;
     const memberId = this.#memberId;
@@ -160,7 +169,7 @@ export class GroupMember {
     );
   }
 
-  /** Undefined: again, at once. Throws what `join` tells apart. */
+  /** Returns undefined to retry immediately. `join` classifies the errors thrown. */
   async #joinOnce(): Promise<Assignment | undefined> {
     const client = this.#client;
     const { groupId, instanceId, sessionTimeoutMs, rebalanceTimeoutMs, joinVersions } = this.#options;
@@ -189,7 +198,7 @@ export class GroupMember {
       this.#memberId = response.memberId;
       return undefined;
     }
-    if (response.errorCode !== ErrorCode.NONE) throw this.#refused("a join", response.errorCode);
+    if (response.errorCode !== ErrorCode.NONE) throw this.#refused("join", response.errorCode);
     this.#memberId = response.memberId;
     this.#generation = response.generationId;
     return this.#sync(coordinator, response);
@@ -220,12 +229,10 @@ export class GroupMember {
       },
     );
     if (response.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) return undefined;
-    if (response.errorCode !== ErrorCode.NONE) throw this.#refused("a sync", response.errorCode);
-    // A member that the leader has left out has no bytes at all.
+    if (response.errorCode !== ErrorCode.NONE) throw this.#refused("sync", response.errorCode);
+    // A member that the leader omitted receives an empty buffer.
     const decoded =
-      response.assignment.length === 0
-        ? undefined
-        : must(decodeAssignment(response.assignment), "assignment that can be read");
+      response.assignment.length === 0 ? undefined : must(decodeAssignment(response.assignment), "a valid assignment");
     const partitions = (decoded?.assignedPartitions ?? []).flatMap(({ topic, partitions: numbers }) =>
       numbers.map((partition) => ({ topic, partition })),
     );
@@ -237,7 +244,7 @@ export class GroupMember {
     members: JoinResponse["members"],
   ): Promise<{ memberId: string; assignment: Buffer }[]> {
     const assignor = this.#assignors.find(({ name }) => name === protocol);
-    assert(assignor !== undefined, `the coordinator chose ${protocol}, which this member does not have`);
+    assert(assignor !== undefined, `the coordinator chose assignor ${protocol}, which this member does not support`);
     const subscribers = members.map(({ memberId, groupInstanceId: instanceId, metadata }) => ({
       memberId,
       instanceId,
@@ -263,7 +270,7 @@ export class GroupMember {
 
   #outcome(what: string, code: number): "ok" | "rejoin" {
     if (code === ErrorCode.NONE) return "ok";
-    if (!REJOIN.has(code)) throw refusal(`${what} of group ${this.#options.groupId}`, code);
+    if (!REJOIN.has(code)) throw refusal(`${what} request failed for group ${this.#options.groupId}`, code);
     this.#forgetWhere(code);
     return "rejoin";
   }
@@ -271,16 +278,16 @@ export class GroupMember {
   #refused(what: string, code: number): Error {
     this.#forgetWhere(code);
     this.#client.heardFromCoordinator(this.#options.groupId, code);
-    return refusal(`${what} of group ${this.#options.groupId}`, code);
+    return refusal(`${what} request failed for group ${this.#options.groupId}`, code);
   }
 
-  /** What the code says that is over: the generation, or the member. */
+  /** Resets the generation, and the member ID, if the error code invalidates them. */
   #forgetWhere(code: number): void {
     if (code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.ILLEGAL_GENERATION) this.#generation = -1;
     if (code === ErrorCode.UNKNOWN_MEMBER_ID) this.#memberId = "";
   }
 
-  /** An instance id can only be told from this version on. */
+  /** A static member needs at least version `first`, the first that carries an instance ID. */
   #sinceStatic(first: number): VersionBounds {
     return this.#options.instanceId === undefined ? {} : { first };
   }
@@ -294,7 +301,7 @@ const REJOIN = new Set<number>([
   ErrorCode.UNKNOWN_MEMBER_ID,
 ]);
 
-/** Those after which the next join may end well. */
+/** Errors after which a join is retried. */
 const JOIN_AGAIN: ReadonlySet<string> = new Set([
   "COORDINATOR_LOAD_IN_PROGRESS",
   "COORDINATOR_NOT_AVAILABLE",
@@ -303,7 +310,7 @@ const JOIN_AGAIN: ReadonlySet<string> = new Set([
   "ILLEGAL_GENERATION",
   "REBALANCE_IN_PROGRESS",
 ]);
-/** Names of error codes that stand for failures of the way to a broker too. */
+/** Error code names that the client also uses for connection failures. */
 const FAILURES: ReadonlySet<string> = new Set(["REQUEST_TIMED_OUT", "BROKER_NOT_AVAILABLE"]);
 
 function kindOf(error: unknown): "again" | "failure" | "final" {

@@ -12,31 +12,31 @@ import {
 
 export interface OffsetToCommit extends TopicPartition {
   readonly offset: number;
-  /** Of the record before; -1: not known. */
+  /** The leader epoch of the preceding record; -1 if unknown. */
   readonly leaderEpoch?: number;
   readonly metadata?: string;
 }
 
 export interface PartitionOffset extends TopicPartition {
-  /** -1: nothing is committed. */
+  /** -1 if no offset is committed. */
   readonly offset: number;
   readonly leaderEpoch: number;
   readonly metadata: string;
 }
 
-/** Who commits: generation -1 is nobody in particular, which only a group without members allows. */
+/** The committing member. Generation -1 commits from outside the group, which is allowed only if it has no members. */
 export interface Committer {
   readonly memberId: string;
   readonly generation: number;
   readonly instanceId?: string | undefined;
 }
 
-/** From here on OffsetFetch asks for several groups at once. */
+/** The first OffsetFetch version that takes a list of groups. */
 const SEVERAL_GROUPS = 8;
-/** From here on an empty list of topics is not all of them. */
+/** The first OffsetFetch version in which a null topic list means all topics. */
 const NULL_IS_ALL = 2;
 
-/** Error codes in the order of `offsets`; asks again where the coordinator moves. */
+/** Returns error codes in the order of `offsets`. Retries if the coordinator moves. */
 export async function commitOffsets(
   client: KafkaClient,
   groupId: string,
@@ -59,7 +59,7 @@ export async function commitOffsets(
         committedMetadata: metadata,
       })),
     }),
-    // Partitions that do not exist have errors of their own beside it.
+    // Search all partitions, since unknown ones carry their own error instead of the coordinator's.
     ({ topics }) =>
       topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode)).find(isCoordinatorMoving) ??
       ErrorCode.NONE,
@@ -71,11 +71,11 @@ export async function commitOffsets(
     ),
   );
   return offsets.map(({ topic, partition }) =>
-    must(codes.get(`${topic}-${partition}`), `the answer for ${topic}-${partition}`),
+    must(codes.get(`${topic}-${partition}`), `the result for ${topic}-${partition}`),
   );
 }
 
-/** Null: all that are committed. Rejects with the error code's name. */
+/** A null `wanted` fetches all committed offsets. Rejects with the error code's name. */
 export async function fetchOffsets(
   client: KafkaClient,
   groupId: string,
@@ -99,8 +99,9 @@ export async function fetchOffsets(
     (answer, asked) => (asked >= SEVERAL_GROUPS ? (answer.groups[0]?.errorCode ?? ErrorCode.NONE) : answer.errorCode),
     { ...options, versions: { ...options.versions, first: Math.max(options.versions?.first ?? 0, NULL_IS_ALL) } },
   );
-  const told = version >= SEVERAL_GROUPS ? must(response.groups[0], "the group's answer") : response;
-  if (told.errorCode !== ErrorCode.NONE) throw refusal(`the offsets of group ${groupId}`, told.errorCode);
+  const told = version >= SEVERAL_GROUPS ? must(response.groups[0], "the result for the group") : response;
+  if (told.errorCode !== ErrorCode.NONE)
+    throw refusal(`failed to fetch the offsets of group ${groupId}`, told.errorCode);
   const found: PartitionOffset[] = [];
   for (const { name: topic, partitions } of told.topics) {
     for (const {
@@ -111,7 +112,7 @@ export async function fetchOffsets(
       errorCode,
     } of partitions) {
       if (errorCode !== ErrorCode.NONE)
-        throw refusal(`the offset of group ${groupId} in ${topic}-${partition}`, errorCode);
+        throw refusal(`failed to fetch the offset of group ${groupId} for ${topic}-${partition}`, errorCode);
       found.push({ topic, partition, offset, leaderEpoch, metadata: metadata ?? "" });
     }
   }

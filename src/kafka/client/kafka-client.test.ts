@@ -51,7 +51,7 @@ function leaderSays(cluster: ScriptedCluster, id: number, code: number): void {
   }));
 }
 
-test("a request to a broker's number looks up where it is, and keeps its connection", async () => {
+test("resolves a broker ID to its address and reuses the connection", async () => {
   const cluster = await ScriptedCluster.start(3);
   cluster.every(listGroups, () => none);
   const client = cluster.client();
@@ -68,7 +68,7 @@ test("a request to a broker's number looks up where it is, and keeps its connect
   ).toBe("BROKER_NOT_AVAILABLE");
 });
 
-test("the bounds of the caller, and what no broker has", async () => {
+test("applies the caller's version bounds, and rejects what no broker supports", async () => {
   const cluster = await ScriptedCluster.start(1);
   cluster.every(listGroups, () => none);
   cluster.serve(deleteGroups, 1, 0);
@@ -82,7 +82,7 @@ test("the bounds of the caller, and what no broker has", async () => {
   expect(errorCode(refused)).toBe("ERR_UNSUPPORTED_VERSION");
 });
 
-test('"any" goes on to the next broker where one is down or silent, and back to the bootstrap list where none of those known answers', async () => {
+test('"any" skips failed or silent brokers, and falls back to the bootstrap list', async () => {
   const cluster = await ScriptedCluster.start(3);
   cluster.every(listGroups, () => none);
   cluster.on(1, listGroups, () => new Promise(() => undefined));
@@ -101,7 +101,7 @@ test('"any" goes on to the next broker where one is down or silent, and back to 
   ).toBe("ECONNREFUSED");
 });
 
-test("a broker that comes back is connected to again", async () => {
+test("reconnects to a broker that comes back", async () => {
   const cluster = await ScriptedCluster.start(2);
   cluster.every(listGroups, () => none);
   const client = cluster.client();
@@ -115,7 +115,7 @@ test("a broker that comes back is connected to again", async () => {
   await cluster.world.settle(client.send(2, listGroups, listing));
 });
 
-test("a broker that could not be reached is looked up anew: it may have come back elsewhere", async () => {
+test("looks up an unreachable broker again, since its address may have changed", async () => {
   const cluster = await ScriptedCluster.start(3);
   cluster.every(listGroups, () => none);
   const client = cluster.client();
@@ -137,7 +137,7 @@ test("a broker that could not be reached is looked up anew: it may have come bac
   expect(cluster.takeAsked()).toEqual(["3: ListGroups 5"]);
 });
 
-test("the controller is asked for once, and again when it is forgotten", async () => {
+test("caches the controller until it is forgotten", async () => {
   const cluster = await ScriptedCluster.start(3);
   cluster.controllerId = 2;
   cluster.every(createTopics, () => ({ topics: [] }));
@@ -151,7 +151,7 @@ test("the controller is asked for once, and again when it is forgotten", async (
   expect(cluster.takeAsked().map((one) => one[0])).toEqual(["2", "2", "3"]);
 });
 
-test("leader epochs never go back, but for a topic that was made anew", async () => {
+test("cached leader epochs never decrease, except for a recreated topic", async () => {
   const cluster = await ScriptedCluster.start(3);
   const client = cluster.client();
   const learn = async (leader: number, epoch: number, id: string): Promise<readonly (number | undefined)[]> => {
@@ -165,7 +165,7 @@ test("leader epochs never go back, but for a topic that was made anew", async ()
   expect(await learn(2, 4, one)).toEqual([1, 5]);
   expect(await learn(3, 6, one)).toEqual([3, 6]);
   expect(await learn(1, 0, other)).toEqual([1, 0]);
-  // Brokers of 2.7.1 know no ids: then a topic is another one once it was seen to be gone.
+  // Kafka 2.7.1 has no topic IDs, so a topic counts as recreated only after it was seen to be deleted.
   cluster.serve(metadata, 0, 9);
   const old = cluster.client();
   cluster.topics = [topicLedBy("t", [1], 5)];
@@ -178,7 +178,7 @@ test("leader epochs never go back, but for a topic that was made anew", async ()
   expect(old.partition(at)?.leader).toBe(2);
 });
 
-test("a leader is found, and found again after each error of one that has moved, and after it went down", async () => {
+test("finds the leader again after each leader-moved error and after a broker failure", async () => {
   const cluster = await ScriptedCluster.start(3);
   cluster.topics = [topicLedBy("t", [1])];
   const client = cluster.client();
@@ -204,7 +204,7 @@ test("a leader is found, and found again after each error of one that has moved,
   expect(await cluster.world.settle(askLeader(other))).toBe(ErrorCode.NONE);
 });
 
-test("what stays wrong is told in the end: the last code, the last failure, or that there is no leader", async () => {
+test("after retries run out, reports the last error code, the last failure or the missing leader", async () => {
   const cluster = await ScriptedCluster.start(2);
   cluster.topics = [topicLedBy("t", [1])];
   const client = cluster.client();
@@ -226,7 +226,7 @@ test("what stays wrong is told in the end: the last code, the last failure, or t
   expect(cluster.world.nowMs - begun).toBeLessThanOrEqual(500);
 });
 
-test("an error that is about something else is a value, at once", async () => {
+test("returns a non-retriable error code immediately", async () => {
   const cluster = await ScriptedCluster.start(1);
   cluster.topics = [topicLedBy("t", [1])];
   leaderSays(cluster, 1, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
@@ -234,7 +234,7 @@ test("an error that is about something else is a value, at once", async () => {
   expect(cluster.takeAsked()).toHaveLength(1);
 });
 
-test("a group's coordinator is asked for in both shapes of the request, once, and anew after it says that it is none", async () => {
+test("finds a coordinator in both request formats, and caches it until it has moved", async () => {
   for (const last of [3, 4, 5]) {
     const cluster = await ScriptedCluster.start(3);
     cluster.serve(findCoordinator, 0, last);
@@ -274,7 +274,7 @@ test("a group's coordinator is asked for in both shapes of the request, once, an
   }
 });
 
-test("a coordinator that loads is asked again and not forgotten; one that there is not yet is looked for until the time is over", async () => {
+test("retries a loading coordinator without forgetting it, and looks for a missing one until the timeout", async () => {
   const cluster = await ScriptedCluster.start(1);
   cluster.every(findCoordinator, () => ({
     errorCode: 0,
@@ -316,7 +316,7 @@ test("a coordinator that loads is asked again and not forgotten; one that there 
   expect(cluster.takeAsked().length).toBeGreaterThan(3);
 });
 
-test("a request that waits holds back only its own channel", async () => {
+test("a slow request blocks only its own channel", async () => {
   const cluster = await ScriptedCluster.start(1);
   cluster.every(joinGroup, () => new Promise(() => undefined));
   cluster.every(listGroups, () => none);
@@ -335,11 +335,11 @@ test("a request that waits holds back only its own channel", async () => {
       .send("any", listGroups, listing, { channel: "group", timeoutMs: 300 })
       .catch((error: unknown) => errorCode(error)),
   );
-  // The connection goes with the request that is given up, and all that waits on it.
+  // The timeout closes the connection and fails all requests on it.
   expect([same, await cluster.world.settle(joining)]).toEqual(["REQUEST_TIMED_OUT", "REQUEST_TIMED_OUT"]);
 });
 
-test("close rejects, now, what waits for an answer, a connection or time, and what comes later; no connection is left", async () => {
+test("close immediately rejects pending requests, connects, pauses and later calls, and leaks no connection", async () => {
   const cluster = await ScriptedCluster.start(2);
   cluster.every(listGroups, () => new Promise(() => undefined));
   const client = cluster.client({ requestTimeoutMs: 30_000 });

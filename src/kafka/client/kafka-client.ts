@@ -17,20 +17,20 @@ export interface Endpoint {
 
 export interface KafkaClientOptions {
   readonly host: Host;
-  /** Asked as long as no broker is known, and when none of those that are known answers. At least one. */
+  /** Used until brokers are known, and whenever no known broker responds. Must not be empty. */
   readonly bootstrap: readonly Endpoint[];
   readonly clientId: string;
-  /** How long one answer may take, and a connection to come about. */
+  /** The timeout for one request, and for establishing a connection. */
   readonly requestTimeoutMs: number;
-  /** How long what is asked again and again may take altogether; without it, twice as long. */
+  /** The total time allowed for retries. Defaults to twice `requestTimeoutMs`. */
   readonly retryTimeoutMs?: number;
-  /** Chooses among brokers that are all the same. */
+  /** Used to pick a broker when any will do. */
   readonly random: { below(bound: number): number };
 }
 
 export interface SendOptions {
   readonly timeoutMs?: number;
-  /** Requests of one channel share a connection and wait for each other there: what may wait for long wants its own. */
+  /** Requests on one channel share a connection and block each other, so slow requests need their own channel. */
   readonly channel?: string;
   readonly versions?: VersionBounds;
 }
@@ -40,10 +40,10 @@ export interface RetryOptions extends SendOptions {
 }
 
 export interface RetryRules<T> {
-  /** Whether the answer is none to stay with. */
+  /** Whether to retry after this result. */
   readonly again: (answer: T) => boolean;
   readonly onAgain?: () => void;
-  /** Without it, as after such an answer. */
+  /** Called before retrying after a rejection. Defaults to `onAgain`. */
   readonly onFailure?: () => void;
   readonly retryTimeoutMs?: number | undefined;
 }
@@ -53,11 +53,11 @@ export interface TopicPartition {
   readonly partition: number;
 }
 
-/** What the client was told of a partition. */
+/** A partition's cached metadata. */
 export interface KnownPartition {
-  /** -1: none. */
+  /** -1 if there is no leader. */
   readonly leader: number;
-  /** -1: the broker does not say. */
+  /** -1 if the broker does not report it. */
   readonly leaderEpoch: number;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
@@ -67,7 +67,7 @@ export type ClusterMetadata = Decoded<typeof metadataApi.response>;
 
 const RETRY_MS = 100;
 
-/** After these another broker leads, or soon will, or the same one is to be asked again. */
+/** Retriable partition errors: the leader has moved, is about to, or may succeed later. */
 const LEADER_ELSEWHERE = new Set<number>([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.LEADER_NOT_AVAILABLE,
@@ -84,12 +84,12 @@ const LEADER_ELSEWHERE = new Set<number>([
 
 const COORDINATOR_ELSEWHERE = new Set<number>([ErrorCode.COORDINATOR_NOT_AVAILABLE, ErrorCode.NOT_COORDINATOR]);
 
-/** Whether the request may end well with the partition's next leader, or a little later. */
+/** Whether the request may succeed with the partition's next leader, or a little later. */
 export function isLeaderMoving(code: number): boolean {
   return LEADER_ELSEWHERE.has(code);
 }
 
-/** Whether the code speaks of the coordinator, and the request may end well with the next one, or a little later. */
+/** Whether the request may succeed with the next coordinator, or a little later. */
 export function isCoordinatorMoving(code: number): boolean {
   return COORDINATOR_ELSEWHERE.has(code) || code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
 }
@@ -100,22 +100,22 @@ interface KnownTopic {
 }
 
 /**
- * A client of a cluster of Kafka 2.7.1 or later: keeps a connection to each broker that it talks to, knows who leads
- * and who coordinates what, and asks anew where that has changed. Errors of the protocol are values in the response;
- * what rejects is operational: no connection, no answer in time, no common version (ERR_UNSUPPORTED_VERSION).
+ * A client for Kafka 2.7.1 or later. It keeps a connection to each broker it uses, caches leaders and coordinators, and
+ * refreshes them when they change. Protocol errors are returned in the response. Rejections are operational: no
+ * connection, a timeout, or no common version (ERR_UNSUPPORTED_VERSION).
  */
 export class KafkaClient {
   readonly host: Host;
   readonly #options: KafkaClientOptions;
   readonly #brokers = new Map<number, Endpoint>();
-  /** Endpoints that the last attempt did not reach, since metadata came last. */
+  /** Endpoints that failed to connect since the last metadata response. */
   readonly #unreachable = new Set<string>();
   readonly #topics = new Map<string, KnownTopic>();
-  /** Topics of which a leader was not where it was thought to be. */
+  /** Topics with a stale cached leader. */
   readonly #doubted = new Set<string>();
   readonly #coordinators = new Map<string, number>();
   readonly #connections = new Map<string, Promise<NegotiatedConnection>>();
-  /** Give up what waits for a connection, or for some time to pass. */
+  /** Callbacks that abort pending connection attempts and pauses. */
   readonly #waiting = new Set<(error: Error) => void>();
   #controllerId = -1;
   #learned = false;
@@ -126,27 +126,27 @@ export class KafkaClient {
     this.#options = options;
   }
 
-  /** Brokers that answered metadata named last. */
+  /** The brokers in the last metadata response. */
   get brokerIds(): readonly number[] {
     return [...this.#brokers.keys()];
   }
 
-  /** Where a broker, or a coordinator, is said to be. */
+  /** The last known address of a broker or coordinator. */
   endpointOf(brokerId: number): Endpoint | undefined {
     return this.#brokers.get(brokerId);
   }
 
-  /** As it was told last; undefined: never. */
+  /** The partition's cached metadata, if any. */
   partition({ topic, partition }: TopicPartition): KnownPartition | undefined {
     return this.#topics.get(topic)?.partitions.get(partition);
   }
 
-  /** Numbers of the topic's partitions, as they were told last. */
+  /** The topic's partition numbers in the cached metadata. */
   partitionsOf(topic: string): readonly number[] {
     return [...(this.#topics.get(topic)?.partitions.keys() ?? [])].toSorted((a, b) => a - b);
   }
 
-  /** One attempt with a broker or the controller; "any" tries one broker after the other until one answers. */
+  /** Makes one attempt with a broker or the controller. "any" tries each broker in turn until one responds. */
   async send<A extends Api>(
     to: number | "any" | "controller",
     api: A,
@@ -162,7 +162,7 @@ export class KafkaClient {
     );
   }
 
-  /** One attempt with a request that is never answered (Produce with acks 0). */
+  /** Makes one attempt to send a request that has no response (Produce with acks=0). */
   async post<A extends Api>(
     to: number,
     api: A,
@@ -174,8 +174,8 @@ export class KafkaClient {
   }
 
   /**
-   * To whoever leads the partition, again after errors of a leader that moves and after failures, for `retryTimeoutMs`;
-   * the last error code is in the answer then, or the last failure rejects. A request may be carried out twice.
+   * Sends to the partition's leader, retrying leader errors and connection failures for up to `retryTimeoutMs`. After
+   * that it returns the last response or rejects with the last failure. The request may be executed twice.
    */
   sendToLeader<A extends Api>(
     at: TopicPartition,
@@ -197,7 +197,7 @@ export class KafkaClient {
     );
   }
 
-  /** The same with a group's coordinator. */
+  /** Like `sendToLeader`, for a group's coordinator. */
   sendToCoordinator<A extends Api>(
     group: string,
     api: A,
@@ -216,7 +216,7 @@ export class KafkaClient {
     );
   }
 
-  /** Attempts until one answers as it should, with a pause between two, until the time is over. */
+  /** Calls `attempt`, with a backoff between calls, until its result is acceptable or `retryTimeoutMs` has elapsed. */
   async retry<T>(
     {
       again,
@@ -241,13 +241,16 @@ export class KafkaClient {
     }
   }
 
-  /** Whether a failure may be over the next time: a connection that broke, an answer that did not come. */
+  /** Whether a retry may succeed, as after a broken connection or a timeout. */
   isPassing(error: unknown): boolean {
     const code = errorCode(error);
     return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && !this.#closed;
   }
 
-  /** What any broker says of these topics, or of all (null); kept, but for leaders of an earlier epoch than one that is known. */
+  /**
+   * Fetches metadata for these topics (null for all) from any broker and caches it. A leader with an older epoch than
+   * the cached one is ignored.
+   */
   async metadata(
     topics: readonly string[] | null,
     { create = false }: { readonly create?: boolean } = {},
@@ -271,7 +274,7 @@ export class KafkaClient {
     this.#controllerId = -1;
   }
 
-  /** Rejects where there is none yet (COORDINATOR_NOT_AVAILABLE), or the cluster refuses to say. */
+  /** Rejects if there is no coordinator yet (COORDINATOR_NOT_AVAILABLE) or the lookup returns another error. */
   async coordinatorOf(group: string): Promise<number> {
     const known = this.#coordinators.get(group);
     if (known !== undefined) return known;
@@ -280,7 +283,7 @@ export class KafkaClient {
     );
     const told = version >= BATCHED ? must(response.coordinators[0], "coordinator") : response;
     if (told.errorCode !== ErrorCode.NONE)
-      throw refusal(`the coordinator of group ${group}`, told.errorCode, told.errorMessage);
+      throw refusal(`failed to find the coordinator of group ${group}`, told.errorCode, told.errorMessage);
     this.#coordinators.set(group, told.nodeId);
     this.#brokers.set(told.nodeId, { host: told.host, port: told.port });
     return told.nodeId;
@@ -290,7 +293,7 @@ export class KafkaClient {
     this.#coordinators.delete(group);
   }
 
-  /** Forgets a coordinator that has just said that it is none. */
+  /** Drops the cached coordinator if the error code shows that it has moved. */
   heardFromCoordinator(group: string, code: number): void {
     if (COORDINATOR_ELSEWHERE.has(code)) this.forgetCoordinator(group);
   }
@@ -311,7 +314,7 @@ export class KafkaClient {
     });
   }
 
-  /** What is under way rejects, now (ECONNABORTED). Resolves when no connection is left. */
+  /** Pending calls reject immediately (ECONNABORTED). Resolves when all connections are closed. */
   async close(): Promise<void> {
     this.#closed = true;
     const waiting = [...this.#waiting];
@@ -324,13 +327,13 @@ export class KafkaClient {
 
   async #locate(id: number): Promise<Endpoint> {
     const known = this.#brokers.get(id);
-    // One that could not be reached may have come back elsewhere.
+    // An unreachable broker may have restarted at a different address.
     if (known === undefined || this.#unreachable.has(nameOf(known))) await this.metadata([]);
     const endpoint = this.#brokers.get(id);
     if (endpoint === undefined)
       throw new OperationalError(
         "BROKER_NOT_AVAILABLE",
-        `broker ${id} is not among those that the cluster names: ${this.brokerIds.join(", ")}`,
+        `broker ${id} is not in the cluster metadata; known brokers: ${this.brokerIds.join(", ")}`,
       );
     return endpoint;
   }
@@ -340,7 +343,7 @@ export class KafkaClient {
     request: (version: number) => Input<A["request"]>,
     options: SendOptions,
   ): Promise<Answer<A>> {
-    // Who knows one address alone is lost without it.
+    // Discover the other brokers first, so that the client does not depend on a single bootstrap address.
     if (!this.#learned && (api as Api) !== metadataApi) await this.metadata([]);
     const endpoints = [...this.#shuffled([...this.#brokers.values()]), ...this.#shuffled(this.#options.bootstrap)];
     const tried = new Set<string>();
@@ -372,7 +375,7 @@ export class KafkaClient {
     });
   }
 
-  /** One that is open, or being made, or anew. */
+  /** Reuses an open or pending connection, or opens a new one. */
   async #connect(endpoint: Endpoint, channel: string): Promise<NegotiatedConnection> {
     if (this.#closed) throw closedHere();
     const name = `${nameOf(endpoint)} ${channel}`;
@@ -399,7 +402,7 @@ export class KafkaClient {
     }
   }
 
-  /** The promise, or the rejection of a client that is closed meanwhile. */
+  /** Settles like `promise`, but rejects if the client is closed first. */
   #orClosed<T>(promise: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       this.#waiting.add(reject);
@@ -410,7 +413,7 @@ export class KafkaClient {
   async #controller(): Promise<number> {
     if (this.#controllerId < 0) await this.metadata([]);
     if (this.#controllerId < 0)
-      throw new OperationalError("BROKER_NOT_AVAILABLE", "the cluster has no controller now; try again");
+      throw new OperationalError("BROKER_NOT_AVAILABLE", "the cluster has no active controller; try again");
     return this.#controllerId;
   }
 
@@ -422,7 +425,7 @@ export class KafkaClient {
     const now = this.partition(at);
     if (now !== undefined && now.leader >= 0) return now;
     throw refusal(
-      `the leader of ${at.topic}-${at.partition}`,
+      `failed to find the leader of ${at.topic}-${at.partition}`,
       now === undefined
         ? (topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) || ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         : ErrorCode.LEADER_NOT_AVAILABLE,
@@ -440,7 +443,7 @@ export class KafkaClient {
       if (error === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) this.#topics.delete(name);
       if (error !== ErrorCode.NONE) continue;
       const before = this.#topics.get(name);
-      // A topic that was made anew begins again with its epochs.
+      // A recreated topic's leader epochs start over.
       const known =
         before !== undefined && (before.id === topicId || topicId === ZERO_UUID) ? before.partitions : undefined;
       const told = partitions.map(
@@ -471,16 +474,17 @@ export class KafkaClient {
   }
 }
 
-/** From here on a null list of topics asks for all of them. */
+/** The first Metadata version in which a null topic list means all topics. */
 const NULL_IS_ALL = 1;
-/** From here on FindCoordinator takes and answers a list. */
+/** The first FindCoordinator version that takes a list of keys. */
 const BATCHED = 4;
 
-/** An error code of the protocol as a failure, with the code's name as its `code`. */
+/** Converts a protocol error code into an error whose `code` is the error code's name. */
 export function refusal(what: string, code: number, message?: string | null): OperationalError {
   return new OperationalError(
     errorName(code),
-    `${what}: the broker answers ${errorName(code)}${message === undefined || message === null || message === "" ? "" : ` (${message})`}`,
+    `${what}: the broker returned ${errorName(code)}` +
+      (message === undefined || message === null || message === "" ? "" : ` (${message})`),
   );
 }
 
@@ -489,9 +493,9 @@ function nameOf({ host, port }: Endpoint): string {
 }
 
 function closedHere(): OperationalError {
-  return new OperationalError("ECONNABORTED", "the client was closed from this side");
+  return new OperationalError("ECONNABORTED", "the client was closed locally");
 }
 
 function ignored(): void {
-  // What could not be opened needs no closing.
+  // A connection that failed to open needs no closing.
 }

@@ -3,7 +3,7 @@ import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import { perTopic } from "./group-offsets.ts";
 import { isLeaderMoving, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 
-/** A number: of the first record whose timestamp, in milliseconds since the epoch, is not before it. */
+/** A number selects the first record whose timestamp is at or after it, in milliseconds since the epoch. */
 export type OffsetPlace = "earliest" | "latest" | number;
 
 export interface OffsetQuestion extends TopicPartition {
@@ -11,28 +11,28 @@ export interface OffsetQuestion extends TopicPartition {
 }
 
 export interface PartitionEnd extends TopicPartition {
-  /** NETWORK_EXCEPTION: the leader could not be asked. */
+  /** NETWORK_EXCEPTION if the leader was unreachable. */
   readonly code: number;
-  /** -1: there is no such record. */
+  /** -1 if there is no such record. */
   readonly offset: number;
   readonly timestamp: number;
   readonly leaderEpoch: number;
 }
 
 export interface OffsetOptions {
-  /** "latest" is then the last stable offset. */
+  /** Makes "latest" return the last stable offset. */
   readonly readCommitted?: boolean;
   readonly retryTimeoutMs?: number | undefined;
 }
 
 const LATEST = -1;
 const EARLIEST = -2;
-/** From here on an answer is one offset, with its timestamp. */
+/** The first ListOffsets version that returns a single offset with its timestamp. */
 const ONE_OFFSET = 1;
 
 /**
- * Answers in the order of `questions`, one request a leader and round; what a moving leader leaves open is asked again
- * for `retryTimeoutMs`. Rejects where no broker can be reached at all.
+ * Returns offsets in the order of `queries`, sending one request per leader in each round. Partitions whose leader is
+ * moving are retried for up to `retryTimeoutMs`. Rejects if no broker is reachable.
  */
 export async function partitionOffsets(
   client: KafkaClient,

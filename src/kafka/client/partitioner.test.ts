@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { StickyPartition, murmur2, partitionFor } from "./partitioner.ts";
 
-test("murmur2 hashes as Java's does, at every length of the rest", () => {
+test("murmur2 matches Java's for every tail length", () => {
   // clients/src/test/java/org/apache/kafka/common/utils/UtilsTest.java, testMurmur2.
   const cases: readonly (readonly [string, number])[] = [
     ["21", -973932308],
@@ -14,12 +14,12 @@ test("murmur2 hashes as Java's does, at every length of the rest", () => {
   for (const [text, hash] of cases) expect([text, murmur2(Buffer.from(text))]).toEqual([text, hash]);
 });
 
-test("a key's partition is that of its hash without the sign", () => {
+test("a key's partition comes from its hash with the sign bit cleared", () => {
   expect(partitionFor(Buffer.from("21"), 7)).toBe((-973932308 & 0x7fff_ffff) % 7);
   expect(partitionFor(Buffer.alloc(0), 1)).toBe(0);
 });
 
-test("records without a key move on to another partition that has a leader, and stay where there is one only", () => {
+test("the sticky partitioner switches to another partition with a leader, unless there is only one", () => {
   const sticky = new StickyPartition({ below: (bound) => bound - 1 });
   expect([
     sticky.moveOn([0, 1, 2], [0, 1]),

@@ -15,7 +15,7 @@ export function murmur2(bytes: Buffer): number {
   return hash ^ (hash >>> 15);
 }
 
-/** The partition of a record with a key: the same for every client that hashes as Apache's does. */
+/** The partition for a keyed record; matches every client that hashes like Apache's. */
 export function partitionFor(key: Buffer, count: number): number {
   return (murmur2(key) & 0x7fff_ffff) % count;
 }
@@ -29,19 +29,19 @@ function mixed(word: number): number {
 }
 
 /**
- * Where records without a key go: all to one partition until it has a full batch, then to another one, so that batches
- * fill (KIP-480). Source: clients/…/producer/internals/StickyPartitionCache.java.
+ * The sticky partitioner for records without a key: it uses one partition until its batch is full and then switches, so
+ * that batches fill up (KIP-480). Source: clients/…/producer/internals/StickyPartitionCache.java.
  */
 export class StickyPartition {
   readonly #random: { below(bound: number): number };
-  /** -1: none yet. */
+  /** -1 before the first choice. */
   current = -1;
 
   constructor(random: { below(bound: number): number }) {
     this.#random = random;
   }
 
-  /** Of those that have a leader, or of all where none has, one that is not the last one if there is any other. */
+  /** Switches to a different partition if possible, preferring those that have a leader. */
   moveOn(all: readonly number[], available: readonly number[]): number {
     const eligible = available.length > 0 ? available : all;
     const others = eligible.filter((partition) => partition !== this.current);

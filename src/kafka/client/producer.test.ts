@@ -35,7 +35,7 @@ interface Written {
   readonly sequence: number;
 }
 
-/** Brokers that note each batch, and answer with the codes of the script, then with NONE and an offset that counts on. */
+/** Brokers that record each batch and return the scripted error codes, then NONE with increasing offsets. */
 async function stage(options: Partial<ProducerOptions> = {}, leaders: readonly number[] = [1]) {
   const cluster = await ScriptedCluster.start(2);
   cluster.topics = [topicLedBy("t", leaders)];
@@ -106,7 +106,7 @@ const record = (value: string, more: Partial<RecordToSend> = {}): RecordToSend =
 });
 const codeOf = (promise: Promise<unknown>): Promise<string | undefined> => promise.then(() => undefined, errorCode);
 
-test("records given while the topic is looked up, and for lingerMs after, are one batch in their order; each learns its offset", async () => {
+test("batches records sent during the metadata lookup and lingerMs, in order, and returns each offset", async () => {
   const { cluster, producer, written, settle } = await stage();
   const sent = [producer.send(record("a")), producer.send(record("b"))];
   await cluster.world.run({ forMs: 30 });
@@ -125,7 +125,7 @@ test("records given while the topic is looked up, and for lingerMs after, are on
   expect((written[1]?.atMs ?? 0) - begun).toBeGreaterThanOrEqual(50);
 });
 
-test("a full batch goes at once; flush lets nothing linger; close ends with everything answered and refuses what comes later", async () => {
+test("sends a full batch immediately; flush skips lingering; close drains and rejects later sends", async () => {
   const { cluster, producer, written, settle } = await stage({ lingerMs: 10_000, batchBytes: 200 });
   const sent = Array.from({ length: 5 }, (_, index) => producer.send(record(`${index}`.padEnd(40, "."))));
   await cluster.world.run({ forMs: 200 });
@@ -144,7 +144,7 @@ test("a full batch goes at once; flush lets nothing linger; close ends with ever
   expect(await settle(codeOf(producer.send(record("late"))))).toBe("ERR_CLOSED");
 });
 
-test("what nothing may hold back still goes in batches: a flush while the topic is looked up, a buffer that stays full", async () => {
+test("still batches records when flushing during a metadata lookup or while the buffer stays full", async () => {
   const flushed = await stage();
   const values = Array.from({ length: 100 }, (_, index) => String(index));
   const sent = values.map((value) => flushed.producer.send(record(value)));
@@ -158,7 +158,7 @@ test("what nothing may hold back still goes in batches: a flush while the topic 
   expect(pressed.written.length).toBeLessThanOrEqual(2);
 });
 
-test("one batch of a partition is under way at a time, partitions do not wait for each other", async () => {
+test("keeps one batch in flight per partition, independently of other partitions", async () => {
   const { cluster, producer, written, script, settle } = await stage({ lingerMs: 0 }, [1, 2]);
   script.push("silence");
   const held = codeOf(producer.send(record("a", { partition: 0 })));
@@ -170,7 +170,7 @@ test("one batch of a partition is under way at a time, partitions do not wait fo
   expect(written.map(({ values }) => values[0])).toEqual(["a", "c", "a", "b"]);
 });
 
-test("what comes behind a batch that is sent again waits for it", async () => {
+test("later batches wait for a batch that is being retried", async () => {
   const { cluster, producer, written, script, settle } = await stage({ lingerMs: 0, retryBackoffMs: 300 });
   script.push(ErrorCode.NOT_ENOUGH_REPLICAS);
   const first = producer.send(record("a"));
@@ -179,7 +179,7 @@ test("what comes behind a batch that is sent again waits for it", async () => {
   expect(written.map(({ values }) => values[0])).toEqual(["a", "a", "b"]);
 });
 
-test("keys choose the partition, a number does; without both, each batch moves on to another one", async () => {
+test("partitions by explicit number or key, and otherwise switches partition with each batch", async () => {
   const { producer, written, settle } = await stage({ lingerMs: 0 }, [1, 1, 1]);
   const key = Buffer.from("foobar");
   expect((await settle(producer.send(record("a", { key })))).partition).toBe(partitionFor(key, 3));
@@ -193,7 +193,7 @@ test("keys choose the partition, a number does; without both, each batch moves o
   expect(await settle(codeOf(producer.send(record("z", { partition: 3 }))))).toBe("UNKNOWN_TOPIC_OR_PARTITION");
 });
 
-test("a leader that moves is followed, in order and without a second copy of what was refused", async () => {
+test("follows a moved leader in order, without duplicating a rejected batch", async () => {
   const { cluster, producer, written, script, troubles, settle } = await stage({ lingerMs: 0 });
   await settle(producer.send(record("a")));
   script.push(ErrorCode.NOT_LEADER_OR_FOLLOWER);
@@ -208,7 +208,7 @@ test("a leader that moves is followed, in order and without a second copy of wha
   expect(troubles).toEqual(["NOT_LEADER_OR_FOLLOWER"]);
 });
 
-test("retries are counted; what can't be mended is told at once, in the broker's words", async () => {
+test("limits retries, and reports a non-retriable error immediately with the broker's message", async () => {
   const { producer, written, script, settle } = await stage({ lingerMs: 0, retries: 2 });
   script.push(
     ErrorCode.NOT_ENOUGH_REPLICAS,
@@ -227,7 +227,7 @@ test("retries are counted; what can't be mended is told at once, in the broker's
   expect(await settle(codeOf(producer.send(record("x".repeat(200_000)))))).toBe("MESSAGE_TOO_LARGE");
 });
 
-test("an idempotent producer sends the same batch under the same sequence after an answer that was lost; the duplicate is no failure", async () => {
+test("an idempotent producer retries a lost response with the same sequence and accepts the duplicate", async () => {
   const { producer, written, script, settle } = await stage({ lingerMs: 0, idempotent: true });
   await settle(Promise.all([producer.send(record("a")), producer.send(record("b"))]));
   script.push(closeConnection, ErrorCode.DUPLICATE_SEQUENCE_NUMBER);
@@ -241,7 +241,7 @@ test("an idempotent producer sends the same batch under the same sequence after 
   ]);
 });
 
-test("sequences do not count what was refused; after an end that nobody knows, or a broker that forgot, the next one goes under another id", async () => {
+test("rejected batches use no sequence numbers; an unknown outcome or lost producer state forces a new ID", async () => {
   const { producer, written, script, settle } = await stage({ lingerMs: 0, idempotent: true, retries: 1 });
   script.push(ErrorCode.INVALID_RECORD);
   expect(await settle(codeOf(producer.send(record("a"))))).toBe("INVALID_RECORD");
@@ -262,7 +262,7 @@ test("sequences do not count what was refused; after an end that nobody knows, o
   ]);
 });
 
-test("where the cluster forbids idempotence, it goes without; while ids are not given out yet, it waits", async () => {
+test("disables idempotence if the cluster forbids it, and waits while producer IDs are unavailable", async () => {
   const { cluster, producer, written, troubles, settle } = await stage({ lingerMs: 0, idempotent: true });
   const codes = [ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, ErrorCode.CLUSTER_AUTHORIZATION_FAILED];
   cluster.every(initProducerId, () => ({
@@ -279,7 +279,7 @@ test("where the cluster forbids idempotence, it goes without; while ids are not 
   expect(troubles).toEqual(["CLUSTER_AUTHORIZATION_FAILED"]);
 });
 
-test("a batch that is too large is halved, down to single records", async () => {
+test("halves an oversized batch, down to single records", async () => {
   const { producer, written, script, settle } = await stage({ idempotent: true });
   script.push(ErrorCode.MESSAGE_TOO_LARGE, ErrorCode.MESSAGE_TOO_LARGE, 0, ErrorCode.MESSAGE_TOO_LARGE);
   const sent = ["a", "b", "c"].map((value) => producer.send(record(value)).then(({ offset }) => offset, errorCode));
@@ -293,7 +293,7 @@ test("a batch that is too large is halved, down to single records", async () => 
   ]);
 });
 
-test("with a full buffer nothing lingers, and drained waits for room", async () => {
+test("a full buffer disables lingering, and drained waits for room", async () => {
   const { cluster, producer, script, settle } = await stage({ lingerMs: 10_000, bufferBytes: 100 });
   script.push("silence");
   await settle(producer.drained());
@@ -308,7 +308,7 @@ test("with a full buffer nothing lingers, and drained waits for room", async () 
   expect(producer.pressed).toBe(false);
 });
 
-test("a topic that is not there yet is made and waited for; one that never comes is told, and asked for again", async () => {
+test("auto-creates and waits for a missing topic; reports one that never appears and looks it up again", async () => {
   const { cluster, producer, settle } = await stage({ metadataTimeoutMs: 500, lingerMs: 0 });
   const there = cluster.topics;
   cluster.topics = [{ errorCode: ErrorCode.LEADER_NOT_AVAILABLE, name: "t", partitions: [] }];
@@ -323,7 +323,7 @@ test("a topic that is not there yet is made and waited for; one that never comes
   expect(await settle(other.send(record("c")))).toEqual({ partition: 0, offset: 1 });
 });
 
-test("more partitions are seen when the topic is asked for again", async () => {
+test("discovers new partitions on a metadata refresh", async () => {
   const { cluster, producer, written, settle } = await stage({ lingerMs: 0, metadataMaxAgeMs: 300 });
   await settle(producer.send(record("a")));
   cluster.topics = [topicLedBy("t", [1, 2])];
@@ -334,7 +334,7 @@ test("more partitions are seen when the topic is asked for again", async () => {
   expect(new Set(written.map(({ partition }) => partition))).toEqual(new Set([0, 1]));
 });
 
-test("a client that is closed ends what is under way", async () => {
+test("closing the client fails the records in flight", async () => {
   const { cluster, client, producer, script, settle } = await stage({ lingerMs: 0 });
   script.push("silence");
   const sent = codeOf(producer.send(record("a")));
@@ -345,7 +345,7 @@ test("a client that is closed ends what is under way", async () => {
   await settle(producer.close());
 });
 
-test("metadata is asked with leave to make the topic", async () => {
+test("requests metadata with auto-creation allowed", async () => {
   const { cluster, producer, settle } = await stage({ lingerMs: 0 });
   const asked: boolean[] = [];
   const answer = { brokers: [{ nodeId: 1, host: "kafka1", port: 9092 }], controllerId: 1, clusterId: "test" };

@@ -19,28 +19,28 @@ import { isCoordinatorMoving, isLeaderMoving, refusal, type KafkaClient, type To
 import { partitionFor, StickyPartition } from "./partitioner.ts";
 
 export interface ProducerOptions {
-  /** -1: all replicas in sync; 0: nobody answers, and offsets are not known. */
+  /** -1 waits for all in-sync replicas. With 0 there is no response, so offsets are unknown. */
   readonly acks: -1 | 0 | 1;
-  /** A number of `Codec`. */
+  /** A `Codec` value. */
   readonly codec: number;
-  /** How long a batch that is not full waits for more. */
+  /** How long a batch that is not full waits for more records. */
   readonly lingerMs: number;
-  /** A batch is full with so many bytes, before they are packed; a larger record is a batch by itself. */
+  /** The uncompressed size at which a batch is full. A larger record gets its own batch. */
   readonly batchBytes: number;
-  /** From so many bytes on that wait or are under way, `pressed` says so, and nothing lingers. */
+  /** Once this many bytes are queued or in flight, `bufferFull` is true and batches stop lingering. */
   readonly bufferBytes: number;
   readonly recordBytesMax: number;
-  /** How often a batch is sent again. */
+  /** The maximum number of retries per batch. */
   readonly retries: number;
   readonly retryBackoffMs: number;
   readonly requestTimeoutMs: number;
-  /** How long a topic may take to be there. */
+  /** How long to wait for a topic to become available. */
   readonly metadataTimeoutMs: number;
-  /** After so long a topic's partitions are asked for anew. */
+  /** The metadata refresh interval. */
   readonly metadataMaxAgeMs: number;
-  /** With acks -1: what is sent again is written once. Where the cluster forbids it, as without. */
+  /** Writes retried batches only once; requires acks -1. Disabled automatically if the cluster does not allow it. */
   readonly idempotent: boolean;
-  /** Told of what goes wrong and is tried again. */
+  /** Called for errors that are retried. */
   readonly onTrouble?: (error: Error) => void;
 }
 
@@ -50,13 +50,13 @@ export interface RecordToSend {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   readonly headers?: RecordToWrite["headers"];
-  /** Milliseconds since the epoch; without it, now. */
+  /** Milliseconds since the epoch. Defaults to the current time. */
   readonly timestamp?: number;
 }
 
 export interface Sent {
   readonly partition: number;
-  /** -1: not known, with acks 0, or where a broker only says that it has the record already. */
+  /** -1 if unknown: with acks 0, or when the broker only reports a duplicate. */
   readonly offset: number;
 }
 
@@ -67,7 +67,7 @@ interface Pending {
   reject(error: Error): void;
 }
 
-/** What has been given to the producer for a topic that it does not know yet. */
+/** A record waiting for its topic's metadata. */
 interface Asked {
   readonly toSend: RecordToSend;
   readonly pending: Pending;
@@ -78,10 +78,10 @@ interface Batch {
   bytes: number;
 }
 
-/** Of one partition: batches in their order, the last one open; at most one is under way. */
+/** One partition's batches in order. The last one is open, and at most one batch is in flight. */
 interface Queue extends TopicPartition {
   readonly batches: Batch[];
-  /** How many of the batches, from the first, may go. */
+  /** How many batches at the head of the queue are ready to send. */
   ready: number;
   delivering: boolean;
   linger: Timer | undefined;
@@ -92,37 +92,37 @@ interface Queue extends TopicPartition {
 interface Topic {
   readonly name: string;
   readonly sticky: StickyPartition;
-  /** Undefined while it is asked for the first time. */
+  /** Undefined until the first metadata response. */
   partitions: readonly number[] | undefined;
   readonly waiting: Asked[];
   learnedMs: number;
   asking: boolean;
 }
 
-/** As whom batches are written. */
+/** The producer ID and epoch written into batches. */
 interface Identity {
   readonly producerId: number;
   readonly producerEpoch: number;
 }
 
 const NOBODY: Identity = { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
-/** Batches of format 2 begin with it; Zstandard with the other. */
+/** The first Produce versions that support v2 record batches and Zstandard. */
 const BATCHES_FROM = 3;
 const ZSTD_FROM = 7;
-/** Of a record beside its key, value and headers: lengths, deltas and attributes, at most. */
+/** An upper bound on a record's lengths, deltas and attributes. */
 const RECORD_OVERHEAD_BYTES = 21;
 const HEADER_OVERHEAD_BYTES = 10;
-/** A request that stands for itself: a batch that waits for replicas must not hold back metadata. */
+/** A separate connection, so that a batch waiting for replication does not block metadata requests. */
 const CHANNEL = "produce";
 const TRANSACTION_TIMEOUT_MS = 60_000;
 
-/** After these the broker knows nothing of this producer, or something else, and has written nothing. */
+/** The broker has no state or conflicting state for this producer, and has written nothing. */
 const IDENTITY_LOST = new Set<number>([
   ErrorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
   ErrorCode.UNKNOWN_PRODUCER_ID,
   ErrorCode.INVALID_PRODUCER_EPOCH,
 ]);
-/** After these the batch may have been written all the same. */
+/** The batch may have been written despite these errors. */
 const UNCERTAIN = new Set<number>([
   ErrorCode.REQUEST_TIMED_OUT,
   ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
@@ -131,10 +131,10 @@ const UNCERTAIN = new Set<number>([
 ]);
 
 /**
- * Writes records to the leaders of their partitions, in batches, each partition's in the order in which they were
- * given: one batch of a partition is under way at a time. Without idempotence, a batch whose answer was lost may be
- * there twice. Source: clients/…/producer/{KafkaProducer,internals/{RecordAccumulator,Sender}}.java.
- * Left out: transactions, several batches of one partition under way.
+ * Sends records to their partition leaders in batches. Each partition has one batch in flight at a time, which
+ * preserves order. Without idempotence, a batch whose response was lost may be written twice. Not implemented:
+ * transactions, several batches in flight per partition.
+ * Source: clients/…/producer/{KafkaProducer,internals/{RecordAccumulator,Sender}}.java.
  */
 export class Producer {
   readonly #client: KafkaClient;
@@ -142,16 +142,16 @@ export class Producer {
   readonly #topics = new Map<string, Topic>();
   readonly #queues = new Map<string, Queue>();
   readonly #tasks: TaskGroup;
-  /** Brokers that were sent what is never answered. */
+  /** Brokers that were sent acks=0 requests. */
   readonly #posted = new Set<number>();
   readonly #drained: (() => void)[] = [];
   readonly #flushed: (() => void)[] = [];
   #identity: Promise<Identity> | undefined;
-  /** False once the cluster has forbidden it. */
+  /** False once the cluster has refused idempotence. */
   #idempotent: boolean;
   #bufferedBytes = 0;
   #unanswered = 0;
-  /** How many flushes wait: nothing lingers. */
+  /** The number of flushes in progress. Batches do not linger while it is positive. */
   #flushing = 0;
   #closed = false;
 
@@ -163,17 +163,17 @@ export class Producer {
     this.#tasks = new TaskGroup((error) => client.host.fail(error));
   }
 
-  /** Whether the caller should wait for `drained` before it gives more. */
+  /** Whether the caller should wait for `drained` before sending more. */
   get pressed(): boolean {
     return this.#bufferedBytes >= this.#options.bufferBytes;
   }
 
-  /** Resolves when there is room again, at once where there is. */
+  /** Resolves as soon as the buffer has room. */
   drained(): Promise<void> {
     return this.pressed ? new Promise((resolve) => this.#drained.push(resolve)) : Promise.resolve();
   }
 
-  /** Rejects with the error code's name, or operationally, when it can't be written, or nobody knows whether it was. */
+  /** Rejects, with an error code's name or an operational error, if the write fails or its outcome is unknown. */
   send(toSend: RecordToSend): Promise<Sent> {
     if (this.#closed) return Promise.reject(new OperationalError("ERR_CLOSED", "the producer is closed"));
     const { key, value, headers = [], timestamp = this.#client.host.clock.wallMs() } = toSend;
@@ -182,7 +182,7 @@ export class Producer {
       return Promise.reject(
         new OperationalError(
           "MESSAGE_TOO_LARGE",
-          `a record for ${toSend.topic} has ${bytes} bytes, and at most ${this.#options.recordBytesMax} are allowed`,
+          `a record for ${toSend.topic} is ${bytes} bytes, which exceeds the limit of ${this.#options.recordBytesMax}`,
         ),
       );
     }
@@ -197,7 +197,7 @@ export class Producer {
     });
   }
 
-  /** Resolves when all that was sent so far, and meanwhile, is answered; nothing waits to be joined by more. */
+  /** Sends without lingering, and resolves when all records have completed, including those sent during the flush. */
   async flush(): Promise<void> {
     if (this.#unanswered === 0) return;
     this.#flushing++;
@@ -206,7 +206,7 @@ export class Producer {
     this.#flushing--;
   }
 
-  /** What was sent is answered; what comes later is refused (ERR_CLOSED). Closing the client instead ends everything at once. */
+  /** Waits for pending records; later sends reject with ERR_CLOSED. To abort immediately, close the client instead. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.flush();
@@ -214,7 +214,7 @@ export class Producer {
     await Promise.all([...this.#posted].map((broker) => this.#received(broker)));
   }
 
-  /** With acks 0 nothing says that a broker has it, but an answer to what comes behind it. */
+  /** With acks=0, only the response to a later request on the same connection shows that the broker got the records. */
   async #received(broker: number): Promise<void> {
     try {
       await this.#client.send(
@@ -265,13 +265,13 @@ export class Producer {
           return told === ErrorCode.NONE && topics[0]?.partitions.length === 0 ? ErrorCode.LEADER_NOT_AVAILABLE : told;
         },
       );
-      if (code !== ErrorCode.NONE) throw refusal(`topic ${topic.name}`, code);
+      if (code !== ErrorCode.NONE) throw refusal(`cannot write to topic ${topic.name}`, code);
       topic.partitions = client.partitionsOf(topic.name);
       topic.learnedMs = client.host.clock.monotonicMs();
       for (const asked of topic.waiting.splice(0)) this.#append(topic, topic.partitions, asked);
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
-      // What is known goes on being used; who waits for the first answer has none.
+      // Keep using the cached metadata; only records waiting for the first response fail.
       for (const { pending } of topic.waiting.splice(0)) this.#settle(pending, () => pending.reject(toError(error)));
     } finally {
       topic.asking = false;
@@ -283,7 +283,7 @@ export class Producer {
     let { partition } = toSend;
     if (partition !== undefined && !partitions.includes(partition)) {
       const error = refusal(
-        `partition ${partition} of ${name}, which has ${partitions.length}`,
+        `cannot write to partition ${partition} of ${name} (partition count: ${partitions.length})`,
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       );
       return this.#settle(pending, () => pending.reject(error));
@@ -330,13 +330,16 @@ export class Producer {
     return queue;
   }
 
-  /** The last batch that has not gone, where it has room; one that may go but waits for the one before takes more, or each record would be a batch. */
+  /**
+   * The last unsent batch, if it has room. A ready batch queued behind one in flight still accepts records; otherwise
+   * every record would become its own batch.
+   */
   #openBatch(queue: Queue, bytes: number): Batch | undefined {
     const last = queue.batches.at(-1);
     return last !== undefined && last.bytes + bytes <= this.#options.batchBytes ? last : undefined;
   }
 
-  /** Sees to it that the first batch goes when it is ready, or has waited. */
+  /** Sends the first batch once it is ready or has lingered. */
   #schedule(queue: Queue): void {
     const last = queue.batches.at(-1);
     if (last === undefined) return;
@@ -345,7 +348,7 @@ export class Producer {
     if (queue.ready > 0) return this.#begin(queue);
     queue.linger ??= this.#client.host.timers.after(this.#options.lingerMs, () => {
       queue.linger = undefined;
-      // One that is under way is followed at once by what has gathered behind it.
+      // If a batch is in flight, those queued behind it follow immediately.
       queue.ready = queue.batches.length;
       this.#begin(queue);
     });
@@ -371,7 +374,7 @@ export class Producer {
     });
   }
 
-  /** Until it is acknowledged, refused for good, or was sent as often as it may be. */
+  /** Retries until the batch is acknowledged, fails permanently or runs out of retries. */
   async #deliver(queue: Queue, batch: Batch): Promise<void> {
     const { retries, retryBackoffMs, onTrouble } = this.#options;
     const client = this.#client;
@@ -380,7 +383,7 @@ export class Producer {
       let error: Error;
       try {
         if (attempt > 0) await client.pause(retryBackoffMs);
-        // Nothing is said of who leads where something was wrong with it.
+        // Refresh metadata after a failure, or if the leader is unknown.
         if (attempt > 0 || (client.partition(queue)?.leader ?? -1) < 0) await client.metadata([queue.topic]);
         const { code, offset, message } = await this.#attempt(queue, batch);
         if (code === ErrorCode.NONE || code === ErrorCode.DUPLICATE_SEQUENCE_NUMBER) {
@@ -388,7 +391,7 @@ export class Producer {
           return this.#acknowledge(queue, batch, code === ErrorCode.NONE ? offset : -1);
         }
         if (code === ErrorCode.MESSAGE_TOO_LARGE && batch.records.length > 1) return this.#split(queue, batch);
-        error = refusal(`a batch for ${queue.topic}-${queue.partition}`, code, message);
+        error = refusal(`failed to write a batch to ${queue.topic}-${queue.partition}`, code, message);
         uncertain ||= UNCERTAIN.has(code);
         if (IDENTITY_LOST.has(code) && this.#idempotent) this.#forgetIdentity(queue);
         else if (!isLeaderMoving(code) && code !== ErrorCode.CORRUPT_MESSAGE)
@@ -396,7 +399,7 @@ export class Producer {
       } catch (thrown) {
         if (errorCode(thrown) === undefined) throw thrown;
         error = toError(thrown);
-        // A request that went out may have arrived; with what never found a leader the batch has not left.
+        // A request that was sent may have arrived. If no leader was reached, the batch was never sent.
         uncertain ||=
           errorCode(thrown) !== "ECONNREFUSED" &&
           errorCode(thrown) !== "BROKER_NOT_AVAILABLE" &&
@@ -440,7 +443,7 @@ export class Producer {
       return { code: ErrorCode.NONE, offset: -1, message: null };
     }
     const { response } = await client.send(leader, produce, () => request, options);
-    const told = must(response.responses[0]?.partitionResponses[0], `the answer for ${queue.topic}-${queue.partition}`);
+    const told = must(response.responses[0]?.partitionResponses[0], `the result for ${queue.topic}-${queue.partition}`);
     return {
       code: told.errorCode,
       offset: told.baseOffset,
@@ -448,7 +451,7 @@ export class Producer {
     };
   }
 
-  /** Its records begin a new count under every identity. */
+  /** Gives the queue a producer ID if it has none. Sequence numbers restart at 0 with each new ID. */
   async #identify(queue: Queue): Promise<void> {
     if (queue.identity !== NOBODY) return;
     this.#identity ??= this.#newIdentity();
@@ -472,11 +475,11 @@ export class Producer {
         transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       })),
     );
-    if (response.errorCode !== ErrorCode.NONE) throw refusal("a producer id", response.errorCode);
+    if (response.errorCode !== ErrorCode.NONE) throw refusal("failed to get a producer ID", response.errorCode);
     return { producerId: response.producerId, producerEpoch: response.producerEpoch };
   }
 
-  /** The next batch of the partition goes under another id, from sequence 0 on. */
+  /** The partition's next batch uses a new producer ID and starts at sequence 0. */
   #forgetIdentity(queue: Queue): void {
     queue.identity = NOBODY;
     this.#identity = undefined;
@@ -499,7 +502,7 @@ export class Producer {
   }
 
   #giveUp(queue: Queue, batch: Batch, error: Error, uncertain: boolean): void {
-    // Whether the sequence numbers are taken, nobody knows: the next batch must not depend on it.
+    // The broker may or may not have used up these sequence numbers, so the next batch must not depend on them.
     if (uncertain && queue.identity !== NOBODY) this.#forgetIdentity(queue);
     for (const pending of batch.records) this.#settle(pending, () => pending.reject(error));
   }

@@ -5,9 +5,10 @@ import type { Fields } from "../../codec/model.ts";
 import { Writer } from "../../codec/writer.ts";
 
 /**
- * What the members of a group of protocol type `consumer` say to each other through the coordinator: a subscription
- * as a member's metadata, an assignment as the leader's answer for it. Each is an int16 version and then that
- * version's fields; a newer version than ours is read as our newest, since later ones only add at the end.
+ * The payloads that members of a `consumer` group exchange through the coordinator: each member's subscription (its
+ * JoinGroup metadata) and the assignment that the group leader computes for it. Each is an int16 version followed by
+ * that version's fields. An unknown newer version is decoded as the newest known one, since versions only append
+ * fields.
  * Source: clients/…/consumer/internals/ConsumerProtocol.java and the two ConsumerProtocol*.json at 3.8.0.
  */
 const consumerSubscription = message(
@@ -49,7 +50,7 @@ export function encodeSubscription(subscription: Input<typeof consumerSubscripti
   return encode(consumerSubscription, subscription, version);
 }
 
-/** Undefined where the bytes hold none. */
+/** Returns undefined if the bytes are not a valid subscription. */
 export function decodeSubscription(metadata: Buffer): ConsumerSubscription | undefined {
   return decode(consumerSubscription, metadata);
 }
@@ -58,14 +59,14 @@ export function encodeAssignment(assignment: Input<typeof consumerAssignment>, v
   return encode(consumerAssignment, assignment, version);
 }
 
-/** Undefined where the bytes hold none. */
+/** Returns undefined if the bytes are not a valid assignment. */
 export function decodeAssignment(assignment: Buffer): ConsumerAssignment | undefined {
   return decode(consumerAssignment, assignment);
 }
 
 /**
- * The topics that a member's metadata subscribes to, or undefined where it is no subscription. Reads only what every
- * version has: a client whose later fields are damaged still says what it wants.
+ * The topics in a member's metadata, or undefined if it is not a subscription. Reads only the fields common to all
+ * versions, so corrupt later fields do not hide the topics.
  * Source: ConsumerProtocol.deserializeVersion and GroupMetadata.computeSubscribedTopics.
  */
 export function subscribedTopics(metadata: Buffer): string[] | undefined {

@@ -130,7 +130,7 @@ export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode];
 
 const names: ReadonlyMap<number, string> = new Map(Object.entries(ErrorCode).map(([name, code]) => [code, name]));
 
-/** The code's name in the protocol's own spelling; the bare number for a code that Kafka 3.8 does not know. */
+/** The protocol's name for the code, or the number itself if Kafka 3.8 does not define it. */
 export function errorName(code: number): string {
   return names.get(code) ?? String(code);
 }

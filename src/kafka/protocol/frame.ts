@@ -8,7 +8,7 @@ interface Part<F extends Fields> {
   readonly value: Input<Schema<F>>;
 }
 
-/** A message as it goes over a connection: int32 length, header, body. Record batches are not copied. */
+/** Encodes a message for the wire: int32 length, header, body. Record batches are not copied. */
 export function encodeFrame<H extends Fields, B extends Fields>(header: Part<H>, body: Part<B>): readonly Buffer[] {
   const writer = new Writer();
   writer.int32(0);

@@ -29,7 +29,10 @@ export function requestHeaderVersion(api: Pick<Api, "key" | "request">, version:
   return api.request.isFlexible(version) ? 2 : 1;
 }
 
-/** An ApiVersions response keeps the old header in every version, so that a client that knows none can read it (KIP-511). */
+/**
+ * ApiVersions responses use the old header in every version, so that a client can read them before it knows the
+ * broker's versions (KIP-511).
+ */
 export function responseHeaderVersion(api: Pick<Api, "key" | "response">, version: number): number {
   return api.key !== API_VERSIONS && api.response.isFlexible(version) ? 1 : 0;
 }

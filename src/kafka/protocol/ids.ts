@@ -2,18 +2,18 @@ import { scalar, type FieldOptions } from "../../codec/notation.ts";
 import type { Field } from "../../codec/model.ts";
 import type { Brand } from "../../lib/brand.ts";
 
-/** A broker's number; -1 where there is none. */
+/** -1 means no broker. */
 export type BrokerId = Brand<number, "BrokerId">;
-/** Counts the leaders of a partition; -1 where it is not known. */
+/** -1 means unknown. */
 export type LeaderEpoch = Brand<number, "LeaderEpoch">;
-/** A record's place in a partition; -1 where there is none. */
+/** -1 means no offset. */
 export type Offset = Brand<number, "Offset">;
 
 export const toBrokerId = (value: number): BrokerId => value as BrokerId;
 export const toLeaderEpoch = (value: number): LeaderEpoch => value as LeaderEpoch;
 export const toOffset = (value: number): Offset => value as Offset;
 
-/** A field that decodes to a branded id and takes any number when written. */
+/** A field that decodes to a branded ID and encodes any number. */
 function id<T extends number>(kind: "int32" | "int64" | "timestamp") {
   const plain = scalar<number>(kind);
   return <const O extends FieldOptions<number>>(versions: string, options?: O) =>
@@ -27,5 +27,8 @@ function id<T extends number>(kind: "int32" | "int64" | "timestamp") {
 export const brokerId = id<BrokerId>("int32");
 export const leaderEpoch = id<LeaderEpoch>("int32");
 export const offset = id<Offset>("int64");
-/** One that a client may ask for though no log can have it, such as Long.MAX_VALUE: rounded, where `offset` would make the request unreadable. */
+/**
+ * An offset requested by a client, which may exceed any real offset (such as Long.MAX_VALUE). Such values are rounded,
+ * whereas `offset` would fail to decode the request.
+ */
 export const wantedOffset = id<Offset>("timestamp");

@@ -1,4 +1,4 @@
-/** Topics that brokers keep for themselves. Source: clients/…/common/internals/Topic.java. */
+/** Kafka's internal topics. Source: clients/…/common/internals/Topic.java. */
 export const GROUP_METADATA_TOPIC = "__consumer_offsets";
 export const TRANSACTION_STATE_TOPIC = "__transaction_state";
 

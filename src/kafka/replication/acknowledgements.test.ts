@@ -3,7 +3,7 @@ import { Prng } from "../../lib/prng.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
 
-/** What was settled, in order: `offset` where all went well, `offset!code` where not. */
+/** Records the settled waiters in order: `offset` on success, `offset!code` on error. */
 function bench() {
   const acknowledgements = new Acknowledgements();
   const settled: string[] = [];
@@ -14,7 +14,7 @@ function bench() {
   return { acknowledgements, settled, add };
 }
 
-test("those that the high watermark reaches are settled once, in the order of their offsets", () => {
+test("settles the waiters that the high watermark reaches once, in offset order", () => {
   const { acknowledgements, settled, add } = bench();
   for (const offset of [3, 5, 9, 4, 5]) add(offset);
   acknowledgements.reached(2);
@@ -26,7 +26,7 @@ test("those that the high watermark reaches are settled once, in the order of th
   expect([settled.at(-1), acknowledgements.size]).toEqual(["9", 0]);
 });
 
-test("whoever gives up is not settled, and may give up twice, or too late", () => {
+test("never settles a cancelled waiter, and tolerates repeated or late cancellation", () => {
   const { acknowledgements, settled, add } = bench();
   const [first, second, third] = [add(1), add(2), add(3)];
   second();
@@ -39,7 +39,7 @@ test("whoever gives up is not settled, and may give up twice, or too late", () =
   expect([settled, acknowledgements.size]).toEqual([["1"], 0]);
 });
 
-test("all that are left hear why they wait in vain, and later ones wait anew", () => {
+test("drop fails all remaining waiters, and later ones wait normally", () => {
   const { acknowledgements, settled, add } = bench();
   for (const offset of [1, 2, 3]) add(offset);
   acknowledgements.reached(1);
@@ -50,7 +50,7 @@ test("all that are left hear why they wait in vain, and later ones wait anew", (
   expect(settled.at(-1)).toBe("2");
 });
 
-test("one that is settled may add another, and make another give up", () => {
+test("a settle callback may add or cancel other waiters", () => {
   const acknowledgements = new Acknowledgements();
   const settled: number[] = [];
   acknowledgements.add(1, () => {
@@ -65,7 +65,7 @@ test("one that is settled may add another, and make another give up", () => {
   expect([settled, acknowledgements.size]).toEqual([[1, 11, 3], 1]);
 });
 
-test("whatever comes in whatever order, it does what a plain list would do", () => {
+test("behaves like a plain list for any sequence of operations", () => {
   for (let seed = 0; seed < 50; seed++) {
     const prng = new Prng(seed);
     const { acknowledgements, settled, add } = bench();

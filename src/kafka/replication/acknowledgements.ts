@@ -2,17 +2,17 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 
 interface Waiting {
   readonly requiredOffset: number;
-  /** Undefined: it has given up, and is only still in the row. */
+  /** Undefined once settled or cancelled; the entry stays in the queue until the next compaction. */
   settle: ((error: ErrorCode) => void) | undefined;
 }
 
 /**
- * Those who wait for the high watermark of a partition, in the order of the offset that they need: a move of the high
- * watermark costs work for those that it reaches. Source: kafka/server/DelayedProduce.scala.
+ * Requests waiting for a partition's high watermark, sorted by required offset, so that advancing the high watermark
+ * touches only the requests it completes. Source: kafka/server/DelayedProduce.scala.
  */
 export class Acknowledgements {
   #waiting: Waiting[] = [];
-  /** All before it have been settled. */
+  /** Entries before this index have been settled. */
   #head = 0;
   #givenUp = 0;
 
@@ -20,10 +20,10 @@ export class Acknowledgements {
     return this.#waiting.length - this.#head - this.#givenUp;
   }
 
-  /** `settle` is called once, or not at all after the returned function, which gives up, was called. */
+  /** Returns a function that cancels the wait. `settle` is called exactly once, unless the wait is cancelled first. */
   add(requiredOffset: number, settle: (error: ErrorCode) => void): () => void {
     const waiting: Waiting = { requiredOffset, settle };
-    // Appended to last, waits for most: nearly always at the end.
+    // The latest append needs the highest offset, so a new entry nearly always goes at the end.
     let at = this.#waiting.length;
     while (at > this.#head && (this.#waiting[at - 1]?.requiredOffset ?? -1) > requiredOffset) at--;
     this.#waiting.splice(at, 0, waiting);
@@ -35,7 +35,7 @@ export class Acknowledgements {
     };
   }
 
-  /** Settles with NONE all that need no more than `offset`. */
+  /** Settles every waiter whose required offset is at most `offset` with NONE. */
   reached(offset: number): void {
     for (
       let next = this.#waiting[this.#head];
@@ -46,7 +46,7 @@ export class Acknowledgements {
     if (this.#head * 2 > this.#waiting.length) this.#compact();
   }
 
-  /** Settles all with why the high watermark will not get there. */
+  /** Fails every waiter with `error`. */
   drop(error: ErrorCode): void {
     for (let next = this.#waiting[this.#head]; next !== undefined; next = this.#waiting[this.#head])
       this.#settleFirst(next, error);

@@ -42,7 +42,7 @@ function stage() {
   return { bench, partition, remove, fetched, die, isWatched: () => brokersChanged !== NOBODY };
 }
 
-test("records go here at once; the answer waits until every live follower's log starts behind them", async () => {
+test("deletes records locally at once, and responds when every live follower's log start has advanced", async () => {
   const { bench, partition, remove, fetched, isWatched } = stage();
   const outcome = remove(3);
   expect(partition.log.startOffset).toBe(3);
@@ -55,7 +55,7 @@ test("records go here at once; the answer waits until every live follower's log 
   expect(isWatched()).toBe(false);
 });
 
-test("a follower that is dead, or dies meanwhile, is not waited for", async () => {
+test("does not wait for a follower that is dead or dies during the wait", async () => {
   const { bench, remove, fetched, die } = stage();
   fetched(2, 3);
   const outcome = remove(3);
@@ -66,7 +66,7 @@ test("a follower that is dead, or dies meanwhile, is not waited for", async () =
   expect(outcome.value).toEqual({ error: ErrorCode.NONE, lowWatermark: 3 });
 });
 
-test("-1 is the high watermark; what is gone already needs no wait", async () => {
+test("-1 means the high watermark, and already deleted records need no wait", async () => {
   const { bench, partition, remove, fetched } = stage();
   append(partition);
   const outcome = remove(-1);
@@ -78,7 +78,7 @@ test("-1 is the high watermark; what is gone already needs no wait", async () =>
   expect(again.value).toEqual({ error: ErrorCode.NONE, lowWatermark: 4 });
 });
 
-test("after the timeout the answer is REQUEST_TIMED_OUT, with where the replicas were", async () => {
+test("returns REQUEST_TIMED_OUT with the initial low watermark after the timeout", async () => {
   const { bench, remove, isWatched } = stage();
   const outcome = remove(3, { timeoutMs: 100 });
   await bench.run(200);
@@ -86,7 +86,7 @@ test("after the timeout the answer is REQUEST_TIMED_OUT, with where the replicas
   expect(isWatched()).toBe(false);
 });
 
-test("offsets behind the high watermark and below -1 are out of range", async () => {
+test("offsets above the high watermark or below -1 are out of range", async () => {
   const { bench, partition, remove } = stage();
   append(partition);
   const outcomes = [remove(5), remove(-2)];
@@ -97,14 +97,14 @@ test("offsets behind the high watermark and below -1 are out of range", async ()
   expect(partition.log.startOffset).toBe(0);
 });
 
-test("a topic that is only compacted keeps its records", async () => {
+test("a compact-only topic keeps its records", async () => {
   const { bench, remove } = stage();
   const outcome = remove(0, {}, bench.led({}, "c", 0, { cleanupPolicy: ["compact"] }));
   await bench.run(10);
   expect(outcome.value).toEqual({ error: ErrorCode.POLICY_VIOLATION, lowWatermark: -1 });
 });
 
-test("a broker that does not lead, or ceases to while it waits, says so", async () => {
+test("fails if the broker is not the leader or loses leadership while waiting", async () => {
   const { bench, partition, remove } = stage();
   const outcome = remove(3);
   partition.become({ leader: 2, leaderEpoch: 1, isr: [1, 2, 3], replicas: [1, 2, 3], zkVersion: 1 });

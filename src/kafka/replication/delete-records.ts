@@ -3,26 +3,30 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Partition } from "./partition.ts";
 
 export interface DeleteRecordsOptions {
-  /** -1: all that is committed. */
+  /** -1 means the high watermark. */
   readonly offset: number;
   readonly timeoutMs: number;
   readonly timers: Timers;
-  /** Whether the broker is in the cluster: others are not waited for. */
+  /** Only live brokers are waited for. */
   isAlive(broker: number): boolean;
-  /** Calls `look` when brokers may have come or gone, until it returns true. Returns what ends it. */
+  /**
+   * Calls `check` whenever the live brokers may have changed, until it returns true. Returns an unsubscribe function.
+   */
   onBrokers(look: () => boolean): () => void;
 }
 
-/** The outcome for one partition: the first offset that is left on every live replica, -1 with most errors. */
+/**
+ * The result for one partition. `lowWatermark` is the lowest log start offset of the live replicas; -1 on most errors.
+ */
 export interface RecordsDeleted {
   readonly error: ErrorCode;
   readonly lowWatermark: number;
 }
 
 /**
- * Moves a led partition's log start, and resolves when all live replicas have followed, or with REQUEST_TIMED_OUT,
- * though they will. Segments go with the next retention. Source: ReplicaManager.deleteRecords,
- * Partition.deleteRecordsOnLeader, DelayedDeleteRecords.
+ * Advances the leader's log start offset and resolves once all live replicas have done the same. On REQUEST_TIMED_OUT
+ * the followers still catch up later. The segments are deleted by the next retention run.
+ * Source: ReplicaManager.deleteRecords, Partition.deleteRecordsOnLeader, DelayedDeleteRecords.
  */
 export function deleteRecordsOf(
   partition: Partition,

@@ -14,13 +14,13 @@ class Bench {
     this.session.set(name, { name, offset });
   }
 
-  /** `id/epoch`, what is sent, what is forgotten. */
+  /** Returns `id/epoch`, the partitions sent and the partitions forgotten. */
   build(): string {
     const { sessionId, epoch, send, forget } = this.session.build();
     return `${sessionId}/${epoch} +${send.map(({ name, offset }) => `${name}@${offset}`).join(",")} -${forget.map(({ name }) => name).join(",")}`;
   }
 
-  /** A session 7 that holds a@0 and b@0, one answer in. */
+  /** Session 7 with a@0 and b@0, after one response. */
   static open(): Bench {
     const bench = new Bench();
     bench.set("a", 0);
@@ -32,14 +32,14 @@ class Bench {
 }
 
 describe("a full request", () => {
-  test("names all in the order in which they were last set", () => {
+  test("lists all partitions in the order in which they were last set", () => {
     const bench = new Bench();
     for (const name of ["a", "b", "c"]) bench.set(name, 0);
     bench.set("a", 5);
     expect(bench.build()).toBe("0/0 +b@0,c@0,a@5 -");
   });
 
-  test("opens a session where the answer has an id, and is repeated where it has none", () => {
+  test("opens a session if the response has an ID, and is repeated otherwise", () => {
     const bench = Bench.open();
     expect(bench.build()).toBe("7/1 + -");
     const none = new Bench();
@@ -49,7 +49,7 @@ describe("a full request", () => {
     expect(none.build()).toBe("0/0 +a@0 -");
   });
 
-  test("is begun anew where the answer lacks a partition, has one too many, or another", () => {
+  test("is repeated if the response has a missing, extra or different partition", () => {
     for (const names of [["a"], ["a", "b", "c"], ["a", "c"], ["a", "a"], []]) {
       const bench = new Bench();
       bench.set("a", 0);
@@ -60,7 +60,7 @@ describe("a full request", () => {
     }
   });
 
-  test("that was to close a session, and was answered badly, is begun anew without it", () => {
+  test("that closes a session is repeated without the session ID after an invalid response", () => {
     const bench = Bench.open();
     bench.session.failed();
     expect(bench.build()).toBe("7/0 +a@0,b@0 -");
@@ -68,7 +68,7 @@ describe("a full request", () => {
     expect(bench.build()).toBe("0/0 +a@0,b@0 -");
   });
 
-  test("of nothing is not due", () => {
+  test("is not due without partitions", () => {
     const bench = new Bench();
     expect(bench.session.due).toBe(false);
     bench.set("a", 0);
@@ -81,7 +81,7 @@ describe("a full request", () => {
 });
 
 describe("an incremental request", () => {
-  test("names what is new or differs, and nothing else", () => {
+  test("lists only new and changed partitions", () => {
     const bench = Bench.open();
     bench.set("a", 3);
     bench.set("b", 0);
@@ -91,7 +91,7 @@ describe("an incremental request", () => {
     expect(bench.build()).toBe("7/2 + -");
   });
 
-  test("forgets what is wanted no more, and is due for that alone", () => {
+  test("forgets removed partitions, and is due for that alone", () => {
     const bench = Bench.open();
     bench.session.set("a", undefined);
     bench.session.set("b", undefined);
@@ -101,7 +101,7 @@ describe("an incremental request", () => {
     expect(bench.session.due).toBe(false);
   });
 
-  test("keeps what went and came back as it was, and sends what came back otherwise", () => {
+  test("skips a partition that was removed and re-added unchanged, and sends one that changed", () => {
     const bench = Bench.open();
     for (const name of ["a", "b"]) bench.session.set(name, undefined);
     bench.set("a", 0);
@@ -109,7 +109,7 @@ describe("an incremental request", () => {
     expect(bench.build()).toBe("7/1 +b@4 -");
   });
 
-  test("sends again what was forgotten on the wire", () => {
+  test("resends a partition that an earlier request forgot", () => {
     const bench = Bench.open();
     bench.session.set("a", undefined);
     expect(bench.build()).toBe("7/1 + -a");
@@ -118,7 +118,7 @@ describe("an incremental request", () => {
     expect(bench.build()).toBe("7/2 +a@0 -");
   });
 
-  test("holds what changed while the one before was under way", () => {
+  test("includes changes made while the previous request was in flight", () => {
     const bench = Bench.open();
     bench.set("a", 3);
     bench.build();
@@ -133,14 +133,14 @@ describe("an incremental request", () => {
     expect(bench.session.asked("b")).toBeUndefined();
   });
 
-  test("is followed by a full one where the leader has ended the session", () => {
+  test("is followed by a full request if the leader has ended the session", () => {
     const bench = Bench.open();
     bench.build();
     expect(bench.session.answered(0, 0, ["a"])).toBe(true);
     expect(bench.build()).toBe("0/0 +a@0,b@0 -");
   });
 
-  test("is followed by a full one that closes the session where the answer names a partition outside it, or one twice", () => {
+  test("is followed by a full request that closes the session after an unknown or duplicate partition", () => {
     for (const names of [
       ["a", "x"],
       ["a", "a"],
@@ -152,7 +152,7 @@ describe("an incremental request", () => {
     }
   });
 
-  test("may not be answered with what it forgets", () => {
+  test("rejects a response that contains a partition it forgets", () => {
     const bench = Bench.open();
     bench.session.set("a", undefined);
     bench.build();
@@ -161,14 +161,14 @@ describe("an incremental request", () => {
 });
 
 describe("errors", () => {
-  test("an unknown session is forgotten here too", () => {
+  test("an unknown session is dropped by the client too", () => {
     const bench = Bench.open();
     bench.build();
     expect(bench.session.answered(ErrorCode.FETCH_SESSION_ID_NOT_FOUND, 0, [])).toBe(false);
     expect(bench.build()).toBe("0/0 +a@0,b@0 -");
   });
 
-  test("any other closes the session with the next request", () => {
+  test("any other error closes the session with the next request", () => {
     for (const error of [ErrorCode.INVALID_FETCH_SESSION_EPOCH, ErrorCode.UNKNOWN_SERVER_ERROR]) {
       const bench = Bench.open();
       bench.build();
@@ -179,7 +179,7 @@ describe("errors", () => {
     }
   });
 
-  test("where no answer came, the session is closed with the next request, and all is asked again", () => {
+  test("after a lost response, the next request closes the session and lists all partitions", () => {
     const bench = Bench.open();
     bench.set("a", 3);
     bench.build();
@@ -188,7 +188,7 @@ describe("errors", () => {
   });
 });
 
-test("epochs count on to the last, and then from 1", () => {
+test("session epochs wrap around to 1", () => {
   expect([nextSessionEpoch(1), nextSessionEpoch(0x7fff_fffe), nextSessionEpoch(0x7fff_ffff)]).toEqual([
     2, 0x7fff_ffff, 1,
   ]);

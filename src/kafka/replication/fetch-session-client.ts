@@ -1,11 +1,13 @@
 import { ErrorCode } from "../protocol/error-codes.ts";
 
-/** 0 begins a session: it does not come again. */
+/** Wraps around to 1, because epoch 0 creates a new session. */
 export function nextSessionEpoch(epoch: number): number {
   return epoch === 0x7fff_ffff ? 1 : epoch + 1;
 }
 
-/** What the next Fetch says of its session. Epoch 0 begins one, and names all; a later one names what differs. */
+/**
+ * The session fields of the next Fetch. Epoch 0 creates a session and lists all partitions; later epochs list changes.
+ */
 export interface SessionRequest<P> {
   readonly sessionId: number;
   readonly epoch: number;
@@ -14,38 +16,38 @@ export interface SessionRequest<P> {
 }
 
 /**
- * A fetcher's half of a fetch session (KIP-227). `P` is what is asked of one partition; what has not changed since it
- * was sent is not sent again. Work is done for what changes, never for all that the session holds.
+ * The client side of a fetch session (KIP-227). `P` is the fetch parameters of one partition, which are sent again only
+ * when they change. An incremental request costs time proportional to the changes, not to the size of the session.
  * Source: org.apache.kafka.clients.FetchSessionHandler.
  */
 export class FetchSessionClient<P> {
   readonly #same: (a: P, b: P) => boolean;
   #sessionId = 0;
   #epoch = 0;
-  /** What the next request wants, in the order of a full one. */
+  /** The partitions to fetch next, in the order of a full request. */
   readonly #wanted = new Map<string, P>();
-  /** What the last requests asked for. */
+  /** The parameters last sent for each partition. */
   #asked = new Map<string, P>();
-  /** Of those wanted, what may differ from what was asked; in order. */
+  /** Keys of `#wanted` that may differ from `#requested`, in request order. */
   readonly #changed = new Set<string>();
-  /** Asked for, and wanted no more. */
+  /** Partitions to remove from the session. */
   readonly #forgotten = new Set<string>();
 
   constructor(same: (a: P, b: P) => boolean) {
     this.#same = same;
   }
 
-  /** There is something to ask, or to say. */
+  /** Whether there are partitions to fetch or to remove from the session. */
   get due(): boolean {
     return this.#wanted.size > 0 || (this.#epoch !== 0 && this.#forgotten.size > 0);
   }
 
-  /** What the last request asked of this partition, in its own words or by what the session remembers. */
+  /** The partition's parameters in the last request, whether sent explicitly or cached in the session. */
   asked(name: string): P | undefined {
     return this.#asked.get(name);
   }
 
-  /** What the next request asks, last in its order; undefined: nothing. */
+  /** Sets the partition's parameters and moves it to the end of the next request. Undefined removes it. */
   set(name: string, wanted: P | undefined): void {
     this.#wanted.delete(name);
     this.#changed.delete(name);
@@ -90,7 +92,9 @@ export class FetchSessionClient<P> {
     send.push(wanted);
   }
 
-  /** The answer to the last request, with the partitions that it names. False: it can't be used. */
+  /**
+   * Handles the response to the last request; `names` are the partitions in it. Returns false if it must be discarded.
+   */
   answered(errorCode: number, sessionId: number, names: readonly string[]): boolean {
     if (errorCode !== ErrorCode.NONE) {
       this.#begin(errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND ? 0 : this.#sessionId);
@@ -113,12 +117,12 @@ export class FetchSessionClient<P> {
     return true;
   }
 
-  /** No answer came: the leader may have counted the request or not. */
+  /** Handles a lost response: the leader may or may not have advanced the session epoch. */
   failed(): void {
     this.#begin(this.#sessionId);
   }
 
-  /** The next request is a full one, and ends the session of this id. */
+  /** Makes the next request a full fetch that closes the session with ID `closing`. */
   #begin(closing: number): void {
     this.#sessionId = closing;
     this.#epoch = 0;

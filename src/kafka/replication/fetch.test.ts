@@ -7,7 +7,7 @@ import { append, FollowerClock, Outcome, PartitionBench } from "./testing/partit
 const BATCH_BYTES = testBatch().length;
 const LONG_MS = 10_000;
 
-/** A consumer's fetch, of one partition or more. */
+/** Starts a consumer fetch of one or more partitions. */
 function start(
   bench: PartitionBench,
   targets: readonly Partial<FetchTarget>[],
@@ -35,7 +35,7 @@ function start(
   );
 }
 
-/** First offsets of what was read, the error, or where to truncate. */
+/** Summarizes a result: the base offsets read, the error, or the truncation point. */
 function told({ error, chunks, diverging }: Fetched): string {
   if (error !== ErrorCode.NONE) return `error ${error}`;
   return diverging === undefined
@@ -53,7 +53,7 @@ async function read(
 }
 
 describe("a consumer", () => {
-  test("reads to the high watermark, and waits for it to move", async () => {
+  test("reads up to the high watermark, and waits for it to advance", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     append(partition);
@@ -69,7 +69,7 @@ describe("a consumer", () => {
     expect(waiting.value === "waiting" ? [] : waiting.value.map(told)).toEqual(["1"]);
   });
 
-  test("hears at once where its history ends, and reads nothing there", async () => {
+  test("is told of a divergence immediately, and gets no records", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ leaderEpoch: 2 });
     append(partition, { count: 2 });
@@ -95,7 +95,7 @@ describe("a consumer", () => {
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
-  test("of a follower hears of it when a truncation brings it about while it waits", async () => {
+  test("fetching from a follower is told of a divergence caused by a truncation while it waits", async () => {
     const bench = new PartitionBench();
     const partition = bench.create();
     partition.become({ leader: 2, leaderEpoch: 3, isr: [2], replicas: [1, 2], zkVersion: 0 });
@@ -114,7 +114,7 @@ describe("a consumer", () => {
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
-  test("waits for min_bytes over all partitions, of which each counts up to its own limit", async () => {
+  test("waits for min_bytes across all partitions, each counting up to its own limit", async () => {
     const bench = new PartitionBench();
     const [first, second] = [bench.led({ replicas: [1] }), bench.led({ replicas: [1] }, "u")];
     const targets = [{ partition: first, maxBytes: BATCH_BYTES }, { partition: second }];
@@ -130,7 +130,7 @@ describe("a consumer", () => {
     expect(waiting.value === "waiting" ? [] : waiting.value.map(told)).toEqual(["0", "0 1"]);
   });
 
-  test("does not wait where a partition can't be read", async () => {
+  test("does not wait if a partition cannot be read", async () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     expect(await read(bench, [{ partition }, {}], { maxWaitMs: LONG_MS })).toEqual(["", "error 3"]);
@@ -140,7 +140,7 @@ describe("a consumer", () => {
   });
 });
 
-test("a response that is full touches no file, and still tells of an offset that is out of range", async () => {
+test("a full response reads no file, but still reports an out-of-range offset", async () => {
   const bench = new PartitionBench({ tailBytesMax: 0 });
   const [first, second] = [bench.led({ replicas: [1] }), bench.led({ replicas: [1] }, "u")];
   for (const partition of [first, second]) for (let count = 0; count < 2; count++) append(partition);
@@ -158,7 +158,7 @@ test("a response that is full touches no file, and still tells of an offset that
   expect(opened.filter((path) => path.includes("/u-0/"))).toEqual([]);
 });
 
-test("the first batch comes whole: of all partitions, or of each until the response is full", async () => {
+test("returns an oversized first batch once per response, or per partition until the response is full", async () => {
   const bench = new PartitionBench();
   const partitions = ["t", "u", "v"].map((topic) => bench.led({ replicas: [1] }, topic));
   for (const partition of partitions) for (let count = 0; count < 3; count++) append(partition);

@@ -4,17 +4,17 @@ import type { AbortedTxn } from "../log/indexes/txn-index.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Partition, ReadBound } from "./partition.ts";
 
-/** What is asked of one partition. */
+/** The fetch parameters of one partition. */
 export interface FetchAsked {
   readonly fetchOffset: number;
   readonly currentLeaderEpoch: number;
-  /** Of the reader's last record; -1: it does not say, and hears nothing of a divergence. */
+  /** The leader epoch of the client's last record. -1 disables divergence detection. */
   readonly lastFetchedEpoch: number;
   readonly maxBytes: number;
 }
 
 export interface FetchTarget extends FetchAsked {
-  /** Or why this broker can't be asked for it. */
+  /** The partition, or the error to return for it. */
   readonly partition: Partition | ErrorCode;
 }
 
@@ -25,20 +25,20 @@ export interface FetchOptions {
   readonly maxBytes: number;
   readonly maxWaitMs: number;
   /**
-   * A batch larger than the limits comes whole all the same: the first of all, or the first of each partition while
-   * `maxBytes` lasts.
+   * Which batches are returned even if they exceed the size limits: the first batch of the response, or the first batch
+   * of each partition until `maxBytes` is used up.
    */
   readonly firstBatch: "whole once" | "whole each";
 }
 
 export interface ReadOptions extends Pick<FetchOptions, "bound" | "leaderOnly"> {
-  /** What the response has room for. */
+  /** The space left in the response. */
   readonly maxBytes: number;
-  /** The first batch comes whole, however large it is. */
+  /** Return the first batch even if it exceeds the size limits. */
   readonly minOneMessage: boolean;
 }
 
-/** The outcome for one partition; offsets are -1 where there is an error. */
+/** The result for one partition. Offsets are -1 on error. */
 export interface Fetched {
   readonly error: ErrorCode;
   readonly highWatermark: number;
@@ -46,9 +46,9 @@ export interface Fetched {
   readonly logStartOffset: number;
   readonly chunks: readonly Buffer[];
   readonly bytes: number;
-  /** Only where `bound` is the last stable offset. */
+  /** Null unless `bound` is the last stable offset. */
   readonly abortedTransactions: readonly AbortedTxn[] | null;
-  /** The reader holds what this log does not: where to truncate; nothing is read then. */
+  /** Where the client must truncate if its log diverges from this one. No records are returned in that case. */
   readonly diverging: EpochEnd | undefined;
 }
 
@@ -66,8 +66,8 @@ export function failedFetch(error: ErrorCode): Fetched {
 }
 
 /**
- * Reads from the partitions in their order; where that gives fewer than `minBytes`, no error and no divergence, waits
- * for more, at most `maxWaitMs`, and reads once more. Source: ReplicaManager.fetchMessages, DelayedFetch.
+ * Reads the partitions in order. If that yields fewer than `minBytes` and no error or divergence, waits up to
+ * `maxWaitMs` for more data and reads again. Source: ReplicaManager.fetchMessages, DelayedFetch.
  */
 export async function fetchFrom(
   targets: readonly FetchTarget[],
@@ -82,12 +82,12 @@ export async function fetchFrom(
   return readAll(targets, options);
 }
 
-/** Nobody waits for more than would be answered. */
+/** Never wait for more bytes than the response can hold. */
 function minBytesOf({ minBytes, maxBytes }: FetchOptions): number {
   return Math.min(minBytes, maxBytes);
 }
 
-/** Told at once, however little else there is to tell. */
+/** Errors and divergences are returned immediately, regardless of `minBytes`. */
 export function isUrgent(fetched: Fetched): boolean {
   return fetched.error !== ErrorCode.NONE || fetched.diverging !== undefined;
 }
@@ -110,7 +110,10 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
   return results;
 }
 
-/** Reads at most what is asked for and has room, but for a first batch that may be larger. Source: Partition.readRecords. */
+/**
+ * Reads up to the smaller of the partition's and the response's size limit; with `minOneMessage`, the first batch may
+ * exceed it. Source: Partition.readRecords.
+ */
 export async function readPartition(
   partition: Partition | ErrorCode,
   asked: FetchAsked,
@@ -124,7 +127,7 @@ export async function readPartition(
   const { log } = partition;
   const diverging = partition.divergence(asked.lastFetchedEpoch, fetchOffset);
   if (diverging === "unknown") return failedFetch(ErrorCode.OFFSET_OUT_OF_RANGE);
-  // As it was before the read: what comes meanwhile must wake whoever waits.
+  // Captured before the read, so that changes during the read still count as new for a waiting fetch.
   const { highWatermark, lastStableOffset, startOffset: logStartOffset } = log;
   const found = (chunks: readonly Buffer[], bytes: number, aborted: readonly AbortedTxn[]): Fetched => ({
     error,
@@ -137,7 +140,7 @@ export async function readPartition(
     diverging,
   });
   if (diverging !== undefined) return found([], 0, []);
-  // The response is full: no file is touched to say how little there is room for.
+  // The response is full, so skip the file read.
   if (maxBytes <= 0 && !options.minOneMessage)
     return fetchOffset >= logStartOffset && fetchOffset <= log.endOffset
       ? found([], 0, [])
@@ -154,11 +157,11 @@ export async function readPartition(
     options.bound === "lastStableOffset"
       ? log.abortedTransactions(fetchOffset, Math.max(fetchOffset, read.nextOffset))
       : [];
-  // A batch that did not fit is of no use to a client that may expect whole ones.
+  // Drop a lone partial batch: the client may expect whole batches.
   return read.nextOffset === fetchOffset ? found([], 0, aborted) : found(read.chunks, read.bytes, aborted);
 }
 
-/** Resolves when a read would give `minBytes`, or an error, or when the time is over. */
+/** Resolves when a read would return `minBytes` or an error, or when `maxWaitMs` has elapsed. */
 function untilWorthReading(targets: readonly FetchTarget[], options: FetchOptions, timers: Timers): Promise<void> {
   return new Promise((resolve) => {
     let looking = false;
@@ -170,7 +173,7 @@ function untilWorthReading(targets: readonly FetchTarget[], options: FetchOption
       resolve();
     };
     const timer = timers.after(options.maxWaitMs, finish);
-    // However much one turn appends, it is looked at once.
+    // Check once per event loop turn, however many appends the turn makes.
     const look = (): void => {
       if (looking || over) return;
       looking = true;
@@ -182,7 +185,7 @@ function untilWorthReading(targets: readonly FetchTarget[], options: FetchOption
     const stops = targets.map(({ partition }) =>
       typeof partition === "number" ? () => undefined : partition.watch(look),
     );
-    // Something may have come while the first read waited for a file.
+    // Records may have been appended while the first read waited for I/O.
     look();
   });
 }
@@ -197,7 +200,10 @@ function isWorthReading(targets: readonly FetchTarget[], options: FetchOptions):
   return false;
 }
 
-/** Bytes that a read would give; Infinity where it should not wait: it would give an error, a divergence or more than is counted. */
+/**
+ * The number of bytes a read would return. Infinity if the fetch should not wait: the read would return an error or a
+ * divergence, or more bytes than the log can count.
+ */
 export function availableTo(
   partition: Partition | ErrorCode,
   asked: FetchAsked,

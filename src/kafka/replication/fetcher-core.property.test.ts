@@ -13,8 +13,9 @@ import { ReplicaFetchers } from "./replica-fetchers.ts";
 import { ModelLeader, ModelLog, ModelReplica, type ModelBatch } from "./testing/replica-model.ts";
 
 /*
- * Three brokers, three partitions, each replicated to all and in sync with all, for good. Leaders change by clean
- * elections, of which brokers hear late; brokers die and come back with what was written; answers are late or lost.
+ * Three brokers and three partitions, each replicated to all brokers, which always stay in the ISR. Leaders change by
+ * clean elections that brokers learn of late; brokers crash and restart with their written data; responses are delayed
+ * or lost.
  */
 
 const BROKERS = [1, 2, 3];
@@ -26,7 +27,7 @@ interface Part {
   replica: ModelReplica;
   leader: number;
   epoch: number;
-  /** Where the others are, while it leads. */
+  /** The followers' positions, while this replica is the leader. */
   ends: Map<number, number>;
 }
 
@@ -84,7 +85,7 @@ class Broker {
     });
   }
 
-  /** The process dies: what is not written is lost, the checkpointed high watermark is an older one. */
+  /** Simulates a crash: unwritten data is lost, and the checkpointed high watermark is stale. */
   kill(): void {
     this.node.kill();
     this.host = undefined;
@@ -102,7 +103,7 @@ class Broker {
     }
   }
 
-  /** LeaderAndIsr, one after the other: what is under way ends first. */
+  /** Applies LeaderAndIsr requests in sequence, after work in progress has finished. */
   become(name: string, leader: number, epoch: number): void {
     this.#turn = this.#become(this.#turn, name, leader, epoch);
   }
@@ -162,7 +163,7 @@ class Cluster {
   readonly world: World;
   readonly prng: Prng;
   readonly brokers: readonly Broker[];
-  /** What the controller knows. */
+  /** The controller's state. */
   readonly states = new Map(NAMES.map((name) => [name, { leader: -1, epoch: 0 }]));
   /** Batches that all in-sync replicas had, by offset. */
   readonly #committed = new Map(NAMES.map((name) => [name, new Map<number, number>()]));
@@ -181,7 +182,7 @@ class Cluster {
     return must(this.brokers[id - 1], `broker ${id}`);
   }
 
-  /** A way to a leader, on which requests and answers are late or lost; what a dead process waits for never comes. */
+  /** A link to a leader that delays or loses requests and responses. A crashed process never gets its response. */
   open(from: Broker, leader: number): LeaderLink {
     const { host } = from;
     const { server } = this.broker(leader);
@@ -205,7 +206,7 @@ class Cluster {
       ): Promise<Decoded<A["response"]>> => {
         await pass();
         const answer = server.answer(api, version, request);
-        // A fetch that brings nothing waits.
+        // An empty fetch waits.
         const { responses } = answer as { readonly responses?: readonly unknown[] };
         await pass(responses?.length === 0 ? 50 : 0);
         return answer;
@@ -217,7 +218,7 @@ class Cluster {
     };
   }
 
-  /** A live replica leads, all being in sync; each live broker hears of it in its own time. */
+  /** Elects a live replica (all are in sync). Each live broker learns of it after its own delay. */
   elect(name: string): void {
     const state = must(this.states.get(name), name);
     const live = this.brokers.filter((broker) => broker.host !== undefined);
@@ -250,23 +251,23 @@ class Cluster {
   }
 
   produce(name: string): void {
-    // Whoever believes to lead: perhaps two.
+    // Any broker that believes it is the leader; there may be two.
     for (const broker of this.brokers) broker.produce(name, { count: 1 + this.prng.below(3), id: this.#ids++ });
   }
 
-  /** All that is committed is in every log, written, for good. */
+  /** Checks that every committed batch is written in every log and stays there. */
   committed(name: string, { batches, highWatermark }: ModelLog): void {
     const known = must(this.#committed.get(name), name);
     for (const { offset, count, id } of batches.filter((batch) => batch.offset + batch.count <= highWatermark)) {
       if (known.get(offset) === id) continue;
-      assert(!known.has(offset), `${name}: two batches are committed at ${offset}`);
+      assert(!known.has(offset), `${name}: two batches are committed at offset ${offset}`);
       known.set(offset, id);
       for (const broker of this.brokers) {
         const { log } = broker.part(name).replica;
         if (offset < log.startOffset) continue;
         assert(
           log.batches.some((batch) => batch.id === id) && log.writtenOffset >= offset + count,
-          `${name}: ${offset} is committed, and broker ${broker.id} does not have it`,
+          `${name}: ${offset} is committed, but broker ${broker.id} does not have it`,
         );
       }
     }
@@ -276,7 +277,7 @@ class Cluster {
     this.removed += batches.length;
     const known = must(this.#committed.get(name), name);
     for (const { offset, id } of batches)
-      assert(known.get(offset) !== id, `${name}: the committed batch at ${offset} is truncated`);
+      assert(known.get(offset) !== id, `${name}: the committed batch at ${offset} was truncated`);
   }
 
   checkOffsets(): void {
@@ -311,7 +312,7 @@ class Cluster {
     else this.moveStart(name);
   }
 
-  /** Retention on a leader. */
+  /** Applies retention on a leader. */
   moveStart(name: string): void {
     const broker = this.brokers.find(({ id, parts }) => parts.get(name)?.leader === id);
     const log = broker?.part(name).replica.log;
@@ -339,7 +340,7 @@ class Cluster {
     return lines.join("\n");
   }
 
-  /** Every partition has one leader, and the others all that it has. */
+  /** Every partition has one leader, and its followers have all of its records. */
   get isQuiet(): boolean {
     return NAMES.every((name) => {
       const { leader, epoch } = must(this.states.get(name), name);
@@ -380,20 +381,20 @@ async function run(seed: number): Promise<Cluster> {
     throw new Error(cluster.report(), { cause: error });
   });
   for (const name of NAMES) {
-    // A leader may start before a follower that has followed another; none after.
+    // A leader's log may start before that of a follower that followed another leader, but never after it.
     const logs = cluster.brokers.map((broker) => broker.part(name).replica.log);
     const start = Math.max(...logs.map((log) => log.startOffset));
     const [first, ...others] = logs.map(({ batches }) => batches.filter((batch) => batch.offset + batch.count > start));
     for (const batches of others) expect(batches).toEqual(first);
   }
   for (const broker of cluster.brokers)
-    expect(broker.node.log.lines().filter((line) => line.includes("partition failed"))).toEqual([]);
+    expect(broker.node.log.lines().filter((line) => line.includes("Partition replication failed"))).toEqual([]);
   return cluster;
 }
 
 const SEEDS = 12;
 
-test(`over ${SEEDS} seeds of elections, deaths and losses no committed record is truncated, no offset is skipped, and after quiet all logs are equal`, async () => {
+test(`over ${SEEDS} seeds of elections, crashes and message loss, no committed record is lost, no offset is skipped and logs converge`, async () => {
   let removed = 0;
   const said = { older: 0, refused: 0, fenced: 0 };
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -403,12 +404,12 @@ test(`over ${SEEDS} seeds of elections, deaths and losses no committed record is
     removed += cluster.removed;
     for (const broker of cluster.brokers) {
       const lines = broker.node.log.lines();
-      said.older += lines.filter((line) => line.includes("asks for an older leader epoch")).length;
-      said.refused += lines.filter((line) => line.includes("fetch session refused")).length;
-      said.fenced += lines.filter((line) => line.includes("fenced by its leader")).length;
+      said.older += lines.filter((line) => line.includes("Requesting the end offset of an older leader epoch")).length;
+      said.refused += lines.filter((line) => line.includes("Fetch session rejected")).length;
+      said.fenced += lines.filter((line) => line.includes("Follower fenced by a newer leader epoch")).length;
     }
   }
-  // The runs meet what they are for.
+  // Check that the runs exercise the cases they are meant to.
   expect(removed).toBeGreaterThan(SEEDS);
   expect(Math.min(said.older, said.refused, said.fenced)).toBeGreaterThan(SEEDS);
 });

@@ -28,7 +28,7 @@ type Answer = Partial<{
 
 let ids = 0;
 
-/** One batch of `count` records for each epoch, from offset 0 on: `[epoch, count]`. */
+/** Builds a log from offset 0 with one batch per `[epoch, count]` pair. */
 function logOf(...runs: readonly (readonly [epoch: number, count: number])[]): ModelLog {
   const log = new ModelLog();
   for (const [epoch, count] of runs) log.append({ offset: log.endOffset, count, epoch, id: ids++ });
@@ -36,7 +36,7 @@ function logOf(...runs: readonly (readonly [epoch: number, count: number])[]): M
   return log;
 }
 
-/** A core on which the test plays driver and leader. */
+/** A fetcher core for which the test acts as both driver and leader. */
 class Bench {
   readonly core: FetcherCore;
   nowMs = 1000;
@@ -85,7 +85,7 @@ class Bench {
     return step;
   }
 
-  /** The answer to the fetch that is under way; what it brings is appended, and its offsets returned. */
+  /** Responds to the fetch in flight, appends the records and returns their offsets. */
   fetched(answers: Readonly<Record<string, Answer>>, top: { errorCode?: number; sessionId?: number } = {}): string[] {
     const response = fetchOf(answers, { sessionId: this.sessionId, ...top });
     return this.core.fetched(response, this.nowMs).map(({ followed, data }) => {
@@ -96,7 +96,7 @@ class Bench {
     });
   }
 
-  /** Empty logs: fetched from offset 0 on, in a session that is one answer old. */
+  /** Follows empty logs from offset 0, in a session that has had one response. */
   async fetching(...replicas: readonly ModelReplica[]): Promise<void> {
     for (const replica of replicas) this.follow(replica);
     await this.local();
@@ -150,7 +150,7 @@ function fetchOf(answers: Readonly<Record<string, Answer>>, top: { errorCode?: n
   return overWire(fetchResponse, 12, { ...top, responses });
 }
 
-/** What a request names, as `topic-partition@offset`. */
+/** The partitions in a request, as `topic-partition@offset`. */
 function namesIn(step: StepOf<"fetch">): string[] {
   return step.request.topics.flatMap(({ topic, partitions }) =>
     partitions.map(({ partition, fetchOffset }) => `${topic}-${partition}@${fetchOffset}`),
@@ -164,7 +164,7 @@ function forgottenIn(step: StepOf<"fetch">): string[] {
 }
 
 describe("truncation", () => {
-  /** Follows with this log in epoch 9, and is told this end: where the log is cut, and what comes next. */
+  /** Follows in epoch 9 and receives this epoch end. Returns the truncation offset and the next step. */
   async function told(
     log: ModelLog,
     highWatermark: number,
@@ -182,7 +182,7 @@ describe("truncation", () => {
     return [truncation.offset, next.kind === "fetch" ? `fetch ${namesIn(next).join()}` : next.kind];
   }
 
-  test("asks for the end of the latest epoch, in the epoch that it follows", () => {
+  test("requests the end offset of the latest epoch, with the current leader epoch", () => {
     const bench = new Bench();
     bench.follow(new ModelReplica("t", 3, logOf([1, 2], [4, 2])), 9);
     bench.follow(new ModelReplica("u", 0, logOf([2, 2])), 8);
@@ -195,7 +195,7 @@ describe("truncation", () => {
     });
   });
 
-  test("where the log knows no epoch, goes to the high watermark without asking", async () => {
+  test("truncates to the high watermark without a request if the log has no epochs", async () => {
     const bench = new Bench();
     const log = new ModelLog();
     log.endOffset = 5;
@@ -206,45 +206,45 @@ describe("truncation", () => {
     expect(namesIn(bench.step("fetch"))).toEqual(["t-0@3"]);
   });
 
-  test("where the leader knows no end, goes to the high watermark that there was at the beginning", async () => {
+  test("truncates to the initial high watermark if the leader returns no end offset", async () => {
     expect(await told(logOf([1, 2], [1, 2], [1, 2]), 4, { leaderEpoch: -1, endOffset: -1 })).toEqual([
       4,
       "fetch t-0@4",
     ]);
   });
 
-  test("where the leader knows no epoch, goes to its end or stays at the own", async () => {
+  test("truncates to the smaller end offset if the leader returns no epoch", async () => {
     expect(await told(logOf([1, 4], [1, 4]), 0, { leaderEpoch: -1, endOffset: 4 })).toEqual([4, "fetch t-0@4"]);
     expect(await told(logOf([1, 4], [1, 4]), 0, { leaderEpoch: -1, endOffset: 40 })).toEqual([8, "fetch t-0@8"]);
   });
 
-  test("where the leader's epoch is older than any of the log's, goes to its end or stays at the own", async () => {
-    // An epoch of which the log can't say where it ended: it knows none from then on.
+  test("truncates to the smaller end offset if the leader's epoch is older than all local epochs", async () => {
+    // The log cannot tell where this epoch ended, because it has no epochs from then on.
     expect(await told(logOf([5, 2], [5, 2]), 0, { leaderEpoch: 7, endOffset: 2 })).toEqual([2, "fetch t-0@2"]);
     expect(await told(logOf([5, 2], [5, 2]), 0, { leaderEpoch: 7, endOffset: 20 })).toEqual([4, "fetch t-0@4"]);
   });
 
-  test("where both know the epoch, goes to the least of its two ends and of the log's", async () => {
-    // The leader's is longer, shorter, and the same; then the epoch is not the log's latest.
+  test("truncates to the minimum of both epoch end offsets and the log end if both know the epoch", async () => {
+    // The leader's epoch is longer, shorter and equal; then the epoch is not the log's latest.
     expect(await told(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 100 })).toEqual([6, "fetch t-0@6"]);
     expect(await told(logOf([1, 3], [2, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 6 })).toEqual([6, "fetch t-0@6"]);
     expect(await told(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 6 })).toEqual([6, "fetch t-0@6"]);
     expect(await told(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 1, endOffset: 100 })).toEqual([3, "fetch t-0@3"]);
   });
 
-  test("never aims behind the log's end, whatever its epochs say", async () => {
+  test("never targets an offset beyond the log end, whatever the epoch cache says", async () => {
     const doctored = (): ModelLog => {
       const log = logOf([1, 3], [2, 3], [4, 3]);
       log.batches.splice(1);
       log.endOffset = 3;
       return log;
     };
-    // Epoch 2 ends at 6, by the epochs alone.
+    // According to the epoch cache alone, epoch 2 ends at 6.
     expect(await told(doctored(), 0, { leaderEpoch: 2, endOffset: 100 })).toEqual([3, "fetch t-0@3"]);
     expect((await told(doctored(), 0, { leaderEpoch: 3, endOffset: 100 }))[0]).toBe(3);
   });
 
-  test("where the log does not know the leader's epoch, goes to the end of the one before, and asks again, as often as it takes", async () => {
+  test("truncates to the end of the previous epoch and repeats while the leader's epoch is unknown locally", async () => {
     const bench = new Bench();
     const replica = bench.follow(new ModelReplica("t", 0, logOf([1, 2], [3, 2], [5, 2])), 9);
     bench.epochs("t-0", { leaderEpoch: 4, endOffset: 6 });
@@ -258,14 +258,14 @@ describe("truncation", () => {
     expect(replica.calls).toEqual(["truncate 4", "truncate 2", "truncate 2"]);
     expect(namesIn(bench.step("fetch"))).toEqual(["t-0@2"]);
     expect(bench.said()).toEqual([
-      "asks for an older leader epoch",
-      "truncated",
-      "asks for an older leader epoch",
-      "truncated",
+      "Requesting the end offset of an older leader epoch",
+      "Truncated follower log",
+      "Requesting the end offset of an older leader epoch",
+      "Truncated follower log",
     ]);
   });
 
-  test("falls back to the last intermediate truncation where a later answer knows no end", async () => {
+  test("falls back to the last intermediate truncation if a later response has no end offset", async () => {
     const bench = new Bench();
     const log = logOf([1, 2], [3, 2], [5, 2]);
     log.setHighWatermark(1);
@@ -277,11 +277,11 @@ describe("truncation", () => {
     expect(replica.calls).toEqual(["truncate 4", "truncate 4"]);
   });
 
-  test("takes the next offset from the log, which ends where the batch begins that the cut lies in", async () => {
+  test("fetches from the log end, which is the base offset of the batch containing the truncation point", async () => {
     expect(await told(logOf([1, 3], [1, 4]), 0, { leaderEpoch: 1, endOffset: 5 })).toEqual([5, "fetch t-0@3"]);
   });
 
-  test("is done at the log's end too: epochs in which nobody wrote are forgotten", async () => {
+  test("also runs at the log end, to remove epochs without records", async () => {
     const bench = new Bench();
     const log = logOf([1, 2]);
     log.assignEpoch(4);
@@ -293,7 +293,7 @@ describe("truncation", () => {
     expect(bench.said()).toEqual([]);
   });
 
-  test("below the high watermark is carried out and warned about", async () => {
+  test("below the high watermark proceeds with a warning", async () => {
     const bench = new Bench();
     const log = logOf([1, 2], [2, 2]);
     log.setHighWatermark(4);
@@ -304,14 +304,14 @@ describe("truncation", () => {
     expect(bench.core.messages).toMatchObject([
       {
         level: "warn",
-        message: "truncates below the high watermark",
+        message: "Truncating below the high watermark",
         fields: { partition: "t-0", to: 2, highWatermark: 4 },
       },
-      { level: "info", message: "truncated", fields: { partition: "t-0", from: 4, to: 2, removed: 2 } },
+      { level: "info", message: "Truncated follower log", fields: { partition: "t-0", from: 4, to: 2, removed: 2 } },
     ]);
   });
 
-  test("fenced, a partition is given up; after any other error, or none, it is asked for again when the backoff is over", () => {
+  test("drops a fenced partition, and retries after the backoff on other errors or a missing result", () => {
     const bench = new Bench();
     bench.follow(new ModelReplica("t", 0, logOf([1, 2])), 9);
     for (const answer of [
@@ -325,10 +325,10 @@ describe("truncation", () => {
     }
     bench.epochs("t-0", { errorCode: ErrorCode.FENCED_LEADER_EPOCH });
     expect([bench.core.size, bench.step("idle").untilMs]).toEqual([0, Infinity]);
-    expect(bench.said().at(-1)).toBe("fenced by its leader");
+    expect(bench.said().at(-1)).toBe("Follower fenced by a newer leader epoch");
   });
 
-  test("a leader that has not heard of it yet is asked again soon, and less and less often, up to the backoff; once it has served, soon again", async () => {
+  test("backs off exponentially while the leader has not learned of its role, and resets after a success", async () => {
     const bench = new Bench();
     bench.follow(new ModelReplica("t", 0, logOf([1, 2])), 9);
     const answers = [
@@ -344,10 +344,10 @@ describe("truncation", () => {
       expect(bench.step("idle").untilMs).toBe(bench.nowMs + pauseMs);
       bench.nowMs += pauseMs;
     }
-    // Moments of it are nothing to be told of.
+    // Short backoffs are not logged.
     expect(bench.said()).toEqual([
-      "the leader does not serve this partition, trying again",
-      "the leader does not serve this partition, trying again",
+      "Leader returned an error for the partition, retrying",
+      "Leader returned an error for the partition, retrying",
     ]);
     bench.epochs("t-0", { leaderEpoch: 1, endOffset: 2 });
     await bench.local();
@@ -358,25 +358,25 @@ describe("truncation", () => {
     expect(bench.step("idle").untilMs).toBe(bench.nowMs + 10);
   });
 
-  test("that fails takes the partition out, until it is followed in another epoch", () => {
+  test("failure drops the partition until it is followed in another epoch", () => {
     const bench = new Bench();
     const replica = bench.follow(new ModelReplica("t", 0));
     const { truncations } = bench.step("truncate");
     bench.core.truncated(must(truncations[0], "a truncation"), "failed");
-    expect([bench.core.size, bench.said(), replica.watchers]).toEqual([0, ["partition failed"], 0]);
+    expect([bench.core.size, bench.said(), replica.watchers]).toEqual([0, ["Partition replication failed"], 0]);
     bench.follow(replica, 1);
     bench.step("truncate");
   });
 
-  test("of several partitions is one step", () => {
+  test("of several partitions is a single step", () => {
     const bench = new Bench();
     for (const partition of [0, 1, 2]) bench.follow(new ModelReplica("t", partition));
     expect(bench.step("truncate").truncations.length).toBe(3);
   });
 });
 
-describe("histories", () => {
-  /** Follows until it fetches; the leader answers by the rules. */
+describe("log divergence scenarios", () => {
+  /** Runs the follower against a model leader until it is fetching. */
   async function catchUp(bench: Bench, replica: ModelReplica, led: ModelLed): Promise<string[]> {
     const leader = new ModelLeader(() => led);
     bench.follow(replica, led.epoch);
@@ -417,7 +417,7 @@ describe("histories", () => {
     return copy;
   }
 
-  test("KIP-101, scenario 1: a follower that restarts before it knew the high watermark loses nothing that it has", async () => {
+  test("KIP-101, scenario 1: a follower that restarts before learning the high watermark loses no records", async () => {
     const leader = logOf([0, 1], [0, 1]);
     const log = copyOf(leader, 2);
     log.setHighWatermark(1);
@@ -426,7 +426,7 @@ describe("histories", () => {
     ]);
   });
 
-  test("KIP-101, scenario 2: a log that went another way from the same offset on is cut there", async () => {
+  test("KIP-101, scenario 2: a diverged log is truncated at the divergence point", async () => {
     const leader = logOf([0, 1], [1, 1]);
     const log = copyOf(leader, 1);
     log.append({ offset: 1, count: 1, epoch: 0, id: ids++ });
@@ -435,8 +435,8 @@ describe("histories", () => {
     ]);
   });
 
-  test("KIP-279: epochs that the two logs do not share are passed one by one, and no record of them stays", async () => {
-    // Two brokers led in turn without the other: the logs have the first two batches in common.
+  test("KIP-279: epochs that the logs do not share are removed one by one, with all their records", async () => {
+    // Two brokers each led while the other was down; the logs share only the first two batches.
     const leader = logOf([0, 2], [1, 2], [4, 3], [6, 2]);
     const log = copyOf(leader, 2);
     for (const epoch of [3, 5]) log.append({ offset: log.endOffset, count: 2, epoch, id: ids++ });
@@ -447,7 +447,7 @@ describe("histories", () => {
     ]);
   });
 
-  test("an old leader that comes back longer, after an unclean election, ends with the new leader's log", async () => {
+  test("an old leader with a longer log ends up with the new leader's log after an unclean election", async () => {
     const leader = logOf([0, 2], [2, 1]);
     const log = copyOf(leader, 1);
     for (let index = 0; index < 3; index++) log.append({ offset: log.endOffset, count: 2, epoch: 0, id: ids++ });
@@ -456,7 +456,7 @@ describe("histories", () => {
     expect(log.highWatermark).toBeLessThanOrEqual(3);
   });
 
-  test("a log that ends before its leader's starts begins there", async () => {
+  test("a log that ends before the leader's log start is reset to that offset", async () => {
     const leader = logOf([0, 5], [0, 5], [0, 5]);
     leader.setHighWatermark(15);
     leader.setStart(10);
@@ -468,7 +468,7 @@ describe("histories", () => {
 });
 
 describe("a fetch", () => {
-  test("says what a replica of 2.7.1 says", async () => {
+  test("has the same fields as a Kafka 2.7.1 follower's", async () => {
     const bench = new Bench();
     const log = logOf([3, 4]);
     log.setHighWatermark(4);
@@ -505,7 +505,7 @@ describe("a fetch", () => {
     });
   });
 
-  test("goes on where the log ends, and names what moved, the last to be served at the end", async () => {
+  test("continues from the log end and lists changed partitions, the most recently served last", async () => {
     const bench = new Bench();
     const [a, b, c] = [new ModelReplica("t", 0), new ModelReplica("u", 0), new ModelReplica("t", 1)];
     await bench.fetching(a, b, c);
@@ -524,7 +524,7 @@ describe("a fetch", () => {
     ]);
   });
 
-  test("brings a high watermark and a start without records too", async () => {
+  test("applies the high watermark and log start offset even without records", async () => {
     const bench = new Bench();
     const replica = new ModelReplica("t", 0);
     await bench.fetching(replica);
@@ -540,12 +540,12 @@ describe("a fetch", () => {
       ]);
       expect([replica.log.highWatermark, replica.log.startOffset]).toEqual([highWatermark, logStartOffset]);
     }
-    // The start is the log's own, and the session hears of it.
+    // The session is updated with the local log start offset.
     const step = bench.step("fetch");
     expect(step.request.topics[0]?.partitions).toMatchObject([{ fetchOffset: 3, logStartOffset: 2 }]);
   });
 
-  test("tells the leader where the own log starts when retention moves that", async () => {
+  test("reports the local log start offset when retention advances it", async () => {
     const bench = new Bench();
     const replica = new ModelReplica("t", 0, logOf([0, 2], [0, 2]));
     replica.log.setHighWatermark(4);
@@ -569,7 +569,7 @@ describe("a fetch", () => {
     [ErrorCode.UNKNOWN_SERVER_ERROR, 50],
   ] as const;
   test.each(delaying.map(([code, pauseMs]) => [errorName(code), code, pauseMs] as const))(
-    "answered %s: the partition leaves the session, and comes back when the pause is over, for which no fetch of the others waits",
+    "with error %s removes the partition from the session until its backoff ends, and other fetches do not delay its return",
     async (_name, errorCode, pauseMs) => {
       const bench = new Bench();
       await bench.fetching(new ModelReplica("t", 0), new ModelReplica("t", 1));
@@ -586,13 +586,13 @@ describe("a fetch", () => {
     },
   );
 
-  test("answered FENCED_LEADER_EPOCH: the partition is given up until it is followed in another epoch", async () => {
+  test("with FENCED_LEADER_EPOCH drops the partition until it is followed in another epoch", async () => {
     const bench = new Bench();
     const replica = new ModelReplica("t", 0);
     await bench.fetching(replica);
     bench.step("fetch");
     bench.fetched({ "t-0": { errorCode: ErrorCode.FENCED_LEADER_EPOCH } });
-    expect([bench.core.size, bench.said()]).toEqual([0, ["fenced by its leader"]]);
+    expect([bench.core.size, bench.said()]).toEqual([0, ["Follower fenced by a newer leader epoch"]]);
     expect(forgottenIn(bench.step("fetch"))).toEqual(["t-0"]);
     bench.fetched({}, { sessionId: 0 });
     bench.nowMs += 10_000;
@@ -601,14 +601,14 @@ describe("a fetch", () => {
     bench.step("truncate");
   });
 
-  test("that brings damaged records is repeated after the backoff", async () => {
+  test("that returns corrupt records is retried after the backoff", async () => {
     const bench = new Bench();
     const replica = new ModelReplica("t", 0);
     await bench.fetching(replica);
     bench.step("fetch");
     replica.refusal = ErrorCode.CORRUPT_MESSAGE;
     bench.fetched({ "t-0": { batches: [{ offset: 0, count: 1, epoch: 0, id: 1 }] } });
-    expect([bench.core.size, bench.said()]).toEqual([1, ["the leader sent damaged records"]]);
+    expect([bench.core.size, bench.said()]).toEqual([1, ["Received corrupt records from the leader"]]);
     expect(forgottenIn(bench.step("fetch"))).toEqual(["t-0"]);
     bench.fetched({}, { sessionId: 0 });
     expect(bench.step("idle").untilMs).toBe(bench.nowMs + 50);
@@ -616,7 +616,7 @@ describe("a fetch", () => {
     expect(namesIn(bench.step("fetch"))).toEqual(["t-0@0"]);
   });
 
-  test("whose records the log refuses for any other reason, or can't write, takes the partition out", async () => {
+  test("whose records are otherwise rejected or cannot be written drops the partition", async () => {
     for (const refusal of [ErrorCode.KAFKA_STORAGE_ERROR, ErrorCode.UNKNOWN_SERVER_ERROR, undefined]) {
       const bench = new Bench();
       const replica = new ModelReplica("t", 0);
@@ -630,11 +630,11 @@ describe("a fetch", () => {
       const { followed, data } = must(first, "data");
       const outcome = replica.appendAsFollower(0, data, () => undefined);
       bench.core.appended(followed, refusal === undefined ? "failed" : (outcome as never), bench.nowMs);
-      expect([bench.core.size, bench.said()]).toEqual([0, ["partition failed"]]);
+      expect([bench.core.size, bench.said()]).toEqual([0, ["Partition replication failed"]]);
     }
   });
 
-  test("that is not answered pauses all for the backoff, which is 10 ms at least", async () => {
+  test("without a response pauses all partitions for the backoff, at least 10 ms", async () => {
     for (const [backoffMs, pauseMs] of [
       [50, 50],
       [0, 10],
@@ -645,7 +645,7 @@ describe("a fetch", () => {
       bench.follow(new ModelReplica("t", 1, logOf([0, 1])));
       bench.follow(new ModelReplica("t", 2));
       bench.core.unreachable(bench.nowMs);
-      // What needs no leader goes on.
+      // Local work continues.
       await bench.local();
       expect(bench.step("idle").untilMs).toBe(bench.nowMs + pauseMs);
       bench.nowMs += pauseMs;
@@ -655,7 +655,7 @@ describe("a fetch", () => {
     }
   });
 
-  test("that is not answered pauses all no longer than until the controller tells of the leader again", async () => {
+  test("without a response stops backing off when the controller announces the leader again", async () => {
     const bench = new Bench();
     await bench.fetching(new ModelReplica("t", 0));
     bench.step("fetch");
@@ -665,7 +665,7 @@ describe("a fetch", () => {
     bench.step("epochs");
   });
 
-  test("answered with what can't be used is repeated at once, but for every third time", async () => {
+  test("with an unusable response is retried immediately, with a backoff every third time", async () => {
     const bench = new Bench();
     await bench.fetching(new ModelReplica("t", 0));
     for (let round = 0; round < 2; round++) {
@@ -682,7 +682,7 @@ describe("a fetch", () => {
       bench.step("fetch");
       bench.fetched({ "t-0": {} });
     }
-    expect(bench.said().every((message) => message === "fetch session refused")).toBe(true);
+    expect(bench.said().every((message) => message === "Fetch session rejected")).toBe(true);
   });
 });
 
@@ -698,15 +698,15 @@ describe("out of range", () => {
     return { bench, replica };
   }
 
-  /** In the session as it was: neither named nor forgotten. */
+  /** The partition is unchanged in the session: neither listed nor forgotten. */
   function repeated(bench: Bench): [string[], string[]] {
     const step = bench.step("fetch");
     return [namesIn(step), forgottenIn(step)];
   }
 
-  test("the leader ends before: the log is cut there, and the start is not asked for", async () => {
+  test("truncates to the leader's log end if it is lower, without requesting the log start", async () => {
     const { bench, replica } = await outOfRange(logOf([0, 2], [0, 2]));
-    expect(bench.said()).toEqual(["fetch offset out of range"]);
+    expect(bench.said()).toEqual(["Fetch offset out of range"]);
     const { request } = bench.offsets("t-0", { offset: 2 });
     expect(request).toEqual({
       replicaId: 2,
@@ -718,14 +718,14 @@ describe("out of range", () => {
     expect(namesIn(bench.step("fetch"))).toEqual(["t-0@2"]);
   });
 
-  test("the leader ends where the log does: nothing is cut, the start is asked for, and the fetch repeated", async () => {
+  test("requests the log start and fetches again, without truncating, if the log ends are equal", async () => {
     const { bench, replica } = await outOfRange(logOf([0, 2], [0, 2]));
     bench.offsets("t-0", { offset: 4 });
     expect(bench.offsets("t-0", { offset: 4 }).request.topics[0]?.partitions[0]?.timestamp).toBe(-2);
     expect([...repeated(bench), replica.calls]).toEqual([[], [], []]);
   });
 
-  test("the leader starts behind the log's end: the log starts anew there", async () => {
+  test("resets the log if the leader's log starts beyond the local log end", async () => {
     const { bench, replica } = await outOfRange(logOf([0, 2], [0, 2]));
     bench.offsets("t-0", { offset: 40 });
     bench.offsets("t-0", { offset: 30 });
@@ -734,14 +734,14 @@ describe("out of range", () => {
     expect(namesIn(bench.step("fetch"))).toEqual(["t-0@30"]);
   });
 
-  test("a log that can't start anew takes the partition out, and one that was unfollowed meanwhile is left alone", async () => {
+  test("drops the partition if the reset fails, and skips the reset after an unfollow", async () => {
     const { bench } = await outOfRange(logOf([0, 2]));
     bench.offsets("t-0", { offset: 40 });
     bench.offsets("t-0", { offset: 30 });
     const { followed } = bench.step("restart");
     bench.said();
     bench.core.restarted(followed, "failed");
-    expect([bench.core.size, bench.said()]).toEqual([0, ["partition failed"]]);
+    expect([bench.core.size, bench.said()]).toEqual([0, ["Partition replication failed"]]);
 
     const { bench: other } = await outOfRange(logOf([0, 2]));
     other.offsets("t-0", { offset: 40 });
@@ -750,14 +750,14 @@ describe("out of range", () => {
     expect(forgottenIn(other.step("fetch"))).toEqual(["t-0"]);
   });
 
-  test("the leader has meanwhile what was asked for: the fetch is repeated", async () => {
+  test("fetches again if the leader now has the requested offset", async () => {
     const { bench, replica } = await outOfRange(logOf([0, 2], [0, 2]));
     bench.offsets("t-0", { offset: 40 });
     bench.offsets("t-0", { offset: 1 });
     expect([...repeated(bench), replica.calls]).toEqual([[], [], []]);
   });
 
-  test("errors delay, FENCED_LEADER_EPOCH gives up", async () => {
+  test("errors delay the partition, and FENCED_LEADER_EPOCH drops it", async () => {
     const { bench } = await outOfRange(logOf([0, 2]));
     for (const [answer, pauseMs] of [
       [{ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 10],
@@ -776,7 +776,7 @@ describe("out of range", () => {
     expect(bench.core.size).toBe(0);
   });
 
-  test("one request asks for all, each for what it needs", async () => {
+  test("one request covers all partitions, each with the offset it needs", async () => {
     const bench = new Bench();
     await bench.fetching(new ModelReplica("t", 0), new ModelReplica("t", 1));
     bench.step("fetch");
@@ -794,7 +794,7 @@ describe("out of range", () => {
 });
 
 describe("assignments", () => {
-  test("followed again in the same epoch: nothing happens", async () => {
+  test("following again in the same epoch does nothing", async () => {
     const bench = new Bench();
     const replica = new ModelReplica("t", 0);
     await bench.fetching(replica);
@@ -803,7 +803,7 @@ describe("assignments", () => {
     expect(replica.calls.filter((call) => call.startsWith("truncate")).length).toBe(1);
   });
 
-  test("followed in another epoch: truncated again, from the high watermark of now", async () => {
+  test("following in another epoch truncates again, from the current high watermark", async () => {
     const bench = new Bench();
     const replica = new ModelReplica("t", 0);
     await bench.fetching(replica);
@@ -818,14 +818,14 @@ describe("assignments", () => {
     ]);
   });
 
-  test("an answer to the assignment before counts for nothing, though it names the same offset", async () => {
+  test("ignores a response for the previous assignment, even at the same offset", async () => {
     const bench = new Bench();
     const replica = new ModelReplica("t", 0);
     await bench.fetching(replica);
     bench.step("fetch");
     bench.core.unfollow("t-0");
     bench.follow(replica, 1);
-    // The new assignment fetches from the same offset already.
+    // The new assignment is already fetching from the same offset.
     const { truncations } = { truncations: [{ followed: followedOf(bench), offset: 0, complete: true, endOffset: 0 }] };
     for (const truncation of truncations) bench.core.truncated(truncation, "done");
     expect(bench.fetched({ "t-0": { batches: [{ offset: 0, count: 1, epoch: 0, id: 1 }] } })).toEqual([]);
@@ -840,7 +840,7 @@ describe("assignments", () => {
     }
   });
 
-  test("answers about epochs and offsets, and work that ends, count for nothing after an unfollow", async () => {
+  test("ignores epoch and offset responses and finished local work after an unfollow", async () => {
     const bench = new Bench();
     const replica = bench.follow(new ModelReplica("t", 0, logOf([0, 2])), 1);
     const epochs = bench.step("epochs");
@@ -859,7 +859,7 @@ describe("assignments", () => {
     expect([bench.step("idle").untilMs, bench.said()]).toEqual([Infinity, []]);
   });
 
-  test("an answer about epochs or offsets that fences the assignment before leaves the new one alone", async () => {
+  test("a response that fences the previous assignment does not affect the new one", async () => {
     const bench = new Bench();
     const replica = bench.follow(new ModelReplica("t", 0, logOf([0, 2])), 1);
     const epochs = bench.step("epochs");
@@ -879,7 +879,7 @@ describe("assignments", () => {
     expect(bench.step("epochs").request.topics[0]?.partitions).toMatchObject([{ currentLeaderEpoch: 3 }]);
   });
 
-  test("work that was decided but not begun is dropped with an unfollow", () => {
+  test("unfollow discards queued local work", () => {
     const bench = new Bench();
     bench.follow(new ModelReplica("t", 0, logOf([0, 2])), 1);
     bench.epochs("t-0", { leaderEpoch: 0, endOffset: 1 });
@@ -887,7 +887,7 @@ describe("assignments", () => {
     bench.step("idle");
   });
 
-  test("what is unfollowed is forgotten by the session, in a request of its own if need be", async () => {
+  test("an unfollowed partition is removed from the session, in a separate request if necessary", async () => {
     const bench = new Bench();
     await bench.fetching(new ModelReplica("t", 0), new ModelReplica("u", 4));
     bench.step("fetch");
@@ -899,12 +899,12 @@ describe("assignments", () => {
     expect(bench.step("idle").untilMs).toBe(Infinity);
   });
 
-  test("a partition that has to truncate is not fetched meanwhile, the others are", async () => {
+  test("a truncating partition is not fetched, while the others are", async () => {
     const bench = new Bench();
     await bench.fetching(new ModelReplica("t", 0));
     const truncating = bench.follow(new ModelReplica("t", 1, logOf([0, 1])), 3);
     bench.epochs("t-1", { errorCode: ErrorCode.UNKNOWN_LEADER_EPOCH });
-    // Nor because its own log's start moves.
+    // Not even when its log start offset changes.
     truncating.moveStart(0);
     expect(namesIn(bench.step("fetch"))).toEqual([]);
     bench.fetched({});

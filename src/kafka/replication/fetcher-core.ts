@@ -15,19 +15,22 @@ import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts
 const EARLIEST_TIMESTAMP = -2;
 const LATEST_TIMESTAMP = -1;
 const UNDEFINED = -1;
-/** Even where replica.fetch.backoff.ms is less: nothing is repeated without a pause. */
+/** Applies even if replica.fetch.backoff.ms is lower, so that retries never spin. */
 const BACKOFF_MS_MIN = 10;
-/** Answers in a row that can't be used, until the next request has to wait. */
+/** Back off after this many consecutive discarded responses. */
 const UNUSED_MAX = 3;
 const EMPTY = Buffer.alloc(0);
-/** Of a leader that has not heard of it yet: the controller tells all replicas at once. It will within moments, so that the first pauses are short. */
+/**
+ * Errors from a leader that has not yet received its LeaderAndIsr request. The controller notifies all replicas at the
+ * same time, so these clear quickly and the first backoffs are short.
+ */
 const NOT_YET_LEADER: ReadonlySet<number> = new Set([
   ErrorCode.UNKNOWN_LEADER_EPOCH,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
 ]);
 
-/** What every fetcher of a broker asks with: replica.fetch.* and the broker's id. */
+/** Shared by all fetchers of a broker: the replica.fetch.* config and the broker ID. */
 export interface FetcherRules {
   readonly replicaId: number;
   readonly maxWaitMs: number;
@@ -37,7 +40,10 @@ export interface FetcherRules {
   readonly backoffMs: number;
 }
 
-/** A partition that follows the leader in one epoch. `offset`: where to fall back to while `truncating`, then the next to be fetched. */
+/**
+ * The fetch state of one partition in one leader epoch. `offset` is the fallback truncation offset while `truncating`,
+ * and the next fetch offset afterwards.
+ */
 export interface Followed {
   /** `topic-partition`. */
   readonly name: string;
@@ -45,23 +51,23 @@ export interface Followed {
   readonly leaderEpoch: number;
   phase: "truncating" | "fetching" | "outOfRange" | "behind";
   offset: number;
-  /** 0: not. */
+  /** 0 if not delayed. */
   delayedUntilMs: number;
-  /** How often in a row the leader has not served it. */
+  /** The number of consecutive errors from the leader. */
   refusals: number;
 }
 
-/** Cut the log at `offset`; `complete`: then fetch, else ask for an older epoch. */
+/** Truncate the log to `offset`. If `complete`, start fetching; otherwise request the end offset of an older epoch. */
 export interface Truncation {
   readonly followed: Followed;
   readonly offset: number;
   readonly complete: boolean;
-  /** Where the log ends before. */
+  /** The log end offset before truncation. */
   readonly endOffset: number;
 }
 
 export type FetcherStep =
-  /** Infinity: until something is followed. */
+  /** `untilMs` is Infinity when the fetcher should sleep until a partition is added. */
   | { readonly kind: "idle"; readonly untilMs: number }
   | { readonly kind: "truncate"; readonly truncations: readonly Truncation[] }
   | { readonly kind: "restart"; readonly followed: Followed; readonly offset: number }
@@ -77,7 +83,7 @@ export type FetcherStep =
     }
   | { readonly kind: "fetch"; readonly request: Input<typeof fetchRequest> };
 
-/** How an append ended; a `restart` has been carried out, and the append repeated, before the core is told. */
+/** The result of an append. The driver handles a `restart` and retries the append before it reports to the core. */
 export type FollowerOutcome = Exclude<FollowerAppended, { readonly kind: "restart" }> | "failed";
 
 export interface FetcherMessage {
@@ -91,7 +97,7 @@ type OffsetAnswer = Decoded<typeof listOffsetsResponse>["topics"][number]["parti
 type FetchAnswer = Decoded<typeof fetchResponse>["responses"][number]["partitions"][number];
 type FetchTopic = Input<typeof fetchRequest>["topics"][number];
 
-/** What a fetch asks of one partition. */
+/** The fetch parameters of one partition. */
 interface Asked {
   readonly followed: Followed;
   readonly offset: number;
@@ -103,16 +109,16 @@ function sameAsked(a: Asked, b: Asked): boolean {
 }
 
 /**
- * What to do next with the partitions that are followed from one leader: one step at a time, each told as done before
- * the next is asked for. Truncates by leader epochs (KIP-101, KIP-279), then fetches in a session (KIP-227).
- * An assignment that changes is a new `Followed`: answers to the one before count for nothing.
- * As 2.7.1 it sends no `lastFetchedEpoch` and does not read `divergingEpoch`. Unlike 2.7.1 one ListOffsets asks for all
- * partitions that are out of range, after a failed fetch there is one pause of replica.fetch.backoff.ms, not two, and a
- * leader that has not heard of it yet is asked again sooner: a new topic is in sync at once, not after a second.
+ * The state machine for the partitions replicated from one leader. It returns one step at a time, and the driver must
+ * report each step's result before requesting the next. It truncates by leader epoch (KIP-101, KIP-279), then fetches
+ * in a session (KIP-227). A changed assignment creates a new `Followed`, and responses for the old one are ignored.
+ * Like Kafka 2.7.1, it neither sends `lastFetchedEpoch` nor reads `divergingEpoch`. Unlike 2.7.1, it sends a single
+ * ListOffsets for all out-of-range partitions, backs off once rather than twice after a failed fetch, and retries
+ * sooner when the leader has not yet learned of its leadership, so a new topic is in sync without a one-second delay.
  * Source: AbstractFetcherThread.scala, ReplicaFetcherThread.scala.
  */
 export class FetcherCore {
-  /** For the driver, which empties it. */
+  /** Log messages, drained by the driver. */
   readonly messages: FetcherMessage[] = [];
   readonly #rules: FetcherRules;
   readonly #backoffMs: number;
@@ -120,11 +126,11 @@ export class FetcherCore {
   readonly #byName = new Map<string, Followed>();
   readonly #unwatch = new Map<Followed, () => void>();
 
-  // A partition of #byName is in one of these, or its next local work in one of the next two, or it is fetched.
+  // Each partition in #byName is in one of these sets, is queued in #truncations or #restarts, or is being fetched.
   readonly #truncating = new Set<Followed>();
   readonly #outOfRange = new Set<Followed>();
   readonly #delayed = new Set<Followed>();
-  /** No delay ends before; Infinity: there is none. */
+  /** A lower bound on when the next delay ends; Infinity if no partition is delayed. */
   #delaysEndMs = Infinity;
   #truncations: Truncation[] = [];
   #restarts: { readonly followed: Followed; readonly offset: number }[] = [];
@@ -137,12 +143,12 @@ export class FetcherCore {
     this.#backoffMs = Math.max(rules.backoffMs, BACKOFF_MS_MIN);
   }
 
-  /** Partitions followed. One that failed is not, until it is followed anew. */
+  /** The number of followed partitions. A failed partition is excluded until it is followed again. */
   get size(): number {
     return this.#byName.size;
   }
 
-  /** Neither unfollowed, nor failed, nor followed anew. */
+  /** False once the partition has been unfollowed, has failed or has been followed with a new assignment. */
   isCurrent(followed: Followed): boolean {
     return this.#byName.get(followed.name) === followed;
   }
@@ -166,7 +172,7 @@ export class FetcherCore {
     });
     this.#unwatch.set(followed, unwatch);
     this.#truncating.add(followed);
-    // The controller has just told of the leader: there may be a way to it now.
+    // The controller has just announced this leader, so it may be reachable now.
     this.#pausedUntilMs = 0;
   }
 
@@ -183,9 +189,9 @@ export class FetcherCore {
     for (const name of this.#byName.keys()) this.unfollow(name);
   }
 
-  // ---- what next
+  // ---- next step
 
-  /** Order: local work, epochs, offsets, fetch. Nothing else may be asked before the step is told as done. */
+  /** In order of priority: local work, epochs, offsets, fetch. Report the step's result before calling this again. */
   next(nowMs: number): FetcherStep {
     this.#endDelays(nowMs);
     return (
@@ -264,7 +270,7 @@ export class FetcherCore {
   #askRecords(nowMs: number): FetcherStep | undefined {
     if (!this.#session.due) return undefined;
     const { replicaId, minBytes, maxBytes } = this.#rules;
-    // Whose delay ends does not wait for records of others.
+    // Return in time for the next delayed partition, so that it does not wait behind this long poll.
     const maxWaitMs = Math.min(this.#rules.maxWaitMs, Math.ceil(this.#delaysEndMs - nowMs));
     const { sessionId, epoch, send, forget } = this.#session.build();
     const forgottenTopicsData = byTopic(forget.map(({ followed }) => followed)).map(([topic, partitions]) => ({
@@ -288,7 +294,10 @@ export class FetcherCore {
     };
   }
 
-  /** A response that is full holds the first ones: their order is kept, and only neighbours share a topic's entry. */
+  /**
+   * Preserves partition order, because a full response contains only the first partitions. Only adjacent partitions
+   * share a topic entry.
+   */
   #inOrder(send: readonly Asked[]): FetchTopic[] {
     const topics: { topic: string; partitions: FetchTopic["partitions"][number][] }[] = [];
     for (const { followed, offset, logStartOffset } of send) {
@@ -313,13 +322,13 @@ export class FetcherCore {
     const { followed, complete, endOffset } = truncation;
     if (!this.isCurrent(followed)) return;
     if (outcome === "failed") {
-      this.#fail(followed, "its log could not be truncated");
+      this.#fail(followed, "failed to truncate the log");
       return;
     }
-    // Batches are dropped whole: the log may end below what was asked for.
+    // Truncation removes whole batches, so the log may now end below the requested offset.
     const end = followed.replica.log.endOffset;
     if (end < endOffset)
-      this.#say("info", "truncated", followed, { from: endOffset, to: end, removed: endOffset - end });
+      this.#say("info", "Truncated follower log", followed, { from: endOffset, to: end, removed: endOffset - end });
     followed.offset = end;
     this.#enter(followed, complete ? "fetching" : "truncating");
   }
@@ -327,7 +336,7 @@ export class FetcherCore {
   restarted(followed: Followed, outcome: "done" | "failed"): void {
     if (!this.isCurrent(followed)) return;
     if (outcome === "failed") {
-      this.#fail(followed, "its log could not be started anew");
+      this.#fail(followed, "failed to reset the log to a new start offset");
       return;
     }
     this.#fetchFromEnd(followed);
@@ -354,7 +363,7 @@ export class FetcherCore {
   #truncateBy(followed: Followed, { leaderEpoch, endOffset }: EpochAnswer): void {
     const { log } = followed.replica;
     if (endOffset === UNDEFINED) {
-      this.#say("warn", "the leader knows no epoch as old as the log's latest", followed, {
+      this.#say("warn", "Leader returned no end offset for the follower's latest epoch", followed, {
         latestEpoch: log.latestEpoch,
         to: followed.offset,
       });
@@ -367,16 +376,19 @@ export class FetcherCore {
     } else if (mine.epoch === leaderEpoch) {
       this.#truncateTo(followed, Math.min(mine.endOffset, endOffset, log.endOffset), true);
     } else {
-      this.#say("info", "asks for an older leader epoch", followed, { leaderHas: leaderEpoch, asksFor: mine.epoch });
+      this.#say("info", "Requesting the end offset of an older leader epoch", followed, {
+        leaderHas: leaderEpoch,
+        asksFor: mine.epoch,
+      });
       this.#truncateTo(followed, Math.min(mine.endOffset, log.endOffset), false);
     }
   }
 
-  /** At the log's end too: leader epochs in which nobody wrote are forgotten. */
+  /** Needed even at the log end offset, to remove leader epochs that have no records. */
   #truncateTo(followed: Followed, offset: number, complete: boolean): void {
     const { highWatermark, endOffset } = followed.replica.log;
     if (offset < highWatermark)
-      this.#say("warn", "truncates below the high watermark", followed, { to: offset, highWatermark });
+      this.#say("warn", "Truncating below the high watermark", followed, { to: offset, highWatermark });
     this.#leave(followed);
     this.#truncations.push({ followed, offset, complete, endOffset });
   }
@@ -403,7 +415,7 @@ export class FetcherCore {
       if (offset < end) this.#truncateTo(followed, offset, true);
       else this.#enter(followed, "behind");
     } else if (offset > end) {
-      this.#say("warn", "the log ends before its leader's starts, and starts anew there", followed, {
+      this.#say("warn", "Resetting follower log to the leader's log start offset", followed, {
         from: end,
         to: offset,
       });
@@ -416,7 +428,7 @@ export class FetcherCore {
 
   // ---- fetches
 
-  /** What is to be appended, in order. */
+  /** Handles a Fetch response. Returns the data to append, in order. */
   fetched(
     response: Decoded<typeof fetchResponse>,
     nowMs: number,
@@ -434,10 +446,11 @@ export class FetcherCore {
     const data: { followed: Followed; data: FollowerData }[] = [];
     for (const [name, answer] of answers) {
       const followed = this.#byName.get(name);
-      // The same assignment is as it was when it was asked for: only steps change it, and this one is not done yet.
+      // An unchanged assignment still has the state it was requested with: only steps change it, and this step is still
+      // in progress.
       if (followed === undefined || this.#session.asked(name)?.followed !== followed) continue;
       if (answer.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-        this.#say("warn", "fetch offset out of range", followed, { offset: followed.offset });
+        this.#say("warn", "Fetch offset out of range", followed, { offset: followed.offset });
         this.#enter(followed, "outOfRange");
       } else if (this.#served(followed, answer, nowMs)) {
         data.push({ followed, data: dataOf(answer) });
@@ -450,7 +463,7 @@ export class FetcherCore {
     this.#unusedInRow++;
     this.messages.push({
       level: "info",
-      message: "fetch session refused",
+      message: "Fetch session rejected",
       fields: { error: errorCode === ErrorCode.NONE ? "partitions" : errorName(errorCode), inRow: this.#unusedInRow },
     });
     if (this.#unusedInRow % UNUSED_MAX === 0) this.#pauseFrom(nowMs);
@@ -459,12 +472,12 @@ export class FetcherCore {
   appended(followed: Followed, outcome: FollowerOutcome, nowMs: number): void {
     if (!this.isCurrent(followed)) return;
     if (outcome === "failed") {
-      this.#fail(followed, "what was fetched could not be written");
+      this.#fail(followed, "failed to write the fetched records");
     } else if (outcome.kind === "appended") {
       this.#fetchFromEnd(followed);
     } else if (outcome.kind === "refused") {
       if (outcome.error === ErrorCode.CORRUPT_MESSAGE) {
-        this.#say("error", "the leader sent damaged records", followed, {
+        this.#say("error", "Received corrupt records from the leader", followed, {
           offset: followed.offset,
           problem: outcome.message,
         });
@@ -475,15 +488,15 @@ export class FetcherCore {
     }
   }
 
-  /** No answer: all pause for the backoff; the session is closed with the next request. */
+  /** Handles a failed request: all partitions back off, and the next request closes the session. */
   unreachable(nowMs: number): void {
     this.#session.failed();
     this.#pauseFrom(nowMs);
   }
 
-  // ---- changes of state
+  // ---- state changes
 
-  /** The leader answered for this partition without an error; else it is delayed, or fenced and gone. */
+  /** True if the leader returned no error for the partition. Otherwise delays the partition, or drops it if fenced. */
   #served<A extends { readonly errorCode: number }>(
     followed: Followed,
     answer: A | undefined,
@@ -494,16 +507,16 @@ export class FetcherCore {
       return true;
     }
     if (answer?.errorCode === ErrorCode.FENCED_LEADER_EPOCH) {
-      this.#say("info", "fenced by its leader", followed, { leaderEpoch: followed.leaderEpoch });
+      this.#say("info", "Follower fenced by a newer leader epoch", followed, { leaderEpoch: followed.leaderEpoch });
       this.unfollow(followed.name);
     } else {
       const pauseMs =
         answer !== undefined && NOT_YET_LEADER.has(answer.errorCode)
           ? Math.min(BACKOFF_MS_MIN * 2 ** followed.refusals, this.#backoffMs)
           : this.#backoffMs;
-      const error = answer === undefined ? "no answer" : errorName(answer.errorCode);
+      const error = answer === undefined ? "missing from the response" : errorName(answer.errorCode);
       if (pauseMs === this.#backoffMs)
-        this.#say("warn", "the leader does not serve this partition, trying again", followed, {
+        this.#say("warn", "Leader returned an error for the partition, retrying", followed, {
           phase: followed.phase,
           error,
         });
@@ -541,7 +554,7 @@ export class FetcherCore {
     }
   }
 
-  /** Nothing is asked for it any more. */
+  /** Excludes the partition from all further requests. */
   #leave(followed: Followed): void {
     this.#truncating.delete(followed);
     this.#outOfRange.delete(followed);
@@ -562,7 +575,7 @@ export class FetcherCore {
   }
 
   #fail(followed: Followed, why: string): void {
-    this.#say("error", "partition failed", followed, { why, offset: followed.offset });
+    this.#say("error", "Partition replication failed", followed, { why, offset: followed.offset });
     this.unfollow(followed.name);
   }
 
@@ -571,7 +584,10 @@ export class FetcherCore {
   }
 }
 
-/** From a leader of Apache's, none are null or empty. A partition without news has them too: its high watermark and start count. */
+/**
+ * Apache's leaders may send null or empty records. A partition without new records still yields data, because its high
+ * watermark and log start offset must be applied.
+ */
 function dataOf({ records, highWatermark, logStartOffset }: FetchAnswer): FollowerData {
   const [first = EMPTY, ...more] = records ?? [];
   return { records: more.length === 0 ? first : Buffer.concat([first, ...more]), highWatermark, logStartOffset };

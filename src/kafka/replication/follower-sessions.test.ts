@@ -15,7 +15,7 @@ import { append, LAG_MS, Outcome, PartitionBench } from "./testing/partition-ben
 const BATCH_BYTES = testBatch().length;
 const BIG = 1e6;
 
-/** What is asked of one partition: its offset, in epoch 0 unless told otherwise. */
+/** The fetch parameters of one partition; the leader epoch defaults to 0. */
 type Asked = Partial<Omit<FollowerPartition, "topic" | "partition">>;
 type Request = Partial<Omit<FollowerFetch, "partitions" | "forgotten">>;
 
@@ -24,7 +24,7 @@ function split(name: string): { topic: string; partition: number } {
   return { topic: name.slice(0, at), partition: Number(name.slice(at + 1)) };
 }
 
-/** The offsets of what was read, or the error; HW and start behind it. */
+/** Summarizes a result: the offsets read or the error, then the high watermark and log start offset. */
 function told({ error, chunks, highWatermark, logStartOffset, diverging }: Fetched): string {
   if (error !== ErrorCode.NONE) return `error ${error}`;
   if (diverging !== undefined) return `diverges ${diverging.epoch} ${diverging.endOffset}`;
@@ -46,7 +46,7 @@ class Bench extends PartitionBench {
     this.sessions = new FollowerSessions({ slots, random, clock, timers, find });
   }
 
-  /** Begins a fetch of broker 2, without a session unless told otherwise. */
+  /** Starts a fetch from broker 2, sessionless by default. */
   start(
     partitions: Readonly<Record<string, Asked>>,
     request: Request = {},
@@ -102,7 +102,7 @@ class Bench extends PartitionBench {
   }
 }
 
-/** A follower that goes on in its session. */
+/** A follower that keeps fetching in its session. */
 class FollowerSession {
   readonly id: number;
   readonly #bench: Bench;
@@ -135,7 +135,7 @@ class FollowerSession {
 }
 
 describe("sessions", () => {
-  test("the first answer holds all that was asked for, later ones what is new", async () => {
+  test("the first response contains all requested partitions, later ones only changes", async () => {
     const bench = new Bench();
     const [t, u] = [bench.led(), bench.led({}, "u")];
     append(t);
@@ -150,7 +150,7 @@ describe("sessions", () => {
     expect(await session.fetch()).toEqual({});
   });
 
-  test("without a session every answer holds all, and nothing is remembered", async () => {
+  test("a sessionless response contains all partitions, and nothing is cached", async () => {
     const bench = new Bench();
     const t = bench.led();
     for (const sessionEpoch of [-1, 0]) {
@@ -172,7 +172,7 @@ describe("sessions", () => {
     expect(watching).toBe(0);
   });
 
-  test("an unknown session, one of somebody else's, and a wrong epoch are refused", async () => {
+  test("rejects an unknown session, another follower's session and a wrong epoch", async () => {
     const bench = new Bench();
     bench.led();
     const { id } = await bench.session({ "t-0": {} });
@@ -190,11 +190,11 @@ describe("sessions", () => {
     );
   });
 
-  test("after the greatest epoch comes 1", () => {
+  test("the session epoch wraps around to 1", () => {
     expect([1, 0x7fff_fffe, 0x7fff_ffff].map(epochAfter)).toEqual([2, 0x7fff_ffff, 1]);
   });
 
-  test("a follower has one session for each of its fetchers", async () => {
+  test("a follower has one session per fetcher", async () => {
     const bench = new Bench();
     bench.led();
     const first = await bench.session({ "t-0": {} });
@@ -208,7 +208,7 @@ describe("sessions", () => {
     );
   });
 
-  test("one that is left without partitions is gone, and so is one that the follower closes", async () => {
+  test("drops a session that has no partitions left or that the follower closes", async () => {
     const bench = new Bench();
     bench.led();
     const session = await bench.session({ "t-0": {} });
@@ -219,7 +219,7 @@ describe("sessions", () => {
     expect(bench.sessions.size).toBe(0);
   });
 
-  test("where the table is full the least recently used one goes, but none that is being answered", async () => {
+  test("a full cache evicts the least recently used session, but never an active one", async () => {
     const bench = new Bench({ slots: 2 });
     bench.led();
     const of = (broker: number): Request => ({ replicaId: broker, clientId: `broker-${broker}` });
@@ -240,13 +240,13 @@ describe("sessions", () => {
     ]);
   });
 
-  test("without slots there are none", async () => {
+  test("creates no sessions when the cache has no slots", async () => {
     const bench = new Bench({ slots: 0 });
     bench.led();
     expect((await bench.fetch({ "t-0": {} }, { sessionEpoch: 0 })).id).toBe(0);
   });
 
-  test("a wait ends at once when its follower begins another session, or everything is closed; a second request in it is refused", async () => {
+  test("a new session or close ends a wait immediately, and a concurrent request is rejected", async () => {
     const bench = new Bench();
     bench.led();
     const session = await bench.session({ "t-0": {} });
@@ -268,8 +268,8 @@ describe("sessions", () => {
   });
 });
 
-describe("what a fetch costs", () => {
-  test("of 1000 partitions only those are looked at that are named or have changed", async () => {
+describe("fetch cost", () => {
+  test("processes only the listed or changed partitions out of 1000", async () => {
     const bench = new Bench();
     const names = Array.from({ length: 1000 }, (_, index) => `t-${index}`);
     const partitions = names.map((_, index) => bench.led({ isr: [1, 2] }, "t", index));
@@ -294,7 +294,7 @@ describe("what a fetch costs", () => {
     }
   });
 
-  test("what changes in one turn is looked at once", async () => {
+  test("checks the changes of one event loop turn once", async () => {
     const bench = new Bench();
     const t = bench.led();
     const session = await bench.session({ "t-0": {} });
@@ -313,7 +313,7 @@ describe("what a fetch costs", () => {
 });
 
 describe("an acknowledgement", () => {
-  test("that came before its epoch is made up for, though the epoch begins before the read and nothing is ever written", async () => {
+  test("that arrived before its leader epoch is repeated, even if the epoch starts before the read and nothing is written", async () => {
     const bench = new Bench();
     bench.led({}, "before");
     const t = bench.led({ isr: [1, 2] });
@@ -329,7 +329,7 @@ describe("an acknowledgement", () => {
     expect(bench.proposed.get(t)).toBeUndefined();
   });
 
-  test("comes in the turn of the fetch, though the answer waits for a file", async () => {
+  test("is recorded synchronously, even if the response waits for file I/O", async () => {
     const bench = new Bench({ tailBytesMax: 0 });
     const t = bench.led({ isr: [1, 2] });
     for (let count = 0; count < 3; count++) append(t);
@@ -340,7 +340,7 @@ describe("an acknowledgement", () => {
     expect(answer.value).toMatchObject({ partitions: [{ fetched: { highWatermark: 2 } }] });
   });
 
-  test("is not made once more when the wait ends", async () => {
+  test("is not repeated when the wait ends", async () => {
     const bench = new Bench();
     const t = bench.led();
     append(t);
@@ -358,7 +358,7 @@ describe("an acknowledgement", () => {
     }
   });
 
-  test("keeps a follower of a quiet partition in sync, as long as its session fetches, and not when it has forgotten it", async () => {
+  test("keeps the follower of an idle partition in sync while its session fetches it, but not once it is forgotten", async () => {
     const bench = new Bench();
     const [t, u] = [bench.led({ isr: [1, 2] }), bench.led({ isr: [1, 2] }, "u")];
     const session = await bench.session({ "t-0": {}, "u-0": {} });
@@ -375,7 +375,7 @@ describe("an acknowledgement", () => {
     expect(bench.proposed.get(u)).toMatchObject({ isr: [1] });
   });
 
-  test("ends with the session: one that is dropped keeps nobody in sync", async () => {
+  test("ends when the session is dropped", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2] });
     const session = await bench.session({ "t-0": {} });
@@ -386,7 +386,7 @@ describe("an acknowledgement", () => {
     expect(bench.proposed.get(t)).toMatchObject({ isr: [1] });
   });
 
-  test("ends with an error, though the session goes on", async () => {
+  test("ends on a partition error, even though the session continues", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2] });
     const session = await bench.session({ "t-0": {} });
@@ -400,7 +400,7 @@ describe("an acknowledgement", () => {
     expect(bench.proposed.get(t)).toMatchObject({ isr: [1] });
   });
 
-  test("counts from the fetch before, where records came in between", async () => {
+  test("counts from the previous fetch if records were appended in between", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2] });
     const session = await bench.session({ "t-0": {} });
@@ -416,7 +416,7 @@ describe("an acknowledgement", () => {
     expect(bench.proposed.get(t)).toMatchObject({ isr: [1] });
   });
 
-  test("takes a follower into the ISR, and settles what waits for it", async () => {
+  test("adds a follower to the ISR and completes waiting produces", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2] });
     const settled: ErrorCode[] = [];
@@ -430,7 +430,7 @@ describe("an acknowledgement", () => {
     expect(settled).toEqual([ErrorCode.NONE]);
   });
 
-  test("takes a follower back that fetched while it was being left out, though it has nothing more to say", async () => {
+  test("re-adds a follower that fetched during its removal, even if its later fetches are unchanged", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2, 3] });
     append(t);
@@ -452,7 +452,7 @@ describe("an acknowledgement", () => {
     vi.restoreAllMocks();
   });
 
-  test("takes a follower in that fell silent while another change was pending, when its session goes on", async () => {
+  test("adds a follower that paused while another change was pending, once its session resumes", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1] });
     await bench.session({ "t-0": {} }, { replicaId: 3, clientId: "broker-3" });
@@ -466,8 +466,8 @@ describe("an acknowledgement", () => {
   });
 });
 
-describe("what is answered", () => {
-  test("errors come at once and again with every answer, and what comes after them is news", async () => {
+describe("responses", () => {
+  test("errors are returned immediately and in every response, and the next result counts as a change", async () => {
     const bench = new Bench();
     const t = bench.led({ leaderEpoch: 4 });
     const session = await bench.session({ "t-0": { currentLeaderEpoch: 4 } });
@@ -496,7 +496,7 @@ describe("what is answered", () => {
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
-  test("a reader of another history hears where to truncate, at once and until it has", async () => {
+  test("a diverged follower is told where to truncate, immediately and until it has done so", async () => {
     const bench = new Bench();
     const t = bench.led({ leaderEpoch: 2 });
     append(t);
@@ -513,7 +513,7 @@ describe("what is answered", () => {
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
-  test("a follower that has to fetch another partition from here does not wait for news of the others: until it names that one, for a second at most", async () => {
+  test("a follower expected to fetch a new partition does not long-poll until it lists it, for at most one second", async () => {
     const bench = new Bench();
     bench.led();
     const [session, other] = [await bench.session({ "t-0": {} }), await bench.session({ "t-0": {} }, { replicaId: 3 })];
@@ -529,18 +529,18 @@ describe("what is answered", () => {
     bench.sessions.expect("u-0", [2]);
     await bench.run(1);
     expect([waiting.value !== "waiting", elsewhere.value]).toEqual([true, "waiting"]);
-    // The controller has not told it yet.
+    // The controller has not notified the follower yet.
     expect([await waited(), await waited()]).toEqual([10, 10]);
     await waited({ "u-0": {} });
     expect(await waited()).toBe(500);
-    // It never comes.
+    // The follower never lists the partition.
     bench.sessions.expect("v-0", [2]);
     expect(await waited()).toBe(10);
     await bench.run(1000);
     expect(await waited()).toBe(500);
   });
 
-  test("who has no replica reads nothing, and does not spin: high watermark and start, when the time is over", async () => {
+  test("a non-replica gets no records and does not spin: only the high watermark and log start, after the wait", async () => {
     const bench = new Bench({ tailBytesMax: 0 });
     const t = bench.led({ replicas: [1, 3] });
     for (let count = 0; count < 3; count++) append(t);
@@ -554,7 +554,7 @@ describe("what is answered", () => {
     expect(await session.fetch({ "t-0": { currentLeaderEpoch: 1 } })).toEqual({ "t-0": "[0 1 2] hw 3 from 0" });
   });
 
-  test("a partition that was deleted is unknown, and one that was made again is found, though nobody names it", async () => {
+  test("a deleted partition is unknown and a recreated one is found, without being listed", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2] });
     append(t);
@@ -574,14 +574,14 @@ describe("what is answered", () => {
     expect(Bench.read(await bench.settle(waiting)).told).toEqual({ "t-0": "[1] hw 1 from 0" });
   });
 
-  test("what does not fit comes with the next answer, in turn, though nobody names it", async () => {
+  test("data that does not fit comes in later responses, in rotation, without being listed", async () => {
     const bench = new Bench();
     for (const topic of ["t", "u", "v"]) {
       const partition = bench.led({ isr: [1, 2] }, topic);
       for (let count = 0; count < 3; count++) append(partition);
     }
     const session = await bench.session({ "t-0": {}, "u-0": {}, "v-0": {} }, { maxBytes: 2 * BATCH_BYTES });
-    // The first answer held the first of each, as far as it went.
+    // The first response contained the first batch of each partition, until it was full.
     const answers = [];
     for (let count = 0; count < 4; count++) answers.push(await session.fetch());
     const reads = answers.map((answer) =>
@@ -598,7 +598,7 @@ describe("what is answered", () => {
   });
 
   test.each(["busy", "idle"])(
-    "a batch that comes only as the first of an answer has its turn, though %s partitions grow while files are read",
+    "a batch that only fits in first position gets its turn, even if %s partitions grow during file reads",
     async (growing) => {
       const bench = new Bench({ tailBytesMax: 0 });
       const [busy, idle, large] = [
@@ -616,7 +616,7 @@ describe("what is answered", () => {
     },
   );
 
-  test("the first batch comes whole, however large; a limit of its own binds each partition", async () => {
+  test("returns the first batch whatever its size, and applies each partition's limit", async () => {
     const bench = new Bench();
     const [t, u] = [bench.led(), bench.led({}, "u")];
     for (const partition of [t, u]) for (let count = 0; count < 3; count++) append(partition);
@@ -640,7 +640,7 @@ describe("what is answered", () => {
     });
   });
 
-  test("a change of the high watermark or of the start is told once", async () => {
+  test("a change of the high watermark or log start offset is sent once", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2, 3] });
     append(t);
@@ -655,7 +655,7 @@ describe("what is answered", () => {
 });
 
 describe("the wait", () => {
-  test("ends when there are min_bytes over all partitions, each counted once and within its limit", async () => {
+  test("ends at min_bytes across all partitions, each counted once and up to its limit", async () => {
     const bench = new Bench();
     const [t, u, v] = [bench.led(), bench.led({}, "u"), bench.led({}, "v")];
     const session = await bench.session({ "t-0": { maxBytes: BATCH_BYTES }, "u-0": {}, "v-0": {} });
@@ -671,7 +671,7 @@ describe("the wait", () => {
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
-  test("ends with the time, with whatever is there", async () => {
+  test("ends on timeout with whatever is available", async () => {
     const bench = new Bench();
     const t = bench.led();
     const session = await bench.session({ "t-0": {} });
@@ -686,7 +686,7 @@ describe("the wait", () => {
     });
   });
 
-  test("tells at its end what was new when it began, though that was no reason to answer", async () => {
+  test("returns at its end the changes that were known at its start but did not justify a response", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2] });
     const session = await bench.session({ "t-0": {} });
@@ -697,7 +697,7 @@ describe("the wait", () => {
     expect(await session.fetch()).toEqual({});
   });
 
-  test("does not end with the high watermark alone", async () => {
+  test("does not end on a high watermark change alone", async () => {
     const bench = new Bench();
     const t = bench.led({ isr: [1, 2, 3] });
     append(t);
@@ -717,7 +717,7 @@ describe("the wait", () => {
     });
   });
 
-  test("ends with a change of the part that this broker plays", async () => {
+  test("ends when this broker's role changes", async () => {
     const bench = new Bench();
     const [t, u] = [bench.led(), bench.led({}, "u")];
     for (const [partition, change, error] of [
@@ -734,7 +734,7 @@ describe("the wait", () => {
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
-  test("sees what came while a file was read", async () => {
+  test("sees records appended during a file read", async () => {
     const bench = new Bench({ tailBytesMax: 0 });
     const [t, u] = [bench.led(), bench.led({}, "u")];
     append(t);

@@ -9,7 +9,7 @@ import type { PartitionChange } from "./ports.ts";
 
 export interface FollowerFetch {
   readonly replicaId: number;
-  /** Each fetcher of a broker has its own. */
+  /** Distinguishes the fetchers of one broker. */
   readonly clientId: string;
   readonly sessionId: number;
   readonly sessionEpoch: number;
@@ -38,7 +38,7 @@ export interface FollowerSessionsOptions {
   readonly random: Random;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** The partition, or why this broker can't be asked for it. */
+  /** Returns the partition, or the error to return for it. */
   find(topic: string, partition: number): Partition | ErrorCode;
 }
 
@@ -46,7 +46,10 @@ const NO_SESSION = 0;
 const INITIAL_EPOCH = 0;
 const FINAL_EPOCH = -1;
 const EPOCH_MAX = 0x7fff_ffff;
-/** How long a follower may take to hear from the controller what this broker has heard, and how long its fetches wait meanwhile. */
+/**
+ * How much later than this broker a follower may receive a LeaderAndIsr request, and the cap on its fetch wait time
+ * during that period.
+ */
 const EXPECTED_MS = 1000;
 const WAIT_MS_MAX_WHILE_EXPECTED = 10;
 const nothing = (): void => undefined;
@@ -56,78 +59,81 @@ const FROM_LEADER = { bound: "end", leaderOnly: true } as const;
 interface Entry {
   asked: FollowerPartition;
   found: Partition | ErrorCode;
-  /** Ends the watch of `found`. */
+  /** Stops watching `found`. */
   unwatch: () => void;
-  /** The broker has no replica of it: it reads nothing. */
+  /** The fetching broker is not a replica of this partition, so it gets no records. */
   isStranger: boolean;
-  /** Its partition has been told how far the follower is. A read may succeed without: it comes in a later turn. */
+  /**
+   * Whether the fetch offset has been reported to the partition. The read runs in a later event loop turn, so it can
+   * succeed even when this is false.
+   */
   isAcknowledged: boolean;
-  /** What the follower has been told; -1: nothing yet, or an error last. */
+  /** The values last sent to the follower; -1 before the first response and after an error. */
   sentHighWatermark: number;
   sentLogStart: number;
 }
 
-/** What a follower is about to fetch and does not yet, by `topic-partition`. */
+/** Partitions that a follower is about to start fetching, as `topic-partition`. */
 interface Expected {
   readonly names: Set<string>;
   untilMs: number;
 }
 
-/** A request that waits for more. */
+/** A fetch waiting for more data. */
 interface Wait {
-  /** An entry may be worth reading now. */
+  /** Signals that the entry may have data to return. */
   look(entry: Entry): void;
   finish(): void;
 }
 
 interface Session {
-  /** 0: for one request alone. */
+  /** 0 for a sessionless fetch. */
   readonly id: number;
   readonly owner: string;
   readonly replicaId: number;
-  /** What the next request must say. */
+  /** The session epoch that the next request must carry. */
   epoch: number;
   readonly clock: FetchClock;
   readonly entries: Map<string, Entry>;
   /**
-   * Those that a fetch must look at, in the order in which they are read: named or changed since the last answer, with
-   * an error, with more to read, or where the follower is not in sync for good.
+   * The entries that the next fetch must process, in read order: those listed in the request, changed since the last
+   * response, in error, with more data to read, or for which the follower is not a stable ISR member.
    */
   readonly dirty: Set<Entry>;
-  /** `gone`: the follower has begun another session, or the broker stops; an answer would reach nobody. */
+  /** `gone`: the follower has started another session or the broker is stopping, so nobody awaits a response. */
   state: "idle" | "answering" | "gone";
   wait: Wait | undefined;
 }
 
 /**
- * Followers' fetches, within sessions (KIP-227): each costs work for the partitions that it names and those that have
- * changed, not for all that are followed. That a follower has all before the offset that it asks for is noted in the
- * turn of the call. Followers have this table for themselves: in Apache's they share one with consumers, and have
- * privileges there.
+ * Serves follower fetches in fetch sessions (KIP-227). A fetch costs time proportional to the partitions that it lists
+ * or that have changed, not to all partitions in the session. The follower's position (it has everything before its
+ * fetch offset) is recorded synchronously. This cache holds only followers; Apache Kafka shares one with consumers and
+ * gives followers priority.
  * Source: kafka/server/FetchSession.scala, ReplicaManager.fetchMessages, DelayedFetch.scala.
  */
 export class FollowerSessions {
   readonly #options: FollowerSessionsOptions;
-  /** The least recently used first. */
+  /** Ordered least recently used first. */
   readonly #sessions = new Map<number, Session>();
   readonly #byOwner = new Map<string, Session>();
-  /** Of one request each. */
+  /** Sessionless fetches in progress. */
   readonly #transient = new Set<Session>();
-  /** By replica. */
+  /** Keyed by replica ID. */
   readonly #expected = new Map<number, Expected>();
 
   constructor(options: FollowerSessionsOptions) {
     this.#options = options;
   }
 
-  /** Sessions in the table. */
+  /** The number of cached sessions. */
   get size(): number {
     return this.#sessions.size;
   }
 
   /**
-   * Answers at once where there is enough, an error or a divergence; else within `maxWaitMs`. A full answer (session
-   * epochs 0 and -1) holds every partition that was asked for, an incremental one those that have something new.
+   * Responds immediately if there is enough data, an error or a divergence; otherwise within `maxWaitMs`. A full
+   * response (session epoch 0 or -1) contains every requested partition, an incremental one only those with changes.
    */
   async fetch(request: FollowerFetch): Promise<FollowerFetched> {
     const isFull = request.sessionEpoch === INITIAL_EPOCH || request.sessionEpoch === FINAL_EPOCH;
@@ -139,7 +145,7 @@ export class FollowerSessions {
       this.#drop(session);
       return { errorCode: ErrorCode.NONE, sessionId: NO_SESSION, partitions: [] };
     }
-    // No await before this: an acknowledgement must not wait for a disk, nor come twice for one request.
+    // No await before this point: an acknowledgement must not wait for disk I/O or happen twice for one request.
     this.#acknowledge(session);
     try {
       const results = await this.#serve(session, request);
@@ -153,9 +159,9 @@ export class FollowerSessions {
   }
 
   /**
-   * These replicas have to fetch a partition from here from now on, and hear of it at about this time. No fetch of theirs
-   * waits for news of other partitions meanwhile: a new topic would have its first record committed only after
-   * replica.fetch.wait.max.ms, as with Apache's.
+   * Notes that these replicas are about to start fetching a partition from this broker, and cuts their long polls short
+   * until they do. Otherwise a new topic's first record would be committed only after replica.fetch.wait.max.ms, as in
+   * Apache Kafka.
    */
   expect(name: string, replicaIds: readonly number[]): void {
     const untilMs = this.#options.clock.monotonicMs() + EXPECTED_MS;
@@ -171,14 +177,17 @@ export class FollowerSessions {
       if (replicaIds.includes(session.replicaId)) session.wait?.finish();
   }
 
-  /** Ends all waits and forgets all sessions. */
+  /** Completes all waiting fetches and drops all sessions. */
   close(): void {
     for (const session of [...this.#sessions.values(), ...this.#transient]) this.#drop(session);
   }
 
   // ---- sessions
 
-  /** A session in place of the follower's one before; one for this request alone where it asks for no other or the table is full. */
+  /**
+   * Creates a session, replacing the follower's previous one. It lasts for this request only if the request is
+   * sessionless or the cache is full.
+   */
   #begin({ replicaId, clientId, sessionEpoch, partitions }: FollowerFetch): Session {
     const owner = ownerOf(replicaId, clientId);
     const before = this.#byOwner.get(owner);
@@ -205,12 +214,12 @@ export class FollowerSessions {
     return session;
   }
 
-  /** The session that the request names, or the error of its whole response. */
+  /** Returns the request's session, or the top-level error code. */
   #goOn({ replicaId, clientId, sessionId, sessionEpoch }: FollowerFetch): Session | ErrorCode {
     const session = this.#sessions.get(sessionId);
     if (session === undefined || session.owner !== ownerOf(replicaId, clientId))
       return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
-    // Nobody who waits for an answer asks again in the same session.
+    // A follower never has two requests in flight in one session.
     if (session.epoch !== sessionEpoch || session.state !== "idle") return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
     session.epoch = epochAfter(sessionEpoch);
     session.state = "answering";
@@ -219,7 +228,10 @@ export class FollowerSessions {
     return session;
   }
 
-  /** The least recently used session goes, but none that is being answered: its follower would come back at once, and push out another. */
+  /**
+   * Evicts the least recently used idle session. An active one is never evicted: its follower would return immediately
+   * and evict another.
+   */
   #makeRoom(): boolean {
     if (this.#sessions.size < this.#options.slots) return true;
     for (const session of this.#sessions.values()) {
@@ -242,12 +254,12 @@ export class FollowerSessions {
     if (this.#byOwner.get(session.owner) === session) this.#byOwner.delete(session.owner);
     this.#transient.delete(session);
     session.state = "gone";
-    // Its clock stands still from now on: there is nothing to tell the partitions.
+    // The session's clock stops here, so the partitions need no notification.
     for (const entry of session.entries.values()) entry.unwatch();
     session.wait?.finish();
   }
 
-  // ---- one request
+  // ---- request handling
 
   #arrived({ replicaId, partitions }: FollowerFetch): void {
     const expected = this.#expected.get(replicaId);
@@ -257,10 +269,10 @@ export class FollowerSessions {
       this.#expected.delete(replicaId);
   }
 
-  /** What the request says of its partitions: how far the follower is, where the leader can tell. */
+  /** Reports the follower's fetch offset to each dirty partition for which the request is valid. */
   #acknowledge(session: Session): void {
     const { replicaId, clock } = session;
-    // What is acknowledged here may change partitions of this very session: the next fetch looks at those.
+    // Iterate over a copy: an acknowledgement may mark entries of this session dirty, and the next fetch handles those.
     const dirty = [...session.dirty];
     for (const entry of dirty) {
       if (typeof entry.found === "number" || !entry.found.isRunning) this.#resolve(session, entry);
@@ -278,7 +290,7 @@ export class FollowerSessions {
     clock.ms = this.#options.clock.monotonicMs();
   }
 
-  /** Finds the entry's partition: it may have come, gone, or been made again. */
+  /** Looks up the entry's partition again, since it may have been created, deleted or recreated. */
   #resolve(session: Session, entry: Entry): void {
     const found = this.#options.find(entry.asked.topic, entry.asked.partition);
     if (found === entry.found) return;
@@ -287,7 +299,7 @@ export class FollowerSessions {
     entry.unwatch = typeof found === "number" ? nothing : found.watch((change) => onChange(session, entry, change));
   }
 
-  /** What there is to tell. Undefined: the session is gone. */
+  /** Returns the results to send, or undefined if the session is gone. */
   async #serve(session: Session, request: FollowerFetch): Promise<Map<Entry, Fetched> | undefined> {
     const minBytes = Math.min(request.minBytes, request.maxBytes);
     const first = await readDirty(session, request.maxBytes);
@@ -304,11 +316,11 @@ export class FollowerSessions {
       ? Math.min(request.maxWaitMs, WAIT_MS_MAX_WHILE_EXPECTED)
       : request.maxWaitMs;
     await this.#untilWorthReading(session, { minBytes, maxWaitMs });
-    // Not one more acknowledgement: what the follower has was known when it asked.
+    // Do not acknowledge again: the follower's position dates from when it sent the request.
     return isGone(session) ? undefined : readDirty(session, request.maxBytes);
   }
 
-  /** Resolves when a read would give `minBytes` or an error, when the time is over, or the session gone. */
+  /** Resolves when a read would return `minBytes` or an error, when `maxWaitMs` elapses or when the session is gone. */
   #untilWorthReading(
     session: Session,
     { minBytes, maxWaitMs }: { readonly minBytes: number; readonly maxWaitMs: number },
@@ -319,7 +331,7 @@ export class FollowerSessions {
       const withData = new Map<Entry, number>();
       let looking = false;
       const wait: Wait = {
-        // However much one turn appends, it is looked at once.
+        // Check once per event loop turn, however many appends the turn makes.
         look: (entry) => {
           marked.add(entry);
           if (looking) return;
@@ -342,13 +354,13 @@ export class FollowerSessions {
       };
       const timer = timers.after(maxWaitMs, () => wait.finish());
       session.wait = wait;
-      // Something may have come while the first read waited for a file.
+      // Records may have been appended while the first read waited for I/O.
       for (const entry of session.dirty) wait.look(entry);
     });
   }
 }
 
-/** 0 begins a session. */
+/** Wraps around to 1, because epoch 0 creates a new session. */
 export function epochAfter(epoch: number): number {
   return epoch === EPOCH_MAX ? 1 : epoch + 1;
 }
@@ -391,7 +403,7 @@ function update(session: Session, { partitions, forgotten }: FollowerFetch): voi
   }
 }
 
-/** Lets go of the entry's partition, which is not fetched any more. */
+/** Detaches the entry from a partition that it no longer fetches. */
 function leave({ replicaId, clock }: Session, entry: Entry): void {
   entry.unwatch();
   if (typeof entry.found !== "number") entry.found.fetchEnded(replicaId, clock);
@@ -400,11 +412,11 @@ function leave({ replicaId, clock }: Session, entry: Entry): void {
 function onChange({ dirty, wait }: Session, entry: Entry, change: PartitionChange): void {
   if (change === "followerStart") return;
   dirty.add(entry);
-  // The high watermark alone ends no wait: the follower hears of it with the next data, or at the end of the wait.
+  // A high watermark change alone does not end the wait; it is sent with the next data or when the wait times out.
   if (change === "end" || change === "role") wait?.look(entry);
 }
 
-/** Whether what is asked for can be told; where not, the read will say why. */
+/** Whether the fetch can be served. If not, the read returns the error or divergence. */
 function isSound(partition: Partition, asked: FollowerPartition): boolean {
   const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = asked;
   if (
@@ -415,20 +427,20 @@ function isSound(partition: Partition, asked: FollowerPartition): boolean {
   return fetchOffset >= partition.log.startOffset && fetchOffset <= partition.log.endOffset;
 }
 
-/** Bytes that a read would give; Infinity where it should not wait. */
+/** The number of bytes a read would return; Infinity if the fetch should not wait. */
 function availableIn({ asked, found, isStranger }: Entry): number {
   if (isStranger && typeof found !== "number") return isSound(found, asked) ? 0 : Infinity;
   return availableTo(found, asked, FROM_LEADER);
 }
 
-/** Reads what the session must look at, in its order. Whatever has more to tell stays dirty. Undefined: the session is gone. */
+/** Reads the dirty entries in order. Entries with more to send stay dirty. Returns undefined if the session is gone. */
 async function readDirty(session: Session, maxBytes: number): Promise<Map<Entry, Fetched> | undefined> {
   const results = new Map<Entry, Fetched>();
   let room = maxBytes;
   let minOneMessage = true;
   const dirty = [...session.dirty];
   for (const entry of dirty) {
-    // A change while the file is read makes it dirty again.
+    // A change during the read marks the entry dirty again.
     session.dirty.delete(entry);
     const { asked, found, isStranger } = entry;
     const { bound, leaderOnly } = FROM_LEADER;
@@ -448,8 +460,9 @@ async function readDirty(session: Session, maxBytes: number): Promise<Map<Entry,
 }
 
 /**
- * Those that got nothing come first next time, then what changed during the read, then those that gave data: so each has
- * its turn in a response that is full, and as the first, where alone a batch may be larger than its limit (KIP-74).
+ * Orders the next read: entries that returned nothing, then those that changed during the read, then those that
+ * returned data. Every partition thus gets its turn in a size-limited response, and in first position, the only one
+ * where a batch may exceed the size limit (KIP-74).
  */
 function requeue(session: Session, results: ReadonlyMap<Entry, Fetched>): void {
   const { dirty } = session;
@@ -461,7 +474,10 @@ function requeue(session: Session, results: ReadonlyMap<Entry, Fetched>): void {
   for (const [entry, fetched] of results) if (fetched.bytes > 0) dirty.add(entry);
 }
 
-/** There is more to read, or the follower's next fetch, though nothing has changed, may keep it in the ISR or bring it there. */
+/**
+ * True if there is more to read, or if the follower's next fetch, even an unchanged one, may keep it in the ISR or add
+ * it to the ISR.
+ */
 function mustLookAgain({ replicaId }: Session, { asked, found, isAcknowledged }: Entry, fetched: Fetched): boolean {
   return (
     isUrgent(fetched) ||
@@ -470,7 +486,7 @@ function mustLookAgain({ replicaId }: Session, { asked, found, isAcknowledged }:
   );
 }
 
-/** Which of what was read the follower is told, noted as told. */
+/** Selects the results to include in the response and records them as sent. */
 function toldOf(results: ReadonlyMap<Entry, Fetched>, isFull: boolean): FollowerFetched["partitions"] {
   const told: { topic: string; partition: number; fetched: Fetched }[] = [];
   for (const [entry, fetched] of results) {
@@ -481,7 +497,7 @@ function toldOf(results: ReadonlyMap<Entry, Fetched>, isFull: boolean): Follower
       fetched.highWatermark !== sentHighWatermark ||
       fetched.logStartOffset !== sentLogStart;
     if (!isFull && !isNews) continue;
-    // After an error, whatever comes next is news.
+    // An error stores -1, so the next result is always sent.
     entry.sentHighWatermark = fetched.highWatermark;
     entry.sentLogStart = fetched.logStartOffset;
     told.push({ topic: asked.topic, partition: asked.partition, fetched });

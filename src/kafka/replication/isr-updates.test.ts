@@ -12,7 +12,7 @@ type Request = Input<typeof alterIsrRequest>;
 type Response = Decoded<typeof alterIsrResponse>;
 type Answer = { readonly error: ErrorCode; readonly isr?: readonly number[]; readonly zkVersion?: number };
 
-/** A request that is under way. */
+/** A request in flight. */
 interface Sent {
   readonly atMs: number;
   readonly version: number;
@@ -68,7 +68,7 @@ class Bench {
     this.updates = new IsrUpdates({ timers, log, tasks, brokerId: 1, brokerEpoch: () => this.brokerEpoch, controller });
   }
 
-  /** A leader with what it was told; it says `again` to errors. */
+  /** A leader that records the controller's responses, and returns `again` for errors. */
   subject(
     name: string,
   ): IsrSubject & { readonly told: [IsrProposal, IsrAnswer][]; onDecided: (() => void) | undefined } {
@@ -93,7 +93,7 @@ class Bench {
     return last;
   }
 
-  /** What the last request asks for, by partition. */
+  /** The proposals in the last request, by partition. */
   get asked(): Record<string, readonly number[]> {
     return Object.fromEntries(
       this.last.request.topics.flatMap(({ name, partitions }) =>
@@ -111,7 +111,7 @@ function proposal(isr: readonly number[], zkVersion = 3): IsrProposal {
   return { leaderEpoch: 5, isr, zkVersion };
 }
 
-test("what is proposed within 50 ms goes in one request, with the broker's epoch of then", async () => {
+test("batches proposals made within 50 ms into one request, with the broker epoch at send time", async () => {
   const bench = new Bench();
   bench.updates.propose(bench.subject("t-0"), proposal([1, 2]));
   await bench.run(40);
@@ -141,7 +141,7 @@ test("what is proposed within 50 ms goes in one request, with the broker's epoch
   ]);
 });
 
-test("one request is under way at a time; what comes meanwhile goes with the next", async () => {
+test("keeps one request in flight, and sends later proposals with the next", async () => {
   const bench = new Bench();
   const [first, second] = [bench.subject("t-0"), bench.subject("t-1")];
   bench.updates.propose(first, proposal([1, 2]));
@@ -160,7 +160,7 @@ test("one request is under way at a time; what comes meanwhile goes with the nex
   expect(bench.sent.length).toBe(2);
 });
 
-test("an error of the whole answer leaves everything to be sent again, after 50 ms, with the epoch of then", async () => {
+test("resends everything 50 ms after a top-level error, with the current broker epoch", async () => {
   const bench = new Bench();
   const subject = bench.subject("t-0");
   bench.updates.propose(subject, proposal([1, 2]));
@@ -175,12 +175,12 @@ test("an error of the whole answer leaves everything to be sent again, after 50 
     bench.last.resolve(responseOf({}, error));
     await bench.run(60);
     expect(bench.last).not.toBe(before);
-    expect(bench.node.log.lines().at(-1)).toContain("ISR change sent again");
+    expect(bench.node.log.lines().at(-1)).toContain("Retrying ISR change");
   }
   expect([bench.last.request.brokerEpoch, subject.told, bench.asked]).toEqual([99, [], { "t-0": [1, 2] }]);
 });
 
-test("what the answer lacks is sent again, what it holds is decided", async () => {
+test("resends partitions missing from the response, and decides the others", async () => {
   const bench = new Bench();
   const [there, missing] = [bench.subject("t-0"), bench.subject("t-1")];
   bench.updates.propose(there, proposal([1, 2]));
@@ -193,7 +193,7 @@ test("what the answer lacks is sent again, what it holds is decided", async () =
   expect([there.told.length, missing.told.length, bench.asked]).toEqual([1, 0, { "t-1": [1, 3] }]);
 });
 
-test("what its leader wants to repeat is sent again, unless it has proposed something else meanwhile", async () => {
+test("resends a proposal when its leader asks, unless the leader has made a newer one", async () => {
   const bench = new Bench();
   const [repeats, renews] = [bench.subject("t-0"), bench.subject("t-1")];
   bench.updates.propose(repeats, proposal([1, 2]));
@@ -208,7 +208,7 @@ test("what its leader wants to repeat is sent again, unless it has proposed some
   expect(bench.asked).toEqual({ "t-0": [1, 2], "t-1": [1] });
 });
 
-test("what was withdrawn while under way is not decided, nor what was proposed in its place", async () => {
+test("a response decides neither a withdrawn proposal nor its replacement", async () => {
   const bench = new Bench();
   const [withdrawn, renewed] = [bench.subject("t-0"), bench.subject("t-1")];
   bench.updates.propose(withdrawn, proposal([1, 2]));
@@ -222,7 +222,7 @@ test("what was withdrawn while under way is not decided, nor what was proposed i
   expect([withdrawn.told, renewed.told, bench.asked]).toEqual([[], [], { "t-1": [1, 3] }]);
 });
 
-test("where everything was withdrawn, nothing is sent", async () => {
+test("sends nothing if all proposals were withdrawn", async () => {
   const bench = new Bench();
   const subject = bench.subject("t-0");
   bench.updates.propose(subject, proposal([1, 2]));
@@ -234,7 +234,7 @@ test("where everything was withdrawn, nothing is sent", async () => {
   expect(bench.sent.length).toBe(1);
 });
 
-test("an answer is not a controller's where it says so, as a whole or of a partition", async () => {
+test("detects NOT_CONTROLLER at the top level and per partition", async () => {
   const bench = new Bench();
   bench.updates.propose(bench.subject("t-0"), proposal([1, 2]));
   await bench.run(60);
@@ -248,7 +248,7 @@ test("an answer is not a controller's where it says so, as a whole or of a parti
   ).toBe(false);
 });
 
-test("once closed nothing is sent, and a way that closes too is no failure; before that it is", async () => {
+test("sends nothing after close, and treats a closed link as a failure only before close", async () => {
   const closed = new OperationalError("ECONNABORTED", "closed");
   const bench = new Bench();
   bench.updates.propose(bench.subject("t-0"), proposal([1, 2]));

@@ -11,7 +11,7 @@ import type { IsrAnswer, IsrPort, IsrProposal, IsrSubject, ToController } from "
 type Response = Decoded<typeof alterIsrResponse>;
 type TopicData = Input<typeof alterIsrRequest>["topics"][number];
 
-/** What is proposed meanwhile goes with the first one; nor does a controller that refuses hear of it more often. */
+/** Batches proposals into one request, and limits the retry rate when the controller rejects them. */
 const LINGER_MS = 50;
 const VERSION = 0;
 
@@ -31,9 +31,10 @@ interface Item {
 }
 
 /**
- * Takes the changes of ISRs that the leaders on this broker ask for to the controller: one pending a partition, all of
- * them in each request, one request at a time, until each is decided or withdrawn. An answer counts for the very
- * proposal that was sent (in 2.7.1 for whatever is pending for the partition then).
+ * Sends the ISR changes proposed by this broker's leaders to the controller. Each partition has at most one pending
+ * proposal, one request is in flight at a time, and it carries all pending proposals. A proposal is resent until it is
+ * decided or withdrawn. A response applies only to the proposal that was sent (Kafka 2.7.1 applies it to whichever is
+ * pending when it arrives).
  * Source: kafka/server/AlterIsrManager.scala.
  */
 export class IsrUpdates implements IsrPort {
@@ -56,7 +57,7 @@ export class IsrUpdates implements IsrPort {
     this.#pending.delete(subject);
   }
 
-  /** Nothing more is sent; the request under way ends with the way to the controller. */
+  /** Stops sending. A request in flight ends when the controller link is closed. */
   close(): void {
     this.#closed = true;
     this.#timer?.cancel();
@@ -96,7 +97,7 @@ export class IsrUpdates implements IsrPort {
   #onResponse(items: readonly Item[], response: Response): void {
     const { log } = this.#options;
     if (response.errorCode !== ErrorCode.NONE) {
-      log.warn("ISR change sent again", { partitions: items.length, error: errorName(response.errorCode) });
+      log.warn("Retrying ISR change", { partitions: items.length, error: errorName(response.errorCode) });
       return;
     }
     const answers = answersOf(response);
@@ -104,15 +105,15 @@ export class IsrUpdates implements IsrPort {
       if (this.#pending.get(subject) !== proposal) continue;
       const answer = answers.get(partitionName(subject.topic, subject.partition));
       if (answer === undefined) {
-        log.warn("ISR change sent again", {
+        log.warn("Retrying ISR change", {
           partition: partitionName(subject.topic, subject.partition),
-          error: "the controller's answer lacks it",
+          error: "missing from the controller's response",
         });
         continue;
       }
       this.#pending.delete(subject);
       const outcome = subject.isrDecided(proposal, answer);
-      // What it has proposed meanwhile goes first.
+      // A newer proposal takes precedence.
       if (outcome === "again" && !this.#pending.has(subject)) this.#pending.set(subject, proposal);
     }
   }
@@ -147,7 +148,7 @@ function answersOf({ topics }: Response): Map<string, IsrAnswer> {
   return answers;
 }
 
-/** A broker that is not the controller says so of everything; some say it of each partition. */
+/** NOT_CONTROLLER is normally a top-level error, but some brokers return it per partition. */
 function isNoController({ errorCode, topics }: Response): boolean {
   return (
     errorCode === ErrorCode.NOT_CONTROLLER ||

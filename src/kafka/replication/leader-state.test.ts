@@ -32,7 +32,7 @@ class Session {
     this.#broker = broker;
   }
 
-  /** A fetch that names the partition, or finds it changed. */
+  /** A fetch that lists the partition or finds it changed. */
   fetch(fetchOffset: number, leaderEndOffset: number, nowMs: number): boolean {
     const moved = this.#state.fetched(this.#broker, {
       fetchOffset,
@@ -65,11 +65,11 @@ function must(proposal: IsrProposal | undefined): IsrProposal {
 }
 
 describe("the high watermark", () => {
-  test("is what is written here, alone in sync and with nobody close", () => {
+  test("is the leader's written offset when it is alone in the ISR and no follower is close", () => {
     expect(leader([1]).highWatermark(7, 0, LAG)).toBe(7);
   });
 
-  test("waits for every replica in sync, and for none that is out of it", () => {
+  test("waits for every in-sync replica, and not for out-of-sync ones", () => {
     const state = leader([1, 2]);
     const second = new Session(state, 2);
     expect(state.highWatermark(7, 1, LAG)).toBe(-1);
@@ -82,7 +82,7 @@ describe("the high watermark", () => {
     expect(state.highWatermark(8, HOUR, LAG)).toBe(7);
   });
 
-  test("waits for a replica that has caught up before it is in sync, until it has lagged too long", () => {
+  test("waits for a caught-up replica that is not in the ISR yet, until it has lagged too long", () => {
     const state = leader([1]);
     new Session(state, 3).fetch(5, 5, 10);
     expect(state.highWatermark(9, 10, LAG)).toBe(5);
@@ -90,14 +90,14 @@ describe("the high watermark", () => {
     expect(state.highWatermark(9, 111, LAG)).toBe(9);
   });
 
-  test("does not wait for a replica out of sync that has never caught up, however lately it fetched", () => {
+  test("does not wait for an out-of-sync replica that never caught up, however recently it fetched", () => {
     const state = leader([1], { endOffset: 5 });
     const third = new Session(state, 3);
     third.fetch(2, 5, 10);
     expect(state.highWatermark(9, 10, LAG)).toBe(9);
   });
 
-  test("reaching the end of the fetch before counts as having caught up then", () => {
+  test("counts a follower that reaches the previous fetch's end offset as caught up at that time", () => {
     const state = leader([1], { endOffset: 5 });
     const third = new Session(state, 3);
     third.fetch(0, 5, 10);
@@ -106,7 +106,7 @@ describe("the high watermark", () => {
     expect(state.highWatermark(8, 111, LAG)).toBe(8);
   });
 
-  test("goes on from where the followers were known to be, when the leader stays for another epoch", () => {
+  test("keeps the followers' positions when the leader stays for another epoch", () => {
     const before = leader([1, 2]);
     new Session(before, 2).fetch(6, 6, 10);
     const state = leader([1, 2], { previous: before, endOffset: 6, nowMs: 20 });
@@ -114,7 +114,7 @@ describe("the high watermark", () => {
     expect(leader([1, 2], { endOffset: 6, nowMs: 20 }).highWatermark(6, 20, LAG)).toBe(-1);
   });
 
-  test("a broker that is no replica changes nothing, nor does the leader itself", () => {
+  test("is unaffected by fetches from a non-replica or the leader itself", () => {
     const state = leader([1]);
     expect(new Session(state, 9).fetch(3, 5, 10)).toBe(false);
     expect(new Session(state, 1).fetch(3, 5, 10)).toBe(false);
@@ -123,21 +123,21 @@ describe("the high watermark", () => {
   });
 });
 
-describe("who is caught up", () => {
-  test("a follower of a quiet partition stays in sync over the first append after an hour, as long as its session fetches", () => {
+describe("caught-up tracking", () => {
+  test("a fetching follower stays in sync across the first append after an idle hour", () => {
     const state = leader([1, 2]);
     const second = new Session(state, 2);
     second.fetch(5, 5, 1);
     second.fetchOthers(HOUR);
     expect(state.shrink(6, HOUR + LAG, LAG)).toBeUndefined();
-    // The session's next fetch finds the partition changed: it had all a moment ago.
+    // The session's next fetch finds the partition changed; the follower was caught up a moment ago.
     second.fetch(5, 6, HOUR + 10);
     expect(state.shrink(6, HOUR + LAG, LAG)).toBeUndefined();
     second.fetch(5, 6, HOUR + 20);
     expect(state.shrink(6, HOUR + LAG + 1, LAG)).toMatchObject({ isr: [1] });
   });
 
-  test("a follower whose session has stopped leaves, though it had all that there was", () => {
+  test("removes a follower whose session has stopped, even though it was caught up", () => {
     const state = leader([1, 2]);
     const second = new Session(state, 2);
     second.fetch(5, 5, 1);
@@ -147,7 +147,7 @@ describe("who is caught up", () => {
     expect(state.shrink(6, 51 + LAG, LAG)).toMatchObject({ isr: [1] });
   });
 
-  test("so does one whose session goes on without this partition", () => {
+  test("removes a follower whose session continues without this partition", () => {
     const state = leader([1, 2]);
     const second = new Session(state, 2);
     second.fetch(5, 5, 1);
@@ -158,7 +158,7 @@ describe("who is caught up", () => {
     expect(state.shrink(6, 51 + LAG, LAG)).toMatchObject({ isr: [1] });
   });
 
-  test("the end of a session that is followed by another changes nothing", () => {
+  test("the end of a replaced session changes nothing", () => {
     const state = leader([1, 2]);
     const [old, second] = [new Session(state, 2), new Session(state, 2)];
     old.fetch(5, 5, 1);
@@ -168,7 +168,7 @@ describe("who is caught up", () => {
     expect(state.shrink(6, HOUR + LAG, LAG)).toBeUndefined();
   });
 
-  test("a new session does not forget when the one before had fetched", () => {
+  test("a new session keeps the previous session's last fetch time", () => {
     const state = leader([1, 2]);
     const old = new Session(state, 2);
     old.fetch(5, 5, 1);
@@ -179,7 +179,7 @@ describe("who is caught up", () => {
     expect(state.shrink(9, 501 + LAG, LAG)).toMatchObject({ isr: [1] });
   });
 
-  test("a session of an earlier epoch counts for nothing in the next", () => {
+  test("ignores a session from an earlier epoch", () => {
     const before = leader([1, 2]);
     const second = new Session(before, 2);
     second.fetch(5, 5, 1);
@@ -189,7 +189,7 @@ describe("who is caught up", () => {
     expect(state.shrink(6, 11 + LAG, LAG)).toMatchObject({ isr: [1] });
   });
 
-  test("a follower whose log became shorter was caught up until its session last fetched", () => {
+  test("a follower whose log shrank was caught up until its session's last fetch", () => {
     const state = leader([1, 2]);
     const second = new Session(state, 2);
     second.fetch(5, 5, 1);
@@ -200,8 +200,8 @@ describe("who is caught up", () => {
   });
 });
 
-describe("a change of the ISR", () => {
-  test("takes a follower in at the high watermark, and not below", () => {
+describe("an ISR change", () => {
+  test("adds a follower at the high watermark, but not below it", () => {
     const state = leader([1, 2], { zkVersion: 9 });
     const third = new Session(state, 3);
     third.fetch(4, 8, 1);
@@ -210,7 +210,7 @@ describe("a change of the ISR", () => {
     expect(state.expansion(3, 5)).toEqual({ leaderEpoch: 5, isr: [1, 2, 3], zkVersion: 9 });
   });
 
-  test("takes nobody in that lacks something from before this epoch, whatever the high watermark", () => {
+  test("does not add a follower below the epoch start offset, whatever the high watermark", () => {
     const state = leader([1], { epochStartOffset: 6, endOffset: 6 });
     const third = new Session(state, 3);
     third.fetch(5, 8, 1);
@@ -219,7 +219,7 @@ describe("a change of the ISR", () => {
     expect(state.expansion(3, 5)).toMatchObject({ isr: [1, 3] });
   });
 
-  test("is asked for once: not for members, not for strangers, not while one is pending", () => {
+  test("is proposed once: not for members, not for non-replicas, and not while one is pending", () => {
     const state = leader([1, 2]);
     for (const broker of [2, 3]) new Session(state, broker).fetch(5, 5, 1);
     expect(state.expansion(2, 5)).toBeUndefined();
@@ -233,7 +233,7 @@ describe("a change of the ISR", () => {
     expect(state.pending).toBe(proposal);
   });
 
-  test("while an expansion is pending, the new one counts, though it lags", () => {
+  test("includes the new member in the maximal ISR while an expansion is pending, even if it lags", () => {
     const state = leader([1, 2]);
     for (const broker of [2, 3]) new Session(state, broker).fetch(5, 5, 1);
     must(state.expansion(3, 5));
@@ -242,7 +242,7 @@ describe("a change of the ISR", () => {
     expect(state.highWatermark(9, HOUR, LAG)).toBe(5);
   });
 
-  test("while a shrink is pending, those who are to leave still count", () => {
+  test("keeps the departing members in the maximal ISR while a shrink is pending", () => {
     const state = leader([3, 1, 2]);
     new Session(state, 2).fetch(9, 9, HOUR);
     new Session(state, 3).fetch(5, 9, HOUR);
@@ -251,7 +251,7 @@ describe("a change of the ISR", () => {
     expect(state.highWatermark(9, HOUR, LAG)).toBe(5);
   });
 
-  test("leaves out those that lag, not those that have all, not the leader itself", () => {
+  test("removes lagging followers, but not caught-up ones or the leader", () => {
     const state = leader([1, 2, 3]);
     new Session(state, 2).fetch(9, 9, 1);
     expect(state.shrink(9, LAG, LAG)).toBeUndefined();
@@ -259,7 +259,7 @@ describe("a change of the ISR", () => {
     expect(leader([1]).shrink(9, HOUR, LAG)).toBeUndefined();
   });
 
-  test("holds once it is committed, and the next one rests on its version", () => {
+  test("takes effect when committed, and the next one uses its version", () => {
     const state = leader([1, 2, 3]);
     new Session(state, 2).fetch(9, 9, HOUR);
     const shrink = must(state.shrink(9, HOUR, LAG));
@@ -270,14 +270,14 @@ describe("a change of the ISR", () => {
     expect(state.expansion(3, 9)).toEqual({ leaderEpoch: 5, isr: [1, 2, 3], zkVersion: 8 });
   });
 
-  test("is what the controller says, whatever was proposed", () => {
+  test("adopts the controller's ISR, whatever was proposed", () => {
     const state = leader([1, 2, 3]);
     const shrink = must(state.shrink(9, HOUR, LAG));
     expect(state.decided(shrink, committed({ isr: [1, 3] }, 8))).toBe("committed");
     expect([state.isr, state.countedCount]).toEqual([[1, 3], 2]);
   });
 
-  test("is sent again after an error that may pass, and stays pending after one that will not", () => {
+  test("is resent after a retriable error, and stays pending after a final one", () => {
     for (const error of [
       ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       ErrorCode.FENCED_LEADER_EPOCH,
@@ -293,7 +293,7 @@ describe("a change of the ISR", () => {
     }
   });
 
-  test("an answer that tells nothing newer, or of another epoch, is ignored", () => {
+  test("ignores a response with a stale version or another epoch", () => {
     const state = leader([1, 2, 3]);
     const shrink = must(state.shrink(9, HOUR, LAG));
     expect(state.decided(shrink, committed(shrink, 7))).toBe("done");
@@ -301,7 +301,7 @@ describe("a change of the ISR", () => {
     expect([state.isr, state.pending]).toEqual([[1, 2, 3], shrink]);
   });
 
-  test("the answer to a proposal that is not the pending one is ignored, though it says the same", () => {
+  test("ignores the response to a proposal that is equal to, but is not, the pending one", () => {
     const state = leader([1, 2, 3]);
     const shrink = must(state.shrink(9, HOUR, LAG));
     expect(state.decided({ ...shrink }, committed(shrink, 8))).toBe("done");
@@ -309,14 +309,14 @@ describe("a change of the ISR", () => {
     expect(state.pending).toBe(shrink);
   });
 
-  test("those that wanted in meanwhile are proposed after it, if they still fetch and have what is committed", () => {
+  test("proposes deferred followers afterwards, if they still fetch and have reached the high watermark", () => {
     const state = leader([1], { replicas: [1, 2, 3, 4, 5, 6] });
     const sessions = [2, 3, 4, 5, 6].map((broker) => new Session(state, broker));
     for (const session of sessions) session.fetch(5, 5, 1000);
     const first = must(state.expansion(2, 5));
     for (const broker of [3, 4, 5, 6]) expect(state.expansion(broker, 5)).toBeUndefined();
     expect(state.expansions(5, 1000, LAG)).toBeUndefined();
-    // 3 fetches on, 4 has stopped, 5 has given the partition up, 6 has fallen behind.
+    // 3 keeps fetching, 4 has stopped, 5 has dropped the partition, 6 has fallen behind.
     sessions[1]?.fetchOthers(2000);
     sessions[3]?.fetchOthers(2000);
     sessions[3]?.end();

@@ -3,21 +3,24 @@ import type { LeaderEpoch } from "../protocol/ids.ts";
 import type { IsrAnswer, IsrProposal } from "./ports.ts";
 
 /**
- * When a follower last fetched: one object for all partitions of a fetch session, so that a fetch need not touch those
- * that it neither names nor finds changed. `ms` is monotonic; -Infinity before the first fetch.
+ * The time of a follower's last fetch. All partitions of a fetch session share one object, so a fetch does not have to
+ * touch partitions that are unlisted and unchanged. `ms` is monotonic; -Infinity before the first fetch.
  */
 export interface FetchClock {
   ms: number;
 }
 
-/** What a leader knows of a follower. Source: kafka/cluster/Replica.scala. */
+/** The leader's view of a follower. Source: kafka/cluster/Replica.scala. */
 interface Follower {
   /** -1 until its first fetch from this leader. */
   logEndOffset: number;
   logStartOffset: number;
-  /** When it had last read to the leader's end, but for what `clock` adds. */
+  /** When the follower was last caught up, not counting later fetches recorded only in `clock`. See `caughtUpOf`. */
   caughtUpMs: number;
-  /** The leader's end when this follower was last looked at: as long as its session does not look again, it is there still. */
+  /**
+   * The leader's end offset when this follower's fetch was last processed. It is unchanged at any later fetch in which
+   * the session skips this partition.
+   */
   leaderEndThen: number;
   clock: FetchClock;
 }
@@ -29,23 +32,23 @@ export interface LeaderStateOptions {
   readonly zkVersion: number;
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
-  /** What is written here; the ends that `fetched` is told go on from it. */
+  /** The leader's written end offset; the `leaderEndOffset` values passed to `fetched` continue from it. */
   readonly endOffset: number;
   readonly nowMs: number;
-  /** Of the epoch before, where this broker led in it too. */
+  /** The state from the previous epoch, if this broker was also the leader then. */
   readonly previous?: LeaderState | undefined;
 }
 
 export interface FollowerFetchState {
   readonly fetchOffset: number;
   readonly logStartOffset: number;
-  /** All below is written here. */
+  /** The leader's written end offset. */
   readonly leaderEndOffset: number;
   readonly clock: FetchClock;
   readonly nowMs: number;
 }
 
-/** After these the controller will not take the proposal, however often it is repeated. Source: Partition.handleAlterIsrResponse. */
+/** Errors that retrying the proposal cannot fix. Source: Partition.handleAlterIsrResponse. */
 const FINAL = new Set<ErrorCode>([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.FENCED_LEADER_EPOCH,
@@ -53,22 +56,22 @@ const FINAL = new Set<ErrorCode>([
 ]);
 
 /**
- * A leader's view of its partition's replicas in one leader epoch: who is in sync, how far each has come, how far all
- * that count have, and which change of the in-sync replicas it has asked for. One change is asked for at a time; until
- * it is decided whoever may be in sync counts: with an expansion the new ones too, with a shrink still the old ones.
+ * A leader's view of its partition's replicas during one leader epoch: the ISR, each follower's position, the resulting
+ * high watermark and the pending ISR change. Only one change is pending at a time. Until it is decided, the leader uses
+ * the maximal ISR: it includes replicas being added as well as replicas being removed.
  * Source: kafka/cluster/Partition.scala.
  */
 export class LeaderState {
   readonly epoch: LeaderEpoch;
-  /** The first offset that this epoch writes. */
+  /** The first offset written in this epoch. */
   readonly epochStartOffset: number;
   readonly #followers = new Map<number, Follower>();
-  /** Followers that were to be proposed while another change was pending. */
+  /** Followers that became eligible for the ISR while another change was pending. */
   readonly #wants = new Set<number>();
   #isr: readonly number[];
   #zkVersion: number;
   #pending: IsrProposal | undefined;
-  /** Committed and proposed ones. */
+  /** The committed ISR plus the replicas that a pending change would add. */
   #counted: ReadonlySet<number>;
 
   constructor({
@@ -96,28 +99,28 @@ export class LeaderState {
         logStartOffset: before?.logStartOffset ?? -1,
         caughtUpMs: sinceMs,
         leaderEndThen: endOffset,
-        // Sessions of an earlier epoch count for nothing.
+        // Ignore fetch sessions from earlier epochs.
         clock: { ms: sinceMs },
       });
     }
   }
 
-  /** As the controller has them. */
+  /** The ISR as committed by the controller. */
   get isr(): readonly number[] {
     return this.#isr;
   }
 
-  /** Assigned ones, this broker's among them. */
+  /** The number of assigned replicas, including this broker. */
   get replicaCount(): number {
     return this.#followers.size + 1;
   }
 
-  /** How many the controller has in sync: what a produce must find before it is appended. */
+  /** The size of the committed ISR, checked against min.insync.replicas before a produce is appended. */
   get inSyncCount(): number {
     return this.#isr.length;
   }
 
-  /** How many hold back the high watermark as members: what a produce must find when it is acknowledged. */
+  /** The size of the maximal ISR, checked against min.insync.replicas when a produce is acknowledged. */
   get countedCount(): number {
     return this.#counted.size;
   }
@@ -126,12 +129,12 @@ export class LeaderState {
     return this.#pending;
   }
 
-  /** Whether it is assigned a replica, in sync or not. */
+  /** Whether the broker is an assigned follower, in sync or not. */
   isFollower(broker: number): boolean {
     return this.#followers.has(broker);
   }
 
-  /** A follower that is not in the ISR, or is being left out. */
+  /** Whether the broker is a follower that is outside the ISR or is being removed from it. */
   mayJoin(broker: number): boolean {
     return (
       this.#followers.has(broker) && !(this.#isr.includes(broker) && (this.#pending?.isr.includes(broker) ?? true))
@@ -139,8 +142,8 @@ export class LeaderState {
   }
 
   /**
-   * Notes a follower's fetch, which says that it has all before `fetchOffset`; to be called before the clock is set
-   * to now. True: it has moved.
+   * Records a follower's fetch, which confirms that it has everything before `fetchOffset`. Call this before updating
+   * `clock` to the current time. Returns true if the follower's log end offset changed.
    */
   fetched(broker: number, { fetchOffset, logStartOffset, leaderEndOffset, clock, nowMs }: FollowerFetchState): boolean {
     const follower = this.#followers.get(broker);
@@ -157,12 +160,12 @@ export class LeaderState {
     return moved;
   }
 
-  /** Where the follower's log starts; -1 where it has not said so yet, undefined where it is none. */
+  /** The follower's log start offset; -1 if not yet reported, undefined if the broker is not a follower. */
   logStartOf(broker: number): number | undefined {
     return this.#followers.get(broker)?.logStartOffset;
   }
 
-  /** The lowest of `ownStart` and the log starts of followers that are alive. Source: Partition.lowWatermarkIfLeader. */
+  /** The minimum of `ownStart` and the live followers' log start offsets. Source: Partition.lowWatermarkIfLeader. */
   lowWatermark(ownStart: number, isAlive: (broker: number) => boolean): number {
     let lowest = ownStart;
     for (const [id, { logStartOffset }] of this.#followers)
@@ -170,7 +173,10 @@ export class LeaderState {
     return lowest;
   }
 
-  /** The session of this clock does not fetch the partition any more, or in vain: from here on its clock says nothing about it. */
+  /**
+   * Detaches the follower from a session's clock, because that session has stopped fetching the partition or its
+   * fetches are failing.
+   */
   fetchEnded(broker: number, clock: FetchClock): void {
     const follower = this.#followers.get(broker);
     if (follower === undefined || follower.clock !== clock) return;
@@ -180,8 +186,8 @@ export class LeaderState {
   }
 
   /**
-   * The offset below which everything is on each replica that counts: this one, those in sync, and those that have
-   * caught up within `lagMsMax` and are about to be. -1 where one that counts has not fetched yet.
+   * The lowest log end offset among this replica, the maximal ISR, and followers that were caught up within `lagMsMax`
+   * and are about to join the ISR. -1 if one of them has not fetched yet.
    */
   highWatermark(writtenOffset: number, nowMs: number, lagMsMax: number): number {
     let lowest = writtenOffset;
@@ -193,8 +199,9 @@ export class LeaderState {
   }
 
   /**
-   * To take a follower in that has just fetched: it must have all that is committed, and all from before this epoch,
-   * of which more may have been committed than this leader knows. The proposal counts from now on.
+   * Proposes adding a follower that has just fetched. It must have reached both the high watermark and the start of
+   * this epoch, because earlier leaders may have committed more than this leader knows. The follower joins the maximal
+   * ISR immediately.
    */
   expansion(broker: number, highWatermark: number): IsrProposal | undefined {
     if (!this.#isToJoin(broker, highWatermark)) return undefined;
@@ -205,7 +212,7 @@ export class LeaderState {
     return this.#expand([broker]);
   }
 
-  /** To take those in that could not be proposed while another change was pending, where they still fetch. */
+  /** Proposes adding the followers that were deferred while another change was pending, if they are still fetching. */
   expansions(highWatermark: number, nowMs: number, lagMsMax: number): IsrProposal | undefined {
     if (this.#pending !== undefined) return undefined;
     const fresh = [...this.#wants].filter((broker) => {
@@ -216,7 +223,10 @@ export class LeaderState {
     return fresh.length === 0 ? undefined : this.#expand(fresh);
   }
 
-  /** To leave a member out that lacks what is committed: it has lost it, with its power or its disk, and must not be elected before it has it again. */
+  /**
+   * Proposes removing an ISR member that lacks committed records. It has lost them to a power or disk failure, and must
+   * not be elected until it has them again.
+   */
   loss(broker: number, highWatermark: number): IsrProposal | undefined {
     const follower = this.#followers.get(broker);
     if (
@@ -229,7 +239,7 @@ export class LeaderState {
     return (this.#pending = this.#proposal(this.#isr.filter((one) => one !== broker)));
   }
 
-  /** To leave those out that lack something written and have not been caught up for longer than `lagMsMax`. */
+  /** Proposes removing followers that are behind the leader and have not been caught up for more than `lagMsMax`. */
   shrink(writtenOffset: number, nowMs: number, lagMsMax: number): IsrProposal | undefined {
     if (this.#pending !== undefined) return undefined;
     const lags = (broker: number): boolean => {
@@ -238,13 +248,15 @@ export class LeaderState {
     };
     const isr = this.#isr.filter((broker) => !lags(broker));
     if (isr.length === this.#isr.length) return undefined;
-    // Until it is committed, they may be elected: they count.
+    // They can still be elected until the change is committed, so they stay in the maximal ISR.
     return (this.#pending = this.#proposal(isr));
   }
 
   /**
-   * What the controller said to a proposal. `done`: nothing is to be sent, and where the proposal stays pending, so it
-   * does until the next epoch · `again`: it is to be sent again · `committed`: it holds, and others may be proposed.
+   * Applies the controller's response to a proposal. Returns:
+   * - `done`: do not resend. If the proposal is still pending, it stays pending until the next epoch.
+   * - `again`: resend the proposal.
+   * - `committed`: the change took effect, and another may be proposed.
    */
   decided(proposal: IsrProposal, answer: IsrAnswer): "done" | "again" | "committed" {
     if (this.#pending !== proposal) return "done";
@@ -278,7 +290,10 @@ export class LeaderState {
   }
 }
 
-/** Whoever had all when it was last looked at had it still at its session's last fetch, or that would have looked again. */
+/**
+ * A follower that was caught up when last processed was still caught up at its session's latest fetch; otherwise that
+ * fetch would have processed the partition again.
+ */
 function caughtUpOf(follower: Follower): number {
   return follower.logEndOffset >= follower.leaderEndThen
     ? Math.max(follower.caughtUpMs, follower.clock.ms)

@@ -24,7 +24,7 @@ function produce(
   );
 }
 
-/** The code of a produce's outcome. */
+/** The error code of a produce, or "waiting". */
 function code({ value }: Outcome<Produced>): ErrorCode | "waiting" {
   return value === "waiting" ? value : value.error;
 }
@@ -36,7 +36,7 @@ function changesOf(partition: Partition): PartitionChange[] {
 }
 
 describe("the high watermark of a leader", () => {
-  test("goes by what is written here, not by what is appended, however far a follower is", async () => {
+  test("follows the written offset, not the appended one, however far a follower is", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     const second = new FollowerClock(bench, 2);
@@ -51,7 +51,7 @@ describe("the high watermark of a leader", () => {
     expect(partition.log.highWatermark).toBe(2);
   });
 
-  test("moves as soon as a shrink to the leader alone is committed, without another fetch or append", async () => {
+  test("advances as soon as a shrink to the leader alone is committed, without another fetch or append", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     const waiting = produce(bench, partition);
@@ -64,7 +64,7 @@ describe("the high watermark of a leader", () => {
     expect([partition.log.highWatermark, partition.inSync, code(waiting)]).toEqual([1, [1], ErrorCode.NONE]);
   });
 
-  test("is not held back by a replica that is in sync with nobody, nor by one that is none", () => {
+  test("is not held back by an out-of-sync replica or a non-replica", () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     append(partition);
@@ -77,7 +77,7 @@ describe("the high watermark of a leader", () => {
 });
 
 describe("a leader's ISR", () => {
-  test("grows by a follower that is at the high watermark and at the start of this epoch, and it counts from then on", () => {
+  test("adds a follower at the high watermark and the epoch start offset, which counts immediately", () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     const [second, third] = [new FollowerClock(bench, 2), new FollowerClock(bench, 3)];
@@ -96,10 +96,10 @@ describe("a leader's ISR", () => {
     expect(partition.log.highWatermark).toBe(4);
     bench.commit(partition);
     expect(partition.inSync).toEqual([1, 2, 3]);
-    expect(bench.node.log.lines().join("\n")).toContain("ISR expands");
+    expect(bench.node.log.lines().join("\n")).toContain("Expanding ISR");
   });
 
-  test("takes nobody in below the high watermark, though it began behind this epoch", () => {
+  test("does not add a follower below the high watermark, even if it is past the epoch start offset", () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     append(partition);
@@ -109,7 +109,7 @@ describe("a leader's ISR", () => {
     expect(bench.proposed.get(partition)).toMatchObject({ isr: [1, 2] });
   });
 
-  test("loses a member at once that comes back without what is committed", () => {
+  test("immediately removes a member that returns without committed records", () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2, 3] });
     append(partition);
@@ -119,7 +119,7 @@ describe("a leader's ISR", () => {
     expect(bench.proposed.get(partition)).toMatchObject({ isr: [1, 2] });
   });
 
-  test("loses those that lack what is written, not what is only appended", async () => {
+  test("removes followers that lack written records, not merely appended ones", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     append(partition);
@@ -131,10 +131,10 @@ describe("a leader's ISR", () => {
     await bench.run(1000);
     partition.maybeShrink();
     expect(bench.proposed.get(partition)).toMatchObject({ isr: [1] });
-    expect(bench.node.log.lines().join("\n")).toContain("ISR shrinks");
+    expect(bench.node.log.lines().join("\n")).toContain("Shrinking ISR");
   });
 
-  test("takes in those that wanted to while another change was pending, as soon as that one is committed", () => {
+  test("adds deferred followers as soon as the pending change is committed", () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     new FollowerClock(bench, 2).fetch(partition, 0);
@@ -144,7 +144,7 @@ describe("a leader's ISR", () => {
     expect(bench.proposed.get(partition)).toMatchObject({ isr: [1, 2, 3], zkVersion: 101 });
   });
 
-  test("is not asked for by a session that has ended: its fetches count for nothing after that", async () => {
+  test("ignores the fetches of a session that has ended", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     const second = new FollowerClock(bench, 2);
@@ -157,7 +157,7 @@ describe("a leader's ISR", () => {
     expect(bench.proposed.get(partition)).toMatchObject({ isr: [1] });
   });
 
-  test("what an error does to a proposal is said, to the caller and in the log", () => {
+  test("reports an error's effect on a proposal to the caller and in the log", () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     new FollowerClock(bench, 2).fetch(partition, 0);
@@ -168,13 +168,13 @@ describe("a leader's ISR", () => {
     );
     expect(bench.node.log.lines().join("\n")).not.toContain("ISR change");
     expect(partition.isrDecided(proposal, { kind: "error", error: ErrorCode.UNKNOWN_SERVER_ERROR })).toBe("again");
-    expect(bench.node.log.lines().at(-1)).toContain("ISR change sent again");
+    expect(bench.node.log.lines().at(-1)).toContain("Retrying ISR change");
     expect(partition.isrDecided(proposal, { kind: "error", error: ErrorCode.INVALID_UPDATE_VERSION })).toBe("done");
-    expect(bench.node.log.lines().at(-1)).toContain("ISR change refused");
+    expect(bench.node.log.lines().at(-1)).toContain("Controller rejected ISR change");
     expect(partition.countedCount).toBe(2);
   });
 
-  test("is of no interest to one that leads no more: what was proposed is withdrawn, and an answer to it ignored", () => {
+  test("withdraws its proposal and ignores the response after losing leadership", () => {
     const bench = new PartitionBench();
     for (const end of [
       (partition: Partition) =>
@@ -196,7 +196,7 @@ describe("a leader's ISR", () => {
 });
 
 describe("a produce with acks=all", () => {
-  test("is refused before the append by the ISR that is committed, whoever else was asked for", async () => {
+  test("is rejected before the append based on the committed ISR, ignoring pending additions", async () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     new FollowerClock(bench, 2).fetch(partition, 0);
@@ -210,7 +210,7 @@ describe("a produce with acks=all", () => {
     expect([code(waiting), partition.log.endOffset]).toEqual(["waiting", 1]);
   });
 
-  test("is told so where the ISR has become too small after the append", async () => {
+  test("fails if the ISR has become too small after the append", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     const waiting = produce(bench, partition, { inSyncMin: 2 });
@@ -221,7 +221,7 @@ describe("a produce with acks=all", () => {
     expect(code(waiting)).toBe(ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND);
   });
 
-  test("is acknowledged where only those whom the controller was asked to take in make up the number", async () => {
+  test("is acknowledged if the minimum is met only by counting pending additions", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2, 3] });
     const [second, third] = [new FollowerClock(bench, 2), new FollowerClock(bench, 3)];
@@ -243,7 +243,7 @@ describe("a produce with acks=all", () => {
     expect(code(waiting)).toBe(ErrorCode.NONE);
   });
 
-  test("waits through a new epoch of the same leader, whose followers it still knows", async () => {
+  test("keeps waiting across a new epoch of the same leader, which keeps its follower state", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     const second = new FollowerClock(bench, 2);
@@ -258,7 +258,7 @@ describe("a produce with acks=all", () => {
     expect(code(waiting)).toBe(ErrorCode.NONE);
   });
 
-  test("is acknowledged at once where a new epoch of the same leader leaves out the one who lags", async () => {
+  test("is acknowledged immediately if a new epoch of the same leader removes the lagging follower", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2, 3] });
     const waiting = produce(bench, partition);
@@ -268,7 +268,7 @@ describe("a produce with acks=all", () => {
     expect([code(waiting), partition.log.highWatermark]).toEqual([ErrorCode.NONE, 1]);
   });
 
-  test("is settled when the leadership is lost, or the replica goes, with why", async () => {
+  test("fails with the matching error when leadership is lost or the replica is stopped", async () => {
     const bench = new PartitionBench();
     const [lost, gone] = [bench.led({ isr: [1, 2] }), bench.led({ isr: [1, 2] }, "u")];
     const outcomes = [produce(bench, lost), produce(bench, gone)];
@@ -284,7 +284,7 @@ describe("a produce with acks=all", () => {
     ]);
   });
 
-  test("is given up when its time is over, and only it", async () => {
+  test("times out without affecting other produces", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     const [short, long] = [produce(bench, partition, { timeoutMs: 100 }), produce(bench, partition)];
@@ -295,7 +295,7 @@ describe("a produce with acks=all", () => {
     expect([code(short), code(long)]).toEqual([ErrorCode.REQUEST_TIMED_OUT, ErrorCode.NONE]);
   });
 
-  test("that is written after the leadership was lost is not acknowledged", async () => {
+  test("is not acknowledged if it is written after leadership was lost", async () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     const outcome = produce(bench, partition, { bytes: SLOW_BYTES });
@@ -306,7 +306,7 @@ describe("a produce with acks=all", () => {
 });
 
 describe("a leader's epoch", () => {
-  test("is known for where it begins, though nothing was written in it", () => {
+  test("has a start offset even if nothing was written in it", () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     append(partition);
@@ -315,13 +315,13 @@ describe("a leader's epoch", () => {
     expect(partition.log.endOffsetForEpoch(3)).toEqual({ epoch: 0, endOffset: 1 });
   });
 
-  test("tells a reader that has fetched in another where they part", () => {
+  test("gives the divergence point to a client that fetched in another epoch", () => {
     const bench = new PartitionBench();
     const partition = bench.led({ leaderEpoch: 2 });
     append(partition, { count: 3 });
     partition.become({ leader: 1, leaderEpoch: 5, isr: [1], replicas: [1], zkVersion: 1 });
     append(partition, { count: 2 });
-    // The reader's last epoch, its offset.
+    // The client's last epoch and its fetch offset.
     const asked = [
       [-1, 99],
       [5, 4],
@@ -373,7 +373,7 @@ describe("a follower", () => {
     };
   }
 
-  test("takes the leader's high watermark once the records are there, and never more than it has", () => {
+  test("adopts the leader's high watermark after appending, capped at its log end", () => {
     const { partition, take, written } = follower();
     expect(take([{ baseOffset: 0, count: 4 }], 3)).toEqual({ kind: "appended" });
     expect([partition.log.highWatermark, written.length]).toEqual([3, 1]);
@@ -381,7 +381,7 @@ describe("a follower", () => {
     expect(partition.log.highWatermark).toBe(5);
   });
 
-  test("follows the leader's high watermark down too, and its start up, as far as its own high watermark reaches", () => {
+  test("also lowers its high watermark, and advances its log start no further than the high watermark", () => {
     const { partition, take, written } = follower();
     take([{ baseOffset: 0, count: 4 }], 4);
     expect(take([], 2, 1)).toEqual({ kind: "nothing" });
@@ -392,7 +392,7 @@ describe("a follower", () => {
     expect([partition.log.startOffset, written.length]).toEqual([3, 1]);
   });
 
-  test("says when what it appended is written, which may be later", async () => {
+  test("reports when its append is written, which may be later", async () => {
     const { bench, partition, take, written } = follower();
     expect(take([{ baseOffset: 0, bytes: SLOW_BYTES }], 1)).toEqual({ kind: "appended" });
     expect([written, partition.log.endOffset]).toEqual([[], 1]);
@@ -400,7 +400,7 @@ describe("a follower", () => {
     expect(written).toEqual([undefined]);
   });
 
-  test("appends nothing in another epoch than the one in force, nor after it has stopped, nor as a leader", async () => {
+  test("appends nothing in the wrong epoch, after stopping or as a leader", async () => {
     const { partition, take, written } = follower();
     const refusal = { kind: "refused", error: ErrorCode.NOT_LEADER_OR_FOLLOWER };
     expect(take([{ baseOffset: 0 }], 1, 0, 2)).toMatchObject(refusal);
@@ -414,7 +414,7 @@ describe("a follower", () => {
     expect([written, partition.log.endOffset]).toEqual([[], 0]);
   });
 
-  test("refuses damaged bytes, and what does not continue its log", () => {
+  test("rejects corrupt batches and batches that do not continue its log", () => {
     const { partition, take, written } = follower();
     take([{ baseOffset: 0, count: 4 }], 4);
     const damaged = testBatch({ baseOffset: 4 });
@@ -431,7 +431,7 @@ describe("a follower", () => {
     ]);
   });
 
-  test("begins anew where the leader's start lies within a batch, and only there", async () => {
+  test("resets its log only when the leader's log start is inside a batch", async () => {
     const { bench, partition, take } = follower();
     await bench.settle(partition.restartAt(3, 7));
     expect(take([{ baseOffset: 2, count: 5 }], 9)).toMatchObject({ kind: "refused" });
@@ -441,7 +441,7 @@ describe("a follower", () => {
     expect([partition.log.startOffset, partition.log.endOffset, partition.log.highWatermark]).toEqual([5, 9, 9]);
   });
 
-  test("drops what its leader lacks, and an epoch of its own in which nobody wrote", async () => {
+  test("truncates records that the leader lacks, and its own empty epoch", async () => {
     const { bench, partition, take } = follower();
     take(
       [
@@ -455,8 +455,8 @@ describe("a follower", () => {
   });
 });
 
-describe("who watches", () => {
-  test("a leader hears of its end, its high watermark, its start, its followers' and its part, each by its name", async () => {
+describe("watchers", () => {
+  test("of a leader see each change: log end, high watermark, log start, follower log start and role", async () => {
     const bench = new PartitionBench();
     const partition = bench.led({ isr: [1, 2] });
     const changes = changesOf(partition);
@@ -473,7 +473,7 @@ describe("who watches", () => {
     expect(changes).toEqual(["role", "role"]);
   });
 
-  test("a follower too, until it stops to watch", async () => {
+  test("of a follower see changes until they unsubscribe", async () => {
     const bench = new PartitionBench();
     const partition = bench.create();
     partition.become({ leader: 2, leaderEpoch: 0, isr: [2], replicas: [1, 2], zkVersion: 0 });
@@ -495,7 +495,7 @@ describe("who watches", () => {
   });
 });
 
-test("a partition says what it is: nothing, a leader, a follower, stopped", () => {
+test("a partition reports its role: initial, leader, follower, stopped", () => {
   const bench = new PartitionBench();
   const partition = bench.create();
   const state = () => [

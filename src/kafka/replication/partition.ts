@@ -23,13 +23,13 @@ import type {
   PartitionChange,
 } from "./ports.ts";
 
-/** What the controller decided for a partition (one entry of LeaderAndIsr). */
+/** The controller's decision for a partition (one entry of LeaderAndIsr). */
 export interface Leadership {
   readonly leader: number;
   readonly leaderEpoch: number;
   readonly isr: readonly number[];
   readonly replicas: readonly number[];
-  /** Of the znode that holds the state: a change of the ISR rests on it. */
+  /** The version of the partition state znode; ISR changes are conditional on it. */
   readonly zkVersion: number;
 }
 
@@ -44,27 +44,27 @@ export interface PartitionOptions {
   readonly traffic?: BrokerTraffic;
 }
 
-/** `stopped`: not begun yet, or ended; `error` is what whoever asks is told. */
+/** `stopped`: not started yet, or shut down. Requests then fail with `error`. */
 type Role =
   | { readonly kind: "stopped"; readonly error: ErrorCode }
   | { readonly kind: "leader"; readonly state: LeaderState }
   | { readonly kind: "follower"; readonly leader: number };
 
-/** Who reads: a consumer up to the high watermark, or to what no open transaction may take back; a replica to the end. */
+/** The upper limit of a read: the high watermark or last stable offset for consumers, the log end for replicas. */
 export type ReadBound = "highWatermark" | "lastStableOffset" | "end";
 
-/** How a request insists on an epoch: -1 asks for none. */
+/** The leadership checks for a request. A `currentLeaderEpoch` of -1 skips the epoch check. */
 export interface EpochCheck {
   readonly currentLeaderEpoch: number;
-  /** Consumers from Fetch 11 on may read from any replica. */
+  /** Consumers may read from any replica since Fetch v11. */
   readonly leaderOnly: boolean;
 }
 
 /**
- * One partition on this broker: its log and the part that this broker plays in it. Everything but a truncation takes
- * effect in the turn of the call; what waits is told by a callback. Source: kafka/cluster/Partition.scala; unlike it,
- * the high watermark moves as soon as the controller has shrunk the ISR (there it waits for the next fetch or append,
- * KAFKA-13091).
+ * One partition on this broker: its log and the broker's role for it. Everything except truncation takes effect
+ * synchronously; waiters are notified by callback.
+ * Source: kafka/cluster/Partition.scala. Unlike there, the high watermark advances as soon as the controller has shrunk
+ * the ISR, rather than on the next fetch or append (KAFKA-13091).
  */
 export class Partition implements FollowedReplica, IsrSubject {
   readonly topic: string;
@@ -94,12 +94,12 @@ export class Partition implements FollowedReplica, IsrSubject {
     return this.#role.kind === "leader";
   }
 
-  /** Whether this broker has the replica at present: it leads or follows. */
+  /** Whether this broker is currently the leader or a follower. */
   get isRunning(): boolean {
     return this.#role.kind !== "stopped";
   }
 
-  /** -1 where there is none, or the replica has stopped. */
+  /** -1 if there is no leader or the replica is stopped. */
   get leaderId(): number {
     if (this.#role.kind === "leader") return this.#options.localId;
     return this.#role.kind === "follower" ? this.#role.leader : -1;
@@ -109,41 +109,41 @@ export class Partition implements FollowedReplica, IsrSubject {
     return this.#role.kind === "leader" ? this.#role.state : undefined;
   }
 
-  /** The first offset of the epoch that this broker leads. */
+  /** The first offset of the current leader epoch; undefined unless this broker is the leader. */
   get epochStartOffset(): number | undefined {
     return this.#state?.epochStartOffset;
   }
 
-  /** As the leader knows them to be committed; empty elsewhere. */
+  /** The committed ISR; empty unless this broker is the leader. */
   get inSync(): readonly number[] {
     return this.#state?.isr ?? [];
   }
 
-  /** 0 where this broker does not lead. */
+  /** 0 unless this broker is the leader. */
   get replicaCount(): number {
     return this.#state?.replicaCount ?? 0;
   }
 
-  /** Members of the ISR as the controller has it; 0 where this broker does not lead. */
+  /** The size of the committed ISR; 0 unless this broker is the leader. */
   get inSyncCount(): number {
     return this.#state?.inSyncCount ?? 0;
   }
 
-  /** Members of the ISR, and those that the controller was asked to take in. */
+  /** The size of the committed ISR plus the replicas that a pending change would add. */
   get countedCount(): number {
     return this.#state?.countedCount ?? 0;
   }
 
   /**
-   * The leadership must be of a later epoch than the one in force, and no truncation under way. A leader that stays
-   * leader keeps what it knows of its followers and the produces that wait.
+   * Becomes leader or follower. The leader epoch must be newer than the current one, and no truncation may be in
+   * progress. A leader that stays leader keeps its follower state and its waiting produce requests.
    */
   become(leadership: Leadership): void {
     assert(
       leadership.leaderEpoch > this.#leaderEpoch,
-      `${this.log.name} goes from leader epoch ${this.#leaderEpoch} to ${leadership.leaderEpoch}`,
+      `leader epoch of ${this.log.name} must increase, but went from ${this.#leaderEpoch} to ${leadership.leaderEpoch}`,
     );
-    // In an epoch that this broker has not heard of followers may have truncated.
+    // Discard follower state if this broker missed an epoch: followers may have truncated during it.
     const previous = leadership.leaderEpoch === this.#leaderEpoch + 1 ? this.#state : undefined;
     const epoch = toLeaderEpoch(leadership.leaderEpoch);
     const { localId, clock, isr } = this.#options;
@@ -151,7 +151,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     isr.withdraw(this);
     if (leadership.leader === localId) {
       const epochStartOffset = this.log.endOffset;
-      // Even without data: followers with records of other epochs must learn from it where to truncate.
+      // Record the epoch even without data: followers with records from other epochs need it to truncate.
       this.log.assignEpoch(epoch, epochStartOffset);
       const { replicas, zkVersion } = leadership;
       const state = new LeaderState({
@@ -174,7 +174,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.#wake("role");
   }
 
-  /** The replica leaves this broker, or its disk failed. */
+  /** Called when the replica is removed from this broker or its disk has failed. */
   stop(error: ErrorCode): void {
     this.#options.isr.withdraw(this);
     this.#role = { kind: "stopped", error };
@@ -182,7 +182,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.#wake("role");
   }
 
-  /** Fencing comes before leadership. */
+  /** Epoch errors take precedence over leadership errors. */
   check({ currentLeaderEpoch, leaderOnly }: EpochCheck): ErrorCode {
     if (this.#role.kind === "stopped") return this.#role.error;
     if (currentLeaderEpoch !== -1 && currentLeaderEpoch < this.#leaderEpoch) return ErrorCode.FENCED_LEADER_EPOCH;
@@ -197,8 +197,9 @@ export class Partition implements FollowedReplica, IsrSubject {
   }
 
   /**
-   * Whether a reader whose last record below `fetchOffset` is of `lastFetchedEpoch` (-1: does not say) holds what this
-   * log does not. Where it does: the greatest epoch not above, and its end; or that neither is known any more.
+   * Checks whether a client's log diverges from this one, given the epoch of its last record below `fetchOffset` (-1
+   * skips the check). If so, returns the largest epoch not above `lastFetchedEpoch` and its end offset, or "unknown" if
+   * this log no longer has that information.
    */
   divergence(lastFetchedEpoch: number, fetchOffset: number): EpochEnd | "unknown" | undefined {
     if (lastFetchedEpoch < 0) return undefined;
@@ -207,17 +208,17 @@ export class Partition implements FollowedReplica, IsrSubject {
     return end.epoch < lastFetchedEpoch || end.endOffset < fetchOffset ? end : undefined;
   }
 
-  /** Calls `wake` with whatever changes here. Returns the function that ends it. */
+  /** Calls `wake` on every change. Returns an unsubscribe function. */
   watch(wake: (change: PartitionChange) => void): () => void {
     this.#watchers.add(wake);
     return () => this.#watchers.delete(wake);
   }
 
-  // ---- the leader
+  // ---- leader
 
   /**
-   * Appends a produced batch. `onWritten` is called once where it is appended: the records are in the page cache, or
-   * the disk has failed.
+   * Appends a produced batch. Unless the batch is refused, `onWritten` is called once, when the records are in the page
+   * cache or the write has failed.
    */
   append(
     records: Buffer,
@@ -228,7 +229,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     if (state === undefined)
       return refused(
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
-        `Broker ${this.#options.localId} does not lead ${this.log.name}.`,
+        `Broker ${this.#options.localId} is not the leader of ${this.log.name}.`,
       );
     if (state.inSyncCount < options.inSyncMin) {
       return refused(
@@ -245,7 +246,9 @@ export class Partition implements FollowedReplica, IsrSubject {
     });
   }
 
-  /** Calls `settle` when all in-sync replicas have what is below `requiredOffset`. Returns the function that gives up. */
+  /**
+   * Calls `settle` once all in-sync replicas have reached `requiredOffset`. Returns a function that cancels the wait.
+   */
   acknowledge(requiredOffset: number, settle: (error: ErrorCode) => void): () => void {
     if (this.isLeader && this.log.highWatermark < requiredOffset)
       return this.#acknowledgements.add(requiredOffset, settle);
@@ -254,8 +257,9 @@ export class Partition implements FollowedReplica, IsrSubject {
   }
 
   /**
-   * A follower asks for what comes at `fetchOffset`: it has all before. To be called in the turn of its request, before
-   * the clock of its session is set. False: it is no replica of this partition, or this broker does not lead.
+   * Records a follower's fetch, which confirms that it has everything before `fetchOffset`. Call this synchronously
+   * with the request, before updating the session's clock. Returns false if `broker` is not a replica of this partition
+   * or this broker is not the leader.
    */
   fetchedBy(
     broker: number,
@@ -278,22 +282,25 @@ export class Partition implements FollowedReplica, IsrSubject {
     return true;
   }
 
-  /** The first offset that is left on all replicas that are alive; the own log's start where this broker does not lead. */
+  /** The lowest log start offset of the live replicas; the local one unless this broker is the leader. */
   lowWatermark(isAlive: (broker: number) => boolean): number {
     return this.#state?.lowWatermark(this.log.startOffset, isAlive) ?? this.log.startOffset;
   }
 
-  /** This broker leads, and the follower's next fetch may bring it into the ISR, or back: all of them are to be told by `fetchedBy`. */
+  /**
+   * Whether this broker is the leader and the follower's next fetch may add it to the ISR. While true, every fetch must
+   * be reported through `fetchedBy`.
+   */
   mayJoin(broker: number): boolean {
     return this.#state?.mayJoin(broker) === true;
   }
 
-  /** A follower's session fetches this partition no more, or in vain. */
+  /** Called when a follower's session stops fetching this partition, or its fetches are failing. */
   fetchEnded(broker: number, clock: FetchClock): void {
     this.#state?.fetchEnded(broker, clock);
   }
 
-  /** Asks to leave those out of the ISR that have lagged too long; to be called every half of that time. */
+  /** Proposes removing lagging followers from the ISR. Call this every replica.lag.time.max.ms / 2. */
   maybeShrink(): void {
     const { clock, lagMsMax } = this.#options;
     this.#propose(this.#state?.shrink(this.log.writtenOffset, clock.monotonicMs(), lagMsMax));
@@ -309,8 +316,8 @@ export class Partition implements FollowedReplica, IsrSubject {
     if (isCurrent && answer.kind === "error") {
       const { logger } = this.#options;
       const fields = { partition: this.log.name, isr: proposal.isr, error: errorName(answer.error) };
-      if (outcome === "again") logger.warn("ISR change sent again", fields);
-      else logger.warn("ISR change refused", fields);
+      if (outcome === "again") logger.warn("Retrying ISR change", fields);
+      else logger.warn("Controller rejected ISR change", fields);
     }
     if (isCurrent && answer.kind === "error") broker.isrFailures++;
     if (outcome !== "committed") return outcome;
@@ -326,7 +333,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     const { isr, logger } = this.#options;
     const { highWatermark, endOffset } = this.log;
     const shrinks = proposal.isr.length < this.inSyncCount;
-    logger.info(shrinks ? "ISR shrinks" : "ISR expands", {
+    logger.info(shrinks ? "Shrinking ISR" : "Expanding ISR", {
       partition: this.log.name,
       from: this.inSync,
       to: proposal.isr,
@@ -337,7 +344,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     isr.propose(this, proposal);
   }
 
-  /** Moves the high watermark to what all replicas that count have, and acknowledges. */
+  /** Advances the high watermark if possible, and completes the requests waiting for it. */
   #advance(): void {
     const { log } = this;
     const { clock, lagMsMax } = this.#options;
@@ -347,11 +354,11 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.#wake("highWatermark");
   }
 
-  // ---- the follower
+  // ---- follower
 
   /**
-   * Appends what the leader sent, then takes its high watermark, which may lie below the own, and its start, which is
-   * left where the own high watermark does not reach it yet. CORRUPT_MESSAGE where the bytes are damaged.
+   * Appends the leader's records, then adopts its high watermark (which may be below the local one) and its log start
+   * offset (unless that is above the local high watermark). Returns CORRUPT_MESSAGE for corrupt records.
    * Source: ReplicaFetcherThread.processPartitionData.
    */
   appendAsFollower(
@@ -363,7 +370,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     if (!this.#follows(epoch))
       return refused(
         ErrorCode.NOT_LEADER_OR_FOLLOWER,
-        `Broker ${this.#options.localId} does not follow ${log.name} in leader epoch ${epoch}.`,
+        `Broker ${this.#options.localId} is not a follower of ${log.name} in leader epoch ${epoch}.`,
       );
     const appended = records.length === 0 ? NOTHING : log.appendAsFollower(records, onWritten);
     if (appended.kind === "refused") return appended;
@@ -378,24 +385,29 @@ export class Partition implements FollowedReplica, IsrSubject {
     return { kind: "appended" };
   }
 
-  /** Into an empty log the leader may send a batch that begins below it: its own start lies within that batch. */
+  /**
+   * An empty log may receive a batch that starts below its end offset, if the leader's log starts inside that batch.
+   */
   #outOfPlace({ firstOffset, lastOffset }: OutOfPlace): FollowerAppended {
     const { startOffset, endOffset, name } = this.log;
     if (startOffset === endOffset && lastOffset >= endOffset) return { kind: "restart", at: firstOffset };
     return refused(
       ErrorCode.UNKNOWN_SERVER_ERROR,
-      `The leader of ${name} sent offset ${firstOffset} where ${endOffset} is next.`,
+      `The leader of ${name} sent offset ${firstOffset} but ${endOffset} was expected.`,
     );
   }
 
-  /** Drops what is at and above `offset`, and leader epochs without records. Rejects with ERR_NOT_FOLLOWER, or as the log does. */
+  /**
+   * Removes the records at and above `offset`, and leader epochs without records. Rejects with ERR_NOT_FOLLOWER or the
+   * log's error.
+   */
   async truncate(epoch: number, offset: number): Promise<void> {
     this.#mustFollow(epoch);
     await this.log.truncateTo(offset);
     this.#wake("end");
   }
 
-  /** Drops everything: the log begins anew at `offset`. Rejects as `truncate` does. */
+  /** Removes all records and restarts the log at `offset`. Rejects like `truncate`. */
   async restartAt(epoch: number, offset: number): Promise<void> {
     this.#mustFollow(epoch);
     await this.log.truncateFullyAndStartAt(offset);
@@ -410,7 +422,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     if (this.#follows(epoch)) return;
     throw new OperationalError(
       "ERR_NOT_FOLLOWER",
-      `${this.log.name} is not followed in leader epoch ${epoch} any more: nothing is truncated`,
+      `cannot truncate ${this.log.name}: this broker is no longer a follower in leader epoch ${epoch}`,
     );
   }
 

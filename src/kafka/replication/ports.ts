@@ -5,33 +5,41 @@ import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import type { Refusal } from "../records/validate.ts";
 
-/** Where the parts of replication meet: partitions, the fetchers that follow leaders, and the way to the controller. */
+/** The interfaces between partitions, replica fetchers and the controller link. */
 
-/** What changed for whoever watches a partition. `role`: leader, epoch or availability; `followerStart`: a follower's log start. */
+/**
+ * The change reported to a partition's watchers. `role`: the leader, epoch or availability. `followerStart`: a
+ * follower's log start offset.
+ */
 export type PartitionChange = "end" | "highWatermark" | "logStart" | "followerStart" | "role";
 
-/** What a leader answered for one partition. */
+/** One partition of the leader's Fetch response. */
 export interface FollowerData {
   readonly records: Buffer;
   readonly highWatermark: number;
   readonly logStartOffset: number;
 }
 
-/** `restart`: the log is empty and the first batch begins at `at`, below its end: call `restartAt`, then append again. */
+/**
+ * `restart`: the log is empty and the first batch starts at `at`, below its end. Call `restartAt`, then append again.
+ */
 export type FollowerAppended =
   | { readonly kind: "appended" }
   | { readonly kind: "nothing" }
   | { readonly kind: "restart"; readonly at: number }
   | Refusal;
 
-/** A replica that follows; `epoch` must be the one in force, else it is refused (NOT_LEADER_OR_FOLLOWER). Partition implements it. */
+/**
+ * A follower replica, implemented by Partition. Calls are refused (NOT_LEADER_OR_FOLLOWER) unless `epoch` is the
+ * current leader epoch.
+ */
 export interface FollowedReplica {
   readonly topic: string;
   readonly partition: number;
   readonly log: Pick<PartitionLog, "startOffset" | "endOffset" | "highWatermark" | "latestEpoch" | "endOffsetForEpoch">;
   /** `onWritten` is called once, and only after "appended". */
   appendAsFollower(epoch: number, data: FollowerData, onWritten: WriteDone): FollowerAppended;
-  /** Durable when it resolves; rejects where the log can't be used. */
+  /** Resolves once the truncation is durable; rejects if the log is unusable. */
   truncate(epoch: number, offset: number): Promise<void>;
   restartAt(epoch: number, offset: number): Promise<void>;
   watch(wake: (change: PartitionChange) => void): () => void;
@@ -43,13 +51,16 @@ export interface Followers {
     leader: number,
     replicas: readonly { readonly replica: FollowedReplica; readonly leaderEpoch: number }[],
   ): void;
-  /** `topic-partition`. Resolves when no truncation or append of them is under way; from the call on none begins. */
+  /**
+   * Stops fetching these partitions (`topic-partition`). No new truncation or append starts after the call; resolves
+   * when those in progress have finished.
+   */
   unfollow(names: Iterable<string>): Promise<void>;
   closeIdle(): void;
   close(): Promise<void>;
 }
 
-/** One change of an ISR that a leader asks the controller for; compared by identity. */
+/** An ISR change that a leader proposes to the controller. Compared by identity. */
 export interface IsrProposal {
   readonly leaderEpoch: number;
   readonly isr: readonly number[];
@@ -65,7 +76,7 @@ export type IsrAnswer =
       readonly zkVersion: number;
     };
 
-/** A partition whose leader asks. */
+/** A partition that proposes ISR changes. */
 export interface IsrSubject {
   readonly topic: string;
   readonly partition: number;
@@ -77,7 +88,7 @@ export interface IsrPort {
   withdraw(subject: IsrSubject): void;
 }
 
-/** Repeats until a controller has answered; rejects only when closed. */
+/** Retries until the active controller responds; rejects only when closed. */
 export interface ToController {
   send<A extends Api>(
     api: A,

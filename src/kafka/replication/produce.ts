@@ -5,13 +5,13 @@ import type { RecordError, Refusal } from "../records/validate.ts";
 import type { Partition } from "./partition.ts";
 
 export interface ProduceOptions {
-  /** 0: nobody waits · 1: written here · -1: on all in-sync replicas. */
+  /** 0: no response. 1: written by the leader. -1: written by all in-sync replicas. */
   readonly acks: -1 | 0 | 1;
   readonly timeoutMs: number;
   readonly origin: "client" | "coordinator";
 }
 
-/** The outcome for one partition. */
+/** The result for one partition. */
 export interface Produced {
   readonly error: ErrorCode;
   readonly message: string | null;
@@ -21,10 +21,10 @@ export interface Produced {
   readonly logStartOffset: number;
 }
 
-/** What min.insync.replicas says for a partition's topic. */
+/** Returns min.insync.replicas for the partition's topic. */
 export type InSyncMin = (partition: Partition) => number;
 
-/** Errors of which Kafka tells no log start. */
+/** Errors for which Kafka returns no log start offset. */
 const WITHOUT_LOG_START = new Set<ErrorCode>([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -35,7 +35,7 @@ const WITHOUT_LOG_START = new Set<ErrorCode>([
   ErrorCode.KAFKA_STORAGE_ERROR,
 ]);
 
-/** Refusals that Kafka does not count as failures of its own. Source: ReplicaManager.appendToLocalLog. */
+/** Errors that Kafka does not count as failed produce requests. Source: ReplicaManager.appendToLocalLog. */
 const EXPECTED = new Set<ErrorCode>([
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
   ErrorCode.NOT_LEADER_OR_FOLLOWER,
@@ -57,8 +57,8 @@ function refusedProduce(refusal: Refusal, logStartOffset: number): Produced {
 }
 
 /**
- * Appends to one partition, in this very turn, and resolves when `acks` is met. Source: ReplicaManager.appendRecords,
- * DelayedProduce.
+ * Appends to one partition synchronously, and resolves when `acks` is satisfied.
+ * Source: ReplicaManager.appendRecords, DelayedProduce.
  */
 export function produceTo(
   partition: Partition,

@@ -20,23 +20,23 @@ import {
 } from "./fetcher-core.ts";
 import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts";
 
-/** What inter.broker.protocol.version 2.7 uses. */
+/** The API versions of inter.broker.protocol.version 2.7. */
 const versions = { fetch: 12, listOffsets: 5, offsetForLeaderEpoch: 3 } as const;
 
-/** A way to the leader, as a fetcher uses it. */
+/** A fetcher's connection to the leader. */
 export type LeaderLink = Pick<BrokerLink, "send" | "close">;
 
 export interface ReplicaFetcherOptions {
   readonly host: Host;
   readonly leader: number;
   readonly rules: FetcherRules;
-  /** The leader as it is known now; undefined: nowhere. */
+  /** Opens a link to the leader's current address; undefined if the address is unknown. */
   open(): LeaderLink | undefined;
 }
 
 /**
- * Replicates some partitions from one leader: carries out what `FetcherCore` says, one step after the other. The offset
- * that a fetch asks for acknowledges all before it: the next one is sent only when what the last one brought is written.
+ * Replicates partitions from one leader by executing the steps of `FetcherCore` in sequence. A fetch offset
+ * acknowledges everything before it, so the next fetch is sent only after the previous response has been written.
  * Source: AbstractFetcherThread.doWork, ReplicaFetcherBlockingSend.
  */
 export class ReplicaFetcher {
@@ -45,7 +45,7 @@ export class ReplicaFetcher {
   readonly #options: ReplicaFetcherOptions;
   readonly #log: Logger;
   readonly #core: FetcherCore;
-  /** Local work under way, by partition. */
+  /** Truncations and appends in progress, by partition. */
   readonly #busy = new Map<string, Promise<void>>();
   #link: LeaderLink | undefined;
   #silent = false;
@@ -71,7 +71,10 @@ export class ReplicaFetcher {
     this.#wake?.();
   }
 
-  /** From the call on nothing begins for them; resolves when no truncation or append of them is under way. Never waits for the leader. */
+  /**
+   * Stops fetching these partitions. No new truncation or append starts after the call; resolves when those in progress
+   * have finished. Never waits for the leader.
+   */
   async unfollow(names: Iterable<string>): Promise<void> {
     const busy: Promise<void>[] = [];
     for (const name of names) {
@@ -79,11 +82,11 @@ export class ReplicaFetcher {
       const work = this.#busy.get(name);
       if (work !== undefined) busy.push(work);
     }
-    // Nothing has to be woken: while something is fetched, and might have to be forgotten, a fetch is under way.
+    // No wake-up is needed: if the session has partitions to forget, a fetch is already in flight.
     await Promise.all(busy);
   }
 
-  /** What is under way with the leader is given up, local work is awaited by `ended`. */
+  /** Aborts the request in flight. Await `ended` for local work to finish. */
   close(): void {
     this.#closed = true;
     this.#core.unfollowAll();
@@ -91,7 +94,7 @@ export class ReplicaFetcher {
     this.#wake?.();
   }
 
-  /** Ends when it is closed. */
+  /** Runs until the fetcher is closed. */
   async run(): Promise<void> {
     try {
       while (!this.#closed) {
@@ -150,7 +153,7 @@ export class ReplicaFetcher {
     });
   }
 
-  // ---- the leader
+  // ---- requests to the leader
 
   async #exchange<A extends Api>(
     api: A,
@@ -163,7 +166,7 @@ export class ReplicaFetcher {
     else await answered(response);
   }
 
-  /** Undefined: no answer. The next link is opened to where the leader is known to be then. */
+  /** Returns undefined on failure. The next request then reconnects to the leader's latest known address. */
   async #send<A extends Api>(
     api: A,
     version: number,
@@ -171,7 +174,7 @@ export class ReplicaFetcher {
   ): Promise<Decoded<A["response"]> | undefined> {
     this.#link ??= this.#options.open();
     if (this.#link === undefined) {
-      this.#heard(false, { api: api.name, error: "its address is not known" });
+      this.#heard(false, { api: api.name, error: "the leader's address is unknown" });
       return undefined;
     }
     try {
@@ -186,12 +189,12 @@ export class ReplicaFetcher {
     }
   }
 
-  /** One line when it falls silent, one when it answers again. */
+  /** Logs once when the leader becomes unreachable and once when it recovers. */
   #heard(answers: boolean, fields: Readonly<Record<string, unknown>>): void {
     if (answers !== this.#silent) return;
     this.#silent = !answers;
-    if (answers) this.#log.info("the leader answers again", { leader: this.#options.leader });
-    else this.#log.warn("the leader does not answer, trying again", { leader: this.#options.leader, ...fields });
+    if (answers) this.#log.info("Leader is reachable again", { leader: this.#options.leader });
+    else this.#log.warn("Leader is unreachable, retrying", { leader: this.#options.leader, ...fields });
   }
 
   // ---- local work
@@ -215,11 +218,14 @@ export class ReplicaFetcher {
     });
   }
 
-  /** All appends begin in this turn; resolves when all are written. What they keep they hold themselves. */
+  /**
+   * Starts all appends synchronously and resolves when they are written. The logs retain any buffers they still need,
+   * so the response buffer is then released.
+   */
   async #append(response: Decoded<typeof fetch.response>): Promise<void> {
     const unwritten: Promise<void>[] = [];
     for (const { followed, data } of this.#core.fetched(response, this.#nowMs)) {
-      // An append before this one may have failed, and with it a directory of many logs.
+      // An earlier append may have failed and taken a whole log directory offline.
       if (!this.#core.isCurrent(followed)) continue;
       const work = this.#appendOne(followed, data);
       if (work !== undefined) unwritten.push(this.#work(followed, () => work));
@@ -229,7 +235,7 @@ export class ReplicaFetcher {
     if (records !== undefined) this.#options.host.buffers.release(records);
   }
 
-  /** Undefined: done already, as is the rule. */
+  /** Returns undefined if the append completed synchronously, which is the usual case. */
   #appendOne(followed: Followed, data: FollowerData): Promise<void> | undefined {
     const { appended, written } = this.#tryAppend(followed, data);
     if (appended.kind === "restart") return this.#restartAndAppend(followed, data, appended.at);
@@ -237,7 +243,7 @@ export class ReplicaFetcher {
     return written;
   }
 
-  /** The leader's log starts within its first batch, and this log is empty: it begins where the batch does. */
+  /** Handles an empty log whose leader's log starts inside a batch, by restarting it at that batch's base offset. */
   async #restartAndAppend(followed: Followed, data: FollowerData, at: number): Promise<void> {
     const outcome = await this.#outcome(followed, () => followed.replica.restartAt(followed.leaderEpoch, at));
     if (!this.#core.isCurrent(followed)) return;
@@ -251,14 +257,14 @@ export class ReplicaFetcher {
       appended.kind === "restart"
         ? refused(
             ErrorCode.UNKNOWN_SERVER_ERROR,
-            `the log began anew at ${at}, and again can't take what begins at ${appended.at}`,
+            `the log was reset to offset ${at} but still cannot append the batch at offset ${appended.at}`,
           )
         : appended,
     );
     await written;
   }
 
-  /** `written`: undefined where nothing is left to be written. A write that fails is told to the core. */
+  /** `written` is undefined if no write is outstanding. A failed write is reported to the core. */
   #tryAppend(
     followed: Followed,
     data: FollowerData,
@@ -281,7 +287,7 @@ export class ReplicaFetcher {
   }
 
   #failed(followed: Followed, error: Error): void {
-    this.#log.error("a follower's log failed", { partition: followed.name, error });
+    this.#log.error("Failed to update follower log", { partition: followed.name, error });
     this.#tell(followed, "failed");
   }
 
@@ -295,13 +301,13 @@ export class ReplicaFetcher {
       return "done";
     } catch (thrown) {
       if (thrown instanceof AssertionFailure) throw thrown;
-      this.#log.error("a follower's log failed", { partition: followed.name, error: toError(thrown) });
+      this.#log.error("Failed to update follower log", { partition: followed.name, error: toError(thrown) });
       return "failed";
     }
   }
 
   #work(followed: Followed, task: () => Promise<void>): Promise<void> {
-    // One step after the other: a partition has one piece of work at a time.
+    // Steps run sequentially, so a partition has at most one task at a time.
     const work = task().finally(() => this.#busy.delete(followed.name));
     this.#busy.set(followed.name, work);
     return work;
@@ -313,7 +319,7 @@ export class ReplicaFetcher {
   }
 }
 
-/** A view of the response's frame; undefined where it holds no records. */
+/** Returns any view of the response's frame, or undefined if the response has no records. */
 function anyRecordsOf({ responses }: Decoded<typeof fetch.response>): Buffer | undefined {
   for (const { partitions } of responses) {
     for (const { records } of partitions) if (records?.[0] !== undefined && records[0].length > 0) return records[0];

@@ -23,22 +23,22 @@ import { ModelLeader, ModelLog, ModelReplica, type ModelLed } from "./testing/re
 const rules = { replicaId: 2, maxWaitMs: 500, minBytes: 1, maxBytes: 1000, partitionMaxBytes: 100, backoffMs: 200 };
 
 interface LeaderSpec {
-  /** Round trip. */
+  /** The round-trip time. */
   delayMs: number;
-  /** What `open` gives. */
+  /** What `open` returns. */
   reachable: "yes" | "silent" | "unknown";
   readonly leader: ModelLeader;
   readonly led: Map<string, ModelLed>;
 }
 
-/** Fetchers on a simulated machine; leaders that answer after a while over links that the test sees. */
+/** Fetchers on a simulated machine, with leaders that respond after a delay over observable links. */
 class Bench {
   readonly world = new World({ seed: 5 });
   readonly node = this.world.addNode("follower");
   readonly tasks: TaskGroup;
   readonly fetchers: ReplicaFetchers;
   readonly leaders = new Map<number, LeaderSpec>();
-  /** What was sent, when: `leader/fetcher api`. */
+  /** The requests sent and their times, as `leader/fetcher api`. */
   readonly sent: string[] = [];
   readonly opened: string[] = [];
   openLinks = 0;
@@ -70,7 +70,7 @@ class Bench {
     return spec;
   }
 
-  /** A partition that this leader leads in this epoch, with so many batches of two records. */
+  /** Creates a partition led by this leader in this epoch, with the given number of two-record batches. */
   lead(id: number, name: string, batches: number, epoch = 0): ModelLog {
     const log = new ModelLog();
     for (let batch = 0; batch < batches; batch++) log.append({ offset: log.endOffset, count: 2, epoch, id: batch });
@@ -125,7 +125,7 @@ class Bench {
     return this.world.run({ forMs: ms });
   }
 
-  /** Whether a promise has settled by now, without time passing. */
+  /** Whether a promise has settled, without advancing time. */
   async settled(promise: Promise<unknown>): Promise<boolean> {
     let done = false;
     void promise.then(() => (done = true));
@@ -141,7 +141,7 @@ class Bench {
     expect(this.node.resources).toEqual({ files: [], connections: 0, listeners: 0 });
     const { events } = this.world;
     await this.run(10_000);
-    expect(this.world.events - events, "timers that were left").toBeLessThan(20);
+    expect(this.world.events - events, "leaked timers").toBeLessThan(20);
   }
 
   lines(message: string): string[] {
@@ -150,7 +150,7 @@ class Bench {
 }
 
 describe("a fetcher", () => {
-  test("replicates: truncates, fetches, and goes on with what comes", async () => {
+  test("truncates, fetches, and keeps replicating new records", async () => {
     const bench = new Bench();
     const led = bench.lead(1, "t-0", 5);
     const replica = bench.follow(1, new ModelReplica("t", 0));
@@ -163,13 +163,13 @@ describe("a fetcher", () => {
     expect(replica.watchers).toBe(0);
   });
 
-  test("sends its next fetch only when all that the last one brought is written", async () => {
+  test("sends the next fetch only after the previous response is fully written", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 2);
     bench.lead(1, "t-1", 2);
     const slow = bench.follow(1, new ModelReplica("t", 0));
     const quick = bench.follow(1, new ModelReplica("t", 1));
-    // The truncation at the beginning.
+    // The initial truncation.
     await bench.run(5);
     slow.slow = true;
     await bench.run(8);
@@ -184,7 +184,7 @@ describe("a fetcher", () => {
     await bench.close();
   });
 
-  test("gives up a partition whose write fails, at once or later, and goes on with the others", async () => {
+  test("drops a partition whose write fails, immediately or later, and continues with the others", async () => {
     for (const slow of [false, true]) {
       const bench = new Bench();
       bench.lead(1, "t-0", 2);
@@ -197,40 +197,42 @@ describe("a fetcher", () => {
       await bench.run(100);
       broken.finish();
       await bench.run(300);
-      expect([other.log.endOffset, broken.watchers, bench.lines("partition failed").length]).toEqual([18, 0, 1]);
+      expect([other.log.endOffset, broken.watchers, bench.lines("Partition replication failed").length]).toEqual([
+        18, 0, 1,
+      ]);
       await bench.close();
     }
   });
 
-  test("appends nothing more to a partition that an append before, of the same answer, has unfollowed", async () => {
+  test("skips a partition that an earlier append from the same response caused to be unfollowed", async () => {
     const bench = new Bench();
     const replicas = [0, 1].map((partition) => {
       bench.lead(1, `t-${partition}`, 2);
       return bench.follow(1, new ModelReplica("t", partition));
     });
     const [first, second] = [must(replicas[0], "first"), must(replicas[1], "second")];
-    // As where the disk fails on which both are.
+    // As when the disk that holds both partitions fails.
     first.onAppend = () => void bench.fetchers.unfollow(["t-1"]);
     await bench.run(100);
     expect([first.log.endOffset, second.calls]).toEqual([4, ["truncate 0"]]);
     await bench.close();
   });
 
-  test("gives up a partition that can't be truncated", async () => {
+  test("drops a partition that cannot be truncated", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 2);
     const replica = new ModelReplica("t", 0);
     replica.broken = true;
     bench.follow(1, replica);
     await bench.run(100);
-    expect([bench.sent, bench.lines("partition failed").length]).toEqual([[], 1]);
+    expect([bench.sent, bench.lines("Partition replication failed").length]).toEqual([[], 1]);
     bench.fetchers.closeIdle();
     await bench.run(1);
     expect(bench.fetchers.size).toBe(0);
     await bench.close();
   });
 
-  test("begins an empty log where the first batch does, if the leader's log starts within it", async () => {
+  test("resets an empty log to the first batch's base offset if the leader's log starts inside it", async () => {
     for (const slow of [false, true]) {
       const bench = new Bench();
       const led = new ModelLog();
@@ -245,7 +247,7 @@ describe("a fetcher", () => {
       replica.slow = slow;
       for (let steps = 0; steps < 10; steps++) {
         await bench.run(100);
-        // Nothing is asked while the log is cut or written.
+        // No request is sent while the log is being truncated or written.
         const { length } = bench.sent;
         if (replica.unfinished > 0) await bench.run(1000);
         expect(replica.unfinished > 0 ? bench.sent.length : length).toBe(length);
@@ -268,7 +270,7 @@ describe("a fetcher", () => {
     }
   });
 
-  test("does not append after a restart that was under way when it was unfollowed", async () => {
+  test("does not append after a reset that was in progress during an unfollow", async () => {
     const bench = new Bench();
     const led = new ModelLog();
     led.restartAt(10);
@@ -293,7 +295,7 @@ describe("a fetcher", () => {
 });
 
 describe("unfollow", () => {
-  test("waits for a truncation, and nothing is done to the log afterwards", async () => {
+  test("waits for a truncation, and leaves the log untouched afterwards", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 2);
     const replica = new ModelReplica("t", 0);
@@ -311,7 +313,7 @@ describe("unfollow", () => {
     await bench.close();
   });
 
-  test("waits for what is appended to be written, of the partitions that it names alone", async () => {
+  test("waits for pending writes of the given partitions only", async () => {
     const bench = new Bench();
     const replicas = [0, 1].map((partition) => {
       bench.lead(1, `t-${partition}`, 2);
@@ -331,7 +333,7 @@ describe("unfollow", () => {
     await bench.close();
   });
 
-  test("waits for work of a fetcher that is being closed", async () => {
+  test("waits for the work of a closing fetcher", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 2);
     const replica = new ModelReplica("t", 0);
@@ -348,7 +350,7 @@ describe("unfollow", () => {
     await bench.close();
   });
 
-  test("does not wait for the leader, whose answer counts for nothing", async () => {
+  test("does not wait for the leader, and ignores its response", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 2);
     const replica = bench.follow(1, new ModelReplica("t", 0));
@@ -361,7 +363,7 @@ describe("unfollow", () => {
     await bench.close();
   });
 
-  test("tells the leader, which forgets the partition and then the session", async () => {
+  test("makes the leader forget the partition and then the session", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 2);
     bench.follow(1, new ModelReplica("t", 0));
@@ -373,14 +375,14 @@ describe("unfollow", () => {
     expect(bench.leader(1).leader.sessions).toBe(0);
     await bench.run(1000);
     expect(bench.sent.length).toBe(length);
-    // Followed again, it is woken.
+    // Following the partition again wakes the fetcher.
     const again = bench.follow(1, new ModelReplica("t", 0));
     await bench.run(100);
     expect(again.log.endOffset).toBe(4);
     await bench.close();
   });
 
-  test("lets the partition follow another leader, or the same in another epoch", async () => {
+  test("lets the partition follow another leader, or the same leader in another epoch", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 3, 0);
     const replica = bench.follow(1, new ModelReplica("t", 0), 0);
@@ -400,7 +402,7 @@ describe("unfollow", () => {
 });
 
 describe("the leader", () => {
-  test("gone, is tried again every backoff, over a new link each time, until it is there again; one line says each", async () => {
+  test("is retried on a new link after each backoff while down; the failure and the recovery are logged once each", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 2);
     const spec = bench.leader(1);
@@ -411,16 +413,16 @@ describe("the leader", () => {
     const tries = bench.opened.length;
     expect(tries).toBeGreaterThan(3);
     expect(tries).toBeLessThan(7);
-    expect([bench.openLinks, bench.lines("does not answer").length]).toEqual([1, 1]);
+    expect([bench.openLinks, bench.lines("is unreachable").length]).toEqual([1, 1]);
     spec.reachable = "yes";
     spec.leader.forgetSessions();
     must(spec.led.get("t-0"), "t-0").log.append({ offset: 4, count: 1, epoch: 0, id: 9 });
     await bench.run(1500);
-    expect([replica.log.endOffset, bench.lines("answers again").length]).toEqual([5, 1]);
+    expect([replica.log.endOffset, bench.lines("is reachable again").length]).toEqual([5, 1]);
     await bench.close();
   });
 
-  test("that nobody knows yet is looked for every backoff", async () => {
+  test("is looked up after each backoff while its address is unknown", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 2);
     bench.leader(1).reachable = "unknown";
@@ -433,7 +435,7 @@ describe("the leader", () => {
     await bench.close();
   });
 
-  test("that forgot the session is asked in full at once", async () => {
+  test("gets a full fetch immediately after it has lost the session", async () => {
     const bench = new Bench();
     const led = bench.lead(1, "t-0", 2);
     const replica = bench.follow(1, new ModelReplica("t", 0));
@@ -441,13 +443,13 @@ describe("the leader", () => {
     bench.leader(1).leader.forgetSessions();
     led.append({ offset: 4, count: 1, epoch: 0, id: 9 });
     await bench.run(50);
-    expect([replica.log.endOffset, bench.lines("fetch session refused").length]).toEqual([5, 1]);
+    expect([replica.log.endOffset, bench.lines("Fetch session rejected").length]).toEqual([5, 1]);
     await bench.close();
   });
 });
 
 describe("fetchers", () => {
-  test("are as many a leader as num.replica.fetchers says; a topic's partitions are spread as Kafka spreads them", async () => {
+  test("number num.replica.fetchers per leader, with partitions distributed as in Kafka", async () => {
     // abs(31 * "t".hashCode() + partition) % n, with "t".hashCode() = 116.
     expect([0, 1, 2, 3].map((partition) => fetcherOf("t", partition, 3))).toEqual([2, 0, 1, 2]);
     // A hash of -2^31, times 31, is -2^31 again; its absolute value counts as 0.
@@ -462,7 +464,7 @@ describe("fetchers", () => {
     await bench.close();
   });
 
-  test("without partitions are closed, and made again when they are needed", async () => {
+  test("are closed when they have no partitions, and recreated on demand", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 1);
     const replica = bench.follow(1, new ModelReplica("t", 0));
@@ -480,7 +482,7 @@ describe("fetchers", () => {
     await bench.close();
   });
 
-  test("closed, give up what is under way with leaders, finish local work, and follow nobody any more", async () => {
+  test("abort requests, finish local work and accept no more partitions when closed", async () => {
     const bench = new Bench();
     bench.lead(1, "t-0", 1);
     bench.leader(3).reachable = "silent";
@@ -501,7 +503,7 @@ describe("fetchers", () => {
     expect([first.watchers, second.watchers]).toEqual([0, 0]);
   });
 
-  test("closed before they began, end", async () => {
+  test("end when closed before they start", async () => {
     const bench = new Bench();
     bench.follow(1, new ModelReplica("t", 0));
     await bench.close();
@@ -510,7 +512,7 @@ describe("fetchers", () => {
 });
 
 describe("over a network", () => {
-  /** A broker that answers followers, each fetch after 50 ms. */
+  /** A broker that serves followers, responding to each fetch after 50 ms. */
   function serve(host: Host, port: number, leader: ModelLeader, clientIds: Set<string | null>): Promise<Listener> {
     const apis = new Map<number, Api>([fetch, listOffsets, offsetForLeaderEpoch].map((api) => [api.key, api as Api]));
     return host.net.listen({ port }, (connection) => {
@@ -534,7 +536,7 @@ describe("over a network", () => {
     });
   }
 
-  test("a leader that dies and comes back on another port is found there, and a close leaves no connection", async () => {
+  test("finds a leader that restarts on another port, and leaks no connection on close", async () => {
     const world = new World({ seed: 7 });
     const follower = world.addNode("follower");
     const machine = world.addNode("leader");

@@ -12,23 +12,23 @@ export interface FetcherOptions {
   readonly rules: FetcherRules;
   /** num.replica.fetchers */
   readonly fetchersPerLeader: number;
-  /** A way to a leader as metadata has it now, for one of its fetchers; undefined where it is not known. */
+  /** Opens a link for one fetcher to the leader's address in the current metadata; undefined if it is unknown. */
   open(leader: number, fetcher: number): LeaderLink | undefined;
 }
 
-/** Which of a leader's fetchers has a partition. Source: AbstractFetcherManager.getFetcherId. */
+/** The ID of the fetcher that replicates a partition. Source: AbstractFetcherManager.getFetcherId. */
 export function fetcherOf(topic: string, partition: number, fetchersPerLeader: number): number {
   return javaAbs((Math.imul(31, javaHash(topic)) + partition) | 0) % fetchersPerLeader;
 }
 
 /**
- * The fetchers of a broker, num.replica.fetchers for each leader, made when they are needed. A partition must be
- * unfollowed before it follows another leader. Source: AbstractFetcherManager.scala.
+ * A broker's replica fetchers: num.replica.fetchers per leader, created on demand. A partition must be unfollowed
+ * before it follows another leader. Source: AbstractFetcherManager.scala.
  */
 export class ReplicaFetchers implements Followers {
   readonly #options: FetcherOptions;
   readonly #fetchers = new Map<string, ReplicaFetcher>();
-  /** Those that are being closed too: their local work may be under way. */
+  /** Includes fetchers that are closing, since their local work may still be in progress. */
   readonly #running = new Set<ReplicaFetcher>();
   #closed = false;
 
@@ -36,7 +36,7 @@ export class ReplicaFetchers implements Followers {
     this.#options = options;
   }
 
-  /** Fetchers that run, or are being closed. */
+  /** The number of running or closing fetchers. */
   get size(): number {
     return this.#running.size;
   }
@@ -58,7 +58,7 @@ export class ReplicaFetchers implements Followers {
     await Promise.all([...this.#running].map((fetcher) => fetcher.unfollow(all)));
   }
 
-  /** Those without partitions end. */
+  /** Closes the fetchers that have no partitions. */
   closeIdle(): void {
     for (const [key, fetcher] of this.#fetchers) {
       if (fetcher.size > 0) continue;
@@ -67,7 +67,7 @@ export class ReplicaFetchers implements Followers {
     }
   }
 
-  /** Resolves when nothing runs any more: truncations and appends under way have ended, connections are closed. */
+  /** Resolves when all truncations and appends have finished and all connections are closed. */
   async close(): Promise<void> {
     this.#closed = true;
     for (const fetcher of this.#running) fetcher.close();

@@ -15,7 +15,7 @@ import { append, LAG_MS, Outcome } from "./testing/partition-bench.ts";
 type LeaderAndIsr = Decoded<typeof leaderAndIsrRequest>;
 type StopReplica = Decoded<typeof stopReplicaRequest>;
 
-/** One partition of LeaderAndIsr; broker 1 leads 1, 2 and 3 in epoch 0 unless told otherwise. */
+/** One partition of LeaderAndIsr. By default broker 1 leads replicas 1, 2 and 3 in epoch 0. */
 type State = {
   readonly leader?: number;
   readonly leaderEpoch?: number;
@@ -65,9 +65,9 @@ function stopReplicaOf(
 class Bench {
   readonly world: World;
   readonly node: World["nodes"][number];
-  /** What the manager asked its fetchers for, in order. */
+  /** The manager's calls to its fetchers, in order. */
   readonly calls: string[] = [];
-  /** Where set, unfollowing takes until it is released. */
+  /** If set, unfollow blocks until it is released. */
   held = false;
   release: (() => void) | undefined;
   readonly known = new Set<string>();
@@ -121,7 +121,7 @@ class Bench {
       },
       sessions: { slots: 10 },
       isKnown: (topic, partition) => bench.known.has(`${topic}-${partition}`),
-      beforeCreate: (topics) => Promise.resolve(void bench.calls.push(`settings of ${topics.join(" ")}`)),
+      beforeCreate: (topics) => Promise.resolve(void bench.calls.push(`configs of ${topics.join(" ")}`)),
       ...options,
     });
     return bench;
@@ -142,7 +142,7 @@ class Bench {
     return this.manager.becomeLeaderOrFollower(leaderAndIsrOf(partitions, controllerEpoch));
   }
 
-  /** The answer to LeaderAndIsr: its code, or those of the partitions. */
+  /** The LeaderAndIsr result: the top-level error code, or one per partition. */
   async become(...args: Parameters<Bench["start"]>): Promise<unknown> {
     const answer = await this.settle(this.start(...args));
     return typeof answer === "number"
@@ -161,7 +161,7 @@ class Bench {
         );
   }
 
-  /** The partition, or the code. */
+  /** The partition, or the error code. */
   find(name: string): Partition | ErrorCode {
     const { topicName, partitionIndex } = split(name);
     return this.manager.find(topicName, partitionIndex);
@@ -173,7 +173,7 @@ class Bench {
     return found;
   }
 
-  /** What happened since the last time. */
+  /** The events since the last call. */
   takeCalls(): string[] {
     return this.calls.splice(0);
   }
@@ -184,7 +184,7 @@ class Bench {
 }
 
 describe("LeaderAndIsr", () => {
-  test("makes leaders and followers: the settings are known first, and nothing is followed any more", async () => {
+  test("creates leaders and followers after loading configs and unfollowing the partitions", async () => {
     const bench = await Bench.open();
     expect(
       await bench.become({
@@ -202,7 +202,7 @@ describe("LeaderAndIsr", () => {
       "w-0": ErrorCode.NONE,
     });
     expect(bench.takeCalls()).toEqual([
-      "settings of u t v w",
+      "configs of u t v w",
       "unfollow u-0 t-0 t-1 v-0 w-0",
       "follow 2: u-0@3 v-0@4",
       "follow 3: t-1@0",
@@ -214,7 +214,7 @@ describe("LeaderAndIsr", () => {
     expect(bench.takeCalls()).toEqual(["unfollow t-0", "closeIdle"]);
   });
 
-  test("answers for every partition: those of this epoch or an older one stay, those that are not assigned here are not made", async () => {
+  test("returns a result per partition, ignores stale epochs and does not create unassigned partitions", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leaderEpoch: 5 }, "t-1": { leaderEpoch: 5 } });
     expect(
@@ -237,7 +237,7 @@ describe("LeaderAndIsr", () => {
     expect(await bench.become({})).toEqual({});
   });
 
-  test("of an older controller is refused as a whole, of the same or a newer one not", async () => {
+  test("is rejected from an older controller, and accepted from the same or a newer one", async () => {
     const bench = await Bench.open();
     expect(await bench.become({ "t-0": {} }, 4)).toEqual({ "t-0": ErrorCode.NONE });
     expect(await bench.become({ "t-1": {} }, 3)).toBe(ErrorCode.STALE_CONTROLLER_EPOCH);
@@ -250,7 +250,7 @@ describe("LeaderAndIsr", () => {
     ]).toEqual([false, true, true, false]);
   });
 
-  test("changes a part only when nothing of the old one is under way", async () => {
+  test("changes a role only after the old role's work has finished", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leader: 2 } });
     bench.held = true;
@@ -266,7 +266,7 @@ describe("LeaderAndIsr", () => {
     expect([bench.partition("t-0").isLeader, bench.partition("t-0").leaderEpoch]).toEqual([true, 1]);
   });
 
-  test("looks again after that: a disk that failed meanwhile is told, and nothing follows on it", async () => {
+  test("checks again afterwards: a disk that failed in between is reported, and its partitions do not follow", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leader: 2 }, "t-1": { leader: 2 } });
     bench.held = true;
@@ -287,7 +287,7 @@ describe("LeaderAndIsr", () => {
     expect(bench.find("t-0")).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
   });
 
-  test("is carried out before the next one begins", async () => {
+  test("finishes before the next request starts", async () => {
     const bench = await Bench.open();
     bench.held = true;
     const first = Outcome.of(bench.start({ "t-0": {} }));
@@ -307,17 +307,17 @@ describe("LeaderAndIsr", () => {
     expect(bench.find("t-0")).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   });
 
-  test("waits for the disk once for all new logs, not once for each", async () => {
+  test("creates new logs concurrently, waiting for the disk only once", async () => {
     const bench = await Bench.open({}, { syncMs: [100, 100] });
     const partitions = Object.fromEntries(Array.from({ length: 60 }, (_, index) => [`t-${index}`, {}]));
     const begunMs = bench.world.nowMs;
     await bench.become(partitions);
     expect(bench.manager.partitions.length).toBe(60);
-    // Two synced directories each, one after the other.
+    // Each log syncs two directories in sequence.
     expect(bench.world.nowMs - begunMs).toBeLessThan(1000);
   });
 
-  test("without the settings of its topics changes nothing, and can be repeated", async () => {
+  test("changes nothing if topic configs cannot be loaded, and can be retried", async () => {
     let works = false;
     const bench = await Bench.open({
       beforeCreate: () =>
@@ -329,7 +329,7 @@ describe("LeaderAndIsr", () => {
     expect(await bench.become({ "t-0": {} })).toEqual({ "t-0": ErrorCode.NONE });
   });
 
-  test("that makes followers while the broker is on its way out fetches from nobody", async () => {
+  test("starts no fetchers while the broker is shutting down", async () => {
     const bench = await Bench.open();
     bench.manager.beginShutdown();
     expect(await bench.become({ "t-0": { leader: 2 }, "t-1": {} })).toEqual({
@@ -338,13 +338,13 @@ describe("LeaderAndIsr", () => {
     });
     expect([bench.partition("t-0").leaderId, bench.takeCalls()]).toEqual([
       2,
-      ["settings of t", "unfollow t-0 t-1", "closeIdle"],
+      ["configs of t", "unfollow t-0 t-1", "closeIdle"],
     ]);
   });
 });
 
-describe("a disk that fails", () => {
-  test("while a log is made in its directory: the log is made in the other", async () => {
+describe("a disk failure", () => {
+  test("during log creation moves the log to the other directory", async () => {
     const bench = await Bench.open();
     bench.node.disk.inject = ({ operation, path }) =>
       operation === "syncDirectory" && path.startsWith("/d") ? "EIO" : undefined;
@@ -352,12 +352,12 @@ describe("a disk that fails", () => {
     expect([bench.partition("t-0").log.logDirectory, bench.partition("t-0").isLeader]).toEqual(["/e", true]);
   });
 
-  test("once a log is made, while another is: the first is offline, and the other is made elsewhere", async () => {
+  test("between two log creations takes the first offline and creates the second elsewhere", async () => {
     const bench = await Bench.open();
     let syncs = 0;
     bench.node.disk.inject = ({ operation, path }) =>
       operation === "syncDirectory" && path === "/d" && ++syncs === 2 ? "EIO" : undefined;
-    // Of three logs two lie in the first directory.
+    // Two of the three logs are in the first directory.
     const codes = Object.entries(
       (await bench.become({ "t-0": {}, "t-1": {}, "t-2": {} })) as Record<string, ErrorCode>,
     );
@@ -373,7 +373,7 @@ describe("a disk that fails", () => {
     expect(await bench.stop({ [name]: { leaderEpoch: -2 } })).toEqual({ [name]: ErrorCode.KAFKA_STORAGE_ERROR });
   });
 
-  test("by another log's fault while a log is made in it: what was made there is of no use", async () => {
+  test("caused by another log takes a log being created in that directory offline", async () => {
     const bench = await Bench.open({}, { syncMs: [100, 100] });
     await bench.become({ "x-0": {}, "x-1": {} });
     const answer = bench.start({ "t-0": {} });
@@ -386,7 +386,7 @@ describe("a disk that fails", () => {
     expect(bench.find("t-0")).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
   });
 
-  test("may hold a log that should be there: it is not made anew elsewhere", async () => {
+  test("does not recreate a log elsewhere if it may exist on the failed disk", async () => {
     const bench = await Bench.open();
     bench.node.disk.inject = ({ path }) => (path.startsWith("/d") ? "EIO" : undefined);
     await bench.become({ "t-0": {} });
@@ -397,7 +397,7 @@ describe("a disk that fails", () => {
     expect(bench.find("t-1")).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
   });
 
-  test("settles what waits for its partitions, which are not followed any more", async () => {
+  test("fails the requests waiting on its partitions and unfollows them", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { isr: [1, 2] }, "t-1": { leader: 2 } });
     bench.takeCalls();
@@ -412,7 +412,7 @@ describe("a disk that fails", () => {
 });
 
 describe("StopReplica", () => {
-  test("stops and deletes in a later epoch, or whatever the epoch; not in this one or an older", async () => {
+  test("stops and deletes for a newer or sentinel epoch, but not for the current or an older one", async () => {
     const bench = await Bench.open();
     const names = ["a-0", "b-0", "c-0", "d-0", "e-0"] as const;
     await bench.become(Object.fromEntries(names.map((name) => [name, { leaderEpoch: 5 }])));
@@ -444,7 +444,7 @@ describe("StopReplica", () => {
     ]);
   });
 
-  test("without deletion leaves the log, and the epoch in force", async () => {
+  test("without deletion keeps the log and the leader epoch", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leader: 2, leaderEpoch: 5 } });
     expect(await bench.stop({ "t-0": { leaderEpoch: 6, deletePartition: false } })).toEqual({ "t-0": ErrorCode.NONE });
@@ -457,14 +457,14 @@ describe("StopReplica", () => {
     expect(bench.partition("t-0").isLeader).toBe(true);
   });
 
-  test("deletes a log that no LeaderAndIsr told of", async () => {
+  test("deletes a log that no LeaderAndIsr mentioned", async () => {
     const bench = await Bench.open();
     await bench.settle(bench.logs.getOrCreate("t", 0));
     expect(await bench.stop({ "t-0": { leaderEpoch: -2 } })).toEqual({ "t-0": ErrorCode.NONE });
     expect(bench.logs.get("t", 0)).toBeUndefined();
   });
 
-  test("stops nothing before its fetches have ended", async () => {
+  test("stops a replica only after it has been unfollowed", async () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leader: 2 } });
     bench.held = true;
@@ -480,7 +480,7 @@ describe("StopReplica", () => {
     expect(bench.find("t-0")).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   });
 
-  test("writes the checkpoints once for all that it deletes, not once for each", async () => {
+  test("writes the checkpoints once for all deleted logs", async () => {
     const bench = await Bench.open({}, {}, ["/d"]);
     const names = Array.from({ length: 60 }, (_, index) => `t-${index}`);
     await bench.become(Object.fromEntries(names.map((name) => [name, {}])));
@@ -496,7 +496,7 @@ describe("StopReplica", () => {
   });
 });
 
-test("once started, leaders look for followers that lag, every half of the time that they may", async () => {
+test("once started, checks for lagging followers every half of the maximum lag time", async () => {
   const bench = await Bench.open();
   await bench.become({ "t-0": { isr: [1, 2] }, "t-1": { leader: 2, isr: [1, 2] } });
   append(bench.partition("t-0"));
@@ -508,7 +508,7 @@ test("once started, leaders look for followers that lag, every half of the time 
   expect(bench.takeCalls()).toEqual(["propose t-0 [1]"]);
 });
 
-test("followers' fetches find the partitions, and their errors", async () => {
+test("follower fetches find the partitions or their errors", async () => {
   const bench = await Bench.open();
   await bench.become({ "t-0": {} });
   append(bench.partition("t-0"));
@@ -539,7 +539,7 @@ test("followers' fetches find the partitions, and their errors", async () => {
   ]);
 });
 
-describe("whoever asked is told in the turn in which a partition's part changes", () => {
+describe("onRole is called synchronously when a partition's role changes", () => {
   type Role = readonly [
     name: string,
     leaderEpoch: number | undefined,
@@ -562,7 +562,7 @@ describe("whoever asked is told in the turn in which a partition's part changes"
     return { bench, takeRoles: () => roles.splice(0) };
   }
 
-  test("by LeaderAndIsr: newly leading, leading on, following; not where nothing changes", async () => {
+  test("by LeaderAndIsr: new leader, continuing leader or follower, but not without a change", async () => {
     const { bench, takeRoles } = await listening();
     await bench.become({ "t-0": { leaderEpoch: 4 }, "t-1": { leader: 2 }, "u-0": { replicas: [2, 3] } });
     expect(takeRoles()).toEqual([
@@ -590,7 +590,7 @@ describe("whoever asked is told in the turn in which a partition's part changes"
     ]);
   });
 
-  test("by a disk that fails, and by the end; before whatever waits for an append hears of it", async () => {
+  test("by a disk failure and by close, before waiting produces are notified", async () => {
     const { bench, takeRoles } = await listening();
     await bench.become({ "t-0": { isr: [1, 2] }, "t-1": {} });
     takeRoles();
@@ -604,7 +604,7 @@ describe("whoever asked is told in the turn in which a partition's part changes"
   });
 });
 
-test("the end settles what waits, closes the fetchers and leaves no timer; a request that is under way changes nothing more", async () => {
+test("close fails waiters, closes the fetchers, leaks no timer and stops a request in progress from changing anything", async () => {
   const bench = await Bench.open();
   await bench.become({ "t-0": { isr: [1, 2] } });
   bench.manager.start();

@@ -20,10 +20,15 @@ type StopError = Input<typeof stopReplicaResponse>["partitionErrors"][number];
 type PartitionState = Decoded<typeof leaderAndIsrRequest>["topicStates"][number]["partitionStates"][number];
 type StopState = Decoded<typeof stopReplicaRequest>["topicStates"][number]["partitionStates"][number];
 
-/** In the place of a leader epoch: the replica goes whatever the epoch; or no epoch is known. Source: LeaderAndIsr.scala. */
+/**
+ * Sentinel leader epochs that skip the epoch check: the topic is being deleted, or the epoch is unknown.
+ * Source: LeaderAndIsr.scala.
+ */
 const EPOCH_DURING_DELETE = -2;
 const NO_EPOCH = -1;
-/** Each log that is made or deleted waits for the disk; what they wait for they share. The loop must not be held by all at once. */
+/**
+ * Logs are created and deleted concurrently so that they share disk waits; the limit keeps the event loop responsive.
+ */
 const LOGS_AT_ONCE = 100;
 
 export interface ReplicaManagerOptions {
@@ -36,18 +41,18 @@ export interface ReplicaManagerOptions {
   readonly followers: Followers;
   /** max.incremental.fetch.session.cache.slots */
   readonly sessions: { readonly slots: number };
-  /** Whether the controller has told this broker of the partition. */
+  /** Whether the partition is in the metadata received from the controller. */
   isKnown(topic: string, partition: number): boolean;
-  /** Logs of these topics are about to be opened or made: their settings must be known. */
+  /** Called before logs of these topics are opened or created, to load their configs. */
   beforeCreate(topics: readonly string[]): Promise<void>;
   /**
-   * Told in the turn in which the partition here changes its part, when it has: the epoch in which this broker leads
-   * it, or that it does not. May come again with the same.
+   * Called synchronously after a partition's role changes, with the leader epoch if this broker is the leader and
+   * undefined otherwise. May be called repeatedly with the same value.
    */
   onRole?(topic: string, partition: number, leaderEpoch: number | undefined): void;
 }
 
-/** One partition of a request, with what became of it. */
+/** One partition of a request, with its result. */
 interface Item<S> {
   readonly topic: string;
   readonly name: string;
@@ -56,10 +61,11 @@ interface Item<S> {
 }
 
 /**
- * The partitions on this broker, as the controller decides. Its requests are carried out one after the other: they
- * may wait for a disk, and one must not overtake another. A partition changes its part only when nothing of the one
- * before is under way. Source: kafka/server/ReplicaManager.scala; unlike there, a partition becomes a follower though
- * its leader is not in the metadata yet: the fetcher looks for it.
+ * Manages this broker's partitions as directed by the controller. Controller requests run one at a time, because they
+ * may wait for disk I/O and must not be reordered. A partition changes role only after the work of its previous role
+ * has finished.
+ * Source: kafka/server/ReplicaManager.scala. Unlike there, a partition becomes a follower even if its leader is not in
+ * the metadata yet; the fetcher keeps looking it up.
  */
 export class ReplicaManager {
   readonly sessions: FollowerSessions;
@@ -67,12 +73,12 @@ export class ReplicaManager {
   readonly #options: ReplicaManagerOptions;
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
-  /** By `topic-partition`; `offline` where the disk failed. */
+  /** Keyed by `topic-partition`; `offline` if the disk has failed. */
   readonly #partitions = new Map<string, Partition | "offline">();
   #controllerEpoch = 0;
   #lastRequest: Promise<unknown> = Promise.resolve();
   #shrinkTimer: Timer | undefined;
-  /** `stopping`: what comes to follow is not fetched any more. */
+  /** While `stopping`, new followers do not start fetching. */
   #phase: "running" | "stopping" | "closed" = "running";
 
   constructor(options: ReplicaManagerOptions) {
@@ -89,7 +95,7 @@ export class ReplicaManager {
     });
   }
 
-  /** The partition, or why this broker can't be asked for it. */
+  /** Returns the partition, or the error to return for it. */
   find(topic: string, partition: number): Partition | ErrorCode {
     const found = this.#partitions.get(partitionName(topic, partition));
     if (found === "offline") return ErrorCode.KAFKA_STORAGE_ERROR;
@@ -103,21 +109,21 @@ export class ReplicaManager {
     return [...this.#partitions.values()].filter((partition) => partition !== "offline");
   }
 
-  /** Those whose disk failed. */
+  /** The number of partitions on failed disks. */
   get offlineCount(): number {
     let count = 0;
     for (const partition of this.#partitions.values()) if (partition === "offline") count++;
     return count;
   }
 
-  /** Notes the epoch of a controller that sends a request. False: a later controller has been heard of. */
+  /** Records the controller epoch of a request. Returns false if it is stale. */
   acceptsController(epoch: number): boolean {
     if (epoch < this.#controllerEpoch) return false;
     this.#controllerEpoch = epoch;
     return true;
   }
 
-  /** Begins to look for followers that lag. */
+  /** Starts the periodic check for lagging followers. */
   start(): void {
     const { host, lagMsMax } = this.#options;
     this.#shrinkTimer = host.timers.after(lagMsMax / 2, () => {
@@ -126,12 +132,12 @@ export class ReplicaManager {
     });
   }
 
-  /** From here on LeaderAndIsr makes followers, but they do not fetch: this broker is on its way out. */
+  /** After this call, LeaderAndIsr still turns partitions into followers, but they do not start fetching. */
   beginShutdown(): void {
     if (this.#phase === "running") this.#phase = "stopping";
   }
 
-  /** Ends everything that waits or fetches; the logs stay as they are. */
+  /** Ends all waiting requests and stops all fetchers. Does not close the logs. */
   async close(): Promise<void> {
     this.#phase = "closed";
     this.#shrinkTimer?.cancel();
@@ -141,7 +147,7 @@ export class ReplicaManager {
     await this.#tasks.settled();
   }
 
-  /** A disk failed under these (`topic-partition`): they can't be used until the broker starts again. */
+  /** Takes the partitions (`topic-partition`) of a failed log directory offline until the broker restarts. */
   onDirectoryFailed(partitions: readonly string[]): void {
     for (const name of partitions) {
       const partition = this.#partitions.get(name);
@@ -154,7 +160,7 @@ export class ReplicaManager {
 
   // ---- LeaderAndIsr
 
-  /** An error for each partition, or the code of the whole response. */
+  /** Returns an error code per partition, or a top-level error code. */
   becomeLeaderOrFollower(request: Decoded<typeof leaderAndIsrRequest>): Promise<PartitionError[] | ErrorCode> {
     return this.#inTurn(async () => {
       if (!this.acceptsController(request.controllerEpoch)) return ErrorCode.STALE_CONTROLLER_EPOCH;
@@ -180,7 +186,7 @@ export class ReplicaManager {
         .map((item) => [item.name, item]),
     );
     if (missing.size === 0) return;
-    // Without ZooKeeper this rejects, and the controller asks again: nothing is wrong with the disk.
+    // Rejects if ZooKeeper is unavailable. That is not a disk failure, and the controller retries.
     await this.#options.beforeCreate([...new Set([...missing.values()].map((item) => item.topic))]);
     await forEach([...missing.values()], LOGS_AT_ONCE, (item) => this.#create(item));
   }
@@ -190,7 +196,7 @@ export class ReplicaManager {
     if (this.#phase === "closed") return;
     try {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
-      // Its directory may have failed since it was made.
+      // The log directory may have failed since the log was created.
       const isThere = logs.get(topic, state.partitionIndex) === log;
       this.#partitions.set(
         name,
@@ -208,7 +214,7 @@ export class ReplicaManager {
       );
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
-      this.#log.error(`the log of ${name} can't be used`, { error: toError(thrown) });
+      this.#log.error("Failed to open partition log", { partition: name, error: toError(thrown) });
       this.#partitions.set(name, "offline");
     }
   }
@@ -218,7 +224,7 @@ export class ReplicaManager {
   }
 
   #mayBecome(item: Item<PartitionState>): ErrorCode {
-    // Its log may be closing too.
+    // The log may be closing too.
     if (this.#phase === "closed") return ErrorCode.NOT_LEADER_OR_FOLLOWER;
     const known = this.#partitions.get(item.name);
     if (known === "offline") return ErrorCode.KAFKA_STORAGE_ERROR;
@@ -226,12 +232,12 @@ export class ReplicaManager {
     return this.#isAssigned(item) && known !== undefined ? ErrorCode.NONE : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
   }
 
-  /** Nothing of the old parts is under way. */
+  /** The partitions must have no work in progress from their previous roles. */
   #becomeAll(changing: readonly Item<PartitionState>[]): void {
     const { brokerId, followers } = this.#options;
     const followed = new Map<number, { replica: Partition; leaderEpoch: number }[]>();
     for (const item of changing) {
-      // A disk may have failed since; of a partition that is named twice, the later epoch holds.
+      // Check again: a disk may have failed since, and if a partition is listed twice, the newer epoch wins.
       item.error = this.#mayBecome(item);
       const partition = this.#partitions.get(item.name);
       if (item.error !== ErrorCode.NONE || partition === undefined || partition === "offline") continue;
@@ -254,7 +260,7 @@ export class ReplicaManager {
 
   // ---- StopReplica
 
-  /** The same for replicas that leave this broker, or only stop following. */
+  /** Stops replicas and optionally deletes them. Returns an error code per partition, or a top-level error code. */
   stopReplicas(request: Decoded<typeof stopReplicaRequest>): Promise<StopError[] | ErrorCode> {
     return this.#inTurn(async () => {
       if (!this.acceptsController(request.controllerEpoch)) return ErrorCode.STALE_CONTROLLER_EPOCH;
@@ -287,7 +293,10 @@ export class ReplicaManager {
       : ErrorCode.NONE;
   }
 
-  /** True: its log is to be deleted. It may be there without a partition: the controller had no chance to tell of it before the topic went. */
+  /**
+   * Returns true if the log must be deleted. A log can exist without a Partition if the topic was deleted before the
+   * controller sent LeaderAndIsr for it.
+   */
   #stop(item: Item<StopState>): boolean {
     const { name, state } = item;
     const partition = this.#partitions.get(name);

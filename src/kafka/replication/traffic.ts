@@ -1,19 +1,21 @@
-/** What clients have written to and read from one topic here, or all of them. Source: BrokerTopicMetrics in KafkaRequestHandler.scala. */
+/**
+ * Client traffic counters for one topic, or for all topics. Source: BrokerTopicMetrics in KafkaRequestHandler.scala.
+ */
 export class TopicTraffic {
   messagesIn = 0;
   bytesIn = 0;
-  /** To consumers. */
+  /** Bytes sent to consumers. */
   bytesOut = 0;
-  /** Of batches that are too large. */
+  /** Bytes of batches rejected as too large. */
   bytesRejected = 0;
-  /** Partitions in requests, as are the next three. */
+  /** This and the next three count once per partition in a request. */
   produceRequests = 0;
   produceFailures = 0;
   fetchRequests = 0;
   fetchFailures = 0;
 }
 
-/** The traffic of a broker: counted, never looked up, where records pass. */
+/** A broker's traffic counters. Partitions hold direct references to them, so the data path does no lookups. */
 export class BrokerTraffic {
   readonly all = new TopicTraffic();
   replicationBytesIn = 0;
@@ -23,7 +25,7 @@ export class BrokerTraffic {
   isrFailures = 0;
   readonly #topics = new Map<string, TopicTraffic>();
 
-  /** Topics with a replica here, or one that was. */
+  /** Topics that have, or had, a replica on this broker. */
   get topics(): ReadonlyMap<string, TopicTraffic> {
     return this.#topics;
   }
@@ -36,13 +38,13 @@ export class BrokerTraffic {
     return made;
   }
 
-  /** It has no replica here any more; `all` goes on. */
+  /** Drops the counters of a topic that no longer has a replica here. `all` is unaffected. */
   forget(name: string): void {
     this.#topics.delete(name);
   }
 }
 
-/** Where a partition counts: its topic's, and the broker's. */
+/** Counts a partition's traffic towards both its topic and the broker. */
 export class PartitionTraffic {
   readonly topic: TopicTraffic;
   readonly broker: BrokerTraffic;
@@ -65,7 +67,7 @@ export class PartitionTraffic {
     all.bytesIn += bytes;
   }
 
-  /** `bytes` is how much was too large; `failed` says that nobody expects such a refusal. */
+  /** `bytes` is the size of an oversized batch, or 0. `failed` marks an unexpected error. */
   refused(bytes: number, failed: boolean): void {
     const {
       topic,

@@ -1,7 +1,7 @@
 import { array, int16, int32, int8, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
-/** DeleteAcls has as many of them as one likes. */
+/** Shared with DeleteAcls, which takes a list of filters. */
 export const aclFilter = {
   resourceTypeFilter: int8("0+"),
   resourceNameFilter: string("0+", { nullable: "0+" }),

@@ -2,7 +2,7 @@ import { array, int16, int32, int64, list, message, string } from "../../../code
 import { api } from "../api.ts";
 import { brokerId, leaderEpoch } from "../ids.ts";
 
-/** One by one in older versions, by topic in newer ones. */
+/** Sent as a flat list in older versions and grouped by topic in newer ones. */
 const partitionState = {
   topicName: string("0-4", { default: "" }),
   partitionIndex: int32("0+"),

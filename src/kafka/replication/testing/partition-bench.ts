@@ -9,16 +9,16 @@ import type { IsrPort, IsrProposal, IsrSubject } from "../ports.ts";
 
 /** replica.lag.time.max.ms of the bench. */
 export const LAG_MS = 10_000;
-/** A batch of so many bytes is not written in the turn of its append. */
+/** A batch of this size is written asynchronously. */
 export const SLOW_BYTES = 100_000;
 
-/** For tests: partitions of broker 1 on a simulated machine, and what their leaders ask the controller for. */
+/** A test fixture: broker 1's partitions on a simulated machine, and the ISR changes they propose. */
 export class PartitionBench implements IsrPort {
   readonly world: World;
   readonly node: SimNode;
   readonly context: TestContext;
   readonly partitions = new Map<string, Partition>();
-  /** Not withdrawn and not decided. */
+  /** The pending proposals. */
   readonly proposed = new Map<IsrSubject, IsrProposal>();
   #zkVersion = 100;
 
@@ -28,7 +28,7 @@ export class PartitionBench implements IsrPort {
     this.context = testContext(this.node.host, options);
   }
 
-  /** With an empty log, in the place of one of the same name. */
+  /** Creates a partition with an empty log, replacing any with the same name. */
   create(topic = "t", index = 0, config: Partial<LogConfig> = {}): Partition {
     const { clock, log: logger } = this.node.host;
     const name = `${topic}-${index}`;
@@ -45,7 +45,7 @@ export class PartitionBench implements IsrPort {
     return partition;
   }
 
-  /** A partition that broker 1 leads in epoch 0, alone in sync unless told otherwise. */
+  /** Creates a partition led by broker 1 in epoch 0. By default the leader is the only in-sync replica. */
   led(leadership: Partial<Leadership> = {}, topic = "t", index = 0, config: Partial<LogConfig> = {}): Partition {
     const partition = this.create(topic, index, config);
     partition.become({ leader: 1, leaderEpoch: 0, isr: [1], replicas: [1, 2, 3], zkVersion: 0, ...leadership });
@@ -60,7 +60,7 @@ export class PartitionBench implements IsrPort {
     this.proposed.delete(subject);
   }
 
-  /** The controller agrees to what is proposed. */
+  /** Commits the pending proposal, as the controller would. */
   commit(partition: Partition): void {
     const proposal = this.proposed.get(partition);
     if (proposal === undefined) throw new Error("nothing is proposed");
@@ -86,14 +86,14 @@ export class PartitionBench implements IsrPort {
   }
 }
 
-/** Appends as a leader; the offset behind it. Written at once, but for `SLOW_BYTES`. */
+/** Appends as the leader and returns the next offset. The write is synchronous for batches below `SLOW_BYTES`. */
 export function append(partition: Partition, batch: TestBatch = {}): number {
   const appended = partition.append(testBatch(batch), { origin: "client", inSyncMin: 0 }, () => undefined);
   if (appended.kind === "refused") throw new Error(appended.message);
   return appended.lastOffset + 1;
 }
 
-/** A follower's session of one partition: its fetches are noted as sessions do it. */
+/** A follower's session for one partition, which records fetches the way `FollowerSessions` does. */
 export class FollowerClock {
   readonly clock: FetchClock = { ms: Number.NEGATIVE_INFINITY };
   readonly #bench: PartitionBench;
@@ -111,7 +111,7 @@ export class FollowerClock {
   }
 }
 
-/** An outcome, or that there is none yet. */
+/** A promise's value, or "waiting" until it resolves. */
 export class Outcome<T> {
   value: T | "waiting" = "waiting";
 

@@ -21,13 +21,13 @@ import {
 import { refused } from "../../records/validate.ts";
 import type { FollowedReplica, FollowerAppended, FollowerData, PartitionChange } from "../ports.ts";
 
-/** For tests: logs in memory with the real `LeaderEpochs`, the replicas that have them, and a leader that answers followers. */
+/** Test models: in-memory logs that use the real `LeaderEpochs`, replicas that own them, and a leader for followers. */
 
 export interface ModelBatch {
   readonly offset: number;
   readonly count: number;
   readonly epoch: number;
-  /** Tells it from every other batch ever written. */
+  /** Unique among all batches ever written. */
   readonly id: number;
 }
 
@@ -44,7 +44,7 @@ export class ModelLog {
   startOffset = 0;
   endOffset = 0;
   highWatermark = 0;
-  /** What a crash keeps. */
+  /** Records below this offset survive a crash. */
   writtenOffset = 0;
   readonly #epochs = new LeaderEpochs();
 
@@ -70,7 +70,7 @@ export class ModelLog {
     this.endOffset = batch.offset + batch.count;
   }
 
-  /** Drops batches whole, as a log does. */
+  /** Removes whole batches, like a real log. */
   truncateTo(offset: number): ModelBatch[] {
     const kept = this.batches.filter((batch) => batch.offset + batch.count <= offset);
     const dropped = this.batches.slice(kept.length);
@@ -108,17 +108,17 @@ export class ModelLog {
   }
 }
 
-/** A follower. `calls` says what was done to it. */
+/** A follower replica. `calls` records the operations on it. */
 export class ModelReplica implements FollowedReplica {
   readonly topic: string;
   readonly partition: number;
   readonly log: ModelLog;
   readonly calls: string[] = [];
-  /** The epoch in force. */
+  /** The current leader epoch. */
   epoch = 0;
   /** Writes and truncations wait for `finish`. */
   slow = false;
-  /** What the next append is refused with. */
+  /** The error that the next append returns. */
   refusal: ErrorCode | undefined;
   /** The next writes and truncations fail. */
   broken = false;
@@ -145,12 +145,12 @@ export class ModelReplica implements FollowedReplica {
     return this.#waiting.length;
   }
 
-  /** Ends writes and truncations that wait, in their order. */
+  /** Completes waiting writes and truncations in order. */
   finish(countMax = Infinity): void {
     for (const done of this.#waiting.splice(0, countMax)) done();
   }
 
-  /** The process died: what waits never ends. */
+  /** Simulates a crash: waiting operations never complete. */
   die(): void {
     this.#waiting = [];
     this.#watchers.clear();
@@ -175,7 +175,10 @@ export class ModelReplica implements FollowedReplica {
       const within = log.batches.length === 0 && last.offset + last.count > log.endOffset;
       return within
         ? { kind: "restart", at: first.offset }
-        : refused(ErrorCode.UNKNOWN_SERVER_ERROR, `${first.offset} lies below the end, ${log.endOffset}`);
+        : refused(
+            ErrorCode.UNKNOWN_SERVER_ERROR,
+            `offset ${first.offset} is below the log end offset ${log.endOffset}`,
+          );
     }
     for (const batch of batches) log.append(batch);
     log.setHighWatermark(data.highWatermark);
@@ -228,7 +231,7 @@ export class ModelReplica implements FollowedReplica {
   }
 }
 
-/** What a leader has of one partition. */
+/** A leader's state for one partition. */
 export interface ModelLed {
   readonly log: ModelLog;
   readonly epoch: number;
@@ -247,15 +250,17 @@ interface LeaderEntry {
   sentLogStart: number;
 }
 
-/** A leader of many partitions; answers at once. Source: KafkaApis.scala, FetchSession.scala, Partition.scala. */
+/**
+ * A leader of many partitions that responds immediately. Source: KafkaApis.scala, FetchSession.scala, Partition.scala.
+ */
 export class ModelLeader {
   readonly #find: (name: string) => ModelLed | ErrorCode;
   readonly #onFetch: (name: string, replicaId: number, fetchOffset: number) => void;
   readonly #sessions = new Map<number, LeaderSession>();
   #nextSessionId = 1;
-  /** Of those in a response, for each partition. */
+  /** The maximum number of batches per partition in a response. */
   batchesMax = 3;
-  /** False: sessions are refused. */
+  /** If false, no sessions are created. */
   slots = true;
 
   constructor(
@@ -266,7 +271,7 @@ export class ModelLeader {
     this.#onFetch = onFetch;
   }
 
-  /** As after a restart. */
+  /** Simulates a restart. */
   forgetSessions(): void {
     this.#sessions.clear();
   }
@@ -275,7 +280,7 @@ export class ModelLeader {
     return this.#sessions.size;
   }
 
-  /** Both ways over the wire. */
+  /** Encodes and decodes both the request and the response. */
   answer<A extends Api>(api: A, version: number, request: Input<A["request"]>): Decoded<A["response"]> {
     const received = overWire(api.request, version, request) as never;
     const { response } = api;
@@ -284,10 +289,10 @@ export class ModelLeader {
       return overWire(response, version, this.#offsets(received)) as Decoded<A["response"]>;
     if ((api as Api) === offsetForLeaderEpoch)
       return overWire(response, version, this.#epochs(received)) as Decoded<A["response"]>;
-    throw new OperationalError("EPROTO", `no follower asks ${api.name}`);
+    throw new OperationalError("EPROTO", `unexpected ${api.name} request from a follower`);
   }
 
-  /** Fencing, leadership. */
+  /** Applies the leadership and epoch checks. */
   #led(topic: string, partition: number, currentLeaderEpoch: number): ModelLed | ErrorCode {
     const led = this.#find(partitionName(topic, partition));
     if (typeof led === "number") return led;
@@ -399,11 +404,11 @@ function update({ entries }: LeaderSession, request: Decoded<typeof fetchRequest
   }
 }
 
-/** What the other side reads. */
+/** Round-trips a message through the wire format. */
 export function overWire<F extends Fields>(
   schema: Schema<F>,
   version: number,
   value: Input<Schema<F>>,
 ): Decoded<Schema<F>> {
-  return must(schema.decode(schema.encode(value, version), version), `a ${schema.name} that can be read`);
+  return must(schema.decode(schema.encode(value, version), version), `a decodable ${schema.name}`);
 }
