@@ -59,7 +59,7 @@ test("tries ApiVersions v3 first, then sends the common version", async () => {
 test("falls back to ApiVersions v0 when the broker responds to v3 with a v0 body", async () => {
   const world = new World({ seed: 3 });
   const [old, client] = [world.addNode("old"), world.addNode("client")];
-  const asked: number[] = [];
+  const requested: number[] = [];
   await world.settle(
     old.host.net.listen({ port: 9092 }, (connection) => {
       const decoder = new FrameDecoder({ frameBytesMax: 10_000 });
@@ -67,7 +67,7 @@ test("falls back to ApiVersions v0 when the broker responds to v3 with a v0 body
         data: (chunk) => {
           decoder.push(chunk, (frame) => {
             const version = frame.readInt16BE(2);
-            asked.push(version);
+            requested.push(version);
             const body = apiVersionsResponse.encode(
               version > 2
                 ? { errorCode: 35, apiKeys: [{ apiKey: 18, minVersion: 0, maxVersion: 2 }] }
@@ -93,7 +93,7 @@ test("falls back to ApiVersions v0 when the broker responds to v3 with a v0 body
       requestTimeoutMs: 1000,
     }),
   );
-  expect([asked, [...connection.served]]).toEqual([[3, 0], [[16, { first: 0, last: 1 }]]]);
+  expect([requested, [...connection.served]]).toEqual([[3, 0], [[16, { first: 0, last: 1 }]]]);
   connection.close();
   await world.run({ forMs: 100 });
   expect(client.resources.connections).toBe(0);

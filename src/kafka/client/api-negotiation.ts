@@ -8,7 +8,7 @@ import { apiVersions } from "../protocol/messages/api-versions.ts";
 import { BrokerConnection, type BrokerConnectionOptions } from "./broker-connection.ts";
 
 /** The versions that a broker supports, by API key. */
-export type ServedVersions = ReadonlyMap<number, VersionRange>;
+export type SupportedVersions = ReadonlyMap<number, VersionRange>;
 
 /** The caller's version limits, applied on top of the schema's and the broker's. */
 export interface VersionBounds {
@@ -25,7 +25,7 @@ export interface Answer<A extends Api> {
 /** The highest version that both sides support. Throws ERR_UNSUPPORTED_VERSION if there is none. */
 export function commonVersion(
   api: Pick<Api, "key" | "name" | "request">,
-  served: ServedVersions,
+  served: SupportedVersions,
   { first = 0, last = Infinity }: VersionBounds = {},
 ): number {
   const range = served.get(api.key);
@@ -45,10 +45,10 @@ export function commonVersion(
  * v3 responds in the v0 format, which fails to decode as v3 (KIP-511); the client then reconnects and uses v0.
  */
 export class NegotiatedConnection {
-  readonly served: ServedVersions;
+  readonly served: SupportedVersions;
   readonly #connection: BrokerConnection;
 
-  constructor(connection: BrokerConnection, served: ServedVersions) {
+  constructor(connection: BrokerConnection, served: SupportedVersions) {
     this.#connection = connection;
     this.served = served;
   }

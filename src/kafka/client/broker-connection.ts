@@ -22,7 +22,7 @@ export interface BrokerConnectionOptions {
   readonly lendsResponses?: boolean;
 }
 
-interface Waiting {
+interface InFlightRequest {
   readonly api: Api;
   readonly version: number;
   readonly correlationId: number;
@@ -40,7 +40,7 @@ export class BrokerConnection {
   readonly #options: BrokerConnectionOptions;
   readonly #connection: Connection;
   readonly #decoder: FrameDecoder;
-  readonly #waiting: Waiting[] = [];
+  readonly #inFlight: InFlightRequest[] = [];
   #correlationId = 0;
   #failure: Error | undefined;
 
@@ -97,7 +97,7 @@ export class BrokerConnection {
           ),
         );
       });
-      this.#waiting.push({ api, version, correlationId, timer, resolve, reject });
+      this.#inFlight.push({ api, version, correlationId, timer, resolve, reject });
       for (const chunk of chunks) this.#connection.write(chunk);
     });
   }
@@ -131,7 +131,7 @@ export class BrokerConnection {
   }
 
   #receive(chunk: Buffer): void {
-    const readable = this.#decoder.push(chunk, (frame) => this.#answer(frame));
+    const readable = this.#decoder.push(chunk, (frame) => this.#onFrame(frame));
     if (!readable)
       this.#end(
         new OperationalError(
@@ -141,10 +141,10 @@ export class BrokerConnection {
       );
   }
 
-  #answer(frame: Buffer): void {
-    const waiting = this.#waiting.shift();
+  #onFrame(frame: Buffer): void {
+    const waiting = this.#inFlight.shift();
     if (waiting === undefined) {
-      this.#outOfStep("a response with no request in flight");
+      this.#protocolError("a response with no request in flight");
       return;
     }
     waiting.timer.cancel();
@@ -160,10 +160,10 @@ export class BrokerConnection {
     const what = reader.bad
       ? `a malformed ${waiting.api.name} response`
       : `a response with correlation ID ${header.correlationId} instead of ${waiting.correlationId}`;
-    waiting.reject(this.#outOfStep(what));
+    waiting.reject(this.#protocolError(what));
   }
 
-  #outOfStep(what: string): Error {
+  #protocolError(what: string): Error {
     const error = new OperationalError("EPROTO", `${this.#options.host}:${this.#options.port} sent ${what}`);
     this.#end(error);
     return error;
@@ -173,7 +173,7 @@ export class BrokerConnection {
     if (this.#failure !== undefined) return;
     this.#failure = error;
     this.#connection.destroy();
-    for (const waiting of this.#waiting.splice(0)) {
+    for (const waiting of this.#inFlight.splice(0)) {
       waiting.timer.cancel();
       waiting.reject(error);
     }

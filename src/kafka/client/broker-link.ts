@@ -29,11 +29,11 @@ export class BrokerLink {
   close(): void {
     this.#closed = true;
     this.#connection?.close();
-    this.#abandon?.(closedHere());
+    this.#abandon?.(closedError());
   }
 
   async #connect(): Promise<BrokerConnection> {
-    if (this.#closed) throw closedHere();
+    if (this.#closed) throw closedError();
     if (this.#connection?.closed === false) return this.#connection;
     this.#connecting ??= this.#open().finally(() => {
       this.#connecting = undefined;
@@ -55,6 +55,6 @@ export class BrokerLink {
   }
 }
 
-function closedHere(): OperationalError {
+function closedError(): OperationalError {
   return new OperationalError("ECONNABORTED", "the broker link was closed locally");
 }

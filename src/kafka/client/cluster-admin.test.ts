@@ -42,9 +42,9 @@ test("lists sorted topics and partitions with reassignments, and internal topics
         ],
       }) as never,
   );
-  const told = await cluster.world.settle(admin.topics({ internal: false }));
+  const described = await cluster.world.settle(admin.topics({ internal: false }));
   expect(
-    told.map(({ name, partitions }) => [
+    described.map(({ name, partitions }) => [
       name,
       partitions.map(({ index, leader, adding, removing }) => [index, leader, adding, removing]),
     ]),
@@ -249,7 +249,7 @@ test("sends broker config requests to that broker and others to any, and names c
         .toReversed(),
     };
   });
-  const told = await cluster.world.settle(
+  const described = await cluster.world.settle(
     admin.describeConfigs(
       [
         { type: "broker", name: "3" },
@@ -260,13 +260,13 @@ test("sends broker config requests to that broker and others to any, and names c
       { synonyms: true },
     ),
   );
-  expect(told.map(({ resource, code, message }) => [resource.type, resource.name, code, message])).toEqual([
+  expect(described.map(({ resource, code, message }) => [resource.type, resource.name, code, message])).toEqual([
     ["broker", "3", 0, null],
     ["topic", "t", 0, null],
     ["broker", "", 0, null],
     ["broker-logger", "2", 0, null],
   ]);
-  expect(told[0]?.entries).toEqual([
+  expect(described[0]?.entries).toEqual([
     {
       name: "k",
       value: "1",

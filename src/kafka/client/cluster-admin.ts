@@ -13,7 +13,7 @@ import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-
 import { listPartitionReassignments } from "../protocol/messages/list-partition-reassignments.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
 import { refusal, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
-import { partitionOffsets, type OffsetOptions, type OffsetPlace, type PartitionEnd } from "./partition-offsets.ts";
+import { partitionOffsets, type OffsetOptions, type OffsetPlace, type OffsetResult } from "./partition-offsets.ts";
 
 export interface ClusterDescription {
   /** Null if the broker does not report one. */
@@ -174,7 +174,7 @@ export class ClusterAdmin {
             replicaNodes: replicas,
             isrNodes: isr,
           }): PartitionDescription => {
-            const { adding, removing } = reassigned.get(`${name}-${index}`) ?? STAYS;
+            const { adding, removing } = reassigned.get(`${name}-${index}`) ?? NO_REASSIGNMENT;
             return { index, leader, replicas, isr, adding, removing };
           },
         );
@@ -205,7 +205,7 @@ export class ClusterAdmin {
       })),
       configs: [...(topic.configs ?? [])].map(([key, value]) => ({ name: key, value })),
     };
-    const [result] = await this.#asController(
+    const [result] = await this.#sendToController(
       createTopics,
       () => ({ topics: [wanted], timeoutMs: this.#timeoutMs, validateOnly }),
       ({ topics }) => topics,
@@ -216,7 +216,7 @@ export class ClusterAdmin {
 
   /** Returns the results keyed by topic name. */
   async deleteTopics(names: readonly string[]): Promise<ReadonlyMap<string, Outcome>> {
-    const results = await this.#asController(
+    const results = await this.#sendToController(
       deleteTopics,
       (version) => ({
         ...(version >= TOPIC_STATES_FROM
@@ -234,7 +234,7 @@ export class ClusterAdmin {
     { validateOnly = false }: { readonly validateOnly?: boolean } = {},
   ): Promise<Outcome> {
     const assignments = assignment?.map((brokerIds) => ({ brokerIds: brokerIds.map(toBrokerId) })) ?? null;
-    const [result] = await this.#asController(
+    const [result] = await this.#sendToController(
       createPartitions,
       () => ({ topics: [{ name: topic, count, assignments }], timeoutMs: this.#timeoutMs, validateOnly }),
       ({ results }) => results,
@@ -249,14 +249,14 @@ export class ClusterAdmin {
   ): Promise<ConfigAnswer[]> {
     const perBroker = new Map<number | "any", ConfigResource[]>();
     for (const resource of resources) {
-      const asked = perBroker.get(responsible(resource)) ?? [];
-      perBroker.set(responsible(resource), asked);
-      asked.push(resource);
+      const requested = perBroker.get(brokerFor(resource)) ?? [];
+      perBroker.set(brokerFor(resource), requested);
+      requested.push(resource);
     }
-    const answers = new Map<ConfigResource, ConfigAnswer>();
+    const described = new Map<ConfigResource, ConfigAnswer>();
     await Promise.all(
-      [...perBroker].map(async ([to, asked]) => {
-        const wanted = asked.map(({ type, name }) => ({
+      [...perBroker].map(async ([to, requested]) => {
+        const wanted = requested.map(({ type, name }) => ({
           resourceType: RESOURCE_TYPES[type],
           resourceName: name,
           configurationKeys: null,
@@ -269,15 +269,15 @@ export class ClusterAdmin {
             { versions: { first: SOURCES_FROM } },
           ),
         );
-        for (const resource of asked) {
-          const told = must(
+        for (const resource of requested) {
+          const result = must(
             response.results.find(
               ({ resourceType, resourceName }) =>
                 resourceType === RESOURCE_TYPES[resource.type] && resourceName === resource.name,
             ),
             `the config of ${resource.type} ${resource.name}`,
           );
-          const entries = told.configs.map((entry): DescribedConfig => ({
+          const entries = result.configs.map((entry): DescribedConfig => ({
             name: entry.name,
             value: entry.value,
             source: sourceName(entry.configSource),
@@ -285,11 +285,13 @@ export class ClusterAdmin {
             sensitive: entry.isSensitive,
             synonyms: entry.synonyms.map(({ name, value, source }) => ({ name, value, source: sourceName(source) })),
           }));
-          answers.set(resource, { resource, ...outcomeOf(told), entries });
+          described.set(resource, { resource, ...outcomeOf(result), entries });
         }
       }),
     );
-    return resources.map((resource) => must(answers.get(resource), `the config of ${resource.type} ${resource.name}`));
+    return resources.map((resource) =>
+      must(described.get(resource), `the config of ${resource.type} ${resource.name}`),
+    );
   }
 
   /** Applies all of the changes or none. */
@@ -304,7 +306,7 @@ export class ClusterAdmin {
       value: change.kind === "delete" ? null : change.value,
     }));
     const { response } = await this.#client.retry({ again: () => false }, () =>
-      this.#client.send(responsible(resource), incrementalAlterConfigs, () => ({
+      this.#client.send(brokerFor(resource), incrementalAlterConfigs, () => ({
         resources: [{ resourceType: RESOURCE_TYPES[resource.type], resourceName: resource.name, configs }],
         validateOnly,
       })),
@@ -317,7 +319,7 @@ export class ClusterAdmin {
     partitions: readonly TopicPartition[],
     at: OffsetPlace,
     options: OffsetOptions = {},
-  ): Promise<PartitionEnd[]> {
+  ): Promise<OffsetResult[]> {
     return partitionOffsets(
       this.#client,
       partitions.map(({ topic, partition }) => ({ topic, partition, at })),
@@ -331,7 +333,7 @@ export class ClusterAdmin {
     try {
       const { response } = await client.retry(
         {
-          again: (answer) => answer.response.errorCode === ErrorCode.NOT_CONTROLLER,
+          again: (reply) => reply.response.errorCode === ErrorCode.NOT_CONTROLLER,
           onAgain: () => client.forgetController(),
         },
         () =>
@@ -357,7 +359,7 @@ export class ClusterAdmin {
   }
 
   /** Sends a request to the controller, and retries if a former controller returns NOT_CONTROLLER for the topics. */
-  async #asController<A extends Api, R extends { readonly errorCode: number }>(
+  async #sendToController<A extends Api, R extends { readonly errorCode: number }>(
     api: A,
     request: (version: number) => Input<A["request"]>,
     resultsOf: (response: Decoded<A["response"]>) => readonly R[],
@@ -385,10 +387,10 @@ interface Reassignment {
   readonly removing: readonly number[];
 }
 
-const STAYS: Reassignment = { adding: [], removing: [] };
+const NO_REASSIGNMENT: Reassignment = { adding: [], removing: [] };
 
 /** The broker to send to: a broker's own config is known only to that broker. */
-function responsible({ type, name }: ConfigResource): number | "any" {
+function brokerFor({ type, name }: ConfigResource): number | "any" {
   return type === "topic" || name === "" ? "any" : Number(name);
 }
 

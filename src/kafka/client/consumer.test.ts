@@ -11,7 +11,7 @@ import {
   type ConsumedRecord,
   type ConsumerOptions,
   type ConsumerSource,
-  type GroupChoice,
+  type GroupSource,
 } from "./consumer.ts";
 import { GroupAdmin } from "./group-admin.ts";
 import type { KafkaClient } from "./kafka-client.ts";
@@ -236,12 +236,12 @@ test("resumes from the divergence point after records are lost in a leader chang
   const { cluster, logs, fetched, poll } = await stage(all);
   logs[0]?.values.push("a", "b", "c");
   expect(await poll()).toHaveLength(3);
-  let told = false;
+  let reported = false;
   cluster.on(1, fetch, ({ topics: [topic] }) => {
     const { fetchOffset = 0, lastFetchedEpoch = -1 } = topic?.partitions[0] ?? {};
     fetched.push({ broker: 1, offsets: [fetchOffset], lastFetchedEpoch });
-    const diverging = !told;
-    told = true;
+    const diverging = !reported;
+    reported = true;
     const records = diverging
       ? []
       : [
@@ -301,7 +301,7 @@ const producing: ProducerOptions = {
   idempotent: true,
 };
 
-const group = (groupId: string, more: Partial<GroupChoice> = {}): GroupChoice => ({
+const group = (groupId: string, more: Partial<GroupSource> = {}): GroupSource => ({
   kind: "group",
   groupId,
   topics: ["t"],
@@ -420,7 +420,7 @@ test("simulated brokers: members share a topic and take over from one that leave
   const brokers = await SimulatedBrokers.start(1);
   const client = brokers.client();
   await brokers.world.settle(write(client, ["x"]));
-  const make = (more: Partial<GroupChoice> = {}) =>
+  const make = (more: Partial<GroupSource> = {}) =>
     new Consumer(brokers.client(), { ...defaults, source: group("g", { autoCommitMs: 500, ...more }) });
   const [one, two] = [make(), make({ pollIntervalMsMax: 3000 })];
   const poll = async (...consumers: readonly Consumer[]): Promise<void> => {

@@ -14,14 +14,14 @@ import { partitionOffsets, type OffsetPlace } from "./partition-offsets.ts";
 
 export type { ConsumedRecord } from "./fetched-batches.ts";
 
-export interface TopicChoice {
+export interface TopicSelection {
   /** Topic names, or a pattern that must match the whole name. */
   readonly topics: readonly string[] | RegExp;
   /** Whether a pattern also matches internal topics. */
   readonly internal?: boolean;
 }
 
-export interface GroupChoice extends TopicChoice {
+export interface GroupSource extends TopicSelection {
   readonly kind: "group";
   readonly groupId: string;
   readonly instanceId?: string | undefined;
@@ -39,8 +39,8 @@ export type ConsumerSource =
       readonly kind: "partitions";
       readonly partitions: readonly (TopicPartition & { readonly offset?: number | "earliest" | "latest" })[];
     }
-  | ({ readonly kind: "topics" } & TopicChoice)
-  | GroupChoice;
+  | ({ readonly kind: "topics" } & TopicSelection)
+  | GroupSource;
 
 export interface ConsumerOptions {
   readonly source: ConsumerSource;
@@ -60,7 +60,7 @@ export interface ConsumerOptions {
 }
 
 /** The state of a partition while it is assigned. */
-interface Reading extends TopicPartition {
+interface PartitionState extends TopicPartition {
   /** Undefined until the start offset is resolved. */
   position: number | undefined;
   /** The leader epoch of the last record read; -1 if unknown. */
@@ -68,7 +68,7 @@ interface Reading extends TopicPartition {
   /** Where to start. "committed" means the group's committed offset. */
   start: OffsetPlace | "committed" | "none";
   /** The cached leader is stale; fetching pauses until metadata is refreshed. */
-  doubted: boolean;
+  leaderStale: boolean;
   fetching: boolean;
   buffered: readonly ConsumedRecord[];
 }
@@ -80,7 +80,7 @@ interface Consumed extends TopicPartition {
 
 const RETRY_MS = 100;
 /** How often a waiting poll checks for time-based work. */
-const LOOK_AFTER_MS = 1000;
+const CHECK_INTERVAL_MS = 1000;
 /** Needs v2 record batches, and validates positions by leader epoch (KIP-595). Later versions use topic IDs. */
 const FETCH_VERSIONS = { first: 4, last: 12 } as const;
 const CHANNEL = "fetch";
@@ -100,7 +100,7 @@ export class Consumer {
   readonly #client: KafkaClient;
   readonly #options: ConsumerOptions;
   readonly #member: GroupMember | undefined;
-  readonly #readings = new Map<string, Reading>();
+  readonly #partitions = new Map<string, PartitionState>();
   readonly #consumed = new Map<string, Consumed>();
   readonly #tasks: TaskGroup;
   /** The kinds of task that are running or backing off. */
@@ -113,7 +113,7 @@ export class Consumer {
   #assignment: Assignment | undefined;
   #mustJoin = true;
   /** When the next metadata refresh is due; undefined before the first one. */
-  #learnAtMs: number | undefined;
+  #refreshAtMs: number | undefined;
   #polling = false;
   #heartbeatMs = 0;
   #committedMs = 0;
@@ -142,13 +142,13 @@ export class Consumer {
 
   /** The currently assigned partitions. */
   get assignment(): readonly TopicPartition[] {
-    return [...this.#readings.values()].map(({ topic, partition }) => ({ topic, partition }));
+    return [...this.#partitions.values()].map(({ topic, partition }) => ({ topic, partition }));
   }
 
   /** The next offset to be returned; undefined if it is not yet known or the partition is not assigned. */
   position({ topic, partition }: TopicPartition): number | undefined {
-    const reading = this.#readings.get(`${topic}-${partition}`);
-    return reading?.buffered[0]?.offset ?? reading?.position;
+    const state = this.#partitions.get(`${topic}-${partition}`);
+    return state?.buffered[0]?.offset ?? state?.position;
   }
 
   /**
@@ -172,7 +172,7 @@ export class Consumer {
         }
         const leftMs = untilMs - clock.monotonicMs();
         if (leftMs <= 0) return [];
-        await this.#woken(Math.min(leftMs, LOOK_AFTER_MS));
+        await this.#sleep(Math.min(leftMs, CHECK_INTERVAL_MS));
       }
     } finally {
       this.#polling = false;
@@ -184,7 +184,7 @@ export class Consumer {
   consumed({ topic, partition, offset, leaderEpoch }: ConsumedRecord): void {
     const name = `${topic}-${partition}`;
     // Ignore a partition that has been revoked since: it belongs to another member now.
-    if (this.#readings.has(name)) this.#consumed.set(name, { topic, partition, offset: offset + 1, leaderEpoch });
+    if (this.#partitions.has(name)) this.#consumed.set(name, { topic, partition, offset: offset + 1, leaderEpoch });
   }
 
   /** Commits the consumed offsets; does nothing without a group. Rejects like GroupMember.commit. */
@@ -221,14 +221,14 @@ export class Consumer {
   #advance(): void {
     const { source } = this.#options;
     const nowMs = this.#client.host.clock.monotonicMs();
-    if (nowMs >= (this.#learnAtMs ?? nowMs)) this.#run("learn", () => this.#learn());
+    if (nowMs >= (this.#refreshAtMs ?? nowMs)) this.#run("metadata", () => this.#refreshMetadata());
     if (source.kind === "group") this.#advanceGroup(source, nowMs);
-    const lost = [...this.#readings.values()].filter(({ position }) => position === undefined);
-    if (lost.length > 0) this.#run("begin", () => this.#begin(lost));
+    const unpositioned = [...this.#partitions.values()].filter(({ position }) => position === undefined);
+    if (unpositioned.length > 0) this.#run("positions", () => this.#resolvePositions(unpositioned));
     this.#fetchAll();
   }
 
-  #advanceGroup({ heartbeatMs, autoCommitMs, pollIntervalMsMax }: GroupChoice, nowMs: number): void {
+  #advanceGroup({ heartbeatMs, autoCommitMs, pollIntervalMsMax }: GroupSource, nowMs: number): void {
     const member = must(this.#member, "member");
     if (this.#mustJoin && this.#polling && this.#topics.length > 0) this.#run("join", () => this.#join(member));
     if (this.#assignment === undefined || member.generation < 0 || this.#busy.has("join")) return;
@@ -238,7 +238,7 @@ export class Consumer {
     this.#heartbeatMs = nowMs;
     this.#run("heartbeat", async () => {
       if (!this.#polling && nowMs - this.#polledMs >= pollIntervalMsMax) {
-        this.#giveUp();
+        this.#revokeAll();
         await member.leave();
       } else if ((await member.heartbeat()) === "rejoin") this.#mustJoin = true;
     });
@@ -252,9 +252,9 @@ export class Consumer {
     this.#after(source.heartbeatMs, () => this.#tick());
   }
 
-  #giveUp(): void {
+  #revokeAll(): void {
     this.#mustJoin = true;
-    this.#readings.clear();
+    this.#partitions.clear();
     this.#consumed.clear();
     this.#assignment = undefined;
   }
@@ -274,7 +274,7 @@ export class Consumer {
       } catch (error) {
         if (errorCode(error) === undefined) throw error;
         if (this.#closed) return;
-        if (this.#client.isPassing(error) && isRepairable(error)) {
+        if (this.#client.isPassing(error) && isRecoverable(error)) {
           this.#options.onTrouble?.(toError(error));
           this.#after(RETRY_MS, free);
         } else {
@@ -295,12 +295,12 @@ export class Consumer {
   }
 
   /** Refreshes the topics and their partition leaders. */
-  async #learn(): Promise<void> {
+  async #refreshMetadata(): Promise<void> {
     const { source, createTopics: create = false, metadataMaxAgeMs } = this.#options;
     const nowMs = this.#client.host.clock.monotonicMs();
-    const first = this.#learnAtMs === undefined;
+    const first = this.#refreshAtMs === undefined;
     // Only clear flags set before this request: a later one may mean that this response is stale too.
-    const doubted = [...this.#readings.values()].filter((reading) => reading.doubted);
+    const leaderStale = [...this.#partitions.values()].filter((state) => state.leaderStale);
     if (source.kind === "partitions") {
       const topics = [...new Set(source.partitions.map(({ topic }) => topic))];
       await this.#client.metadata(topics, { create });
@@ -312,16 +312,16 @@ export class Consumer {
         this.#options.onTrouble?.(
           refusal(`cannot read ${missing.topic}-${missing.partition}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
         );
-      for (const reading of doubted) reading.doubted = false;
+      for (const state of leaderStale) state.leaderStale = false;
     } else {
       const { topics: wanted, internal = false } = source;
-      const { topics: told } =
+      const { topics: results } =
         wanted instanceof RegExp ? await this.#client.metadata(null) : await this.#client.metadata(wanted, { create });
       const whole = wanted instanceof RegExp ? new RegExp(`^(?:${wanted.source})$`, wanted.flags) : undefined;
       const chosen =
         whole === undefined
-          ? told
-          : told.filter(({ name, isInternal }) => name !== null && (internal || !isInternal) && whole.test(name));
+          ? results
+          : results.filter(({ name, isInternal }) => name !== null && (internal || !isInternal) && whole.test(name));
       const refused = chosen.find(
         ({ errorCode: code }) =>
           code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION,
@@ -335,37 +335,37 @@ export class Consumer {
           first,
         );
       else this.#subscribe(names);
-      for (const reading of doubted) reading.doubted = false;
+      for (const state of leaderStale) state.leaderStale = false;
       if (missing !== undefined) {
         // Retry soon, and keep consuming the topics that exist.
         this.#options.onTrouble?.(refusal(`cannot read topic ${missing.name ?? ""}`, missing.errorCode));
-        this.#learnAtMs = nowMs + Math.min(metadataMaxAgeMs, LOOK_AFTER_MS);
+        this.#refreshAtMs = nowMs + Math.min(metadataMaxAgeMs, CHECK_INTERVAL_MS);
         return;
       }
     }
-    this.#learnAtMs = nowMs + metadataMaxAgeMs;
+    this.#refreshAtMs = nowMs + metadataMaxAgeMs;
   }
 
   /** Partitions that appear later are read from the beginning, since all their records are new. */
   #assignAll(topics: readonly string[], first: boolean): void {
     for (const topic of topics) {
       for (const partition of this.#client.partitionsOf(topic)) {
-        if (!this.#readings.has(`${topic}-${partition}`))
+        if (!this.#partitions.has(`${topic}-${partition}`))
           this.#assign({ topic, partition }, first ? this.#options.reset : "earliest");
       }
     }
   }
 
-  #assign({ topic, partition }: TopicPartition, start: Reading["start"]): void {
+  #assign({ topic, partition }: TopicPartition, start: PartitionState["start"]): void {
     // Here a number is an offset, not a timestamp, so it needs no lookup.
     const position = typeof start === "number" ? start : undefined;
-    this.#readings.set(`${topic}-${partition}`, {
+    this.#partitions.set(`${topic}-${partition}`, {
       topic,
       partition,
       position,
       leaderEpoch: -1,
       start: position === undefined ? start : this.#options.reset,
-      doubted: false,
+      leaderStale: false,
       fetching: false,
       buffered: [],
     });
@@ -393,7 +393,7 @@ export class Consumer {
     // Try to commit before the partitions are reassigned.
     if (source.kind === "group" && source.autoCommitMs !== undefined && this.#assignment !== undefined)
       await this.#attempt(() => this.commit());
-    this.#giveUp();
+    this.#revokeAll();
     const topics = this.#topics;
     const assignment = await member.join();
     if (this.#closed) return this.#attempt(() => member.leave());
@@ -408,23 +408,23 @@ export class Consumer {
   }
 
   /** Resolves the start offsets of partitions that have no position. */
-  async #begin(lost: readonly Reading[]): Promise<void> {
-    const byGroup = lost.filter(({ start }) => start === "committed");
+  async #resolvePositions(unpositioned: readonly PartitionState[]): Promise<void> {
+    const byGroup = unpositioned.filter(({ start }) => start === "committed");
     if (byGroup.length > 0) {
       const committed = await must(this.#member, "member").committed(byGroup);
       for (const { topic, partition, offset, leaderEpoch } of committed) {
-        const reading = byGroup.find((other) => other.topic === topic && other.partition === partition);
-        if (reading === undefined) continue;
-        if (offset < 0) reading.start = this.#options.reset;
-        else [reading.position, reading.leaderEpoch] = [offset, leaderEpoch];
+        const state = byGroup.find((other) => other.topic === topic && other.partition === partition);
+        if (state === undefined) continue;
+        if (offset < 0) state.start = this.#options.reset;
+        else [state.position, state.leaderEpoch] = [offset, leaderEpoch];
       }
     }
-    const places = lost.flatMap((reading) =>
-      reading.position === undefined && (reading.start === "earliest" || reading.start === "latest")
-        ? [{ reading, at: reading.start }]
+    const places = unpositioned.flatMap((state) =>
+      state.position === undefined && (state.start === "earliest" || state.start === "latest")
+        ? [{ state, at: state.start }]
         : [],
     );
-    const orphan = lost.find(({ position, start }) => position === undefined && start === "none");
+    const orphan = unpositioned.find(({ position, start }) => position === undefined && start === "none");
     if (orphan !== undefined)
       throw new OperationalError(
         "ERR_NO_OFFSET",
@@ -433,12 +433,12 @@ export class Consumer {
       );
     const ends = await partitionOffsets(
       this.#client,
-      places.map(({ reading: { topic, partition }, at }) => ({ topic, partition, at })),
+      places.map(({ state: { topic, partition }, at }) => ({ topic, partition, at })),
       { readCommitted: this.#options.readCommitted, retryTimeoutMs: 0 },
     );
     for (const [index, { code, offset }] of ends.entries()) {
-      const { reading } = must(places[index], "reading");
-      if (code === ErrorCode.NONE) [reading.position, reading.leaderEpoch] = [offset, -1];
+      const { state } = must(places[index], "partition state");
+      if (code === ErrorCode.NONE) [state.position, state.leaderEpoch] = [offset, -1];
     }
     const failed = ends.find(({ code }) => code !== ErrorCode.NONE);
     if (failed !== undefined)
@@ -450,24 +450,24 @@ export class Consumer {
    * drained partitions would delay the next fetch for the others.
    */
   #fetchAll(): void {
-    const perLeader = new Map<number, Reading[]>();
+    const perLeader = new Map<number, PartitionState[]>();
     const full = new Set<number>();
-    for (const reading of this.#readings.values()) {
-      const leader = this.#client.partition(reading)?.leader ?? -1;
-      if (reading.buffered.length > 0) full.add(leader);
-      else if (reading.position !== undefined && !reading.fetching && !reading.doubted) {
-        const readings = perLeader.get(leader) ?? [];
-        perLeader.set(leader, readings);
-        readings.push(reading);
+    for (const state of this.#partitions.values()) {
+      const leader = this.#client.partition(state)?.leader ?? -1;
+      if (state.buffered.length > 0) full.add(leader);
+      else if (state.position !== undefined && !state.fetching && !state.leaderStale) {
+        const states = perLeader.get(leader) ?? [];
+        perLeader.set(leader, states);
+        states.push(state);
       }
     }
-    for (const [leader, readings] of perLeader) {
-      if (leader < 0) this.#doubt(readings);
-      else if (!full.has(leader)) this.#run(`fetch ${leader}`, () => this.#fetch(leader, readings));
+    for (const [leader, states] of perLeader) {
+      if (leader < 0) this.#markLeadersStale(states);
+      else if (!full.has(leader)) this.#run(`fetch ${leader}`, () => this.#fetch(leader, states));
     }
   }
 
-  async #fetch(leader: number, readings: readonly Reading[]): Promise<void> {
+  async #fetch(leader: number, states: readonly PartitionState[]): Promise<void> {
     const {
       readCommitted,
       fetchBytesMin: minBytes,
@@ -475,19 +475,19 @@ export class Consumer {
       fetchWaitMs: maxWaitMs,
       partitionBytesMax,
     } = this.#options;
-    const asked = readings.map((reading) => ({
-      reading,
-      topic: reading.topic,
-      partition: reading.partition,
-      position: must(reading.position, "position"),
+    const requested = states.map((state) => ({
+      state,
+      topic: state.topic,
+      partition: state.partition,
+      position: must(state.position, "position"),
     }));
-    for (const { reading } of asked) reading.fetching = true;
+    for (const { state } of requested) state.fetching = true;
     try {
-      const topics = perTopic(asked, ({ reading, topic, partition, position }) => ({
+      const topics = perTopic(requested, ({ state, topic, partition, position }) => ({
         partition,
         currentLeaderEpoch: this.#client.partition({ topic, partition })?.leaderEpoch ?? -1,
         fetchOffset: position,
-        lastFetchedEpoch: reading.leaderEpoch,
+        lastFetchedEpoch: state.leaderEpoch,
         partitionMaxBytes: partitionBytesMax,
       })).map(({ name: topic, partitions }) => ({ topic, partitions }));
       const request = {
@@ -505,32 +505,32 @@ export class Consumer {
       });
       if (response.errorCode !== ErrorCode.NONE)
         throw refusal(`failed to fetch from broker ${leader}`, response.errorCode);
-      const told = new Map(
+      const results = new Map(
         response.responses.flatMap(({ topic, partitions }) =>
           partitions.map((partition) => [`${topic}-${partition.partitionIndex}`, partition] as const),
         ),
       );
-      for (const { reading, position } of asked) {
-        const answer = told.get(`${reading.topic}-${reading.partition}`);
+      for (const { state, position } of requested) {
+        const result = results.get(`${state.topic}-${state.partition}`);
         // Skip partitions that were revoked or repositioned during the fetch.
         if (
-          answer !== undefined &&
-          this.#readings.get(`${reading.topic}-${reading.partition}`) === reading &&
-          reading.position === position
+          result !== undefined &&
+          this.#partitions.get(`${state.topic}-${state.partition}`) === state &&
+          state.position === position
         )
-          this.#receive(reading, position, answer);
+          this.#receive(state, position, result);
       }
     } catch (error) {
-      this.#doubt(readings);
+      this.#markLeadersStale(states);
       throw error;
     } finally {
-      for (const { reading } of asked) reading.fetching = false;
+      for (const { state } of requested) state.fetching = false;
     }
   }
 
-  #receive(reading: Reading, position: number, answer: FetchedPartition): void {
-    const name = `${reading.topic}-${reading.partition}`;
-    const { errorCode: code, divergingEpoch } = answer;
+  #receive(state: PartitionState, position: number, result: FetchedPartition): void {
+    const name = `${state.topic}-${state.partition}`;
+    const { errorCode: code, divergingEpoch } = result;
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE) {
       if (this.#options.reset === "none")
         throw new OperationalError(
@@ -543,26 +543,26 @@ export class Consumer {
           `offset ${position} of ${name} is out of range: resetting to the ${this.#options.reset} offset`,
         ),
       );
-      [reading.position, reading.start] = [undefined, this.#options.reset];
+      [state.position, state.start] = [undefined, this.#options.reset];
     } else if (isLeaderMoving(code)) {
-      this.#doubt([reading]);
+      this.#markLeadersStale([state]);
     } else if (code !== ErrorCode.NONE) {
       throw refusal(`failed to fetch ${name} at offset ${position}`, code);
     } else if (divergingEpoch.endOffset >= 0) {
       // Records already read were lost in a leader change; resume from where the logs diverge.
-      [reading.position, reading.leaderEpoch] = [Math.min(position, divergingEpoch.endOffset), divergingEpoch.epoch];
+      [state.position, state.leaderEpoch] = [Math.min(position, divergingEpoch.endOffset), divergingEpoch.epoch];
     } else {
-      const aborted = this.#options.readCommitted ? (answer.abortedTransactions ?? []) : undefined;
-      const bytes = answer.records ?? [];
+      const aborted = this.#options.readCommitted ? (result.abortedTransactions ?? []) : undefined;
+      const bytes = result.records ?? [];
       const { records, next, leaderEpoch, problem } = readFetched({
-        ...reading,
+        ...state,
         bytes: bytes.length === 1 ? must(bytes[0], "bytes") : Buffer.concat(bytes),
         from: position,
         aborted,
       });
-      reading.position = next;
-      reading.leaderEpoch = leaderEpoch ?? reading.leaderEpoch;
-      reading.buffered = records;
+      state.position = next;
+      state.leaderEpoch = leaderEpoch ?? state.leaderEpoch;
+      state.buffered = records;
       if (problem !== undefined && records.length === 0)
         throw new OperationalError("CORRUPT_MESSAGE", `${name}: ${problem}`);
     }
@@ -570,30 +570,30 @@ export class Consumer {
 
   /** Takes one partition's buffered records and moves that partition to the back of the queue. */
   #take(): readonly ConsumedRecord[] {
-    for (const [name, reading] of this.#readings) {
-      if (reading.buffered.length === 0) continue;
-      const { buffered } = reading;
-      reading.buffered = [];
-      this.#readings.delete(name);
-      this.#readings.set(name, reading);
+    for (const [name, state] of this.#partitions) {
+      if (state.buffered.length === 0) continue;
+      const { buffered } = state;
+      state.buffered = [];
+      this.#partitions.delete(name);
+      this.#partitions.set(name, state);
       return buffered;
     }
     return [];
   }
 
   /** Schedules a metadata refresh after a backoff. */
-  #doubt(readings: readonly Reading[]): void {
-    for (const reading of readings) reading.doubted = true;
-    if (this.#busy.has("doubt")) return;
-    this.#busy.add("doubt");
+  #markLeadersStale(states: readonly PartitionState[]): void {
+    for (const state of states) state.leaderStale = true;
+    if (this.#busy.has("stale leaders")) return;
+    this.#busy.add("stale leaders");
     this.#after(RETRY_MS, () => {
-      this.#busy.delete("doubt");
-      if (this.#learnAtMs !== undefined) this.#learnAtMs = -Infinity;
+      this.#busy.delete("stale leaders");
+      if (this.#refreshAtMs !== undefined) this.#refreshAtMs = -Infinity;
       this.#wake?.();
     });
   }
 
-  #woken(withinMs: number): Promise<void> {
+  #sleep(withinMs: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#client.host.timers.after(withinMs, () => this.#wake?.());
       this.#wake = () => {
@@ -617,7 +617,7 @@ export class Consumer {
 type FetchedPartition = Decoded<typeof fetch.response>["responses"][number]["partitions"][number];
 
 /** Error codes that retrying cannot fix. */
-const LASTING: ReadonlySet<string> = new Set([
+const FATAL: ReadonlySet<string> = new Set([
   "TOPIC_AUTHORIZATION_FAILED",
   "GROUP_AUTHORIZATION_FAILED",
   "CLUSTER_AUTHORIZATION_FAILED",
@@ -634,6 +634,6 @@ const LASTING: ReadonlySet<string> = new Set([
   "ERR_NO_OFFSET",
 ]);
 
-function isRepairable(error: unknown): boolean {
-  return !LASTING.has(errorCode(error) ?? "");
+function isRecoverable(error: unknown): boolean {
+  return !FATAL.has(errorCode(error) ?? "");
 }

@@ -15,13 +15,13 @@ export interface BrokerEndpoint {
   readonly port: number;
 }
 
-type Way = Pick<BrokerLink, "send" | "close">;
+type Link = Pick<BrokerLink, "send" | "close">;
 
 export interface ControllerLinkOptions {
   readonly host: Pick<Host, "timers" | "log">;
   /** The controller according to this broker's metadata. */
   endpoint(): BrokerEndpoint | undefined;
-  open(endpoint: BrokerEndpoint): Way;
+  open(endpoint: BrokerEndpoint): Link;
 }
 
 /**
@@ -33,11 +33,11 @@ export class ControllerLink {
   readonly #options: ControllerLinkOptions;
   readonly #log: Logger;
   #last: Promise<unknown> = Promise.resolve();
-  #open: { readonly endpoint: BrokerEndpoint; readonly way: Way } | undefined;
+  #open: { readonly endpoint: BrokerEndpoint; readonly link: Link } | undefined;
   #closed = false;
   #wake: (() => void) | undefined;
   /** Limits the warning to one per run of consecutive failures. */
-  #complained = false;
+  #warned = false;
 
   constructor(options: ControllerLinkOptions) {
     this.#options = options;
@@ -51,17 +51,17 @@ export class ControllerLink {
     api: A,
     version: number,
     request: Input<A["request"]>,
-    isElsewhere: (response: Decoded<A["response"]>) => boolean,
+    isNotController: (response: Decoded<A["response"]>) => boolean,
   ): Promise<Decoded<A["response"]>> {
-    const answered = this.#last.then(() => this.#exchange(api, version, request, isElsewhere));
-    this.#last = answered.catch(() => undefined);
-    return answered;
+    const result = this.#last.then(() => this.#exchange(api, version, request, isNotController));
+    this.#last = result.catch(() => undefined);
+    return result;
   }
 
   /** Rejects the request in flight and all queued requests. */
   close(): void {
     this.#closed = true;
-    this.#open?.way.close();
+    this.#open?.link.close();
     this.#wake?.();
   }
 
@@ -69,7 +69,7 @@ export class ControllerLink {
     api: A,
     version: number,
     request: Input<A["request"]>,
-    isElsewhere: (response: Decoded<A["response"]>) => boolean,
+    isNotController: (response: Decoded<A["response"]>) => boolean,
   ): Promise<Decoded<A["response"]>> {
     for (;;) {
       if (this.#closed)
@@ -77,56 +77,56 @@ export class ControllerLink {
           "ECONNABORTED",
           `the controller link was closed before the ${api.name} response arrived`,
         );
-      const way = this.#wayToController();
-      if (way !== undefined) {
-        const response = await this.#ask(way, api, version, request);
-        if (response !== undefined && !isElsewhere(response)) {
-          this.#complained = false;
+      const link = this.#currentLink();
+      if (link !== undefined) {
+        const response = await this.#trySend(link, api, version, request);
+        if (response !== undefined && !isNotController(response)) {
+          this.#warned = false;
           return response;
         }
-        this.#leave();
+        this.#disconnect();
       }
       await this.#pause();
     }
   }
 
-  #wayToController(): Way | undefined {
+  #currentLink(): Link | undefined {
     const endpoint = this.#options.endpoint();
     const open = this.#open;
     if (endpoint === undefined) {
-      this.#leave();
+      this.#disconnect();
       return undefined;
     }
-    if (open?.endpoint.host === endpoint.host && open.endpoint.port === endpoint.port) return open.way;
-    this.#leave();
-    const way = this.#options.open(endpoint);
-    this.#open = { endpoint, way };
-    return way;
+    if (open?.endpoint.host === endpoint.host && open.endpoint.port === endpoint.port) return open.link;
+    this.#disconnect();
+    const link = this.#options.open(endpoint);
+    this.#open = { endpoint, link };
+    return link;
   }
 
-  async #ask<A extends Api>(
-    way: Way,
+  async #trySend<A extends Api>(
+    link: Link,
     api: A,
     version: number,
     request: Input<A["request"]>,
   ): Promise<Decoded<A["response"]> | undefined> {
     try {
-      return await way.send(api, version, request);
+      return await link.send(api, version, request);
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
-      if (!this.#closed && !this.#complained)
+      if (!this.#closed && !this.#warned)
         this.#log.warn("Controller is unreachable, retrying", {
           api: api.name,
           controller: this.#open?.endpoint.id,
           error: toError(thrown),
         });
-      this.#complained = true;
+      this.#warned = true;
       return undefined;
     }
   }
 
-  #leave(): void {
-    this.#open?.way.close();
+  #disconnect(): void {
+    this.#open?.link.close();
     this.#open = undefined;
   }
 

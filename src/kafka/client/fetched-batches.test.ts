@@ -54,8 +54,8 @@ test("skips records before the fetch offset and leaves a partial batch for the n
     5,
     undefined,
   ]);
-  const cut = read(bytes.subarray(0, bytes.length - 1), 5);
-  expect([valuesOf(cut), cut.next, cut.leaderEpoch]).toEqual([["5b", "6c"], 7, 3]);
+  const partial = read(bytes.subarray(0, bytes.length - 1), 5);
+  expect([valuesOf(partial), partial.next, partial.leaderEpoch]).toEqual([["5b", "6c"], 7, 3]);
   expect(read(Buffer.alloc(0), 5)).toMatchObject({ records: [], next: 5, leaderEpoch: undefined });
 });
 
@@ -87,8 +87,8 @@ test("reports corrupt bytes after returning the records before them", () => {
   const good = batch(0, ["a"]);
   const damaged = Buffer.from(batch(1, ["b"]));
   damaged.writeUInt8(damaged.readUInt8(damaged.length - 1) ^ 1, damaged.length - 1);
-  const told = read(Buffer.concat([good, damaged]));
-  expect([valuesOf(told), told.next, told.problem]).toEqual([["0a"], 1, "the batch at offset 1 is corrupt"]);
+  const result = read(Buffer.concat([good, damaged]));
+  expect([valuesOf(result), result.next, result.problem]).toEqual([["0a"], 1, "the batch at offset 1 is corrupt"]);
   const nonsense = read(Buffer.concat([good, Buffer.alloc(40)]));
   expect([valuesOf(nonsense), nonsense.problem]).toEqual([["0a"], "invalid batch header at offset 1"]);
 });

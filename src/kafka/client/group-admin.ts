@@ -42,9 +42,9 @@ export class GroupAdmin {
       client.brokerIds.map(async (id) => {
         const { response } = await client.retry(
           {
-            again: (answer) =>
-              answer.response.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ||
-              answer.response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE,
+            again: (reply) =>
+              reply.response.errorCode === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS ||
+              reply.response.errorCode === ErrorCode.COORDINATOR_NOT_AVAILABLE,
           },
           () => client.send(id, listGroups, () => ({ statesFilter: [], typesFilter: [] })),
         );
@@ -123,8 +123,8 @@ export class GroupAdmin {
     if (response.errorCode !== ErrorCode.NONE)
       throw refusal(`failed to delete offsets of group ${groupId}`, response.errorCode);
     const codes = new Map(
-      response.topics.flatMap(({ name, partitions: told }) =>
-        told.map(({ partitionIndex, errorCode }) => [`${name}-${partitionIndex}`, errorCode] as const),
+      response.topics.flatMap(({ name, partitions: results }) =>
+        results.map(({ partitionIndex, errorCode }) => [`${name}-${partitionIndex}`, errorCode] as const),
       ),
     );
     return partitions.map(({ topic, partition }) =>

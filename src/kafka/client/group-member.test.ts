@@ -44,7 +44,7 @@ async function stage(
 ): Promise<Stage> {
   const cluster = await ScriptedCluster.start(2);
   const client = cluster.client();
-  const made: Stage = {
+  const created: Stage = {
     cluster,
     client,
     member: new GroupMember(client, {
@@ -64,11 +64,13 @@ async function stage(
     nodeId: -1,
     host: "",
     port: -1,
-    coordinators: [{ key: "g", nodeId: made.coordinator, host: `kafka${made.coordinator}`, port: 9092, errorCode: 0 }],
+    coordinators: [
+      { key: "g", nodeId: created.coordinator, host: `kafka${created.coordinator}`, port: 9092, errorCode: 0 },
+    ],
   }));
   const joins = [...(script.joins ?? [{}])];
   cluster.every(joinGroup, (request) => {
-    made.joins.push(request);
+    created.joins.push(request);
     const answer = joins.length > 1 ? joins.shift() : joins[0];
     return {
       errorCode: 0,
@@ -82,7 +84,7 @@ async function stage(
   });
   const syncs = [...(script.syncs ?? [{}])];
   cluster.every(syncGroup, (request) => {
-    made.syncs.push(request);
+    created.syncs.push(request);
     const answer = syncs.length > 1 ? syncs.shift() : syncs[0];
     return {
       errorCode: 0,
@@ -90,7 +92,7 @@ async function stage(
       ...answer,
     };
   });
-  return made;
+  return created;
 }
 
 const codeOf = (promise: Promise<unknown>): Promise<string | undefined> => promise.then(() => undefined, errorCode);
@@ -232,8 +234,8 @@ test("join rejects with the error's name on a non-retriable error", async () => 
     ErrorCode.GROUP_AUTHORIZATION_FAILED,
   ]) {
     const { cluster, member, joins } = await stage({ joins: [{ errorCode: code }] });
-    const told = await cluster.world.settle(codeOf(member.join()));
-    expect([told, joins.length]).toEqual([Object.entries(ErrorCode).find(([, value]) => value === code)?.[0], 1]);
+    const outcome = await cluster.world.settle(codeOf(member.join()));
+    expect([outcome, joins.length]).toEqual([Object.entries(ErrorCode).find(([, value]) => value === code)?.[0], 1]);
   }
 });
 
@@ -356,9 +358,9 @@ test("a commit carries the member ID and generation, and rejects with the broker
 test("retries a commit with the next coordinator even if its first partition has an unrelated error", async () => {
   const { cluster, member } = await stage();
   await cluster.world.settle(member.join());
-  const made = cluster;
+  const created = cluster;
   let moved = false;
-  made.every(offsetCommit, ({ topics }) => {
+  created.every(offsetCommit, ({ topics }) => {
     const codes = moved ? [0, 0] : [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, ErrorCode.NOT_COORDINATOR];
     moved = true;
     return {
@@ -368,14 +370,14 @@ test("retries a commit with the next coordinator even if its first partition has
       })),
     };
   });
-  made.takeAsked();
-  await made.world.settle(
+  created.takeAsked();
+  await created.world.settle(
     member.commit([
       { topic: "t", partition: 0, offset: 7 },
       { topic: "t", partition: 1, offset: 8 },
     ]),
   );
-  expect(made.takeAsked()).toEqual(["1: OffsetCommit 9", "1: FindCoordinator 5", "1: OffsetCommit 9"]);
+  expect(created.takeAsked()).toEqual(["1: OffsetCommit 9", "1: FindCoordinator 5", "1: OffsetCommit 9"]);
 });
 
 test("reads committed offsets in both response formats, and rejects with error names", async () => {

@@ -47,7 +47,7 @@ const CONSUMER_PROTOCOL_VERSION = 0;
 const JOIN_GRACE_MS = 5000;
 const RETRY_MS = 100;
 /** The first LeaveGroup version that takes a list of members. */
-const LEAVES_IN_LISTS = 3;
+const BATCHED_LEAVE_FROM = 3;
 
 type JoinResponse = Decoded<typeof joinGroup.response>;
 
@@ -121,7 +121,7 @@ export class GroupMember {
       ({ errorCode: code }) => code,
       {
         channel: this.#channel,
-        versions: this.#sinceStatic(3),
+        versions: this.#staticMemberVersions(3),
         retryTimeoutMs: this.#options.sessionTimeoutMs,
       },
     );
@@ -142,11 +142,11 @@ export class GroupMember {
     const as = { memberId: this.#memberId, generation: this.#generation, instanceId: this.#options.instanceId };
     const errors = await commitOffsets(this.#client, this.#options.groupId, offsets, as, {
       channel: this.#channel,
-      versions: this.#sinceStatic(7),
+      versions: this.#staticMemberVersions(7),
     });
     const [worst] = errors.filter((code) => code !== ErrorCode.NONE);
     if (worst === undefined) return;
-    if (as.memberId === this.#memberId) this.#forgetWhere(worst);
+    if (as.memberId === this.#memberId) this.#resetOnError(worst);
     throw refusal(`failed to commit offsets of group ${this.#options.groupId}`, worst);
   }
 
@@ -159,11 +159,11 @@ export class GroupMember {
   async leave(): Promise<void> {
     const { groupId, instanceId } = this.#options;
     const memberId = this.#memberId;
-    this.#forgetWhere(ErrorCode.UNKNOWN_MEMBER_ID);
+    this.#resetOnError(ErrorCode.UNKNOWN_MEMBER_ID);
     if (instanceId !== undefined || memberId === "") return;
     const coordinator = await this.#client.coordinatorOf(groupId);
     await this.#client.send(coordinator, leaveGroup, (version) =>
-      version >= LEAVES_IN_LISTS
+      version >= BATCHED_LEAVE_FROM
         ? { groupId, memberId: "", members: [{ memberId }] }
         : { groupId, memberId, members: [] },
     );
@@ -191,7 +191,7 @@ export class GroupMember {
       {
         channel: this.#channel,
         timeoutMs: rebalanceTimeoutMs + JOIN_GRACE_MS,
-        versions: joinVersions ?? this.#sinceStatic(5),
+        versions: joinVersions ?? this.#staticMemberVersions(5),
       },
     );
     if (response.errorCode === ErrorCode.MEMBER_ID_REQUIRED) {
@@ -225,7 +225,7 @@ export class GroupMember {
       {
         channel: this.#channel,
         timeoutMs: this.#options.rebalanceTimeoutMs + JOIN_GRACE_MS,
-        versions: this.#sinceStatic(3),
+        versions: this.#staticMemberVersions(3),
       },
     );
     if (response.errorCode === ErrorCode.REBALANCE_IN_PROGRESS) return undefined;
@@ -251,9 +251,9 @@ export class GroupMember {
       topics: subscribedTopics(metadata) ?? [],
     }));
     const topics = [...new Set(subscribers.flatMap((member) => member.topics))];
-    const { topics: told } = await this.#client.metadata(topics);
+    const { topics: described } = await this.#client.metadata(topics);
     const partitions = new Map(
-      told.map(({ name, partitions: all }) => [
+      described.map(({ name, partitions: all }) => [
         name ?? "",
         all.map(({ partitionIndex }) => partitionIndex).toSorted((a, b) => a - b),
       ]),
@@ -271,24 +271,24 @@ export class GroupMember {
   #outcome(what: string, code: number): "ok" | "rejoin" {
     if (code === ErrorCode.NONE) return "ok";
     if (!REJOIN.has(code)) throw refusal(`${what} request failed for group ${this.#options.groupId}`, code);
-    this.#forgetWhere(code);
+    this.#resetOnError(code);
     return "rejoin";
   }
 
   #refused(what: string, code: number): Error {
-    this.#forgetWhere(code);
-    this.#client.heardFromCoordinator(this.#options.groupId, code);
+    this.#resetOnError(code);
+    this.#client.forgetCoordinatorIfMoved(this.#options.groupId, code);
     return refusal(`${what} request failed for group ${this.#options.groupId}`, code);
   }
 
   /** Resets the generation, and the member ID, if the error code invalidates them. */
-  #forgetWhere(code: number): void {
+  #resetOnError(code: number): void {
     if (code === ErrorCode.UNKNOWN_MEMBER_ID || code === ErrorCode.ILLEGAL_GENERATION) this.#generation = -1;
     if (code === ErrorCode.UNKNOWN_MEMBER_ID) this.#memberId = "";
   }
 
   /** A static member needs at least version `first`, the first that carries an instance ID. */
-  #sinceStatic(first: number): VersionBounds {
+  #staticMemberVersions(first: number): VersionBounds {
     return this.#options.instanceId === undefined ? {} : { first };
   }
 }

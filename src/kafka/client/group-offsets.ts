@@ -92,18 +92,19 @@ export async function fetchOffsets(
   const { version, response } = await client.sendToCoordinator(
     groupId,
     offsetFetch,
-    (asked) =>
-      asked >= SEVERAL_GROUPS
+    (apiVersion) =>
+      apiVersion >= SEVERAL_GROUPS
         ? { groupId: "", topics: [], groups: [{ groupId, topics }] }
         : { groupId, topics, groups: [] },
-    (answer, asked) => (asked >= SEVERAL_GROUPS ? (answer.groups[0]?.errorCode ?? ErrorCode.NONE) : answer.errorCode),
+    (body, apiVersion) =>
+      apiVersion >= SEVERAL_GROUPS ? (body.groups[0]?.errorCode ?? ErrorCode.NONE) : body.errorCode,
     { ...options, versions: { ...options.versions, first: Math.max(options.versions?.first ?? 0, NULL_IS_ALL) } },
   );
-  const told = version >= SEVERAL_GROUPS ? must(response.groups[0], "the result for the group") : response;
-  if (told.errorCode !== ErrorCode.NONE)
-    throw refusal(`failed to fetch the offsets of group ${groupId}`, told.errorCode);
+  const result = version >= SEVERAL_GROUPS ? must(response.groups[0], "the result for the group") : response;
+  if (result.errorCode !== ErrorCode.NONE)
+    throw refusal(`failed to fetch the offsets of group ${groupId}`, result.errorCode);
   const found: PartitionOffset[] = [];
-  for (const { name: topic, partitions } of told.topics) {
+  for (const { name: topic, partitions } of result.topics) {
     for (const {
       partitionIndex: partition,
       committedOffset: offset,

@@ -16,7 +16,7 @@ const listing = () => ({ statesFilter: [], typesFilter: [] });
 const none = { errorCode: 0, groups: [] };
 const at = { topic: "t", partition: 0 };
 
-function askLeader(client: KafkaClient, retryTimeoutMs = 2000): Promise<number> {
+function queryLeader(client: KafkaClient, retryTimeoutMs = 2000): Promise<number> {
   return client
     .sendToLeader(
       at,
@@ -32,7 +32,7 @@ function askLeader(client: KafkaClient, retryTimeoutMs = 2000): Promise<number> 
     .then(({ response }) => response.topics[0]?.partitions[0]?.errorCode ?? -1);
 }
 
-function leaderSays(cluster: ScriptedCluster, id: number, code: number): void {
+function scriptLeader(cluster: ScriptedCluster, id: number, code: number): void {
   cluster.on(id, listOffsets, (request) => ({
     topics: [
       {
@@ -191,36 +191,36 @@ test("finds the leader again after each leader-moved error and after a broker fa
   ];
   for (const [index, code] of moving.entries()) {
     const [from, to] = index % 2 === 0 ? [1, 2] : [2, 1];
-    leaderSays(cluster, from, code);
-    leaderSays(cluster, to, ErrorCode.NONE);
+    scriptLeader(cluster, from, code);
+    scriptLeader(cluster, to, ErrorCode.NONE);
     cluster.topics = [topicLedBy("t", [to], index + 1)];
-    expect(await cluster.world.settle(askLeader(client))).toBe(ErrorCode.NONE);
+    expect(await cluster.world.settle(queryLeader(client))).toBe(ErrorCode.NONE);
     expect(cluster.takeAsked()).toEqual([`${from}: ListOffsets 8`, `${to}: ListOffsets 8`]);
   }
   cluster.node(1).kill();
   cluster.topics = [topicLedBy("t", [3], 9)];
-  leaderSays(cluster, 3, ErrorCode.NONE);
+  scriptLeader(cluster, 3, ErrorCode.NONE);
   const other = cluster.client({ bootstrap: [{ host: "kafka2", port: 9092 }] });
-  expect(await cluster.world.settle(askLeader(other))).toBe(ErrorCode.NONE);
+  expect(await cluster.world.settle(queryLeader(other))).toBe(ErrorCode.NONE);
 });
 
 test("after retries run out, reports the last error code, the last failure or the missing leader", async () => {
   const cluster = await ScriptedCluster.start(2);
   cluster.topics = [topicLedBy("t", [1])];
   const client = cluster.client();
-  leaderSays(cluster, 1, ErrorCode.NOT_LEADER_OR_FOLLOWER);
-  expect(await cluster.world.settle(askLeader(client, 500))).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  scriptLeader(cluster, 1, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+  expect(await cluster.world.settle(queryLeader(client, 500))).toBe(ErrorCode.NOT_LEADER_OR_FOLLOWER);
   cluster.on(1, listOffsets, () => closeConnection);
-  expect(errorCode(await cluster.world.settle(askLeader(client, 500).catch((error: unknown) => error)))).toBe(
+  expect(errorCode(await cluster.world.settle(queryLeader(client, 500).catch((error: unknown) => error)))).toBe(
     "ECONNRESET",
   );
   cluster.topics = [topicLedBy("t", [-1], 7)];
-  expect(errorCode(await cluster.world.settle(askLeader(client, 500).catch((error: unknown) => error)))).toBe(
+  expect(errorCode(await cluster.world.settle(queryLeader(client, 500).catch((error: unknown) => error)))).toBe(
     "LEADER_NOT_AVAILABLE",
   );
   cluster.topics = [{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, name: "t", partitions: [] }];
   const begun = cluster.world.nowMs;
-  expect(errorCode(await cluster.world.settle(askLeader(client, 500).catch((error: unknown) => error)))).toBe(
+  expect(errorCode(await cluster.world.settle(queryLeader(client, 500).catch((error: unknown) => error)))).toBe(
     "UNKNOWN_TOPIC_OR_PARTITION",
   );
   expect(cluster.world.nowMs - begun).toBeLessThanOrEqual(500);
@@ -229,8 +229,8 @@ test("after retries run out, reports the last error code, the last failure or th
 test("returns a non-retriable error code immediately", async () => {
   const cluster = await ScriptedCluster.start(1);
   cluster.topics = [topicLedBy("t", [1])];
-  leaderSays(cluster, 1, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
-  expect(await cluster.world.settle(askLeader(cluster.client()))).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  scriptLeader(cluster, 1, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  expect(await cluster.world.settle(queryLeader(cluster.client()))).toBe(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   expect(cluster.takeAsked()).toHaveLength(1);
 });
 

@@ -39,9 +39,9 @@ export interface RetryOptions extends SendOptions {
   readonly retryTimeoutMs?: number;
 }
 
-export interface RetryRules<T> {
+export interface RetryPolicy<T> {
   /** Whether to retry after this result. */
-  readonly again: (answer: T) => boolean;
+  readonly again: (result: T) => boolean;
   readonly onAgain?: () => void;
   /** Called before retrying after a rejection. Defaults to `onAgain`. */
   readonly onFailure?: () => void;
@@ -112,13 +112,13 @@ export class KafkaClient {
   readonly #unreachable = new Set<string>();
   readonly #topics = new Map<string, KnownTopic>();
   /** Topics with a stale cached leader. */
-  readonly #doubted = new Set<string>();
+  readonly #staleTopics = new Set<string>();
   readonly #coordinators = new Map<string, number>();
   readonly #connections = new Map<string, Promise<NegotiatedConnection>>();
   /** Callbacks that abort pending connection attempts and pauses. */
   readonly #waiting = new Set<(error: Error) => void>();
   #controllerId = -1;
-  #learned = false;
+  #hasMetadata = false;
   #closed = false;
 
   constructor(options: KafkaClientOptions) {
@@ -186,8 +186,8 @@ export class KafkaClient {
   ): Promise<Answer<A>> {
     return this.retry(
       {
-        again: (answer) => LEADER_ELSEWHERE.has(codeOf(answer.response)),
-        onAgain: () => this.#doubted.add(at.topic),
+        again: (result) => LEADER_ELSEWHERE.has(codeOf(result.response)),
+        onAgain: () => this.#staleTopics.add(at.topic),
         retryTimeoutMs: options.retryTimeoutMs,
       },
       async () => {
@@ -207,7 +207,7 @@ export class KafkaClient {
   ): Promise<Answer<A>> {
     const again = ({ response, version }: Answer<A>): boolean => {
       const code = codeOf(response, version);
-      this.heardFromCoordinator(group, code);
+      this.forgetCoordinatorIfMoved(group, code);
       return isCoordinatorMoving(code);
     };
     return this.retry(
@@ -223,15 +223,15 @@ export class KafkaClient {
       onAgain,
       onFailure = onAgain,
       retryTimeoutMs = this.#options.retryTimeoutMs ?? 2 * this.#options.requestTimeoutMs,
-    }: RetryRules<T>,
+    }: RetryPolicy<T>,
     attempt: () => Promise<T>,
   ): Promise<T> {
     const { clock } = this.host;
     const untilMs = clock.monotonicMs() + retryTimeoutMs;
     for (;;) {
       try {
-        const answer = await attempt();
-        if (!again(answer) || clock.monotonicMs() + RETRY_MS >= untilMs) return answer;
+        const result = await attempt();
+        if (!again(result) || clock.monotonicMs() + RETRY_MS >= untilMs) return result;
         onAgain?.();
       } catch (error) {
         if (!this.isPassing(error) || clock.monotonicMs() + RETRY_MS >= untilMs) throw error;
@@ -266,7 +266,7 @@ export class KafkaClient {
       }),
       { versions: { first: NULL_IS_ALL } },
     );
-    this.#learn(response);
+    this.#updateCache(response);
     return response;
   }
 
@@ -278,15 +278,15 @@ export class KafkaClient {
   async coordinatorOf(group: string): Promise<number> {
     const known = this.#coordinators.get(group);
     if (known !== undefined) return known;
-    const { version, response } = await this.send("any", findCoordinator, (asked) =>
-      asked >= BATCHED ? { key: "", coordinatorKeys: [group] } : { key: group, coordinatorKeys: [] },
+    const { version, response } = await this.send("any", findCoordinator, (apiVersion) =>
+      apiVersion >= BATCHED ? { key: "", coordinatorKeys: [group] } : { key: group, coordinatorKeys: [] },
     );
-    const told = version >= BATCHED ? must(response.coordinators[0], "coordinator") : response;
-    if (told.errorCode !== ErrorCode.NONE)
-      throw refusal(`failed to find the coordinator of group ${group}`, told.errorCode, told.errorMessage);
-    this.#coordinators.set(group, told.nodeId);
-    this.#brokers.set(told.nodeId, { host: told.host, port: told.port });
-    return told.nodeId;
+    const reported = version >= BATCHED ? must(response.coordinators[0], "coordinator") : response;
+    if (reported.errorCode !== ErrorCode.NONE)
+      throw refusal(`failed to find the coordinator of group ${group}`, reported.errorCode, reported.errorMessage);
+    this.#coordinators.set(group, reported.nodeId);
+    this.#brokers.set(reported.nodeId, { host: reported.host, port: reported.port });
+    return reported.nodeId;
   }
 
   forgetCoordinator(group: string): void {
@@ -294,23 +294,23 @@ export class KafkaClient {
   }
 
   /** Drops the cached coordinator if the error code shows that it has moved. */
-  heardFromCoordinator(group: string, code: number): void {
+  forgetCoordinatorIfMoved(group: string, code: number): void {
     if (COORDINATOR_ELSEWHERE.has(code)) this.forgetCoordinator(group);
   }
 
   /** Rejects (ECONNABORTED) when the client is closed. */
   pause(ms: number): Promise<void> {
-    if (this.#closed) return Promise.reject(closedHere());
+    if (this.#closed) return Promise.reject(closedError());
     return new Promise((resolve, reject) => {
       const timer: Timer = this.host.timers.after(ms, () => {
-        this.#waiting.delete(giveUp);
+        this.#waiting.delete(abort);
         resolve();
       });
-      const giveUp = (error: Error): void => {
+      const abort = (error: Error): void => {
         timer.cancel();
         reject(error);
       };
-      this.#waiting.add(giveUp);
+      this.#waiting.add(abort);
     });
   }
 
@@ -319,7 +319,7 @@ export class KafkaClient {
     this.#closed = true;
     const waiting = [...this.#waiting];
     this.#waiting.clear();
-    for (const giveUp of waiting) giveUp(closedHere());
+    for (const abort of waiting) abort(closedError());
     const connections = [...this.#connections.values()];
     this.#connections.clear();
     for (const connecting of connections) await connecting.then((connection) => connection.close(), ignored);
@@ -344,7 +344,7 @@ export class KafkaClient {
     options: SendOptions,
   ): Promise<Answer<A>> {
     // Discover the other brokers first, so that the client does not depend on a single bootstrap address.
-    if (!this.#learned && (api as Api) !== metadataApi) await this.metadata([]);
+    if (!this.#hasMetadata && (api as Api) !== metadataApi) await this.metadata([]);
     const endpoints = [...this.#shuffled([...this.#brokers.values()]), ...this.#shuffled(this.#options.bootstrap)];
     const tried = new Set<string>();
     let failure: unknown;
@@ -377,26 +377,26 @@ export class KafkaClient {
 
   /** Reuses an open or pending connection, or opens a new one. */
   async #connect(endpoint: Endpoint, channel: string): Promise<NegotiatedConnection> {
-    if (this.#closed) throw closedHere();
+    if (this.#closed) throw closedError();
     const name = `${nameOf(endpoint)} ${channel}`;
-    for (let made = this.#connections.get(name); made !== undefined; made = this.#connections.get(name)) {
-      const connection = await this.#orClosed(made);
+    for (let existing = this.#connections.get(name); existing !== undefined; existing = this.#connections.get(name)) {
+      const connection = await this.#orClosed(existing);
       if (!connection.closed) return connection;
-      if (this.#connections.get(name) === made) this.#connections.delete(name);
+      if (this.#connections.get(name) === existing) this.#connections.delete(name);
     }
     const { clientId, requestTimeoutMs } = this.#options;
-    const making = NegotiatedConnection.connect(this.host, {
+    const opening = NegotiatedConnection.connect(this.host, {
       host: endpoint.host,
       port: endpoint.port,
       clientId,
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
     });
-    this.#connections.set(name, making);
+    this.#connections.set(name, opening);
     try {
-      return await this.#orClosed(making);
+      return await this.#orClosed(opening);
     } catch (error) {
-      if (this.#connections.get(name) === making) this.#connections.delete(name);
+      if (this.#connections.get(name) === opening) this.#connections.delete(name);
       this.#unreachable.add(nameOf(endpoint));
       throw error;
     }
@@ -419,9 +419,9 @@ export class KafkaClient {
 
   async #leaderOf(at: TopicPartition): Promise<KnownPartition> {
     const known = this.partition(at);
-    if (known !== undefined && known.leader >= 0 && !this.#doubted.has(at.topic)) return known;
+    if (known !== undefined && known.leader >= 0 && !this.#staleTopics.has(at.topic)) return known;
     const { topics } = await this.metadata([at.topic]);
-    this.#doubted.delete(at.topic);
+    this.#staleTopics.delete(at.topic);
     const now = this.partition(at);
     if (now !== undefined && now.leader >= 0) return now;
     throw refusal(
@@ -432,8 +432,8 @@ export class KafkaClient {
     );
   }
 
-  #learn({ brokers, controllerId, topics }: ClusterMetadata): void {
-    this.#learned = true;
+  #updateCache({ brokers, controllerId, topics }: ClusterMetadata): void {
+    this.#hasMetadata = true;
     this.#unreachable.clear();
     this.#brokers.clear();
     for (const { nodeId, host, port } of brokers) this.#brokers.set(nodeId, { host, port });
@@ -446,7 +446,7 @@ export class KafkaClient {
       // A recreated topic's leader epochs start over.
       const known =
         before !== undefined && (before.id === topicId || topicId === ZERO_UUID) ? before.partitions : undefined;
-      const told = partitions.map(
+      const reported = partitions.map(
         ({
           partitionIndex,
           leaderId: leader,
@@ -461,7 +461,7 @@ export class KafkaClient {
           ];
         },
       );
-      this.#topics.set(name, { id: topicId, partitions: new Map(told) });
+      this.#topics.set(name, { id: topicId, partitions: new Map(reported) });
     }
   }
 
@@ -492,7 +492,7 @@ function nameOf({ host, port }: Endpoint): string {
   return `${host}:${port}`;
 }
 
-function closedHere(): OperationalError {
+function closedError(): OperationalError {
   return new OperationalError("ECONNABORTED", "the client was closed locally");
 }
 

@@ -6,11 +6,11 @@ import { isLeaderMoving, type KafkaClient, type TopicPartition } from "./kafka-c
 /** A number selects the first record whose timestamp is at or after it, in milliseconds since the epoch. */
 export type OffsetPlace = "earliest" | "latest" | number;
 
-export interface OffsetQuestion extends TopicPartition {
+export interface OffsetQuery extends TopicPartition {
   readonly at: OffsetPlace;
 }
 
-export interface PartitionEnd extends TopicPartition {
+export interface OffsetResult extends TopicPartition {
   /** NETWORK_EXCEPTION if the leader was unreachable. */
   readonly code: number;
   /** -1 if there is no such record. */
@@ -36,41 +36,44 @@ const ONE_OFFSET = 1;
  */
 export async function partitionOffsets(
   client: KafkaClient,
-  questions: readonly OffsetQuestion[],
+  queries: readonly OffsetQuery[],
   { readCommitted = false, retryTimeoutMs }: OffsetOptions = {},
-): Promise<PartitionEnd[]> {
-  const answers = new Map<OffsetQuestion, PartitionEnd>();
-  let open = questions;
+): Promise<OffsetResult[]> {
+  const results = new Map<OffsetQuery, OffsetResult>();
+  let remaining = queries;
   const round = async (): Promise<void> => {
-    if (open.length > 0) await client.metadata([...new Set(open.map(({ topic }) => topic))]);
-    const perLeader = new Map<number | undefined, OffsetQuestion[]>();
-    for (const question of open) {
-      const leader = client.partition(question)?.leader;
-      const asked = perLeader.get(leader) ?? [];
-      perLeader.set(leader, asked);
-      asked.push(question);
+    if (remaining.length > 0) await client.metadata([...new Set(remaining.map(({ topic }) => topic))]);
+    const perLeader = new Map<number | undefined, OffsetQuery[]>();
+    for (const query of remaining) {
+      const leader = client.partition(query)?.leader;
+      const requested = perLeader.get(leader) ?? [];
+      perLeader.set(leader, requested);
+      requested.push(query);
     }
     await Promise.all(
-      [...perLeader].map(async ([leader, asked]) => {
-        const told = await askLeader(client, leader, asked, readCommitted);
-        for (const [index, answer] of told.entries()) answers.set(asked[index] as OffsetQuestion, answer);
+      [...perLeader].map(async ([leader, requested]) => {
+        const reported = await queryLeader(client, leader, requested, readCommitted);
+        for (const [index, result] of reported.entries()) results.set(requested[index] as OffsetQuery, result);
       }),
     );
-    open = open.filter((question) => isOpen(answers.get(question)?.code ?? ErrorCode.NONE));
+    remaining = remaining.filter((query) => shouldRetry(results.get(query)?.code ?? ErrorCode.NONE));
   };
-  await client.retry({ again: () => open.length > 0, ...(retryTimeoutMs !== undefined && { retryTimeoutMs }) }, round);
-  return questions.map((question) => answers.get(question) ?? failed(question, ErrorCode.NETWORK_EXCEPTION));
+  await client.retry(
+    { again: () => remaining.length > 0, ...(retryTimeoutMs !== undefined && { retryTimeoutMs }) },
+    round,
+  );
+  return queries.map((query) => results.get(query) ?? failed(query, ErrorCode.NETWORK_EXCEPTION));
 }
 
-async function askLeader(
+async function queryLeader(
   client: KafkaClient,
   leader: number | undefined,
-  asked: readonly OffsetQuestion[],
+  requested: readonly OffsetQuery[],
   readCommitted: boolean,
-): Promise<PartitionEnd[]> {
-  if (leader === undefined) return asked.map((question) => failed(question, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
-  if (leader < 0) return asked.map((question) => failed(question, ErrorCode.LEADER_NOT_AVAILABLE));
-  const topics = perTopic(asked, ({ topic, partition, at }) => ({
+): Promise<OffsetResult[]> {
+  if (leader === undefined) return requested.map((query) => failed(query, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION));
+  if (leader < 0) return requested.map((query) => failed(query, ErrorCode.LEADER_NOT_AVAILABLE));
+  const topics = perTopic(requested, ({ topic, partition, at }) => ({
     partitionIndex: partition,
     currentLeaderEpoch: client.partition({ topic, partition })?.leaderEpoch ?? -1,
     timestamp: at === "earliest" ? EARLIEST : at === "latest" ? LATEST : at,
@@ -82,27 +85,27 @@ async function askLeader(
       () => ({ replicaId: -1, isolationLevel: readCommitted ? 1 : 0, topics }),
       { versions: { first: ONE_OFFSET } },
     );
-    const told = new Map(
+    const reported = new Map(
       response.topics.flatMap(({ name, partitions }) =>
         partitions.map((partition) => [`${name}-${partition.partitionIndex}`, partition] as const),
       ),
     );
-    return asked.map((question) => {
-      const answer = told.get(`${question.topic}-${question.partition}`);
-      if (answer === undefined) return failed(question, ErrorCode.UNKNOWN_SERVER_ERROR);
-      const { errorCode: code, offset, timestamp, leaderEpoch } = answer;
-      return { topic: question.topic, partition: question.partition, code, offset, timestamp, leaderEpoch };
+    return requested.map((query) => {
+      const result = reported.get(`${query.topic}-${query.partition}`);
+      if (result === undefined) return failed(query, ErrorCode.UNKNOWN_SERVER_ERROR);
+      const { errorCode: code, offset, timestamp, leaderEpoch } = result;
+      return { topic: query.topic, partition: query.partition, code, offset, timestamp, leaderEpoch };
     });
   } catch (error) {
     if (!client.isPassing(error)) throw error;
-    return asked.map((question) => failed(question, ErrorCode.NETWORK_EXCEPTION));
+    return requested.map((query) => failed(query, ErrorCode.NETWORK_EXCEPTION));
   }
 }
 
-function isOpen(code: number): boolean {
+function shouldRetry(code: number): boolean {
   return isLeaderMoving(code) || code === ErrorCode.NETWORK_EXCEPTION;
 }
 
-function failed({ topic, partition }: TopicPartition, code: number): PartitionEnd {
+function failed({ topic, partition }: TopicPartition, code: number): OffsetResult {
   return { topic, partition, code, offset: -1, timestamp: -1, leaderEpoch: -1 };
 }

@@ -21,10 +21,8 @@ test("a key's partition comes from its hash with the sign bit cleared", () => {
 
 test("the sticky partitioner switches to another partition with a leader, unless there is only one", () => {
   const sticky = new StickyPartition({ below: (bound) => bound - 1 });
-  expect([
-    sticky.moveOn([0, 1, 2], [0, 1]),
-    sticky.moveOn([0, 1, 2], [0, 1]),
-    sticky.moveOn([0, 1, 2], [0, 1]),
-  ]).toEqual([1, 0, 1]);
-  expect([sticky.moveOn([0, 1, 2], [1]), sticky.moveOn([0, 1, 2], [])]).toEqual([1, 2]);
+  expect([sticky.next([0, 1, 2], [0, 1]), sticky.next([0, 1, 2], [0, 1]), sticky.next([0, 1, 2], [0, 1])]).toEqual([
+    1, 0, 1,
+  ]);
+  expect([sticky.next([0, 1, 2], [1]), sticky.next([0, 1, 2], [])]).toEqual([1, 2]);
 });

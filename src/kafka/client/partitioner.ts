@@ -42,7 +42,7 @@ export class StickyPartition {
   }
 
   /** Switches to a different partition if possible, preferring those that have a leader. */
-  moveOn(all: readonly number[], available: readonly number[]): number {
+  next(all: readonly number[], available: readonly number[]): number {
     const eligible = available.length > 0 ? available : all;
     const others = eligible.filter((partition) => partition !== this.current);
     const choice = others.length > 0 ? others : eligible;

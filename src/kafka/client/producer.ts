@@ -68,7 +68,7 @@ interface Pending {
 }
 
 /** A record waiting for its topic's metadata. */
-interface Asked {
+interface WaitingRecord {
   readonly toSend: RecordToSend;
   readonly pending: Pending;
 }
@@ -94,9 +94,9 @@ interface Topic {
   readonly sticky: StickyPartition;
   /** Undefined until the first metadata response. */
   partitions: readonly number[] | undefined;
-  readonly waiting: Asked[];
-  learnedMs: number;
-  asking: boolean;
+  readonly waiting: WaitingRecord[];
+  refreshedMs: number;
+  refreshing: boolean;
 }
 
 /** The producer ID and epoch written into batches. */
@@ -105,7 +105,7 @@ interface Identity {
   readonly producerEpoch: number;
 }
 
-const NOBODY: Identity = { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
+const NO_IDENTITY: Identity = { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
 /** The first Produce versions that support v2 record batches and Zstandard. */
 const BATCHES_FROM = 3;
 const ZSTD_FROM = 7;
@@ -150,7 +150,7 @@ export class Producer {
   /** False once the cluster has refused idempotence. */
   #idempotent: boolean;
   #bufferedBytes = 0;
-  #unanswered = 0;
+  #incomplete = 0;
   /** The number of flushes in progress. Batches do not linger while it is positive. */
   #flushing = 0;
   #closed = false;
@@ -188,20 +188,20 @@ export class Producer {
     }
     return new Promise((resolve, reject) => {
       this.#bufferedBytes += bytes;
-      this.#unanswered++;
+      this.#incomplete++;
       const pending: Pending = { record: { key, value, headers, timestamp }, bytes, resolve, reject };
       const topic = this.#topic(toSend.topic);
       if (topic.partitions === undefined) topic.waiting.push({ toSend, pending });
       else this.#append(topic, topic.partitions, { toSend, pending });
-      if (this.pressed) this.#release();
+      if (this.pressed) this.#scheduleAll();
     });
   }
 
   /** Sends without lingering, and resolves when all records have completed, including those sent during the flush. */
   async flush(): Promise<void> {
-    if (this.#unanswered === 0) return;
+    if (this.#incomplete === 0) return;
     this.#flushing++;
-    this.#release();
+    this.#scheduleAll();
     await new Promise<void>((resolve) => this.#flushed.push(resolve));
     this.#flushing--;
   }
@@ -211,11 +211,11 @@ export class Producer {
     this.#closed = true;
     await this.flush();
     await this.#tasks.settled();
-    await Promise.all([...this.#posted].map((broker) => this.#received(broker)));
+    await Promise.all([...this.#posted].map((broker) => this.#confirmReceived(broker)));
   }
 
   /** With acks=0, only the response to a later request on the same connection shows that the broker got the records. */
-  async #received(broker: number): Promise<void> {
+  async #confirmReceived(broker: number): Promise<void> {
     try {
       await this.#client.send(
         broker,
@@ -242,43 +242,45 @@ export class Producer {
       sticky: new StickyPartition(this.#client.host.random),
       partitions: undefined,
       waiting: [],
-      learnedMs: nowMs,
-      asking: false,
+      refreshedMs: nowMs,
+      refreshing: false,
     };
     this.#topics.set(name, topic);
-    const stale = topic.partitions === undefined || nowMs - topic.learnedMs >= this.#options.metadataMaxAgeMs;
-    if (stale && !topic.asking) {
-      topic.asking = true;
-      this.#tasks.run(() => this.#learn(topic));
+    const stale = topic.partitions === undefined || nowMs - topic.refreshedMs >= this.#options.metadataMaxAgeMs;
+    if (stale && !topic.refreshing) {
+      topic.refreshing = true;
+      this.#tasks.run(() => this.#refreshMetadata(topic));
     }
     return topic;
   }
 
-  async #learn(topic: Topic): Promise<void> {
+  async #refreshMetadata(topic: Topic): Promise<void> {
     const client = this.#client;
     try {
       const code = await client.retry(
         { again: isLeaderMoving, onFailure: () => undefined, retryTimeoutMs: this.#options.metadataTimeoutMs },
         async () => {
           const { topics } = await client.metadata([topic.name], { create: true });
-          const told = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
-          return told === ErrorCode.NONE && topics[0]?.partitions.length === 0 ? ErrorCode.LEADER_NOT_AVAILABLE : told;
+          const result = topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+          return result === ErrorCode.NONE && topics[0]?.partitions.length === 0
+            ? ErrorCode.LEADER_NOT_AVAILABLE
+            : result;
         },
       );
       if (code !== ErrorCode.NONE) throw refusal(`cannot write to topic ${topic.name}`, code);
       topic.partitions = client.partitionsOf(topic.name);
-      topic.learnedMs = client.host.clock.monotonicMs();
-      for (const asked of topic.waiting.splice(0)) this.#append(topic, topic.partitions, asked);
+      topic.refreshedMs = client.host.clock.monotonicMs();
+      for (const waiting of topic.waiting.splice(0)) this.#append(topic, topic.partitions, waiting);
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
       // Keep using the cached metadata; only records waiting for the first response fail.
       for (const { pending } of topic.waiting.splice(0)) this.#settle(pending, () => pending.reject(toError(error)));
     } finally {
-      topic.asking = false;
+      topic.refreshing = false;
     }
   }
 
-  #append(topic: Topic, partitions: readonly number[], { toSend, pending }: Asked): void {
+  #append(topic: Topic, partitions: readonly number[], { toSend, pending }: WaitingRecord): void {
     const { name } = topic;
     let { partition } = toSend;
     if (partition !== undefined && !partitions.includes(partition)) {
@@ -295,7 +297,7 @@ export class Producer {
       partition =
         open !== undefined && this.#openBatch(open, pending.bytes) !== undefined
           ? current
-          : topic.sticky.moveOn(
+          : topic.sticky.next(
               partitions,
               partitions.filter(
                 (index) => (this.#client.partition({ topic: name, partition: index })?.leader ?? -1) >= 0,
@@ -323,7 +325,7 @@ export class Producer {
       ready: 0,
       delivering: false,
       linger: undefined,
-      identity: NOBODY,
+      identity: NO_IDENTITY,
       sequence: 0,
     };
     this.#queues.set(name, queue);
@@ -354,7 +356,7 @@ export class Producer {
     });
   }
 
-  #release(): void {
+  #scheduleAll(): void {
     for (const queue of this.#queues.values()) this.#schedule(queue);
   }
 
@@ -395,7 +397,7 @@ export class Producer {
         uncertain ||= UNCERTAIN.has(code);
         if (IDENTITY_LOST.has(code) && this.#idempotent) this.#forgetIdentity(queue);
         else if (!isLeaderMoving(code) && code !== ErrorCode.CORRUPT_MESSAGE)
-          return this.#giveUp(queue, batch, error, uncertain);
+          return this.#failBatch(queue, batch, error, uncertain);
       } catch (thrown) {
         if (errorCode(thrown) === undefined) throw thrown;
         error = toError(thrown);
@@ -404,9 +406,9 @@ export class Producer {
           errorCode(thrown) !== "ECONNREFUSED" &&
           errorCode(thrown) !== "BROKER_NOT_AVAILABLE" &&
           errorCode(thrown) !== "LEADER_NOT_AVAILABLE";
-        if (!client.isPassing(thrown)) return this.#giveUp(queue, batch, error, uncertain);
+        if (!client.isPassing(thrown)) return this.#failBatch(queue, batch, error, uncertain);
       }
-      if (attempt >= retries) return this.#giveUp(queue, batch, error, uncertain);
+      if (attempt >= retries) return this.#failBatch(queue, batch, error, uncertain);
       onTrouble?.(error);
     }
   }
@@ -443,17 +445,20 @@ export class Producer {
       return { code: ErrorCode.NONE, offset: -1, message: null };
     }
     const { response } = await client.send(leader, produce, () => request, options);
-    const told = must(response.responses[0]?.partitionResponses[0], `the result for ${queue.topic}-${queue.partition}`);
+    const result = must(
+      response.responses[0]?.partitionResponses[0],
+      `the result for ${queue.topic}-${queue.partition}`,
+    );
     return {
-      code: told.errorCode,
-      offset: told.baseOffset,
-      message: told.recordErrors[0]?.batchIndexErrorMessage ?? told.errorMessage,
+      code: result.errorCode,
+      offset: result.baseOffset,
+      message: result.recordErrors[0]?.batchIndexErrorMessage ?? result.errorMessage,
     };
   }
 
   /** Gives the queue a producer ID if it has none. Sequence numbers restart at 0 with each new ID. */
   async #identify(queue: Queue): Promise<void> {
-    if (queue.identity !== NOBODY) return;
+    if (queue.identity !== NO_IDENTITY) return;
     this.#identity ??= this.#newIdentity();
     try {
       queue.identity = await this.#identity;
@@ -481,7 +486,7 @@ export class Producer {
 
   /** The partition's next batch uses a new producer ID and starts at sequence 0. */
   #forgetIdentity(queue: Queue): void {
-    queue.identity = NOBODY;
+    queue.identity = NO_IDENTITY;
     this.#identity = undefined;
   }
 
@@ -501,18 +506,18 @@ export class Producer {
       this.#settle(pending, () => pending.resolve({ partition, offset: base < 0 ? -1 : base + index }));
   }
 
-  #giveUp(queue: Queue, batch: Batch, error: Error, uncertain: boolean): void {
+  #failBatch(queue: Queue, batch: Batch, error: Error, uncertain: boolean): void {
     // The broker may or may not have used up these sequence numbers, so the next batch must not depend on them.
-    if (uncertain && queue.identity !== NOBODY) this.#forgetIdentity(queue);
+    if (uncertain && queue.identity !== NO_IDENTITY) this.#forgetIdentity(queue);
     for (const pending of batch.records) this.#settle(pending, () => pending.reject(error));
   }
 
-  #settle({ bytes }: Pending, tell: () => void): void {
+  #settle({ bytes }: Pending, notify: () => void): void {
     this.#bufferedBytes -= bytes;
-    this.#unanswered--;
-    tell();
+    this.#incomplete--;
+    notify();
     if (!this.pressed) for (const resolve of this.#drained.splice(0)) resolve();
-    if (this.#unanswered === 0) for (const resolve of this.#flushed.splice(0)) resolve();
+    if (this.#incomplete === 0) for (const resolve of this.#flushed.splice(0)) resolve();
   }
 }
 

@@ -55,11 +55,11 @@ test("a settle callback may add or cancel other waiters", () => {
   const settled: number[] = [];
   acknowledgements.add(1, () => {
     settled.push(1);
-    giveUp();
+    cancel();
     acknowledgements.add(1, () => settled.push(11));
     acknowledgements.add(7, () => settled.push(7));
   });
-  const giveUp = acknowledgements.add(2, () => settled.push(2));
+  const cancel = acknowledgements.add(2, () => settled.push(2));
   acknowledgements.add(3, () => settled.push(3));
   acknowledgements.reached(3);
   expect([settled, acknowledgements.size]).toEqual([[1, 11, 3], 1]);
@@ -70,15 +70,15 @@ test("behaves like a plain list for any sequence of operations", () => {
     const prng = new Prng(seed);
     const { acknowledgements, settled, add } = bench();
     const expected: string[] = [];
-    let waiting: { offset: number; giveUp: () => void }[] = [];
+    let waiting: { offset: number; cancel: () => void }[] = [];
     for (let step = 0, offset = 0, reached = 0; step < 300; step++) {
       const draw = prng.below(10);
       if (draw < 5) {
         offset = Math.max(reached + 1, offset + prng.below(4) - 1);
-        waiting.push({ offset, giveUp: add(offset) });
+        waiting.push({ offset, cancel: add(offset) });
       } else if (draw < 8) {
         const [one] = waiting.splice(prng.below(Math.max(1, waiting.length)), 1);
-        one?.giveUp();
+        one?.cancel();
       } else {
         reached = Math.max(reached, offset - prng.below(6));
         acknowledgements.reached(reached);

@@ -1,6 +1,6 @@
 import { ErrorCode } from "../protocol/error-codes.ts";
 
-interface Waiting {
+interface Waiter {
   readonly requiredOffset: number;
   /** Undefined once settled or cancelled; the entry stays in the queue until the next compaction. */
   settle: ((error: ErrorCode) => void) | undefined;
@@ -11,59 +11,59 @@ interface Waiting {
  * touches only the requests it completes. Source: kafka/server/DelayedProduce.scala.
  */
 export class Acknowledgements {
-  #waiting: Waiting[] = [];
+  #waiters: Waiter[] = [];
   /** Entries before this index have been settled. */
   #head = 0;
-  #givenUp = 0;
+  #cancelled = 0;
 
   get size(): number {
-    return this.#waiting.length - this.#head - this.#givenUp;
+    return this.#waiters.length - this.#head - this.#cancelled;
   }
 
   /** Returns a function that cancels the wait. `settle` is called exactly once, unless the wait is cancelled first. */
   add(requiredOffset: number, settle: (error: ErrorCode) => void): () => void {
-    const waiting: Waiting = { requiredOffset, settle };
+    const waiter: Waiter = { requiredOffset, settle };
     // The latest append needs the highest offset, so a new entry nearly always goes at the end.
-    let at = this.#waiting.length;
-    while (at > this.#head && (this.#waiting[at - 1]?.requiredOffset ?? -1) > requiredOffset) at--;
-    this.#waiting.splice(at, 0, waiting);
+    let at = this.#waiters.length;
+    while (at > this.#head && (this.#waiters[at - 1]?.requiredOffset ?? -1) > requiredOffset) at--;
+    this.#waiters.splice(at, 0, waiter);
     return () => {
-      if (waiting.settle === undefined) return;
-      waiting.settle = undefined;
-      this.#givenUp++;
-      if (this.#givenUp * 2 > this.#waiting.length - this.#head) this.#compact();
+      if (waiter.settle === undefined) return;
+      waiter.settle = undefined;
+      this.#cancelled++;
+      if (this.#cancelled * 2 > this.#waiters.length - this.#head) this.#compact();
     };
   }
 
   /** Settles every waiter whose required offset is at most `offset` with NONE. */
   reached(offset: number): void {
     for (
-      let next = this.#waiting[this.#head];
+      let next = this.#waiters[this.#head];
       next !== undefined && next.requiredOffset <= offset;
-      next = this.#waiting[this.#head]
+      next = this.#waiters[this.#head]
     )
       this.#settleFirst(next, ErrorCode.NONE);
-    if (this.#head * 2 > this.#waiting.length) this.#compact();
+    if (this.#head * 2 > this.#waiters.length) this.#compact();
   }
 
   /** Fails every waiter with `error`. */
   drop(error: ErrorCode): void {
-    for (let next = this.#waiting[this.#head]; next !== undefined; next = this.#waiting[this.#head])
+    for (let next = this.#waiters[this.#head]; next !== undefined; next = this.#waiters[this.#head])
       this.#settleFirst(next, error);
     this.#compact();
   }
 
-  #settleFirst(first: Waiting, error: ErrorCode): void {
+  #settleFirst(first: Waiter, error: ErrorCode): void {
     this.#head++;
     const { settle } = first;
     first.settle = undefined;
-    if (settle === undefined) this.#givenUp--;
+    if (settle === undefined) this.#cancelled--;
     else settle(error);
   }
 
   #compact(): void {
-    this.#waiting = this.#waiting.filter(({ settle }, index) => index >= this.#head && settle !== undefined);
+    this.#waiters = this.#waiters.filter(({ settle }, index) => index >= this.#head && settle !== undefined);
     this.#head = 0;
-    this.#givenUp = 0;
+    this.#cancelled = 0;
   }
 }

@@ -28,8 +28,8 @@ function stage() {
         timeoutMs: 5000,
         timers: bench.node.host.timers,
         isAlive: (broker) => !dead.has(broker),
-        onBrokers: (look) => {
-          brokersChanged = look;
+        onBrokers: (recheck) => {
+          brokersChanged = recheck;
           return () => (brokersChanged = NOBODY);
         },
         ...more,

@@ -12,7 +12,7 @@ export interface DeleteRecordsOptions {
   /**
    * Calls `check` whenever the live brokers may have changed, until it returns true. Returns an unsubscribe function.
    */
-  onBrokers(look: () => boolean): () => void;
+  onBrokers(recheck: () => boolean): () => void;
 }
 
 /**
@@ -32,14 +32,14 @@ export function deleteRecordsOf(
   partition: Partition,
   options: DeleteRecordsOptions,
 ): RecordsDeleted | Promise<RecordsDeleted> {
-  const refusal = refusalOf(partition, options.offset);
-  if (refusal !== undefined) return failed(refusal);
+  const invalid = validate(partition, options.offset);
+  if (invalid !== undefined) return failed(invalid);
   const requiredOffset = options.offset === -1 ? partition.log.highWatermark : options.offset;
   const moved = partition.log.advanceStartOffset(requiredOffset);
   if (moved !== undefined) return failed(moved.error);
   const lowWatermark = (): number => partition.lowWatermark((broker) => options.isAlive(broker));
-  const atFirst = lowWatermark();
-  if (atFirst >= requiredOffset) return { error: ErrorCode.NONE, lowWatermark: atFirst };
+  const initial = lowWatermark();
+  if (initial >= requiredOffset) return { error: ErrorCode.NONE, lowWatermark: initial };
   return new Promise((resolve) => {
     const settle = (outcome: RecordsDeleted): true => {
       timer.cancel();
@@ -48,23 +48,23 @@ export function deleteRecordsOf(
       resolve(outcome);
       return true;
     };
-    const look = (): boolean => {
+    const recheck = (): boolean => {
       const error = partition.check({ currentLeaderEpoch: -1, leaderOnly: true });
       if (error !== ErrorCode.NONE) return settle(failed(error));
       const reached = lowWatermark();
       return reached >= requiredOffset && settle({ error: ErrorCode.NONE, lowWatermark: reached });
     };
     const timer = options.timers.after(options.timeoutMs, () =>
-      settle({ error: ErrorCode.REQUEST_TIMED_OUT, lowWatermark: atFirst }),
+      settle({ error: ErrorCode.REQUEST_TIMED_OUT, lowWatermark: initial }),
     );
     const unwatch = partition.watch((change) => {
-      if (change === "followerStart" || change === "role") look();
+      if (change === "followerStart" || change === "role") recheck();
     });
-    const unwatchBrokers = options.onBrokers(look);
+    const unwatchBrokers = options.onBrokers(recheck);
   });
 }
 
-function refusalOf(partition: Partition, offset: number): ErrorCode | undefined {
+function validate(partition: Partition, offset: number): ErrorCode | undefined {
   const error = partition.check({ currentLeaderEpoch: -1, leaderOnly: true });
   if (error !== ErrorCode.NONE) return error;
   if (!partition.log.config.cleanupPolicy.includes("delete")) return ErrorCode.POLICY_VIOLATION;

@@ -26,7 +26,7 @@ class Bench {
     bench.set("a", 0);
     bench.set("b", 0);
     expect(bench.build()).toBe("0/0 +a@0,b@0 -");
-    expect(bench.session.answered(0, 7, ["a", "b"])).toBe(true);
+    expect(bench.session.onResponse(0, 7, ["a", "b"])).toBe(true);
     return bench;
   }
 }
@@ -45,7 +45,7 @@ describe("a full request", () => {
     const none = new Bench();
     none.set("a", 0);
     none.build();
-    expect(none.session.answered(0, 0, ["a"])).toBe(true);
+    expect(none.session.onResponse(0, 0, ["a"])).toBe(true);
     expect(none.build()).toBe("0/0 +a@0 -");
   });
 
@@ -55,7 +55,7 @@ describe("a full request", () => {
       bench.set("a", 0);
       bench.set("b", 0);
       bench.build();
-      expect(bench.session.answered(0, 7, names)).toBe(false);
+      expect(bench.session.onResponse(0, 7, names)).toBe(false);
       expect(bench.build()).toBe("0/0 +a@0,b@0 -");
     }
   });
@@ -64,7 +64,7 @@ describe("a full request", () => {
     const bench = Bench.open();
     bench.session.failed();
     expect(bench.build()).toBe("7/0 +a@0,b@0 -");
-    expect(bench.session.answered(0, 8, ["a"])).toBe(false);
+    expect(bench.session.onResponse(0, 8, ["a"])).toBe(false);
     expect(bench.build()).toBe("0/0 +a@0,b@0 -");
   });
 
@@ -87,7 +87,7 @@ describe("an incremental request", () => {
     bench.set("b", 0);
     bench.set("c", 9);
     expect(bench.build()).toBe("7/1 +a@3,c@9 -");
-    expect(bench.session.answered(0, 7, [])).toBe(true);
+    expect(bench.session.onResponse(0, 7, [])).toBe(true);
     expect(bench.build()).toBe("7/2 + -");
   });
 
@@ -97,7 +97,7 @@ describe("an incremental request", () => {
     bench.session.set("b", undefined);
     expect(bench.session.due).toBe(true);
     expect(bench.build()).toBe("7/1 + -a,b");
-    expect(bench.session.answered(0, 0, [])).toBe(true);
+    expect(bench.session.onResponse(0, 0, [])).toBe(true);
     expect(bench.session.due).toBe(false);
   });
 
@@ -114,7 +114,7 @@ describe("an incremental request", () => {
     bench.session.set("a", undefined);
     expect(bench.build()).toBe("7/1 + -a");
     bench.set("a", 0);
-    expect(bench.session.answered(0, 7, [])).toBe(true);
+    expect(bench.session.onResponse(0, 7, [])).toBe(true);
     expect(bench.build()).toBe("7/2 +a@0 -");
   });
 
@@ -124,19 +124,19 @@ describe("an incremental request", () => {
     bench.build();
     bench.set("a", 8);
     bench.session.set("b", undefined);
-    expect([bench.session.asked("a"), bench.session.asked("b")]).toEqual([
+    expect([bench.session.requested("a"), bench.session.requested("b")]).toEqual([
       { name: "a", offset: 3 },
       { name: "b", offset: 0 },
     ]);
-    expect(bench.session.answered(0, 7, ["a", "b"])).toBe(true);
+    expect(bench.session.onResponse(0, 7, ["a", "b"])).toBe(true);
     expect(bench.build()).toBe("7/2 +a@8 -b");
-    expect(bench.session.asked("b")).toBeUndefined();
+    expect(bench.session.requested("b")).toBeUndefined();
   });
 
   test("is followed by a full request if the leader has ended the session", () => {
     const bench = Bench.open();
     bench.build();
-    expect(bench.session.answered(0, 0, ["a"])).toBe(true);
+    expect(bench.session.onResponse(0, 0, ["a"])).toBe(true);
     expect(bench.build()).toBe("0/0 +a@0,b@0 -");
   });
 
@@ -147,7 +147,7 @@ describe("an incremental request", () => {
     ]) {
       const bench = Bench.open();
       bench.build();
-      expect(bench.session.answered(0, 7, names)).toBe(false);
+      expect(bench.session.onResponse(0, 7, names)).toBe(false);
       expect(bench.build()).toBe("7/0 +a@0,b@0 -");
     }
   });
@@ -156,7 +156,7 @@ describe("an incremental request", () => {
     const bench = Bench.open();
     bench.session.set("a", undefined);
     bench.build();
-    expect(bench.session.answered(0, 7, ["a"])).toBe(false);
+    expect(bench.session.onResponse(0, 7, ["a"])).toBe(false);
   });
 });
 
@@ -164,7 +164,7 @@ describe("errors", () => {
   test("an unknown session is dropped by the client too", () => {
     const bench = Bench.open();
     bench.build();
-    expect(bench.session.answered(ErrorCode.FETCH_SESSION_ID_NOT_FOUND, 0, [])).toBe(false);
+    expect(bench.session.onResponse(ErrorCode.FETCH_SESSION_ID_NOT_FOUND, 0, [])).toBe(false);
     expect(bench.build()).toBe("0/0 +a@0,b@0 -");
   });
 
@@ -172,9 +172,9 @@ describe("errors", () => {
     for (const error of [ErrorCode.INVALID_FETCH_SESSION_EPOCH, ErrorCode.UNKNOWN_SERVER_ERROR]) {
       const bench = Bench.open();
       bench.build();
-      expect(bench.session.answered(error, 0, [])).toBe(false);
+      expect(bench.session.onResponse(error, 0, [])).toBe(false);
       expect(bench.build()).toBe("7/0 +a@0,b@0 -");
-      expect(bench.session.answered(0, 8, ["a", "b"])).toBe(true);
+      expect(bench.session.onResponse(0, 8, ["a", "b"])).toBe(true);
       expect(bench.build()).toBe("8/1 + -");
     }
   });

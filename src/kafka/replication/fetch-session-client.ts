@@ -27,7 +27,7 @@ export class FetchSessionClient<P> {
   /** The partitions to fetch next, in the order of a full request. */
   readonly #wanted = new Map<string, P>();
   /** The parameters last sent for each partition. */
-  #asked = new Map<string, P>();
+  #requested = new Map<string, P>();
   /** Keys of `#wanted` that may differ from `#requested`, in request order. */
   readonly #changed = new Set<string>();
   /** Partitions to remove from the session. */
@@ -43,8 +43,8 @@ export class FetchSessionClient<P> {
   }
 
   /** The partition's parameters in the last request, whether sent explicitly or cached in the session. */
-  asked(name: string): P | undefined {
-    return this.#asked.get(name);
+  requested(name: string): P | undefined {
+    return this.#requested.get(name);
   }
 
   /** Sets the partition's parameters and moves it to the end of the next request. Undefined removes it. */
@@ -52,7 +52,7 @@ export class FetchSessionClient<P> {
     this.#wanted.delete(name);
     this.#changed.delete(name);
     if (wanted === undefined) {
-      if (this.#asked.has(name)) this.#forgotten.add(name);
+      if (this.#requested.has(name)) this.#forgotten.add(name);
     } else {
       this.#wanted.set(name, wanted);
       this.#changed.add(name);
@@ -68,41 +68,41 @@ export class FetchSessionClient<P> {
   }
 
   #all(): { send: P[]; forget: P[] } {
-    this.#asked = new Map(this.#wanted);
+    this.#requested = new Map(this.#wanted);
     return { send: [...this.#wanted.values()], forget: [] };
   }
 
   #difference(): { send: P[]; forget: P[] } {
     const send: P[] = [];
     const forget: P[] = [];
-    for (const name of this.#changed) this.#ask(name, send);
+    for (const name of this.#changed) this.#addIfChanged(name, send);
     for (const name of this.#forgotten) {
-      const asked = this.#asked.get(name);
-      if (asked !== undefined) forget.push(asked);
-      this.#asked.delete(name);
+      const requested = this.#requested.get(name);
+      if (requested !== undefined) forget.push(requested);
+      this.#requested.delete(name);
     }
     return { send, forget };
   }
 
-  #ask(name: string, send: P[]): void {
+  #addIfChanged(name: string, send: P[]): void {
     const wanted = this.#wanted.get(name);
-    const asked = this.#asked.get(name);
-    if (wanted === undefined || (asked !== undefined && this.#same(asked, wanted))) return;
-    this.#asked.set(name, wanted);
+    const requested = this.#requested.get(name);
+    if (wanted === undefined || (requested !== undefined && this.#same(requested, wanted))) return;
+    this.#requested.set(name, wanted);
     send.push(wanted);
   }
 
   /**
    * Handles the response to the last request; `names` are the partitions in it. Returns false if it must be discarded.
    */
-  answered(errorCode: number, sessionId: number, names: readonly string[]): boolean {
+  onResponse(errorCode: number, sessionId: number, names: readonly string[]): boolean {
     if (errorCode !== ErrorCode.NONE) {
       this.#begin(errorCode === ErrorCode.FETCH_SESSION_ID_NOT_FOUND ? 0 : this.#sessionId);
       return false;
     }
     const full = this.#epoch === 0;
     const once = new Set(names).size === names.length;
-    if (!once || !names.every((name) => this.#asked.has(name)) || (full && names.length !== this.#asked.size)) {
+    if (!once || !names.every((name) => this.#requested.has(name)) || (full && names.length !== this.#requested.size)) {
       this.#begin(full ? 0 : this.#sessionId);
       return false;
     }

@@ -36,7 +36,7 @@ function start(
 }
 
 /** Summarizes a result: the base offsets read, the error, or the truncation point. */
-function told({ error, chunks, diverging }: Fetched): string {
+function summarize({ error, chunks, diverging }: Fetched): string {
   if (error !== ErrorCode.NONE) return `error ${error}`;
   return diverging === undefined
     ? offsetsIn(Buffer.concat(chunks))
@@ -49,7 +49,7 @@ async function read(
   bench: PartitionBench,
   ...[targets, options]: [Parameters<typeof start>[1], Parameters<typeof start>[2]?]
 ): Promise<string[]> {
-  return (await bench.settle(start(bench, targets, options))).map(told);
+  return (await bench.settle(start(bench, targets, options))).map(summarize);
 }
 
 describe("a consumer", () => {
@@ -66,7 +66,7 @@ describe("a consumer", () => {
     expect(waiting.value).toBe("waiting");
     second.fetch(partition, 2);
     await bench.run(1);
-    expect(waiting.value === "waiting" ? [] : waiting.value.map(told)).toEqual(["1"]);
+    expect(waiting.value === "waiting" ? [] : waiting.value.map(summarize)).toEqual(["1"]);
   });
 
   test("is told of a divergence immediately, and gets no records", async () => {
@@ -110,7 +110,7 @@ describe("a consumer", () => {
     });
     await bench.run(10);
     await bench.settle(partition.truncate(3, 1));
-    expect((await bench.settle(waiting)).map(told)).toEqual(["error 1"]);
+    expect((await bench.settle(waiting)).map(summarize)).toEqual(["error 1"]);
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
 
@@ -127,7 +127,7 @@ describe("a consumer", () => {
     expect(waiting.value).toBe("waiting");
     append(second);
     await bench.run(10);
-    expect(waiting.value === "waiting" ? [] : waiting.value.map(told)).toEqual(["0", "0 1"]);
+    expect(waiting.value === "waiting" ? [] : waiting.value.map(summarize)).toEqual(["0", "0 1"]);
   });
 
   test("does not wait if a partition cannot be read", async () => {

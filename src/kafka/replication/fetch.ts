@@ -5,7 +5,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Partition, ReadBound } from "./partition.ts";
 
 /** The fetch parameters of one partition. */
-export interface FetchAsked {
+export interface PartitionFetch {
   readonly fetchOffset: number;
   readonly currentLeaderEpoch: number;
   /** The leader epoch of the client's last record. -1 disables divergence detection. */
@@ -13,7 +13,7 @@ export interface FetchAsked {
   readonly maxBytes: number;
 }
 
-export interface FetchTarget extends FetchAsked {
+export interface FetchTarget extends PartitionFetch {
   /** The partition, or the error to return for it. */
   readonly partition: Partition | ErrorCode;
 }
@@ -78,7 +78,7 @@ export async function fetchFrom(
   const bytes = first.reduce((sum, fetched) => sum + fetched.bytes, 0);
   if (options.maxWaitMs <= 0 || targets.length === 0 || bytes >= minBytesOf(options) || first.some(isUrgent))
     return first;
-  await untilWorthReading(targets, options, timers);
+  await waitForData(targets, options, timers);
   return readAll(targets, options);
 }
 
@@ -116,16 +116,16 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
  */
 export async function readPartition(
   partition: Partition | ErrorCode,
-  asked: FetchAsked,
+  requested: PartitionFetch,
   options: ReadOptions,
 ): Promise<Fetched> {
   if (typeof partition === "number") return failedFetch(partition);
-  const { fetchOffset, currentLeaderEpoch } = asked;
-  const maxBytes = Math.min(asked.maxBytes, options.maxBytes);
+  const { fetchOffset, currentLeaderEpoch } = requested;
+  const maxBytes = Math.min(requested.maxBytes, options.maxBytes);
   const error = partition.check({ currentLeaderEpoch, leaderOnly: options.leaderOnly });
   if (error !== ErrorCode.NONE) return failedFetch(error);
   const { log } = partition;
-  const diverging = partition.divergence(asked.lastFetchedEpoch, fetchOffset);
+  const diverging = partition.divergence(requested.lastFetchedEpoch, fetchOffset);
   if (diverging === "unknown") return failedFetch(ErrorCode.OFFSET_OUT_OF_RANGE);
   // Captured before the read, so that changes during the read still count as new for a waiting fetch.
   const { highWatermark, lastStableOffset, startOffset: logStartOffset } = log;
@@ -162,39 +162,39 @@ export async function readPartition(
 }
 
 /** Resolves when a read would return `minBytes` or an error, or when `maxWaitMs` has elapsed. */
-function untilWorthReading(targets: readonly FetchTarget[], options: FetchOptions, timers: Timers): Promise<void> {
+function waitForData(targets: readonly FetchTarget[], options: FetchOptions, timers: Timers): Promise<void> {
   return new Promise((resolve) => {
-    let looking = false;
-    let over = false;
+    let checkScheduled = false;
+    let finished = false;
     const finish = (): void => {
-      over = true;
+      finished = true;
       timer.cancel();
       for (const stop of stops) stop();
       resolve();
     };
     const timer = timers.after(options.maxWaitMs, finish);
     // Check once per event loop turn, however many appends the turn makes.
-    const look = (): void => {
-      if (looking || over) return;
-      looking = true;
+    const scheduleCheck = (): void => {
+      if (checkScheduled || finished) return;
+      checkScheduled = true;
       timers.soon(() => {
-        looking = false;
-        if (!over && isWorthReading(targets, options)) finish();
+        checkScheduled = false;
+        if (!finished && hasEnoughData(targets, options)) finish();
       });
     };
     const stops = targets.map(({ partition }) =>
-      typeof partition === "number" ? () => undefined : partition.watch(look),
+      typeof partition === "number" ? () => undefined : partition.watch(scheduleCheck),
     );
     // Records may have been appended while the first read waited for I/O.
-    look();
+    scheduleCheck();
   });
 }
 
-function isWorthReading(targets: readonly FetchTarget[], options: FetchOptions): boolean {
+function hasEnoughData(targets: readonly FetchTarget[], options: FetchOptions): boolean {
   const minBytes = minBytesOf(options);
   let bytes = 0;
   for (const target of targets) {
-    bytes += availableTo(target.partition, target, options);
+    bytes += availableBytes(target.partition, target, options);
     if (bytes >= minBytes) return true;
   }
   return false;
@@ -204,13 +204,13 @@ function isWorthReading(targets: readonly FetchTarget[], options: FetchOptions):
  * The number of bytes a read would return. Infinity if the fetch should not wait: the read would return an error or a
  * divergence, or more bytes than the log can count.
  */
-export function availableTo(
+export function availableBytes(
   partition: Partition | ErrorCode,
-  asked: FetchAsked,
+  requested: PartitionFetch,
   { bound, leaderOnly }: Pick<FetchOptions, "bound" | "leaderOnly">,
 ): number {
   if (typeof partition === "number") return Infinity;
-  const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = asked;
+  const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = requested;
   if (
     partition.check({ currentLeaderEpoch, leaderOnly }) !== ErrorCode.NONE ||
     partition.divergence(lastFetchedEpoch, fetchOffset) !== undefined

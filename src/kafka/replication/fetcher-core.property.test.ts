@@ -205,11 +205,11 @@ class Cluster {
         request: Input<A["request"]>,
       ): Promise<Decoded<A["response"]>> => {
         await pass();
-        const answer = server.answer(api, version, request);
+        const respond = server.respond(api, version, request);
         // An empty fetch waits.
-        const { responses } = answer as { readonly responses?: readonly unknown[] };
+        const { responses } = respond as { readonly responses?: readonly unknown[] };
         await pass(responses?.length === 0 ? 50 : 0);
-        return answer;
+        return respond;
       },
       close: () => {
         if (from.host !== host) return;
@@ -224,10 +224,10 @@ class Cluster {
     const live = this.brokers.filter((broker) => broker.host !== undefined);
     state.epoch++;
     state.leader = live.length === 0 ? -1 : this.prng.pick(live).id;
-    for (const broker of live) this.tell(broker, name);
+    for (const broker of live) this.notify(broker, name);
   }
 
-  tell(broker: Broker, name: string): void {
+  notify(broker: Broker, name: string): void {
     const { leader, epoch } = must(this.states.get(name), name);
     const { host } = broker;
     this.world.after(this.prng.chance(1, 4) ? this.prng.below(800) : this.prng.below(20), () => {
@@ -246,7 +246,7 @@ class Cluster {
     broker.begin(broker.node.start());
     for (const [name, { leader }] of this.states) {
       if (leader < 0) this.elect(name);
-      else this.tell(broker, name);
+      else this.notify(broker, name);
     }
   }
 
@@ -394,9 +394,9 @@ async function run(seed: number): Promise<Cluster> {
 
 const SEEDS = 12;
 
-test(`over ${SEEDS} seeds of elections, crashes and message loss, no committed record is lost, no offset is skipped and logs converge`, async () => {
+test(`logs converge without gaps or lost commits over ${SEEDS} seeds of elections, crashes and message loss`, async () => {
   let removed = 0;
-  const said = { older: 0, refused: 0, fenced: 0 };
+  const logged = { older: 0, refused: 0, fenced: 0 };
   for (let seed = 1; seed <= SEEDS; seed++) {
     const cluster = await run(seed).catch((error: unknown) => {
       throw new Error(`seed ${seed}`, { cause: error });
@@ -404,12 +404,14 @@ test(`over ${SEEDS} seeds of elections, crashes and message loss, no committed r
     removed += cluster.removed;
     for (const broker of cluster.brokers) {
       const lines = broker.node.log.lines();
-      said.older += lines.filter((line) => line.includes("Requesting the end offset of an older leader epoch")).length;
-      said.refused += lines.filter((line) => line.includes("Fetch session rejected")).length;
-      said.fenced += lines.filter((line) => line.includes("Follower fenced by a newer leader epoch")).length;
+      logged.older += lines.filter((line) =>
+        line.includes("Requesting the end offset of an older leader epoch"),
+      ).length;
+      logged.refused += lines.filter((line) => line.includes("Fetch session rejected")).length;
+      logged.fenced += lines.filter((line) => line.includes("Follower fenced by a newer leader epoch")).length;
     }
   }
   // Check that the runs exercise the cases they are meant to.
   expect(removed).toBeGreaterThan(SEEDS);
-  expect(Math.min(said.older, said.refused, said.fenced)).toBeGreaterThan(SEEDS);
+  expect(Math.min(logged.older, logged.refused, logged.fenced)).toBeGreaterThan(SEEDS);
 });

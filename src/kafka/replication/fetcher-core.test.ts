@@ -18,7 +18,7 @@ import {
 const rules = { replicaId: 2, maxWaitMs: 500, minBytes: 1, maxBytes: 1000, partitionMaxBytes: 100, backoffMs: 50 };
 
 type StepOf<K extends FetcherStep["kind"]> = Extract<FetcherStep, { kind: K }>;
-type Answer = Partial<{
+type PartitionResult = Partial<{
   errorCode: number;
   highWatermark: number;
   logStartOffset: number;
@@ -74,20 +74,23 @@ class Bench {
     }
   }
 
-  epochs(name: string, answer: { leaderEpoch?: number; endOffset?: number; errorCode?: number } | undefined): void {
-    const { asked } = this.step("epochs");
-    this.core.epochsAnswered(asked, epochsOf(name, answer), this.nowMs);
+  epochs(name: string, result: { leaderEpoch?: number; endOffset?: number; errorCode?: number } | undefined): void {
+    const { requested } = this.step("epochs");
+    this.core.onEpochsResponse(requested, epochsOf(name, result), this.nowMs);
   }
 
-  offsets(name: string, answer: { offset?: number; errorCode?: number } | undefined): StepOf<"offsets"> {
+  offsets(name: string, result: { offset?: number; errorCode?: number } | undefined): StepOf<"offsets"> {
     const step = this.step("offsets");
-    this.core.offsetsAnswered(step.asked, offsetsOf(name, answer), this.nowMs);
+    this.core.onOffsetsResponse(step.requested, offsetsOf(name, result), this.nowMs);
     return step;
   }
 
   /** Responds to the fetch in flight, appends the records and returns their offsets. */
-  fetched(answers: Readonly<Record<string, Answer>>, top: { errorCode?: number; sessionId?: number } = {}): string[] {
-    const response = fetchOf(answers, { sessionId: this.sessionId, ...top });
+  fetched(
+    results: Readonly<Record<string, PartitionResult>>,
+    top: { errorCode?: number; sessionId?: number } = {},
+  ): string[] {
+    const response = fetchOf(results, { sessionId: this.sessionId, ...top });
     return this.core.fetched(response, this.nowMs).map(({ followed, data }) => {
       const outcome = followed.replica.appendAsFollower(followed.leaderEpoch, data, () => undefined);
       expect(outcome.kind).not.toBe("restart");
@@ -104,36 +107,36 @@ class Bench {
     this.fetched(Object.fromEntries(replicas.map(({ name }) => [name, {}])));
   }
 
-  said(): string[] {
+  logged(): string[] {
     return this.core.messages.splice(0).map(({ message }) => message);
   }
 }
 
-function epochsOf(name: string, answer: { leaderEpoch?: number; endOffset?: number; errorCode?: number } | undefined) {
+function epochsOf(name: string, result: { leaderEpoch?: number; endOffset?: number; errorCode?: number } | undefined) {
   const [topic = "", partition = ""] = name.split("-");
   return overWire(offsetForLeaderEpochResponse, 3, {
     topics:
-      answer === undefined ? [] : [{ topic, partitions: [{ partition: Number(partition), errorCode: 0, ...answer }] }],
+      result === undefined ? [] : [{ topic, partitions: [{ partition: Number(partition), errorCode: 0, ...result }] }],
   });
 }
 
-function offsetsOf(name: string, answer: { offset?: number; errorCode?: number } | undefined) {
+function offsetsOf(name: string, result: { offset?: number; errorCode?: number } | undefined) {
   const [topic = "", partition = ""] = name.split("-");
   return overWire(listOffsetsResponse, 5, {
     topics:
-      answer === undefined
+      result === undefined
         ? []
         : [
             {
               name: topic,
-              partitions: [{ partitionIndex: Number(partition), errorCode: 0, oldStyleOffsets: [], ...answer }],
+              partitions: [{ partitionIndex: Number(partition), errorCode: 0, oldStyleOffsets: [], ...result }],
             },
           ],
   });
 }
 
-function fetchOf(answers: Readonly<Record<string, Answer>>, top: { errorCode?: number; sessionId?: number }) {
-  const responses = Object.entries(answers).map(([name, answer]) => {
+function fetchOf(results: Readonly<Record<string, PartitionResult>>, top: { errorCode?: number; sessionId?: number }) {
+  const responses = Object.entries(results).map(([name, result]) => {
     const [topic = "", partition = ""] = name.split("-");
     const {
       errorCode = 0,
@@ -141,7 +144,7 @@ function fetchOf(answers: Readonly<Record<string, Answer>>, top: { errorCode?: n
       logStartOffset = 0,
       batches = [],
       records = [encodeBatches(batches)],
-    } = answer;
+    } = result;
     return {
       topic,
       partitions: [{ partitionIndex: Number(partition), errorCode, highWatermark, logStartOffset, records }],
@@ -165,15 +168,15 @@ function forgottenIn(step: StepOf<"fetch">): string[] {
 
 describe("truncation", () => {
   /** Follows in epoch 9 and receives this epoch end. Returns the truncation offset and the next step. */
-  async function told(
+  async function truncateFor(
     log: ModelLog,
     highWatermark: number,
-    answer: { leaderEpoch: number; endOffset: number },
+    result: { leaderEpoch: number; endOffset: number },
   ): Promise<[number | undefined, string]> {
     const bench = new Bench();
     log.setHighWatermark(highWatermark);
     const replica = bench.follow(new ModelReplica("t", 0, log), 9);
-    bench.epochs("t-0", answer);
+    bench.epochs("t-0", result);
     const { truncations } = bench.step("truncate");
     const truncation = must(truncations[0], "a truncation");
     await replica.truncate(9, truncation.offset);
@@ -207,29 +210,32 @@ describe("truncation", () => {
   });
 
   test("truncates to the initial high watermark if the leader returns no end offset", async () => {
-    expect(await told(logOf([1, 2], [1, 2], [1, 2]), 4, { leaderEpoch: -1, endOffset: -1 })).toEqual([
+    expect(await truncateFor(logOf([1, 2], [1, 2], [1, 2]), 4, { leaderEpoch: -1, endOffset: -1 })).toEqual([
       4,
       "fetch t-0@4",
     ]);
   });
 
   test("truncates to the smaller end offset if the leader returns no epoch", async () => {
-    expect(await told(logOf([1, 4], [1, 4]), 0, { leaderEpoch: -1, endOffset: 4 })).toEqual([4, "fetch t-0@4"]);
-    expect(await told(logOf([1, 4], [1, 4]), 0, { leaderEpoch: -1, endOffset: 40 })).toEqual([8, "fetch t-0@8"]);
+    expect(await truncateFor(logOf([1, 4], [1, 4]), 0, { leaderEpoch: -1, endOffset: 4 })).toEqual([4, "fetch t-0@4"]);
+    expect(await truncateFor(logOf([1, 4], [1, 4]), 0, { leaderEpoch: -1, endOffset: 40 })).toEqual([8, "fetch t-0@8"]);
   });
 
   test("truncates to the smaller end offset if the leader's epoch is older than all local epochs", async () => {
     // The log cannot tell where this epoch ended, because it has no epochs from then on.
-    expect(await told(logOf([5, 2], [5, 2]), 0, { leaderEpoch: 7, endOffset: 2 })).toEqual([2, "fetch t-0@2"]);
-    expect(await told(logOf([5, 2], [5, 2]), 0, { leaderEpoch: 7, endOffset: 20 })).toEqual([4, "fetch t-0@4"]);
+    expect(await truncateFor(logOf([5, 2], [5, 2]), 0, { leaderEpoch: 7, endOffset: 2 })).toEqual([2, "fetch t-0@2"]);
+    expect(await truncateFor(logOf([5, 2], [5, 2]), 0, { leaderEpoch: 7, endOffset: 20 })).toEqual([4, "fetch t-0@4"]);
   });
 
   test("truncates to the minimum of both epoch end offsets and the log end if both know the epoch", async () => {
     // The leader's epoch is longer, shorter and equal; then the epoch is not the log's latest.
-    expect(await told(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 100 })).toEqual([6, "fetch t-0@6"]);
-    expect(await told(logOf([1, 3], [2, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 6 })).toEqual([6, "fetch t-0@6"]);
-    expect(await told(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 6 })).toEqual([6, "fetch t-0@6"]);
-    expect(await told(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 1, endOffset: 100 })).toEqual([3, "fetch t-0@3"]);
+    expect(await truncateFor(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 100 })).toEqual([6, "fetch t-0@6"]);
+    expect(await truncateFor(logOf([1, 3], [2, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 6 })).toEqual([
+      6,
+      "fetch t-0@6",
+    ]);
+    expect(await truncateFor(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 2, endOffset: 6 })).toEqual([6, "fetch t-0@6"]);
+    expect(await truncateFor(logOf([1, 3], [2, 3]), 0, { leaderEpoch: 1, endOffset: 100 })).toEqual([3, "fetch t-0@3"]);
   });
 
   test("never targets an offset beyond the log end, whatever the epoch cache says", async () => {
@@ -240,8 +246,8 @@ describe("truncation", () => {
       return log;
     };
     // According to the epoch cache alone, epoch 2 ends at 6.
-    expect(await told(doctored(), 0, { leaderEpoch: 2, endOffset: 100 })).toEqual([3, "fetch t-0@3"]);
-    expect((await told(doctored(), 0, { leaderEpoch: 3, endOffset: 100 }))[0]).toBe(3);
+    expect(await truncateFor(doctored(), 0, { leaderEpoch: 2, endOffset: 100 })).toEqual([3, "fetch t-0@3"]);
+    expect((await truncateFor(doctored(), 0, { leaderEpoch: 3, endOffset: 100 }))[0]).toBe(3);
   });
 
   test("truncates to the end of the previous epoch and repeats while the leader's epoch is unknown locally", async () => {
@@ -257,7 +263,7 @@ describe("truncation", () => {
     await bench.local();
     expect(replica.calls).toEqual(["truncate 4", "truncate 2", "truncate 2"]);
     expect(namesIn(bench.step("fetch"))).toEqual(["t-0@2"]);
-    expect(bench.said()).toEqual([
+    expect(bench.logged()).toEqual([
       "Requesting the end offset of an older leader epoch",
       "Truncated follower log",
       "Requesting the end offset of an older leader epoch",
@@ -278,7 +284,7 @@ describe("truncation", () => {
   });
 
   test("fetches from the log end, which is the base offset of the batch containing the truncation point", async () => {
-    expect(await told(logOf([1, 3], [1, 4]), 0, { leaderEpoch: 1, endOffset: 5 })).toEqual([5, "fetch t-0@3"]);
+    expect(await truncateFor(logOf([1, 3], [1, 4]), 0, { leaderEpoch: 1, endOffset: 5 })).toEqual([5, "fetch t-0@3"]);
   });
 
   test("also runs at the log end, to remove epochs without records", async () => {
@@ -290,7 +296,7 @@ describe("truncation", () => {
     bench.epochs("t-0", { leaderEpoch: 4, endOffset: 9 });
     await bench.local();
     expect([replica.calls, log.latestEpoch]).toEqual([["truncate 2"], 1]);
-    expect(bench.said()).toEqual([]);
+    expect(bench.logged()).toEqual([]);
   });
 
   test("below the high watermark proceeds with a warning", async () => {
@@ -314,38 +320,38 @@ describe("truncation", () => {
   test("drops a fenced partition, and retries after the backoff on other errors or a missing result", () => {
     const bench = new Bench();
     bench.follow(new ModelReplica("t", 0, logOf([1, 2])), 9);
-    for (const answer of [
+    for (const result of [
       { errorCode: ErrorCode.KAFKA_STORAGE_ERROR },
       { errorCode: ErrorCode.UNKNOWN_SERVER_ERROR },
       undefined,
     ]) {
-      bench.epochs("t-0", answer);
+      bench.epochs("t-0", result);
       expect(bench.step("idle").untilMs).toBe(bench.nowMs + 50);
       bench.nowMs += 50;
     }
     bench.epochs("t-0", { errorCode: ErrorCode.FENCED_LEADER_EPOCH });
     expect([bench.core.size, bench.step("idle").untilMs]).toEqual([0, Infinity]);
-    expect(bench.said().at(-1)).toBe("Follower fenced by a newer leader epoch");
+    expect(bench.logged().at(-1)).toBe("Follower fenced by a newer leader epoch");
   });
 
   test("backs off exponentially while the leader has not learned of its role, and resets after a success", async () => {
     const bench = new Bench();
     bench.follow(new ModelReplica("t", 0, logOf([1, 2])), 9);
-    const answers = [
+    const results = [
       ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       ErrorCode.NOT_LEADER_OR_FOLLOWER,
       ErrorCode.UNKNOWN_LEADER_EPOCH,
       ErrorCode.UNKNOWN_LEADER_EPOCH,
       ErrorCode.UNKNOWN_LEADER_EPOCH,
     ];
-    for (const [index, errorCode] of answers.entries()) {
+    for (const [index, errorCode] of results.entries()) {
       bench.epochs("t-0", { errorCode });
       const pauseMs = Math.min(10 * 2 ** index, 50);
       expect(bench.step("idle").untilMs).toBe(bench.nowMs + pauseMs);
       bench.nowMs += pauseMs;
     }
     // Short backoffs are not logged.
-    expect(bench.said()).toEqual([
+    expect(bench.logged()).toEqual([
       "Leader returned an error for the partition, retrying",
       "Leader returned an error for the partition, retrying",
     ]);
@@ -363,7 +369,7 @@ describe("truncation", () => {
     const replica = bench.follow(new ModelReplica("t", 0));
     const { truncations } = bench.step("truncate");
     bench.core.truncated(must(truncations[0], "a truncation"), "failed");
-    expect([bench.core.size, bench.said(), replica.watchers]).toEqual([0, ["Partition replication failed"], 0]);
+    expect([bench.core.size, bench.logged(), replica.watchers]).toEqual([0, ["Partition replication failed"], 0]);
     bench.follow(replica, 1);
     bench.step("truncate");
   });
@@ -383,16 +389,16 @@ describe("log divergence scenarios", () => {
     for (let steps = 0; steps < 20; steps++) {
       const step = bench.core.next(bench.nowMs);
       if (step.kind === "epochs") {
-        bench.core.epochsAnswered(step.asked, leader.answer(offsetForLeaderEpoch, 3, step.request), bench.nowMs);
+        bench.core.onEpochsResponse(step.requested, leader.respond(offsetForLeaderEpoch, 3, step.request), bench.nowMs);
       } else if (step.kind === "offsets") {
-        bench.core.offsetsAnswered(step.asked, leader.answer(listOffsets, 5, step.request), bench.nowMs);
+        bench.core.onOffsetsResponse(step.requested, leader.respond(listOffsets, 5, step.request), bench.nowMs);
       } else if (step.kind === "fetch") {
-        const answer = leader.answer(fetch, 12, step.request);
-        for (const { followed, data } of bench.core.fetched(answer, bench.nowMs)) {
+        const result = leader.respond(fetch, 12, step.request);
+        for (const { followed, data } of bench.core.fetched(result, bench.nowMs)) {
           const outcome = followed.replica.appendAsFollower(followed.leaderEpoch, data, () => undefined);
           if (outcome.kind !== "restart") bench.core.appended(followed, outcome, bench.nowMs);
         }
-        if (answer.responses.length === 0) break;
+        if (result.responses.length === 0) break;
       } else if (step.kind === "truncate") {
         for (const truncation of step.truncations) {
           await truncation.followed.replica.truncate(led.epoch, truncation.offset);
@@ -592,7 +598,7 @@ describe("a fetch", () => {
     await bench.fetching(replica);
     bench.step("fetch");
     bench.fetched({ "t-0": { errorCode: ErrorCode.FENCED_LEADER_EPOCH } });
-    expect([bench.core.size, bench.said()]).toEqual([0, ["Follower fenced by a newer leader epoch"]]);
+    expect([bench.core.size, bench.logged()]).toEqual([0, ["Follower fenced by a newer leader epoch"]]);
     expect(forgottenIn(bench.step("fetch"))).toEqual(["t-0"]);
     bench.fetched({}, { sessionId: 0 });
     bench.nowMs += 10_000;
@@ -608,7 +614,7 @@ describe("a fetch", () => {
     bench.step("fetch");
     replica.refusal = ErrorCode.CORRUPT_MESSAGE;
     bench.fetched({ "t-0": { batches: [{ offset: 0, count: 1, epoch: 0, id: 1 }] } });
-    expect([bench.core.size, bench.said()]).toEqual([1, ["Received corrupt records from the leader"]]);
+    expect([bench.core.size, bench.logged()]).toEqual([1, ["Received corrupt records from the leader"]]);
     expect(forgottenIn(bench.step("fetch"))).toEqual(["t-0"]);
     bench.fetched({}, { sessionId: 0 });
     expect(bench.step("idle").untilMs).toBe(bench.nowMs + 50);
@@ -630,7 +636,7 @@ describe("a fetch", () => {
       const { followed, data } = must(first, "data");
       const outcome = replica.appendAsFollower(0, data, () => undefined);
       bench.core.appended(followed, refusal === undefined ? "failed" : (outcome as never), bench.nowMs);
-      expect([bench.core.size, bench.said()]).toEqual([0, ["Partition replication failed"]]);
+      expect([bench.core.size, bench.logged()]).toEqual([0, ["Partition replication failed"]]);
     }
   });
 
@@ -682,7 +688,7 @@ describe("a fetch", () => {
       bench.step("fetch");
       bench.fetched({ "t-0": {} });
     }
-    expect(bench.said().every((message) => message === "Fetch session rejected")).toBe(true);
+    expect(bench.logged().every((message) => message === "Fetch session rejected")).toBe(true);
   });
 });
 
@@ -706,7 +712,7 @@ describe("out of range", () => {
 
   test("truncates to the leader's log end if it is lower, without requesting the log start", async () => {
     const { bench, replica } = await outOfRange(logOf([0, 2], [0, 2]));
-    expect(bench.said()).toEqual(["Fetch offset out of range"]);
+    expect(bench.logged()).toEqual(["Fetch offset out of range"]);
     const { request } = bench.offsets("t-0", { offset: 2 });
     expect(request).toEqual({
       replicaId: 2,
@@ -739,9 +745,9 @@ describe("out of range", () => {
     bench.offsets("t-0", { offset: 40 });
     bench.offsets("t-0", { offset: 30 });
     const { followed } = bench.step("restart");
-    bench.said();
+    bench.logged();
     bench.core.restarted(followed, "failed");
-    expect([bench.core.size, bench.said()]).toEqual([0, ["Partition replication failed"]]);
+    expect([bench.core.size, bench.logged()]).toEqual([0, ["Partition replication failed"]]);
 
     const { bench: other } = await outOfRange(logOf([0, 2]));
     other.offsets("t-0", { offset: 40 });
@@ -759,13 +765,13 @@ describe("out of range", () => {
 
   test("errors delay the partition, and FENCED_LEADER_EPOCH drops it", async () => {
     const { bench } = await outOfRange(logOf([0, 2]));
-    for (const [answer, pauseMs] of [
+    for (const [result, pauseMs] of [
       [{ errorCode: ErrorCode.NOT_LEADER_OR_FOLLOWER }, 10],
       [{ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR }, 50],
       [undefined, 50],
     ] as const) {
-      bench.offsets("t-0", answer);
-      if (answer?.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
+      bench.offsets("t-0", result);
+      if (result?.errorCode === ErrorCode.NOT_LEADER_OR_FOLLOWER) {
         expect(forgottenIn(bench.step("fetch"))).toEqual(["t-0"]);
         bench.fetched({}, { sessionId: 0 });
       }
@@ -786,10 +792,10 @@ describe("out of range", () => {
     bench.step("fetch");
     bench.nowMs += 50;
     bench.fetched({ "t-1": { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE } });
-    const asked = bench
+    const requested = bench
       .step("offsets")
       .request.topics[0]?.partitions.map(({ partitionIndex, timestamp }) => `${partitionIndex}: ${timestamp}`);
-    expect(asked?.toSorted()).toEqual(["0: -2", "1: -1"]);
+    expect(requested?.toSorted()).toEqual(["0: -2", "1: -1"]);
   });
 });
 
@@ -845,7 +851,7 @@ describe("assignments", () => {
     const replica = bench.follow(new ModelReplica("t", 0, logOf([0, 2])), 1);
     const epochs = bench.step("epochs");
     bench.core.unfollow("t-0");
-    bench.core.epochsAnswered(epochs.asked, epochsOf("t-0", { leaderEpoch: 0, endOffset: 1 }), bench.nowMs);
+    bench.core.onEpochsResponse(epochs.requested, epochsOf("t-0", { leaderEpoch: 0, endOffset: 1 }), bench.nowMs);
     expect([bench.step("idle").untilMs, replica.calls, replica.watchers]).toEqual([Infinity, [], 0]);
 
     bench.follow(replica, 2);
@@ -856,7 +862,7 @@ describe("assignments", () => {
     bench.core.truncated(truncation, "failed");
     bench.core.restarted(truncation.followed, "done");
     bench.core.appended(truncation.followed, { kind: "appended" }, bench.nowMs);
-    expect([bench.step("idle").untilMs, bench.said()]).toEqual([Infinity, []]);
+    expect([bench.step("idle").untilMs, bench.logged()]).toEqual([Infinity, []]);
   });
 
   test("a response that fences the previous assignment does not affect the new one", async () => {
@@ -864,15 +870,19 @@ describe("assignments", () => {
     const replica = bench.follow(new ModelReplica("t", 0, logOf([0, 2])), 1);
     const epochs = bench.step("epochs");
     bench.follow(replica, 2);
-    bench.core.epochsAnswered(epochs.asked, epochsOf("t-0", { errorCode: ErrorCode.FENCED_LEADER_EPOCH }), bench.nowMs);
+    bench.core.onEpochsResponse(
+      epochs.requested,
+      epochsOf("t-0", { errorCode: ErrorCode.FENCED_LEADER_EPOCH }),
+      bench.nowMs,
+    );
     bench.epochs("t-0", { leaderEpoch: 0, endOffset: 2 });
     await bench.local();
     bench.step("fetch");
     bench.fetched({ "t-0": { errorCode: ErrorCode.OFFSET_OUT_OF_RANGE } });
     const offsets = bench.step("offsets");
     bench.follow(replica, 3);
-    bench.core.offsetsAnswered(
-      offsets.asked,
+    bench.core.onOffsetsResponse(
+      offsets.requested,
       offsetsOf("t-0", { errorCode: ErrorCode.FENCED_LEADER_EPOCH }),
       bench.nowMs,
     );

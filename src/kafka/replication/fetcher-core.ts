@@ -18,7 +18,7 @@ const UNDEFINED = -1;
 /** Applies even if replica.fetch.backoff.ms is lower, so that retries never spin. */
 const BACKOFF_MS_MIN = 10;
 /** Back off after this many consecutive discarded responses. */
-const UNUSED_MAX = 3;
+const DISCARDED_MAX = 3;
 const EMPTY = Buffer.alloc(0);
 /**
  * Errors from a leader that has not yet received its LeaderAndIsr request. The controller notifies all replicas at the
@@ -31,7 +31,7 @@ const NOT_YET_LEADER: ReadonlySet<number> = new Set([
 ]);
 
 /** Shared by all fetchers of a broker: the replica.fetch.* config and the broker ID. */
-export interface FetcherRules {
+export interface FetcherConfig {
   readonly replicaId: number;
   readonly maxWaitMs: number;
   readonly minBytes: number;
@@ -54,7 +54,7 @@ export interface Followed {
   /** 0 if not delayed. */
   delayedUntilMs: number;
   /** The number of consecutive errors from the leader. */
-  refusals: number;
+  errorCount: number;
 }
 
 /** Truncate the log to `offset`. If `complete`, start fetching; otherwise request the end offset of an older epoch. */
@@ -73,12 +73,12 @@ export type FetcherStep =
   | { readonly kind: "restart"; readonly followed: Followed; readonly offset: number }
   | {
       readonly kind: "epochs";
-      readonly asked: readonly Followed[];
+      readonly requested: readonly Followed[];
       readonly request: Input<typeof offsetForLeaderEpochRequest>;
     }
   | {
       readonly kind: "offsets";
-      readonly asked: readonly Followed[];
+      readonly requested: readonly Followed[];
       readonly request: Input<typeof listOffsetsRequest>;
     }
   | { readonly kind: "fetch"; readonly request: Input<typeof fetchRequest> };
@@ -92,19 +92,19 @@ export interface FetcherMessage {
   readonly fields: LogFields;
 }
 
-type EpochAnswer = Decoded<typeof offsetForLeaderEpochResponse>["topics"][number]["partitions"][number];
-type OffsetAnswer = Decoded<typeof listOffsetsResponse>["topics"][number]["partitions"][number];
-type FetchAnswer = Decoded<typeof fetchResponse>["responses"][number]["partitions"][number];
+type EpochResult = Decoded<typeof offsetForLeaderEpochResponse>["topics"][number]["partitions"][number];
+type OffsetResult = Decoded<typeof listOffsetsResponse>["topics"][number]["partitions"][number];
+type FetchResult = Decoded<typeof fetchResponse>["responses"][number]["partitions"][number];
 type FetchTopic = Input<typeof fetchRequest>["topics"][number];
 
 /** The fetch parameters of one partition. */
-interface Asked {
+interface FetchParams {
   readonly followed: Followed;
   readonly offset: number;
   readonly logStartOffset: number;
 }
 
-function sameAsked(a: Asked, b: Asked): boolean {
+function sameParams(a: FetchParams, b: FetchParams): boolean {
   return a.followed === b.followed && a.offset === b.offset && a.logStartOffset === b.logStartOffset;
 }
 
@@ -120,9 +120,9 @@ function sameAsked(a: Asked, b: Asked): boolean {
 export class FetcherCore {
   /** Log messages, drained by the driver. */
   readonly messages: FetcherMessage[] = [];
-  readonly #rules: FetcherRules;
+  readonly #rules: FetcherConfig;
   readonly #backoffMs: number;
-  readonly #session = new FetchSessionClient<Asked>(sameAsked);
+  readonly #session = new FetchSessionClient<FetchParams>(sameParams);
   readonly #byName = new Map<string, Followed>();
   readonly #unwatch = new Map<Followed, () => void>();
 
@@ -136,9 +136,9 @@ export class FetcherCore {
   #restarts: { readonly followed: Followed; readonly offset: number }[] = [];
 
   #pausedUntilMs = 0;
-  #unusedInRow = 0;
+  #discardedInRow = 0;
 
-  constructor(rules: FetcherRules) {
+  constructor(rules: FetcherConfig) {
     this.#rules = rules;
     this.#backoffMs = Math.max(rules.backoffMs, BACKOFF_MS_MIN);
   }
@@ -164,7 +164,7 @@ export class FetcherCore {
       phase: "truncating",
       offset: replica.log.highWatermark,
       delayedUntilMs: 0,
-      refusals: 0,
+      errorCount: 0,
     };
     this.#byName.set(name, followed);
     const unwatch = replica.watch((change) => {
@@ -197,9 +197,9 @@ export class FetcherCore {
     return (
       this.#localWork() ??
       this.#pause(nowMs) ??
-      this.#askEpochs() ??
-      this.#askOffsets() ??
-      this.#askRecords(nowMs) ??
+      this.#epochsStep() ??
+      this.#offsetsStep() ??
+      this.#fetchStep(nowMs) ??
       this.#idle()
     );
   }
@@ -239,10 +239,10 @@ export class FetcherCore {
     return { kind: "idle", untilMs: this.#delaysEndMs };
   }
 
-  #askEpochs(): FetcherStep | undefined {
+  #epochsStep(): FetcherStep | undefined {
     if (this.#truncating.size === 0) return undefined;
-    const asked = [...this.#truncating];
-    const topics = byTopic(asked).map(([topic, partitions]) => ({
+    const requested = [...this.#truncating];
+    const topics = byTopic(requested).map(([topic, partitions]) => ({
       topic,
       partitions: partitions.map(({ replica, leaderEpoch }) => ({
         partition: replica.partition,
@@ -250,13 +250,13 @@ export class FetcherCore {
         leaderEpoch: must(replica.log.latestEpoch, "the latest epoch of a log that has one"),
       })),
     }));
-    return { kind: "epochs", asked, request: { replicaId: this.#rules.replicaId, topics } };
+    return { kind: "epochs", requested, request: { replicaId: this.#rules.replicaId, topics } };
   }
 
-  #askOffsets(): FetcherStep | undefined {
+  #offsetsStep(): FetcherStep | undefined {
     if (this.#outOfRange.size === 0) return undefined;
-    const asked = [...this.#outOfRange];
-    const topics = byTopic(asked).map(([name, partitions]) => ({
+    const requested = [...this.#outOfRange];
+    const topics = byTopic(requested).map(([name, partitions]) => ({
       name,
       partitions: partitions.map(({ replica, leaderEpoch, phase }) => ({
         partitionIndex: replica.partition,
@@ -264,10 +264,10 @@ export class FetcherCore {
         timestamp: phase === "behind" ? EARLIEST_TIMESTAMP : LATEST_TIMESTAMP,
       })),
     }));
-    return { kind: "offsets", asked, request: { replicaId: this.#rules.replicaId, isolationLevel: 0, topics } };
+    return { kind: "offsets", requested, request: { replicaId: this.#rules.replicaId, isolationLevel: 0, topics } };
   }
 
-  #askRecords(nowMs: number): FetcherStep | undefined {
+  #fetchStep(nowMs: number): FetcherStep | undefined {
     if (!this.#session.due) return undefined;
     const { replicaId, minBytes, maxBytes } = this.#rules;
     // Return in time for the next delayed partition, so that it does not wait behind this long poll.
@@ -298,7 +298,7 @@ export class FetcherCore {
    * Preserves partition order, because a full response contains only the first partitions. Only adjacent partitions
    * share a topic entry.
    */
-  #inOrder(send: readonly Asked[]): FetchTopic[] {
+  #inOrder(send: readonly FetchParams[]): FetchTopic[] {
     const topics: { topic: string; partitions: FetchTopic["partitions"][number][] }[] = [];
     for (const { followed, offset, logStartOffset } of send) {
       const { topic, partition } = followed.replica;
@@ -328,7 +328,7 @@ export class FetcherCore {
     // Truncation removes whole batches, so the log may now end below the requested offset.
     const end = followed.replica.log.endOffset;
     if (end < endOffset)
-      this.#say("info", "Truncated follower log", followed, { from: endOffset, to: end, removed: endOffset - end });
+      this.#log("info", "Truncated follower log", followed, { from: endOffset, to: end, removed: endOffset - end });
     followed.offset = end;
     this.#enter(followed, complete ? "fetching" : "truncating");
   }
@@ -342,28 +342,28 @@ export class FetcherCore {
     this.#fetchFromEnd(followed);
   }
 
-  epochsAnswered(
-    asked: readonly Followed[],
+  onEpochsResponse(
+    requested: readonly Followed[],
     response: Decoded<typeof offsetForLeaderEpochResponse>,
     nowMs: number,
   ): void {
-    const answers = new Map(
+    const results = new Map(
       response.topics.flatMap(({ topic, partitions }) =>
-        partitions.map((answer) => [partitionName(topic, answer.partition), answer] as const),
+        partitions.map((result) => [partitionName(topic, result.partition), result] as const),
       ),
     );
-    for (const followed of asked) {
+    for (const followed of requested) {
       if (!this.isCurrent(followed)) continue;
-      const answer = answers.get(followed.name);
-      if (this.#served(followed, answer, nowMs)) this.#truncateBy(followed, answer);
+      const result = results.get(followed.name);
+      if (this.#succeeded(followed, result, nowMs)) this.#truncateBy(followed, result);
     }
   }
 
   /** Source: AbstractFetcherThread.getOffsetTruncationState. */
-  #truncateBy(followed: Followed, { leaderEpoch, endOffset }: EpochAnswer): void {
+  #truncateBy(followed: Followed, { leaderEpoch, endOffset }: EpochResult): void {
     const { log } = followed.replica;
     if (endOffset === UNDEFINED) {
-      this.#say("warn", "Leader returned no end offset for the follower's latest epoch", followed, {
+      this.#log("warn", "Leader returned no end offset for the follower's latest epoch", followed, {
         latestEpoch: log.latestEpoch,
         to: followed.offset,
       });
@@ -376,7 +376,7 @@ export class FetcherCore {
     } else if (mine.epoch === leaderEpoch) {
       this.#truncateTo(followed, Math.min(mine.endOffset, endOffset, log.endOffset), true);
     } else {
-      this.#say("info", "Requesting the end offset of an older leader epoch", followed, {
+      this.#log("info", "Requesting the end offset of an older leader epoch", followed, {
         leaderHas: leaderEpoch,
         asksFor: mine.epoch,
       });
@@ -388,34 +388,38 @@ export class FetcherCore {
   #truncateTo(followed: Followed, offset: number, complete: boolean): void {
     const { highWatermark, endOffset } = followed.replica.log;
     if (offset < highWatermark)
-      this.#say("warn", "Truncating below the high watermark", followed, { to: offset, highWatermark });
+      this.#log("warn", "Truncating below the high watermark", followed, { to: offset, highWatermark });
     this.#leave(followed);
     this.#truncations.push({ followed, offset, complete, endOffset });
   }
 
   // ---- out of range
 
-  offsetsAnswered(asked: readonly Followed[], response: Decoded<typeof listOffsetsResponse>, nowMs: number): void {
-    const answers = new Map(
+  onOffsetsResponse(
+    requested: readonly Followed[],
+    response: Decoded<typeof listOffsetsResponse>,
+    nowMs: number,
+  ): void {
+    const results = new Map(
       response.topics.flatMap(({ name, partitions }) =>
-        partitions.map((answer) => [partitionName(name, answer.partitionIndex), answer] as const),
+        partitions.map((result) => [partitionName(name, result.partitionIndex), result] as const),
       ),
     );
-    for (const followed of asked) {
+    for (const followed of requested) {
       if (!this.isCurrent(followed)) continue;
-      const answer = answers.get(followed.name);
-      if (this.#served(followed, answer, nowMs)) this.#placeBy(followed, answer);
+      const result = results.get(followed.name);
+      if (this.#succeeded(followed, result, nowMs)) this.#handleOutOfRange(followed, result);
     }
   }
 
   /** Source: AbstractFetcherThread.fetchOffsetAndTruncate. */
-  #placeBy(followed: Followed, { offset }: OffsetAnswer): void {
+  #handleOutOfRange(followed: Followed, { offset }: OffsetResult): void {
     const end = followed.replica.log.endOffset;
     if (followed.phase === "outOfRange") {
       if (offset < end) this.#truncateTo(followed, offset, true);
       else this.#enter(followed, "behind");
     } else if (offset > end) {
-      this.#say("warn", "Resetting follower log to the leader's log start offset", followed, {
+      this.#log("warn", "Resetting follower log to the leader's log start offset", followed, {
         from: end,
         to: offset,
       });
@@ -434,39 +438,42 @@ export class FetcherCore {
     nowMs: number,
   ): { readonly followed: Followed; readonly data: FollowerData }[] {
     const { errorCode, sessionId, responses } = response;
-    const answers = responses.flatMap(({ topic, partitions }) =>
-      partitions.map((answer) => [partitionName(topic, answer.partitionIndex), answer] as const),
+    const results = responses.flatMap(({ topic, partitions }) =>
+      partitions.map((result) => [partitionName(topic, result.partitionIndex), result] as const),
     );
-    const names = answers.map(([name]) => name);
-    if (!this.#session.answered(errorCode, sessionId, names)) {
-      this.#unused(errorCode, nowMs);
+    const names = results.map(([name]) => name);
+    if (!this.#session.onResponse(errorCode, sessionId, names)) {
+      this.#discardResponse(errorCode, nowMs);
       return [];
     }
-    this.#unusedInRow = 0;
+    this.#discardedInRow = 0;
     const data: { followed: Followed; data: FollowerData }[] = [];
-    for (const [name, answer] of answers) {
+    for (const [name, result] of results) {
       const followed = this.#byName.get(name);
       // An unchanged assignment still has the state it was requested with: only steps change it, and this step is still
       // in progress.
-      if (followed === undefined || this.#session.asked(name)?.followed !== followed) continue;
-      if (answer.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
-        this.#say("warn", "Fetch offset out of range", followed, { offset: followed.offset });
+      if (followed === undefined || this.#session.requested(name)?.followed !== followed) continue;
+      if (result.errorCode === ErrorCode.OFFSET_OUT_OF_RANGE) {
+        this.#log("warn", "Fetch offset out of range", followed, { offset: followed.offset });
         this.#enter(followed, "outOfRange");
-      } else if (this.#served(followed, answer, nowMs)) {
-        data.push({ followed, data: dataOf(answer) });
+      } else if (this.#succeeded(followed, result, nowMs)) {
+        data.push({ followed, data: dataOf(result) });
       }
     }
     return data;
   }
 
-  #unused(errorCode: number, nowMs: number): void {
-    this.#unusedInRow++;
+  #discardResponse(errorCode: number, nowMs: number): void {
+    this.#discardedInRow++;
     this.messages.push({
       level: "info",
       message: "Fetch session rejected",
-      fields: { error: errorCode === ErrorCode.NONE ? "partitions" : errorName(errorCode), inRow: this.#unusedInRow },
+      fields: {
+        error: errorCode === ErrorCode.NONE ? "partitions" : errorName(errorCode),
+        inRow: this.#discardedInRow,
+      },
     });
-    if (this.#unusedInRow % UNUSED_MAX === 0) this.#pauseFrom(nowMs);
+    if (this.#discardedInRow % DISCARDED_MAX === 0) this.#pauseFrom(nowMs);
   }
 
   appended(followed: Followed, outcome: FollowerOutcome, nowMs: number): void {
@@ -477,7 +484,7 @@ export class FetcherCore {
       this.#fetchFromEnd(followed);
     } else if (outcome.kind === "refused") {
       if (outcome.error === ErrorCode.CORRUPT_MESSAGE) {
-        this.#say("error", "Received corrupt records from the leader", followed, {
+        this.#log("error", "Received corrupt records from the leader", followed, {
           offset: followed.offset,
           problem: outcome.message,
         });
@@ -497,30 +504,30 @@ export class FetcherCore {
   // ---- state changes
 
   /** True if the leader returned no error for the partition. Otherwise delays the partition, or drops it if fenced. */
-  #served<A extends { readonly errorCode: number }>(
+  #succeeded<A extends { readonly errorCode: number }>(
     followed: Followed,
-    answer: A | undefined,
+    result: A | undefined,
     nowMs: number,
-  ): answer is A {
-    if (answer?.errorCode === ErrorCode.NONE) {
-      followed.refusals = 0;
+  ): result is A {
+    if (result?.errorCode === ErrorCode.NONE) {
+      followed.errorCount = 0;
       return true;
     }
-    if (answer?.errorCode === ErrorCode.FENCED_LEADER_EPOCH) {
-      this.#say("info", "Follower fenced by a newer leader epoch", followed, { leaderEpoch: followed.leaderEpoch });
+    if (result?.errorCode === ErrorCode.FENCED_LEADER_EPOCH) {
+      this.#log("info", "Follower fenced by a newer leader epoch", followed, { leaderEpoch: followed.leaderEpoch });
       this.unfollow(followed.name);
     } else {
       const pauseMs =
-        answer !== undefined && NOT_YET_LEADER.has(answer.errorCode)
-          ? Math.min(BACKOFF_MS_MIN * 2 ** followed.refusals, this.#backoffMs)
+        result !== undefined && NOT_YET_LEADER.has(result.errorCode)
+          ? Math.min(BACKOFF_MS_MIN * 2 ** followed.errorCount, this.#backoffMs)
           : this.#backoffMs;
-      const error = answer === undefined ? "missing from the response" : errorName(answer.errorCode);
+      const error = result === undefined ? "missing from the response" : errorName(result.errorCode);
       if (pauseMs === this.#backoffMs)
-        this.#say("warn", "Leader returned an error for the partition, retrying", followed, {
+        this.#log("warn", "Leader returned an error for the partition, retrying", followed, {
           phase: followed.phase,
           error,
         });
-      followed.refusals++;
+      followed.errorCount++;
       this.#delay(followed, nowMs, pauseMs);
     }
     return false;
@@ -575,11 +582,11 @@ export class FetcherCore {
   }
 
   #fail(followed: Followed, why: string): void {
-    this.#say("error", "Partition replication failed", followed, { why, offset: followed.offset });
+    this.#log("error", "Partition replication failed", followed, { why, offset: followed.offset });
     this.unfollow(followed.name);
   }
 
-  #say(level: FetcherMessage["level"], message: string, followed: Followed, fields: LogFields): void {
+  #log(level: FetcherMessage["level"], message: string, followed: Followed, fields: LogFields): void {
     this.messages.push({ level, message, fields: { partition: followed.name, ...fields } });
   }
 }
@@ -588,7 +595,7 @@ export class FetcherCore {
  * Apache's leaders may send null or empty records. A partition without new records still yields data, because its high
  * watermark and log start offset must be applied.
  */
-function dataOf({ records, highWatermark, logStartOffset }: FetchAnswer): FollowerData {
+function dataOf({ records, highWatermark, logStartOffset }: FetchResult): FollowerData {
   const [first = EMPTY, ...more] = records ?? [];
   return { records: more.length === 0 ? first : Buffer.concat([first, ...more]), highWatermark, logStartOffset };
 }

@@ -16,7 +16,7 @@ const BATCH_BYTES = testBatch().length;
 const BIG = 1e6;
 
 /** The fetch parameters of one partition; the leader epoch defaults to 0. */
-type Asked = Partial<Omit<FollowerPartition, "topic" | "partition">>;
+type FetchParams = Partial<Omit<FollowerPartition, "topic" | "partition">>;
 type Request = Partial<Omit<FollowerFetch, "partitions" | "forgotten">>;
 
 function split(name: string): { topic: string; partition: number } {
@@ -25,7 +25,7 @@ function split(name: string): { topic: string; partition: number } {
 }
 
 /** Summarizes a result: the offsets read or the error, then the high watermark and log start offset. */
-function told({ error, chunks, highWatermark, logStartOffset, diverging }: Fetched): string {
+function summarize({ error, chunks, highWatermark, logStartOffset, diverging }: Fetched): string {
   if (error !== ErrorCode.NONE) return `error ${error}`;
   if (diverging !== undefined) return `diverges ${diverging.epoch} ${diverging.endOffset}`;
   const offsets = offsetsIn(Buffer.concat(chunks)).map(([first]) => first);
@@ -48,11 +48,11 @@ class Bench extends PartitionBench {
 
   /** Starts a fetch from broker 2, sessionless by default. */
   start(
-    partitions: Readonly<Record<string, Asked>>,
+    partitions: Readonly<Record<string, FetchParams>>,
     request: Request = {},
     forgotten: readonly string[] = [],
   ): Promise<FollowerFetched> {
-    const asked = Object.entries(partitions).map(([name, one]) => ({
+    const requested = Object.entries(partitions).map(([name, one]) => ({
       ...split(name),
       currentLeaderEpoch: 0,
       fetchOffset: 0,
@@ -69,7 +69,7 @@ class Bench extends PartitionBench {
       minBytes: 1,
       maxBytes: BIG,
       maxWaitMs: 0,
-      partitions: asked,
+      partitions: requested,
       forgotten: forgotten.map(split),
       ...request,
     });
@@ -77,26 +77,26 @@ class Bench extends PartitionBench {
 
   async fetch(
     ...args: Parameters<Bench["start"]>
-  ): Promise<{ error: ErrorCode; id: number; told: Record<string, string> }> {
+  ): Promise<{ error: ErrorCode; id: number; summarize: Record<string, string> }> {
     return Bench.read(await this.settle(this.start(...args)));
   }
 
   static read({ errorCode, sessionId, partitions }: FollowerFetched): {
     error: ErrorCode;
     id: number;
-    told: Record<string, string>;
+    summarize: Record<string, string>;
   } {
     return {
       error: errorCode,
       id: sessionId,
-      told: Object.fromEntries(
-        partitions.map(({ topic, partition, fetched }) => [`${topic}-${partition}`, told(fetched)]),
+      summarize: Object.fromEntries(
+        partitions.map(({ topic, partition, fetched }) => [`${topic}-${partition}`, summarize(fetched)]),
       ),
     };
   }
 
   /** A session of these partitions, at epoch 1. */
-  async session(partitions: Readonly<Record<string, Asked>>, request: Request = {}): Promise<FollowerSession> {
+  async session(partitions: Readonly<Record<string, FetchParams>>, request: Request = {}): Promise<FollowerSession> {
     const { id } = await this.fetch(partitions, { ...request, sessionEpoch: 0 });
     return new FollowerSession(this, id, request);
   }
@@ -116,7 +116,7 @@ class FollowerSession {
   }
 
   start(
-    partitions: Readonly<Record<string, Asked>> = {},
+    partitions: Readonly<Record<string, FetchParams>> = {},
     request: Request = {},
     forgotten: readonly string[] = [],
   ): Promise<FollowerFetched> {
@@ -128,9 +128,9 @@ class FollowerSession {
   }
 
   async fetch(...args: Parameters<FollowerSession["start"]>): Promise<Record<string, string>> {
-    const { error, told: answer } = Bench.read(await this.#bench.settle(this.start(...args)));
+    const { error, summarize: response } = Bench.read(await this.#bench.settle(this.start(...args)));
     expect(error).toBe(ErrorCode.NONE);
-    return answer;
+    return response;
   }
 }
 
@@ -140,7 +140,10 @@ describe("sessions", () => {
     const [t, u] = [bench.led(), bench.led({}, "u")];
     append(t);
     const first = await bench.fetch({ "t-0": {}, "u-0": {} }, { sessionEpoch: 0 });
-    expect([first.error, first.told]).toEqual([ErrorCode.NONE, { "u-0": "[] hw 0 from 0", "t-0": "[0] hw 1 from 0" }]);
+    expect([first.error, first.summarize]).toEqual([
+      ErrorCode.NONE,
+      { "u-0": "[] hw 0 from 0", "t-0": "[0] hw 1 from 0" },
+    ]);
     expect(first.id).toBeGreaterThan(0);
     const session = new FollowerSession(bench, first.id, {});
     expect(await session.fetch({ "t-0": { fetchOffset: 1 } })).toEqual({});
@@ -154,9 +157,9 @@ describe("sessions", () => {
     const bench = new Bench();
     const t = bench.led();
     for (const sessionEpoch of [-1, 0]) {
-      const answer = await bench.fetch({ "t-0": {} }, { sessionEpoch });
-      expect(answer.told).toEqual({ "t-0": "[] hw 0 from 0" });
-      expect(answer.id > 0).toBe(sessionEpoch === 0);
+      const response = await bench.fetch({ "t-0": {} }, { sessionEpoch });
+      expect(response.summarize).toEqual({ "t-0": "[] hw 0 from 0" });
+      expect(response.id > 0).toBe(sessionEpoch === 0);
     }
     expect(bench.sessions.size).toBe(1);
     await bench.fetch({ "t-0": {} });
@@ -183,7 +186,7 @@ describe("sessions", () => {
       [{ sessionId: id, sessionEpoch: 1, replicaId: 3 }, ErrorCode.FETCH_SESSION_ID_NOT_FOUND],
     ];
     for (const [request, error] of refused)
-      expect(await bench.fetch({ "t-0": {} }, request)).toEqual({ error, id: 0, told: {} });
+      expect(await bench.fetch({ "t-0": {} }, request)).toEqual({ error, id: 0, summarize: {} });
     expect((await bench.fetch({}, { sessionId: id, sessionEpoch: 1 })).error).toBe(ErrorCode.NONE);
     expect((await bench.fetch({}, { sessionId: id, sessionEpoch: 1 })).error).toBe(
       ErrorCode.INVALID_FETCH_SESSION_EPOCH,
@@ -212,7 +215,11 @@ describe("sessions", () => {
     const bench = new Bench();
     bench.led();
     const session = await bench.session({ "t-0": {} });
-    expect(Bench.read(await session.start({}, {}, ["t-0", "x-1"]))).toEqual({ error: ErrorCode.NONE, id: 0, told: {} });
+    expect(Bench.read(await session.start({}, {}, ["t-0", "x-1"]))).toEqual({
+      error: ErrorCode.NONE,
+      id: 0,
+      summarize: {},
+    });
     expect(bench.sessions.size).toBe(0);
     const { id } = await bench.session({ "t-0": {} });
     await bench.fetch({}, { sessionId: id, sessionEpoch: -1 });
@@ -231,7 +238,7 @@ describe("sessions", () => {
     expect(Bench.read(await third.start()).error).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
     const waiting = [second, fourth].map((session) => Outcome.of(session.start({}, { maxWaitMs: 500 })));
     const without = await bench.fetch({ "t-0": {} }, { ...of(3), sessionEpoch: 0, maxWaitMs: 100 });
-    expect([without.id, without.told, bench.sessions.size]).toEqual([0, { "t-0": "[] hw 0 from 0" }, 2]);
+    expect([without.id, without.summarize, bench.sessions.size]).toEqual([0, { "t-0": "[] hw 0 from 0" }, 2]);
     expect(waiting.map(({ value }) => value)).toEqual(["waiting", "waiting"]);
     await bench.run(1000);
     expect(waiting.map(({ value }) => value !== "waiting" && value.errorCode)).toEqual([
@@ -320,7 +327,7 @@ describe("an acknowledgement", () => {
     const reading = bench.start({ "before-0": {}, "t-0": { currentLeaderEpoch: 1 } }, { sessionEpoch: 0 });
     t.become({ leader: 1, leaderEpoch: 1, isr: [1, 2], replicas: [1, 2, 3], zkVersion: 1 });
     const first = Bench.read(await bench.settle(reading));
-    expect(first.told["t-0"]).toBe("[] hw 0 from 0");
+    expect(first.summarize["t-0"]).toBe("[] hw 0 from 0");
     const session = new FollowerSession(bench, first.id, {});
     await session.fetch();
     await bench.run(2 * LAG_MS);
@@ -333,11 +340,11 @@ describe("an acknowledgement", () => {
     const bench = new Bench({ tailBytesMax: 0 });
     const t = bench.led({ isr: [1, 2] });
     for (let count = 0; count < 3; count++) append(t);
-    const answer = Outcome.of(bench.start({ "t-0": { fetchOffset: 2 } }));
+    const response = Outcome.of(bench.start({ "t-0": { fetchOffset: 2 } }));
     expect(t.log.highWatermark).toBe(2);
-    expect(answer.value).toBe("waiting");
+    expect(response.value).toBe("waiting");
     await bench.run(1000);
-    expect(answer.value).toMatchObject({ partitions: [{ fetched: { highWatermark: 2 } }] });
+    expect(response.value).toMatchObject({ partitions: [{ fetched: { highWatermark: 2 } }] });
   });
 
   test("is not repeated when the wait ends", async () => {
@@ -471,14 +478,14 @@ describe("responses", () => {
     const bench = new Bench();
     const t = bench.led({ leaderEpoch: 4 });
     const session = await bench.session({ "t-0": { currentLeaderEpoch: 4 } });
-    const errors: [Asked, string][] = [
+    const errors: [FetchParams, string][] = [
       [{ currentLeaderEpoch: 3 }, "error 74"],
       [{ currentLeaderEpoch: 5 }, "error 75"],
       [{ currentLeaderEpoch: 4, fetchOffset: 1 }, "error 1"],
       [{ currentLeaderEpoch: 4, lastFetchedEpoch: 5 }, "error 1"],
     ];
-    for (const [asked, error] of errors) {
-      expect(await session.fetch({ "t-0": asked }, { maxWaitMs: 10_000 })).toEqual({ "t-0": error });
+    for (const [requested, error] of errors) {
+      expect(await session.fetch({ "t-0": requested }, { maxWaitMs: 10_000 })).toEqual({ "t-0": error });
       expect(await session.fetch({}, { maxWaitMs: 10_000 })).toEqual({ "t-0": error });
       expect(await session.fetch({ "t-0": { currentLeaderEpoch: 4 } })).toEqual({ "t-0": "[] hw 0 from 0" });
       expect(await session.fetch()).toEqual({});
@@ -503,11 +510,11 @@ describe("responses", () => {
     t.become({ leader: 1, leaderEpoch: 4, isr: [1, 2], replicas: [1, 2], zkVersion: 0 });
     const session = await bench.session({ "t-0": { currentLeaderEpoch: 4, fetchOffset: 1 } });
     append(t);
-    const asked = { currentLeaderEpoch: 4, fetchOffset: 2, lastFetchedEpoch: 3 };
-    expect(await session.fetch({ "t-0": asked }, { maxWaitMs: 10_000 })).toEqual({ "t-0": "diverges 2 1" });
+    const requested = { currentLeaderEpoch: 4, fetchOffset: 2, lastFetchedEpoch: 3 };
+    expect(await session.fetch({ "t-0": requested }, { maxWaitMs: 10_000 })).toEqual({ "t-0": "diverges 2 1" });
     expect(t.log.highWatermark).toBe(1);
     expect(await session.fetch({}, { maxWaitMs: 10_000 })).toEqual({ "t-0": "diverges 2 1" });
-    expect(await session.fetch({ "t-0": { ...asked, fetchOffset: 1, lastFetchedEpoch: 2 } })).toEqual({
+    expect(await session.fetch({ "t-0": { ...requested, fetchOffset: 1, lastFetchedEpoch: 2 } })).toEqual({
       "t-0": "[1] hw 1 from 0",
     });
     expect(bench.world.nowMs).toBeLessThan(1000);
@@ -517,9 +524,11 @@ describe("responses", () => {
     const bench = new Bench();
     bench.led();
     const [session, other] = [await bench.session({ "t-0": {} }), await bench.session({ "t-0": {} }, { replicaId: 3 })];
-    const waited = async (asked: Parameters<FollowerSession["fetch"]>[0] = {}): Promise<number> => {
+    const waited = async (requested: Parameters<FollowerSession["fetch"]>[0] = {}): Promise<number> => {
       const begunMs = bench.nowMs;
-      expect(await session.fetch(asked, { maxWaitMs: 500 })).toEqual("u-0" in asked ? { "u-0": "[] hw 0 from 0" } : {});
+      expect(await session.fetch(requested, { maxWaitMs: 500 })).toEqual(
+        "u-0" in requested ? { "u-0": "[] hw 0 from 0" } : {},
+      );
       return Math.round(bench.nowMs - begunMs);
     };
     const waiting = Outcome.of(session.start({}, { maxWaitMs: 500 }));
@@ -545,12 +554,12 @@ describe("responses", () => {
     const t = bench.led({ replicas: [1, 3] });
     for (let count = 0; count < 3; count++) append(t);
     const begunMs = bench.nowMs;
-    expect((await bench.fetch({ "t-0": {} }, { maxWaitMs: 500 })).told).toEqual({ "t-0": "[] hw 3 from 0" });
+    expect((await bench.fetch({ "t-0": {} }, { maxWaitMs: 500 })).summarize).toEqual({ "t-0": "[] hw 3 from 0" });
     expect(bench.nowMs - begunMs).toBeGreaterThanOrEqual(500);
     const session = await bench.session({ "t-0": {} });
     const waiting = session.start({}, { maxWaitMs: 10_000 });
     t.become({ leader: 1, leaderEpoch: 1, isr: [1], replicas: [1, 2, 3], zkVersion: 0 });
-    expect(Bench.read(await bench.settle(waiting)).told).toEqual({ "t-0": "error 74" });
+    expect(Bench.read(await bench.settle(waiting)).summarize).toEqual({ "t-0": "error 74" });
     expect(await session.fetch({ "t-0": { currentLeaderEpoch: 1 } })).toEqual({ "t-0": "[0 1 2] hw 3 from 0" });
   });
 
@@ -571,7 +580,7 @@ describe("responses", () => {
     const waiting = session.start({ "t-0": { fetchOffset: 1 } }, { maxWaitMs: 10_000 });
     await bench.run(10);
     append(again);
-    expect(Bench.read(await bench.settle(waiting)).told).toEqual({ "t-0": "[1] hw 1 from 0" });
+    expect(Bench.read(await bench.settle(waiting)).summarize).toEqual({ "t-0": "[1] hw 1 from 0" });
   });
 
   test("data that does not fit comes in later responses, in rotation, without being listed", async () => {
@@ -582,10 +591,10 @@ describe("responses", () => {
     }
     const session = await bench.session({ "t-0": {}, "u-0": {}, "v-0": {} }, { maxBytes: 2 * BATCH_BYTES });
     // The first response contained the first batch of each partition, until it was full.
-    const answers = [];
-    for (let count = 0; count < 4; count++) answers.push(await session.fetch());
-    const reads = answers.map((answer) =>
-      Object.entries(answer)
+    const responses = [];
+    for (let count = 0; count < 4; count++) responses.push(await session.fetch());
+    const reads = responses.map((response) =>
+      Object.entries(response)
         .filter(([, text]) => !text.startsWith("[]"))
         .map(([name, text]) => `${name} ${text}`),
     );
@@ -620,12 +629,12 @@ describe("responses", () => {
     const bench = new Bench();
     const [t, u] = [bench.led(), bench.led({}, "u")];
     for (const partition of [t, u]) for (let count = 0; count < 3; count++) append(partition);
-    expect((await bench.fetch({ "t-0": {}, "u-0": {} }, { maxBytes: 1 })).told).toEqual({
+    expect((await bench.fetch({ "t-0": {}, "u-0": {} }, { maxBytes: 1 })).summarize).toEqual({
       "t-0": "[0] hw 3 from 0",
       "u-0": "[] hw 3 from 0",
     });
     expect(
-      (await bench.fetch({ "t-0": { maxBytes: BATCH_BYTES }, "u-0": { maxBytes: 2 * BATCH_BYTES } })).told,
+      (await bench.fetch({ "t-0": { maxBytes: BATCH_BYTES }, "u-0": { maxBytes: 2 * BATCH_BYTES } })).summarize,
     ).toEqual({ "t-0": "[0] hw 3 from 0", "u-0": "[0 1] hw 3 from 0" });
   });
 
@@ -634,7 +643,7 @@ describe("responses", () => {
     const [t, u] = [bench.led(), bench.led({}, "u")];
     append(t);
     append(u);
-    expect((await bench.fetch({ "t-0": {}, "u-0": { fetchOffset: 2 } }, { maxBytes: 1 })).told).toEqual({
+    expect((await bench.fetch({ "t-0": {}, "u-0": { fetchOffset: 2 } }, { maxBytes: 1 })).summarize).toEqual({
       "t-0": "[0] hw 1 from 0",
       "u-0": "error 1",
     });
@@ -681,7 +690,7 @@ describe("the wait", () => {
     await bench.run(100);
     expect(outcome.value).toBe("waiting");
     await bench.run(150);
-    expect(outcome.value === "waiting" ? outcome.value : Bench.read(outcome.value).told).toEqual({
+    expect(outcome.value === "waiting" ? outcome.value : Bench.read(outcome.value).summarize).toEqual({
       "t-0": "[0] hw 0 from 0",
     });
   });
@@ -712,7 +721,7 @@ describe("the wait", () => {
     await bench.run(200);
     expect(outcome.value).toBe("waiting");
     await bench.run(200);
-    expect(outcome.value === "waiting" ? outcome.value : Bench.read(outcome.value).told).toEqual({
+    expect(outcome.value === "waiting" ? outcome.value : Bench.read(outcome.value).summarize).toEqual({
       "t-0": "[] hw 1 from 0",
     });
   });
@@ -729,7 +738,7 @@ describe("the wait", () => {
       const waiting = session.start({}, { maxWaitMs: 10_000, minBytes: BIG });
       await bench.run(10);
       change();
-      expect(Bench.read(await bench.settle(waiting)).told).toEqual({ [name]: error });
+      expect(Bench.read(await bench.settle(waiting)).summarize).toEqual({ [name]: error });
     }
     expect(bench.world.nowMs).toBeLessThan(1000);
   });
@@ -741,7 +750,7 @@ describe("the wait", () => {
     const session = await bench.session({ "t-0": {}, "u-0": {} });
     const waiting = session.start({}, { minBytes: 2 * BATCH_BYTES, maxWaitMs: 10_000 });
     append(u);
-    expect(Bench.read(await bench.settle(waiting)).told).toEqual({
+    expect(Bench.read(await bench.settle(waiting)).summarize).toEqual({
       "t-0": "[0] hw 1 from 0",
       "u-0": "[0] hw 0 from 0",
     });

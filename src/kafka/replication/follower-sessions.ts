@@ -2,7 +2,7 @@ import type { Clock, Timers } from "../../host/clock.ts";
 import type { Random } from "../../host/random.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { availableTo, isUrgent, readPartition, type FetchAsked, type Fetched } from "./fetch.ts";
+import { availableBytes, isUrgent, readPartition, type PartitionFetch, type Fetched } from "./fetch.ts";
 import type { FetchClock } from "./leader-state.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionChange } from "./ports.ts";
@@ -20,7 +20,7 @@ export interface FollowerFetch {
   readonly forgotten: readonly { readonly topic: string; readonly partition: number }[];
 }
 
-export interface FollowerPartition extends FetchAsked {
+export interface FollowerPartition extends PartitionFetch {
   readonly topic: string;
   readonly partition: number;
   readonly logStartOffset: number;
@@ -57,12 +57,12 @@ const FROM_LEADER = { bound: "end", leaderOnly: true } as const;
 
 /** One partition in a session. */
 interface Entry {
-  asked: FollowerPartition;
+  requested: FollowerPartition;
   found: Partition | ErrorCode;
   /** Stops watching `found`. */
   unwatch: () => void;
   /** The fetching broker is not a replica of this partition, so it gets no records. */
-  isStranger: boolean;
+  isNonReplica: boolean;
   /**
    * Whether the fetch offset has been reported to the partition. The read runs in a later event loop turn, so it can
    * succeed even when this is false.
@@ -82,7 +82,7 @@ interface Expected {
 /** A fetch waiting for more data. */
 interface Wait {
   /** Signals that the entry may have data to return. */
-  look(entry: Entry): void;
+  check(entry: Entry): void;
   finish(): void;
 }
 
@@ -101,7 +101,7 @@ interface Session {
    */
   readonly dirty: Set<Entry>;
   /** `gone`: the follower has started another session or the broker is stopping, so nobody awaits a response. */
-  state: "idle" | "answering" | "gone";
+  state: "idle" | "active" | "gone";
   wait: Wait | undefined;
 }
 
@@ -137,7 +137,7 @@ export class FollowerSessions {
    */
   async fetch(request: FollowerFetch): Promise<FollowerFetched> {
     const isFull = request.sessionEpoch === INITIAL_EPOCH || request.sessionEpoch === FINAL_EPOCH;
-    const session = isFull ? this.#begin(request) : this.#goOn(request);
+    const session = isFull ? this.#create(request) : this.#resume(request);
     if (typeof session === "number") return { errorCode: session, sessionId: NO_SESSION, partitions: [] };
     update(session, request);
     this.#arrived(request);
@@ -151,10 +151,10 @@ export class FollowerSessions {
       const results = await this.#serve(session, request);
       if (results === undefined)
         return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: session.id, partitions: [] };
-      return { errorCode: ErrorCode.NONE, sessionId: session.id, partitions: toldOf(results, isFull) };
+      return { errorCode: ErrorCode.NONE, sessionId: session.id, partitions: buildResponse(results, isFull) };
     } finally {
       if (this.#transient.delete(session)) for (const entry of session.entries.values()) entry.unwatch();
-      else if (session.state === "answering") session.state = "idle";
+      else if (session.state === "active") session.state = "idle";
     }
   }
 
@@ -188,12 +188,12 @@ export class FollowerSessions {
    * Creates a session, replacing the follower's previous one. It lasts for this request only if the request is
    * sessionless or the cache is full.
    */
-  #begin({ replicaId, clientId, sessionEpoch, partitions }: FollowerFetch): Session {
+  #create({ replicaId, clientId, sessionEpoch, partitions }: FollowerFetch): Session {
     const owner = ownerOf(replicaId, clientId);
     const before = this.#byOwner.get(owner);
     if (before !== undefined) this.#drop(before);
-    const lasts = sessionEpoch === INITIAL_EPOCH && partitions.length > 0 && this.#makeRoom();
-    const id = lasts ? this.#newId() : NO_SESSION;
+    const isCached = sessionEpoch === INITIAL_EPOCH && partitions.length > 0 && this.#reserveSlot();
+    const id = isCached ? this.#newId() : NO_SESSION;
     const session: Session = {
       id,
       owner,
@@ -202,10 +202,10 @@ export class FollowerSessions {
       clock: { ms: Number.NEGATIVE_INFINITY },
       entries: new Map(),
       dirty: new Set(),
-      state: "answering",
+      state: "active",
       wait: undefined,
     };
-    if (lasts) {
+    if (isCached) {
       this.#sessions.set(id, session);
       this.#byOwner.set(owner, session);
     } else {
@@ -215,14 +215,14 @@ export class FollowerSessions {
   }
 
   /** Returns the request's session, or the top-level error code. */
-  #goOn({ replicaId, clientId, sessionId, sessionEpoch }: FollowerFetch): Session | ErrorCode {
+  #resume({ replicaId, clientId, sessionId, sessionEpoch }: FollowerFetch): Session | ErrorCode {
     const session = this.#sessions.get(sessionId);
     if (session === undefined || session.owner !== ownerOf(replicaId, clientId))
       return ErrorCode.FETCH_SESSION_ID_NOT_FOUND;
     // A follower never has two requests in flight in one session.
     if (session.epoch !== sessionEpoch || session.state !== "idle") return ErrorCode.INVALID_FETCH_SESSION_EPOCH;
     session.epoch = epochAfter(sessionEpoch);
-    session.state = "answering";
+    session.state = "active";
     this.#sessions.delete(sessionId);
     this.#sessions.set(sessionId, session);
     return session;
@@ -232,7 +232,7 @@ export class FollowerSessions {
    * Evicts the least recently used idle session. An active one is never evicted: its follower would return immediately
    * and evict another.
    */
-  #makeRoom(): boolean {
+  #reserveSlot(): boolean {
     if (this.#sessions.size < this.#options.slots) return true;
     for (const session of this.#sessions.values()) {
       if (session.state !== "idle") continue;
@@ -276,13 +276,13 @@ export class FollowerSessions {
     const dirty = [...session.dirty];
     for (const entry of dirty) {
       if (typeof entry.found === "number" || !entry.found.isRunning) this.#resolve(session, entry);
-      const { asked, found } = entry;
+      const { requested, found } = entry;
       if (typeof found === "number") continue;
-      entry.isAcknowledged = isSound(found, asked);
+      entry.isAcknowledged = canServe(found, requested);
       if (entry.isAcknowledged)
-        entry.isStranger = !found.fetchedBy(replicaId, {
-          fetchOffset: asked.fetchOffset,
-          logStartOffset: asked.logStartOffset,
+        entry.isNonReplica = !found.fetchedBy(replicaId, {
+          fetchOffset: requested.fetchOffset,
+          logStartOffset: requested.logStartOffset,
           clock,
         });
       else found.fetchEnded(replicaId, clock);
@@ -292,7 +292,7 @@ export class FollowerSessions {
 
   /** Looks up the entry's partition again, since it may have been created, deleted or recreated. */
   #resolve(session: Session, entry: Entry): void {
-    const found = this.#options.find(entry.asked.topic, entry.asked.partition);
+    const found = this.#options.find(entry.requested.topic, entry.requested.partition);
     if (found === entry.found) return;
     leave(session, entry);
     entry.found = found;
@@ -315,13 +315,13 @@ export class FollowerSessions {
     const maxWaitMs = this.#expected.has(session.replicaId)
       ? Math.min(request.maxWaitMs, WAIT_MS_MAX_WHILE_EXPECTED)
       : request.maxWaitMs;
-    await this.#untilWorthReading(session, { minBytes, maxWaitMs });
+    await this.#waitForData(session, { minBytes, maxWaitMs });
     // Do not acknowledge again: the follower's position dates from when it sent the request.
     return isGone(session) ? undefined : readDirty(session, request.maxBytes);
   }
 
   /** Resolves when a read would return `minBytes` or an error, when `maxWaitMs` elapses or when the session is gone. */
-  #untilWorthReading(
+  #waitForData(
     session: Session,
     { minBytes, maxWaitMs }: { readonly minBytes: number; readonly maxWaitMs: number },
   ): Promise<void> {
@@ -329,15 +329,15 @@ export class FollowerSessions {
     return new Promise((resolve) => {
       const marked = new Set<Entry>();
       const withData = new Map<Entry, number>();
-      let looking = false;
+      let checkScheduled = false;
       const wait: Wait = {
         // Check once per event loop turn, however many appends the turn makes.
-        look: (entry) => {
+        check: (entry) => {
           marked.add(entry);
-          if (looking) return;
-          looking = true;
+          if (checkScheduled) return;
+          checkScheduled = true;
           timers.soon(() => {
-            looking = false;
+            checkScheduled = false;
             if (session.wait !== wait) return;
             for (const one of marked) withData.set(one, availableIn(one));
             marked.clear();
@@ -355,7 +355,7 @@ export class FollowerSessions {
       const timer = timers.after(maxWaitMs, () => wait.finish());
       session.wait = wait;
       // Records may have been appended while the first read waited for I/O.
-      for (const entry of session.dirty) wait.look(entry);
+      for (const entry of session.dirty) wait.check(entry);
     });
   }
 }
@@ -374,23 +374,23 @@ function isGone({ state }: Session): boolean {
 }
 
 function update(session: Session, { partitions, forgotten }: FollowerFetch): void {
-  for (const asked of partitions) {
-    const name = partitionName(asked.topic, asked.partition);
+  for (const requested of partitions) {
+    const name = partitionName(requested.topic, requested.partition);
     let entry = session.entries.get(name);
     if (entry === undefined)
       session.entries.set(
         name,
         (entry = {
-          asked,
+          requested,
           found: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
           unwatch: nothing,
-          isStranger: false,
+          isNonReplica: false,
           isAcknowledged: false,
           sentHighWatermark: -1,
           sentLogStart: -1,
         }),
       );
-    entry.asked = asked;
+    entry.requested = requested;
     session.dirty.add(entry);
   }
   for (const { topic, partition } of forgotten) {
@@ -413,12 +413,12 @@ function onChange({ dirty, wait }: Session, entry: Entry, change: PartitionChang
   if (change === "followerStart") return;
   dirty.add(entry);
   // A high watermark change alone does not end the wait; it is sent with the next data or when the wait times out.
-  if (change === "end" || change === "role") wait?.look(entry);
+  if (change === "end" || change === "role") wait?.check(entry);
 }
 
 /** Whether the fetch can be served. If not, the read returns the error or divergence. */
-function isSound(partition: Partition, asked: FollowerPartition): boolean {
-  const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = asked;
+function canServe(partition: Partition, requested: FollowerPartition): boolean {
+  const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch } = requested;
   if (
     partition.check({ currentLeaderEpoch, leaderOnly: true }) !== ErrorCode.NONE ||
     partition.divergence(lastFetchedEpoch, fetchOffset) !== undefined
@@ -428,9 +428,9 @@ function isSound(partition: Partition, asked: FollowerPartition): boolean {
 }
 
 /** The number of bytes a read would return; Infinity if the fetch should not wait. */
-function availableIn({ asked, found, isStranger }: Entry): number {
-  if (isStranger && typeof found !== "number") return isSound(found, asked) ? 0 : Infinity;
-  return availableTo(found, asked, FROM_LEADER);
+function availableIn({ requested, found, isNonReplica }: Entry): number {
+  if (isNonReplica && typeof found !== "number") return canServe(found, requested) ? 0 : Infinity;
+  return availableBytes(found, requested, FROM_LEADER);
 }
 
 /** Reads the dirty entries in order. Entries with more to send stay dirty. Returns undefined if the session is gone. */
@@ -442,13 +442,13 @@ async function readDirty(session: Session, maxBytes: number): Promise<Map<Entry,
   for (const entry of dirty) {
     // A change during the read marks the entry dirty again.
     session.dirty.delete(entry);
-    const { asked, found, isStranger } = entry;
+    const { requested, found, isNonReplica } = entry;
     const { bound, leaderOnly } = FROM_LEADER;
-    const fetched = await readPartition(found, asked, {
+    const fetched = await readPartition(found, requested, {
       bound,
       leaderOnly,
-      maxBytes: isStranger ? 0 : room,
-      minOneMessage: minOneMessage && !isStranger,
+      maxBytes: isNonReplica ? 0 : room,
+      minOneMessage: minOneMessage && !isNonReplica,
     });
     if (isGone(session)) return undefined;
     if (fetched.bytes > 0) minOneMessage = false;
@@ -469,7 +469,7 @@ function requeue(session: Session, results: ReadonlyMap<Entry, Fetched>): void {
   const changed = [...dirty];
   dirty.clear();
   for (const [entry, fetched] of results)
-    if (fetched.bytes === 0 && mustLookAgain(session, entry, fetched)) dirty.add(entry);
+    if (fetched.bytes === 0 && staysDirty(session, entry, fetched)) dirty.add(entry);
   for (const entry of changed) if ((results.get(entry)?.bytes ?? 0) === 0) dirty.add(entry);
   for (const [entry, fetched] of results) if (fetched.bytes > 0) dirty.add(entry);
 }
@@ -478,29 +478,29 @@ function requeue(session: Session, results: ReadonlyMap<Entry, Fetched>): void {
  * True if there is more to read, or if the follower's next fetch, even an unchanged one, may keep it in the ISR or add
  * it to the ISR.
  */
-function mustLookAgain({ replicaId }: Session, { asked, found, isAcknowledged }: Entry, fetched: Fetched): boolean {
+function staysDirty({ replicaId }: Session, { requested, found, isAcknowledged }: Entry, fetched: Fetched): boolean {
   return (
     isUrgent(fetched) ||
     !isAcknowledged ||
-    (typeof found !== "number" && (asked.fetchOffset < found.log.endOffset || found.mayJoin(replicaId)))
+    (typeof found !== "number" && (requested.fetchOffset < found.log.endOffset || found.mayJoin(replicaId)))
   );
 }
 
 /** Selects the results to include in the response and records them as sent. */
-function toldOf(results: ReadonlyMap<Entry, Fetched>, isFull: boolean): FollowerFetched["partitions"] {
-  const told: { topic: string; partition: number; fetched: Fetched }[] = [];
+function buildResponse(results: ReadonlyMap<Entry, Fetched>, isFull: boolean): FollowerFetched["partitions"] {
+  const included: { topic: string; partition: number; fetched: Fetched }[] = [];
   for (const [entry, fetched] of results) {
-    const { asked, sentHighWatermark, sentLogStart } = entry;
-    const isNews =
+    const { requested, sentHighWatermark, sentLogStart } = entry;
+    const hasChanged =
       fetched.bytes > 0 ||
       isUrgent(fetched) ||
       fetched.highWatermark !== sentHighWatermark ||
       fetched.logStartOffset !== sentLogStart;
-    if (!isFull && !isNews) continue;
+    if (!isFull && !hasChanged) continue;
     // An error stores -1, so the next result is always sent.
     entry.sentHighWatermark = fetched.highWatermark;
     entry.sentLogStart = fetched.logStartOffset;
-    told.push({ topic: asked.topic, partition: asked.partition, fetched });
+    included.push({ topic: requested.topic, partition: requested.partition, fetched });
   }
-  return told;
+  return included;
 }

@@ -6,23 +6,26 @@ import { TaskGroup } from "../../lib/task-group.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { alterIsr, type alterIsrRequest, type alterIsrResponse } from "../protocol/messages/alter-isr.ts";
 import { IsrUpdates } from "./isr-updates.ts";
-import type { IsrAnswer, IsrProposal, IsrSubject, ToController } from "./ports.ts";
+import type { IsrResult, IsrProposal, IsrSubject, ControllerSender } from "./ports.ts";
 
 type Request = Input<typeof alterIsrRequest>;
 type Response = Decoded<typeof alterIsrResponse>;
-type Answer = { readonly error: ErrorCode; readonly isr?: readonly number[]; readonly zkVersion?: number };
+type PartitionResult = { readonly error: ErrorCode; readonly isr?: readonly number[]; readonly zkVersion?: number };
 
 /** A request in flight. */
 interface Sent {
   readonly atMs: number;
   readonly version: number;
   readonly request: Request;
-  readonly isElsewhere: (response: Response) => boolean;
+  readonly isNotController: (response: Response) => boolean;
   readonly resolve: (response: Response) => void;
   readonly reject: (error: Error) => void;
 }
 
-function responseOf(partitions: Readonly<Record<string, Answer>>, errorCode: ErrorCode = ErrorCode.NONE): Response {
+function responseOf(
+  partitions: Readonly<Record<string, PartitionResult>>,
+  errorCode: ErrorCode = ErrorCode.NONE,
+): Response {
   const topics = Object.entries(partitions).map(([name, { error, isr = [], zkVersion = 0 }]) => {
     const [topic, index] = name.split("-");
     return {
@@ -56,14 +59,14 @@ class Bench {
       api: typeof alterIsr,
       version: number,
       request: Request,
-      isElsewhere: (response: Response) => boolean,
-    ) => Promise<Response> = (api, version, request, isElsewhere) => {
+      isNotController: (response: Response) => boolean,
+    ) => Promise<Response> = (api, version, request, isNotController) => {
       expect(api).toBe(alterIsr);
       return new Promise((resolve, reject) =>
-        this.sent.push({ atMs: clock.monotonicMs(), version, request, isElsewhere, resolve, reject }),
+        this.sent.push({ atMs: clock.monotonicMs(), version, request, isNotController, resolve, reject }),
       );
     };
-    const controller = { send } as unknown as ToController;
+    const controller = { send } as unknown as ControllerSender;
     const tasks = new TaskGroup((error) => this.failures.push(error));
     this.updates = new IsrUpdates({ timers, log, tasks, brokerId: 1, brokerEpoch: () => this.brokerEpoch, controller });
   }
@@ -71,18 +74,18 @@ class Bench {
   /** A leader that records the controller's responses, and returns `again` for errors. */
   subject(
     name: string,
-  ): IsrSubject & { readonly told: [IsrProposal, IsrAnswer][]; onDecided: (() => void) | undefined } {
+  ): IsrSubject & { readonly decisions: [IsrProposal, IsrResult][]; onDecided: (() => void) | undefined } {
     const [topic = "", index] = name.split("-");
-    const told: [IsrProposal, IsrAnswer][] = [];
+    const decisions: [IsrProposal, IsrResult][] = [];
     return {
       topic,
       partition: Number(index),
-      told,
+      decisions,
       onDecided: undefined,
-      isrDecided(decided, answer) {
-        told.push([decided, answer]);
+      isrDecided(decided, result) {
+        decisions.push([decided, result]);
         this.onDecided?.();
-        return answer.kind === "error" ? "again" : "done";
+        return result.kind === "error" ? "again" : "done";
       },
     };
   }
@@ -94,7 +97,7 @@ class Bench {
   }
 
   /** The proposals in the last request, by partition. */
-  get asked(): Record<string, readonly number[]> {
+  get requested(): Record<string, readonly number[]> {
     return Object.fromEntries(
       this.last.request.topics.flatMap(({ name, partitions }) =>
         partitions.map(({ partitionIndex, newIsr }) => [`${name}-${partitionIndex}`, newIsr]),
@@ -151,10 +154,10 @@ test("keeps one request in flight, and sends later proposals with the next", asy
   expect(bench.sent.length).toBe(1);
   bench.last.resolve(responseOf({ "t-0": { error: ErrorCode.NONE, isr: [1, 2], zkVersion: 4 } }));
   await bench.run(40);
-  expect(first.told).toEqual([[proposal([1, 2]), { kind: "state", leaderEpoch: 5, isr: [1, 2], zkVersion: 4 }]]);
+  expect(first.decisions).toEqual([[proposal([1, 2]), { kind: "state", leaderEpoch: 5, isr: [1, 2], zkVersion: 4 }]]);
   expect(bench.sent.length).toBe(1);
   await bench.run(20);
-  expect([bench.sent.length, bench.asked]).toEqual([2, { "t-1": [1, 3] }]);
+  expect([bench.sent.length, bench.requested]).toEqual([2, { "t-1": [1, 3] }]);
   bench.last.resolve(responseOf({ "t-1": { error: ErrorCode.NONE, isr: [1, 3], zkVersion: 4 } }));
   await bench.run(1000);
   expect(bench.sent.length).toBe(2);
@@ -177,7 +180,7 @@ test("resends everything 50 ms after a top-level error, with the current broker 
     expect(bench.last).not.toBe(before);
     expect(bench.node.log.lines().at(-1)).toContain("Retrying ISR change");
   }
-  expect([bench.last.request.brokerEpoch, subject.told, bench.asked]).toEqual([99, [], { "t-0": [1, 2] }]);
+  expect([bench.last.request.brokerEpoch, subject.decisions, bench.requested]).toEqual([99, [], { "t-0": [1, 2] }]);
 });
 
 test("resends partitions missing from the response, and decides the others", async () => {
@@ -190,7 +193,7 @@ test("resends partitions missing from the response, and decides the others", asy
     responseOf({ "t-0": { error: ErrorCode.NONE, isr: [1, 2], zkVersion: 4 }, "v-9": { error: ErrorCode.NONE } }),
   );
   await bench.run(60);
-  expect([there.told.length, missing.told.length, bench.asked]).toEqual([1, 0, { "t-1": [1, 3] }]);
+  expect([there.decisions.length, missing.decisions.length, bench.requested]).toEqual([1, 0, { "t-1": [1, 3] }]);
 });
 
 test("resends a proposal when its leader asks, unless the leader has made a newer one", async () => {
@@ -204,8 +207,8 @@ test("resends a proposal when its leader asks, unless the leader has made a newe
     responseOf({ "t-0": { error: ErrorCode.UNKNOWN_SERVER_ERROR }, "t-1": { error: ErrorCode.UNKNOWN_SERVER_ERROR } }),
   );
   await bench.run(60);
-  expect(repeats.told).toEqual([[proposal([1, 2]), { kind: "error", error: ErrorCode.UNKNOWN_SERVER_ERROR }]]);
-  expect(bench.asked).toEqual({ "t-0": [1, 2], "t-1": [1] });
+  expect(repeats.decisions).toEqual([[proposal([1, 2]), { kind: "error", error: ErrorCode.UNKNOWN_SERVER_ERROR }]]);
+  expect(bench.requested).toEqual({ "t-0": [1, 2], "t-1": [1] });
 });
 
 test("a response decides neither a withdrawn proposal nor its replacement", async () => {
@@ -219,7 +222,7 @@ test("a response decides neither a withdrawn proposal nor its replacement", asyn
   bench.updates.propose(renewed, proposal([1, 3]));
   bench.last.resolve(responseOf({ "t-0": { error: ErrorCode.NONE }, "t-1": { error: ErrorCode.NONE } }));
   await bench.run(60);
-  expect([withdrawn.told, renewed.told, bench.asked]).toEqual([[], [], { "t-1": [1, 3] }]);
+  expect([withdrawn.decisions, renewed.decisions, bench.requested]).toEqual([[], [], { "t-1": [1, 3] }]);
 });
 
 test("sends nothing if all proposals were withdrawn", async () => {
@@ -238,13 +241,13 @@ test("detects NOT_CONTROLLER at the top level and per partition", async () => {
   const bench = new Bench();
   bench.updates.propose(bench.subject("t-0"), proposal([1, 2]));
   await bench.run(60);
-  const { isElsewhere } = bench.last;
-  expect(isElsewhere(responseOf({}, ErrorCode.NOT_CONTROLLER))).toBe(true);
+  const { isNotController } = bench.last;
+  expect(isNotController(responseOf({}, ErrorCode.NOT_CONTROLLER))).toBe(true);
   expect(
-    isElsewhere(responseOf({ "t-0": { error: ErrorCode.NONE }, "t-1": { error: ErrorCode.NOT_CONTROLLER } })),
+    isNotController(responseOf({ "t-0": { error: ErrorCode.NONE }, "t-1": { error: ErrorCode.NOT_CONTROLLER } })),
   ).toBe(true);
   expect(
-    isElsewhere(responseOf({ "t-0": { error: ErrorCode.INVALID_UPDATE_VERSION } }, ErrorCode.STALE_BROKER_EPOCH)),
+    isNotController(responseOf({ "t-0": { error: ErrorCode.INVALID_UPDATE_VERSION } }, ErrorCode.STALE_BROKER_EPOCH)),
   ).toBe(false);
 });
 

@@ -6,7 +6,7 @@ import { partitionName } from "../log/files/names.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { alterIsr, type alterIsrRequest, type alterIsrResponse } from "../protocol/messages/alter-isr.ts";
-import type { IsrAnswer, IsrPort, IsrProposal, IsrSubject, ToController } from "./ports.ts";
+import type { IsrResult, IsrPort, IsrProposal, IsrSubject, ControllerSender } from "./ports.ts";
 
 type Response = Decoded<typeof alterIsrResponse>;
 type TopicData = Input<typeof alterIsrRequest>["topics"][number];
@@ -22,7 +22,7 @@ export interface IsrUpdatesOptions {
   readonly brokerId: number;
   /** The czxid of this broker's registration. */
   brokerEpoch(): number;
-  readonly controller: ToController;
+  readonly controller: ControllerSender;
 }
 
 interface Item {
@@ -83,7 +83,7 @@ export class IsrUpdates implements IsrPort {
         alterIsr,
         VERSION,
         { brokerId, brokerEpoch, topics: topicsOf(items) },
-        isNoController,
+        isNotController,
       );
       this.#sending = false;
       this.#onResponse(items, response);
@@ -100,11 +100,11 @@ export class IsrUpdates implements IsrPort {
       log.warn("Retrying ISR change", { partitions: items.length, error: errorName(response.errorCode) });
       return;
     }
-    const answers = answersOf(response);
+    const results = resultsOf(response);
     for (const { subject, proposal } of items) {
       if (this.#pending.get(subject) !== proposal) continue;
-      const answer = answers.get(partitionName(subject.topic, subject.partition));
-      if (answer === undefined) {
+      const result = results.get(partitionName(subject.topic, subject.partition));
+      if (result === undefined) {
         log.warn("Retrying ISR change", {
           partition: partitionName(subject.topic, subject.partition),
           error: "missing from the controller's response",
@@ -112,7 +112,7 @@ export class IsrUpdates implements IsrPort {
         continue;
       }
       this.#pending.delete(subject);
-      const outcome = subject.isrDecided(proposal, answer);
+      const outcome = subject.isrDecided(proposal, result);
       // A newer proposal takes precedence.
       if (outcome === "again" && !this.#pending.has(subject)) this.#pending.set(subject, proposal);
     }
@@ -134,22 +134,22 @@ function topicsOf(items: readonly Item[]): TopicData[] {
   return [...topics.values()];
 }
 
-function answersOf({ topics }: Response): Map<string, IsrAnswer> {
-  const answers = new Map<string, IsrAnswer>();
+function resultsOf({ topics }: Response): Map<string, IsrResult> {
+  const results = new Map<string, IsrResult>();
   for (const { name, partitions } of topics) {
     for (const { partitionIndex, errorCode, leaderEpoch, isr, currentIsrVersion } of partitions) {
-      const answer: IsrAnswer =
+      const result: IsrResult =
         errorCode === ErrorCode.NONE
           ? { kind: "state", leaderEpoch, isr, zkVersion: currentIsrVersion }
           : { kind: "error", error: errorCode as ErrorCode };
-      answers.set(partitionName(name, partitionIndex), answer);
+      results.set(partitionName(name, partitionIndex), result);
     }
   }
-  return answers;
+  return results;
 }
 
 /** NOT_CONTROLLER is normally a top-level error, but some brokers return it per partition. */
-function isNoController({ errorCode, topics }: Response): boolean {
+function isNotController({ errorCode, topics }: Response): boolean {
   return (
     errorCode === ErrorCode.NOT_CONTROLLER ||
     topics.some(({ partitions }) => partitions.some((partition) => partition.errorCode === ErrorCode.NOT_CONTROLLER))

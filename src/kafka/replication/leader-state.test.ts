@@ -238,7 +238,7 @@ describe("an ISR change", () => {
     for (const broker of [2, 3]) new Session(state, broker).fetch(5, 5, 1);
     must(state.expansion(3, 5));
     new Session(state, 2).fetch(9, 9, HOUR);
-    expect([state.inSyncCount, state.countedCount, state.isr]).toEqual([2, 3, [1, 2]]);
+    expect([state.inSyncCount, state.maximalIsrSize, state.isr]).toEqual([2, 3, [1, 2]]);
     expect(state.highWatermark(9, HOUR, LAG)).toBe(5);
   });
 
@@ -247,7 +247,7 @@ describe("an ISR change", () => {
     new Session(state, 2).fetch(9, 9, HOUR);
     new Session(state, 3).fetch(5, 9, HOUR);
     expect(state.shrink(9, HOUR, LAG)).toEqual({ leaderEpoch: 5, isr: [1, 2], zkVersion: 7 });
-    expect([state.inSyncCount, state.countedCount, state.isr]).toEqual([3, 3, [3, 1, 2]]);
+    expect([state.inSyncCount, state.maximalIsrSize, state.isr]).toEqual([3, 3, [3, 1, 2]]);
     expect(state.highWatermark(9, HOUR, LAG)).toBe(5);
   });
 
@@ -264,7 +264,7 @@ describe("an ISR change", () => {
     new Session(state, 2).fetch(9, 9, HOUR);
     const shrink = must(state.shrink(9, HOUR, LAG));
     expect(state.decided(shrink, committed(shrink, 8))).toBe("committed");
-    expect([state.isr, state.inSyncCount, state.countedCount, state.pending]).toEqual([[1, 2], 2, 2, undefined]);
+    expect([state.isr, state.inSyncCount, state.maximalIsrSize, state.pending]).toEqual([[1, 2], 2, 2, undefined]);
     expect(state.highWatermark(9, HOUR, LAG)).toBe(9);
     new Session(state, 3).fetch(9, 9, HOUR);
     expect(state.expansion(3, 9)).toEqual({ leaderEpoch: 5, isr: [1, 2, 3], zkVersion: 8 });
@@ -274,7 +274,7 @@ describe("an ISR change", () => {
     const state = leader([1, 2, 3]);
     const shrink = must(state.shrink(9, HOUR, LAG));
     expect(state.decided(shrink, committed({ isr: [1, 3] }, 8))).toBe("committed");
-    expect([state.isr, state.countedCount]).toEqual([[1, 3], 2]);
+    expect([state.isr, state.maximalIsrSize]).toEqual([[1, 3], 2]);
   });
 
   test("is resent after a retriable error, and stays pending after a final one", () => {
@@ -323,7 +323,7 @@ describe("an ISR change", () => {
     sessions[4]?.fetch(4, 5, 2000);
     expect(state.decided(first, committed(first, 8))).toBe("committed");
     expect(state.expansions(5, 2000, LAG)).toEqual({ leaderEpoch: 5, isr: [1, 2, 3], zkVersion: 8 });
-    expect(state.countedCount).toBe(3);
+    expect(state.maximalIsrSize).toBe(3);
     expect(state.expansions(5, 2000, LAG)).toBeUndefined();
   });
 });

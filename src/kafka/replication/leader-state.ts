@@ -1,6 +1,6 @@
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { LeaderEpoch } from "../protocol/ids.ts";
-import type { IsrAnswer, IsrProposal } from "./ports.ts";
+import type { IsrResult, IsrProposal } from "./ports.ts";
 
 /**
  * The time of a follower's last fetch. All partitions of a fetch session share one object, so a fetch does not have to
@@ -67,12 +67,12 @@ export class LeaderState {
   readonly epochStartOffset: number;
   readonly #followers = new Map<number, Follower>();
   /** Followers that became eligible for the ISR while another change was pending. */
-  readonly #wants = new Set<number>();
+  readonly #deferred = new Set<number>();
   #isr: readonly number[];
   #zkVersion: number;
   #pending: IsrProposal | undefined;
   /** The committed ISR plus the replicas that a pending change would add. */
-  #counted: ReadonlySet<number>;
+  #maximalIsr: ReadonlySet<number>;
 
   constructor({
     localId,
@@ -89,11 +89,11 @@ export class LeaderState {
     this.epochStartOffset = epochStartOffset;
     this.#isr = isr;
     this.#zkVersion = zkVersion;
-    this.#counted = new Set(isr);
+    this.#maximalIsr = new Set(isr);
     for (const replica of replicas) {
       if (replica === localId) continue;
       const before = previous === undefined ? undefined : previous.#followers.get(replica);
-      const sinceMs = this.#counted.has(replica) ? nowMs : Number.NEGATIVE_INFINITY;
+      const sinceMs = this.#maximalIsr.has(replica) ? nowMs : Number.NEGATIVE_INFINITY;
       this.#followers.set(replica, {
         logEndOffset: before?.logEndOffset ?? -1,
         logStartOffset: before?.logStartOffset ?? -1,
@@ -121,8 +121,8 @@ export class LeaderState {
   }
 
   /** The size of the maximal ISR, checked against min.insync.replicas when a produce is acknowledged. */
-  get countedCount(): number {
-    return this.#counted.size;
+  get maximalIsrSize(): number {
+    return this.#maximalIsr.size;
   }
 
   get pending(): IsrProposal | undefined {
@@ -182,7 +182,7 @@ export class LeaderState {
     if (follower === undefined || follower.clock !== clock) return;
     follower.caughtUpMs = caughtUpOf(follower);
     follower.clock = { ms: clock.ms };
-    this.#wants.delete(broker);
+    this.#deferred.delete(broker);
   }
 
   /**
@@ -193,7 +193,7 @@ export class LeaderState {
     let lowest = writtenOffset;
     for (const [id, follower] of this.#followers) {
       if (follower.logEndOffset >= lowest) continue;
-      if (this.#counted.has(id) || nowMs - caughtUpOf(follower) <= lagMsMax) lowest = follower.logEndOffset;
+      if (this.#maximalIsr.has(id) || nowMs - caughtUpOf(follower) <= lagMsMax) lowest = follower.logEndOffset;
     }
     return lowest;
   }
@@ -204,9 +204,9 @@ export class LeaderState {
    * ISR immediately.
    */
   expansion(broker: number, highWatermark: number): IsrProposal | undefined {
-    if (!this.#isToJoin(broker, highWatermark)) return undefined;
+    if (!this.#isEligible(broker, highWatermark)) return undefined;
     if (this.#pending !== undefined) {
-      this.#wants.add(broker);
+      this.#deferred.add(broker);
       return undefined;
     }
     return this.#expand([broker]);
@@ -215,11 +215,11 @@ export class LeaderState {
   /** Proposes adding the followers that were deferred while another change was pending, if they are still fetching. */
   expansions(highWatermark: number, nowMs: number, lagMsMax: number): IsrProposal | undefined {
     if (this.#pending !== undefined) return undefined;
-    const fresh = [...this.#wants].filter((broker) => {
+    const fresh = [...this.#deferred].filter((broker) => {
       const follower = this.#followers.get(broker);
-      return follower !== undefined && nowMs - follower.clock.ms <= lagMsMax && this.#isToJoin(broker, highWatermark);
+      return follower !== undefined && nowMs - follower.clock.ms <= lagMsMax && this.#isEligible(broker, highWatermark);
     });
-    this.#wants.clear();
+    this.#deferred.clear();
     return fresh.length === 0 ? undefined : this.#expand(fresh);
   }
 
@@ -258,22 +258,22 @@ export class LeaderState {
    * - `again`: resend the proposal.
    * - `committed`: the change took effect, and another may be proposed.
    */
-  decided(proposal: IsrProposal, answer: IsrAnswer): "done" | "again" | "committed" {
+  decided(proposal: IsrProposal, result: IsrResult): "done" | "again" | "committed" {
     if (this.#pending !== proposal) return "done";
-    if (answer.kind === "error") return FINAL.has(answer.error) ? "done" : "again";
-    if (answer.leaderEpoch !== this.epoch || answer.zkVersion <= this.#zkVersion) return "done";
-    this.#isr = answer.isr;
-    this.#zkVersion = answer.zkVersion;
+    if (result.kind === "error") return FINAL.has(result.error) ? "done" : "again";
+    if (result.leaderEpoch !== this.epoch || result.zkVersion <= this.#zkVersion) return "done";
+    this.#isr = result.isr;
+    this.#zkVersion = result.zkVersion;
     this.#pending = undefined;
-    this.#counted = new Set(answer.isr);
+    this.#maximalIsr = new Set(result.isr);
     return "committed";
   }
 
-  #isToJoin(broker: number, highWatermark: number): boolean {
+  #isEligible(broker: number, highWatermark: number): boolean {
     const follower = this.#followers.get(broker);
     return (
       follower !== undefined &&
-      !this.#counted.has(broker) &&
+      !this.#maximalIsr.has(broker) &&
       follower.logEndOffset >= highWatermark &&
       follower.logEndOffset >= this.epochStartOffset
     );
@@ -281,7 +281,7 @@ export class LeaderState {
 
   #expand(brokers: readonly number[]): IsrProposal {
     const isr = [...this.#isr, ...brokers];
-    this.#counted = new Set(isr);
+    this.#maximalIsr = new Set(isr);
     return (this.#pending = this.#proposal(isr));
   }
 

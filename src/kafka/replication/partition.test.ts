@@ -58,7 +58,7 @@ describe("the high watermark of a leader", () => {
     await bench.run(LAG_MS + 1000);
     partition.maybeShrink();
     expect(bench.proposed.get(partition)).toEqual({ leaderEpoch: 0, isr: [1], zkVersion: 0 });
-    expect([partition.log.highWatermark, partition.inSyncCount, partition.countedCount]).toEqual([0, 2, 2]);
+    expect([partition.log.highWatermark, partition.inSyncCount, partition.maximalIsrSize]).toEqual([0, 2, 2]);
     bench.commit(partition);
     await bench.run(0);
     expect([partition.log.highWatermark, partition.inSync, code(waiting)]).toEqual([1, [1], ErrorCode.NONE]);
@@ -90,7 +90,7 @@ describe("a leader's ISR", () => {
     expect(bench.proposed.size).toBe(0);
     third.fetch(partition, 4);
     expect(bench.proposed.get(partition)).toEqual({ leaderEpoch: 1, isr: [1, 2, 3], zkVersion: 5 });
-    expect([partition.inSync, partition.inSyncCount, partition.countedCount]).toEqual([[1, 2], 2, 3]);
+    expect([partition.inSync, partition.inSyncCount, partition.maximalIsrSize]).toEqual([[1, 2], 2, 3]);
     append(partition);
     second.fetch(partition, 5);
     expect(partition.log.highWatermark).toBe(4);
@@ -171,7 +171,7 @@ describe("a leader's ISR", () => {
     expect(bench.node.log.lines().at(-1)).toContain("Retrying ISR change");
     expect(partition.isrDecided(proposal, { kind: "error", error: ErrorCode.INVALID_UPDATE_VERSION })).toBe("done");
     expect(bench.node.log.lines().at(-1)).toContain("Controller rejected ISR change");
-    expect(partition.countedCount).toBe(2);
+    expect(partition.maximalIsrSize).toBe(2);
   });
 
   test("withdraws its proposal and ignores the response after losing leadership", () => {
@@ -190,7 +190,7 @@ describe("a leader's ISR", () => {
       end(partition);
       expect(bench.proposed.has(partition)).toBe(false);
       expect(partition.isrDecided(proposal, { kind: "error", error: ErrorCode.UNKNOWN_SERVER_ERROR })).toBe("done");
-      expect(partition.countedCount).toBe(partition.isLeader ? 1 : 0);
+      expect(partition.maximalIsrSize).toBe(partition.isLeader ? 1 : 0);
     }
   });
 });
@@ -200,7 +200,7 @@ describe("a produce with acks=all", () => {
     const bench = new PartitionBench();
     const partition = bench.led();
     new FollowerClock(bench, 2).fetch(partition, 0);
-    expect([partition.inSyncCount, partition.countedCount]).toEqual([1, 2]);
+    expect([partition.inSyncCount, partition.maximalIsrSize]).toEqual([1, 2]);
     const refused = produce(bench, partition, { inSyncMin: 2 });
     await bench.run(0);
     expect([code(refused), partition.log.endOffset]).toEqual([ErrorCode.NOT_ENOUGH_REPLICAS, 0]);
@@ -234,7 +234,7 @@ describe("a produce with acks=all", () => {
     bench.commit(partition);
     expect([partition.inSync, partition.log.highWatermark]).toEqual([[1, 2], 1]);
     third.fetch(partition, 1);
-    expect([partition.inSyncCount, partition.countedCount]).toEqual([2, 3]);
+    expect([partition.inSyncCount, partition.maximalIsrSize]).toEqual([2, 3]);
     second.fetch(partition, 2);
     await bench.run(0);
     expect(code(waiting)).toBe("waiting");
@@ -322,7 +322,7 @@ describe("a leader's epoch", () => {
     partition.become({ leader: 1, leaderEpoch: 5, isr: [1], replicas: [1], zkVersion: 1 });
     append(partition, { count: 2 });
     // The client's last epoch and its fetch offset.
-    const asked = [
+    const requested = [
       [-1, 99],
       [5, 4],
       [5, 5],
@@ -333,7 +333,7 @@ describe("a leader's epoch", () => {
       [4, 1],
       [6, 1],
     ] as const;
-    expect(asked.map(([epoch, offset]) => partition.divergence(epoch, offset))).toEqual([
+    expect(requested.map(([epoch, offset]) => partition.divergence(epoch, offset))).toEqual([
       undefined,
       undefined,
       undefined,

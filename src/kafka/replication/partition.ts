@@ -16,7 +16,7 @@ import type {
   FollowedReplica,
   FollowerAppended,
   FollowerData,
-  IsrAnswer,
+  IsrResult,
   IsrPort,
   IsrProposal,
   IsrSubject,
@@ -130,8 +130,8 @@ export class Partition implements FollowedReplica, IsrSubject {
   }
 
   /** The size of the committed ISR plus the replicas that a pending change would add. */
-  get countedCount(): number {
-    return this.#state?.countedCount ?? 0;
+  get maximalIsrSize(): number {
+    return this.#state?.maximalIsrSize ?? 0;
   }
 
   /**
@@ -306,20 +306,20 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.#propose(this.#state?.shrink(this.log.writtenOffset, clock.monotonicMs(), lagMsMax));
   }
 
-  isrDecided(proposal: IsrProposal, answer: IsrAnswer): "done" | "again" {
+  isrDecided(proposal: IsrProposal, result: IsrResult): "done" | "again" {
     const state = this.#state;
     if (state === undefined) return "done";
     const isCurrent = state.pending === proposal;
     const grows = proposal.isr.length > state.inSyncCount;
-    const outcome = state.decided(proposal, answer);
+    const outcome = state.decided(proposal, result);
     const { broker } = this.traffic;
-    if (isCurrent && answer.kind === "error") {
+    if (isCurrent && result.kind === "error") {
       const { logger } = this.#options;
-      const fields = { partition: this.log.name, isr: proposal.isr, error: errorName(answer.error) };
+      const fields = { partition: this.log.name, isr: proposal.isr, error: errorName(result.error) };
       if (outcome === "again") logger.warn("Retrying ISR change", fields);
       else logger.warn("Controller rejected ISR change", fields);
     }
-    if (isCurrent && answer.kind === "error") broker.isrFailures++;
+    if (isCurrent && result.kind === "error") broker.isrFailures++;
     if (outcome !== "committed") return outcome;
     if (grows) broker.isrExpands++;
     else broker.isrShrinks++;

@@ -67,7 +67,7 @@ export interface IsrProposal {
   readonly zkVersion: number;
 }
 
-export type IsrAnswer =
+export type IsrResult =
   | { readonly kind: "error"; readonly error: ErrorCode }
   | {
       readonly kind: "state";
@@ -80,7 +80,7 @@ export type IsrAnswer =
 export interface IsrSubject {
   readonly topic: string;
   readonly partition: number;
-  isrDecided(proposal: IsrProposal, answer: IsrAnswer): "done" | "again";
+  isrDecided(proposal: IsrProposal, result: IsrResult): "done" | "again";
 }
 
 export interface IsrPort {
@@ -89,11 +89,11 @@ export interface IsrPort {
 }
 
 /** Retries until the active controller responds; rejects only when closed. */
-export interface ToController {
+export interface ControllerSender {
   send<A extends Api>(
     api: A,
     version: number,
     request: Input<A["request"]>,
-    isElsewhere: (response: Decoded<A["response"]>) => boolean,
+    isNotController: (response: Decoded<A["response"]>) => boolean,
   ): Promise<Decoded<A["response"]>>;
 }

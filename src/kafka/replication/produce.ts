@@ -108,17 +108,17 @@ function afterWrite(
   };
   if (options.acks !== -1) return done;
   const replicated = (): Produced =>
-    partition.countedCount >= inSyncMin(partition)
+    partition.maximalIsrSize >= inSyncMin(partition)
       ? done
       : failedProduce(ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND, null, appended.logStartOffset);
   const requiredOffset = appended.lastOffset + 1;
   if (partition.isLeader && partition.log.highWatermark >= requiredOffset) return replicated();
   return new Promise((resolve) => {
     const timer = timers.after(options.timeoutMs, () => {
-      giveUp();
+      cancel();
       resolve(failedProduce(ErrorCode.REQUEST_TIMED_OUT, null, appended.logStartOffset));
     });
-    const giveUp = partition.acknowledge(requiredOffset, (outcome) => {
+    const cancel = partition.acknowledge(requiredOffset, (outcome) => {
       timer.cancel();
       resolve(outcome === ErrorCode.NONE ? replicated() : failedProduce(outcome));
     });

@@ -13,7 +13,7 @@ import { refused } from "../records/validate.ts";
 import {
   FetcherCore,
   type Followed,
-  type FetcherRules,
+  type FetcherConfig,
   type FetcherStep,
   type FollowerOutcome,
   type Truncation,
@@ -29,7 +29,7 @@ export type LeaderLink = Pick<BrokerLink, "send" | "close">;
 export interface ReplicaFetcherOptions {
   readonly host: Host;
   readonly leader: number;
-  readonly rules: FetcherRules;
+  readonly rules: FetcherConfig;
   /** Opens a link to the leader's current address; undefined if the address is unknown. */
   open(): LeaderLink | undefined;
 }
@@ -48,7 +48,7 @@ export class ReplicaFetcher {
   /** Truncations and appends in progress, by partition. */
   readonly #busy = new Map<string, Promise<void>>();
   #link: LeaderLink | undefined;
-  #silent = false;
+  #unreachable = false;
   #wake: (() => void) | undefined;
   #closed = false;
   #end: () => void = () => undefined;
@@ -99,9 +99,9 @@ export class ReplicaFetcher {
     try {
       while (!this.#closed) {
         const step = this.#core.next(this.#nowMs);
-        this.#report();
-        await this.#carryOut(step);
-        this.#report();
+        this.#flushLog();
+        await this.#execute(step);
+        this.#flushLog();
       }
     } finally {
       this.#end();
@@ -112,7 +112,7 @@ export class ReplicaFetcher {
     return this.#options.host.clock.monotonicMs();
   }
 
-  async #carryOut(step: FetcherStep): Promise<void> {
+  async #execute(step: FetcherStep): Promise<void> {
     switch (step.kind) {
       case "idle":
         await this.#sleep(step.untilMs);
@@ -125,12 +125,12 @@ export class ReplicaFetcher {
         break;
       case "epochs":
         await this.#exchange(offsetForLeaderEpoch, versions.offsetForLeaderEpoch, step.request, (response) =>
-          this.#core.epochsAnswered(step.asked, response, this.#nowMs),
+          this.#core.onEpochsResponse(step.requested, response, this.#nowMs),
         );
         break;
       case "offsets":
         await this.#exchange(listOffsets, versions.listOffsets, step.request, (response) =>
-          this.#core.offsetsAnswered(step.asked, response, this.#nowMs),
+          this.#core.onOffsetsResponse(step.requested, response, this.#nowMs),
         );
         break;
       case "fetch":
@@ -159,11 +159,11 @@ export class ReplicaFetcher {
     api: A,
     version: number,
     request: Input<A["request"]>,
-    answered: (response: Decoded<A["response"]>) => void | Promise<void>,
+    onResponse: (response: Decoded<A["response"]>) => void | Promise<void>,
   ): Promise<void> {
     const response = await this.#send(api, version, request);
     if (response === undefined) this.#core.unreachable(this.#nowMs);
-    else await answered(response);
+    else await onResponse(response);
   }
 
   /** Returns undefined on failure. The next request then reconnects to the leader's latest known address. */
@@ -174,15 +174,15 @@ export class ReplicaFetcher {
   ): Promise<Decoded<A["response"]> | undefined> {
     this.#link ??= this.#options.open();
     if (this.#link === undefined) {
-      this.#heard(false, { api: api.name, error: "the leader's address is unknown" });
+      this.#setReachable(false, { api: api.name, error: "the leader's address is unknown" });
       return undefined;
     }
     try {
       const response = await this.#link.send(api, version, request);
-      this.#heard(true, {});
+      this.#setReachable(true, {});
       return response;
     } catch (thrown) {
-      if (!this.#closed) this.#heard(false, { api: api.name, error: toError(thrown) });
+      if (!this.#closed) this.#setReachable(false, { api: api.name, error: toError(thrown) });
       this.#link.close();
       this.#link = undefined;
       return undefined;
@@ -190,10 +190,10 @@ export class ReplicaFetcher {
   }
 
   /** Logs once when the leader becomes unreachable and once when it recovers. */
-  #heard(answers: boolean, fields: Readonly<Record<string, unknown>>): void {
-    if (answers !== this.#silent) return;
-    this.#silent = !answers;
-    if (answers) this.#log.info("Leader is reachable again", { leader: this.#options.leader });
+  #setReachable(reachable: boolean, fields: Readonly<Record<string, unknown>>): void {
+    if (reachable !== this.#unreachable) return;
+    this.#unreachable = !reachable;
+    if (reachable) this.#log.info("Leader is reachable again", { leader: this.#options.leader });
     else this.#log.warn("Leader is unreachable, retrying", { leader: this.#options.leader, ...fields });
   }
 
@@ -239,7 +239,7 @@ export class ReplicaFetcher {
   #appendOne(followed: Followed, data: FollowerData): Promise<void> | undefined {
     const { appended, written } = this.#tryAppend(followed, data);
     if (appended.kind === "restart") return this.#restartAndAppend(followed, data, appended.at);
-    this.#tell(followed, appended);
+    this.#reportAppend(followed, appended);
     return written;
   }
 
@@ -248,11 +248,11 @@ export class ReplicaFetcher {
     const outcome = await this.#outcome(followed, () => followed.replica.restartAt(followed.leaderEpoch, at));
     if (!this.#core.isCurrent(followed)) return;
     if (outcome === "failed") {
-      this.#tell(followed, "failed");
+      this.#reportAppend(followed, "failed");
       return;
     }
     const { appended, written } = this.#tryAppend(followed, data);
-    this.#tell(
+    this.#reportAppend(
       followed,
       appended.kind === "restart"
         ? refused(
@@ -288,10 +288,10 @@ export class ReplicaFetcher {
 
   #failed(followed: Followed, error: Error): void {
     this.#log.error("Failed to update follower log", { partition: followed.name, error });
-    this.#tell(followed, "failed");
+    this.#reportAppend(followed, "failed");
   }
 
-  #tell(followed: Followed, outcome: FollowerOutcome): void {
+  #reportAppend(followed: Followed, outcome: FollowerOutcome): void {
     this.#core.appended(followed, outcome, this.#nowMs);
   }
 
@@ -313,7 +313,7 @@ export class ReplicaFetcher {
     return work;
   }
 
-  #report(): void {
+  #flushLog(): void {
     for (const { level, message, fields } of this.#core.messages.splice(0))
       this.#log[level](message, { leader: this.#options.leader, ...fields });
   }

@@ -42,7 +42,7 @@ class Bench {
   readonly sent: string[] = [];
   readonly opened: string[] = [];
   openLinks = 0;
-  underWay = 0;
+  inFlight = 0;
 
   constructor(fetchersPerLeader = 1) {
     const { host } = this.node;
@@ -100,7 +100,7 @@ class Bench {
         request: Input<A["request"]>,
       ): Promise<Decoded<A["response"]>> => {
         this.sent.push(`${id}/${fetcher} ${api.name}`);
-        this.underWay++;
+        this.inFlight++;
         try {
           await new Promise<void>((resolve, reject) => {
             pending.add(reject);
@@ -108,9 +108,9 @@ class Bench {
             else timers.after(1000, () => reject(new OperationalError("ETIMEDOUT", "silent")));
           });
         } finally {
-          this.underWay--;
+          this.inFlight--;
         }
-        return spec.leader.answer(api, version, request);
+        return spec.leader.respond(api, version, request);
       },
       close: () => {
         if (closed) return;
@@ -137,7 +137,7 @@ class Bench {
   async close(): Promise<void> {
     await this.world.settle(this.fetchers.close());
     await this.world.settle(this.tasks.settled());
-    expect([this.openLinks, this.fetchers.size, this.tasks.size, this.underWay]).toEqual([0, 0, 0, 0]);
+    expect([this.openLinks, this.fetchers.size, this.tasks.size, this.inFlight]).toEqual([0, 0, 0, 0]);
     expect(this.node.resources).toEqual({ files: [], connections: 0, listeners: 0 });
     const { events } = this.world;
     await this.run(10_000);
@@ -355,7 +355,7 @@ describe("unfollow", () => {
     bench.lead(1, "t-0", 2);
     const replica = bench.follow(1, new ModelReplica("t", 0));
     await bench.run(5);
-    expect(bench.underWay).toBe(1);
+    expect(bench.inFlight).toBe(1);
     const unfollowed = bench.fetchers.unfollow(["t-0"]);
     expect(await bench.settled(unfollowed)).toBe(true);
     await bench.run(1000);
@@ -491,10 +491,10 @@ describe("fetchers", () => {
     bench.follow(1, first);
     bench.follow(3, second);
     await bench.run(100);
-    expect([bench.underWay, first.unfinished]).toEqual([1, 1]);
+    expect([bench.inFlight, first.unfinished]).toEqual([1, 1]);
     const closed = bench.fetchers.close();
     await bench.run(100);
-    expect([await bench.settled(closed), bench.underWay]).toEqual([false, 0]);
+    expect([await bench.settled(closed), bench.inFlight]).toEqual([false, 0]);
     first.finish();
     const { size } = bench.fetchers;
     bench.follow(7, new ModelReplica("v", 0));
@@ -517,13 +517,13 @@ describe("over a network", () => {
     const apis = new Map<number, Api>([fetch, listOffsets, offsetForLeaderEpoch].map((api) => [api.key, api as Api]));
     return host.net.listen({ port }, (connection) => {
       const decoder = new FrameDecoder({ frameBytesMax: 1e6 });
-      const answer = (frame: Buffer): void => {
+      const respond = (frame: Buffer): void => {
         const api = must(apis.get(frame.readInt16BE(0)), "an API of followers");
         const version = frame.readInt16BE(2);
         const reader = new Reader(frame);
         const { correlationId, clientId } = requestHeader.read(reader, requestHeaderVersion(api, version));
         clientIds.add(clientId);
-        const value = leader.answer(api, version, api.request.read(reader, version));
+        const value = leader.respond(api, version, api.request.read(reader, version));
         const chunks = encodeFrame(
           { schema: responseHeader, version: responseHeaderVersion(api, version), value: { correlationId } },
           { schema: api.response, version, value },
@@ -532,7 +532,7 @@ describe("over a network", () => {
           for (const chunk of chunks) connection.write(chunk);
         });
       };
-      connection.start({ data: (chunk) => void decoder.push(chunk, answer), close: () => undefined });
+      connection.start({ data: (chunk) => void decoder.push(chunk, respond), close: () => undefined });
     });
   }
 

@@ -2,14 +2,14 @@ import type { Host } from "../../host/host.ts";
 import { javaAbs, javaHash } from "../../lib/java-hash.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
 import { partitionName } from "../log/files/names.ts";
-import type { FetcherRules } from "./fetcher-core.ts";
+import type { FetcherConfig } from "./fetcher-core.ts";
 import type { FollowedReplica, Followers } from "./ports.ts";
 import { ReplicaFetcher, type LeaderLink } from "./replica-fetcher.ts";
 
 export interface FetcherOptions {
   readonly host: Host;
   readonly tasks: TaskGroup;
-  readonly rules: FetcherRules;
+  readonly rules: FetcherConfig;
   /** num.replica.fetchers */
   readonly fetchersPerLeader: number;
   /** Opens a link for one fetcher to the leader's address in the current metadata; undefined if it is unknown. */

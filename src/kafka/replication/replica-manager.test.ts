@@ -144,20 +144,20 @@ class Bench {
 
   /** The LeaderAndIsr result: the top-level error code, or one per partition. */
   async become(...args: Parameters<Bench["start"]>): Promise<unknown> {
-    const answer = await this.settle(this.start(...args));
-    return typeof answer === "number"
-      ? answer
+    const response = await this.settle(this.start(...args));
+    return typeof response === "number"
+      ? response
       : Object.fromEntries(
-          answer.map(({ topicName, partitionIndex, errorCode }) => [`${topicName}-${partitionIndex}`, errorCode]),
+          response.map(({ topicName, partitionIndex, errorCode }) => [`${topicName}-${partitionIndex}`, errorCode]),
         );
   }
 
   async stop(partitions: Parameters<typeof stopReplicaOf>[0], controllerEpoch = 0): Promise<unknown> {
-    const answer = await this.settle(this.manager.stopReplicas(stopReplicaOf(partitions, controllerEpoch)));
-    return typeof answer === "number"
-      ? answer
+    const response = await this.settle(this.manager.stopReplicas(stopReplicaOf(partitions, controllerEpoch)));
+    return typeof response === "number"
+      ? response
       : Object.fromEntries(
-          answer.map(({ topicName, partitionIndex, errorCode }) => [`${topicName}-${partitionIndex}`, errorCode]),
+          response.map(({ topicName, partitionIndex, errorCode }) => [`${topicName}-${partitionIndex}`, errorCode]),
         );
   }
 
@@ -270,13 +270,13 @@ describe("LeaderAndIsr", () => {
     const bench = await Bench.open();
     await bench.become({ "t-0": { leader: 2 }, "t-1": { leader: 2 } });
     bench.held = true;
-    const answer = bench.start({ "t-0": { leader: 3, leaderEpoch: 1 }, "t-1": { leader: 3, leaderEpoch: 1 } });
+    const response = bench.start({ "t-0": { leader: 3, leaderEpoch: 1 }, "t-1": { leader: 3, leaderEpoch: 1 } });
     await bench.run(10);
     const release = bench.release;
     bench.held = false;
     bench.manager.onDirectoryFailed(["t-0"]);
     release?.();
-    expect(await bench.settle(answer)).toMatchObject([
+    expect(await bench.settle(response)).toMatchObject([
       { errorCode: ErrorCode.KAFKA_STORAGE_ERROR },
       { errorCode: ErrorCode.NONE },
     ]);
@@ -376,13 +376,13 @@ describe("a disk failure", () => {
   test("caused by another log takes a log being created in that directory offline", async () => {
     const bench = await Bench.open({}, { syncMs: [100, 100] });
     await bench.become({ "x-0": {}, "x-1": {} });
-    const answer = bench.start({ "t-0": {} });
+    const response = bench.start({ "t-0": {} });
     await bench.run(50);
     bench.node.disk.inject = ({ operation, path }) =>
       operation === "write" && path.startsWith("/d") ? "EIO" : undefined;
     expect(() => append(bench.partition("x-0"))).not.toThrow();
     expect(bench.find("x-0")).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
-    expect(await bench.settle(answer)).toMatchObject([{ errorCode: ErrorCode.KAFKA_STORAGE_ERROR }]);
+    expect(await bench.settle(response)).toMatchObject([{ errorCode: ErrorCode.KAFKA_STORAGE_ERROR }]);
     expect(bench.find("t-0")).toBe(ErrorCode.KAFKA_STORAGE_ERROR);
   });
 
@@ -417,7 +417,7 @@ describe("StopReplica", () => {
     const names = ["a-0", "b-0", "c-0", "d-0", "e-0"] as const;
     await bench.become(Object.fromEntries(names.map((name) => [name, { leaderEpoch: 5 }])));
     bench.takeCalls();
-    const answer = await bench.stop({
+    const response = await bench.stop({
       "a-0": { leaderEpoch: 4 },
       "b-0": { leaderEpoch: 5 },
       "c-0": { leaderEpoch: 6 },
@@ -425,7 +425,7 @@ describe("StopReplica", () => {
       "e-0": { leaderEpoch: -2 },
       "x-0": { leaderEpoch: 0 },
     });
-    expect(answer).toEqual({
+    expect(response).toEqual({
       "a-0": ErrorCode.FENCED_LEADER_EPOCH,
       "b-0": ErrorCode.FENCED_LEADER_EPOCH,
       "c-0": ErrorCode.NONE,
@@ -512,7 +512,7 @@ test("follower fetches find the partitions or their errors", async () => {
   const bench = await Bench.open();
   await bench.become({ "t-0": {} });
   append(bench.partition("t-0"));
-  const asked = (topic: string) => ({
+  const requested = (topic: string) => ({
     topic,
     partition: 0,
     currentLeaderEpoch: 0,
@@ -529,7 +529,7 @@ test("follower fetches find the partitions or their errors", async () => {
     minBytes: 1,
     maxBytes: 1e6,
     maxWaitMs: 0,
-    partitions: [asked("t"), asked("u")],
+    partitions: [requested("t"), requested("u")],
     forgotten: [],
   };
   const { partitions } = await bench.settle(bench.manager.sessions.fetch(request));

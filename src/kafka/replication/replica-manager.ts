@@ -162,7 +162,7 @@ export class ReplicaManager {
 
   /** Returns an error code per partition, or a top-level error code. */
   becomeLeaderOrFollower(request: Decoded<typeof leaderAndIsrRequest>): Promise<PartitionError[] | ErrorCode> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       if (!this.acceptsController(request.controllerEpoch)) return ErrorCode.STALE_CONTROLLER_EPOCH;
       const items = itemsOf(request.topicStates);
       await this.#createMissing(items);
@@ -197,10 +197,10 @@ export class ReplicaManager {
     try {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
       // The log directory may have failed since the log was created.
-      const isThere = logs.get(topic, state.partitionIndex) === log;
+      const isOnline = logs.get(topic, state.partitionIndex) === log;
       this.#partitions.set(
         name,
-        isThere
+        isOnline
           ? new Partition({
               localId: brokerId,
               log,
@@ -243,7 +243,7 @@ export class ReplicaManager {
       if (item.error !== ErrorCode.NONE || partition === undefined || partition === "offline") continue;
       const { leader, leaderEpoch, replicas } = item.state;
       partition.become(item.state);
-      this.#tellRole(partition);
+      this.#notifyRole(partition);
       if (leader === brokerId)
         this.sessions.expect(
           item.name,
@@ -262,7 +262,7 @@ export class ReplicaManager {
 
   /** Stops replicas and optionally deletes them. Returns an error code per partition, or a top-level error code. */
   stopReplicas(request: Decoded<typeof stopReplicaRequest>): Promise<StopError[] | ErrorCode> {
-    return this.#inTurn(async () => {
+    return this.#serialized(async () => {
       if (!this.acceptsController(request.controllerEpoch)) return ErrorCode.STALE_CONTROLLER_EPOCH;
       const items = itemsOf(request.topicStates);
       for (const item of items) item.error = this.#mayStop(item);
@@ -315,15 +315,15 @@ export class ReplicaManager {
 
   #stopPartition(partition: Partition, error: ErrorCode): void {
     partition.stop(error);
-    this.#tellRole(partition);
+    this.#notifyRole(partition);
   }
 
-  #tellRole(partition: Partition): void {
+  #notifyRole(partition: Partition): void {
     const { topic, partition: index, isLeader, leaderEpoch } = partition;
     this.#options.onRole?.(topic, index, isLeader ? leaderEpoch : undefined);
   }
 
-  #inTurn<T>(task: () => Promise<T>): Promise<T> {
+  #serialized<T>(task: () => Promise<T>): Promise<T> {
     const result = this.#lastRequest.then(task);
     this.#lastRequest = result.catch(() => undefined);
     return result;

@@ -33,9 +33,9 @@ export class BrokerTraffic {
   topic(name: string): TopicTraffic {
     const known = this.#topics.get(name);
     if (known !== undefined) return known;
-    const made = new TopicTraffic();
-    this.#topics.set(name, made);
-    return made;
+    const created = new TopicTraffic();
+    this.#topics.set(name, created);
+    return created;
   }
 
   /** Drops the counters of a topic that no longer has a replica here. `all` is unaffected. */

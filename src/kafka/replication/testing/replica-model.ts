@@ -194,14 +194,14 @@ export class ModelReplica implements FollowedReplica {
   }
 
   truncate(epoch: number, offset: number): Promise<void> {
-    return this.#cut(`truncate ${offset}`, epoch, () => this.log.truncateTo(offset));
+    return this.#truncateWith(`truncate ${offset}`, epoch, () => this.log.truncateTo(offset));
   }
 
   restartAt(epoch: number, offset: number): Promise<void> {
-    return this.#cut(`restart ${offset}`, epoch, () => this.log.restartAt(offset));
+    return this.#truncateWith(`restart ${offset}`, epoch, () => this.log.restartAt(offset));
   }
 
-  #cut(call: string, epoch: number, cut: () => readonly ModelBatch[]): Promise<void> {
+  #truncateWith(call: string, epoch: number, truncate: () => readonly ModelBatch[]): Promise<void> {
     this.calls.push(call);
     return new Promise((resolve, reject) => {
       this.#later(() => {
@@ -209,7 +209,7 @@ export class ModelReplica implements FollowedReplica {
           reject(new OperationalError("EIO", "broken by the test"));
           return;
         }
-        this.onDropped(cut());
+        this.onDropped(truncate());
         resolve();
       });
     });
@@ -245,7 +245,7 @@ interface LeaderSession {
 interface LeaderEntry {
   readonly topic: string;
   readonly partition: number;
-  asked: Decoded<typeof fetchRequest>["topics"][number]["partitions"][number];
+  requested: Decoded<typeof fetchRequest>["topics"][number]["partitions"][number];
   sentHighWatermark: number;
   sentLogStart: number;
 }
@@ -281,7 +281,7 @@ export class ModelLeader {
   }
 
   /** Encodes and decodes both the request and the response. */
-  answer<A extends Api>(api: A, version: number, request: Input<A["request"]>): Decoded<A["response"]> {
+  respond<A extends Api>(api: A, version: number, request: Input<A["request"]>): Decoded<A["response"]> {
     const received = overWire(api.request, version, request) as never;
     const { response } = api;
     if ((api as Api) === fetch) return overWire(response, version, this.#fetch(received)) as Decoded<A["response"]>;
@@ -347,17 +347,17 @@ export class ModelLeader {
   }
 
   #read(entry: LeaderEntry, replicaId: number, full: boolean): Input<typeof fetchResponse>["responses"] {
-    const { topic, partition, asked } = entry;
-    const led = this.#led(topic, partition, asked.currentLeaderEpoch);
-    const error = typeof led === "number" ? led : outOfRange(led.log, asked.fetchOffset);
+    const { topic, partition, requested } = entry;
+    const led = this.#led(topic, partition, requested.currentLeaderEpoch);
+    const error = typeof led === "number" ? led : outOfRange(led.log, requested.fetchOffset);
     if (typeof led === "number" || error !== ErrorCode.NONE) {
       entry.sentHighWatermark = -1;
       return [{ topic, partitions: [{ partitionIndex: partition, errorCode: error, highWatermark: -1, records: [] }] }];
     }
-    this.#onFetch(partitionName(topic, partition), replicaId, asked.fetchOffset);
+    this.#onFetch(partitionName(topic, partition), replicaId, requested.fetchOffset);
     const { highWatermark, startOffset: logStartOffset } = led.log;
     const batches = led.log.batches
-      .filter((batch) => batch.offset + batch.count > asked.fetchOffset)
+      .filter((batch) => batch.offset + batch.count > requested.fetchOffset)
       .slice(0, this.batchesMax);
     if (
       !full &&
@@ -391,12 +391,18 @@ function outOfRange(log: ModelLog, offset: number): ErrorCode {
 
 function update({ entries }: LeaderSession, request: Decoded<typeof fetchRequest>): void {
   for (const { topic, partitions } of request.topics) {
-    for (const asked of partitions) {
-      const name = partitionName(topic, asked.partition);
+    for (const requested of partitions) {
+      const name = partitionName(topic, requested.partition);
       const entry = entries.get(name);
       if (entry === undefined)
-        entries.set(name, { topic, partition: asked.partition, asked, sentHighWatermark: -1, sentLogStart: -1 });
-      else entry.asked = asked;
+        entries.set(name, {
+          topic,
+          partition: requested.partition,
+          requested,
+          sentHighWatermark: -1,
+          sentLogStart: -1,
+        });
+      else entry.requested = requested;
     }
   }
   for (const { topic, partitions } of request.forgottenTopicsData) {
