@@ -1,13 +1,41 @@
 import type { Disk } from "../../host/disk.ts";
+import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
 import { formatEnsemble } from "../config/ensemble.ts";
-import { NO_SESSION, toHex } from "../protocol/ids.ts";
+import { NO_SESSION, toHex, type SessionId } from "../protocol/ids.ts";
 import type { WatcherId, WatchTable } from "../tree/watches.ts";
-import type { ClientConnection } from "./connection.ts";
 import { describeBuckets } from "./expiry-queue.ts";
 import type { Role } from "./role.ts";
-import type { ClientServer, ServerConfig } from "./server.ts";
+import type { ServerConfig } from "./server-config.ts";
+import type { ConnectionStats, ServerStats } from "./stats.ts";
 import { SERVER_VERSION } from "./version.ts";
+
+/** The parts of a client connection that four-letter words report. */
+interface ConnectionView {
+  readonly remoteHost: string;
+  readonly remotePort: number;
+  readonly session: SessionId;
+  readonly establishedMs: number;
+  readonly timeoutMs: number;
+  readonly reading: boolean;
+  readonly writing: boolean;
+  readonly outstanding: number;
+  readonly stats: ConnectionStats;
+}
+
+/** The parts of the server that four-letter words report or reset. */
+export interface ServerView {
+  readonly host: Pick<Host, "clock" | "disk" | "hostName">;
+  readonly config: ServerConfig;
+  readonly port: number | undefined;
+  /** Undefined while the server is not serving requests. */
+  readonly role: Role | undefined;
+  readonly stats: ServerStats;
+  readonly outstandingRequests: number;
+  traceMask: bigint;
+  connections(): ReadonlyMap<WatcherId, ConnectionView>;
+  idleConnections(): readonly (readonly [expiresAt: number, connections: Iterable<ConnectionView>])[];
+}
 
 /**
  * The four-letter words: an administrator's questions, as the first four bytes of a connection. Each answer is text,
@@ -15,12 +43,12 @@ import { SERVER_VERSION } from "./version.ts";
  * envi), and the counts of file descriptors in mntr.
  */
 interface Command {
-  answer(server: ClientServer, argument: Buffer | undefined): string | Promise<string>;
+  answer(server: ServerView, argument: Buffer | undefined): string | Promise<string>;
 }
 
 /** One that needs a serving member. */
 interface ServingCommand {
-  answerServing(server: ClientServer, role: Role): string | Promise<string>;
+  answerServing(server: ServerView, role: Role): string | Promise<string>;
 }
 
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
@@ -85,7 +113,7 @@ export function isFourLetterWord(word: string): boolean {
 }
 
 export function answerCommand(
-  server: ClientServer,
+  server: ServerView,
   word: string,
   argument: Buffer | undefined,
 ): string | Promise<string> {
@@ -113,7 +141,7 @@ function versionLines(role: Role): string {
   ]);
 }
 
-function serverLines(server: ClientServer, role: Role): string {
+function serverLines(server: ServerView, role: Role): string {
   const { latency, packetsReceived, packetsSent } = server.stats;
   return lines([
     `Latency min/avg/max: ${latency.min}/${latency.average}/${latency.max}`,
@@ -133,7 +161,7 @@ function proposalSizes(role: Role): string[] {
   return last === undefined ? [] : [`Proposal sizes last/min/max: ${last}/${min}/${max}`];
 }
 
-function monitored(server: ClientServer, role: Role): Readonly<Record<string, string | number>> {
+function monitored(server: ServerView, role: Role): Readonly<Record<string, string | number>> {
   const { latency, packetsReceived, packetsSent } = server.stats;
   const { mode, tree } = role;
   return {
@@ -154,18 +182,18 @@ function monitored(server: ClientServer, role: Role): Readonly<Record<string, st
   };
 }
 
-function shortConnection(connection: ClientConnection): string {
+function shortConnection(connection: ConnectionView): string {
   return `${describeConnection(connection)})`;
 }
 
 /** Interest as Java's selector has it: 1 reads, 4 writes. */
-function describeConnection(connection: ClientConnection): string {
+function describeConnection(connection: ConnectionView): string {
   const { remoteHost, remotePort, reading, writing, outstanding, stats } = connection;
   const interest = (reading ? 1 : 0) | (writing ? 4 : 0);
   return ` /${remoteHost}:${remotePort}[${interest}](queued=${outstanding},recved=${stats.packetsReceived},sent=${stats.packetsSent}`;
 }
 
-function longConnection(connection: ClientConnection): string {
+function longConnection(connection: ConnectionView): string {
   const { session, stats, establishedMs, timeoutMs } = connection;
   const { latency } = stats;
   if (session === NO_SESSION) return shortConnection(connection);
@@ -185,7 +213,7 @@ function longConnection(connection: ClientConnection): string {
   return `${describeConnection(connection)},${details.join(",")})`;
 }
 
-async function configuration({ config, host, port }: ClientServer, role: Role): Promise<string> {
+async function configuration({ config, host, port }: ServerView, role: Role): Promise<string> {
   const { snapshots, logs } = await directorySizes(host.disk, config);
   return (
     lines([
@@ -235,7 +263,7 @@ async function directorySize(disk: Disk, path: string): Promise<number> {
   return size;
 }
 
-function dump(server: ClientServer, role: Role): string {
+function dump(server: ServerView, role: Role): string {
   const { tree } = role;
   const owners = tree.ephemeralOwners();
   return lines([
@@ -254,20 +282,20 @@ function dump(server: ClientServer, role: Role): string {
   ]);
 }
 
-function watchesByConnection(server: ClientServer, watches: WatchTable): string[] {
+function watchesByConnection(server: ServerView, watches: WatchTable): string[] {
   return Array.from(watches.watchers()).flatMap(([watcher, paths]) => [
     sessionOf(server, watcher),
     ...Array.from(paths, (path) => `\t${path}`),
   ]);
 }
 
-function watchesByPath(server: ClientServer, watches: WatchTable): string[] {
+function watchesByPath(server: ServerView, watches: WatchTable): string[] {
   return Array.from(watches.paths()).flatMap(([path, watchers]) => [
     path,
     ...Array.from(watchers, (watcher) => `\t${sessionOf(server, watcher)}`),
   ]);
 }
 
-function sessionOf(server: ClientServer, watcher: WatcherId): string {
+function sessionOf(server: ServerView, watcher: WatcherId): string {
   return `0x${toHex(server.connections().get(watcher)?.session ?? NO_SESSION)}`;
 }

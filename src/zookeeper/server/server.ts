@@ -4,7 +4,6 @@ import type { Connection, Listener } from "../../host/net.ts";
 import { listenPatiently } from "../../host/patient-listen.ts";
 import { errorCode } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
-import type { MemberConfig } from "../config/member-config.ts";
 import { juteLimits } from "../jute/limits.ts";
 import { INVALID_SESSION, isPasswordOf, sessionPassword, type ConnectRequest } from "../protocol/connect.ts";
 import { ErrorCode } from "../protocol/errors.ts";
@@ -19,36 +18,13 @@ import type { WatchEvent, WatcherId } from "../tree/watches.ts";
 import { authenticate } from "./authentication.ts";
 import { ClientConnection, Hold, type ConnectionListener } from "./connection.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
-import { answerCommand } from "./four-letter-words.ts";
+import { answerCommand, type ServerView } from "./four-letter-words.ts";
 import { ClientRequest, RequestPipeline } from "./pipeline.ts";
 import { beginReply, connectReply, finishReply, notification, plainReply } from "./replies.ts";
 import type { Role } from "./role.ts";
+import type { ServerConfig } from "./server-config.ts";
 import { ServerStats } from "./stats.ts";
 import { Ticker } from "./ticker.ts";
-
-/** The settings that the server of clients goes by. */
-export type ServerConfig = Pick<
-  MemberConfig,
-  | "4lwCommandsWhitelist"
-  | "DigestAuthenticationProviderSuperDigest"
-  | "clientAddress"
-  | "dataDir"
-  | "dataLogDir"
-  | "electionAlg"
-  | "ensemble"
-  | "initLimit"
-  | "juteMaxbuffer"
-  | "maxClientCnxns"
-  | "maxSessionTimeout"
-  | "minSessionTimeout"
-  | "myId"
-  | "nioSessionlessCnxnTimeout"
-  | "readonlymodeEnabled"
-  | "self"
-  | "skipACL"
-  | "syncLimit"
-  | "tickTime"
->;
 
 /** One role and the pipeline that lasts as long. */
 interface Serving {
@@ -61,7 +37,7 @@ interface Serving {
  * goes through the pipeline of the role that the member has at the time; while it has none, clients are sent away.
  * Sources: NIOServerCnxnFactory, ZooKeeperServer.
  */
-export class ClientServer implements ConnectionListener, TreeListener {
+export class ClientServer implements ConnectionListener, ServerView, TreeListener {
   readonly config: ServerConfig;
   readonly host: Host;
   readonly policy: AclPolicy;
