@@ -13,7 +13,7 @@ import { startZooKeeperMember } from "./zookeeper-member.ts";
 
 const IDS = [1, 2, 3];
 
-/** Three members in the simulated world, started from their files. */
+/** Three members in the simulated world, started from their config files. */
 class Ensemble {
   readonly world = new World({ seed: 1, eventsMax: 5_000_000 });
   readonly nodes = new Map<number, SimNode>();
@@ -33,7 +33,9 @@ class Ensemble {
     for (const id of ids) {
       const node = this.node(id);
       const host = node.up ? node.host : node.start();
-      const text = `dataDir=/zk\nclientPort=2181\ntickTime=500\ninitLimit=10\nsyncLimit=4\npreAllocSize=64\n${this.settings}\n${IDS.map((other) => `server.${other}=m${other}:2888:3888`).join("\n")}`;
+      const text =
+        "dataDir=/zk\nclientPort=2181\ntickTime=500\ninitLimit=10\nsyncLimit=4\npreAllocSize=64\n" +
+        `${this.settings}\n${IDS.map((other) => `server.${other}=m${other}:2888:3888`).join("\n")}`;
       const write = async (path: string, content: string): Promise<void> => {
         const file = await host.disk.open(path, "truncate");
         await file.write([Buffer.from(content)], 0);
@@ -51,7 +53,7 @@ class Ensemble {
     return this.node(id).log.lines().join("\n");
   }
 
-  /** Of the present life. */
+  /** Waits for a matching log line from the member's current process. */
   async logged(id: number, pattern: RegExp): Promise<void> {
     const life = `m${id}/${this.node(id).lives}:`;
     await this.world.run({
@@ -96,36 +98,36 @@ beforeEach(() => {
 });
 
 describe("three members", () => {
-  test("form an ensemble, take writes through each of them, and show them on each", async () => {
+  test("form an ensemble in which every member accepts writes and sees them all", async () => {
     await ensemble.start(1, 2, 3);
-    for (const id of IDS) await ensemble.logged(id, /serving clients/);
+    for (const id of IDS) await ensemble.logged(id, /Serving clients/);
     for (const id of IDS) await ensemble.write(await ensemble.connect(id), `by${id}`, 5);
     const expected = IDS.flatMap((id) => [0, 1, 2, 3, 4].map((n) => `by${id}-${n}`));
     for (const id of IDS) expect(await ensemble.children(id)).toEqual(expected);
   });
 
-  test("one alone says whom it waits for and since when, again and again, and goes on by itself when one of them comes", async () => {
+  test("a lone member repeatedly logs which members it is waiting for, and recovers when one starts", async () => {
     await ensemble.start(1);
     await ensemble.logged(
       1,
-      /no quorum since \d{4}-.*, 2 of 3 voting members are needed: waiting for member 2 \(m2:3888\) and member 3 \(m3:3888\)/,
+      /No quorum \{ since: '\d{4}-.*, reason: '2 of 3 voting members are needed: waiting for member 2 \(m2:3888\) and member 3 \(m3:3888\)/,
     );
-    await ensemble.world.run({ until: () => ensemble.lines(1).split("no quorum since").length > 3, withinMs: 20_000 });
+    await ensemble.world.run({ until: () => ensemble.lines(1).split("No quorum").length > 3, withinMs: 20_000 });
     await ensemble.start(3);
-    await ensemble.logged(1, /serving clients.*follower/);
-    await ensemble.logged(3, /serving clients.*leader/);
+    await ensemble.logged(1, /Serving clients.*follower/);
+    await ensemble.logged(3, /Serving clients.*leader/);
   });
 
-  test("a session, its ephemeral and its watch live on when its member is killed, and end everywhere when its client is gone", async () => {
+  test("a session keeps its ephemeral and watch when its member is killed, and expires when its client is gone", async () => {
     await ensemble.start(1, 2, 3);
-    for (const id of IDS) await ensemble.logged(id, /serving clients/);
+    for (const id of IDS) await ensemble.logged(id, /Serving clients/);
     const client = await ensemble.connect(1, 2);
     const session = client.session?.id;
     await ensemble.world.settle(client.create("/alive", null, { flags: CreateFlag.ephemeral }));
     await ensemble.world.settle(client.create("/watched", null));
     const events: string[] = [];
     await ensemble.world.settle(client.getData("/watched", (event) => events.push(event.path ?? "")));
-    // Whichever of the two it is at: it finds the other.
+    // Whichever of the two members it is connected to, it fails over to the other.
     ensemble.node(1).kill();
     const other = await ensemble.connect(3);
     await ensemble.world.settle(other.setData("/watched", Buffer.from("news")));
@@ -140,104 +142,104 @@ describe("three members", () => {
   });
 });
 
-describe("a member that was away is brought up to date", () => {
-  /** Leader is 3; 1 is away while `count` are written. */
+describe("a member that was offline syncs", () => {
+  /** Member 3 leads, and member 1 is offline for `count` writes. */
   async function away(count: number): Promise<void> {
     await ensemble.start(1, 2, 3);
-    for (const id of IDS) await ensemble.logged(id, /serving clients/);
+    for (const id of IDS) await ensemble.logged(id, /Serving clients/);
     const client = await ensemble.connect(2, 3);
     await ensemble.write(client, "before", 10);
     ensemble.node(1).kill();
     await ensemble.write(client, "meanwhile", count);
     await ensemble.start(1);
-    await ensemble.logged(1, /serving clients/);
+    await ensemble.logged(1, /Serving clients/);
     expect(await ensemble.children(1)).toEqual(await ensemble.children(3));
   }
 
-  test("from the last transactions, where they reach back so far", async () => {
+  test("by DIFF if the committed window reaches back far enough", async () => {
     await away(20);
-    expect(ensemble.lines(3)).toMatch(/a learner is synchronized.*by: 'diff'/s);
+    expect(ensemble.lines(3)).toMatch(/Synchronizing learner.*by: 'diff'/s);
   });
 
-  test("from the log, where that is less than a snapshot", async () => {
+  test("from the transaction log if that is smaller than a snapshot", async () => {
     ensemble.settings = "snapshotSizeFactor=0";
     await away(550);
-    expect(ensemble.lines(3)).toMatch(/a learner is synchronized.*by: 'log'/s);
-    expect(ensemble.lines(1)).not.toMatch(/taking over a snapshot/);
+    expect(ensemble.lines(3)).toMatch(/Synchronizing learner.*by: 'log'/s);
+    expect(ensemble.lines(1)).not.toMatch(/Receiving snapshot/);
   });
 
-  test("with a snapshot, where it is not", async () => {
+  test("by SNAP if the log is too large", async () => {
     await away(550);
-    expect(ensemble.lines(1)).toMatch(/taking over a snapshot/);
+    expect(ensemble.lines(1)).toMatch(/Receiving snapshot/);
   });
 
-  test("with as many snapshots at once as allowed", async () => {
+  test("within the limit on concurrent snapshots", async () => {
     ensemble.settings = "snapshotSizeFactor=-1\nleader.maxConcurrentSnapshots=1\nforceSnapshotSync=true";
     await away(20);
-    expect(ensemble.lines(1)).toMatch(/taking over a snapshot/);
-    expect(ensemble.lines(2)).toMatch(/taking over a snapshot/);
+    expect(ensemble.lines(1)).toMatch(/Receiving snapshot/);
+    expect(ensemble.lines(2)).toMatch(/Receiving snapshot/);
   });
 });
 
-describe("a leader that was cut off with transactions that nobody else has", () => {
-  /** 3 leads, and proposes alone; 1 and 2 go on with a new epoch. */
+describe("a partitioned leader with uncommitted transactions", () => {
+  /** Member 3 leads and proposes alone, while 1 and 2 continue in a new epoch. */
   async function divergence(): Promise<void> {
     await ensemble.start(1, 2, 3);
-    for (const id of IDS) await ensemble.logged(id, /serving clients/);
+    for (const id of IDS) await ensemble.logged(id, /Serving clients/);
     await ensemble.write(await ensemble.connect(3), "common", 5);
     const lonely = await ensemble.connect(3);
     ensemble.world.net.partition([ensemble.node(3)], [ensemble.node(1), ensemble.node(2)]);
     for (let n = 0; n < 5; n++) lonely.create(`/lost-${n}`, null).catch(() => undefined);
-    await ensemble.logged(3, /leads no more/);
-    // It would ask for them again at the next member.
+    await ensemble.logged(3, /Stopped leading/);
+    // Otherwise the client would resend them to the next member.
     await ensemble.world.settle(lonely.abandon());
-    await ensemble.logged(2, /serving clients.*leader/);
+    await ensemble.logged(2, /Serving clients.*leader/);
   }
 
   const common = ["common-0", "common-1", "common-2", "common-3", "common-4"];
 
-  test("goes back to the common history, and on with the others'", async () => {
+  test("truncates to the common history and then follows the new leader", async () => {
     await divergence();
     ensemble.world.net.heal();
-    await ensemble.logged(3, /serving clients.*follower/);
-    expect(ensemble.lines(3)).toMatch(/going back to the leader's history/);
+    await ensemble.logged(3, /Serving clients.*follower/);
+    expect(ensemble.lines(3)).toMatch(/Truncating transaction log to match the leader/);
     for (const id of IDS) expect(await ensemble.children(id)).toEqual(common);
     await ensemble.write(await ensemble.connect(3), "after", 2);
     for (const id of IDS) expect(await ensemble.children(id)).toEqual(["after-0", "after-1", ...common]);
   });
 
-  test("takes a snapshot where the others have nothing yet to go back to, and goes on with them", async () => {
+  test("gets a snapshot if the others have no transaction to truncate to", async () => {
     await ensemble.start(1, 2, 3);
-    for (const id of IDS) await ensemble.logged(id, /serving clients/);
+    for (const id of IDS) await ensemble.logged(id, /Serving clients/);
     ensemble.world.net.partition([ensemble.node(3)], [ensemble.node(1), ensemble.node(2)]);
-    // Its session is never more than proposed.
+    // Its createSession is proposed but never committed.
     const lonely = new ZooKeeperClient(ensemble.client.host, { connect: "m3:2181", sessionTimeoutMs: 6000 });
     lonely.start();
-    await ensemble.logged(3, /leads no more/);
+    await ensemble.logged(3, /Stopped leading/);
     await ensemble.world.settle(lonely.abandon());
-    await ensemble.logged(2, /serving clients.*leader/);
+    await ensemble.logged(2, /Serving clients.*leader/);
     ensemble.world.net.heal();
-    await ensemble.logged(3, /serving clients.*follower/);
-    expect(ensemble.lines(3)).toMatch(/taking over a snapshot of the leader's \{ zxid: 8589934592 \}/);
+    await ensemble.logged(3, /Serving clients.*follower/);
+    expect(ensemble.lines(3)).toMatch(/Receiving snapshot from the leader \{ zxid: 8589934592 \}/);
     await ensemble.write(await ensemble.connect(3), "after", 2);
     for (const id of IDS) expect(await ensemble.children(id)).toEqual(["after-0", "after-1"]);
   });
 
-  test("takes a snapshot where the others have gone on, because no transaction of their epoch follows its own", async () => {
+  test("gets a snapshot if the others have committed in a new epoch and the histories diverge", async () => {
     await divergence();
     await ensemble.write(await ensemble.connect(1, 2), "after", 2);
     ensemble.world.net.heal();
-    await ensemble.logged(3, /serving clients.*follower/);
-    expect(ensemble.lines(3)).toMatch(/taking over a snapshot/);
+    await ensemble.logged(3, /Serving clients.*follower/);
+    expect(ensemble.lines(3)).toMatch(/Receiving snapshot/);
     for (const id of IDS) expect(await ensemble.children(id)).toEqual(["after-0", "after-1", ...common]);
   });
 
   test.each([
     ["", [1, 2]],
-    [", also of a leader that needs it for its quorum", [1]],
-  ])("takes a snapshot where its files do not reach back so far%s", async (_which, others) => {
+    [", even from a leader that needs it for a quorum", [1]],
+  ])("gets a snapshot if its own files do not reach back far enough%s", async (_which, others) => {
     await divergence();
-    // Its only snapshot is of what it should forget.
+    // Its only snapshot contains the transactions it must discard.
     const node = ensemble.node(3);
     node.kill();
     const host = node.start();
@@ -257,8 +259,8 @@ describe("a leader that was cut off with transactions that nobody else has", () 
     for (const id of [1, 2]) if (!others.includes(id)) ensemble.node(id).kill();
     ensemble.world.net.heal();
     await ensemble.start(3);
-    await ensemble.logged(3, /taking over a snapshot/);
-    await ensemble.logged(3, /serving clients.*follower/);
+    await ensemble.logged(3, /Receiving snapshot/);
+    await ensemble.logged(3, /Serving clients.*follower/);
     expect(ensemble.lines(3)).toMatch(/cannot go back to transaction/);
     expect(await ensemble.children(3)).toEqual(await ensemble.children(1));
   });
@@ -267,10 +269,10 @@ describe("a leader that was cut off with transactions that nobody else has", () 
 test.each([
   ["the quorum port", 2888],
   ["the election port", 3888],
-  ["the port for clients", 2181],
-])("noise on %s ends its connection, and disturbs nobody", async (_name, port) => {
+  ["the client port", 2181],
+])("garbage on %s closes only that connection", async (_name, port) => {
   await ensemble.start(1, 2, 3);
-  for (const id of IDS) await ensemble.logged(id, /serving clients/);
+  for (const id of IDS) await ensemble.logged(id, /Serving clients/);
   const { world, client: stranger } = ensemble;
   const draws = world.prng("noise");
   for (let round = 0; round < 30; round++) {
@@ -286,10 +288,10 @@ test.each([
   await ensemble.write(await ensemble.connect(1), "undisturbed", 3);
   await world.run({ forMs: 20_000 });
   expect(ensemble.node(3).resources.connections).toBeLessThan(10);
-  for (const id of IDS) expect(ensemble.lines(id).match(/serving clients/g)).toHaveLength(1);
+  for (const id of IDS) expect(ensemble.lines(id).match(/Serving clients/g)).toHaveLength(1);
 });
 
-test("a file without other members makes a member that stands alone", async () => {
+test("a config without other members starts a standalone member", async () => {
   const world = new World({ seed: 1 });
   const node = world.addNode("alone");
   const file = await world.settle(node.host.disk.open("/zoo.cfg", "truncate"));

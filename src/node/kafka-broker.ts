@@ -4,8 +4,8 @@ import { Broker } from "../kafka/broker/broker.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 
 /**
- * A broker from its server.properties; `args` are `--override key=value`. Rejects with the errors of loadBrokerConfig
- * and Broker.start, which say in one or more lines what to mend.
+ * Starts a broker from its server.properties; `args` are `--override key=value`. Rejects with the errors of
+ * loadBrokerConfig and Broker.start, whose messages say what to fix.
  */
 export async function startKafkaBroker(
   host: Host,
@@ -16,7 +16,7 @@ export async function startKafkaBroker(
   return startLoadedBroker(host, await loadBrokerConfig(host.disk, configPath, args), signal);
 }
 
-/** The same where its server.properties has been read. */
+/** Starts a broker from an already loaded config. */
 export function startLoadedBroker(
   host: Host,
   { config, warnings, static: properties }: LoadedBroker,

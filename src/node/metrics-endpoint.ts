@@ -4,62 +4,64 @@ import { loopFamilies, processFamilies } from "../host/real/process-metrics.ts";
 import { OperationalError, toError } from "../lib/error.ts";
 import { METRICS_CONTENT_TYPE, renderMetrics, type Family } from "../lib/metrics.ts";
 
-/** One part of a node at one time. */
+/** The readiness and metrics of one component (broker or member) at one moment. */
 export interface Observation {
-  /** Why it is of no use to clients, in words; undefined where it is. */
+  /** Why the component is not ready for clients; undefined if it is ready. */
   readonly unready: string | undefined;
   readonly families: readonly Family[];
 }
 
-/** `broker` or `member`, and how to look at it, wherever it runs. */
+/** A component named `broker` or `member`, which may run in another thread. */
 export interface Observed {
   readonly name: string;
   observe(): Observation | Promise<Observation>;
 }
 
 export interface EndpointAddress {
-  /** Every address where undefined. */
+  /** Undefined listens on all addresses. */
   readonly host: string | undefined;
   readonly port: number;
-  /** The setting that chose the port. */
+  /** The config key that sets the port, for error messages. */
   readonly setting: string;
 }
 
-/** A part that runs in this thread, with its event loop. `current` is undefined until it has started. */
+/** Observes a component in this thread, adding event loop metrics. `current` returns undefined until it has started. */
 export function observed(host: RealHost, name: "broker" | "member", current: () => Observation | undefined): Observed {
   const loop = loopFamilies(name, host.callbacks);
   return {
     name,
     observe() {
-      const part = current();
-      return part === undefined
-        ? { unready: "it does not run yet", families: loop }
-        : { unready: part.unready, families: [...part.families, ...loop] };
+      const component = current();
+      return component === undefined
+        ? { unready: "it has not started yet", families: loop }
+        : { unready: component.unready, families: [...component.families, ...loop] };
     },
   };
 }
 
 /**
- * /metrics and /ready of a process: all that its parts measure, and whether each of them serves. Rejects with
- * ERR_METRICS_PORT where the port can't be had.
+ * Serves /metrics and /ready for all components of a process. Rejects with ERR_METRICS_PORT if the port cannot be
+ * bound.
  */
 export async function serveMetrics(
   { host, port, setting }: EndpointAddress,
-  parts: readonly Observed[],
+  components: readonly Observed[],
 ): Promise<HttpServer> {
   const own = processFamilies();
-  const look = (): Promise<readonly { readonly name: string; readonly observation: Observation }[]> =>
-    Promise.all(parts.map(async (part) => ({ name: part.name, observation: await part.observe() })));
+  const observeAll = (): Promise<readonly { readonly name: string; readonly observation: Observation }[]> =>
+    Promise.all(
+      components.map(async (component) => ({ name: component.name, observation: await component.observe() })),
+    );
   const metrics = async (): Promise<Page> => {
-    const seen = await look();
+    const observations = await observeAll();
     return {
       status: 200,
       contentType: METRICS_CONTENT_TYPE,
-      chunks: renderMetrics([...seen.flatMap(({ observation }) => observation.families), ...own]),
+      chunks: renderMetrics([...observations.flatMap(({ observation }) => observation.families), ...own]),
     };
   };
   const ready = async (): Promise<Page> => {
-    const reasons = (await look()).flatMap(({ name, observation: { unready } }) =>
+    const reasons = (await observeAll()).flatMap(({ name, observation: { unready } }) =>
       unready === undefined ? [] : [`the ${name} is not ready: ${unready}\n`],
     );
     return {
@@ -69,17 +71,17 @@ export async function serveMetrics(
     };
   };
   try {
-    // The first look makes each part begin to measure.
+    // Components start collecting metrics when they are first observed.
     const [server] = await Promise.all([
       serveHttp({ host, port, pages: { "/metrics": metrics, "/ready": ready } }),
-      look(),
+      observeAll(),
     ]);
     return server;
   } catch (error) {
     const cause = toError(error);
     throw new OperationalError(
       "ERR_METRICS_PORT",
-      `metrics can't be served on port ${port}: ${cause.message}. Choose another with ${setting}`,
+      `failed to serve metrics on port ${port}: ${cause.message}. Choose another port with ${setting}`,
       { cause },
     );
   }

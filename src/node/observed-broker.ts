@@ -5,7 +5,7 @@ import { loadBrokerConfig } from "../kafka/config/load.ts";
 import { startLoadedBroker } from "./kafka-broker.ts";
 import { observed, serveMetrics, type Observed } from "./metrics-endpoint.ts";
 
-/** A broker, and where its settings name a port, /metrics and /ready of it and of what runs `besides` it. */
+/** A broker and, if a metrics port is configured, /metrics and /ready for it and the process's other components. */
 export class ObservedBroker {
   readonly broker: Broker;
   readonly #endpoint: HttpServer | undefined;
@@ -15,12 +15,12 @@ export class ObservedBroker {
     this.#endpoint = endpoint;
   }
 
-  /** /ready answers before the broker serves. Rejects as startKafkaBroker does, and with ERR_METRICS_PORT. */
+  /** /ready responds while the broker is still starting. Rejects like startKafkaBroker, or with ERR_METRICS_PORT. */
   static async start(
     host: RealHost,
     configPath: string,
     args: readonly string[],
-    besides: readonly Observed[] = [],
+    otherComponents: readonly Observed[] = [],
   ): Promise<ObservedBroker> {
     const loaded = await loadBrokerConfig(host.disk, configPath, args);
     const { metricsAddress } = loaded.config;
@@ -30,7 +30,7 @@ export class ObservedBroker {
         ? undefined
         : await serveMetrics({ ...metricsAddress, setting: "odradek.metrics.port" }, [
             observed(host, "broker", () => broker),
-            ...besides,
+            ...otherComponents,
           ]);
     try {
       broker = await startLoadedBroker(host, loaded);

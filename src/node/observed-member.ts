@@ -6,7 +6,7 @@ import { PROMETHEUS_PROVIDER } from "../zookeeper/config/member-keys.ts";
 import { observed, serveMetrics } from "./metrics-endpoint.ts";
 import { startLoadedMember, type ZooKeeperMember } from "./zookeeper-member.ts";
 
-/** A member, and where its metricsProvider is that of Prometheus, /metrics and /ready of it. */
+/** A ZooKeeper member and, if the Prometheus metrics provider is configured, its /metrics and /ready endpoint. */
 export class ObservedMember {
   readonly member: ZooKeeperMember;
   readonly #endpoint: HttpServer | undefined;
@@ -16,7 +16,7 @@ export class ObservedMember {
     this.#endpoint = endpoint;
   }
 
-  /** Rejects as startZooKeeperMember does, and with ERR_METRICS_PORT. `options`: settings over which the file wins. */
+  /** Rejects like startZooKeeperMember, or with ERR_METRICS_PORT. The config file overrides `options`. */
   static async start(host: RealHost, configPath: string, options?: Properties): Promise<ObservedMember> {
     const loaded = await loadMemberConfig(host.disk, configPath, options);
     const { metricsProviderClassName, metricsProviderHttpHost, metricsProviderHttpPort: port } = loaded.config;

@@ -7,12 +7,15 @@ import { StandaloneMember } from "../zookeeper/server/standalone-member.ts";
 
 export type ZooKeeperMember = StandaloneMember | QuorumMember;
 
-/** A member from its zookeeper.properties, alone or of an ensemble. Rejects with the errors of loadMemberConfig and of the member's start. */
+/**
+ * Starts a standalone or ensemble member from its zookeeper.properties. Rejects with the errors of loadMemberConfig and
+ * of the member's `start`.
+ */
 export async function startZooKeeperMember(host: Host, configPath: string): Promise<ZooKeeperMember> {
   return startLoadedMember(host, await loadMemberConfig(host.disk, configPath));
 }
 
-/** The same where its zookeeper.properties has been read. */
+/** Starts a member from an already loaded config. */
 export function startLoadedMember(host: Host, { config: read, warnings }: MemberReading): Promise<ZooKeeperMember> {
   for (const warning of warnings) host.log.warn(warning);
   const config = { ...read, dataDir: resolve(read.dataDir), dataLogDir: resolve(read.dataLogDir) };

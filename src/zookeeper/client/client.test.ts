@@ -30,7 +30,7 @@ interface Request {
   readonly atMs: number;
 }
 
-/** One connection as the scripted member sees it. It answers nothing by itself. */
+/** The scripted server's end of one connection. It never responds on its own. */
 class Peer {
   readonly requests: Request[] = [];
   connect: ConnectRequest | undefined;
@@ -58,7 +58,7 @@ class Peer {
     });
   }
 
-  /** The requests of one kind so far. */
+  /** The requests of one type received so far. */
   of(type: OpCode): Request[] {
     return this.requests.filter((request) => request.type === type);
   }
@@ -98,16 +98,16 @@ class Peer {
 interface Scene {
   readonly world: World;
   readonly client: ZooKeeperClient;
-  /** Connections in the order in which they came, with the member that took each. */
+  /** Connections in arrival order, each with the member that accepted it. */
   readonly peers: readonly Peer[];
   readonly taken: string[];
   readonly nodes: readonly SimNode[];
-  /** Waits for the connection with this number, from 0, to have sent its first packet. */
+  /** Waits until the connection with this zero-based index has sent its first packet. */
   readonly peer: (index: number) => Promise<Peer>;
   readonly until: (holds: () => boolean) => Promise<void>;
 }
 
-/** Two scripted members and a client that has started. `onFrame` sees each frame once it is noted. */
+/** Two scripted members and a started client. `onFrame` is called for each frame after it is recorded. */
 async function scene(
   options: Partial<ZooKeeperClientOptions> = {},
   onFrame: (peer: Peer) => void = () => undefined,
@@ -151,7 +151,7 @@ const noStat = statResponse.encode({
 });
 
 describe("connecting", () => {
-  test("asks for a session, takes the timeout that is granted and pings after a third of it", async () => {
+  test("requests a session, uses the granted timeout and pings after a third of it", async () => {
     const { client, peer, until, world } = await scene();
     const first = await peer(0);
     expect(first.connect).toMatchObject({
@@ -172,7 +172,7 @@ describe("connecting", () => {
     expect(ping && ping.atMs - since).toBeLessThan(3100);
   });
 
-  test("goes on with a session that is handed in", async () => {
+  test("resumes a session passed in the options", async () => {
     const { client, peer, until } = await scene({ session });
     const first = await peer(0);
     expect(first.connect).toMatchObject({ sessionId: session.id, passwd: session.password });
@@ -183,7 +183,7 @@ describe("connecting", () => {
     expect(seen).toEqual([[session.id, true]]);
   });
 
-  test("goes to the other member with the same session after two thirds of the timeout in silence", async () => {
+  test("fails over with the same session after two thirds of the timeout without data", async () => {
     const { client, peer, until, taken, world } = await scene();
     const first = await peer(0);
     first.accept();
@@ -200,7 +200,7 @@ describe("connecting", () => {
     expect(client.session?.id).toBe(session.id);
   });
 
-  test("gives up a member that takes the connection and says nothing, while there is time for the others", async () => {
+  test("abandons an unresponsive member in time to try the others", async () => {
     const { peer, world } = await scene();
     await peer(0);
     const since = world.nowMs;
@@ -209,7 +209,7 @@ describe("connecting", () => {
     expect(second.connect?.sessionId).toBe(NO_SESSION);
   });
 
-  test("tries a lone server again that takes the connection and says nothing, while the session lives", async () => {
+  test("retries a single unresponsive server before the session expires", async () => {
     const { client, peer, until, world } = await scene({ connect: "z1:2181" });
     const first = await peer(0);
     first.accept({ timeOut: 6000 });
@@ -221,7 +221,7 @@ describe("connecting", () => {
     expect(afterSilence.connect?.sessionId).toBe(session.id);
   });
 
-  test("pauses after a round in which nobody answered instead of asking without end", async () => {
+  test("backs off after all servers have failed", async () => {
     const { world, nodes, client } = await scene();
     for (const node of nodes) node.kill();
     await world.run({ forMs: 1000 });
@@ -233,7 +233,7 @@ describe("connecting", () => {
 });
 
 describe("requests", () => {
-  test("are pipelined, answered in order, and an error code is a value", async () => {
+  test("are pipelined, complete in order and return error codes as values", async () => {
     const { client, peer, until, world } = await scene();
     const [first] = [await peer(0)];
     first.accept();
@@ -255,7 +255,7 @@ describe("requests", () => {
     ]);
   });
 
-  test("that no member would take are refused at once: sent, they would end one connection after the other", async () => {
+  test("fail immediately if they are too large for the server", async () => {
     const { client, world } = await scene();
     expect(await world.settle(client.setData("/large", Buffer.alloc(1 << 20)))).toEqual({
       ok: false,
@@ -263,7 +263,7 @@ describe("requests", () => {
     });
   });
 
-  test("wait where more than the allowed number are under way", async () => {
+  test("queue when the in-flight limit is reached", async () => {
     const { client, peer, until, world } = await scene({ requestsInFlightMax: 2 });
     const first = await peer(0);
     first.accept();
@@ -278,7 +278,7 @@ describe("requests", () => {
     expect(await world.settle(answers)).toEqual([1, 2, 3].map(() => ({ ok: true, value: undefined })));
   });
 
-  test("keep their order where many wait and the connection breaks when some of them are answered", async () => {
+  test("keep their order when the connection breaks with many queued and some completed", async () => {
     const { client, peer, until, world } = await scene({ requestsInFlightMax: 2 }, (member) => {
       const request = member.requests.at(-1);
       if (request === undefined || (member === first && request.xid > 5)) return;
@@ -298,7 +298,7 @@ describe("requests", () => {
     expect([asked(first), asked(second)]).toEqual([paths.slice(0, 7), paths.slice(5)]);
   });
 
-  test("made before there is a connection wait for it, and those under way when one breaks are sent again in order", async () => {
+  test("wait for a connection, and are resent in order if it breaks", async () => {
     const { client, peer, until, world } = await scene();
     const early = client.delete("/early");
     const first = await peer(0);
@@ -320,11 +320,11 @@ describe("requests", () => {
   test.each([
     ["a reply out of order", (peer: Peer) => peer.reply(9)],
     ["a reply without its body", (peer: Peer) => peer.reply(1)],
-    ["half a reply header", (peer: Peer) => peer.raw(Buffer.alloc(9))],
+    ["a truncated reply header", (peer: Peer) => peer.raw(Buffer.alloc(9))],
     ["a frame of negative length", (peer: Peer) => peer.raw(Buffer.alloc(0), -5)],
-    ["a frame of impossible length", (peer: Peer) => peer.raw(Buffer.alloc(0), 0x7fff_ffff)],
-    ["an event that breaks off", (peer: Peer) => peer.reply(Xid.notification, { zxid: -1, body: Buffer.alloc(6) })],
-  ])("%s ends the connection, not the client", async (_what, send) => {
+    ["an oversized frame", (peer: Peer) => peer.raw(Buffer.alloc(0), 0x7fff_ffff)],
+    ["a truncated event", (peer: Peer) => peer.reply(Xid.notification, { zxid: -1, body: Buffer.alloc(6) })],
+  ])("%s closes the connection but not the client", async (_what, send) => {
     const { client, peer, until } = await scene();
     const first = await peer(0);
     first.accept();
@@ -348,7 +348,7 @@ describe("requests", () => {
 });
 
 describe("watches", () => {
-  test("fire once, and an event that comes before the reply of a write is told first", async () => {
+  test("fire once, and an event that precedes a write's reply is delivered first", async () => {
     const { client, peer, until, world } = await scene({ connect: "z1:2181,z2:2181/root" });
     const first = await peer(0);
     first.accept();
@@ -366,7 +366,7 @@ describe("watches", () => {
     expect(told).toEqual(["event 1 /a", "created"]);
   });
 
-  test("are set again on the next member, as of the last zxid seen, in packets that stay small", async () => {
+  test("are set again on the next member, relative to the last zxid seen, in bounded packets", async () => {
     const { client, peer, until, world } = await scene({}, (member) => {
       const request = member.requests.at(-1);
       if (request?.type === OpCode.exists) member.reply(request.xid, { zxid: 500, err: ErrorCode.noNode });
@@ -396,8 +396,8 @@ describe("watches", () => {
   });
 });
 
-describe("the end of a session", () => {
-  test("that has expired is told, ends its requests and watches, and a new session begins", async () => {
+describe("session termination", () => {
+  test("expiry notifies listeners, fails requests, clears watches and starts a new session", async () => {
     const { client, peer, until, world } = await scene();
     const first = await peer(0);
     first.accept();
@@ -426,7 +426,7 @@ describe("the end of a session", () => {
     expect(told).toEqual(["disconnected", "expired", "connected 99 false"]);
   });
 
-  test("by a refused login leaves the client without one, and says so", async () => {
+  test("failed authentication stops the client and is reported", async () => {
     const { client, peer, until, world, peers } = await scene({ digest: { user: "u", password: "p" } });
     const first = await peer(0);
     first.accept();
@@ -443,7 +443,7 @@ describe("the end of a session", () => {
     expect(peers).toHaveLength(1);
   });
 
-  test("on close is said to the server, whose answer is waited for", async () => {
+  test("close sends closeSession and waits for the response", async () => {
     const { client, peer, until, world, peers } = await scene();
     const first = await peer(0);
     first.accept();
@@ -461,7 +461,7 @@ describe("the end of a session", () => {
     expect(peers).toHaveLength(1);
   });
 
-  test("on close does not wait for a server that is gone", async () => {
+  test("close does not wait for a server that is gone", async () => {
     const { client, peer, until, world } = await scene();
     const first = await peer(0);
     first.accept();

@@ -47,28 +47,27 @@ export interface ZooKeeperClientOptions {
   /** `host:port,host:port/chroot` */
   readonly connect: string;
   readonly sessionTimeoutMs: number;
-  /** A session of an earlier life to go on with, where it has not expired. */
+  /** A session from an earlier process, to resume if it has not expired. */
   readonly session?: Session | undefined;
-  /** Requests sent and not answered; more wait in the client. Default 1000. */
+  /** The maximum number of requests awaiting a response; further requests queue in the client. Default 1000. */
   readonly requestsInFlightMax?: number;
-  /** Sent on each connection. */
+  /** Digest credentials, sent on each new connection. */
   readonly digest?: { readonly user: string; readonly password: string } | undefined;
 }
 
 export type SessionState = "connecting" | "connected" | "authFailed" | "closed";
 
 export interface SessionListener {
-  /** Connected, with a session of its own or the one from before (`resumed`). */
+  /** Connected with a new session or, if `resumed`, the previous one. */
   connected?(session: Session, resumed: boolean): void;
   disconnected?(): void;
-  /** The session and its ephemeral nodes are gone; a new one follows by itself. */
+  /** The session and its ephemeral nodes are gone. The client opens a new session automatically. */
   expired?(): void;
 }
 
-/** Error codes are values: NoNode, NodeExists, BadVersion, … */
+/** Error codes such as NoNode, NodeExists and BadVersion are returned, not thrown. */
 export type Outcome<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly code: ErrorCode };
 
-/** What stands behind the path, and its stat. */
 export interface NodeData {
   readonly data: Buffer | null;
   readonly stat: Stat;
@@ -80,14 +79,17 @@ export interface NodeChildren {
 }
 
 const REQUESTS_IN_FLIGHT_MAX = 1000;
-/** Longest pauses between rounds through the servers: short at first, since an ensemble that has just been started answers within moments. */
+/**
+ * Upper bounds of the random backoff after all servers have failed. It starts short because an ensemble that has just
+ * been started becomes available quickly.
+ */
 const RECONNECT_PAUSE_MS_FIRST = 30;
 const RECONNECT_PAUSE_MS_MAX = 1000;
-/** With its header, what a member takes whose jute.maxbuffer is at its default. */
+/** The largest request body that a server with the default jute.maxbuffer accepts, allowing for the header. */
 const REQUEST_BYTES_MAX = 0xf_ffff - 8;
-/** A reply larger than this is a stream out of step. */
+/** A larger reply length means that the stream is corrupt. */
 const REPLY_BYTES_MAX = 0x3fff_ffff;
-/** Path text of one setWatches packet, so that it stays below jute.maxbuffer. */
+/** The limit on path bytes in one setWatches packet, which keeps it below jute.maxbuffer. */
 const SET_WATCHES_BYTES_MAX = 128 * 1024;
 
 interface PendingRequest {
@@ -95,16 +97,16 @@ interface PendingRequest {
   readonly body: Buffer;
   readonly watch: { readonly path: string; readonly kind: WatchKind; readonly watcher: Watcher } | undefined;
   xid: number;
-  /** False: the reply's body can't be read. */
-  answer(code: ErrorCode, body: Reader): boolean;
+  /** Returns false if the reply body is malformed. */
+  complete(code: ErrorCode, body: Reader): boolean;
   fail(code: ErrorCode): void;
 }
 
 /**
- * A ZooKeeper session: one connection at a time to one of the servers, another when it breaks, with the same session
- * and its watches. Requests are pipelined and answered in order. Those that were under way when a connection broke are
- * sent again on the next one, in order, as Kafka's own client does: so a create may meet the node that it made.
- * When the session expires they end with SessionExpired, and a new session begins.
+ * A ZooKeeper client. It holds one connection at a time, and on failure reconnects to another server with the same
+ * session and watches. Requests are pipelined and complete in order. As in Kafka's client, requests in flight when a
+ * connection breaks are resent in order, so a create may fail with NodeExists on the znode it created itself.
+ * When the session expires, pending requests fail with SessionExpired and the client opens a new session.
  * Sources: ClientCnxn.java and ZooKeeper.java (3.5.9); kafka/zookeeper/ZooKeeperClient.scala (2.7.1).
  */
 export class ZooKeeperClient {
@@ -115,7 +117,7 @@ export class ZooKeeperClient {
   readonly #tasks: TaskGroup;
   readonly #listeners = new Set<SessionListener>();
   readonly #watches = new WatchTable();
-  /** From #next on they wait to be sent. */
+  /** The entries from index #next onwards are waiting to be sent. */
   #queue: PendingRequest[] = [];
   #next = 0;
   readonly #inFlight: PendingRequest[] = [];
@@ -155,13 +157,13 @@ export class ZooKeeperClient {
     return this.#timeoutMs;
   }
 
-  /** Returns the function that ends it. */
+  /** Returns a function that removes the listener. */
   listen(listener: SessionListener): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Resolves at once where it is connected; false where it was closed, or refused, instead. */
+  /** Resolves with true once connected, or with false if the client is closed or authentication fails. */
   whenConnected(): Promise<boolean> {
     if (this.#state !== "connecting") return Promise.resolve(this.#state === "connected");
     return new Promise((resolve) => {
@@ -176,7 +178,7 @@ export class ZooKeeperClient {
     });
   }
 
-  /** Ends the session, so that its ephemeral nodes go at once. */
+  /** Closes the session, which deletes its ephemeral nodes immediately. */
   async close(): Promise<void> {
     if (this.#state === "closed") return;
     if (this.#state === "connected") await this.#endSession();
@@ -184,7 +186,7 @@ export class ZooKeeperClient {
     await this.#tasks.settled();
   }
 
-  /** Until the server has answered, or the connection is gone: then the session times out by itself. */
+  /** Waits for the server's response or for the connection to drop, in which case the session times out instead. */
   #endSession(): Promise<void> {
     return new Promise((resolve) => {
       const settle = (): void => {
@@ -196,7 +198,7 @@ export class ZooKeeperClient {
     });
   }
 
-  /** Leaves without a word: the session lives on until it times out. */
+  /** Disconnects without closing the session, which stays alive until it times out. */
   async abandon(): Promise<void> {
     this.#stop("closed");
     await this.#tasks.settled();
@@ -229,7 +231,7 @@ export class ZooKeeperClient {
     );
   }
 
-  /** A watch is set whether the node is there or not. */
+  /** Sets the watch whether or not the znode exists. */
   exists(path: string, watcher?: Watcher): Promise<Outcome<Stat>> {
     return this.#read(OpCode.exists, path, "exist", watcher, (reader) => statResponse.read(reader).stat);
   }
@@ -263,7 +265,7 @@ export class ZooKeeperClient {
     );
   }
 
-  /** All or nothing. The outcome is ok where the server answered; `firstFailure` tells whether it was done. */
+  /** Atomic. The outcome is ok if the server responded; use `firstFailure` to see whether the operations applied. */
   multi(operations: readonly MultiOp[]): Promise<Outcome<readonly MultiResult[]>> {
     const writer = new Writer();
     writeMulti(
@@ -284,14 +286,14 @@ export class ZooKeeperClient {
     });
   }
 
-  /** Makes the chroot itself, and its parents, where they are missing. */
+  /** Creates the chroot path and any missing parents. */
   async makeChroot(): Promise<Outcome<void>> {
     const names = this.#address.chroot.split("/").slice(1);
     for (let depth = 1; depth <= names.length; depth++) {
       const path = `/${names.slice(0, depth).join("/")}`;
       const body = createRequest.encode({ path, data: null, acl: OPEN_ACL, flags: CreateFlag.persistent });
-      const made = await this.#request(OpCode.create, body, (reader) => pathRecord.read(reader).path);
-      if (!made.ok && made.code !== ErrorCode.nodeExists) return made;
+      const created = await this.#request(OpCode.create, body, (reader) => pathRecord.read(reader).path);
+      if (!created.ok && created.code !== ErrorCode.nodeExists) return created;
     }
     return { ok: true, value: undefined };
   }
@@ -329,14 +331,14 @@ export class ZooKeeperClient {
       const fail = (code: ErrorCode): void => resolve({ ok: false, code });
       if (this.#state === "closed") return fail(ErrorCode.connectionLoss);
       if (this.#state === "authFailed") return fail(ErrorCode.authFailed);
-      // A member would close the connection, and the request be sent again, for ever.
+      // The server would close the connection and the client would resend the request, forever.
       if (body.length > REQUEST_BYTES_MAX) return fail(ErrorCode.badArguments);
       this.#queue.push({
         type,
         body,
         watch,
         xid: 0,
-        answer: (code, reader) => {
+        complete: (code, reader) => {
           if (code !== ErrorCode.ok) {
             fail(code);
             return true;
@@ -356,14 +358,14 @@ export class ZooKeeperClient {
     const servers = shuffle(this.#address.servers, this.#host);
     let failures = 0;
     let pauseMsMax = RECONNECT_PAUSE_MS_FIRST;
-    for (let attempt = 0; this.#isWanted(); attempt++) {
+    for (let attempt = 0; this.#isActive(); attempt++) {
       if (failures >= servers.length) {
         await this.#sleep(this.#host.random.below(pauseMsMax));
         pauseMsMax = Math.min(RECONNECT_PAUSE_MS_MAX, 2 * pauseMsMax);
         failures = 0;
       }
       const server = servers[attempt % servers.length];
-      if (server === undefined || !this.#isWanted()) return;
+      if (server === undefined || !this.#isActive()) return;
       if (await this.#serveConnection(server, servers.length)) {
         failures = 0;
         pauseMsMax = RECONNECT_PAUSE_MS_FIRST;
@@ -371,22 +373,26 @@ export class ZooKeeperClient {
     }
   }
 
-  #isWanted(): boolean {
+  #isActive(): boolean {
     return this.#state === "connecting" || this.#state === "connected";
   }
 
-  /** True where there was a session on this connection. Ends when the connection does. */
+  /** Resolves when the connection ends, with true if a session was established on it. */
   async #serveConnection(server: ServerAddress, serverCount: number): Promise<boolean> {
-    // A lone server gets a second try while the session lives: Apache's 3.8.0 neither answers nor closes what it accepts early in its start.
+    // Leave time to retry a single server before the session expires: Apache ZooKeeper 3.8.0 neither responds to nor
+    // closes connections that it accepts early in its startup.
     const attemptMs = this.#timeoutMs / Math.max(2, serverCount);
     let connection: Connection;
     try {
       connection = await this.#host.net.connect({ ...server, timeoutMs: Math.max(100, attemptMs) });
     } catch (error) {
-      this.#log.debug(`no connection to ZooKeeper at ${server.host}:${server.port}`, { error: toError(error) });
+      this.#log.debug("Failed to connect to ZooKeeper", {
+        server: `${server.host}:${server.port}`,
+        error: toError(error),
+      });
       return false;
     }
-    if (!this.#isWanted()) {
+    if (!this.#isActive()) {
       connection.destroy();
       return false;
     }
@@ -395,7 +401,7 @@ export class ZooKeeperClient {
       const link = new Link(
         this.#host,
         connection,
-        { sessionMs: () => this.#timeoutMs, welcomeMs: attemptMs },
+        { sessionMs: () => this.#timeoutMs, handshakeMs: attemptMs },
         {
           frame: (frame) => {
             if (established) return this.#receive(frame);
@@ -403,8 +409,8 @@ export class ZooKeeperClient {
             return established;
           },
           ended: (reason) => {
-            if (this.#isWanted())
-              this.#log.debug(`the connection to ZooKeeper at ${server.host}:${server.port} ended: ${reason}`);
+            if (this.#isActive())
+              this.#log.debug("Connection to ZooKeeper closed", { server: `${server.host}:${server.port}`, reason });
             resolve();
           },
         },
@@ -413,7 +419,7 @@ export class ZooKeeperClient {
       link.start(this.#connectRequest());
     });
     this.#link = undefined;
-    this.#queue = this.#takeUnanswered();
+    this.#queue = this.#takePending();
     if (this.#state === "connected") {
       this.#state = "connecting";
       this.#notify((listener) => listener.disconnected?.());
@@ -434,7 +440,7 @@ export class ZooKeeperClient {
     return writer.finishBuffer();
   }
 
-  /** False ends the connection. */
+  /** Handles the connect response. Returns false to close the connection. */
   #handshake(frame: Buffer, link: Link, server: ServerAddress): boolean {
     const response = connectResponse.decode(frame);
     if (response === undefined) return false;
@@ -447,7 +453,8 @@ export class ZooKeeperClient {
     this.#session = { id: response.sessionId, password: Buffer.from(response.passwd) };
     this.#timeoutMs = response.timeOut;
     this.#state = "connected";
-    this.#log.info(`connected to ZooKeeper at ${server.host}:${server.port}`, {
+    this.#log.info("Connected to ZooKeeper", {
+      server: `${server.host}:${server.port}`,
       session: `0x${toHex(response.sessionId)}`,
       timeoutMs: response.timeOut,
       resumed,
@@ -496,12 +503,12 @@ export class ZooKeeperClient {
   }
 
   #expire(): void {
-    this.#log.warn("the ZooKeeper session has expired", { session: `0x${toHex(this.#session?.id ?? NO_SESSION)}` });
+    this.#log.warn("ZooKeeper session expired", { session: `0x${toHex(this.#session?.id ?? NO_SESSION)}` });
     this.#session = undefined;
     this.#timeoutMs = this.#options.sessionTimeoutMs;
     this.#lastZxidSeen = ZXID_ZERO;
     this.#watches.clear();
-    for (const request of this.#takeUnanswered()) request.fail(ErrorCode.sessionExpired);
+    for (const request of this.#takePending()) request.fail(ErrorCode.sessionExpired);
     this.#notify((listener) => listener.expired?.());
   }
 
@@ -512,7 +519,7 @@ export class ZooKeeperClient {
       const request = this.#queue[this.#next];
       if (request === undefined) return;
       this.#next++;
-      // To shift each would move all that wait behind it.
+      // Compact occasionally, because shift() would move the whole queue for every request.
       if (this.#next * 2 > this.#queue.length) {
         this.#queue = this.#queue.slice(this.#next);
         this.#next = 0;
@@ -524,15 +531,15 @@ export class ZooKeeperClient {
     }
   }
 
-  /** In the order in which they were made. */
-  #takeUnanswered(): PendingRequest[] {
+  /** Removes and returns all in-flight and queued requests, in submission order. */
+  #takePending(): PendingRequest[] {
     const requests = [...this.#inFlight.splice(0), ...this.#queue.slice(this.#next)];
     this.#queue = [];
     this.#next = 0;
     return requests;
   }
 
-  /** False: the stream is out of step. */
+  /** Returns false if the frame is malformed or unexpected, or authentication failed. */
   #receive(frame: Buffer): boolean {
     const reader = new Reader(frame);
     const header = replyHeader.read(reader);
@@ -542,7 +549,7 @@ export class ZooKeeperClient {
     if (header.xid === Xid.ping || header.xid === Xid.setWatches) return true;
     if (header.xid === Xid.auth) {
       if (header.err === ErrorCode.ok) return true;
-      this.#log.error("ZooKeeper refused the authentication");
+      this.#log.error("ZooKeeper authentication failed");
       this.#stop("authFailed");
       return false;
     }
@@ -551,10 +558,10 @@ export class ZooKeeperClient {
     this.#inFlight.shift();
     const code = header.err as ErrorCode;
     if (request.watch !== undefined) this.#watch(request.watch, code);
-    const understood = request.answer(code, reader);
-    if (!understood) request.fail(ErrorCode.marshallingError);
+    const decoded = request.complete(code, reader);
+    if (!decoded) request.fail(ErrorCode.marshallingError);
     this.#sendQueued();
-    return understood;
+    return decoded;
   }
 
   #watch(watch: NonNullable<PendingRequest["watch"]>, code: ErrorCode): void {
@@ -572,8 +579,8 @@ export class ZooKeeperClient {
     return true;
   }
 
-  #notify(tell: (listener: SessionListener) => void): void {
-    for (const listener of Array.from(this.#listeners)) tell(listener);
+  #notify(callback: (listener: SessionListener) => void): void {
+    for (const listener of Array.from(this.#listeners)) callback(listener);
   }
 
   #sleep(ms: number): Promise<void> {
@@ -587,18 +594,18 @@ export class ZooKeeperClient {
   }
 
   #stop(state: "closed" | "authFailed"): void {
-    if (!this.#isWanted()) return;
+    if (!this.#isActive()) return;
     this.#state = state;
-    this.#link?.end("closed from this side");
+    this.#link?.end("closed by the client");
     this.#pause?.timer.cancel();
     this.#pause?.end();
     const code = state === "closed" ? ErrorCode.connectionLoss : ErrorCode.authFailed;
-    for (const request of this.#takeUnanswered()) request.fail(code);
+    for (const request of this.#takePending()) request.fail(code);
     this.#notify((listener) => listener.disconnected?.());
   }
 }
 
-/** Where a multi failed: the operation's place and its code. Undefined where it was done. */
+/** The index and error code of the operation that failed a multi, or undefined if it succeeded. */
 export function firstFailure(
   results: readonly MultiResult[],
 ): { readonly index: number; readonly code: ErrorCode } | undefined {
@@ -626,18 +633,21 @@ function shuffle<T>(items: readonly T[], host: Host): T[] {
 }
 
 interface LinkHandlers {
-  /** False ends the connection. */
+  /** Returns false to close the connection. */
   frame(frame: Buffer): boolean;
   ended(reason: string): void;
 }
 
 interface LinkTimeouts {
   readonly sessionMs: () => number;
-  /** How long a server may take to answer the first frame: the others must have their turn while the session lives. */
-  readonly welcomeMs: number;
+  /** The timeout for the connect response, short enough to try the other servers before the session expires. */
+  readonly handshakeMs: number;
 }
 
-/** One connection: frames, pings when idle for a third of the session's timeout, and the end after two thirds of silence. */
+/**
+ * One framed connection. It pings after sending nothing for a third of the session timeout, and closes after receiving
+ * nothing for two thirds.
+ */
 class Link {
   readonly #host: Host;
   readonly #connection: Connection;
@@ -645,18 +655,18 @@ class Link {
   readonly #handlers: LinkHandlers;
   readonly #decoder = new FrameDecoder({ frameBytesMax: REPLY_BYTES_MAX });
   #timer: Timer | undefined;
-  #heardAt: number;
+  #receivedAt: number;
   #sentAt: number;
   #pings = false;
-  #over = false;
+  #ended = false;
 
   constructor(host: Host, connection: Connection, timeouts: LinkTimeouts, handlers: LinkHandlers) {
     this.#host = host;
     this.#connection = connection;
     this.#timeouts = timeouts;
     this.#handlers = handlers;
-    this.#heardAt = host.clock.monotonicMs();
-    this.#sentAt = this.#heardAt;
+    this.#receivedAt = host.clock.monotonicMs();
+    this.#sentAt = this.#receivedAt;
   }
 
   start(firstFrame: Buffer): void {
@@ -665,14 +675,14 @@ class Link {
       close: (error) => this.end(error?.message ?? "closed by the server"),
     });
     this.send(firstFrame);
-    this.#watchOver();
+    this.#scheduleIdleCheck();
   }
 
-  /** From here on there is a session to keep alive. */
+  /** Starts pinging. Called once the session is established. */
   keepAlive(): void {
     this.#pings = true;
     this.#timer?.cancel();
-    this.#watchOver();
+    this.#scheduleIdleCheck();
   }
 
   send(frame: Buffer): void {
@@ -684,32 +694,32 @@ class Link {
   }
 
   end(reason: string): void {
-    if (this.#over) return;
-    this.#over = true;
+    if (this.#ended) return;
+    this.#ended = true;
     this.#timer?.cancel();
     this.#connection.destroy();
     this.#handlers.ended(reason);
   }
 
   #receive(chunk: Buffer): void {
-    this.#heardAt = this.#host.clock.monotonicMs();
+    this.#receivedAt = this.#host.clock.monotonicMs();
     const readable = this.#decoder.push(chunk, (frame) => {
-      if (!this.#over && !this.#handlers.frame(frame)) this.end("out of step, or refused");
+      if (!this.#ended && !this.#handlers.frame(frame)) this.end("unexpected response, or the session was rejected");
     });
-    if (!readable) this.end(`a frame of ${this.#decoder.refusedLength} bytes`);
+    if (!readable) this.end(`invalid frame length ${this.#decoder.refusedLength}`);
   }
 
-  #watchOver(): void {
+  #scheduleIdleCheck(): void {
     const timeoutMs = this.#timeouts.sessionMs();
-    const silenceMsMax = this.#pings ? (timeoutMs * 2) / 3 : this.#timeouts.welcomeMs;
-    this.#timer = this.#host.timers.after(Math.min(timeoutMs / 6, silenceMsMax), () => {
+    const readTimeoutMs = this.#pings ? (timeoutMs * 2) / 3 : this.#timeouts.handshakeMs;
+    this.#timer = this.#host.timers.after(Math.min(timeoutMs / 6, readTimeoutMs), () => {
       const now = this.#host.clock.monotonicMs();
-      if (now - this.#heardAt >= silenceMsMax) {
-        this.end(`nothing heard for ${Math.round(now - this.#heardAt)} ms`);
+      if (now - this.#receivedAt >= readTimeoutMs) {
+        this.end(`no data from the server for ${Math.round(now - this.#receivedAt)} ms`);
         return;
       }
       if (this.#pings && now - this.#sentAt >= timeoutMs / 3) this.send(packet(Xid.ping, OpCode.ping, Buffer.alloc(0)));
-      this.#watchOver();
+      this.#scheduleIdleCheck();
     });
   }
 }

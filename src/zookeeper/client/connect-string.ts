@@ -7,13 +7,13 @@ export interface ServerAddress {
 
 export interface ConnectString {
   readonly servers: readonly ServerAddress[];
-  /** Path under which everything of this client lives; empty for the root. */
+  /** The prefix for all of this client's paths; empty for the root. */
   readonly chroot: string;
 }
 
 const DEFAULT_PORT = 2181;
 
-/** Reads `host:port,[v6]:port/chroot`. Source: ConnectStringParser.java. */
+/** Parses `host:port,[v6]:port/chroot`. Source: ConnectStringParser.java. */
 export function parseConnectString(text: string): ConnectString {
   const slash = text.indexOf("/");
   const chroot = slash < 0 ? "" : text.slice(slash).replace(/\/$/, "");
@@ -32,7 +32,7 @@ export function parseConnectString(text: string): ConnectString {
   if (servers.length === 0)
     throw new OperationalError(
       "EINVAL",
-      `the ZooKeeper connect string "${text}" names no server: give host:port[,host:port…][/path]`,
+      `the ZooKeeper connect string "${text}" has no servers: use host:port[,host:port…][/path]`,
     );
   return { servers, chroot };
 }

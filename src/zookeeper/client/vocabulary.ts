@@ -1,4 +1,4 @@
-/** What users of the client need of ZooKeeper's protocol: they import nothing else of ZooKeeper. */
+/** Re-exports the protocol types and constants that users of the client need, so they import nothing else. */
 export { ErrorCode } from "../protocol/errors.ts";
 export { toHex } from "../protocol/ids.ts";
 export type { SessionId, Zxid } from "../protocol/ids.ts";

@@ -5,13 +5,13 @@ export interface WatchEvent {
   readonly path: string;
 }
 
-/** Called once: a watch is gone when it has fired. A new session has none of the old one's. */
+/** Called at most once: a watch is removed when it fires. Watches do not carry over to a new session. */
 export type Watcher = (event: WatchEvent) => void;
 
 export type WatchKind = "data" | "exist" | "child";
 
 /**
- * The one-shot watches of a session, by the server's paths, so that they can be set again on another member.
+ * A session's one-shot watches, keyed by server-side path so that they can be set again after reconnecting.
  * Source: ZooKeeper.ZKWatchManager.
  */
 export class WatchTable {
@@ -27,7 +27,7 @@ export class WatchTable {
     watchers.add(watcher);
   }
 
-  /** Takes out whoever waits for such an event. */
+  /** Removes and returns the watchers that the event triggers. */
   take(type: EventType, path: string): Watcher[] {
     const fired = new Set<Watcher>();
     for (const kind of FIRED_BY[type] ?? []) {

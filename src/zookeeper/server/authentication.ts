@@ -2,17 +2,17 @@ import { ErrorCode } from "../protocol/errors.ts";
 import type { Id } from "../protocol/records.ts";
 import { digestOf } from "../tree/acl.ts";
 
-/** What a client may show, by scheme. Sources: DigestAuthenticationProvider, IPAuthenticationProvider. */
+/** Client authentication by scheme. Sources: DigestAuthenticationProvider, IPAuthenticationProvider. */
 
 export interface Credentials {
   readonly scheme: string;
   readonly auth: Buffer | null;
   readonly remoteHost: string;
-  /** `zookeeper.DigestAuthenticationProvider.superDigest`: who this digest is may do everything. */
+  /** `zookeeper.DigestAuthenticationProvider.superDigest`: a client with this digest is the superuser. */
   readonly superDigest: string | undefined;
 }
 
-/** The ids that the client holds from here on. A digest is not checked: an unknown user's matches nothing. */
+/** Returns the ids to add to the connection. Digests are not verified: an unknown user's digest just matches no ACL. */
 export function authenticate({
   scheme,
   auth,

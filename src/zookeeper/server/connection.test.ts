@@ -14,7 +14,7 @@ function request(xid: number): Buffer {
   return frame;
 }
 
-test("requests that come without waiting for answers are let gather, and lose nothing by it", () => {
+test("pipelined requests are read in batches without losing any", () => {
   let now = 0;
   const timers: (() => void)[] = [];
   let handlers: ConnectionHandlers | undefined;

@@ -8,46 +8,46 @@ import { requestHeader, type Id } from "../protocol/records.ts";
 import type { WatcherId } from "../tree/watches.ts";
 import type { Expiring } from "./expiry-queue.ts";
 import { isFourLetterWord } from "./four-letter-words.ts";
-import { Gathering, PAUSE_MS } from "./gathering.ts";
+import { ReadBatcher, PAUSE_MS } from "./read-batcher.ts";
 import { ConnectionStats } from "./stats.ts";
 
-/** What a connection tells its server. */
+/** Events that a connection reports to its server. */
 export interface ConnectionListener {
-  /** Bytes have come in or gone out. */
+  /** Bytes were received or sent. */
   active(connection: ClientConnection): void;
-  /** One whole message has come in. */
+  /** A complete packet was received. */
   received(connection: ClientConnection): void;
   sent(connection: ClientConnection): void;
-  /** The connection waits, and reads on after `proceed`. */
+  /** The connection stops reading until `Hold.handshake` is released. */
   connect(connection: ClientConnection, request: ConnectRequest): void;
   request(connection: ClientConnection, xid: number, type: number, body: Buffer): void;
-  /** `argument`: the eight bytes that follow stmk. The connection ends after the answer. */
+  /** A four-letter word. `argument` is the eight bytes that follow stmk. The connection closes after the response. */
   command(connection: ClientConnection, word: string, argument: Buffer | undefined): void;
-  /** What it sent can't be read on, and it is being closed. */
-  refused(connection: ClientConnection, what: string): void;
-  /** Once, and last. */
+  /** The client sent invalid input, and the connection is being closed. */
+  refused(connection: ClientConnection, reason: string): void;
+  /** Called exactly once, after all other events. */
   closed(connection: ClientConnection): void;
 }
 
-/** Why a connection's input waits. */
-export const Hold = { handshake: 1, throttled: 2, output: 4, gathering: 8 } as const;
+/** Reasons for pausing a connection's input, as bit flags. */
+export const Hold = { handshake: 1, throttled: 2, output: 4, batching: 8 } as const;
 export type Hold = (typeof Hold)[keyof typeof Hold];
 
-/** A client that leaves so much unread is not read from either. */
+/** Reading pauses while more than this much output is buffered for the client. */
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
 const WORD_BYTES = 4;
-/** What stmk takes: the mask as a long. */
+/** The size of stmk's argument: the trace mask as a long. */
 const ARGUMENT_BYTES = 8;
 
 /**
- * `word`: its first four bytes may be a four-letter word · `connect`: a ConnectRequest is to come ·
- * `session`: requests · `command`: a four-letter word is being answered.
+ * `word`: the first four bytes may be a four-letter word. `argument`: waiting for stmk's argument. `connect`: expecting
+ * a ConnectRequest. `session`: reading requests. `command`: running a four-letter word.
  */
 type Phase = "word" | "argument" | "connect" | "session" | "command" | "closed";
 
 /**
- * A client's socket: first bytes, frames, the order of what came in while it was held back, and the bytes that go
- * out. What the messages mean is the server's business. Source: NIOServerCnxn.
+ * A client's socket. Detects four-letter words, decodes frames, queues them in order while input is paused, and writes
+ * responses. The server interprets the messages. Source: NIOServerCnxn.
  */
 export class ClientConnection implements Expiring {
   readonly id: WatcherId;
@@ -56,28 +56,31 @@ export class ClientConnection implements Expiring {
   readonly establishedMs: number;
   expiresAt: number | undefined = undefined;
   session: SessionId = NO_SESSION;
-  /** The last transaction that was proposed when its session came to it: up to there answers are for other connections, whose clients may have counted from the same xid. */
-  cameAfter: Zxid = ZXID_ZERO;
-  /** How long it may be idle: the session's timeout, once there is one. */
+  /**
+   * The last zxid proposed when the session attached to this connection. Transactions up to it belong to earlier
+   * connections, which may have used the same xids.
+   */
+  attachedAtZxid: Zxid = ZXID_ZERO;
+  /** The idle timeout. Once there is a session, this is the session timeout. */
   timeoutMs: number;
-  /** False where the ConnectRequest had no such byte: the response must not have it either. */
-  knowsReadOnly = false;
-  /** Set once it has asked for watches that stay. */
-  watchesPersistently = false;
-  /** Requests of this connection that are not answered. */
+  /** False if the ConnectRequest had no readOnly byte, in which case the response must omit it too. */
+  sentReadOnlyFlag = false;
+  /** Set once the client has requested a persistent watch. */
+  hasPersistentWatches = false;
+  /** The number of requests on this connection that are waiting for a response. */
   outstanding = 0;
   readonly #host: Pick<Host, "buffers" | "clock" | "timers">;
   readonly #socket: Connection;
   readonly #listener: ConnectionListener;
   readonly #frameBytesMax: number;
   readonly #decoder: FrameDecoder;
-  readonly #gathering = new Gathering();
+  readonly #batcher = new ReadBatcher();
   #ids: readonly Id[];
   #phase: Phase = "word";
-  /** The start of a four-letter word, or of a length, that came in pieces. */
+  /** Buffers the first bytes (a four-letter word or a frame length) if they arrive in pieces. */
   #first: Buffer = Buffer.alloc(0);
   #holds = 0;
-  /** Frames that came in while something held the input back. */
+  /** Frames received while input was paused. */
   #waiting: Buffer[] = [];
 
   constructor(
@@ -102,9 +105,9 @@ export class ClientConnection implements Expiring {
       data: (chunk) => this.#receive(chunk),
       chunksAreLent: true,
       drain: () => this.release(Hold.output),
-      // A word may come with the end of the stream right behind it.
+      // A client may half-close right after sending a four-letter word, and still expects the response.
       end: () => this.#phase !== "command" && this.end(),
-      close: () => this.#over(),
+      close: () => this.#markClosed(),
     });
   }
 
@@ -120,17 +123,17 @@ export class ClientConnection implements Expiring {
     return this.#phase !== "closed";
   }
 
-  /** Whether its input is being read. */
+  /** Whether input is being read (no hold is active). */
   get reading(): boolean {
     return this.#holds === 0;
   }
 
-  /** Whether output waits for the client. */
+  /** Whether output is buffered for the client. */
   get writing(): boolean {
     return this.#socket.bufferedBytes > 0;
   }
 
-  /** Who the client is: its address first, then what it has shown since. The list never changes, another takes its place. */
+  /** The client's auth ids: its IP address, then those it authenticated as. The list is replaced, never mutated. */
   get ids(): readonly Id[] {
     return this.#ids;
   }
@@ -139,7 +142,7 @@ export class ClientConnection implements Expiring {
     if (!this.#ids.some((held) => held.scheme === id.scheme && held.id === id.id)) this.#ids = [...this.#ids, id];
   }
 
-  /** One message. */
+  /** Sends one packet. */
   send(chunks: readonly Buffer[]): void {
     if (this.#phase === "closed") return;
     this.stats.packetsSent += 1;
@@ -149,25 +152,25 @@ export class ClientConnection implements Expiring {
     if (this.#socket.bufferedBytes > UNREAD_BYTES_MAX) this.hold(Hold.output);
   }
 
-  /** What is sent goes out, then the connection closes; nothing more is read. */
-  end(lastWords?: string): void {
+  /** Stops reading, flushes pending output and closes the connection. */
+  end(finalText?: string): void {
     if (this.#phase === "closed") return;
-    if (lastWords !== undefined) this.#socket.write(Buffer.from(lastWords));
+    if (finalText !== undefined) this.#socket.write(Buffer.from(finalText));
     this.#socket.end();
-    this.#over();
+    this.#markClosed();
   }
 
-  /** Closes at once what can't be read on. */
-  refuse(what: string): void {
+  /** Closes the connection immediately because of invalid input. */
+  refuse(reason: string): void {
     if (this.#phase === "closed") return;
-    this.#listener.refused(this, what);
+    this.#listener.refused(this, reason);
     this.destroy();
   }
 
-  /** Closes at once. */
+  /** Closes the connection immediately. */
   destroy(): void {
     this.#socket.destroy();
-    this.#over();
+    this.#markClosed();
   }
 
   hold(reason: Hold): void {
@@ -175,7 +178,7 @@ export class ClientConnection implements Expiring {
     this.#holds |= reason;
   }
 
-  /** The last hold to go lets in what has waited. */
+  /** Releasing the last hold processes the queued frames and resumes reading. */
   release(reason: Hold): void {
     if ((this.#holds & reason) === 0) return;
     this.#holds &= ~reason;
@@ -186,7 +189,7 @@ export class ClientConnection implements Expiring {
     if (this.reading) this.#socket.resume();
   }
 
-  #over(): void {
+  #markClosed(): void {
     if (this.#phase === "closed") return;
     this.#phase = "closed";
     this.#waiting = [];
@@ -197,23 +200,23 @@ export class ClientConnection implements Expiring {
     if (this.#phase === "closed" || this.#phase === "command") return;
     this.#listener.active(this);
     const receivedBefore = this.stats.packetsReceived;
-    const frames = this.#phase === "word" || this.#phase === "argument" ? this.#takeFirst(chunk) : chunk;
+    const frames = this.#phase === "word" || this.#phase === "argument" ? this.#readFirstBytes(chunk) : chunk;
     if (frames !== undefined && !this.#decoder.push(frames, (frame) => this.#frame(frame)))
-      this.refuse(`a message of ${this.#decoder.refusedLength} bytes, where jute.maxbuffer is ${this.#frameBytesMax}`);
+      this.refuse(`invalid packet length ${this.#decoder.refusedLength} (jute.maxbuffer is ${this.#frameBytesMax})`);
     if (
       this.#phase === "session" &&
-      this.#gathering.read(this.stats.packetsReceived - receivedBefore, this.#host.clock.monotonicMs())
+      this.#batcher.read(this.stats.packetsReceived - receivedBefore, this.#host.clock.monotonicMs())
     )
-      this.#letGather();
+      this.#pauseToBatch();
   }
 
-  #letGather(): void {
-    this.hold(Hold.gathering);
-    this.#host.timers.after(PAUSE_MS, () => this.release(Hold.gathering));
+  #pauseToBatch(): void {
+    this.hold(Hold.batching);
+    this.#host.timers.after(PAUSE_MS, () => this.release(Hold.batching));
   }
 
-  /** Undefined while it is not clear, or once it is clear, that these are no frames. */
-  #takeFirst(chunk: Buffer): Buffer | undefined {
+  /** Returns the bytes to decode as frames, or undefined if they are, or may still become, a four-letter word. */
+  #readFirstBytes(chunk: Buffer): Buffer | undefined {
     const first = Buffer.concat([this.#first, chunk]);
     this.#first = first;
     if (first.length < WORD_BYTES) return undefined;
@@ -255,11 +258,11 @@ export class ClientConnection implements Expiring {
   #connect(frame: Buffer): void {
     const request = decodeConnectRequest(frame);
     if (request === undefined) {
-      this.refuse("a connect request that can't be read");
+      this.refuse("malformed connect request");
       return;
     }
     this.#phase = "session";
-    this.#count();
+    this.#countPacket();
     this.hold(Hold.handshake);
     this.#listener.connect(this, request);
   }
@@ -268,14 +271,14 @@ export class ClientConnection implements Expiring {
     const reader = new Reader(frame);
     const { xid, type } = requestHeader.read(reader);
     if (reader.bad) {
-      this.refuse("a request header that can't be read");
+      this.refuse("malformed request header");
       return;
     }
-    this.#count();
+    this.#countPacket();
     this.#listener.request(this, xid, type, frame.subarray(reader.position));
   }
 
-  #count(): void {
+  #countPacket(): void {
     this.stats.packetsReceived += 1;
     this.#listener.received(this);
   }

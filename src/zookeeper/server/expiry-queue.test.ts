@@ -6,7 +6,7 @@ function item(name: string): Expiring & { readonly name: string } {
   return { name, expiresAt: undefined };
 }
 
-test("an item goes between its timeout and one tick later, never before", () => {
+test("an item expires between its timeout and one tick later, never before", () => {
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 5000 }), fc.nat(100_000), fc.nat(60_000), (tickMs, now, timeoutMs) => {
       const queue = new ExpiryQueue(tickMs);
@@ -18,7 +18,7 @@ test("an item goes between its timeout and one tick later, never before", () => 
   );
 });
 
-test("touching puts an item off, and within a tick changes nothing", () => {
+test("touching postpones expiry, and changes nothing within the same tick", () => {
   const queue = new ExpiryQueue<ReturnType<typeof item>>(100);
   const [a, b] = [item("a"), item("b")];
   queue.touch(a, 250, 0);
@@ -30,7 +30,7 @@ test("touching puts an item off, and within a tick changes nothing", () => {
   expect(queue.takeDue(400)).toEqual([b]);
 });
 
-test("what is overdue goes in the order in which it came due, and what was removed does not", () => {
+test("items expire in deadline order, and removed items do not", () => {
   const queue = new ExpiryQueue<ReturnType<typeof item>>(10);
   const items = ["late", "early", "gone"].map(item);
   const [late, early, gone] = items;
@@ -40,7 +40,7 @@ test("what is overdue goes in the order in which it came due, and what was remov
   expect(queue.size).toBe(0);
 });
 
-test("dump tells how many expire when, as Java prints a date", () => {
+test("dump lists the buckets with dates in Java's format", () => {
   const clock = { monotonicMs: () => 5000, wallMs: () => Date.UTC(2026, 10, 22, 10, 49, 7) };
   expect(describeBuckets("Session", clock, [[6000, ["0x1", "0x2"]]], (id) => id)).toEqual([
     "Session Sets (1)/(2):",

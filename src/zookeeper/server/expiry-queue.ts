@@ -1,12 +1,12 @@
 import type { Clock } from "../../host/clock.ts";
 
 /**
- * Things that go when nobody has touched them for a while, in buckets of one tick, so that touching costs next to
- * nothing: each goes between its timeout and one tick later. Times are ms of the monotonic clock.
+ * An item that expires unless it is touched. Items are grouped into buckets one tick wide, which makes touching cheap;
+ * each expires between its timeout and one tick later. Times are monotonic clock times in ms.
  * Source: server/ExpiryQueue.java.
  */
 export interface Expiring {
-  /** When its bucket comes due; undefined while it is in no queue. The queue's own. */
+  /** When the item's bucket is due; undefined while it is not queued. Only the queue writes this. */
   expiresAt: number | undefined;
 }
 
@@ -23,7 +23,7 @@ export class ExpiryQueue<T extends Expiring> {
     return this.#size;
   }
 
-  /** Puts the item in, or off. */
+  /** Adds the item, or postpones its expiry. */
   touch(item: T, timeoutMs: number, now: number): void {
     const expiresAt = (Math.floor((now + timeoutMs) / this.#tickMs) + 1) * this.#tickMs;
     if (item.expiresAt === expiresAt) return;
@@ -45,7 +45,7 @@ export class ExpiryQueue<T extends Expiring> {
     if (bucket?.size === 0) this.#buckets.delete(expiresAt);
   }
 
-  /** Takes out what is due, the longest overdue first. */
+  /** Removes and returns the expired items, oldest first. */
   takeDue(now: number): T[] {
     const due = this.buckets().filter(([expiresAt]) => expiresAt <= now);
     const items = due.flatMap(([, bucket]) => [...bucket]);
@@ -53,13 +53,13 @@ export class ExpiryQueue<T extends Expiring> {
     return items;
   }
 
-  /** By the time at which they come due. */
+  /** The buckets, sorted by expiry time. */
   buckets(): [expiresAt: number, items: ReadonlySet<T>][] {
     return [...this.#buckets].toSorted(([a], [b]) => a - b);
   }
 }
 
-/** As the four-letter word dump shows them. */
+/** Formats buckets for the four-letter word dump. */
 export function describeBuckets<T>(
   title: string,
   clock: Clock,

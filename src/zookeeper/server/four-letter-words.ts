@@ -38,70 +38,70 @@ export interface ServerView {
 }
 
 /**
- * The four-letter words: an administrator's questions, as the first four bytes of a connection. Each answer is text,
- * then the connection closes. Sources: server/command/*.java (3.5.9). Left out: what only a JVM could tell (most of
- * envi), and the counts of file descriptors in mntr.
+ * A four-letter word: an admin command sent as the first four bytes of a connection. The server responds with text and
+ * closes the connection. Sources: server/command/*.java (3.5.9). Omitted: JVM-specific values (most of envi) and the
+ * file descriptor counts in mntr.
  */
 interface Command {
-  answer(server: ServerView, argument: Buffer | undefined): string | Promise<string>;
+  run(server: ServerView, argument: Buffer | undefined): string | Promise<string>;
 }
 
-/** One that needs a serving member. */
+/** A command that only works while the member is serving requests. */
 interface ServingCommand {
-  answerServing(server: ServerView, role: Role): string | Promise<string>;
+  runServing(server: ServerView, role: Role): string | Promise<string>;
 }
 
 const NOT_SERVING = "This ZooKeeper instance is not currently serving requests\n";
 
 const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
-  ruok: { answer: () => "imok" },
-  isro: { answer: ({ role }) => (role === undefined ? "null" : role.mode === "read-only" ? "ro" : "rw") },
+  ruok: { run: () => "imok" },
+  isro: { run: ({ role }) => (role === undefined ? "null" : role.mode === "read-only" ? "ro" : "rw") },
   envi: {
-    answer: ({ host }) => lines(["Environment:", `zookeeper.version=${SERVER_VERSION}`, `host.name=${host.hostName}`]),
+    run: ({ host }) => lines(["Environment:", `zookeeper.version=${SERVER_VERSION}`, `host.name=${host.hostName}`]),
   },
-  gtmk: { answer: (server) => String(server.traceMask) },
+  gtmk: { run: (server) => String(server.traceMask) },
   stmk: {
-    answer: (server, argument) => {
+    run: (server, argument) => {
       server.traceMask = argument?.readBigInt64BE(0) ?? server.traceMask;
       return String(server.traceMask);
     },
   },
-  srvr: { answerServing: (server, role) => versionLines(role) + serverLines(server, role) },
+  srvr: { runServing: (server, role) => versionLines(role) + serverLines(server, role) },
   stat: {
-    answerServing: (server, role) =>
+    runServing: (server, role) =>
       versionLines(role) +
       lines(["Clients:", ...Array.from(server.connections().values(), shortConnection), ""]) +
       serverLines(server, role),
   },
-  cons: { answerServing: (server) => lines([...Array.from(server.connections().values(), longConnection), ""]) },
+  cons: { runServing: (server) => lines([...Array.from(server.connections().values(), longConnection), ""]) },
   mntr: {
-    answerServing: (server, role) =>
-      lines(Object.entries(monitored(server, role)).map(([key, value]) => `zk_${key}\t${value}`)),
+    runServing: (server, role) =>
+      lines(Object.entries(mntrValues(server, role)).map(([key, value]) => `zk_${key}\t${value}`)),
   },
-  conf: { answerServing: configuration },
+  conf: { runServing: configuration },
   dirs: {
-    answerServing: async ({ host, config }) => {
+    runServing: async ({ host, config }) => {
       const { snapshots, logs } = await directorySizes(host.disk, config);
       return lines([`datadir_size: ${logs}`, `logdir_size: ${snapshots}`]);
     },
   },
-  dump: { answerServing: dump },
+  dump: { runServing: dump },
   wchs: {
-    answerServing: (_server, { tree }) => {
+    runServing: (_server, { tree }) => {
       const { data } = tree.watches;
       return lines([`${data.watcherCount} connections watching ${data.pathCount} paths`, `Total watches:${data.size}`]);
     },
   },
-  wchc: { answerServing: (server, { tree }) => lines([...watchesByConnection(server, tree.watches.data), ""]) },
-  wchp: { answerServing: (server, { tree }) => lines([...watchesByPath(server, tree.watches.data), ""]) },
+  wchc: { runServing: (server, { tree }) => lines([...watchesByConnection(server, tree.watches.data), ""]) },
+  wchp: { runServing: (server, { tree }) => lines([...watchesByPath(server, tree.watches.data), ""]) },
   crst: {
-    answerServing: (server) => {
+    runServing: (server) => {
       for (const connection of server.connections().values()) connection.stats.reset();
       return "Connection stats reset.\n";
     },
   },
   srst: {
-    answerServing: (server) => {
+    runServing: (server) => {
       server.stats.reset();
       return "Server stats reset.\n";
     },
@@ -112,20 +112,19 @@ export function isFourLetterWord(word: string): boolean {
   return Object.hasOwn(COMMANDS, word);
 }
 
-export function answerCommand(
-  server: ServerView,
-  word: string,
-  argument: Buffer | undefined,
-): string | Promise<string> {
+export function runCommand(server: ServerView, word: string, argument: Buffer | undefined): string | Promise<string> {
   const command = COMMANDS[word];
   if (command === undefined || !isAllowed(server.config, word))
     return `${word} is not executed because it is not in the whitelist.\n`;
-  if ("answer" in command) return command.answer(server, argument);
+  if ("run" in command) return command.run(server, argument);
   const { role } = server;
-  return role === undefined ? NOT_SERVING : command.answerServing(server, role);
+  return role === undefined ? NOT_SERVING : command.runServing(server, role);
 }
 
-/** `4lw.commands.whitelist` names those that are answered; `*` means all. zkServer.sh and `odradek status` ask for srvr, clients that look for read-only members for isro. */
+/**
+ * `4lw.commands.whitelist` lists the enabled commands; `*` enables all. srvr is always enabled because zkServer.sh and
+ * `odradek status` use it. isro is enabled with read-only mode because clients use it to probe read-only servers.
+ */
 function isAllowed({ "4lwCommandsWhitelist": allowed, readonlymodeEnabled }: ServerConfig, word: string): boolean {
   return allowed.includes("*") || allowed.includes(word) || word === "srvr" || (word === "isro" && readonlymodeEnabled);
 }
@@ -157,11 +156,11 @@ function serverLines(server: ServerView, role: Role): string {
 }
 
 function proposalSizes(role: Role): string[] {
-  const { last_proposal_size: last, min_proposal_size: min, max_proposal_size: max } = role.monitored();
+  const { last_proposal_size: last, min_proposal_size: min, max_proposal_size: max } = role.mntrValues();
   return last === undefined ? [] : [`Proposal sizes last/min/max: ${last}/${min}/${max}`];
 }
 
-function monitored(server: ServerView, role: Role): Readonly<Record<string, string | number>> {
+function mntrValues(server: ServerView, role: Role): Readonly<Record<string, string | number>> {
   const { latency, packetsReceived, packetsSent } = server.stats;
   const { mode, tree } = role;
   return {
@@ -178,7 +177,7 @@ function monitored(server: ServerView, role: Role): Readonly<Record<string, stri
     watch_count: tree.watches.data.size + tree.watches.child.size,
     ephemerals_count: tree.ephemeralCount,
     approximate_data_size: tree.approximateDataSize,
-    ...role.monitored(),
+    ...role.mntrValues(),
   };
 }
 
@@ -186,7 +185,7 @@ function shortConnection(connection: ConnectionView): string {
   return `${describeConnection(connection)})`;
 }
 
-/** Interest as Java's selector has it: 1 reads, 4 writes. */
+/** The number in brackets is the Java selector's interest set: 1 for read, 4 for write. */
 function describeConnection(connection: ConnectionView): string {
   const { remoteHost, remotePort, reading, writing, outstanding, stats } = connection;
   const interest = (reading ? 1 : 0) | (writing ? 4 : 0);
@@ -234,7 +233,7 @@ async function configuration({ config, host, port }: ServerView, role: Role): Pr
 
 /** Source: QuorumZooKeeperServer.dumpConf. */
 function membership({ initLimit, syncLimit, electionAlg, ensemble, self }: ServerConfig): string {
-  const { electionPort, quorumPort, role } = must(self, "a member of an ensemble has a line in it");
+  const { electionPort, quorumPort, role } = must(self, "server.N entry for this member");
   const own = [
     `initLimit=${initLimit}`,
     `syncLimit=${syncLimit}`,
@@ -246,7 +245,7 @@ function membership({ initLimit, syncLimit, electionAlg, ensemble, self }: Serve
   return lines([...own, "membership: "]) + formatEnsemble(ensemble);
 }
 
-/** In bytes. Apache's 3.5.9 shows each under the other's name, and so do we. */
+/** Sizes in bytes. Apache ZooKeeper 3.5.9 reports the two sizes under each other's names, so the callers do too. */
 async function directorySizes(
   disk: Disk,
   directories: { readonly dataDir: string; readonly dataLogDir: string },

@@ -28,14 +28,14 @@ import { LogFileReader, logHeader, putEntry, ENTRY_FRAMING_BYTES } from "../stor
 import { TreeReader } from "../store/snapshot-format.ts";
 import { DataTree } from "../tree/tree.ts";
 
-/** What ZooKeeper's side reads from clients, members and files: any bytes are a value, or what the decoder says of bytes that it can't read. */
+/** Fuzzes the decoders for client, peer and file input: any bytes must give a value or the documented failure. */
 
 const schemas = [records, quorum, transactions].flatMap((declared) =>
   Object.values(declared).filter((value): value is Schema<Fields> => value instanceof Schema),
 );
 
 describe.each(schemas.map((schema): [string, Schema<Fields>] => [schema.name, schema]))("%s", (_name, schema) => {
-  test("what is written is read back as the plain interpreter reads it, and any bytes are a value or bad", () => {
+  test("round-trips like the reference interpreter, and arbitrary bytes decode or are flagged as bad", () => {
     const value = arbitraryStruct(schema.fields, 0);
     fc.assert(
       fc.property(value, (drawn) => {
@@ -69,8 +69,8 @@ const txn = transactions.encodeTransaction(
   },
 );
 
-describe("what clients send", () => {
-  test("any bytes are a connect request or a multi, or undefined", () => {
+describe("client input", () => {
+  test("arbitrary bytes decode to a connect request, a multi or undefined", () => {
     const connect = records.connectRequest.encode({
       protocolVersion: 0,
       lastZxidSeen: ZXID_ZERO,
@@ -97,8 +97,8 @@ describe("what clients send", () => {
   });
 });
 
-describe("what members send", () => {
-  test("any bytes on the election port are a notification or a greeting, or said to be none", () => {
+describe("peer input", () => {
+  test("arbitrary bytes on the election port decode to a notification or initial message, or are rejected", () => {
     const notification = encodeNotification(
       "looking",
       { leader: 1, zxid: 5, round: 1, peerEpoch: 1 },
@@ -113,7 +113,7 @@ describe("what members send", () => {
     );
   });
 
-  test("any bytes on the quorum port, however they are cut, are packets or ZK_PACKET", () => {
+  test("arbitrary bytes on the quorum port, however chunked, decode to packets or throw ZK_PACKET", () => {
     const packet = quorum.quorumPacket.encode({
       type: quorum.PacketType.followerInfo,
       zxid: 1 as Zxid,
@@ -152,8 +152,8 @@ describe("what members send", () => {
   });
 });
 
-describe("what lies in the files", () => {
-  test("any bytes are a transaction or undefined, and a tree, a problem or a wait for more", () => {
+describe("file input", () => {
+  test("arbitrary bytes decode to a transaction or undefined, and to a tree, an error or an incomplete tree", () => {
     const { emulate353Ttl, extendedTypes } = { emulate353Ttl: false, extendedTypes: false };
     const listener = { watchEvent: () => undefined, quotaExceeded: () => undefined };
     fc.assert(
@@ -167,7 +167,7 @@ describe("what lies in the files", () => {
     );
   });
 
-  test("any bytes as a transaction log give transactions and an end that says how", async () => {
+  test("arbitrary bytes read as a transaction log yield transactions and an end status", async () => {
     const entry = Buffer.alloc(ENTRY_FRAMING_BYTES + txn.payload.length);
     putEntry(entry, 0, txn.payload);
     const log = Buffer.concat([logHeader(), entry, entry]);

@@ -7,7 +7,7 @@ import { Leader, type LeaderDriverOptions, type LeaderListener } from "../quorum
 import type { LearnerId } from "../quorum/zab/leader-core.ts";
 import type { ForwardedRequest, Touch } from "../quorum/zab/packets.ts";
 import { Primary, type PrimaryOptions } from "./primary.ts";
-import type { Commits, Order } from "./role.ts";
+import type { CommitListener, Committer } from "./role.ts";
 import type { ClientServer } from "./server.ts";
 
 export interface LeaderTermOptions {
@@ -15,18 +15,18 @@ export interface LeaderTermOptions {
   readonly history: History;
   readonly leader: LeaderDriverOptions;
   readonly primary: Pick<PrimaryOptions, "config" | "shares" | "sessionIds">;
-  /** Clients are served from here on. */
+  /** Called once the leader has started serving clients. */
   established(epoch: number): void;
 }
 
-/** One term as a leader, from the election to the next: a quorum's order behind a primary. Source: LeaderZooKeeperServer. */
-export class LeaderTerm implements LeaderListener, Order {
+/** One term as leader, between two elections: a primary that commits through Zab. Source: LeaderZooKeeperServer. */
+export class LeaderTerm implements LeaderListener, Committer {
   readonly #host: Host;
   readonly #options: LeaderTermOptions;
   readonly #leader: Leader;
   readonly #proposalSizes = { last: -1, min: -1, max: -1 };
   #primary: Primary | undefined;
-  #commits: Commits | undefined;
+  #commits: CommitListener | undefined;
 
   constructor(host: Host, options: LeaderTermOptions) {
     this.#host = host;
@@ -34,7 +34,7 @@ export class LeaderTerm implements LeaderListener, Order {
     this.#leader = new Leader(host, options.history, options.leader, this);
   }
 
-  /** Until the term is over: why it is. */
+  /** Resolves with the reason when the term ends. */
   run(): Promise<string> {
     return this.#leader.lead();
   }
@@ -51,14 +51,14 @@ export class LeaderTerm implements LeaderListener, Order {
       database: history.database,
       policy: server.policy,
       lastZxid,
-      order: this,
-      monitored: () => this.#monitored(),
+      committer: this,
+      mntrValues: () => this.#mntrValues(),
     });
     server.serve(this.#primary);
     this.#options.established(epoch);
   }
 
-  begin(commits: Commits): void {
+  begin(commits: CommitListener): void {
     this.#commits = commits;
   }
 
@@ -81,7 +81,7 @@ export class LeaderTerm implements LeaderListener, Order {
   }
 
   commit(transaction: Transaction): void {
-    must(this.#commits, "whoever serves while the leader commits").commit(transaction);
+    must(this.#commits, "commit listener").commit(transaction);
   }
 
   synced(): void {
@@ -93,12 +93,12 @@ export class LeaderTerm implements LeaderListener, Order {
   }
 
   revalidate(learner: LearnerId, sessionId: SessionId, timeoutMs: number): boolean {
-    return must(this.#primary, "the established leader's primary").takeOver(sessionId, timeoutMs, learner);
+    return must(this.#primary, "primary of the established leader").moveSession(sessionId, timeoutMs, learner);
   }
 
   request(learner: LearnerId, request: ForwardedRequest): void {
     const { sessionId, cxid, type, body, ids } = request;
-    must(this.#primary, "the established leader's primary").submit({
+    must(this.#primary, "primary of the established leader").submit({
       sessionId,
       cxid,
       type,
@@ -109,11 +109,11 @@ export class LeaderTerm implements LeaderListener, Order {
   }
 
   ended(): void {
-    this.#options.server.leave();
+    this.#options.server.stopServing();
     this.#primary = undefined;
   }
 
-  #monitored(): Readonly<Record<string, number>> {
+  #mntrValues(): Readonly<Record<string, number>> {
     const { connected, following, waitingSyncs } = this.#leader.learners;
     const { last, min, max } = this.#proposalSizes;
     return {

@@ -7,7 +7,7 @@ import { Learner, type LearnerDriverOptions, type LearnerListener, type TermEnd 
 import type { Applied } from "../tree/apply.ts";
 import type { WriteRequest } from "../tree/operations.ts";
 import type { DataTree } from "../tree/tree.ts";
-import type { Commits, Role } from "./role.ts";
+import type { CommitListener, Role } from "./role.ts";
 import type { ClientServer } from "./server.ts";
 import type { SessionIds } from "./session-ids.ts";
 
@@ -15,26 +15,26 @@ export interface LearnerTermOptions {
   readonly server: ClientServer;
   readonly history: History;
   readonly learner: LearnerDriverOptions;
-  /** Requests that may be under way before clients have to wait. */
+  /** The number of outstanding requests above which clients are throttled. */
   readonly outstandingMax: number;
   readonly sessionIds: SessionIds;
-  /** Clients are served from here on. */
+  /** Called once the learner has started serving clients. */
   upToDate(epoch: number): void;
 }
 
 /**
- * One term as a follower or an observer, and its role meanwhile: what is read it answers itself, the rest its leader
- * does. Sources: LearnerZooKeeperServer, LearnerSessionTracker, FollowerRequestProcessor.
+ * One term as a follower or observer. Serves reads locally and forwards everything else to the leader.
+ * Sources: LearnerZooKeeperServer, LearnerSessionTracker, FollowerRequestProcessor.
  */
 export class LearnerTerm implements LearnerListener, Role {
   readonly mode: "follower" | "observer";
   readonly outstandingMax: number;
   readonly #options: LearnerTermOptions;
   readonly #learner: Learner;
-  /** Clients that have come back with a session, until the leader has said whether it lives. */
+  /** Callbacks of reconnected clients that are waiting for the leader to revalidate their sessions. */
   readonly #revalidations = new Map<SessionId, ((alive: boolean) => void)[]>();
-  #commits: Commits | undefined;
-  #epochBegin: Zxid = zxid(0);
+  #commits: CommitListener | undefined;
+  #epochStartZxid: Zxid = zxid(0);
 
   constructor(host: Host, options: LearnerTermOptions) {
     this.#options = options;
@@ -43,7 +43,7 @@ export class LearnerTerm implements LearnerListener, Role {
     this.#learner = new Learner(host, options.history, options.learner, this);
   }
 
-  /** Until the term is over: why it is. */
+  /** Resolves with the reason when the term ends. */
   run(): Promise<TermEnd> {
     return this.#learner.follow();
   }
@@ -52,16 +52,16 @@ export class LearnerTerm implements LearnerListener, Role {
     this.#learner.close();
   }
 
-  // What the leader says.
+  // LearnerListener: events from the leader.
 
   upToDate(epoch: number): void {
-    this.#epochBegin = makeZxid(epoch, 0);
+    this.#epochStartZxid = makeZxid(epoch, 0);
     this.#options.server.serve(this);
     this.#options.upToDate(epoch);
   }
 
   commit(transaction: Transaction): void {
-    must(this.#commits, "whoever serves while the leader commits").commit(transaction);
+    must(this.#commits, "commit listener").commit(transaction);
   }
 
   synced(): void {
@@ -76,24 +76,24 @@ export class LearnerTerm implements LearnerListener, Role {
   }
 
   ended(): void {
-    this.#options.server.leave();
+    this.#options.server.stopServing();
   }
 
-  // What clients ask for.
+  // Role: requests from clients.
 
   get tree(): DataTree {
     return this.#options.history.database.tree;
   }
 
   get latestZxid(): Zxid {
-    return zxid(Math.max(this.tree.lastZxid, this.#epochBegin));
+    return zxid(Math.max(this.tree.lastZxid, this.#epochStartZxid));
   }
 
   get lastProposed(): Zxid {
     return this.#learner.lastProposed;
   }
 
-  start(commits: Commits): void {
+  start(commits: CommitListener): void {
     this.#commits = commits;
   }
 
@@ -138,7 +138,7 @@ export class LearnerTerm implements LearnerListener, Role {
     ];
   }
 
-  monitored(): Readonly<Record<string, number>> {
+  mntrValues(): Readonly<Record<string, number>> {
     return {};
   }
 }

@@ -11,7 +11,7 @@ import { MemberData } from "./member-data.ts";
 
 const nobody: TreeListener = { watchEvent: () => undefined, quotaExceeded: () => undefined };
 
-test("a member whose disk is full makes room by purging at its start, where it may", async () => {
+test("a member with a full disk frees space by purging at startup, if autopurge is enabled", async () => {
   const world = new World({ seed: 7 });
   const node = world.addNode("a");
   const open = (settings: string): Promise<MemberData> => {

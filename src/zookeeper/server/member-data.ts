@@ -12,7 +12,7 @@ import { DataTree, type TreeListener } from "../tree/tree.ts";
 
 const HOUR_MS = 3_600_000;
 
-/** What a member has on its disk: alone in its directories, loaded, and purged as configured. Sources: FileTxnSnapLog, DatadirCleanupManager. */
+/** Locks, loads and purges a member's data directories. Sources: FileTxnSnapLog, DatadirCleanupManager. */
 export class MemberData {
   readonly database: Database;
   readonly #host: Host;
@@ -26,32 +26,34 @@ export class MemberData {
     this.#host = host;
     this.#config = config;
     this.#locks = locks;
-    this.#tasks = new TaskGroup((error) => host.log.error("old snapshots and logs could not be purged", { error }));
+    this.#tasks = new TaskGroup((error) =>
+      host.log.error("Failed to purge old snapshots and transaction logs", { error }),
+    );
   }
 
-  /** Rejects with ZK_LOCKED where another process has the directories, and with what `Database.open` finds wrong. */
+  /** Rejects with ZK_LOCKED if another process holds the directories, and with the errors of `Database.open`. */
   static async open(host: Host, config: MemberConfig, listener: TreeListener): Promise<MemberData> {
     const locks = await lockDirectories(host, config);
     try {
-      return new MemberData(host, config, await openWithRoom(host, config, listener), locks);
+      return new MemberData(host, config, await openPurgingIfFull(host, config, listener), locks);
     } catch (error) {
       await releaseAll(locks);
       throw error;
     }
   }
 
-  /** Purges now, and again each time autopurge.purgeInterval is over. */
-  keepPurged(): void {
+  /** Purges now and then every autopurge.purgeInterval hours. */
+  startAutopurge(): void {
     const { autopurgePurgeInterval, autopurgeSnapRetainCount } = this.#config;
     if (autopurgePurgeInterval <= 0) return;
     this.#tasks.run(async () => {
       const files = await this.database.purge(autopurgeSnapRetainCount);
-      if (files.length > 0) this.#host.log.info("purged old snapshots and logs", { files });
+      if (files.length > 0) this.#host.log.info("Purged old snapshots and transaction logs", { files });
     });
-    this.#purgeTimer = this.#host.timers.after(autopurgePurgeInterval * HOUR_MS, () => this.keepPurged());
+    this.#purgeTimer = this.#host.timers.after(autopurgePurgeInterval * HOUR_MS, () => this.startAutopurge());
   }
 
-  /** What was appended is on the disk, and the directories are free for another process. */
+  /** Flushes the transaction log and unlocks the directories. */
   async close(): Promise<void> {
     this.#purgeTimer?.cancel();
     await this.#tasks.settled();
@@ -60,8 +62,8 @@ export class MemberData {
   }
 }
 
-/** The end of the log is written anew at each start: where the disk is full, purging may make the room. */
-async function openWithRoom(host: Host, config: MemberConfig, listener: TreeListener): Promise<Database> {
+/** Every start rewrites the tail of the log. If the disk is full, purging may free enough space for that. */
+async function openPurgingIfFull(host: Host, config: MemberConfig, listener: TreeListener): Promise<Database> {
   try {
     return await openDatabase(host, config, listener);
   } catch (error) {
@@ -72,7 +74,7 @@ async function openWithRoom(host: Host, config: MemberConfig, listener: TreeList
     };
     const files = await purgeFiles(host.disk, directories, config.autopurgeSnapRetainCount);
     if (files.length === 0) throw error;
-    host.log.warn("purged old snapshots and logs, since the disk is full", { files });
+    host.log.warn("Purged old snapshots and transaction logs because the disk is full", { files });
     return openDatabase(host, config, listener);
   }
 }
@@ -93,7 +95,7 @@ function openDatabase(host: Host, config: MemberConfig, listener: TreeListener):
   });
 }
 
-/** Apache's server takes no lock; ours would not survive a second one on the same files. */
+/** Apache's server takes no lock. This one does, because two processes on the same files would corrupt them. */
 async function lockDirectories(host: Host, config: MemberConfig): Promise<FileLock[]> {
   const locks: FileLock[] = [];
   for (const directory of new Set([config.dataDir, config.dataLogDir])) {

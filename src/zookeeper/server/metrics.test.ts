@@ -7,7 +7,7 @@ import { ZooKeeperClient } from "../client/client.ts";
 import { readMemberConfig } from "../config/member-config.ts";
 import { StandaloneMember } from "./standalone-member.ts";
 
-test("what a client has done shows in its member's metrics, which a strict parser reads", async () => {
+test("client activity shows in the member's metrics, which pass a strict parser", async () => {
   const world = new World({ seed: 1 });
   const node = world.addNode("zk");
   const { config } = readMemberConfig({
@@ -32,7 +32,7 @@ test("what a client has done shows in its member's metrics, which a strict parse
     grown('zookeeper_inmemorydatatree_nodecount{memberType="Standalone",replicaId="1"}'),
     grown("watch_count"),
   ]).toEqual([3, 3, 1]);
-  // The session's begin is a transaction too.
+  // createSession is a transaction too.
   expect([grown("commit_count"), grown("updatelatency_count"), grown("readlatency_count")]).toEqual([4, 4, 1]);
   expect(grown("fsynctime_count")).toBeGreaterThanOrEqual(4);
   expect([grown("num_alive_connections"), grown("connection_request_count"), grown("global_sessions")]).toEqual([

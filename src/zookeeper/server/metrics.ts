@@ -5,9 +5,9 @@ import type { Role } from "./role.ts";
 import type { ClientServer } from "./server.ts";
 
 interface Gauge {
-  /** As PrometheusMetricsProvider has it. */
+  /** The name used by PrometheusMetricsProvider. */
   readonly name: string;
-  /** As its MBean's attribute has it behind Prometheus' JMX exporter; undefined where dashboards do not ask for it. */
+  /** The MBean attribute's name under the Prometheus JMX exporter; undefined if dashboards don't use it. */
   readonly bean?: string;
   readonly help: string;
   readonly read: (server: ClientServer, role: Role) => number | undefined;
@@ -17,93 +17,98 @@ const GAUGES: readonly Gauge[] = [
   {
     name: "avg_latency",
     bean: "avgrequestlatency",
-    help: "Mean of the time from a request's arrival to its answer, in whole ms, since the last srst",
+    help: "Average request latency since the last srst, in whole ms",
     read: ({ stats }) => stats.latency.average,
   },
-  { name: "min_latency", bean: "minrequestlatency", help: "The least of them", read: ({ stats }) => stats.latency.min },
+  {
+    name: "min_latency",
+    bean: "minrequestlatency",
+    help: "Minimum request latency since the last srst, in whole ms",
+    read: ({ stats }) => stats.latency.min,
+  },
   {
     name: "max_latency",
     bean: "maxrequestlatency",
-    help: "The greatest of them",
+    help: "Maximum request latency since the last srst, in whole ms",
     read: ({ stats }) => stats.latency.max,
   },
   {
     name: "packets_received",
     bean: "packetsreceived",
-    help: "Packets from clients, since the last srst",
+    help: "Packets received from clients since the last srst",
     read: ({ stats }) => stats.packetsReceived,
   },
   {
     name: "packets_sent",
     bean: "packetssent",
-    help: "Packets to clients, since the last srst",
+    help: "Packets sent to clients since the last srst",
     read: ({ stats }) => stats.packetsSent,
   },
   {
     name: "num_alive_connections",
     bean: "numaliveconnections",
-    help: "Clients' open connections",
+    help: "Open client connections",
     read: (server) => server.connections().size,
   },
   {
     name: "outstanding_requests",
     bean: "outstandingrequests",
-    help: "Requests that are not answered yet",
+    help: "Requests waiting for a response",
     read: (server) => server.outstandingRequests,
   },
   {
     name: "uptime",
-    help: "For how many ms the member runs",
+    help: "Time since the member started, in ms",
     read: ({ host, startedAt }) => Math.round(host.clock.monotonicMs() - startedAt),
   },
   {
     name: "leader_uptime",
-    help: "For how many ms it leads; only the leader has it",
+    help: "Time since this member became leader, in ms (leader only)",
     read: ({ host, roleSince }, { mode }) =>
       mode === "leader" ? Math.round(host.clock.monotonicMs() - roleSince) : undefined,
   },
   {
     name: "znode_count",
     bean: "inmemorydatatree_nodecount",
-    help: "Znodes",
+    help: "Number of znodes",
     read: (_server, { tree }) => tree.nodeCount,
   },
   {
     name: "watch_count",
     bean: "inmemorydatatree_watchcount",
-    help: "Watches of this member's clients",
+    help: "Watches set by this member's clients",
     read: (_server, { tree }) => tree.watches.data.size + tree.watches.child.size,
   },
-  { name: "ephemerals_count", help: "Ephemeral znodes", read: (_server, { tree }) => tree.ephemeralCount },
+  { name: "ephemerals_count", help: "Number of ephemeral znodes", read: (_server, { tree }) => tree.ephemeralCount },
   {
     name: "approximate_data_size",
-    help: "Bytes of all paths and data",
+    help: "Total size of all znode paths and data, in bytes",
     read: (_server, { tree }) => tree.approximateDataSize,
   },
-  { name: "global_sessions", help: "Sessions of the ensemble", read: (_server, { tree }) => tree.sessions.size },
+  { name: "global_sessions", help: "Open sessions in the ensemble", read: (_server, { tree }) => tree.sessions.size },
   {
     name: "learners",
     help: "Learners connected to this leader",
-    read: (_server, role) => role.monitored()["followers"],
+    read: (_server, role) => role.mntrValues()["followers"],
   },
   ...["synced_followers", "pending_syncs", "last_proposal_size", "max_proposal_size", "min_proposal_size"].map(
     (name): Gauge => ({
       name,
-      help: "As mntr has it of a leader",
-      read: (_server, role) => role.monitored()[name],
+      help: `The value of zk_${name} in mntr (leader only)`,
+      read: (_server, role) => role.mntrValues()[name],
     }),
   ),
 ];
 
-/** The state of a ZooKeeper server in numbers has no name of its own. */
+/** The `state` labels of odradek_member_state. ZooKeeper has no numeric metric for the server state. */
 const MODES = ["standalone", "leader", "follower", "observer", "read-only"] as const;
 
 /**
- * A member's metrics under the names of ZooKeeper 3.6's PrometheusMetricsProvider, which ZooKeeper's common dashboards
- * ask for, and of those that Kafka's dashboards show under the names of the JMX exporter too. While the member has no
- * role, gauges of a role are absent. Sources: ZooKeeperServer.registerMetrics, LeaderZooKeeperServer.registerMetrics,
- * ServerMetrics at release-3.6.3; examples/metrics/kafka-metrics.yaml and strimzi-zookeeper.json of
- * strimzi/strimzi-kafka-operator. Quantiles are of the last minute or two.
+ * A member's metrics, named as in ZooKeeper 3.6's PrometheusMetricsProvider, which common ZooKeeper dashboards query.
+ * Those that Kafka dashboards show are also exported under their JMX exporter names. Role-dependent gauges are absent
+ * while the member has no role. Quantiles cover the last one to two minutes.
+ * Sources: ZooKeeperServer.registerMetrics, LeaderZooKeeperServer.registerMetrics, ServerMetrics at release-3.6.3;
+ * examples/metrics/kafka-metrics.yaml and strimzi-zookeeper.json of strimzi/strimzi-kafka-operator.
  */
 export function memberFamilies(server: ClientServer, database: Database): readonly Family[] {
   const { stats, config, host } = server;
@@ -124,17 +129,17 @@ export function memberFamilies(server: ClientServer, database: Database): readon
   };
   const counters: readonly (readonly [name: string, help: string, read: () => number])[] = [
     ["connection_request_count", "Connections accepted from clients", () => stats.connectionsAccepted],
-    ["connection_rejected", "Connections refused for their number", () => stats.connectionsRejected],
+    ["connection_rejected", "Connections rejected because of maxClientCnxns", () => stats.connectionsRejected],
     ["commit_count", "Transactions committed", () => stats.commits],
-    ["proposal_count", "Transactions that this member has proposed as a leader", () => stats.proposals],
-    ["looking_count", "Elections that this member has begun", () => stats.elections],
+    ["proposal_count", "Transactions proposed by this member as leader", () => stats.proposals],
+    ["looking_count", "Elections started by this member", () => stats.elections],
   ];
   const summaries: readonly (readonly [name: string, help: string, observed: Histogram])[] = [
-    ["fsynctime", "Syncs of the transaction log, in ms", database.syncTimes],
-    ["snapshottime", "Writing a snapshot, in ms", database.snapshotTimes],
-    ["election_time", "From the begin of an election to its end, in ms", stats.electionTimes],
-    ["readlatency", "Reads, from arrival to answer, in ms", stats.readLatency],
-    ["updatelatency", "Writes of this member's clients, from arrival to answer, in ms", stats.updateLatency],
+    ["fsynctime", "Time to fsync the transaction log, in ms", database.syncTimes],
+    ["snapshottime", "Time to write a snapshot, in ms", database.snapshotTimes],
+    ["election_time", "Duration of leader elections, in ms", stats.electionTimes],
+    ["readlatency", "Read latency from arrival to response, in ms", stats.readLatency],
+    ["updatelatency", "Write latency for this member's clients from arrival to response, in ms", stats.updateLatency],
   ];
   const options = { nowMs: () => host.clock.monotonicMs(), quantiles: ["0.5", "0.9", "0.99"] };
   return [
@@ -143,7 +148,7 @@ export function memberFamilies(server: ClientServer, database: Database): readon
     single("gauge", "zookeeper_quorumsize", "Voting members of the ensemble", () =>
       Math.max(1, voters(config.ensemble).length),
     ),
-    family("gauge", "odradek_member_state", "1 for the state that the member is in", () =>
+    family("gauge", "odradek_member_state", "1 for the member's current state, otherwise 0", () =>
       MODES.map((state) => [labels({ state }), Number(server.role?.mode === state)]),
     ),
     ...counters.map(([name, help, read]) => single("counter", name, help, read)),

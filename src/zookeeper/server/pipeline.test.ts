@@ -17,7 +17,7 @@ import { ClientRequest, RequestPipeline } from "./pipeline.ts";
 import type { Role } from "./role.ts";
 import { ServerStats } from "./stats.ts";
 
-/** A follower's place, seen from the pipeline: writes leave for elsewhere, and what is committed comes from there. */
+/** A stub follower role: it collects forwarded writes, and the test supplies the commits. */
 let pipeline: RequestPipeline;
 let lastZxid: number;
 let closedSessions: SessionId[];
@@ -44,7 +44,7 @@ beforeEach(() => {
     sync: () => undefined,
     apply: (transaction) => applyTransaction(tree, transaction),
     describeSessions: () => [],
-    monitored: () => ({}),
+    mntrValues: () => ({}),
   };
   lastZxid = 0;
   closedSessions = [];
@@ -121,7 +121,7 @@ const created = (path: string): TxnBody => ({
 const failed = (err: ErrorCode): TxnBody => ({ type: OpCode.error, record: { err } });
 const exists = (path: string): Buffer => readRequest.encode({ path, watch: false });
 
-test("other members' commits take effect without an answer, and answer nobody who waits", () => {
+test("commits from other members are applied without completing any local request", () => {
   const client = new Client(MINE);
   client.ask(5, OpCode.create);
   client.ask(6, OpCode.exists, exists("/theirs"));
@@ -132,7 +132,7 @@ test("other members' commits take effect without an answer, and answer nobody wh
   expect(client.answers).toEqual(["5", "6"]);
 });
 
-test("a write whose connection has gone is awaited all the same: the next connection may count from the same xid", () => {
+test("a write from a closed connection is still awaited, since the next connection may reuse its xid", () => {
   const [before, after] = [new Client(MINE), new Client(MINE)];
   before.ask(1, OpCode.create);
   before.connection.end();
@@ -145,9 +145,9 @@ test("a write whose connection has gone is awaited all the same: the next connec
   expect(before.answers).toEqual([]);
 });
 
-test("what its session asked of another member, and had proposed before it came, does not answer a client that counts from the same xid again", () => {
+test("a write proposed through the session's previous member does not complete a request that reuses its xid", () => {
   const client = new Client(MINE);
-  client.connection.cameAfter = zxid(2);
+  client.connection.attachedAtZxid = zxid(2);
   client.ask(1, OpCode.create);
   commit(MINE, 1, created("/asked-elsewhere"));
   commit(MINE, 1, failed(ErrorCode.nodeExists));
@@ -156,7 +156,7 @@ test("what its session asked of another member, and had proposed before it came,
   expect(client.answers).toEqual(["1"]);
 });
 
-test("a member's own closing of a session is not taken for the request with the same cxid", () => {
+test("a server-generated closeSession is not mistaken for a request with the same cxid", () => {
   const client = new Client(MINE);
   client.ask(0, OpCode.create);
   commit(MINE, 0, { type: OpCode.closeSession, record: {} });
@@ -164,7 +164,7 @@ test("a member's own closing of a session is not taken for the request with the 
   expect(closedSessions).toEqual([MINE]);
 });
 
-test("a session that has moved is not answered but closed, since the client speaks through another member", () => {
+test("a moved session's connection is closed without a response", () => {
   const client = new Client(MINE);
   client.ask(1, OpCode.create);
   commit(MINE, 1, failed(ErrorCode.sessionMoved));
@@ -172,7 +172,7 @@ test("a session that has moved is not answered but closed, since the client spea
   expect(client.ended).toBe(true);
 });
 
-test("nor is a multi, whose error would otherwise stand in its answer (ZOOKEEPER-2886)", () => {
+test("a moved session's multi gets no response either (ZOOKEEPER-2886)", () => {
   const client = new Client(MINE);
   client.ask(1, OpCode.multi);
   commit(MINE, 1, {
@@ -182,7 +182,7 @@ test("nor is a multi, whose error would otherwise stand in its answer (ZOOKEEPER
   expect([client.answers, client.ended]).toEqual([[], true]);
 });
 
-test("syncs are done in the order in which they were asked, each in its session's turn", () => {
+test("syncs complete in request order, each in its session's order", () => {
   const [one, other] = [new Client(MINE), new Client(OTHER)];
   one.ask(1, OpCode.create);
   one.ask(2, OpCode.sync, pathRecord.encode({ path: "/" }));
@@ -195,7 +195,7 @@ test("syncs are done in the order in which they were asked, each in its session'
   expect(one.answers).toEqual(["1", "2"]);
 });
 
-test("whoever asks while too much is under way is read from again once that has changed", () => {
+test("a throttled connection resumes when outstanding requests drop", () => {
   const [busy, late] = [new Client(MINE), new Client(OTHER)];
   for (const cxid of [1, 2, 3]) busy.ask(cxid, OpCode.create);
   late.ask(1, OpCode.create);

@@ -12,10 +12,10 @@ import type { Applied } from "../tree/apply.ts";
 import { writeReply, type Operation, type WriteRequest } from "../tree/operations.ts";
 import { Hold, type ClientConnection } from "./connection.ts";
 import { beginReply, finishReply } from "./replies.ts";
-import { THIS_MEMBER, type Commits, type Role } from "./role.ts";
+import { THIS_MEMBER, type CommitListener, type Role } from "./role.ts";
 import type { ServerStats } from "./stats.ts";
 
-/** SyncRequest and SyncResponse: whatever the path is, it is sent back. */
+/** SyncRequest and SyncResponse. The path is echoed without validation. */
 const syncRecord = juteRecord("Sync", { path: ustring({ nullable: true }) });
 
 /** A client's request on its way through the pipeline. */
@@ -28,9 +28,9 @@ export class ClientRequest implements WriteRequest {
   readonly body: Buffer;
   readonly ids: readonly Id[];
   readonly owner = THIS_MEMBER;
-  /** ms of the monotonic clock. */
+  /** Monotonic clock time in ms. */
   readonly receivedAt: number;
-  /** False while a write waits for its commit, or a sync for what is before it. */
+  /** False while a write waits for its commit, or a sync waits for earlier proposals to commit. */
   ready: boolean;
   applied: Applied | undefined = undefined;
   next: ClientRequest | undefined = undefined;
@@ -55,7 +55,7 @@ export class ClientRequest implements WriteRequest {
   }
 }
 
-/** Requests of one session, in their order. There is one while something of the session waits. */
+/** One session's pending requests, in order. Exists only while the session has a request waiting. */
 interface SessionQueue {
   head: ClientRequest | undefined;
   tail: ClientRequest | undefined;
@@ -66,19 +66,19 @@ export interface PipelineOptions {
   readonly policy: AclPolicy;
   readonly stats: ServerStats;
   readonly role: Role;
-  /** A new session is open: its client may be told. */
+  /** A createSession has committed, so the connect response can be sent. */
   sessionOpened(connection: ClientConnection): void;
-  /** The session is gone, whoever wanted it. */
+  /** A closeSession has committed, whether the client requested it or the session expired. */
   sessionClosed(session: SessionId): void;
 }
 
 /**
- * The way of every request while one role lasts. Writes go to the role and come back as commits; what is committed
- * is applied, fires its watches, and only then is answered. Each session's answers keep the order of its requests:
- * a read waits for the session's own writes before it, and for nobody else's.
- * Sources: FinalRequestProcessor, CommitProcessor (the order of 3.6, in which sessions don't wait for each other).
+ * Processes all requests for the lifetime of one role. Writes go to the role and return as commits. A committed
+ * transaction is applied and fires its watches before the response is sent. Responses keep each session's request
+ * order: a read waits for earlier writes of its own session, but not for those of other sessions.
+ * Sources: FinalRequestProcessor, CommitProcessor (the ordering of 3.6, where sessions don't block each other).
  */
-export class RequestPipeline implements Commits {
+export class RequestPipeline implements CommitListener {
   readonly #options: PipelineOptions;
   readonly #role: Role;
   readonly #queues = new Map<SessionId, SessionQueue>();
@@ -91,7 +91,7 @@ export class RequestPipeline implements Commits {
     this.#role = options.role;
   }
 
-  /** Requests taken in and not answered. */
+  /** The number of accepted requests that are waiting for a response. */
   get outstanding(): number {
     return this.#outstanding;
   }
@@ -102,7 +102,7 @@ export class RequestPipeline implements Commits {
     connection.outstanding += 1;
     const queue = this.#queues.get(sessionId);
     if (request.ready && queue === undefined) {
-      this.#answer(request);
+      this.#respond(request);
       return;
     }
     if (queue === undefined) this.#queues.set(sessionId, { head: request, tail: request });
@@ -126,12 +126,12 @@ export class RequestPipeline implements Commits {
     const applied = this.#role.apply(transaction);
     this.#options.stats.commits += 1;
     const head = this.#queues.get(header.clientId)?.head;
-    // Anything else is another connection's, or made by a member itself: an expiry, a container's end.
+    // Any other transaction came from another connection or from a server (session expiry, container deletion).
     if (
       head !== undefined &&
       !head.ready &&
       head.cxid === header.cxid &&
-      header.zxid > head.connection.cameAfter &&
+      header.zxid > head.connection.attachedAtZxid &&
       (header.type === head.type || header.type === OpCode.error)
     ) {
       head.applied = applied;
@@ -139,14 +139,14 @@ export class RequestPipeline implements Commits {
       this.#drain(header.clientId);
     }
     if (header.type === OpCode.closeSession) this.#options.sessionClosed(header.clientId);
-    this.#letIn();
+    this.#unthrottle();
   }
 
   synced(): void {
-    const request = must(this.#syncs.shift(), "a waiting sync");
+    const request = must(this.#syncs.shift(), "pending sync request");
     request.ready = true;
     this.#drain(request.sessionId);
-    this.#letIn();
+    this.#unthrottle();
   }
 
   #drain(session: SessionId): void {
@@ -154,14 +154,14 @@ export class RequestPipeline implements Commits {
     if (queue === undefined) return;
     for (let head = queue.head; head?.ready === true; head = queue.head) {
       queue.head = head.next;
-      // Before the answer, which may let in further requests of the session.
+      // Delete the queue first, because responding may admit further requests from this session.
       if (queue.head === undefined) this.#queues.delete(session);
-      this.#answer(head);
+      this.#respond(head);
     }
   }
 
-  /** Those who had to wait may go on when little is under way, or nothing of their own. */
-  #letIn(): void {
+  /** Resumes throttled connections once the pipeline is below its limit or they have no outstanding requests. */
+  #unthrottle(): void {
     for (const connection of this.#throttled) {
       if (this.#outstanding >= this.#role.outstandingMax && connection.outstanding > 0) continue;
       this.#throttled.delete(connection);
@@ -169,7 +169,7 @@ export class RequestPipeline implements Commits {
     }
   }
 
-  #answer(request: ClientRequest): void {
+  #respond(request: ClientRequest): void {
     const { connection, operation, type, cxid } = request;
     const { clock, stats } = this.#options;
     this.#outstanding -= 1;
@@ -180,7 +180,7 @@ export class RequestPipeline implements Commits {
     const writer = beginReply(cxid, zxid);
     const err = this.#writeBody(request, writer);
     if (err === ErrorCode.sessionMoved) {
-      // The client speaks through another member by now: to answer would tell it something out of date.
+      // The client has moved to another member, so a response would give it stale information.
       connection.end();
       return;
     }
@@ -189,7 +189,7 @@ export class RequestPipeline implements Commits {
     if (operation.kind === "write") stats.updateLatency.observe(now - request.receivedAt);
     else if (operation.kind === "read") stats.readLatency.observe(now - request.receivedAt);
     stats.latency.add(elapsed);
-    connection.stats.answered(operation.label, cxid, zxid, now, elapsed);
+    connection.stats.recordResponse(operation.label, cxid, zxid, now, elapsed);
     if (type === OpCode.createSession) {
       this.#options.sessionOpened(connection);
       return;
@@ -209,8 +209,8 @@ export class RequestPipeline implements Commits {
           writer,
         );
       case "write": {
-        const applied = must(request.applied, "outcome of a committed write");
-        // A multi that failed says so in its body, unless its session has moved: then there is no answer at all (ZOOKEEPER-2886).
+        const applied = must(request.applied, "result of a committed write");
+        // A failed multi reports errors in its body, except SessionMoved, which gets no response (ZOOKEEPER-2886).
         const err =
           applied.type === OpCode.multi && applied.err !== ErrorCode.sessionMoved ? ErrorCode.ok : applied.err;
         if (err === ErrorCode.ok) writeReply(request.type, applied, tree, writer);

@@ -13,7 +13,7 @@ import type { DataTree } from "../tree/tree.ts";
 import { describeBuckets } from "./expiry-queue.ts";
 import { Proposer } from "./proposer.ts";
 import { Reaper } from "./reaper.ts";
-import { THIS_MEMBER, type Commits, type Order, type Role } from "./role.ts";
+import { THIS_MEMBER, type CommitListener, type Committer, type Role } from "./role.ts";
 import type { SessionIds } from "./session-ids.ts";
 import { SessionTracker } from "./session-tracker.ts";
 import { Ticker } from "./ticker.ts";
@@ -38,15 +38,15 @@ export interface PrimaryOptions {
   readonly database: Pick<Database, "tree" | "apply">;
   readonly policy: AclPolicy;
   readonly sessionIds: SessionIds;
-  /** The first transaction is the next one. */
+  /** The first new transaction gets `lastZxid` + 1. */
   readonly lastZxid: Zxid;
-  readonly order: Order;
-  monitored(): Readonly<Record<string, number>>;
+  readonly committer: Committer;
+  mntrValues(): Readonly<Record<string, number>>;
 }
 
 /**
- * The one member that decides: it makes transactions of requests, its own clients' and its learners', knows which
- * sessions are alive, and ends those that are not. Sources: ZooKeeperServer, LeaderZooKeeperServer.
+ * The role of a leader or standalone member. It turns requests from its own clients and its learners into transactions,
+ * tracks sessions and expires them. Sources: ZooKeeperServer, LeaderZooKeeperServer.
  */
 export class Primary implements Role {
   readonly mode: "standalone" | "leader";
@@ -82,7 +82,7 @@ export class Primary implements Role {
       checkIntervalMs: config.znodeContainerCheckIntervalMs,
       maxPerMinute: config.znodeContainerMaxPerMinute,
       tree,
-      remove: (path) => this.#submitOwn(OpCode.deleteContainer, NO_SESSION, Buffer.from(path)),
+      remove: (path) => this.#submitInternal(OpCode.deleteContainer, NO_SESSION, Buffer.from(path)),
     });
   }
 
@@ -98,14 +98,14 @@ export class Primary implements Role {
     return this.#proposer.lastZxid;
   }
 
-  start(commits: Commits): void {
-    this.#options.order.begin(commits);
+  start(commits: CommitListener): void {
+    this.#options.committer.begin(commits);
     this.#sessionTicker.start();
     this.#reaper.start();
   }
 
   stop(): void {
-    this.#options.order.end();
+    this.#options.committer.end();
     this.#sessionTicker.stop();
     this.#reaper.stop();
   }
@@ -121,22 +121,22 @@ export class Primary implements Role {
   }
 
   revalidate(session: SessionId, timeoutMs: number, settle: (alive: boolean) => void): void {
-    settle(this.takeOver(session, timeoutMs, THIS_MEMBER));
+    settle(this.moveSession(session, timeoutMs, THIS_MEMBER));
   }
 
-  /** False: the session is unknown or about to go. Otherwise it is `owner` through whom it speaks from now on. */
-  takeOver(session: SessionId, timeoutMs: number, owner: unknown): boolean {
+  /** Moves the session to `owner`. Returns false if the session is unknown or closing. */
+  moveSession(session: SessionId, timeoutMs: number, owner: unknown): boolean {
     const alive = this.touch(session, timeoutMs);
     if (alive) this.#tracker.setOwner(session, owner);
     return alive;
   }
 
   submit(request: WriteRequest): void {
-    this.#options.order.propose(this.#proposer.propose(request));
+    this.#options.committer.propose(this.#proposer.propose(request));
   }
 
   sync(): void {
-    this.#options.order.sync();
+    this.#options.committer.sync();
   }
 
   apply(transaction: Transaction): Applied {
@@ -149,16 +149,16 @@ export class Primary implements Role {
     return describeBuckets("Session", this.#host.clock, this.#tracker.expiries(), (id) => `0x${toHex(id)}`);
   }
 
-  monitored(): Readonly<Record<string, number>> {
-    return this.#options.monitored();
+  mntrValues(): Readonly<Record<string, number>> {
+    return this.#options.mntrValues();
   }
 
   #expire(session: SessionId): void {
-    this.#host.log.info("a session has expired", { session: `0x${toHex(session)}` });
-    this.#submitOwn(OpCode.closeSession, session, NO_BODY);
+    this.#host.log.info("Expiring client session", { session: `0x${toHex(session)}` });
+    this.#submitInternal(OpCode.closeSession, session, NO_BODY);
   }
 
-  #submitOwn(type: OpCode, sessionId: SessionId, body: Buffer): void {
+  #submitInternal(type: OpCode, sessionId: SessionId, body: Buffer): void {
     this.submit({ type, sessionId, cxid: 0, body, ids: [], owner: THIS_MEMBER });
   }
 }

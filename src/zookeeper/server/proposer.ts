@@ -14,7 +14,7 @@ import type { SessionTracker } from "./session-tracker.ts";
 export interface ProposerOptions {
   readonly clock: Clock;
   readonly tree: DataTree;
-  /** The first transaction is the next one. */
+  /** The first new transaction gets `lastZxid` + 1. */
   readonly lastZxid: Zxid;
   readonly policy: AclPolicy;
   readonly tracker: SessionTracker;
@@ -23,8 +23,8 @@ export interface ProposerOptions {
 }
 
 /**
- * What a leader and a standalone member share: each write becomes a transaction with the next zxid, checked against
- * all that was proposed before it, and the tracker follows the sessions that come and go with the transactions.
+ * Turns each write into a transaction with the next zxid, validated against all earlier proposals, and keeps the
+ * session tracker in step with session transactions. Used by leaders and standalone members.
  * Sources: PrepRequestProcessor, ZooKeeperServer.processTxn.
  */
 export class Proposer {
@@ -57,7 +57,7 @@ export class Proposer {
     };
   }
 
-  /** Of the transaction proposed last. */
+  /** The zxid of the last proposed transaction. */
   get lastZxid(): Zxid {
     return this.#lastZxid;
   }
@@ -67,7 +67,7 @@ export class Proposer {
     return prepareRequest(this.#environment, request, this.#lastZxid, this.#clock.wallMs());
   }
 
-  /** The transaction is in the tree. */
+  /** Called after the transaction has been applied to the tree. */
   applied({ header, body }: Transaction): void {
     this.#environment.state.applied(header.zxid);
     if (body.type === OpCode.createSession)

@@ -6,7 +6,7 @@ import { parseProperties } from "../../lib/properties.ts";
 import { readMemberConfig } from "../config/member-config.ts";
 import { QuorumMember } from "./quorum-member.ts";
 
-test("a member whose address comes later than itself waits for it with each of its ports", async () => {
+test("a member whose address comes up late waits for it on each of its ports", async () => {
   const world = new World({ seed: 1 });
   const { host } = world.addNode("m1");
   const misses = new Map<number, number>();
@@ -23,7 +23,8 @@ test("a member whose address comes later than itself waits for it with each of i
     },
   };
   const main = parseProperties(
-    "dataDir=/zk\nclientPort=2181\ninitLimit=10\nsyncLimit=4\npreAllocSize=64\nserver.1=m1:2888:3888\nserver.2=m2:2888:3888\nserver.3=m3:2888:3888",
+    "dataDir=/zk\nclientPort=2181\ninitLimit=10\nsyncLimit=4\npreAllocSize=64\n" +
+      "server.1=m1:2888:3888\nserver.2=m2:2888:3888\nserver.3=m3:2888:3888",
     "zoo.cfg",
   );
   const { config } = readMemberConfig({ main, origin: "zoo.cfg", myId: "1", dynamic: undefined });

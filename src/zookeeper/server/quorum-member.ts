@@ -15,28 +15,31 @@ import { LeaderTerm } from "./leader-term.ts";
 import { LearnerTerm } from "./learner-term.ts";
 import { MemberData } from "./member-data.ts";
 import { memberFamilies } from "./metrics.ts";
-import { QuorumWatch } from "./quorum-watch.ts";
+import { QuorumMonitor } from "./quorum-monitor.ts";
 import type { ServerMode } from "./role.ts";
 import { ClientServer } from "./server.ts";
 import { SessionIds } from "./session-ids.ts";
 
-/** After a term as a learner that never came to serve, each time twice as long: a leader that will not have this member would be asked without end. */
-const PAUSE_MS = 20;
-const PAUSE_MS_MAX = 1000;
+/**
+ * The backoff after a learner term that ended before serving; it doubles each time. Without it, a member that the
+ * leader rejects would reconnect in a tight loop.
+ */
+const BACKOFF_MS = 20;
+const BACKOFF_MS_MAX = 1000;
 
-/** Where a member is in its ensemble's history. */
+/** A member's mode, epochs and log position. */
 export interface Standing {
-  /** Undefined while it does not serve. */
+  /** Undefined while the member is not serving. */
   readonly mode: ServerMode | undefined;
   readonly acceptedEpoch: number;
   readonly currentEpoch: number;
-  /** The last transaction in its tree, and the last that this process has brought to the disk. */
+  /** The last zxid applied to the tree, and the last zxid that this process has made durable. */
   readonly applied: Zxid;
   readonly durable: Zxid;
 }
 
 /**
- * A member of an ensemble: elects, leads or follows, and elects again. While it does neither, clients are sent away.
+ * A member of an ensemble. It loops: elect a leader, then lead or follow. Between terms it does not serve clients.
  * Sources: QuorumPeer, QuorumPeerMain.
  */
 export class QuorumMember {
@@ -47,21 +50,21 @@ export class QuorumMember {
   readonly #history: History;
   readonly #server: ClientServer;
   readonly #elector: Elector;
-  readonly #watch: QuorumWatch;
+  readonly #monitor: QuorumMonitor;
   readonly #sessionIds: SessionIds;
   readonly #tasks: TaskGroup;
   #term: LeaderTerm | LearnerTerm | undefined;
   #wantsSnapshot = false;
-  /** 0 once it serves. */
-  #pauseMs = 0;
-  #endPause: (() => void) | undefined;
+  /** Reset to 0 once the member serves. */
+  #backoffMs = 0;
+  #endBackoff: (() => void) | undefined;
   #closed = false;
 
   private constructor(host: Host, config: MemberConfig, data: MemberData, server: ClientServer, epochs: EpochFiles) {
     const { ensemble } = config;
     this.#host = host;
     this.#config = config;
-    this.#self = must(config.self, "this member's own line");
+    this.#self = must(config.self, "server.N entry for this member");
     this.#data = data;
     this.#history = { database: data.database, epochs };
     this.#server = server;
@@ -74,18 +77,18 @@ export class QuorumMember {
       handshakeTimeoutMs: config.tickTime * config.syncLimit,
       bindTries: config.electionPortBindRetry,
     });
-    this.#watch = new QuorumWatch(host, { self: this.#self, ensemble, connected: () => this.#elector.connected });
+    this.#monitor = new QuorumMonitor(host, { self: this.#self, ensemble, connected: () => this.#elector.connected });
     this.#sessionIds = new SessionIds(this.#self.id, host.clock.wallMs());
     this.#tasks = new TaskGroup((error) => host.fail(error));
   }
 
   /**
-   * Takes part in elections, and has its port for clients open, when the promise is fulfilled; it serves them once
-   * there is a quorum. Rejects with the errors of `MemberData.open` and `EpochFiles.load`, and with EADDRINUSE and
-   * its like.
+   * Resolves once the client port is open and the member takes part in elections; it serves clients once there is a
+   * quorum. Rejects with the errors of `MemberData.open` and `EpochFiles.load`, and with bind errors such as
+   * EADDRINUSE.
    */
   static async start(host: Host, config: MemberConfig): Promise<QuorumMember> {
-    assert(config.mode === "quorum", "a member of an ensemble has others to agree with");
+    assert(config.mode === "quorum", "QuorumMember requires a quorum config");
     const server = new ClientServer(host, config);
     const data = await MemberData.open(host, config, server);
     let member: QuorumMember | undefined;
@@ -106,7 +109,7 @@ export class QuorumMember {
     }
   }
 
-  /** Where clients find it; undefined where the configuration gives them no port. */
+  /** Undefined if no client port is configured. */
   get clientPort(): number | undefined {
     return this.#server.port;
   }
@@ -122,22 +125,22 @@ export class QuorumMember {
     };
   }
 
-  /** What it measures. */
+  /** The member's metric families. */
   get families(): readonly Family[] {
     return memberFamilies(this.#server, this.#data.database);
   }
 
-  /** Why clients should not come here, in words; undefined: it serves, with a quorum. */
+  /** Why the member is not ready for clients; undefined if it is serving as part of a quorum. */
   get unready(): string | undefined {
-    return this.#server.role === undefined ? "it has no quorum, or is being brought up to date" : undefined;
+    return this.#server.role === undefined ? "it has no quorum, or is still syncing with the leader" : undefined;
   }
 
-  /** What was acknowledged is on the disk; sessions live on in the ensemble. */
+  /** All acknowledged transactions are durable. Sessions stay alive in the ensemble. */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#watch.served();
+    this.#monitor.stop();
     this.#term?.close();
-    this.#endPause?.();
+    this.#endBackoff?.();
     await this.#elector.close();
     await this.#tasks.settled();
     await this.#server.close();
@@ -149,8 +152,8 @@ export class QuorumMember {
     this.#writeConfig();
     if (clientAddress !== undefined) await this.#server.listen(clientAddress);
     await this.#elector.listen();
-    this.#data.keepPurged();
-    this.#host.log.info("a member of an ensemble", {
+    this.#data.startAutopurge();
+    this.#host.log.info("Started ensemble member", {
       id: this.#self.id,
       members: this.#config.ensemble.members.map(({ id }) => id),
       port: this.#server.port,
@@ -160,7 +163,7 @@ export class QuorumMember {
 
   async #run(): Promise<void> {
     while (!this.#closed) {
-      this.#watch.unserved();
+      this.#monitor.looking();
       try {
         await this.#serveOneTerm();
       } catch (error) {
@@ -181,7 +184,7 @@ export class QuorumMember {
     });
     if (this.#closed) return;
     stats.electionTimes.observe(clock.monotonicMs() - startMs);
-    this.#watch.elected(vote.leader);
+    this.#monitor.elected(vote.leader);
     if (state === "leading") await this.#lead();
     else await this.#follow(vote);
     this.#term = undefined;
@@ -205,14 +208,14 @@ export class QuorumMember {
       established: (epoch) => this.#serving(epoch, "leader"),
     });
     this.#term = term;
-    this.#host.log.warn("leads no more", { reason: await term.run() });
+    this.#host.log.warn("Stopped leading", { reason: await term.run() });
   }
 
   async #follow({ leader: leaderId, peerEpoch }: Vote): Promise<void> {
     const { ensemble, globalOutstandingLimit } = this.#config;
     const leader = ensemble.members.find(({ id }) => id === leaderId);
     if (leader === undefined) {
-      this.#host.log.warn("a leader was elected that has no line in this member's configuration", { leader: leaderId });
+      this.#host.log.warn("Elected leader has no server.N entry in this member's config", { leader: leaderId });
       return;
     }
     const term = new LearnerTerm(this.#host, {
@@ -233,18 +236,18 @@ export class QuorumMember {
       },
     });
     this.#term = term;
-    this.#pauseMs = Math.min(Math.max(PAUSE_MS, 2 * this.#pauseMs), PAUSE_MS_MAX);
+    this.#backoffMs = Math.min(Math.max(BACKOFF_MS, 2 * this.#backoffMs), BACKOFF_MS_MAX);
     const { failure, reason } = await term.run();
-    this.#host.log.warn("follows no more", { leader: leaderId, reason });
+    this.#host.log.warn("Stopped following the leader", { leader: leaderId, reason });
     if (failure === "diverged") this.#wantsSnapshot = true;
     if (failure === "reconfigured") throw new OperationalError("ZK_RECONFIGURED", reason);
-    if (this.#pauseMs > 0 && !this.#closed) await this.#pause();
+    if (this.#backoffMs > 0 && !this.#closed) await this.#backOff();
   }
 
-  #pause(): Promise<void> {
+  #backOff(): Promise<void> {
     return new Promise((resolve) => {
-      this.#endPause = resolve;
-      this.#host.timers.after(this.#pauseMs, resolve);
+      this.#endBackoff = resolve;
+      this.#host.timers.after(this.#backoffMs, resolve);
     });
   }
 
@@ -259,20 +262,20 @@ export class QuorumMember {
     };
   }
 
-  /** Among how many members globalOutstandingLimit is divided. Source: LeaderZooKeeperServer, FollowerZooKeeperServer. */
+  /** How many members share globalOutstandingLimit. Source: LeaderZooKeeperServer, FollowerZooKeeperServer. */
   get #shares(): number {
     return Math.max(1, voters(this.#config.ensemble).length - 1);
   }
 
   #serving(epoch: number, mode: string): void {
-    this.#pauseMs = 0;
+    this.#backoffMs = 0;
     this.#elector.synced(epoch);
-    this.#watch.served();
+    this.#monitor.stop();
     this.#writeConfig();
-    this.#host.log.info("serving clients", { port: this.#server.port, mode, epoch });
+    this.#host.log.info("Serving clients", { port: this.#server.port, mode, epoch });
   }
 
-  /** Each member puts into its own tree what it knows. Source: ZKDatabase.initConfigInZKDatabase. */
+  /** Each member writes its own config to /zookeeper/config locally. Source: ZKDatabase.initConfigInZKDatabase. */
   #writeConfig(): void {
     const { ensemble } = this.#config;
     this.#history.database.tree.setConfig(

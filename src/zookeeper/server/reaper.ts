@@ -6,11 +6,11 @@ export interface ReaperOptions {
   readonly checkIntervalMs: number;
   readonly maxPerMinute: number;
   readonly tree: DataTree;
-  /** Asks for a node's end; whoever carries it out looks again whether it is empty, and one that goes by itself. */
+  /** Requests deletion. Preparing the request checks again that the znode is an empty container or TTL node. */
   remove(path: string): void;
 }
 
-/** Looks for containers whose children have gone and TTL nodes that have outlived theirs. Source: ContainerManager. */
+/** Periodically deletes containers whose last child is gone and expired TTL nodes. Source: ContainerManager. */
 export class Reaper {
   readonly #host: Pick<Host, "clock" | "timers">;
   readonly #options: ReaperOptions;
@@ -31,14 +31,14 @@ export class Reaper {
     this.#timer?.cancel();
   }
 
-  /** One after the other with a pause, so that clients are not held up by many at once. */
+  /** Deletes one znode at a time, rate-limited, so that a large batch does not delay clients. */
   #reap(paths: Iterator<string>): void {
     const next = paths.next();
     if (next.done === true) {
       this.start();
       return;
     }
-    // Since it was listed it may have been renewed, or made anew as another kind.
+    // Since it was listed, the znode may have been updated, or recreated with another type.
     if (this.#options.tree.isExpired(next.value, this.#host.clock.wallMs())) this.#options.remove(next.value);
     this.#timer = this.#host.timers.after(60_000 / this.#options.maxPerMinute, () => this.#reap(paths));
   }

@@ -7,12 +7,12 @@ import { replyHeader, watcherEvent, type connectResponse } from "../protocol/rec
 import type { Input } from "../../codec/schema.ts";
 import type { WatchEvent } from "../tree/watches.ts";
 
-/** Frames to clients: each a list of chunks for one gathered write. */
+/** Encodes frames for clients. Each frame is a list of chunks for one vectored write. */
 
-/** Where a reply header's error stands: after the frame's length, the xid and the zxid. */
+/** The offset of the error code in a reply frame: after the length, the xid and the zxid. */
 const ERROR_AT = FRAME_HEADER_BYTES + 4 + 8;
 
-/** A reply's frame up to its body; `finishReply` puts in the length and the error. */
+/** Writes a reply up to its body. `finishReply` fills in the length and the error code. */
 export function beginReply(xid: number, zxid: Zxid): Writer {
   const writer = new Writer();
   writer.int32(0);
@@ -26,12 +26,12 @@ export function finishReply(writer: Writer, err: ErrorCode): Buffer[] {
   return frame;
 }
 
-/** One without a body. */
+/** A reply without a body. */
 export function plainReply(xid: number, zxid: Zxid, err: ErrorCode): Buffer[] {
   return finishReply(beginReply(xid, zxid), err);
 }
 
-/** `readOnly` undefined leaves the byte out, for clients that sent none. */
+/** An undefined `readOnly` omits that byte, for clients that did not send it. */
 export function connectReply(response: Input<typeof connectResponse>, readOnly: boolean | undefined): Buffer[] {
   const writer = new Writer();
   writer.int32(0);

@@ -4,66 +4,65 @@ import type { Applied } from "../tree/apply.ts";
 import type { WriteRequest } from "../tree/operations.ts";
 import type { DataTree } from "../tree/tree.ts";
 
-/** What srvr and mntr call the member. */
+/** The server mode as reported by srvr and mntr. */
 export type ServerMode = "standalone" | "leader" | "follower" | "observer" | "read-only";
 
-/** Stands for this member in `Origin.owner`: its own clients' sessions. */
+/** The `Origin.owner` of sessions that are connected to this member. */
 export const THIS_MEMBER: unique symbol = Symbol("this member");
 
-/** The order of all changes, as it comes out of a role. */
-export interface Commits {
-  /** Each committed transaction, once, in zxid order; whoever waits for it is answered. */
+/** Receives a role's committed transactions and completed syncs, in order. */
+export interface CommitListener {
+  /** Called once per committed transaction, in zxid order. Completes the request waiting for it, if any. */
   commit(transaction: Transaction): void;
-  /** The longest waiting sync: what was proposed before it has been committed. */
+  /** Completes the oldest pending sync: everything proposed before it has been committed. */
   synced(): void;
 }
 
-/** How a primary's transactions become an order on disks, before they are committed. */
-export interface Order {
-  /** They come back through `commits`, as do syncs. */
-  begin(commits: Commits): void;
-  /** Nothing comes back any more. */
+/** Makes a primary's transactions durable, locally or on a quorum, and commits them in order. */
+export interface Committer {
+  /** Starts reporting commits and completed syncs to `commits`. */
+  begin(commits: CommitListener): void;
+  /** Stops reporting. */
   end(): void;
-  /** The next transaction. */
   propose(transaction: Transaction): void;
-  /** Answered by `synced` once what was proposed before it is committed. */
+  /** Calls `synced` once everything proposed so far is committed. */
   sync(): void;
 }
 
 /**
- * What a member is to its clients while it serves: how writes find their order, and who knows which sessions are
- * alive. Standalone prepares, logs and commits by itself; a leader puts a quorum between logging and commit; a
- * learner hands writes to its leader, and only hears what is committed.
+ * How a serving member orders writes and tracks sessions. A standalone member prepares, logs and commits on its own.
+ * A leader waits for a quorum between logging and committing. A learner forwards writes to its leader and applies the
+ * commits it gets back.
  */
 export interface Role {
   readonly mode: ServerMode;
   readonly tree: DataTree;
-  /** Requests that may be under way before clients have to wait. */
+  /** The number of outstanding requests above which clients are throttled. */
   readonly outstandingMax: number;
-  /** A client that has seen a later transaction has seen it elsewhere: this member lags behind that one. */
+  /** If a client has seen a later zxid, this member lags behind the one the client used before. */
   readonly latestZxid: Zxid;
-  /** Of the last transaction that this member has heard of, committed or not. */
+  /** The zxid of the last transaction this member knows of, committed or not. */
   readonly lastProposed: Zxid;
-  start(commits: Commits): void;
-  /** Nothing is committed any more, nor touched. */
+  start(commits: CommitListener): void;
+  /** Stops committing transactions and tracking sessions. */
   stop(): void;
 
-  /** A new session's id: known from here on, open once its createSession is committed. */
+  /** Allocates a session id. The session is open once its createSession is committed. */
   newSession(timeoutMs: number): SessionId;
-  /** False: the session is unknown or about to go, and its request is dropped. */
+  /** Returns false if the session is unknown or closing, in which case its request is dropped. */
   touch(session: SessionId, timeoutMs: number): boolean;
-  /** A client has come back with the right password; `settle` hears, now or later, whether its session lives. */
+  /** Checks a session whose client reconnected with the right password. `settle` may be called now or later. */
   revalidate(session: SessionId, timeoutMs: number, settle: (alive: boolean) => void): void;
 
-  /** It comes back through `commit`, as a transaction with the same session and cxid. */
+  /** The result arrives through `commit`, as a transaction with the same session and cxid. */
   submit(request: WriteRequest): void;
-  /** It comes back through `synced`, in the order of these calls. */
+  /** Syncs complete through `synced`, in call order. */
   sync(request: WriteRequest): void;
-  /** A committed transaction takes effect on the tree, and on whatever the role keeps beside it. */
+  /** Applies a committed transaction to the tree and to the role's own state. */
   apply(transaction: Transaction): Applied;
 
-  /** What the four-letter word dump says of sessions. */
+  /** The session lines of the four-letter word dump. */
   describeSessions(): readonly string[];
-  /** What mntr adds, without the prefix zk_. */
-  monitored(): Readonly<Record<string, number>>;
+  /** Role-specific mntr values, keyed without the zk_ prefix. */
+  mntrValues(): Readonly<Record<string, number>>;
 }

@@ -13,7 +13,7 @@ import { StandaloneMember } from "./standalone-member.ts";
 const OPEN = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
 const PORT = 2181;
 
-/** A standalone member in a world of its own, and clients on another machine. */
+/** A standalone member in its own simulated world, with clients on another machine. */
 class Scene {
   readonly world: World;
   readonly server: SimNode;
@@ -64,7 +64,7 @@ class Scene {
     return this.world.run({ forMs: ms });
   }
 
-  /** Sends and waits for the answer. */
+  /** Sends a request and waits for the response. */
   async ask(wire: Wire, xid: number, type: number, body?: Buffer): Promise<number> {
     wire.request(xid, type, body);
     await this.until(() => wire.reply(xid) !== undefined);
@@ -102,7 +102,7 @@ async function restage(settings: Readonly<Record<string, string | number>>): Pro
 }
 
 describe("the first packet", () => {
-  test("is answered with a session, its password and the timeout within the member's bounds", async () => {
+  test("gets a session, its password and a timeout within the configured bounds", async () => {
     const [low, high] = [await scene.connect({ timeOut: 1 }), await scene.connect({ timeOut: 1_000_000 })];
     expect(low.connected).toMatchObject({ protocolVersion: 0, timeOut: 2000, readOnly: 0, frameBytes: 37 });
     expect(high.connected).toMatchObject({ timeOut: 20_000 });
@@ -112,18 +112,18 @@ describe("the first packet", () => {
     expect(low.connected?.passwd).toEqual(sessionPassword(id));
   });
 
-  test("of an old client is answered without the byte that it does not know", async () => {
+  test("from an old client gets a response without the readOnly byte", async () => {
     const wire = await scene.connect({ readOnly: undefined });
     expect(wire.connected).toMatchObject({ readOnly: undefined, frameBytes: 36 });
   });
 
-  test("of a client that has seen more than this member is not answered at all", async () => {
+  test("from a client that has seen a newer zxid gets no response", async () => {
     const wire = await scene.connect({ lastZxidSeen: 1000 });
     expect(wire.closed).toBe(true);
     expect(wire.bytes).toEqual([]);
   });
 
-  test("that makes no sense, or that promises a frame too long or negative, closes the connection", async () => {
+  test("closes the connection if it is malformed or has an oversized or negative length", async () => {
     for (const bytes of [
       Buffer.from("00000003010203", "hex"),
       Buffer.from("00100000", "hex"),
@@ -137,7 +137,7 @@ describe("the first packet", () => {
     }
   });
 
-  test("may have requests right behind it: they wait for the session", async () => {
+  test("may be followed immediately by requests, which wait for the session", async () => {
     const wire = await scene.open();
     wire.connect();
     wire.request(0, OpCode.create, create("/a"));
@@ -150,7 +150,7 @@ describe("the first packet", () => {
     ]);
   });
 
-  test("is awaited for no longer than nio.sessionlessCnxnTimeout allows", async () => {
+  test("must arrive within nio.sessionlessCnxnTimeout", async () => {
     const wire = await scene.open();
     await scene.pass(9000);
     expect(wire.closed).toBe(false);
@@ -159,8 +159,8 @@ describe("the first packet", () => {
   });
 });
 
-describe("a session that comes back", () => {
-  test("goes on with the same id, and its older connection closes", async () => {
+describe("a reconnecting session", () => {
+  test("keeps its id, and its previous connection is closed", async () => {
     const first = await scene.connect();
     await scene.ask(first, 1, OpCode.create, create("/e", CreateFlag.ephemeral));
     const { sessionId: id, passwd } = first.connected ?? { sessionId: NO_SESSION, passwd: Buffer.alloc(0) };
@@ -169,11 +169,11 @@ describe("a session that comes back", () => {
     expect(second.connected?.passwd).toEqual(passwd);
     await scene.until(() => first.closed);
     expect(await scene.ask(second, 1, OpCode.delete, remove("/e"))).toBe(ErrorCode.ok);
-    // The zxids: two for session and node, one for the delete; none for coming back.
+    // The zxids: two for the session and the node, one for the delete, none for reconnecting.
     expect(second.reply(1)?.zxid).toBe(3);
   });
 
-  test("with a wrong password, or after its end, is told so with zeros, and closed", async () => {
+  test("with a wrong password or after expiry gets a zeroed response and is closed", async () => {
     const first = await scene.connect();
     const id = first.connected?.sessionId ?? NO_SESSION;
     const unknown = sessionId(id + 100n);
@@ -188,7 +188,7 @@ describe("a session that comes back", () => {
     }
   });
 
-  test("finds itself after the member was killed, or lost its power", async () => {
+  test("survives a kill or power loss of the member", async () => {
     const first = await scene.connect({ timeOut: 20_000 });
     await scene.ask(first, 1, OpCode.create, create("/e", CreateFlag.ephemeral));
     const { sessionId: id, passwd } = first.connected ?? { sessionId: NO_SESSION, passwd: null };
@@ -203,8 +203,8 @@ describe("a session that comes back", () => {
   });
 });
 
-describe("a session's end", () => {
-  test("that the client asks for takes its ephemerals first, is answered, and closes the connection", async () => {
+describe("a session ends", () => {
+  test("on closeSession, which deletes its ephemerals, responds and then closes the connection", async () => {
     const [wire, other] = [await scene.connect(), await scene.connect()];
     await scene.ask(wire, 1, OpCode.create, create("/e", CreateFlag.ephemeral));
     expect(await scene.ask(wire, 2, OpCode.closeSession)).toBe(ErrorCode.ok);
@@ -212,7 +212,7 @@ describe("a session's end", () => {
     expect(await scene.ask(other, 1, OpCode.exists, read("/e"))).toBe(ErrorCode.noNode);
   });
 
-  test("comes when nothing was heard for the timeout and at most a tick more; pings put it off", async () => {
+  test("within a tick after its timeout, unless pings keep it alive", async () => {
     const [silent, pinging, watcher] = [
       await scene.connect({ timeOut: 4000 }),
       await scene.connect({ timeOut: 4000 }),
@@ -234,7 +234,7 @@ describe("a session's end", () => {
     expect(pinging.replies.at(-1)).toMatchObject({ xid: -2, err: 0 });
   });
 
-  test("does not come for all when the member itself stood still", async () => {
+  test("not because the member itself was paused", async () => {
     const wire = await scene.connect({ timeOut: 4000 });
     await scene.pass(3000);
     scene.server.pause();
@@ -248,7 +248,7 @@ describe("a session's end", () => {
 });
 
 describe("a request", () => {
-  test("is answered in its session's order: reads wait for the writes before them", async () => {
+  test("completes in session order: reads wait for earlier writes", async () => {
     const wire = await scene.connect();
     wire.request(1, OpCode.create, create("/a"));
     wire.request(2, OpCode.exists, read("/a"));
@@ -269,7 +269,7 @@ describe("a request", () => {
 
   test("that reads does not wait for another session's write", async () => {
     const [writer, reader] = [await scene.connect(), await scene.connect()];
-    // Nothing reaches the disk any more, so that no write is ever done.
+    // Stall the disk, so that no write ever completes.
     scene.server.disk.options.syncMs = [1e6, 1e6];
     writer.request(1, OpCode.create, create("/a"));
     await scene.pass(100);
@@ -277,7 +277,7 @@ describe("a request", () => {
     expect(writer.replies).toEqual([]);
   });
 
-  test("without a readable header closes the connection; without a readable body it is answered", async () => {
+  test("with a malformed header closes the connection; with a malformed body it gets an error response", async () => {
     const wire = await scene.connect();
     const zxid = Number(/Zxid: (0x\w+)/.exec(await scene.word("srvr"))?.[1]);
     expect(await scene.ask(wire, 1, OpCode.getData, Buffer.alloc(3))).toBe(ErrorCode.marshallingError);
@@ -290,7 +290,7 @@ describe("a request", () => {
     await scene.until(() => wire.closed);
   });
 
-  test("of an unknown kind, or one that only members or multis may make, is refused and the connection closed", async () => {
+  test("of an unknown, server-only or multi-only type is rejected and the connection closed", async () => {
     for (const type of [OpCode.notification, OpCode.check, OpCode.deleteContainer, OpCode.createSession, 99, 108, -5]) {
       const wire = await scene.connect();
       expect(await scene.ask(wire, 1, type, Buffer.alloc(4))).toBe(ErrorCode.unimplemented);
@@ -299,7 +299,7 @@ describe("a request", () => {
     }
   });
 
-  test("to change the ensemble is refused, since there is none", async () => {
+  test("to reconfigure is rejected in standalone mode", async () => {
     const wire = await scene.connect();
     const body = records.reconfigRequest.encode({
       joiningServers: "server.2=b:1:2",
@@ -327,7 +327,7 @@ describe("a request", () => {
       );
   });
 
-  test("of a client that reads nothing waits once 4 MiB are unread, and the answers come when it reads on", async () => {
+  test("is paused once its client has 4 MiB of unread output, and resumes when the client reads", async () => {
     await restage({ "jute.maxbuffer": 2_000_000 });
     const wire = await scene.connect({ timeOut: 20_000 });
     const data = Buffer.alloc(1_000_000, 1);
@@ -343,8 +343,8 @@ describe("a request", () => {
   });
 });
 
-describe("hostile bytes", () => {
-  test("end in an answer or a closed connection, and never harm the member", async () => {
+describe("malformed input", () => {
+  test("gets a response or a closed connection, and never harms the member", async () => {
     const draw = scene.world.prng("hostile");
     const types = [...Object.values(OpCode), 1000];
     const bodies = [
@@ -371,7 +371,7 @@ describe("hostile bytes", () => {
   });
 });
 
-describe("a disk that fails", () => {
+describe("a disk failure", () => {
   test("stops the member before it acknowledges anything", async () => {
     scene = new Scene({}, true);
     await scene.start();
@@ -384,7 +384,7 @@ describe("a disk that fails", () => {
   });
 });
 
-describe("who a client is", () => {
+describe("a client's identity", () => {
   const auth = (scheme: string, text: string): Buffer =>
     records.authPacket.encode({ type: 0, scheme, auth: Buffer.from(text) });
   const whoAmI = async (wire: Wire, xid: number): Promise<string[]> => {
@@ -396,7 +396,7 @@ describe("who a client is", () => {
     );
   };
 
-  test("is its address, and each digest that it shows, under whatever xid", async () => {
+  test("is its address plus each digest it sends, with any xid", async () => {
     const wire = await scene.connect();
     for (const xid of [-4, 17, -4]) wire.request(xid, OpCode.auth, auth("digest", "ada:secret"));
     await scene.until(() => wire.replies.length === 3);
@@ -408,7 +408,7 @@ describe("who a client is", () => {
     expect(await whoAmI(wire, 1)).toEqual([`ip:${scene.clients.address}`, "digest:ada"]);
   });
 
-  test("of an unknown scheme is refused and closed; without a readable packet just closed", async () => {
+  test("with an unknown scheme is rejected and closed; a malformed auth packet is just closed", async () => {
     const refused = await scene.connect();
     expect(await scene.ask(refused, -4, OpCode.auth, auth("kerberos", "ada"))).toBe(ErrorCode.authFailed);
     await scene.until(() => refused.closed);
@@ -418,7 +418,7 @@ describe("who a client is", () => {
     expect(garbled.replies).toEqual([]);
   });
 
-  test("decides what it may do; the super user may do everything", async () => {
+  test("determines its permissions, and the superuser has all of them", async () => {
     await restage({ "DigestAuthenticationProvider.superDigest": "super:D/InIHSb7yEEbrWz8b9l71RjZJU=" });
     const [owner, other, root] = [await scene.connect(), await scene.connect(), await scene.connect()];
     await scene.ask(owner, -4, OpCode.auth, auth("digest", "ada:secret"));
@@ -435,7 +435,7 @@ describe("who a client is", () => {
     expect(await scene.ask(root, 1, OpCode.getData, read("/mine"))).toBe(ErrorCode.ok);
   });
 
-  test("is not asked by SASL: an answer without a token, as Apache's where no login is configured", async () => {
+  test("is not set by SASL, which returns no token, like Apache's server without a login", async () => {
     const wire = await scene.connect();
     expect(await scene.ask(wire, 5, OpCode.sasl, records.saslToken.encode({ token: Buffer.alloc(0) }))).toBe(
       ErrorCode.ok,
@@ -445,7 +445,7 @@ describe("who a client is", () => {
 });
 
 describe("watches", () => {
-  test("are heard before the answer of the write that fired them, node before parent, once", async () => {
+  test("fire once, before the response to the write that triggered them, node before parent", async () => {
     const wire = await scene.connect();
     await scene.ask(wire, 1, OpCode.exists, read("/w", true));
     await scene.ask(wire, 2, OpCode.getChildren, read("/", true));
@@ -456,7 +456,7 @@ describe("watches", () => {
     );
   });
 
-  test("go with their connection, and setWatches tells what was missed before its own answer", async () => {
+  test("are dropped with their connection, and setWatches sends missed events before its response", async () => {
     const [first, other] = [await scene.connect(), await scene.connect()];
     for (const [xid, path] of ["/gone", "/changed", "/same"].entries())
       await scene.ask(other, xid, OpCode.create, create(path));
@@ -491,7 +491,7 @@ describe("watches", () => {
     expect(await scene.statistic("watch_count")).toBe("3");
   });
 
-  test("that stay tell of every change below, but not to those who may not read it", async () => {
+  test("that are persistent report every change in the subtree, but only with read permission", async () => {
     const [watcher, writer] = [await scene.connect(), await scene.connect()];
     await scene.ask(
       watcher,
@@ -524,7 +524,7 @@ describe("watches", () => {
   });
 });
 
-test("the four-letter words of 150,000 watches are answered with a line for each", async () => {
+test("the four-letter words list 150,000 watches, one per line", async () => {
   await restage({ "jute.maxbuffer": 4_000_000 });
   const wire = await scene.connect();
   const existWatches = Array.from({ length: 150_000 }, (_, n) => `/n${n}`);
@@ -538,8 +538,8 @@ test("the four-letter words of 150,000 watches are answered with a line for each
     expect((await scene.word(word)).split("\n").length).toBeGreaterThan(existWatches.length);
 });
 
-describe("nodes that go by themselves", () => {
-  test("are containers whose children are gone, and TTL nodes whose time is over", async () => {
+describe("automatically deleted znodes", () => {
+  test("are emptied containers and expired TTL nodes", async () => {
     await restage({ extendedTypesEnabled: "true" });
     const wire = await scene.connect({ timeOut: 20_000 });
     const ping = async (ms: number): Promise<void> => {
@@ -572,7 +572,7 @@ describe("nodes that go by themselves", () => {
 });
 
 describe("connections", () => {
-  test("beyond maxClientCnxns of one address are reset at once", async () => {
+  test("beyond maxClientCnxns from one address are reset immediately", async () => {
     await restage({ maxClientCnxns: 2 });
     const [first, second, third] = [await scene.connect(), await scene.connect(), await scene.open()];
     await scene.until(() => third.closed);
@@ -593,7 +593,7 @@ describe("connections", () => {
 });
 
 describe("four-letter words", () => {
-  test("are answered in whatever pieces they come", async () => {
+  test("work when they arrive in pieces", async () => {
     const wire = await scene.open();
     for (const letter of "ruok") {
       wire.raw(letter);
@@ -613,7 +613,7 @@ describe("four-letter words", () => {
     expect(await scene.word("srvr")).toContain("Mode: standalone");
   });
 
-  test("show connections, sessions, watches, settings and sizes", async () => {
+  test("show connections, sessions, watches, config and sizes", async () => {
     const wire = await scene.connect();
     await scene.ask(wire, 1, OpCode.create, create("/e", CreateFlag.ephemeral));
     await scene.ask(wire, 2, OpCode.getData, read("/e", true));
@@ -621,7 +621,8 @@ describe("four-letter words", () => {
     const connection = `/${scene.clients.address}:\\d+`;
     expect(await scene.word("cons")).toMatch(
       new RegExp(
-        `^ ${connection}\\[1\\]\\(queued=0,recved=3,sent=3,sid=${id},lop=GETD,est=\\d+,to=10000,lcxid=0x2,lzxid=0x2,lresp=\\d+,llat=\\d+,minlat=\\d+,avglat=\\d+,maxlat=\\d+\\)\n`,
+        `^ ${connection}\\[1\\]\\(queued=0,recved=3,sent=3,sid=${id},lop=GETD,est=\\d+,to=10000,lcxid=0x2,` +
+          `lzxid=0x2,lresp=\\d+,llat=\\d+,minlat=\\d+,avglat=\\d+,maxlat=\\d+\\)\n`,
       ),
     );
     expect(await scene.word("stat")).toMatch(
@@ -632,7 +633,8 @@ describe("four-letter words", () => {
     expect(await scene.word("wchp")).toBe(`/e\n\t${id}\n\n`);
     expect(await scene.word("dump")).toMatch(
       new RegExp(
-        `^SessionTracker dump:\nSession Sets \\(1\\)/\\(1\\):\n1 expire at .*:\n\t${id}\nephemeral nodes dump:\nSessions with Ephemerals \\(1\\):\n${id}:\n\t/e\nConnections dump:\n`,
+        `^SessionTracker dump:\nSession Sets \\(1\\)/\\(1\\):\n1 expire at .*:\n\t${id}\n` +
+          `ephemeral nodes dump:\nSessions with Ephemerals \\(1\\):\n${id}:\n\t/e\nConnections dump:\n`,
       ),
     );
     expect(await scene.word("conf")).toContain("clientPort=2181\nsecureClientPort=-1\ndataDir=/data/version-2\n");

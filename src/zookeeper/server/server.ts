@@ -18,7 +18,7 @@ import type { WatchEvent, WatcherId } from "../tree/watches.ts";
 import { authenticate } from "./authentication.ts";
 import { ClientConnection, Hold, type ConnectionListener } from "./connection.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
-import { answerCommand, type ServerView } from "./four-letter-words.ts";
+import { runCommand, type ServerView } from "./four-letter-words.ts";
 import { ClientRequest, RequestPipeline } from "./pipeline.ts";
 import { beginReply, connectReply, finishReply, notification, plainReply } from "./replies.ts";
 import type { Role } from "./role.ts";
@@ -26,15 +26,15 @@ import type { ServerConfig } from "./server-config.ts";
 import { ServerStats } from "./stats.ts";
 import { Ticker } from "./ticker.ts";
 
-/** One role and the pipeline that lasts as long. */
+/** The current role and its request pipeline. */
 interface Serving {
   readonly role: Role;
   readonly pipeline: RequestPipeline;
 }
 
 /**
- * The member as its clients see it: connections, sessions on them, watch events, four-letter words. What is asked
- * goes through the pipeline of the role that the member has at the time; while it has none, clients are sent away.
+ * The client-facing side of a member: connections, their sessions, watch events and four-letter words. Requests go
+ * through the pipeline of the current role. While the member has no role, client connections are closed.
  * Sources: NIOServerCnxnFactory, ZooKeeperServer.
  */
 export class ClientServer implements ConnectionListener, ServerView, TreeListener {
@@ -42,10 +42,10 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly host: Host;
   readonly policy: AclPolicy;
   readonly stats = new ServerStats();
-  /** ms of the monotonic clock, since this member runs and since it has its role. */
+  /** When the member started, and when it took its current role. Monotonic clock times in ms. */
   readonly startedAt: number;
   roleSince = 0;
-  /** What gtmk shows and stmk sets; nothing else looks at it. Source: ZooTrace. */
+  /** Read by gtmk and set by stmk; it has no other effect. Source: ZooTrace. */
   traceMask = 0x132n;
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
@@ -57,7 +57,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   #listener: Listener | undefined;
   #serving: Serving | undefined;
   #lastConnectionId = 0;
-  /** The event told last, and its frame: one event goes to many. */
+  /** The last watch event and its encoded frame, cached because one event goes to many watchers. */
   #lastEvent: WatchEvent | undefined;
   #lastNotification: Buffer[] = [];
 
@@ -74,7 +74,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     });
   }
 
-  /** Where clients find it; undefined before `listen`. */
+  /** The client port; undefined before `listen`. */
   get port(): number | undefined {
     return this.#listener?.port;
   }
@@ -91,25 +91,25 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     return this.#connections;
   }
 
-  /** By the time at which they are closed for silence. */
+  /** Connections grouped by the time at which they will be closed if they stay idle. */
   idleConnections(): ReturnType<ExpiryQueue<ClientConnection>["buckets"]> {
     return this.#idle.buckets();
   }
 
-  /** Rejects with EADDRINUSE and its like. */
+  /** Rejects with bind errors such as EADDRINUSE. */
   async listen(address: { readonly host: string; readonly port: number }): Promise<void> {
     this.#listener = await listenPatiently(this.host, address, (socket) => this.#accept(socket));
     this.#idleTicker.start();
   }
 
-  /** From here on clients get sessions. */
+  /** Starts accepting sessions in the given role. */
   serve(role: Role): void {
     const pipeline = new RequestPipeline({
       clock: this.host.clock,
       policy: this.policy,
       stats: this.stats,
       role,
-      sessionOpened: (connection) => this.#welcome(connection),
+      sessionOpened: (connection) => this.#acceptSession(connection),
       sessionClosed: (session) => this.#sessions.get(session)?.end(),
     });
     this.#serving = { role, pipeline };
@@ -117,8 +117,8 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     role.start(pipeline);
   }
 
-  /** Clients are sent away: they find another member, or wait until this one has a role again. */
-  leave(): void {
+  /** Closes all client connections. Clients move to another member, or retry until this one has a role again. */
+  stopServing(): void {
     const serving = this.#serving;
     if (serving === undefined) return;
     for (const connection of Array.from(this.#connections.values())) connection.end();
@@ -129,7 +129,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   async close(): Promise<void> {
     this.#idleTicker.stop();
     await this.#listener?.close();
-    this.leave();
+    this.stopServing();
     for (const connection of Array.from(this.#connections.values())) connection.end();
     await this.#tasks.settled();
   }
@@ -139,7 +139,10 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     const fromHost = this.#connectionsByHost.get(socket.remoteHost) ?? 0;
     if (maxClientCnxns > 0 && fromHost >= maxClientCnxns) {
       this.stats.connectionsRejected += 1;
-      this.#log.warn(`too many connections from ${socket.remoteHost}: maxClientCnxns allows ${maxClientCnxns}`);
+      this.#log.warn("Rejected connection: too many connections from one host", {
+        from: socket.remoteHost,
+        maxClientCnxns,
+      });
       socket.reset();
       return;
     }
@@ -168,8 +171,9 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.stats.packetsSent += 1;
   }
 
-  refused(connection: ClientConnection, what: string): void {
-    this.#log.warn(`closing a connection that sent ${what}`, {
+  refused(connection: ClientConnection, reason: string): void {
+    this.#log.warn("Closing client connection after invalid input", {
+      reason,
       from: `${connection.remoteHost}:${connection.remotePort}`,
       session: `0x${toHex(connection.session)}`,
     });
@@ -189,11 +193,11 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   command(connection: ClientConnection, word: string, argument: Buffer | undefined): void {
     this.#tasks.run(async () => {
       try {
-        connection.end(await answerCommand(this, word, argument));
+        connection.end(await runCommand(this, word, argument));
       } catch (error) {
-        // A directory could not be read; the member itself is none the worse for it.
+        // An I/O error, such as an unreadable directory, fails only this command and not the member.
         if (errorCode(error) === undefined) throw error;
-        this.#log.warn(`the four-letter word ${word} could not be answered`, { error });
+        this.#log.warn("Failed to run four-letter word", { word, error });
         connection.destroy();
       }
     });
@@ -207,14 +211,16 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     }
     const { role, pipeline } = serving;
     if (request.lastZxidSeen > role.latestZxid) {
-      // Closed without a word: any answer would end the session in the client's eyes.
-      this.#log.info(
-        `${connection.remoteHost} has seen zxid 0x${toHex(request.lastZxidSeen)}, this member only 0x${toHex(role.latestZxid)}: it has to try another one`,
-      );
+      // Close without a response, because the client would take any rejection to mean that its session expired.
+      this.#log.info("Refused session: the client has seen a newer zxid and must try another member", {
+        from: connection.remoteHost,
+        clientZxid: `0x${toHex(request.lastZxidSeen)}`,
+        serverZxid: `0x${toHex(role.latestZxid)}`,
+      });
       connection.destroy();
       return;
     }
-    connection.knowsReadOnly = request.readOnly !== undefined;
+    connection.sentReadOnlyFlag = request.readOnly !== undefined;
     connection.timeoutMs = Math.min(
       Math.max(request.timeOut, this.config.minSessionTimeout),
       this.config.maxSessionTimeout,
@@ -239,13 +245,13 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#sessions.get(request.sessionId)?.destroy();
     this.#bind(connection, request.sessionId);
     if (!isPasswordOf(request.sessionId, request.passwd)) {
-      this.#sendAway(connection);
+      this.#rejectSession(connection);
       return;
     }
     role.revalidate(request.sessionId, connection.timeoutMs, (alive) => {
-      connection.cameAfter = role.lastProposed;
-      if (alive) this.#welcome(connection);
-      else this.#sendAway(connection);
+      connection.attachedAtZxid = role.lastProposed;
+      if (alive) this.#acceptSession(connection);
+      else this.#rejectSession(connection);
     });
   }
 
@@ -260,30 +266,30 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       return;
     }
     if (type === OpCode.sasl) {
-      this.#answerSasl(connection, xid, body);
+      this.#handleSasl(connection, xid, body);
       return;
     }
-    // No answer: the client will soon hear that the session is over.
+    // Drop the request: the session is closing, and the client will find out shortly.
     if (!serving.role.touch(connection.session, connection.timeoutMs)) return;
     const operation = clientOperation(type);
     if (operation === undefined) {
-      this.refused(connection, `a request of type ${type}, which this member does not serve`);
+      this.refused(connection, `unsupported request type ${type}`);
       connection.send(plainReply(xid, NO_ZXID, ErrorCode.unimplemented));
       connection.end();
       return;
     }
-    if (type === OpCode.addWatch || type === OpCode.setWatches2) connection.watchesPersistently = true;
+    if (type === OpCode.addWatch || type === OpCode.setWatches2) connection.hasPersistentWatches = true;
     serving.pipeline.submit(new ClientRequest(connection, operation, type, xid, body, this.host.clock.monotonicMs()));
   }
 
   /**
-   * To those with persistent watches only what they may read, as since 3.9.2: one of them sees the names of all that
-   * lies below. One-shot watches tell of any node, as 3.5.9's do.
+   * A client with persistent watches only gets events for znodes it may read, as since ZooKeeper 3.9.2, because a
+   * recursive watch would reveal every name in its subtree. One-shot watches fire regardless of ACLs, as in 3.5.9.
    */
   watchEvent(watcher: WatcherId, event: WatchEvent): void {
     const connection = this.#connections.get(watcher);
     if (connection === undefined) return;
-    if (connection.watchesPersistently && !permits(this.policy, event.acl, Perms.read, connection.ids)) return;
+    if (connection.hasPersistentWatches && !permits(this.policy, event.acl, Perms.read, connection.ids)) return;
     if (event !== this.#lastEvent) {
       this.#lastEvent = event;
       this.#lastNotification = notification(event);
@@ -292,7 +298,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   }
 
   quotaExceeded(path: string, used: QuotaNumbers, limit: QuotaNumbers): void {
-    this.#log.warn(`quota exceeded below ${path}`, { used, limit });
+    this.#log.warn("Quota exceeded", { path, used, limit });
   }
 
   #bind(connection: ClientConnection, session: SessionId): void {
@@ -300,48 +306,48 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#sessions.set(session, connection);
   }
 
-  #welcome(connection: ClientConnection): void {
+  #acceptSession(connection: ClientConnection): void {
     if (!connection.open) return;
     const { session, timeoutMs } = connection;
     connection.send(
       connectReply(
         { protocolVersion: 0, timeOut: timeoutMs, sessionId: session, passwd: sessionPassword(session) },
-        connection.knowsReadOnly ? false : undefined,
+        connection.sentReadOnlyFlag ? false : undefined,
       ),
     );
     connection.release(Hold.handshake);
   }
 
-  #sendAway(connection: ClientConnection): void {
-    connection.send(connectReply(INVALID_SESSION, connection.knowsReadOnly ? false : undefined));
+  #rejectSession(connection: ClientConnection): void {
+    connection.send(connectReply(INVALID_SESSION, connection.sentReadOnlyFlag ? false : undefined));
     connection.end();
   }
 
   #authenticate(connection: ClientConnection, xid: number, body: Buffer): void {
     const packet = authPacket.decode(body);
     if (packet === undefined) {
-      connection.refuse("an auth packet that can't be read");
+      connection.refuse("malformed auth packet");
       return;
     }
-    const shown = authenticate({
+    const ids = authenticate({
       scheme: packet.scheme,
       auth: packet.auth,
       remoteHost: connection.remoteHost,
       superDigest: this.config.DigestAuthenticationProviderSuperDigest,
     });
-    if (typeof shown === "number") {
-      connection.send(plainReply(xid, ZXID_ZERO, shown));
+    if (typeof ids === "number") {
+      connection.send(plainReply(xid, ZXID_ZERO, ids));
       connection.end();
       return;
     }
-    for (const id of shown) connection.addId(id);
+    for (const id of ids) connection.addId(id);
     connection.send(plainReply(xid, ZXID_ZERO, ErrorCode.ok));
   }
 
-  /** Without a login configured Apache's server answers with no token, which the client takes for a refusal. */
-  #answerSasl(connection: ClientConnection, xid: number, body: Buffer): void {
+  /** Like Apache's server without a SASL login, responds with no token, which the client treats as a refusal. */
+  #handleSasl(connection: ClientConnection, xid: number, body: Buffer): void {
     if (saslToken.decode(body) === undefined) {
-      connection.refuse("a SASL token that can't be read");
+      connection.refuse("malformed SASL token");
       return;
     }
     const writer = beginReply(xid, ZXID_ZERO);

@@ -10,7 +10,7 @@ function tracker(known: Iterable<readonly [SessionId, number]> = []): SessionTra
 describe("a session", () => {
   const id = sessionId(7n);
 
-  test("lives while it is touched, expires once, and is unknown when it was removed", () => {
+  test("stays alive while touched, expires once, and is unknown after removal", () => {
     const sessions = tracker([[id, 1000]]);
     expect(sessions.touch(id, 1000, 900)).toBe(true);
     expect(sessions.expire(1500)).toEqual([]);
@@ -29,7 +29,7 @@ describe("a session", () => {
     expect(sessions.expire(5000)).toEqual([]);
   });
 
-  test("belongs to whoever first speaks for it, until another takes it over", () => {
+  test("is owned by the first member to use it, until it moves to another", () => {
     const sessions = tracker([[id, 1000]]);
     expect(sessions.check(id, "here")).toBe(ErrorCode.ok);
     expect(sessions.check(id, "there")).toBe(ErrorCode.sessionMoved);

@@ -5,19 +5,19 @@ import { ExpiryQueue, type Expiring } from "./expiry-queue.ts";
 interface TrackedSession extends Expiring {
   readonly id: SessionId;
   closing: boolean;
-  /** Where its requests come from; unset until the first one, after a start. */
+  /** The member that the session is connected to. After a restart it is unset until the first request. */
   owner: unknown;
 }
 
 /**
- * The sessions of a leader or of a standalone member: who is alive, until when, and through which member it speaks.
- * Times are ms of the monotonic clock. Source: SessionTrackerImpl.
+ * Tracks the sessions of a leader or standalone member: which are alive, when they expire and which member owns them.
+ * Times are monotonic clock times in ms. Source: SessionTrackerImpl.
  */
 export class SessionTracker {
   readonly #sessions = new Map<SessionId, TrackedSession>();
   readonly #expiry: ExpiryQueue<TrackedSession>;
 
-  /** `known`: sessions with their timeouts (ms), each of which starts anew. */
+  /** `known` holds existing sessions and their timeouts in ms. Each timeout restarts at `now`. */
   constructor(tickMs: number, known: Iterable<readonly [SessionId, number]>, now: number) {
     this.#expiry = new ExpiryQueue(tickMs);
     for (const [id, timeoutMs] of known) this.add(id, timeoutMs, now);
@@ -27,14 +27,14 @@ export class SessionTracker {
     return this.#sessions.has(id);
   }
 
-  /** Adding a known one touches it. */
+  /** Adding a known session touches it. */
   add(id: SessionId, timeoutMs: number, now: number): void {
     const session = this.#sessions.get(id) ?? { id, closing: false, owner: undefined, expiresAt: undefined };
     this.#sessions.set(id, session);
     this.#expiry.touch(session, timeoutMs, now);
   }
 
-  /** False: it is unknown, or about to go. */
+  /** Returns false if the session is unknown or closing. */
   touch(id: SessionId, timeoutMs: number, now: number): boolean {
     const session = this.#sessions.get(id);
     if (session === undefined || session.closing) return false;
@@ -47,7 +47,7 @@ export class SessionTracker {
     if (session !== undefined) session.owner = owner;
   }
 
-  /** Whether `owner` may speak for the session. The first to do so after a start becomes its owner. */
+  /** Checks that `owner` owns the session. After a restart, the first member to send a request becomes the owner. */
   check(id: SessionId, owner: unknown): ErrorCode {
     const session = this.#sessions.get(id);
     if (session === undefined || session.closing) return ErrorCode.sessionExpired;
@@ -67,14 +67,14 @@ export class SessionTracker {
     this.#expiry.remove(session);
   }
 
-  /** Those whose time is over: they are closing from here on, and known until `remove`. */
+  /** Marks the timed-out sessions as closing and returns them. They stay known until `remove`. */
   expire(now: number): SessionId[] {
     const expired = this.#expiry.takeDue(now).filter((session) => !session.closing);
     for (const session of expired) session.closing = true;
     return expired.map((session) => session.id);
   }
 
-  /** By the time at which they would expire. */
+  /** Sessions grouped by expiry time. */
   expiries(): [expiresAt: number, sessions: SessionId[]][] {
     return this.#expiry.buckets().map(([expiresAt, sessions]) => [expiresAt, Array.from(sessions, ({ id }) => id)]);
   }

@@ -3,19 +3,17 @@ import { assert } from "../../lib/assert.ts";
 import type { Family } from "../../lib/metrics.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { toHex } from "../protocol/ids.ts";
-import { LocalOrder } from "./local-order.ts";
+import { LocalCommitter } from "./local-committer.ts";
 import { MemberData } from "./member-data.ts";
 import { memberFamilies } from "./metrics.ts";
 import { Primary } from "./primary.ts";
 import { ClientServer } from "./server.ts";
 import { SessionIds } from "./session-ids.ts";
 
-/** In the ids of its sessions; conf says 0 all the same. */
+/** The server id used in session ids. The four-letter word conf reports 0 regardless. */
 const SERVER_ID = 1;
 
-/**
- * A member that stands alone: one process, one data directory, no others to agree with. Source: ZooKeeperServerMain.
- */
+/** A standalone ZooKeeper server, with no ensemble. Source: ZooKeeperServerMain. */
 export class StandaloneMember {
   readonly #data: MemberData;
   readonly #server: ClientServer;
@@ -25,9 +23,12 @@ export class StandaloneMember {
     this.#server = server;
   }
 
-  /** Serves clients when the promise is fulfilled. Rejects with the errors of `MemberData.open`, and with EADDRINUSE and its like. */
+  /**
+   * Resolves once the member is serving clients. Rejects with the errors of `MemberData.open`, and with bind errors
+   * such as EADDRINUSE.
+   */
   static async start(host: Host, config: MemberConfig): Promise<StandaloneMember> {
-    assert(config.mode === "standalone", "a member of an ensemble does not commit by itself");
+    assert(config.mode === "standalone", "StandaloneMember requires a standalone config");
     const server = new ClientServer(host, config);
     const data = await MemberData.open(host, config, server);
     const member = new StandaloneMember(data, server);
@@ -40,22 +41,22 @@ export class StandaloneMember {
     }
   }
 
-  /** Where clients find it; undefined where the configuration gives them no port. */
+  /** Undefined if no client port is configured. */
   get clientPort(): number | undefined {
     return this.#server.port;
   }
 
-  /** What it measures. */
+  /** The member's metric families. */
   get families(): readonly Family[] {
     return memberFamilies(this.#server, this.#data.database);
   }
 
-  /** Why clients should not come here, in words; undefined: it serves. */
+  /** Why the member is not ready for clients; undefined if it is serving. */
   get unready(): string | undefined {
     return this.#server.role === undefined ? "it is stopping" : undefined;
   }
 
-  /** What was acknowledged is on the disk; sessions live on, until they time out, for the next start. */
+  /** All acknowledged transactions are durable. Sessions survive a restart until they time out. */
   async close(): Promise<void> {
     await this.#server.close();
     await this.#data.close();
@@ -64,7 +65,7 @@ export class StandaloneMember {
   async #start(host: Host, config: MemberConfig): Promise<void> {
     const { database } = this.#data;
     for (const session of database.tree.closeUnknownSessions())
-      host.log.warn("ephemeral znodes of an unknown session are gone", { session: `0x${toHex(session)}` });
+      host.log.warn("Deleted ephemeral znodes of an unknown session", { session: `0x${toHex(session)}` });
     await database.takeSnapshot();
     this.#server.serve(
       new Primary(host, {
@@ -75,12 +76,12 @@ export class StandaloneMember {
         policy: this.#server.policy,
         sessionIds: new SessionIds(SERVER_ID, host.clock.wallMs()),
         lastZxid: database.tree.lastZxid,
-        order: new LocalOrder(database),
-        monitored: () => ({}),
+        committer: new LocalCommitter(database),
+        mntrValues: () => ({}),
       }),
     );
     if (config.clientAddress !== undefined) await this.#server.listen(config.clientAddress);
-    host.log.info("serving clients", { port: this.#server.port, mode: "standalone" });
-    this.#data.keepPurged();
+    host.log.info("Serving clients", { port: this.#server.port, mode: "standalone" });
+    this.#data.startAutopurge();
   }
 }

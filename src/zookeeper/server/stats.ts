@@ -1,6 +1,6 @@
 import { fineBounds, Histogram } from "../../lib/metrics.ts";
 
-/** Whole ms from a request's arrival to its reply. */
+/** Request latency from arrival to response, in whole milliseconds. */
 export class Latency {
   #min = Number.MAX_SAFE_INTEGER;
   #total = 0;
@@ -32,7 +32,10 @@ export class Latency {
 
 const LATENCY_BOUNDS_MS = { least: 0.01, most: 65_000 };
 
-/** What srvr and mntr count, and beside it what no word resets. Sources: ServerStats; of the rest, ServerMetrics at 3.6. */
+/**
+ * The counters reported by srvr and mntr, which srst resets, and the cumulative metrics, which it does not.
+ * Sources: ServerStats, and ServerMetrics (3.6) for the cumulative metrics.
+ */
 export class ServerStats {
   readonly latency = new Latency();
   packetsReceived = 0;
@@ -41,9 +44,9 @@ export class ServerStats {
   connectionsRejected = 0;
   commits = 0;
   proposals = 0;
-  /** Elections begun. */
+  /** The number of elections started. */
   elections = 0;
-  /** ms, as are the next two. */
+  /** In milliseconds, like the two histograms below. */
   readonly electionTimes = new Histogram(fineBounds(1, 65_000));
   readonly readLatency = new Histogram(fineBounds(LATENCY_BOUNDS_MS.least, LATENCY_BOUNDS_MS.most));
   readonly updateLatency = new Histogram(fineBounds(LATENCY_BOUNDS_MS.least, LATENCY_BOUNDS_MS.most));
@@ -55,7 +58,7 @@ export class ServerStats {
   }
 }
 
-/** What cons shows of one connection. Source: ServerCnxn. */
+/** Per-connection statistics reported by cons. Source: ServerCnxn. */
 export class ConnectionStats {
   readonly latency = new Latency();
   packetsReceived = 0;
@@ -63,11 +66,11 @@ export class ConnectionStats {
   lastOperation = "NA";
   lastCxid = -1;
   lastZxid = -1;
-  /** ms of the monotonic clock. */
+  /** Monotonic clock time in ms. */
   lastResponseAt = 0;
   lastLatency = 0;
 
-  answered(operation: string, cxid: number, zxid: number, now: number, elapsedMs: number): void {
+  recordResponse(operation: string, cxid: number, zxid: number, now: number, elapsedMs: number): void {
     if (cxid >= 0) this.lastCxid = cxid;
     this.lastZxid = zxid;
     this.lastOperation = operation;

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { Ticker } from "./ticker.ts";
 
-/** Timers and soons that run when the test says so. */
-class Hand {
+/** Timers that the test fires manually. */
+class ManualTimers {
   now = 0;
   delayMs: number | undefined;
   timer: (() => void) | undefined;
@@ -29,41 +29,41 @@ class Hand {
   }
 }
 
-test("ticks at whole multiples, each only after the input that waited has been handled", () => {
-  const hand = new Hand();
+test("ticks at multiples of the tick time, after pending input has been handled", () => {
+  const timers = new ManualTimers();
   const ticks: number[] = [];
-  const ticker = new Ticker(hand.host, 1000, (now) => ticks.push(now));
-  hand.now = 2300;
+  const ticker = new Ticker(timers.host, 1000, (now) => ticks.push(now));
+  timers.now = 2300;
   ticker.start();
-  expect(hand.delayMs).toBe(700);
-  hand.now = 3100;
-  hand.fire("timer");
+  expect(timers.delayMs).toBe(700);
+  timers.now = 3100;
+  timers.fire("timer");
   expect(ticks).toEqual([]);
-  hand.fire("soon");
+  timers.fire("soon");
   expect(ticks).toEqual([3100]);
-  expect(hand.delayMs).toBe(900);
+  expect(timers.delayMs).toBe(900);
 });
 
-test("leaves one out after a stall, and never two in a row", () => {
-  const hand = new Hand();
+test("skips one tick after a stall, but never two in a row", () => {
+  const timers = new ManualTimers();
   const ticks: number[] = [];
-  new Ticker(hand.host, 1000, (now) => ticks.push(now)).start();
+  new Ticker(timers.host, 1000, (now) => ticks.push(now)).start();
   for (const now of [8600, 9600, 10_600, 11_000]) {
-    hand.now = now;
-    hand.fire("timer");
-    hand.fire("soon");
+    timers.now = now;
+    timers.fire("timer");
+    timers.fire("soon");
   }
   expect(ticks).toEqual([9600, 11_000]);
 });
 
-test("does not tick after stop, whatever was under way", () => {
-  const hand = new Hand();
+test("does not tick after stop, even if a tick was pending", () => {
+  const timers = new ManualTimers();
   const ticks: number[] = [];
-  const ticker = new Ticker(hand.host, 1000, (now) => ticks.push(now));
+  const ticker = new Ticker(timers.host, 1000, (now) => ticks.push(now));
   ticker.start();
-  hand.fire("timer");
+  timers.fire("timer");
   ticker.stop();
-  hand.fire("soon");
+  timers.fire("soon");
   expect(ticks).toEqual([]);
-  expect(hand.timer).toBeUndefined();
+  expect(timers.timer).toBeUndefined();
 });

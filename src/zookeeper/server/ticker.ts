@@ -1,13 +1,13 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 
-/** Calls at each whole multiple of a tick of the monotonic clock: when the buckets of an ExpiryQueue come due. */
+/** Fires at each multiple of the tick time on the monotonic clock, which is when ExpiryQueue buckets are due. */
 export class Ticker {
   readonly #host: Pick<Host, "clock" | "timers">;
   readonly #tickMs: number;
   readonly #onTick: (now: number) => void;
   #timer: Timer | undefined;
-  #leftOut = false;
+  #skipped = false;
 
   constructor(host: Pick<Host, "clock" | "timers">, tickMs: number, onTick: (now: number) => void) {
     this.#host = host;
@@ -20,7 +20,7 @@ export class Ticker {
     const now = clock.monotonicMs();
     const dueMs = now - (now % this.#tickMs) + this.#tickMs;
     const timer = timers.after(dueMs - now, () => {
-      // After a stall of this process, what has arrived meanwhile is heard before anybody is given up for silence.
+      // After a process stall, handle the input that arrived in the meantime before expiring anything.
       timers.soon(() => {
         if (this.#timer !== timer) return;
         this.#tick(dueMs);
@@ -30,11 +30,11 @@ export class Ticker {
     this.#timer = timer;
   }
 
-  /** After a long stall one is left out: other members pass on who has spoken to them only when they are asked again. */
+  /** Skips one tick after a long stall, because learners report their active sessions only on the next ping. */
   #tick(dueMs: number): void {
     const now = this.#host.clock.monotonicMs();
-    this.#leftOut = !this.#leftOut && now - dueMs > this.#tickMs / 2;
-    if (!this.#leftOut) this.#onTick(now);
+    this.#skipped = !this.#skipped && now - dueMs > this.#tickMs / 2;
+    if (!this.#skipped) this.#onTick(now);
   }
 
   stop(): void {

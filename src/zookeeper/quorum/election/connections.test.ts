@@ -39,7 +39,7 @@ class End {
   }
 }
 
-/** A socket in the hands of the test. */
+/** A socket controlled directly by the test. */
 class Raw {
   readonly chunks: Buffer[] = [];
   closed = false;
@@ -58,7 +58,7 @@ class Raw {
 interface Stage {
   readonly world: World;
   readonly nodes: readonly SimNode[];
-  /** A member with its port open. */
+  /** A member whose election port is bound. */
   readonly begin: (id: number) => Promise<End>;
   readonly call: (from: number, to: number, ...bytes: Buffer[]) => Promise<Raw>;
 }
@@ -88,8 +88,8 @@ function play(act: (stage: Stage) => Promise<void>): Promise<void> {
   });
 }
 
-describe("a pair", () => {
-  test("has one connection, whoever sends first, opened by the larger: the smaller says who it is and hangs up", () =>
+describe("a pair of members", () => {
+  test("has one connection, opened by the larger id; the smaller sends its id and disconnects", () =>
     play(async ({ world, nodes, begin }) => {
       const [one, two] = [await begin(1), await begin(2)];
       one.send(2, "a");
@@ -106,7 +106,7 @@ describe("a pair", () => {
       expect([one.connections.connected, two.connections.connected]).toEqual([[2], [1]]);
     }));
 
-  test("is dialled back by the larger though it has nothing to say, on the same connection from then on", () =>
+  test("is connected by the larger id dialing back even with nothing to send, and keeps that connection", () =>
     play(async ({ world, nodes, begin, call }) => {
       const three = await begin(3);
       const smaller = await begin(1);
@@ -118,7 +118,7 @@ describe("a pair", () => {
       expect(nodes.map((node) => node.resources.connections)).toEqual([1, 0, 1, 0]);
     }));
 
-  test("begins anew when the smaller calls, whatever the larger believes of the connection before", () =>
+  test("replaces the existing connection when the smaller id dials", () =>
     play(async ({ world, begin, call }) => {
       const [one, three] = [await begin(1), await begin(3)];
       three.send(1, "a");
@@ -130,7 +130,7 @@ describe("a pair", () => {
       expect(one.heard).toEqual(["3: a", "3: a"]);
     }));
 
-  test("whose larger has come while the smaller still dialled is left as it is: the dial ends without a word", () =>
+  test("keeps a connection that the larger id opened while the smaller was still dialing", () =>
     play(async ({ world, nodes, begin, call }) => {
       const one = await begin(1);
       const callers: Raw[] = [];
@@ -145,7 +145,7 @@ describe("a pair", () => {
       expect(link.bytes).toEqual(frameOf("b"));
     }));
 
-  test("that sends at the same moment settles on one connection, in any order of events", async () => {
+  test("that sends simultaneously ends up with one connection, in any order of events", async () => {
     for (let seed = 1; seed <= 50; seed++) {
       await withTripwires(async () => {
         const world = new World({ seed, net: { latencyMs: [0.1, 30] } });
@@ -167,7 +167,7 @@ describe("a pair", () => {
 });
 
 describe("a message", () => {
-  test("waits for its peer, in a slot where the newest replaces it; connectAll tries again", () =>
+  test("waits in a one-message queue where the newest wins, and connectAll retries", () =>
     play(async ({ world, begin }) => {
       const two = await begin(2);
       for (const text of ["a", "b", "c"]) two.send(1, text);
@@ -182,7 +182,7 @@ describe("a message", () => {
       expect(two.connections.delivered).toBe(true);
     }));
 
-  test("that was sent last is sent again at the head of a new connection with nothing queued", () =>
+  test("is resent on a new connection if it was the last one and nothing is queued", () =>
     play(async ({ world, nodes, begin }) => {
       const [one, two] = [await begin(1), await begin(2)];
       two.send(1, "a");
@@ -199,7 +199,7 @@ describe("a message", () => {
       expect(one.heard.slice(2)).toEqual(["2: b"]);
     }));
 
-  test("waits in the slot while the system takes no more, and goes when it does", () =>
+  test("stays queued while the socket is full and is sent on drain", () =>
     play(async ({ world, nodes, begin }) => {
       const [one, two] = [await begin(1), await begin(2)];
       two.send(1, "a");
@@ -218,7 +218,7 @@ describe("a message", () => {
       expect(numbers).toEqual(numbers.toSorted((a, b) => a - b));
     }));
 
-  test("may be cut anywhere, and begin in the same bytes as the initial message", () =>
+  test("may be split anywhere and may share a chunk with the initial message", () =>
     play(async ({ world, begin, call }) => {
       const one = await begin(1);
       const all = Buffer.concat([encodeInitialMessage(2, { host: "n2", port: PORT }), frameOf("a"), frameOf("bc")]);
@@ -234,7 +234,7 @@ describe("a message", () => {
       expect(one.heard).toEqual(["2: a", "2: bc", "3: defg"]);
     }));
 
-  test("of an impossible length ends the connection; what came before it counts", () =>
+  test("with an invalid length closes the connection after earlier messages are delivered", () =>
     play(async ({ world, nodes, begin, call }) => {
       const one = await begin(1);
       for (const length of [0, -1, 512 * 1024 + 1]) {
@@ -256,8 +256,8 @@ describe("a message", () => {
     }));
 });
 
-describe("a caller", () => {
-  test("with a larger id takes the place of the connection before", () =>
+describe("an inbound peer", () => {
+  test("with a larger id replaces the previous connection", () =>
     play(async ({ world, begin, call }) => {
       const one = await begin(1);
       const hello = encodeInitialMessage(3, { host: "n3", port: PORT });
@@ -271,7 +271,7 @@ describe("a caller", () => {
       expect(after.bytes).toEqual(frameOf("answer"));
     }));
 
-  test("with this member's own id is left alone until its time is over", () =>
+  test("with this member's own id is ignored until the handshake timeout", () =>
     play(async ({ world, nodes, begin, call }) => {
       const one = await begin(1);
       const caller = await call(2, 1, encodeInitialMessage(1, { host: "n1", port: PORT }), frameOf("a"));
@@ -282,7 +282,7 @@ describe("a caller", () => {
       expect(nodes[0]!.resources.connections).toBe(0);
     }));
 
-  test("that does not say who it is has as long, and one that talks of something else is shown out at once", () =>
+  test("is closed on timeout if it sends no id, and immediately if it sends garbage", () =>
     play(async ({ world, begin, call }) => {
       await begin(1);
       const silent = await call(2, 1, Buffer.alloc(3));
@@ -293,7 +293,7 @@ describe("a caller", () => {
       expect(silent.closed).toBe(true);
     }));
 
-  test("who is no member is dialled back where it says that it listens, or not at all; nothing is kept of it afterwards", () =>
+  test("that is not a member is dialed back only at its advertised address, and is then forgotten", () =>
     play(async ({ world, nodes, begin, call }) => {
       const three = await begin(3);
       const callers: Raw[] = [];
@@ -318,7 +318,7 @@ describe("a caller", () => {
       expect([three.connections.connected, three.connections.delivered]).toEqual([[], false]);
     }));
 
-  test("who is no member takes nobody's place, however many there were", () =>
+  test("is not locked out by any number of earlier non-members", () =>
     play(async ({ world, begin, call }) => {
       const [one, two] = [await begin(1), await begin(2)];
       for (let id = 100; id < 1300; id++) {
@@ -331,7 +331,7 @@ describe("a caller", () => {
       expect(two.heard).toEqual(["1: a"]);
     }));
 
-  test("from before the initial message gives its bare id", () =>
+  test("older than 3.5 may send only its id", () =>
     play(async ({ world, begin, call }) => {
       const one = await begin(1);
       const id = Buffer.alloc(8);
@@ -342,8 +342,8 @@ describe("a caller", () => {
     }));
 });
 
-describe("the port", () => {
-  test("is tried again each second while it is taken", () =>
+describe("binding the election port", () => {
+  test("is retried every second while the port is in use", () =>
     play(async ({ world, nodes }) => {
       const taken = await world.settle(nodes[0]!.host.net.listen({ port: PORT }, () => undefined));
       const end = new End(nodes[0]!, 1);
@@ -356,7 +356,7 @@ describe("the port", () => {
       expect(world.nowMs - beganMs).toBeLessThan(600);
     }));
 
-  test("is given up after as many tries as are allowed", () =>
+  test("fails after the configured number of attempts", () =>
     play(async ({ world, nodes }) => {
       await world.settle(nodes[0]!.host.net.listen({ port: PORT }, () => undefined));
       await expect(world.settle(new End(nodes[0]!, 1).connections.listen())).rejects.toMatchObject({
@@ -372,7 +372,7 @@ describe("the port", () => {
     }));
 });
 
-test("after close nothing is left open, nothing is dialled and nothing heard, though a dial was under way", () =>
+test("close leaves nothing open, dialing or receiving, even with a dial in progress", () =>
   play(async ({ world, nodes, begin, call }) => {
     const [two, three] = [await begin(2), await begin(3)];
     two.send(3, "a");

@@ -9,43 +9,43 @@ import type { Address } from "../../config/ensemble.ts";
 import { decodeInitialMessage, encodeInitialMessage, FRAME_BYTES_MAX, type InitialMessage } from "./notification.ts";
 
 /**
- * One connection for each pair of members, opened by the one with the larger id. The smaller may dial too: it says
- * who it is and hangs up, and the larger dials back. Source: server/quorum/QuorumCnxManager.java.
+ * Keeps one connection per pair of members, opened by the one with the larger id. The smaller may dial too: it sends
+ * its id and disconnects, and the larger dials back. Source: server/quorum/QuorumCnxManager.java.
  *
- * A message to a peer waits in one slot, where a newer one replaces it. A connection that begins with nothing in the
- * slot begins with the message that was sent last, which may have been lost with the connection before. Nothing
- * connects anew by itself: that is for the next `send`, or for `connectAll`.
+ * Each peer has a one-message send queue, in which a newer message replaces an older one. If the queue is empty when a
+ * connection opens, the last message is resent, since it may have been lost with the previous connection. There is no
+ * automatic reconnect: only the next `send` or `connectAll` dials again.
  */
 
 export interface ConnectionsOptions {
   readonly host: Pick<Host, "net" | "timers" | "log" | "fail">;
   readonly id: number;
-  /** Where this member takes election connections, as its peers are told. */
+  /** This member's election address, as advertised to its peers. */
   readonly address: Address;
-  /** Undefined: on every address. */
+  /** Undefined listens on all addresses. */
   readonly listenHost: string | undefined;
-  /** Looked up for each dial. Undefined: not a member. */
+  /** Called for each dial. Returns undefined if the id is not a member. */
   readonly addressOf: (id: number) => Address | undefined;
   readonly connectTimeoutMs: number;
-  /** How long a caller may take to say who it is. */
+  /** How long an inbound connection may take to send its initial message. */
   readonly handshakeTimeoutMs: number;
-  /** How often opening the port is tried; 0 means without end. */
+  /** The number of attempts to bind the port; 0 means unlimited. */
   readonly bindTries: number;
-  /** A message without its length. The buffer is valid during the call. */
+  /** Receives a message without its length prefix. The buffer is only valid during the call. */
   readonly onMessage: (from: number, message: Buffer) => void;
 }
 
 const BIND_RETRY_MS = 1000;
-/** Callers that have not said who they are. */
-const CALLERS_MAX = 256;
-/** Peers, most of which must then be strangers. */
+/** The limit on inbound connections that have not yet sent their id. */
+const UNIDENTIFIED_MAX = 256;
+/** The limit on tracked peers, which only non-members could reach. */
 const PEERS_MAX = 1024;
 
 interface Peer {
   readonly id: number;
   link: Link | undefined;
   dialling: boolean;
-  /** Waits for a connection, or for room in it. */
+  /** The message waiting for a connection, or for the socket to drain. */
   queued: Buffer | undefined;
   last: Buffer | undefined;
 }
@@ -53,14 +53,14 @@ interface Peer {
 interface Link {
   readonly connection: Connection;
   readonly decoder: FrameDecoder;
-  /** Undefined until the other end has said who it is. */
+  /** Undefined until the remote end has sent its id. */
   peer: Peer | undefined;
-  /** What it has said until then. */
-  greeting: Buffer;
+  /** The bytes of the initial message received so far. */
+  handshake: Buffer;
   timer: Timer | undefined;
-  /** It has given this member's own id, and is left alone until its time is over. */
+  /** The remote end sent this member's own id, and is ignored until the handshake times out. */
   ignored: boolean;
-  /** The system takes no more for now. */
+  /** The socket's send buffer is full. */
   full: boolean;
   dropped: boolean;
 }
@@ -69,7 +69,7 @@ export class Connections {
   readonly #options: ConnectionsOptions;
   readonly #initialMessage: Buffer;
   readonly #peers = new Map<number, Peer>();
-  readonly #callers = new Set<Link>();
+  readonly #unidentified = new Set<Link>();
   readonly #dials: TaskGroup;
   #nextAnonymousId = -1;
   #listener: Listener | undefined;
@@ -82,27 +82,27 @@ export class Connections {
     this.#dials = new TaskGroup((error) => options.host.fail(error));
   }
 
-  /** Opens the election port. Rejects with EADDRINUSE, EADDRNOTAVAIL, EACCES, … when that many tries have failed. */
+  /** Binds the election port. Rejects with EADDRINUSE, EADDRNOTAVAIL, EACCES, … after `bindTries` failed attempts. */
   async listen(): Promise<void> {
     const { host, listenHost, address, bindTries } = this.#options;
     const at = { host: listenHost, port: address.port };
     const accept = (connection: Connection): void => this.#accept(connection);
     for (let tries = 1; !this.#closed; tries++) {
       try {
-        // An address that is late is waited for once: after that it is wrong.
+        // Only the first attempt waits for the address to come up. If it is still missing, it is misconfigured.
         const listener = await (tries === 1 ? listenPatiently(host, at, accept) : host.net.listen(at, accept));
         if (this.#closed) await listener.close();
         else this.#listener = listener;
         return;
       } catch (error) {
         if (tries === bindTries) throw error;
-        host.log.warn("the election port can't be opened; trying again", { port: address.port, error });
+        host.log.warn("Failed to bind the election port, retrying", { port: address.port, error });
       }
       await this.#waitToBind();
     }
   }
 
-  /** `frame` is a message with its length before it, and must not be changed any more. */
+  /** `frame` is a length-prefixed message. The caller must not modify it afterwards. */
   send(to: number, frame: Buffer): void {
     const peer = this.#peer(to);
     if (this.#closed || peer === undefined) return;
@@ -111,29 +111,29 @@ export class Connections {
     else this.#flush(peer, peer.link);
   }
 
-  /** Dials every peer that there is no connection to. */
+  /** Dials every peer that is not connected. */
   connectAll(): void {
     for (const peer of this.#peers.values()) this.#dial(peer, this.#options.addressOf(peer.id));
   }
 
-  /** Whether some peer has taken all that was sent to it. */
+  /** Whether at least one peer's queue has been fully sent. */
   get delivered(): boolean {
     for (const { queued, last, link } of this.#peers.values())
       if (queued === undefined && (last !== undefined || link !== undefined)) return true;
     return false;
   }
 
-  /** Those that there is a connection to, in no order. */
+  /** The ids of the connected peers, in no particular order. */
   get connected(): number[] {
     return [...this.#peers.values()].filter(({ link }) => link !== undefined).map(({ id }) => id);
   }
 
-  /** Nothing is sent or heard any more. A dial under way ends by itself, without effect. */
+  /** Stops sending and receiving. A dial in progress completes without effect. */
   async close(): Promise<void> {
     this.#closed = true;
     this.#bindTimer?.timer.cancel();
     this.#bindTimer?.wake();
-    for (const link of this.#callers) this.#drop(link);
+    for (const link of this.#unidentified) this.#drop(link);
     for (const { link } of this.#peers.values()) if (link !== undefined) this.#drop(link);
     await this.#listener?.close();
   }
@@ -153,8 +153,8 @@ export class Connections {
     return peer;
   }
 
-  /** Nothing is kept of somebody who is no member and has gone. */
-  #forgetStranger(peer: Peer): void {
+  /** Drops the state of a disconnected peer that is not in the ensemble. */
+  #forgetNonMember(peer: Peer): void {
     if (peer.link === undefined && !peer.dialling && this.#options.addressOf(peer.id) === undefined)
       this.#peers.delete(peer.id);
   }
@@ -162,8 +162,8 @@ export class Connections {
   #dial(peer: Peer, address: Address | undefined): void {
     if (this.#closed || peer.link !== undefined || peer.dialling) return;
     if (address === undefined) {
-      this.#options.host.log.warn("there is no address to dial", { peer: peer.id });
-      this.#forgetStranger(peer);
+      this.#options.host.log.warn("No election address known for peer", { peer: peer.id });
+      this.#forgetNonMember(peer);
       return;
     }
     peer.dialling = true;
@@ -174,7 +174,7 @@ export class Connections {
         connection = await host.net.connect({ ...address, timeoutMs: connectTimeoutMs });
       } catch (error) {
         if (!this.#closed)
-          host.log.warn("a member's election port can't be reached", {
+          host.log.warn("Failed to connect to a peer's election port", {
             peer: peer.id,
             ...address,
             reason: toError(error).message,
@@ -182,12 +182,12 @@ export class Connections {
       }
       peer.dialling = false;
       if (connection !== undefined) this.#dialled(peer, connection);
-      this.#forgetStranger(peer);
+      this.#forgetNonMember(peer);
     });
   }
 
   #dialled(peer: Peer, connection: Connection): void {
-    // A link that came meanwhile is the larger one's own: it would take it down if it heard the dialler's name now.
+    // A link opened in the meantime is the larger id's, and that peer would close it on receiving our initial message.
     if (this.#closed || peer.link !== undefined) {
       connection.destroy();
     } else if (peer.id > this.#options.id) {
@@ -202,13 +202,13 @@ export class Connections {
   }
 
   #accept(connection: Connection): void {
-    if (this.#closed || this.#callers.size >= CALLERS_MAX) {
+    if (this.#closed || this.#unidentified.size >= UNIDENTIFIED_MAX) {
       connection.destroy();
       return;
     }
     const link = this.#link(connection);
     link.timer = this.#options.host.timers.after(this.#options.handshakeTimeoutMs, () => this.#drop(link));
-    this.#callers.add(link);
+    this.#unidentified.add(link);
   }
 
   #link(connection: Connection): Link {
@@ -217,7 +217,7 @@ export class Connections {
       connection,
       decoder,
       peer: undefined,
-      greeting: Buffer.alloc(0),
+      handshake: Buffer.alloc(0),
       timer: undefined,
       ignored: false,
       full: false,
@@ -241,11 +241,11 @@ export class Connections {
       return;
     }
     if (link.ignored) return;
-    link.greeting = Buffer.concat([link.greeting, chunk]);
-    const message = decodeInitialMessage(link.greeting);
+    link.handshake = Buffer.concat([link.handshake, chunk]);
+    const message = decodeInitialMessage(link.handshake);
     if (message.kind === "incomplete") return;
     if (message.kind === "malformed") {
-      this.#options.host.log.warn("a caller on the election port is no member", {
+      this.#options.host.log.warn("Received an invalid initial message on the election port", {
         from: link.connection.remoteHost,
         why: message.why,
       });
@@ -258,10 +258,10 @@ export class Connections {
   #identified(link: Link, { id: given, address, bytes }: Extract<InitialMessage, { kind: "complete" }>): void {
     const { host, id: ownId, addressOf } = this.#options;
     const id = given ?? this.#nextAnonymousId--;
-    const rest = link.greeting.subarray(bytes);
-    link.greeting = Buffer.alloc(0);
+    const rest = link.handshake.subarray(bytes);
+    link.handshake = Buffer.alloc(0);
     if (id === ownId) {
-      host.log.warn("a caller on the election port has this member's own id: is myid the same on two machines?", {
+      host.log.warn("Election peer has this member's own id: check for a duplicate myid", {
         from: link.connection.remoteHost,
       });
       link.ignored = true;
@@ -269,7 +269,7 @@ export class Connections {
     }
     if (id < ownId) {
       this.#drop(link);
-      // Whoever dials has no connection, whatever this end believes.
+      // A peer dials only when it has no connection, so any link we hold for it is stale.
       const stale = this.#peers.get(id)?.link;
       if (stale !== undefined) this.#drop(stale);
     }
@@ -294,7 +294,7 @@ export class Connections {
   }
 
   #refuse(link: Link, peer: Peer, length: number | undefined): void {
-    this.#options.host.log.warn("a message on the election port has an impossible length", { peer: peer.id, length });
+    this.#options.host.log.warn("Received an election message with an invalid length", { peer: peer.id, length });
     this.#drop(link);
   }
 
@@ -303,7 +303,7 @@ export class Connections {
     peer.link = link;
     link.peer = peer;
     link.timer?.cancel();
-    this.#callers.delete(link);
+    this.#unidentified.delete(link);
     if (before !== undefined) this.#drop(before);
     if (peer.queued === undefined && peer.last !== undefined) link.full = !link.connection.write(peer.last);
     this.#flush(peer, link);
@@ -320,11 +320,11 @@ export class Connections {
     if (link.dropped) return;
     link.dropped = true;
     link.timer?.cancel();
-    this.#callers.delete(link);
+    this.#unidentified.delete(link);
     link.connection.destroy();
     const { peer } = link;
     if (peer?.link !== link) return;
     peer.link = undefined;
-    this.#forgetStranger(peer);
+    this.#forgetNonMember(peer);
   }
 }

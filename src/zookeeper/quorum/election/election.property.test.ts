@@ -8,8 +8,8 @@ import { beats, type PeerState, type Vote } from "./notification.ts";
 import { ensembleOf } from "./testing.ts";
 
 /*
- * Cores alone, with messages between them that are delayed, lost, repeated and overtaken. A member that has decided
- * gives up after a while where its leader has no quorum behind it, as the broadcast would make it.
+ * Election cores exchanging messages that are delayed, lost, duplicated and reordered. A member that has decided starts
+ * a new election after a while if its leader has no quorum of followers, as it would under Zab.
  */
 
 const GIVE_UP_MS = 3000;
@@ -30,14 +30,14 @@ class Ensemble {
   readonly elections: readonly Election[];
   readonly candidacies: readonly Candidacy[];
   readonly electorate: Electorate;
-  /** All LOOKING votes ever sent, by whom. */
+  /** All LOOKING votes ever sent, by sender. */
   readonly proposed: Proposed[] = [];
-  /** Leaders that decided by themselves, by the word of a quorum of looking members. */
+  /** Leaders that were elected by a quorum of LOOKING members. */
   decisions = 0;
   nowMs = 0;
   lossPerMille = 0;
   delayMsMax = 50;
-  /** Ids that hear and are heard. */
+  /** The ids of the members that can send and receive. */
   connected: ReadonlySet<number>;
   readonly #prng: Prng;
   readonly #events = new Heap<Event>((a, b) => a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order));
@@ -91,7 +91,7 @@ class Ensemble {
     return new Set(behind);
   }
 
-  /** A leader that leads and has a quorum behind it. */
+  /** A leader that is leading and has a quorum of followers. */
   established(): number[] {
     return [...this.electorate.voters].filter(
       (id) =>
@@ -138,7 +138,7 @@ class Ensemble {
   #decided(id: number, vote: Vote, byLooking: boolean): void {
     if (vote.leader === id && byLooking) {
       this.decisions++;
-      // A quorum has voted so in this round, and none of them had anything better.
+      // A quorum cast this vote in this round, and none of them had a better one.
       const voters = this.proposed.filter(
         (proposed) =>
           proposed.vote.round === vote.round &&
@@ -168,7 +168,7 @@ class Ensemble {
   }
 }
 
-test("of members that begin together and hear each other within 200 ms, all decide on the one with the best epoch and zxid", () => {
+test("members that start together and communicate within 200 ms all elect the one with the highest epoch and zxid", () => {
   for (let seed = 1; seed <= 300; seed++) {
     const prng = new Prng(seed);
     const ensemble = new Ensemble(prng.pick([1, 2, 3, 4, 5, 7]), prng);
@@ -185,7 +185,7 @@ test("of members that begin together and hear each other within 200 ms, all deci
   }
 });
 
-test("whatever is lost, delayed, repeated or cut off: none decides to lead but with the best of a quorum that voted so; a majority left in peace has one leader", () => {
+test("under message faults and partitions, a leader is the best of its quorum and a stable majority has one leader", () => {
   let decisions = 0;
   for (let seed = 1; seed <= 500; seed++) {
     const prng = new Prng(seed);
@@ -201,7 +201,7 @@ test("whatever is lost, delayed, repeated or cut off: none decides to lead but w
         prng.chance(1, 3) ? ids : prng.shuffle([...ids]).slice(0, prng.between(1, ids.length)),
       );
     }
-    // A majority, a little loss still, and long enough for those that have become patient.
+    // A connected majority with slight loss, for long enough to outlast the longest backoff.
     const majority = new Set(prng.shuffle([...ids]).slice(0, prng.between((ids.length >> 1) + 1, ids.length)));
     ensemble.connected = majority;
     ensemble.lossPerMille = prng.pick([0, 50]);

@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Ensemble } from "../../config/ensemble.ts";
 import { electorateOf } from "./electorate.ts";
 import { Election, type Candidacy } from "./election.ts";
-import { NOTHING, type PeerState, type Vote } from "./notification.ts";
+import { NO_VOTE, type PeerState, type Vote } from "./notification.ts";
 
 function ensembleOf(
   voting: readonly number[],
@@ -45,7 +45,7 @@ class Script {
     return this.lines();
   }
 
-  /** Time passes; the timer is looked at. */
+  /** Advances the clock and fires the timer. */
   pass(ms: number, delivered = true): string[] {
     this.now += ms;
     this.election.timer(this.now, delivered);
@@ -66,7 +66,7 @@ class Script {
 const voteFor = (leader: number, round = 1, zxid = 10, peerEpoch = 1): Vote => ({ leader, zxid, round, peerEpoch });
 
 describe("a round", () => {
-  test("begins with a vote for oneself, told to all voters, and ends 200 ms after a quorum agrees", () => {
+  test("starts by sending a self-vote to all voters, and ends 200 ms after a quorum agrees", () => {
     const member = new Script(3);
     expect(member.start()).toEqual(["1← looking 3/10 r1 e1", "2← looking 3/10 r1 e1", "timer 200"]);
     member.now = 50;
@@ -77,7 +77,7 @@ describe("a round", () => {
     expect(member.election.state).toBe("leading");
   });
 
-  test("takes over a better vote, by epoch, zxid, then id, and tells all; a worse one is only recorded", () => {
+  test("adopts and broadcasts a better vote (by epoch, zxid, then id), and only records a worse one", () => {
     const member = new Script(2);
     member.start();
     expect(member.hear(1, "looking", voteFor(1))).toEqual([]);
@@ -87,7 +87,7 @@ describe("a round", () => {
     expect(member.pass(200)).toEqual(["decided following 3/5 r1 e2", "no timer"]);
   });
 
-  test("that is higher is adopted: votes so far are forgotten, and the better of the newcomer's and one's own initial vote stands", () => {
+  test("that is higher clears the votes and proposes the better of the sender's vote and the initial vote", () => {
     const member = new Script(2, { electorate: electorateOf(ensembleOf([1, 2, 3, 4, 5])) });
     const toAll = (text: string): string[] => [1, 3, 4, 5].map((id) => `${id}← looking ${text}`);
     member.start();
@@ -97,7 +97,7 @@ describe("a round", () => {
     expect(member.election.round).toBe(7);
     expect(member.hear(3, "looking", voteFor(3, 8))).toEqual(toAll("3/10 r8 e1"));
     expect(member.hear(1, "looking", voteFor(3, 7))).toEqual(["1← looking 3/10 r8 e1"]);
-    // A vote between the initial one and the one of the round before.
+    // A vote between the initial vote and the previous round's.
     member.hear(4, "looking", voteFor(5, 8));
     expect(member.hear(1, "looking", voteFor(3, 9))).toEqual(toAll("3/10 r9 e1"));
     expect(member.pass(200).join()).not.toContain("decided");
@@ -105,7 +105,7 @@ describe("a round", () => {
     expect(member.pass(200)).toEqual(["decided following 3/10 r9 e1", "no timer"]);
   });
 
-  test("needs a quorum of votes that are equal: for one leader, with one zxid and epoch", () => {
+  test("needs a quorum of votes with the same leader, zxid and epoch", () => {
     const decides = (other: Vote): boolean => {
       const member = new Script(2);
       member.start({ lastZxid: 20, currentEpoch: 5 });
@@ -119,22 +119,22 @@ describe("a round", () => {
     expect(decides(voteFor(2, 0, 20, 5))).toBe(false);
   });
 
-  test("counts nothing that was heard before it began, though its number may come again", () => {
+  test("ignores votes received before it started, even if its number is reused", () => {
     const member = new Script(2, { electorate: electorateOf(ensembleOf([1, 2, 3, 4, 5])) });
     member.start();
     member.hear(1, "looking", voteFor(3, 5));
-    // An established ensemble of a lower round is joined, and soon lost.
+    // The member joins an established ensemble of a lower round, and soon loses it.
     for (const id of [4, 5]) member.hear(id, "following", voteFor(3, 4));
     expect(member.hear(3, "leading", voteFor(3, 4)).join()).toContain("decided following 3/10 r4");
     member.start();
     expect(member.election.round).toBe(5);
     member.hear(3, "looking", voteFor(3, 5));
     expect(member.pass(200).join()).not.toContain("decided");
-    // Nor does the word of the leader that was lost count any more.
+    // The lost leader's LEADING notification no longer counts either.
     for (const id of [4, 5, 1]) expect(member.hear(id, "following", voteFor(3, 4)).join()).not.toContain("decided");
   });
 
-  test("that is lower is not counted, and its sender told of the vote here", () => {
+  test("that is lower is ignored, and its sender gets the current vote", () => {
     const member = new Script(2);
     member.start();
     member.hear(1, "looking", voteFor(1, 4));
@@ -143,24 +143,24 @@ describe("a round", () => {
     expect(member.pass(200)).toEqual(["1← looking 2/10 r4 e1", "3← looking 2/10 r4 e1", "timer 600"]);
   });
 
-  test("does not end while something comes: worse messages prolong the wait, a better one undoes it", () => {
+  test("is extended by worse votes while finalizing, and reopened by a better one", () => {
     const member = new Script(2);
     member.start();
     member.hear(1, "looking", voteFor(2));
     member.now = 150;
     expect(member.hear(1, "looking", voteFor(1))).toEqual(["timer 350"]);
-    // Even a higher round is thrown away here, unless its vote is better.
+    // Even a higher round is discarded here, unless its vote is better.
     expect(member.hear(1, "looking", voteFor(1, 9))).toEqual([]);
     expect(member.election.round).toBe(1);
     expect(member.hear(3, "looking", voteFor(3))).toEqual(["1← looking 3/10 r1 e1", "3← looking 3/10 r1 e1"]);
     member.now = 349;
-    // A better vote of a lower round ends the wait, but is not taken: only the next notification looks at the quorum again.
+    // A better vote of a lower round stops finalizing but is not adopted. The next notification rechecks the quorum.
     expect(member.hear(1, "looking", voteFor(3, 0, 99))).toEqual(["1← looking 3/10 r1 e1", "timer 549"]);
     expect(member.pass(200)).toEqual(["1← looking 3/10 r1 e1", "3← looking 3/10 r1 e1", "timer 749"]);
     expect(member.pass(200)).toEqual(["decided following 3/10 r1 e1", "no timer"]);
   });
 
-  test("ends at once where every voter has voted so: of three, and of a lone one", () => {
+  test("ends immediately on a unanimous vote, with three voters or one", () => {
     const member = new Script(3);
     member.start();
     member.hear(1, "looking", voteFor(3));
@@ -169,7 +169,7 @@ describe("a round", () => {
     expect(lone.start()).toEqual(["decided leading 1/10 r1 e1"]);
   });
 
-  test("waits where a voter has voted otherwise, though the others are a quorum", () => {
+  test("waits for a better vote if one voter disagrees with the quorum", () => {
     const member = new Script(3);
     member.start();
     member.hear(2, "looking", voteFor(2));
@@ -178,7 +178,7 @@ describe("a round", () => {
   });
 });
 
-test("silence is answered by telling all again, or by connecting where nothing was delivered, after 200 ms doubling to 60 s", () => {
+test("on timeout resends, or reconnects if nothing was delivered, backing off from 200 ms to 60 s", () => {
   const member = new Script(1);
   member.start();
   let at = 200;
@@ -192,25 +192,25 @@ test("silence is answered by telling all again, or by connecting where nothing w
       `timer ${at}`,
     ]);
   }
-  // A message begins the silence anew, and does not shorten it.
+  // A message restarts the timeout without shortening it.
   member.now += 5;
   expect(member.hear(2, "observing", voteFor(3))).toEqual([`timer ${at + 5}`]);
   expect(member.start().at(-1)).toBe(`timer ${member.now + 200}`);
 });
 
-describe("who is done", () => {
-  test("answers a looking voter with the outcome, its own state and the elected round, and nobody else", () => {
+describe("a member that has decided", () => {
+  test("responds only to looking voters, with the result, its own state and the elected round", () => {
     const member = new Script(3);
     member.start();
     member.hear(1, "looking", voteFor(3));
     member.pass(200);
     expect(member.hear(2, "looking", voteFor(2, 12))).toEqual(["2← leading 3/10 r1 e1"]);
     expect(member.hear(2, "following", voteFor(3))).toEqual([]);
-    expect(member.hear(9, "looking", voteFor(NOTHING, 5))).toEqual(["9← leading 3/10 r1 e1"]);
+    expect(member.hear(9, "looking", voteFor(NO_VOTE, 5))).toEqual(["9← leading 3/10 r1 e1"]);
     expect(member.hear(9, "observing", voteFor(3))).toEqual([]);
   });
 
-  test("votes for the epoch that the leader began, once in sync with it, with zxid and round as elected", () => {
+  test("reports the leader's new epoch once synced, keeping the elected zxid and round", () => {
     const member = new Script(3);
     member.start();
     member.hear(1, "looking", voteFor(3));
@@ -220,7 +220,7 @@ describe("who is done", () => {
     expect(member.election.vote).toEqual(voteFor(3, 1, 10, 2));
   });
 
-  test("begins the next round one further, with what it has then", () => {
+  test("starts the next election in the next round, with its current zxid and epoch", () => {
     const member = new Script(3);
     member.start();
     member.hear(1, "looking", voteFor(3));
@@ -234,7 +234,7 @@ describe("who is done", () => {
 });
 
 describe("an ensemble that has a leader is joined", () => {
-  test("on a quorum of equal votes, but only once the leader itself says that it leads; its round is adopted", () => {
+  test("on a quorum of equal votes, once the leader itself reports LEADING, adopting its round", () => {
     const member = new Script(1);
     member.start();
     const established = voteFor(3, 6, 10, 2);
@@ -244,7 +244,7 @@ describe("an ensemble that has a leader is joined", () => {
     expect(member.election.round).toBe(6);
   });
 
-  test("not on the word of the followers of a leader that has died", () => {
+  test("not on the votes of a dead leader's followers", () => {
     const member = new Script(1, { electorate: electorateOf(ensembleOf([1, 2, 3, 4, 5])) });
     member.start();
     for (const follower of [2, 3, 4])
@@ -252,7 +252,7 @@ describe("an ensemble that has a leader is joined", () => {
     expect(member.election.state).toBe("looking");
   });
 
-  test("though zxid and round of the votes differ, but not their epochs, unless one is of a version without them", () => {
+  test("even if zxids and rounds differ; epochs must match unless a notification predates them", () => {
     const join = (follower: Vote, version = 2): boolean => {
       const member = new Script(1);
       member.start();
@@ -269,18 +269,18 @@ describe("an ensemble that has a leader is joined", () => {
     expect(join(voteFor(2, 6, 10, 2))).toBe(false);
   });
 
-  test("in the same round together with votes of those who still look", () => {
+  test("in the same round, counting the votes of members that are still looking", () => {
     const five = electorateOf(ensembleOf([1, 2, 3, 4, 5]));
     const member = new Script(1, { electorate: five });
     member.start();
     member.hear(2, "looking", voteFor(5));
     member.hear(4, "following", voteFor(5));
-    // The leader's word is looked for among what came before this message.
+    // The leader's LEADING notification must have arrived before this message.
     expect(member.hear(5, "leading", voteFor(5)).join()).not.toContain("decided");
     expect(member.hear(5, "leading", voteFor(5))).toEqual(["decided following 5/10 r1 e1", "no timer"]);
   });
 
-  test("by the leader that everybody names, though it remembers nothing of it, only in that round", () => {
+  test("by the elected leader itself after it lost its state, but only in the same round", () => {
     const member = new Script(3);
     member.start();
     member.hear(1, "following", voteFor(3, 2));
@@ -290,11 +290,11 @@ describe("an ensemble that has a leader is joined", () => {
   });
 });
 
-describe("who counts", () => {
-  test("is a voter that votes for a voter; a looking non-voter is answered with the current vote and the round", () => {
+describe("the electorate", () => {
+  test("counts only voters voting for voters; a looking non-voter gets the current vote and round", () => {
     const member = new Script(1, { electorate: electorateOf(ensembleOf([1, 2, 3], { observers: [4] })) });
     member.start();
-    expect(member.hear(4, "looking", { leader: NOTHING, zxid: NOTHING, round: 3, peerEpoch: NOTHING })).toEqual([
+    expect(member.hear(4, "looking", { leader: NO_VOTE, zxid: NO_VOTE, round: 3, peerEpoch: NO_VOTE })).toEqual([
       "4← looking 1/10 r1 e1",
     ]);
     expect(member.hear(3, "looking", voteFor(4))).toEqual([]);
@@ -303,19 +303,19 @@ describe("who counts", () => {
     expect(member.pass(200)[0]).toBe("2← looking 1/10 r1 e1");
   });
 
-  test("does not include an observer, which votes for nothing and follows whom the voters elect", () => {
+  test("excludes observers, which cast no vote and follow the elected leader", () => {
     const observer = new Script(4, {
       role: "observer",
       electorate: electorateOf(ensembleOf([1, 2, 3], { observers: [4] })),
     });
     expect(observer.start()).toEqual(
-      [1, 2, 3].map((id) => `${id}← looking ${NOTHING}/${NOTHING} r1 e${NOTHING}`).concat("timer 200"),
+      [1, 2, 3].map((id) => `${id}← looking ${NO_VOTE}/${NO_VOTE} r1 e${NO_VOTE}`).concat("timer 200"),
     );
     observer.hear(2, "following", voteFor(3, 5));
     expect(observer.hear(3, "leading", voteFor(3, 5))).toEqual(["decided observing 3/10 r5 e1", "no timer"]);
   });
 
-  test("is asked of both configurations while a next one is under way", () => {
+  test("needs a quorum of both configurations during a reconfiguration", () => {
     const member = new Script(1, {
       electorate: electorateOf(ensembleOf([1, 2, 3]), ensembleOf([3, 4, 5], { version: 9 })),
     });
@@ -327,7 +327,7 @@ describe("who counts", () => {
     expect(member.pass(200).join()).toContain("decided following 5/10");
   });
 
-  test("with groups, a voter without weight does not win", () => {
+  test("never elects a voter with weight 0 in a hierarchical quorum", () => {
     const groups = { members: new Map([[1, [1, 2, 3]]]), weights: new Map([[3, 0]]) };
     const member = new Script(2, { electorate: electorateOf(ensembleOf([1, 2, 3], { groups })) });
     member.start();
@@ -336,7 +336,7 @@ describe("who counts", () => {
     expect(member.pass(200)).toEqual(["decided leading 2/10 r1 e1", "no timer"]);
   });
 
-  test("another configuration counts from the next start on", () => {
+  test("uses a new configuration from the next start", () => {
     const member = new Script(1);
     member.start();
     member.election.reconfigure(electorateOf(ensembleOf([1, 2])));
@@ -344,9 +344,9 @@ describe("who counts", () => {
   });
 });
 
-test("nothing is heard before the first start", () => {
+test("notifications before the first start are ignored", () => {
   const member = new Script(1);
   expect(member.hear(2, "looking", voteFor(2))).toEqual([]);
   expect(member.pass(1000)).toEqual([]);
-  expect(() => member.election.synced(1)).toThrow("only a member that has a leader");
+  expect(() => member.election.synced(1)).toThrow("cannot be synced while it is looking");
 });

@@ -1,23 +1,24 @@
 import { assert, assertNever, must } from "../../../lib/assert.ts";
 import type { Electorate } from "./electorate.ts";
-import { beats, NOTHING, type Notification, type PeerState, type Vote } from "./notification.ts";
+import { beats, NO_VOTE, type Notification, type PeerState, type Vote } from "./notification.ts";
 
 /**
- * Fast leader election, as FastLeaderElection.lookForLeader of 3.5.9 has it: a member votes for itself, takes over
- * whatever beats its vote, tells every voter of each change, and is done once a quorum has voted as it does and
- * nothing better came for 200 ms, or every voter has voted so; or once a quorum that is done already names one leader who says so itself.
+ * Fast leader election, following FastLeaderElection.lookForLeader in 3.5.9. A member votes for itself, adopts any vote
+ * that beats its own, and notifies every voter of each change. It decides when a quorum shares its vote and no better
+ * vote arrives for 200 ms, when all voters share its vote, or when a quorum that has already decided names one leader
+ * and that leader confirms it is leading.
  *
- * What it decides is no promise: two members may decide on different leaders. That the leader gets a quorum of
- * followers behind it, and that of any two quorums one member knows the newest epoch, is the broadcast's business.
+ * The result is not a guarantee: two members may decide on different leaders. Zab ensures that a leader has a quorum of
+ * followers, and that any two quorums share a member that knows the newest epoch.
  *
- * Two deviations. A non-voter's message is answered only where it is looking: 3.5.9 answers all, so that an observer
- * that is not looking and a voter that is can answer each other without end. And where all voters agree nobody is left
- * to bring a better vote: 3.5.9 waits for one all the same.
+ * There are two deviations from 3.5.9. First, a non-voter gets a response only if it is LOOKING. 3.5.9 always responds,
+ * so an observer that is not looking and a voter that is can exchange notifications forever. Second, a unanimous vote
+ * is decided at once, since nobody is left to send a better one. 3.5.9 still waits.
  */
 
-/** Silence for so long ends the wait for a better vote. */
+/** How long to wait for a better vote once a quorum agrees. */
 export const FINALIZE_MS = 200;
-/** The silence after which a notification is sent again doubles from FINALIZE_MS to this. */
+/** The timeout for resending notifications doubles from FINALIZE_MS up to this. */
 export const NOTIFICATION_TIMEOUT_MAX_MS = 60_000;
 
 export type DecidedState = Exclude<PeerState, "looking">;
@@ -25,25 +26,25 @@ export type DecidedState = Exclude<PeerState, "looking">;
 export type ElectionEffect =
   | { readonly kind: "send"; readonly to: number; readonly state: PeerState; readonly vote: Vote }
   | { readonly kind: "decided"; readonly state: DecidedState; readonly vote: Vote }
-  /** Nothing was delivered to anybody: try to connect to those that messages wait for. */
+  /** No notification was delivered: reconnect to the peers that have queued messages. */
   | { readonly kind: "reconnect" }
-  /** Replaces the timer; undefined: none any more. */
+  /** Replaces the timer; undefined cancels it. */
   | { readonly kind: "timer"; readonly atMs: number | undefined };
 
-/** What a member has when it begins to look: the last logged zxid, and the content of its currentEpoch file. */
+/** A member's state when it starts an election: its last logged zxid and the content of its currentEpoch file. */
 export interface Candidacy {
   readonly lastZxid: number;
   readonly currentEpoch: number;
 }
 
-/** Of a member that says that it follows or leads. */
-interface Settled {
+/** The vote of a member that is already FOLLOWING or LEADING. */
+interface OutOfElectionVote {
   readonly vote: Vote;
   readonly version: number;
   readonly leading: boolean;
 }
 
-/** Times are in milliseconds of one monotonic clock. Each input clears `effects` and fills it anew. */
+/** Times are monotonic clock times in ms. Each input clears and refills `effects`. */
 export class Election {
   readonly effects: ElectionEffect[] = [];
   readonly #id: number;
@@ -51,20 +52,20 @@ export class Election {
   #electorate: Electorate;
   #state: PeerState = "looking";
   #round = 0;
-  /** The outcome of the last election; until the first, a vote for itself. Undefined before the first start. */
+  /** The result of the last election, or a vote for itself before the first result. Undefined before `start`. */
   #current: Vote | undefined;
-  #initial: Vote = { leader: NOTHING, zxid: NOTHING, round: 0, peerEpoch: NOTHING };
+  #initial: Vote = { leader: NO_VOTE, zxid: NO_VOTE, round: 0, peerEpoch: NO_VOTE };
   #proposal: Vote = this.#initial;
   /** The votes of this round. */
   readonly #received = new Map<number, Vote>();
-  /** What those who follow or lead have said since this member began to look, in whatever round. */
-  readonly #settled = new Map<number, Settled>();
+  /** Votes of any round received from FOLLOWING or LEADING members since this election started. */
+  readonly #outOfElection = new Map<number, OutOfElectionVote>();
   readonly #agreeing = new Set<number>();
   #timeoutMs = FINALIZE_MS;
   #finalizing = false;
   #deadlineMs: number | undefined;
   #timerMs: number | undefined;
-  #votedAnew = false;
+  #selfVotePending = false;
 
   constructor(options: {
     readonly id: number;
@@ -97,13 +98,13 @@ export class Election {
     this.#round++;
     const votes = this.#role === "participant";
     this.#initial = {
-      leader: this.#electorate.voters.has(this.#id) ? this.#id : NOTHING,
-      zxid: votes ? lastZxid : NOTHING,
+      leader: this.#electorate.voters.has(this.#id) ? this.#id : NO_VOTE,
+      zxid: votes ? lastZxid : NO_VOTE,
       round: this.#round,
-      peerEpoch: votes ? currentEpoch : NOTHING,
+      peerEpoch: votes ? currentEpoch : NO_VOTE,
     };
     this.#received.clear();
-    this.#settled.clear();
+    this.#outOfElection.clear();
     this.#timeoutMs = FINALIZE_MS;
     this.#finalizing = false;
     this.#deadlineMs = now + this.#timeoutMs;
@@ -111,23 +112,23 @@ export class Election {
     this.#finish(now);
   }
 
-  /** A notification has come from another member. Before the first start nothing is heard. */
+  /** Handles a notification from another member. Notifications before the first `start` are ignored. */
   receive(now: number, from: number, notification: Notification): void {
     this.effects.length = 0;
     if (this.#current === undefined) return;
-    const asked = notification.state === "looking";
+    const senderLooking = notification.state === "looking";
     if (!this.#electorate.voters.has(from)) {
-      if (asked) this.#send(from, { ...this.#current, round: this.#round });
+      if (senderLooking) this.#send(from, { ...this.#current, round: this.#round });
     } else if (this.#state !== "looking") {
-      if (asked) this.#send(from, this.#current);
+      if (senderLooking) this.#send(from, this.#current);
     } else {
-      if (asked && notification.vote.round < this.#round) this.#send(from, this.#proposal);
-      this.#take(now, from, notification);
+      if (senderLooking && notification.vote.round < this.#round) this.#send(from, this.#proposal);
+      this.#handle(now, from, notification);
       this.#finish(now);
     }
   }
 
-  /** The timer has fired, or may have. `delivered`: some peer has taken all that was sent to it. */
+  /** Handles the timer, which may fire early. `delivered` is true if at least one peer's queue has been fully sent. */
   timer(now: number, delivered: boolean): void {
     this.effects.length = 0;
     if (this.#deadlineMs === undefined) return;
@@ -145,20 +146,20 @@ export class Election {
   }
 
   /**
-   * Leader and follower agree on `epoch`, which the leader has begun: from here on the stored vote names it, so that
-   * members that come later find a quorum of equal votes. Source: QuorumPeer.updateElectionVote.
+   * Records the new `epoch` that leader and follower have agreed on in the stored vote, so that members that join later
+   * find a quorum of equal votes. Source: QuorumPeer.updateElectionVote.
    */
   synced(epoch: number): void {
-    assert(this.#state !== "looking", "only a member that has a leader is in sync with it");
+    assert(this.#state !== "looking", "a member cannot be synced while it is looking for a leader");
     this.#current = { ...must(this.#current, "vote"), peerEpoch: epoch };
   }
 
-  /** Another configuration counts from here on. A round under way wants a new `start`. */
+  /** Switches to a new configuration. If a round is in progress, the caller must call `start` again. */
   reconfigure(electorate: Electorate): void {
     this.#electorate = electorate;
   }
 
-  #take(now: number, from: number, notification: Notification): void {
+  #handle(now: number, from: number, notification: Notification): void {
     const { vote, state } = notification;
     if (this.#finalizing) {
       if (!this.#beats(vote, this.#proposal)) {
@@ -173,11 +174,11 @@ export class Election {
     if (!this.#electorate.voters.has(vote.leader)) return;
     switch (state) {
       case "looking":
-        this.#takeVote(now, from, vote);
+        this.#handleVote(now, from, vote);
         return;
       case "following":
       case "leading":
-        this.#takeSettled(from, { vote, version: notification.version, leading: state === "leading" });
+        this.#handleOutOfElection(from, { vote, version: notification.version, leading: state === "leading" });
         return;
       case "observing":
         return;
@@ -186,7 +187,7 @@ export class Election {
     }
   }
 
-  #takeVote(now: number, from: number, vote: Vote): void {
+  #handleVote(now: number, from: number, vote: Vote): void {
     if (vote.round < this.#round) return;
     if (vote.round > this.#round) {
       this.#round = vote.round;
@@ -207,24 +208,24 @@ export class Election {
       this.#decide(this.#proposal);
   }
 
-  #takeSettled(from: number, settled: Settled): void {
-    const { vote } = settled;
+  #handleOutOfElection(from: number, reported: OutOfElectionVote): void {
+    const { vote } = reported;
     if (vote.round === this.#round) {
       this.#received.set(from, vote);
-      if (this.#isQuorumFor(vote) && this.#isLed(vote)) {
+      if (this.#isQuorumFor(vote) && this.#checkLeader(vote)) {
         this.#decide(vote);
         return;
       }
     }
-    this.#settled.set(from, settled);
-    if (!this.#isQuorumBehind(settled) || !this.#isLed(vote)) return;
+    this.#outOfElection.set(from, reported);
+    if (!this.#isOutOfElectionQuorumFor(reported) || !this.#checkLeader(vote)) return;
     this.#round = vote.round;
     this.#decide(vote);
   }
 
-  /** A leader that everybody names may have died: it must have said itself that it leads. */
-  #isLed({ leader, round }: Vote): boolean {
-    return leader === this.#id ? round === this.#round : this.#settled.get(leader)?.leading === true;
+  /** A leader that everyone votes for may have died, so it must have reported LEADING itself. Source: checkLeader. */
+  #checkLeader({ leader, round }: Vote): boolean {
+    return leader === this.#id ? round === this.#round : this.#outOfElection.get(leader)?.leading === true;
   }
 
   #isQuorumFor(vote: Vote): boolean {
@@ -235,10 +236,10 @@ export class Election {
     return this.#electorate.isQuorum(this.#agreeing);
   }
 
-  /** Votes of those who are done differ in zxid and round for good reasons, and those of version 0 in the epoch too. */
-  #isQuorumBehind({ vote, version }: Settled): boolean {
+  /** Out-of-election votes can legitimately differ in zxid and round, and version 0 notifications in the epoch too. */
+  #isOutOfElectionQuorumFor({ vote, version }: OutOfElectionVote): boolean {
     this.#agreeing.clear();
-    for (const [id, other] of this.#settled) {
+    for (const [id, other] of this.#outOfElection) {
       if (
         other.vote.leader === vote.leader &&
         (other.version > 0 !== version > 0 || other.vote.peerEpoch === vote.peerEpoch)
@@ -252,11 +253,11 @@ export class Election {
     return this.#electorate.mayLead(vote.leader) && beats(vote, other);
   }
 
-  /** Votes so, and tells every voter; itself once the present input has been handled. */
+  /** Adopts the vote and notifies all other voters. This member's own vote is counted after the current input. */
   #propose(vote: Vote): void {
     this.#proposal = vote;
     for (const id of this.#electorate.voters) if (id !== this.#id) this.#send(id, vote);
-    this.#votedAnew = this.#electorate.voters.has(this.#id);
+    this.#selfVotePending = this.#electorate.voters.has(this.#id);
   }
 
   #send(to: number, vote: Vote): void {
@@ -272,10 +273,10 @@ export class Election {
   }
 
   #finish(now: number): void {
-    if (this.#votedAnew) {
-      this.#votedAnew = false;
+    if (this.#selfVotePending) {
+      this.#selfVotePending = false;
       if (this.#state === "looking")
-        this.#take(now, this.#id, { state: "looking", vote: this.#proposal, version: 2, config: undefined });
+        this.#handle(now, this.#id, { state: "looking", vote: this.#proposal, version: 2, config: undefined });
     }
     if (this.#deadlineMs === this.#timerMs) return;
     this.#timerMs = this.#deadlineMs;

@@ -37,11 +37,11 @@ interface Stage {
   readonly world: World;
   readonly nodes: readonly SimNode[];
   readonly begin: (id: number, ensemble: Ensemble, onNewerConfig?: (text: string) => void) => Promise<Elector>;
-  /** Speaks as member `id`, which is larger than the one that is called. */
-  readonly speakAs: (id: number, to: number) => Promise<Voice>;
+  /** Impersonates member `id`, which must be larger than the id of the member it dials. */
+  readonly speakAs: (id: number, to: number) => Promise<FakePeer>;
 }
 
-class Voice {
+class FakePeer {
   readonly heard: Notification[] = [];
   readonly #connection: Connection;
 
@@ -86,14 +86,14 @@ function play(act: (stage: Stage) => Promise<void>): Promise<void> {
         world.settle(
           nodeOf(id)
             .host.net.connect({ host: `n${to}`, port: 3888, timeoutMs: 1000 })
-            .then((connection) => new Voice(connection, id)),
+            .then((connection) => new FakePeer(connection, id)),
         ),
     });
   });
 }
 
 describe("elect", () => {
-  test("of three that begin together takes little more than the 200 ms of silence, and all agree", () =>
+  test("with three members starting together agrees in little more than the 200 ms finalize wait", () =>
     play(async ({ world, begin }) => {
       const ensemble = ensembleOf(3);
       const electors = [await begin(1, ensemble), await begin(2, ensemble), await begin(3, ensemble)];
@@ -111,7 +111,7 @@ describe("elect", () => {
       expect(electors.map(({ state }) => state)).toEqual(["following", "leading", "following"]);
     }));
 
-  test("goes on without those that are not there, and a late one joins without moving anybody", () =>
+  test("succeeds without absent members, and a late member joins without a new election", () =>
     play(async ({ world, begin }) => {
       const ensemble = ensembleOf(3);
       const [one, two] = [await begin(1, ensemble), await begin(2, ensemble)];
@@ -128,7 +128,7 @@ describe("elect", () => {
       expect(two.state).toBe("leading");
     }));
 
-  test("is given up on close, also where it begins after it; nothing stays open", () =>
+  test("is canceled by close, even if called afterwards, and leaves nothing open", () =>
     play(async ({ world, nodes, begin }) => {
       const elector = await begin(1, ensembleOf(3));
       const outcome = elector.elect(own).catch((error: unknown) => error);
@@ -140,7 +140,7 @@ describe("elect", () => {
       expect(nodes[0]!.resources).toMatchObject({ connections: 0, listeners: 0 });
     }));
 
-  test("is held once at a time, by members of the ensemble", () =>
+  test("rejects concurrent elections and non-members", () =>
     play(async ({ nodes, begin }) => {
       const elector = await begin(1, ensembleOf(3));
       const first = elector.elect(own);
@@ -152,7 +152,7 @@ describe("elect", () => {
 });
 
 describe("over the wire", () => {
-  test("a notification carries the configuration, an answer the elected round; garbage is passed over", () =>
+  test("a notification carries the config, a response carries the elected round, and garbage is ignored", () =>
     play(async ({ world, begin, speakAs }) => {
       const ensemble = ensembleOf(3);
       const elector = await begin(1, ensemble);
@@ -173,7 +173,7 @@ describe("over the wire", () => {
       expect(three.heard.at(-1)).toEqual({ state: "following", vote: { ...vote, peerEpoch: 2 }, version: 2, config });
     }));
 
-  test("a newer configuration is reported while looking only, and counts once it is handed in", () =>
+  test("a newer config is reported only while looking, and applies after reconfigure", () =>
     play(async ({ world, begin, speakAs }) => {
       const texts: string[] = [];
       const newer: Ensemble = { ...ensembleOf(4), version: 0x100000005 };
@@ -198,7 +198,7 @@ describe("over the wire", () => {
       expect(texts.length).toBe(1);
     }));
 
-  test("members that could not be reached are tried again in time, and told of the vote", () =>
+  test("unreachable members are retried and sent the vote", () =>
     play(async ({ world, nodes, begin }) => {
       const elector = await begin(2, ensembleOf(3));
       const electing = elector.elect(own).catch(() => undefined);
@@ -220,7 +220,7 @@ describe("over the wire", () => {
       await electing;
     }));
 
-  test("what arrived while the process stood still is heard before silence is concluded from", () =>
+  test("input received during a process pause is handled before the timeout", () =>
     play(async ({ world, nodes, begin, speakAs }) => {
       const elector = await begin(1, ensembleOf(3));
       const electing = elector.elect(own);

@@ -13,20 +13,20 @@ export interface ElectorOptions {
   /** A member of `ensemble`. */
   readonly id: number;
   readonly ensemble: Ensemble;
-  /** The key quorumListenOnAllIPs. */
+  /** The config key quorumListenOnAllIPs. */
   readonly listenOnAllAddresses: boolean;
-  /** The key cnxTimeout. */
+  /** The config key cnxTimeout. */
   readonly connectTimeoutMs: number;
   /** tickTime × syncLimit. */
   readonly handshakeTimeoutMs: number;
-  /** The key electionPortBindRetry. */
+  /** The config key electionPortBindRetry. */
   readonly bindTries: number;
-  /** While looking, a peer has shown a configuration with a greater version than this member's, as `readEnsemble` parses it. */
+  /** Called during an election when a peer sends a config with a higher version, as text for `readEnsemble`. */
   readonly onNewerConfig?: (text: string) => void;
 }
 
 export interface Elected {
-  /** What this member is from now on. */
+  /** This member's new state. */
   readonly state: DecidedState;
   readonly vote: Vote;
 }
@@ -38,8 +38,8 @@ interface Looking {
 }
 
 /**
- * A member's part in elections, for as long as it lives: `elect` takes part in one, and between them whoever looks
- * is told of the last outcome. Source: server/quorum/FastLeaderElection.java.
+ * Drives leader election for the lifetime of a member. `elect` runs one election; between elections, LOOKING peers are
+ * sent the last result. Source: server/quorum/FastLeaderElection.java.
  */
 export class Elector {
   readonly #options: ElectorOptions;
@@ -88,22 +88,22 @@ export class Elector {
     return this.#election.round;
   }
 
-  /** Members that there is an election connection to. */
+  /** The ids of the members with an open election connection. */
   get connected(): readonly number[] {
     return this.#connections.connected;
   }
 
-  /** What the last election came to; its peer epoch follows `synced`. */
+  /** The result of the last election. `synced` updates its peer epoch. */
   get vote(): Vote | undefined {
     return this.#election.vote;
   }
 
-  /** Opens the election port. Rejects with EADDRINUSE, EADDRNOTAVAIL, … after as many tries as the options say. */
+  /** Binds the election port. Rejects with EADDRINUSE, EADDRNOTAVAIL, … after `bindTries` failed attempts. */
   listen(): Promise<void> {
     return this.#connections.listen();
   }
 
-  /** Looks for a leader, however long that takes. Rejects with ECANCELED on close. */
+  /** Runs an election, with no timeout. Rejects with ECANCELED on close. */
   elect(candidacy: Candidacy): Promise<Elected> {
     assert(this.#looking === undefined, "one election at a time");
     if (this.#closed) return Promise.reject(closedError());
@@ -113,12 +113,12 @@ export class Elector {
     });
   }
 
-  /** This member and its leader are in sync, in the epoch that the leader began. */
+  /** Records that this member and its leader have synced in the leader's new epoch. */
   synced(epoch: number): void {
     this.#election.synced(epoch);
   }
 
-  /** Another configuration was committed, or seen (`next`). A member that looks begins a new round. */
+  /** Sets the committed config and any proposed one (`next`). An election in progress starts a new round. */
   reconfigure(ensemble: Ensemble, next?: Ensemble): void {
     this.#ensemble = ensemble;
     this.#addresses = new Map([...(next === undefined ? [] : addressesOf(next)), ...addressesOf(ensemble)]);
@@ -137,7 +137,7 @@ export class Elector {
 
   #begin(candidacy: Candidacy): void {
     this.#election.start(this.#options.host.clock.monotonicMs(), candidacy);
-    this.#options.host.log.info("looking for a leader", { round: this.#election.round, ...candidacy });
+    this.#options.host.log.info("Starting leader election", { round: this.#election.round, ...candidacy });
     this.#perform();
   }
 
@@ -145,11 +145,11 @@ export class Elector {
     const { host, onNewerConfig } = this.#options;
     const notification = decodeNotification(message);
     if (notification === undefined) {
-      host.log.warn("a malformed notification is ignored", { from, bytes: message.length });
+      host.log.warn("Ignoring malformed election notification", { from, bytes: message.length });
       return;
     }
     const { state, vote, config } = notification;
-    host.log.debug("notification", { from, state, ...vote });
+    host.log.debug("Received election notification", { from, state, ...vote });
     if (config !== undefined && this.#looking !== undefined && versionOf(config) > this.#ensemble.version)
       onNewerConfig?.(config);
     this.#election.receive(host.clock.monotonicMs(), from, notification);
@@ -166,7 +166,7 @@ export class Elector {
         this.#alarm.set(effect.atMs);
       } else {
         const { state, vote } = effect;
-        this.#options.host.log.info("a leader is elected", { state, ...vote });
+        this.#options.host.log.info("Leader elected", { state, ...vote });
         this.#looking?.resolve({ state, vote });
         this.#looking = undefined;
       }
@@ -178,12 +178,12 @@ function addressesOf({ members }: Ensemble): Map<number, Address> {
   return new Map(members.map(({ id, host, electionPort }) => [id, { host, port: electionPort }]));
 }
 
-/** -1 where the text does not say. */
+/** Returns -1 if the config has no version. */
 function versionOf(config: string): number {
   const match = /(?:^|\n)version=([0-9a-fA-F]{1,16})\s*$/.exec(config);
   return match === null ? -1 : Number.parseInt(match[1] ?? "", 16);
 }
 
 function closedError(): OperationalError {
-  return new OperationalError("ECANCELED", "the election was given up because this member closes");
+  return new OperationalError("ECANCELED", "the election was canceled because this member is shutting down");
 }

@@ -5,7 +5,7 @@ import {
   decodeNotification,
   encodeInitialMessage,
   encodeNotification,
-  NOTHING,
+  NO_VOTE,
   type Vote,
 } from "./notification.ts";
 
@@ -22,16 +22,16 @@ const head = hex(`
 const config = "server.1=h:2:3:participant\nversion=0";
 
 describe("a notification", () => {
-  test("is its layout, byte for byte, behind its length", () => {
+  test("matches the wire layout, with a length prefix", () => {
     expect(encodeNotification("leading", vote, Buffer.from("abc"))).toEqual(
       Buffer.concat([hex("0000002f"), head, hex("00000003 616263")]),
     );
   });
 
-  test("of an observer names Long.MIN_VALUE three times and is read back so", () => {
+  test("from an observer round-trips Long.MIN_VALUE in three fields", () => {
     const frame = encodeNotification(
       "looking",
-      { leader: NOTHING, zxid: NOTHING, round: 1, peerEpoch: NOTHING },
+      { leader: NO_VOTE, zxid: NO_VOTE, round: 1, peerEpoch: NO_VOTE },
       Buffer.from(config),
     );
     expect(frame.subarray(4, 44)).toEqual(
@@ -39,15 +39,15 @@ describe("a notification", () => {
     );
     expect(decodeNotification(frame.subarray(4))).toEqual({
       state: "looking",
-      vote: { leader: NOTHING, zxid: NOTHING, round: 1, peerEpoch: NOTHING },
+      vote: { leader: NO_VOTE, zxid: NO_VOTE, round: 1, peerEpoch: NO_VOTE },
       version: 2,
       config,
     });
   });
 
-  test("is read in every length of history", () => {
+  test("is decoded in every historical format", () => {
     expect(decodeNotification(head.subarray(0, 28))).toEqual({ state: "leading", vote, version: 0, config: undefined });
-    // 40 bytes: the version that they end with is not looked at.
+    // 40 bytes: the trailing version is ignored.
     expect(decodeNotification(head)).toEqual({ state: "leading", vote, version: 0, config: undefined });
     const one = Buffer.concat([head, hex("00")]);
     one.writeInt32BE(1, 36);
@@ -76,7 +76,7 @@ describe("a notification", () => {
     }
   });
 
-  test("is refused where it is cut, has an unknown state, an unsafe number or a length that does not fit", () => {
+  test("is rejected if it is truncated or has an unknown state, an unsafe integer or an invalid length", () => {
     const whole = encodeNotification("following", vote, Buffer.from(config)).subarray(4);
     for (let length = 0; length < whole.length; length++) {
       if (length !== 28 && length !== 40)
@@ -105,18 +105,18 @@ test("votes are ordered by peer epoch, then zxid, then id; equal ones do not bea
   expect(beats({ ...vote, zxid: vote.zxid + 1 }, better)).toBe(true);
   expect(beats({ leader: 1, zxid: 0, round: 0, peerEpoch: 3 }, better)).toBe(true);
   expect(beats(vote, { ...vote, round: 9 })).toBe(false);
-  expect(beats(vote, { leader: NOTHING, zxid: NOTHING, round: 9, peerEpoch: NOTHING })).toBe(true);
+  expect(beats(vote, { leader: NO_VOTE, zxid: NO_VOTE, round: 9, peerEpoch: NO_VOTE })).toBe(true);
 });
 
 describe("an initial message", () => {
   const golden = hex("ffffffffffff0000 0000000000000002 0000000d 31302e302e302e323a33383838");
 
-  test("is its layout, byte for byte", () => {
+  test("matches the wire layout", () => {
     expect(encodeInitialMessage(2, { host: "10.0.0.2", port: 3888 })).toEqual(golden);
     expect(encodeInitialMessage(2, { host: "fe80::1", port: 3888 }).toString("utf8", 20)).toBe("[fe80::1]:3888");
   });
 
-  test("is read wherever the stream is cut, and what follows is left alone", () => {
+  test("is decoded wherever the stream is split, without consuming what follows", () => {
     for (let length = 0; length < golden.length; length++)
       expect(decodeInitialMessage(golden.subarray(0, length))).toEqual({ kind: "incomplete" });
     const address = { host: "10.0.0.2", port: 3888 };
@@ -129,7 +129,7 @@ describe("an initial message", () => {
     });
   });
 
-  test("may be a bare id, of an observer without an id, or name a wildcard, which is no address to dial", () => {
+  test("may be a bare id, an observer without an id, or a wildcard address, which is not dialed", () => {
     expect(decodeInitialMessage(hex("0000000000000007 00"))).toEqual({
       kind: "complete",
       id: 7,
@@ -150,7 +150,7 @@ describe("an initial message", () => {
     });
   });
 
-  test("is refused with another version, an unreasonable length, an address that is none, an id that is unsafe", () => {
+  test("is rejected for an unknown version, an invalid length or address, or an unsafe id", () => {
     const spoilt = (at: number, value: number): Buffer => {
       const message = Buffer.from(golden);
       message.writeInt32BE(value, at);

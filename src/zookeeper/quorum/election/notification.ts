@@ -3,21 +3,21 @@ import { readInt64, writeInt64 } from "../../../lib/int64.ts";
 import type { Address } from "../../config/ensemble.ts";
 
 /**
- * What goes over the election port: the initial message of whoever dials, then notifications both ways, each behind
- * an int32 length. All numbers are big-endian. Sources: server/quorum/{QuorumCnxManager,FastLeaderElection}.java.
+ * The election port's wire format: the dialer's initial message, then notifications in both directions, each with an
+ * int32 length prefix. All numbers are big-endian. Sources: server/quorum/{QuorumCnxManager,FastLeaderElection}.java.
  */
 
 /** In the order of their numbers on the wire. */
 const STATES = ["looking", "following", "leading", "observing"] as const;
 export type PeerState = (typeof STATES)[number];
 
-/** A vote: who should lead, what that member has (its last logged zxid, its currentEpoch file), and the round of election. */
+/** A proposed leader with its last logged zxid and currentEpoch, and the election round. */
 export interface Vote {
   readonly leader: number;
   readonly zxid: number;
-  /** The reference's electionEpoch, or logical clock. -1 where no round has been held. */
+  /** ZooKeeper's electionEpoch, or logical clock; -1 if no round has been held. */
   readonly round: number;
-  /** The leader's currentEpoch when it was voted for; once synced with it, the epoch that it began. */
+  /** The leader's currentEpoch at the time of the vote; after syncing, the leader's new epoch. */
   readonly peerEpoch: number;
 }
 
@@ -30,12 +30,12 @@ export interface Notification {
   readonly config: string | undefined;
 }
 
-/** What an observer votes for, and what it has: less than anything (Long.MIN_VALUE, exact as a number). */
-export const NOTHING = -(2 ** 63);
+/** An observer's proposed leader, zxid and epoch: Long.MIN_VALUE (exact as a double), which loses to any vote. */
+export const NO_VOTE = -(2 ** 63);
 
 const VERSION = 2;
 const HEAD_BYTES = 44;
-/** The length of a message with a frame's length before it. */
+/** The maximum size of a length-prefixed message. */
 export const FRAME_BYTES_MAX = 512 * 1024;
 
 /** A frame: int32 length, then the notification. */
@@ -54,8 +54,8 @@ export function encodeNotification(state: PeerState, vote: Vote, config: Buffer)
 }
 
 /**
- * Every length that 3.5.9 reads: 28 bytes end before the peer epoch (taken from the zxid then), 40 bytes count as
- * version 0 whatever the last four say, longer ones have a version and, above 1, a configuration. Undefined: malformed.
+ * Accepts every format that 3.5.9 does. 28 bytes: no peer epoch, so it is taken from the zxid. 40 bytes: version 0,
+ * whatever the last four bytes hold. Longer: a version and, from version 2, a config. Returns undefined if malformed.
  */
 export function decodeNotification(message: Buffer): Notification | undefined {
   const { length } = message;
@@ -80,7 +80,7 @@ export function decodeNotification(message: Buffer): Notification | undefined {
 }
 
 function isSafe(value: number): boolean {
-  return Number.isSafeInteger(value) || value === NOTHING;
+  return Number.isSafeInteger(value) || value === NO_VOTE;
 }
 
 /** Whether a vote wins against another: by peer epoch, then zxid, then id. */
@@ -94,7 +94,7 @@ const INITIAL_VERSION = -65536;
 const INITIAL_HEAD_BYTES = 20;
 const ADDRESS_BYTES_MAX = 2048;
 
-/** int64 -65536, int64 id, int32 length, `host:port` where the sender takes election connections. */
+/** Layout: int64 -65536, int64 server id, int32 length, then the sender's election address as `host:port`. */
 export function encodeInitialMessage(id: number, address: Address): Buffer {
   const text = Buffer.from(`${address.host.includes(":") ? `[${address.host}]` : address.host}:${address.port}`);
   const message = Buffer.allocUnsafe(INITIAL_HEAD_BYTES + text.length);
@@ -108,7 +108,7 @@ export function encodeInitialMessage(id: number, address: Address): Buffer {
 export type InitialMessage =
   | { readonly kind: "incomplete" }
   | { readonly kind: "malformed"; readonly why: string }
-  /** `id` undefined: an observer without an id of its own. `address` undefined: the one in the configuration counts. */
+  /** `id` is undefined for an observer without an id. If `address` is undefined, the configured address applies. */
   | {
       readonly kind: "complete";
       readonly id: number | undefined;
@@ -116,15 +116,15 @@ export type InitialMessage =
       readonly bytes: number;
     };
 
-/** Reads the head of a stream. Before 3.5 the dialler sent its bare id. */
+/** Decodes the start of a stream. Before 3.5, the dialer sent only its id. */
 export function decodeInitialMessage(stream: Buffer): InitialMessage {
   if (stream.length < 8) return { kind: "incomplete" };
   const version = readInt64(stream, 0);
   if (version >= 0) return identified(stream, 0, { address: undefined, bytes: 8 });
-  if (version !== INITIAL_VERSION) return { kind: "malformed", why: `protocol version ${version} is unknown` };
+  if (version !== INITIAL_VERSION) return { kind: "malformed", why: `unknown protocol version ${version}` };
   if (stream.length < INITIAL_HEAD_BYTES) return { kind: "incomplete" };
   const length = stream.readInt32BE(16);
-  if (length <= 0 || length > ADDRESS_BYTES_MAX) return { kind: "malformed", why: `${length} bytes of address` };
+  if (length <= 0 || length > ADDRESS_BYTES_MAX) return { kind: "malformed", why: `invalid address length ${length}` };
   const bytes = INITIAL_HEAD_BYTES + length;
   if (stream.length < bytes) return { kind: "incomplete" };
   const text = stream.toString("utf8", INITIAL_HEAD_BYTES, bytes);
@@ -139,7 +139,9 @@ function identified(stream: Buffer, at: number, rest: { address: Address | undef
   if (stream.readUInt32BE(at) === 0x7fff_ffff && stream.readUInt32BE(at + 4) === 0xffff_ffff)
     return { kind: "complete", id: undefined, ...rest };
   const id = readInt64(stream, at);
-  return Number.isSafeInteger(id) ? { kind: "complete", id, ...rest } : { kind: "malformed", why: `${id} is no id` };
+  return Number.isSafeInteger(id)
+    ? { kind: "complete", id, ...rest }
+    : { kind: "malformed", why: `invalid server id ${id}` };
 }
 
 function isWildcard(host: string): boolean {

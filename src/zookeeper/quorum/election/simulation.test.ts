@@ -7,7 +7,7 @@ import { must } from "../../../lib/assert.ts";
 import { ensembleOf, TestMember, type Stored } from "./testing.ts";
 
 const HARM_MS = 30_000;
-/** After a long silence a member speaks once a minute only. */
+/** At maximum backoff a member sends only one notification per minute. */
 const HEAL_MS = 180_000;
 const STABLE_MS = 5000;
 
@@ -47,7 +47,7 @@ async function run(
     members[index] = begin(node, index);
   };
 
-  // Whoever is in sync in an epoch is so with its one leader.
+  // All members synced in an epoch have the same leader.
   const leaders = new Map<number, number>();
   let kills = 0;
   const look = (): void => {
@@ -113,7 +113,7 @@ async function run(
       )
     );
   };
-  // Right after the heal old agreement may be left that is about to break.
+  // Right after healing, a stale agreement may remain that is about to break.
   let sinceMs = Infinity;
   const agreedForLong = (): boolean => {
     sinceMs = agreed() ? Math.min(sinceMs, world.nowMs) : Infinity;
@@ -124,7 +124,7 @@ async function run(
   for (const [index, { elector }] of members.entries())
     expect(elector.state).toBe(index + 1 === leader ? "leading" : index < shape.voters ? "following" : "observing");
 
-  // One who comes now joins them, whoever it is, and moves nobody.
+  // Any member that starts now joins the existing leader without disturbing the others.
   const late = draws.pick(nodes.filter((_, index) => index + 1 !== leader));
   late.kill();
   start(nodes.indexOf(late));
@@ -137,11 +137,11 @@ async function run(
 const shapes = {
   3: { voters: 3, observers: 0 },
   5: { voters: 5, observers: 0 },
-  "3 voters and 2 observers of": { voters: 3, observers: 2 },
+  "3 voting and 2 observing": { voters: 3, observers: 2 },
 };
 
 test.each(Object.entries(shapes))(
-  "%s members, killed, cut off, paused, clogged and reset, agree on one leader once healed; a seed runs twice alike",
+  "%s members agree on one leader after kills, partitions, pauses, clogs and resets, deterministically",
   async (_, shape) => {
     let epochs = 0;
     let kills = 0;
@@ -167,7 +167,7 @@ test.each(Object.entries(shapes))(
       epochs += one.epochs;
       kills += one.kills;
     }
-    // The runs were not idle.
+    // Check that the runs exercised something.
     expect(epochs).toBeGreaterThan(40);
     expect(kills).toBeGreaterThan(40);
   },

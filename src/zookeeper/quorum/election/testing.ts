@@ -8,21 +8,21 @@ import type { Candidacy } from "./election.ts";
 import { Elector } from "./elector.ts";
 
 /*
- * For tests: a member that elects with the real thing, and in the place of the broadcast has heartbeats: followers
- * say which epoch they have accepted; a leader that hears a quorum begins an epoch above all of these, and is
- * established once a quorum has accepted it; either side gives up when it hears nothing for a while.
+ * A test member that runs the real election but replaces Zab with heartbeats. Followers report their accepted epoch.
+ * A leader that hears from a quorum starts an epoch above all of theirs, and is established once a quorum has accepted
+ * it. Either side starts a new election after a timeout.
  */
 
 const BEAT_MS = 100;
 const PATIENCE_MS = 2000;
 const EPOCH_SPAN = 2 ** 32;
 
-/** What a member has on its disk. */
+/** A member's persistent state. */
 export interface Stored {
   lastZxid: number;
   currentEpoch: number;
   acceptedEpoch: number;
-  /** By whom: for one epoch a member speaks for one leader. It joins another one once that is established without it. */
+  /** The leader whose epoch was accepted. A member joins another leader of that epoch only once it is established. */
   acceptedFrom: number;
 }
 
@@ -41,7 +41,7 @@ export function ensembleOf(voters: number, observers = 0): Ensemble {
 interface Heard {
   readonly atMs: number;
   readonly acceptedEpoch: number;
-  /** The epoch that it has accepted from this leader. */
+  /** The epoch that the follower has accepted from this leader. */
   readonly acknowledged: number;
 }
 
@@ -176,7 +176,7 @@ export class TestMember {
             else if (epoch > acceptedEpoch || acceptedFrom === leader) this.#accept(epoch, leader);
           });
         } catch (error) {
-          this.#host.log.debug("the leader is not reached", { leader, error });
+          this.#host.log.debug("Failed to connect to the leader", { leader, error });
         }
       } else {
         const record = Buffer.alloc(24);

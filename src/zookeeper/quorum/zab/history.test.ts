@@ -8,9 +8,9 @@ import { OpCode } from "../../protocol/op-codes.ts";
 import { encodeTransaction, type Transaction, type TxnBody } from "../../protocol/transactions.ts";
 import { Database } from "../../store/database.ts";
 import { EpochFiles } from "../../store/epochs.ts";
-import { settleHistory } from "./history.ts";
+import { finalizeHistory } from "./history.ts";
 
-test("what a later leader takes back is in no snapshot, though one was being written when the term ended", async () => {
+test("a snapshot in progress when the term ends excludes transactions that a later leader truncates", async () => {
   const world = new World({ seed: 1 });
   const { host } = world.addNode("a");
   const settle = <T>(promise: Promise<T>): Promise<T> => world.settle(promise);
@@ -37,7 +37,7 @@ test("what a later leader takes back is in no snapshot, though one was being wri
     await settle(database.flushed());
     return transaction;
   };
-  // More than is written of a snapshot at once.
+  // More data than a snapshot writes in one slice.
   const paths = ["/a", "/b", "/c", "/d", "/e", "/f", "/g", "/h"];
   for (const [at, path] of paths.entries()) {
     database.apply(
@@ -54,7 +54,7 @@ test("what a later leader takes back is in no snapshot, though one was being wri
 
   const epochs = await settle(EpochFiles.load(host.disk, "/zk/version-2", zxid(0)));
   const snapshot = database.takeSnapshot();
-  await settle(settleHistory({ database, epochs }, [uncommitted]));
+  await settle(finalizeHistory({ database, epochs }, [uncommitted]));
   expect(database.tree.lastZxid).toBe(9);
   await settle(snapshot);
   await settle(database.truncate(zxid(8)));

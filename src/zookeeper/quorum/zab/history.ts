@@ -3,17 +3,20 @@ import type { Transaction } from "../../protocol/transactions.ts";
 import type { Database } from "../../store/database.ts";
 import type { EpochFiles } from "../../store/epochs.ts";
 
-/** What a member has on its disk, and goes into elections with. */
+/** A member's persistent state (database and epochs), on which its vote in elections is based. */
 export interface History {
   readonly database: Database;
   readonly epochs: EpochFiles;
 }
 
 /**
- * After a term as leader or learner: all that was appended belongs to this member's history, whoever leads next, and
- * is on the disk and in the tree before it looks for that one.
+ * Runs after a term as leader or learner. Every logged transaction, committed or not, is part of this member's history,
+ * so it must be durable and applied to the tree before the next election.
  */
-export async function settleHistory({ database, epochs }: History, uncommitted: readonly Transaction[]): Promise<void> {
+export async function finalizeHistory(
+  { database, epochs }: History,
+  uncommitted: readonly Transaction[],
+): Promise<void> {
   database.listen(undefined);
   await database.flushed();
   for (const transaction of uncommitted) database.applyTentatively(transaction);

@@ -28,7 +28,7 @@ function transaction(zxid: Zxid): Transaction {
   );
 }
 
-/** A leader of three (member 1); learners are known by connection = server id. */
+/** Member 1 leading an ensemble of three. Each learner's connection id equals its server id. */
 class Scene {
   readonly core: LeaderCore;
   now = 0;
@@ -85,7 +85,7 @@ class Scene {
     return effects;
   }
 
-  /** Epoch 3, with member 2. */
+  /** Establishes epoch 3 with member 2. */
   establish(): this {
     this.step({ kind: "start" });
     this.introduce(2);
@@ -105,7 +105,7 @@ class Scene {
 const send = (learner: number, packet: unknown): unknown => ({ kind: "send", learner, packet });
 
 describe("a new leader", () => {
-  test("step by step: a quorum introduces itself, accepts the epoch, takes over the history, serves", () => {
+  test("serves after a quorum has sent FOLLOWERINFO, ACKEPOCH and the NEWLEADER ack", () => {
     const scene = new Scene();
     expect(scene.step({ kind: "start" })).toEqual([]);
     expect(scene.introduce(2)).toEqual([{ kind: "persistAcceptedEpoch", epoch: 3 }]);
@@ -123,7 +123,7 @@ describe("a new leader", () => {
     expect(scene.ack(2, z(3, 0))).toEqual([]);
   });
 
-  test("the epoch is above all that anyone who came in time has accepted", () => {
+  test("picks an epoch above every accepted epoch reported in time", () => {
     const scene = new Scene({ ensemble: ensemble(5) });
     scene.step({ kind: "start" });
     scene.introduce(2, { acceptedEpoch: 8 });
@@ -132,7 +132,7 @@ describe("a new leader", () => {
     expect(scene.step({ kind: "acceptedEpochPersisted" })).toHaveLength(3);
   });
 
-  test("who comes later and has accepted a later epoch can't follow: the leader takes that epoch over and steps down, so that the next one is above it", () => {
+  test("accepts a late learner's higher epoch and steps down, so that the next epoch exceeds it", () => {
     const scene = new Scene().establish();
     expect(scene.introduce(3, { acceptedEpoch: 3 })).toEqual([send(3, { kind: "leaderInfo", epoch: 3 })]);
     const effects = scene.introduce(3, { acceptedEpoch: 9 });
@@ -143,7 +143,7 @@ describe("a new leader", () => {
     expect(effects.at(-1)).toMatchObject({ kind: "stepDown" });
   });
 
-  test("observers and strangers make no quorum", () => {
+  test("does not count observers or non-members towards a quorum", () => {
     const scene = new Scene({ ensemble: ensemble(3, 1) });
     scene.step({ kind: "start" });
     expect(
@@ -152,7 +152,7 @@ describe("a new leader", () => {
     expect(scene.introduce(3)).toHaveLength(1);
   });
 
-  test("whoever had accepted the epoch before does not elect, and still follows", () => {
+  test("syncs a follower that had already accepted the epoch, but does not count its ACKEPOCH", () => {
     const scene = new Scene();
     scene.step({ kind: "start" });
     scene.introduce(2);
@@ -164,8 +164,8 @@ describe("a new leader", () => {
 
   test.each([
     ["a later epoch", 3, z(1, 1)],
-    ["more transactions of the same", 2, z(2, 8)],
-  ])("whoever has %s is sent away, for it may know of what was committed", (_what, epoch, zxid) => {
+    ["more transactions in the same epoch", 2, z(2, 8)],
+  ])("disconnects a follower with %s, which may hold committed transactions", (_what, epoch, zxid) => {
     const scene = new Scene();
     scene.step({ kind: "start" });
     scene.introduce(2);
@@ -173,7 +173,7 @@ describe("a new leader", () => {
     expect(scene.ackEpoch(2, epoch, zxid)).toEqual([expect.objectContaining({ kind: "close", learner: 2 })]);
   });
 
-  test("an older epoch counts for less than any number of its transactions", () => {
+  test("compares histories by epoch before zxid", () => {
     const scene = new Scene();
     scene.step({ kind: "start" });
     scene.introduce(2);
@@ -181,7 +181,7 @@ describe("a new leader", () => {
     expect(scene.ackEpoch(2, 1, z(2, 9))[0]).toEqual({ kind: "persistCurrentEpoch", epoch: 3 });
   });
 
-  test("each wait for a quorum ends with initLimit", () => {
+  test("times out each wait for a quorum after initLimit", () => {
     for (const stages of [0, 1, 2]) {
       const scene = new Scene();
       scene.step({ kind: "start" });
@@ -201,7 +201,7 @@ describe("a new leader", () => {
     }
   });
 
-  test("who has acknowledged everything is waited for no shorter than the others", () => {
+  test("allows a synced follower initLimit until the leader is established", () => {
     const scene = new Scene({ ensemble: ensemble(5) });
     scene.step({ kind: "start" });
     for (const learner of [2, 3]) scene.introduce(learner);
@@ -215,7 +215,7 @@ describe("a new leader", () => {
     expect(scene.pass(50).filter((effect) => effect.kind === "close")).toHaveLength(2);
   });
 
-  test("a learner that knows a later configuration, or does not keep to the order, is sent away", () => {
+  test("disconnects a learner that has a newer config or sends packets out of order", () => {
     const closed = [expect.objectContaining({ kind: "close", learner: 2 })];
     expect(new Scene().introduce(2, { configVersion: 5 })).toEqual(closed);
     const early = new Scene();
@@ -233,7 +233,7 @@ describe("a new leader", () => {
     ]);
   });
 
-  test("a member alone in its ensemble leads it", () => {
+  test("is established alone in an ensemble of one", () => {
     const scene = new Scene({ ensemble: ensemble(1) });
     expect(scene.step({ kind: "start" })).toEqual([{ kind: "persistAcceptedEpoch", epoch: 3 }]);
     expect(scene.step({ kind: "acceptedEpochPersisted" })).toEqual([{ kind: "persistCurrentEpoch", epoch: 3 }]);
@@ -247,7 +247,7 @@ describe("a leader's broadcast", () => {
   const committed = (effects: readonly LeaderEffect[]): Zxid[] =>
     effects.flatMap((effect) => (effect.kind === "commit" ? [effect.transaction.header.zxid] : []));
 
-  test("proposals do not wait for each other, and are committed in order once a quorum's disks have them", () => {
+  test("proposals are pipelined, and commit in order once durable on a quorum", () => {
     const scene = new Scene().establish();
     expect(scene.propose(1).map((effect) => effect.kind)).toEqual(["append", "send"]);
     scene.propose(2);
@@ -256,7 +256,7 @@ describe("a leader's broadcast", () => {
     expect(scene.core.uncommitted).toHaveLength(3);
     const effects = scene.step({ kind: "durable", zxid: z(3, 3) });
     expect(committed(effects)).toEqual([z(3, 1), z(3, 2)]);
-    // Whoever waits for it here is answered first.
+    // The local commit comes first.
     expect(effects.slice(0, 2)).toEqual([
       { kind: "commit", transaction: transaction(z(3, 1)) },
       send(2, { kind: "commit", zxid: z(3, 1) }),
@@ -273,7 +273,7 @@ describe("a leader's broadcast", () => {
     expect(committed(scene.ack(3, z(3, 1)))).toEqual([z(3, 1)]);
   });
 
-  test("a follower that comes later is sent what is outstanding, and counts from its NEWLEADER acknowledgement on", () => {
+  test("a late follower is sent the outstanding proposals, and counts once it acknowledges NEWLEADER", () => {
     const scene = new Scene().establish();
     scene.propose(1);
     expect(scene.join(3).map((effect) => (effect.kind === "send" ? effect.packet.kind : effect.kind))).toEqual([
@@ -288,7 +288,7 @@ describe("a leader's broadcast", () => {
     expect(committed(effects)).toEqual([z(3, 1)]);
   });
 
-  test("what a member acknowledged on an earlier connection does not count any more", () => {
+  test("acknowledgements from an earlier connection no longer count", () => {
     const scene = new Scene({ ensemble: ensemble(5) });
     scene.step({ kind: "start" });
     for (const learner of [2, 3]) scene.introduce(learner);
@@ -306,7 +306,7 @@ describe("a leader's broadcast", () => {
     expect(committed(scene.ack(3, z(3, 1)))).toEqual([z(3, 1)]);
   });
 
-  test("an observer is told of what is committed, and not asked", () => {
+  test("an observer gets INFORM instead of proposals", () => {
     const scene = new Scene({ ensemble: ensemble(3, 1) }).establish();
     scene.introduce(4, { observer: true });
     scene.ackEpoch(4);
@@ -318,7 +318,7 @@ describe("a leader's broadcast", () => {
     );
   });
 
-  test("a sync is answered when all that was proposed before it is committed", () => {
+  test("a sync completes when all earlier proposals are committed", () => {
     const scene = new Scene().establish();
     expect(scene.step({ kind: "sync", learner: 2 })).toEqual([send(2, { kind: "sync" })]);
     scene.propose(1);
@@ -329,7 +329,7 @@ describe("a leader's broadcast", () => {
     expect(scene.ack(2, z(3, 1)).slice(-2)).toEqual([send(2, { kind: "sync" }), { kind: "synced" }]);
   });
 
-  test("a sync is answered before later transactions are committed, even where one acknowledgement commits many", () => {
+  test("a sync completes before later transactions commit, even if one ACK commits many", () => {
     const scene = new Scene().establish();
     scene.propose(1);
     scene.step({ kind: "sync", learner: 2 });
@@ -344,7 +344,7 @@ describe("a leader's broadcast", () => {
     ).toEqual(["commit", "commit", "sync", "synced", "commit", "commit"]);
   });
 
-  test("requests, touched and returning sessions are handed on and answered", () => {
+  test("requests, session touches and revalidations are passed on and responded to", () => {
     const scene = new Scene().establish();
     const request = { sessionId: sessionId(5n), cxid: 1, type: 1, body: Buffer.from("x"), ids: null };
     const touched = [{ sessionId: sessionId(5n), timeOut: 4000 }];
@@ -367,11 +367,11 @@ describe("a leader's broadcast", () => {
     expect(scene.pass(100).at(-1)).toMatchObject({ kind: "stepDown" });
   });
 
-  test("a silent follower is cut off after syncLimit, and one that does not acknowledge", () => {
+  test("a follower that is silent or does not acknowledge is disconnected after syncLimit", () => {
     const silent = new Scene().establish();
     expect(silent.pass(450)).not.toContainEqual(expect.objectContaining({ kind: "close" }));
     expect(silent.pass(50)).toContainEqual(
-      expect.objectContaining({ kind: "close", learner: 2, reason: expect.stringContaining("silent") }),
+      expect.objectContaining({ kind: "close", learner: 2, reason: expect.stringContaining("timed out") }),
     );
     const stuck = new Scene().establish();
     stuck.propose(1);
@@ -385,7 +385,7 @@ describe("a leader's broadcast", () => {
     );
   });
 
-  test("who takes in a long stream says nothing meanwhile, and is cut off only initLimit after it has stopped to take it in", () => {
+  test("a learner receiving a long stream times out only initLimit after it stops reading", () => {
     const scene = new Scene().establish();
     scene.join(3);
     const kept: LeaderEffect[] = [];
@@ -401,13 +401,13 @@ describe("a leader's broadcast", () => {
       gone.push(...scene.pass(100));
     }
     expect(gone).toContainEqual(
-      expect.objectContaining({ kind: "close", learner: 3, reason: expect.stringContaining("silent") }),
+      expect.objectContaining({ kind: "close", learner: 3, reason: expect.stringContaining("timed out") }),
     );
-    // It may have gone before its last chunk was told of.
+    // The learner may disconnect before its last chunk is reported.
     expect(scene.step({ kind: "streamed", learner: 3 })).toEqual([]);
   });
 
-  test("a follower that lags behind steadily, but goes on, is kept; its synchronization is no lag", () => {
+  test("a lagging follower that makes progress stays connected, and sync time does not count as lag", () => {
     const scene = new Scene().establish();
     scene.propose(1);
     scene.join(3);
@@ -432,7 +432,7 @@ describe("a leader's broadcast", () => {
     );
   });
 
-  test("a leader that is established leads on, however long", () => {
+  test("an established leader keeps leading indefinitely", () => {
     const scene = new Scene().establish();
     for (let round = 0; round < 100; round++) {
       scene.receive(2, { kind: "ping", zxid: z(3, 0), touched: [] });
@@ -440,11 +440,11 @@ describe("a leader's broadcast", () => {
     }
   });
 
-  test("an acknowledgement of what was never proposed ends the connection", () => {
+  test("an ACK for a zxid that was never proposed closes the connection", () => {
     expect(new Scene().establish().ack(2, z(3, 1))).toEqual([expect.objectContaining({ kind: "close" })]);
   });
 
-  test("a gap between proposals is a broken invariant", () => {
+  test("a gap between proposals fails an assertion", () => {
     expect(() => new Scene().establish().propose(2)).toThrow(/without a gap/);
   });
 });

@@ -4,7 +4,7 @@ import { COUNTER_MAX, counterOf, epochOf, makeZxid, toHex, type SessionId, type 
 import type { Transaction } from "../../protocol/transactions.ts";
 import type { ForwardedRequest, LeaderPacket, LearnerPacket, Touch } from "./packets.ts";
 
-/** A learner's connection; never used again for another one. */
+/** Identifies one learner connection. Ids are never reused. */
 export type LearnerId = number;
 
 export interface LeaderOptions {
@@ -16,27 +16,27 @@ export interface LeaderOptions {
   readonly syncLimit: number;
   readonly acceptedEpoch: number;
   readonly currentEpoch: number;
-  /** Of the last transaction in the log, all of which is on the disk and in the tree. */
+  /** The last logged zxid. The whole log must be durable and applied to the tree. */
   readonly lastZxid: Zxid;
-  /** Text of the ensemble, for NEWLEADER. */
+  /** The ensemble config as text, sent in NEWLEADER. */
   readonly config: string;
 }
 
 export type LeaderInput =
-  /** The election is won. */
+  /** This member has won the election. */
   | { readonly kind: "start" }
   | { readonly kind: "connected"; readonly learner: LearnerId }
   | { readonly kind: "received"; readonly learner: LearnerId; readonly packet: LearnerPacket }
   | { readonly kind: "disconnected"; readonly learner: LearnerId }
-  /** It has taken in more of what it is brought up to date with. */
+  /** The learner has consumed more of its sync stream (snapshot or log). */
   | { readonly kind: "streamed"; readonly learner: LearnerId }
   | { readonly kind: "acceptedEpochPersisted" }
   | { readonly kind: "currentEpochPersisted" }
-  /** The log is on the disk up to here. */
+  /** The log is durable up to `zxid`. */
   | { readonly kind: "durable"; readonly zxid: Zxid }
-  /** The next transaction: only once "established", and numbered without gaps from `established.zxid` + 1. */
+  /** Only valid after "established". Zxids must be consecutive, starting at `established.zxid` + 1. */
   | { readonly kind: "propose"; readonly transaction: Transaction }
-  /** A sync request: a learner's, or of a client of this member. Follows what was proposed before it. */
+  /** A sync request from a learner or (if undefined) a local client. It completes after all earlier proposals. */
   | { readonly kind: "sync"; readonly learner: LearnerId | undefined }
   | {
       readonly kind: "revalidated";
@@ -46,14 +46,14 @@ export type LeaderInput =
     }
   | { readonly kind: "timer" };
 
-/** To be carried out in this order; what they bring about comes back as inputs afterwards. */
+/** Effects must be performed in order. Their results are fed back as inputs afterwards. */
 export type LeaderEffect =
   | { readonly kind: "persistAcceptedEpoch"; readonly epoch: number }
   | { readonly kind: "persistCurrentEpoch"; readonly epoch: number }
   | { readonly kind: "send"; readonly learner: LearnerId; readonly packet: LeaderPacket }
   /**
-   * What `planSync` decides now goes into the learner's queue: every commit before this is applied, none after it.
-   * Later packets to this learner wait behind it.
+   * Run `planSync` now and queue its result for the learner. At this point all earlier commits are applied and no later
+   * ones are. Later packets to this learner queue behind it.
    */
   | {
       readonly kind: "synchronize";
@@ -63,43 +63,46 @@ export type LeaderEffect =
       readonly epoch: number;
     }
   | { readonly kind: "close"; readonly learner: LearnerId; readonly reason: string }
-  /** A quorum has this leader's history: it may serve, and propose from `zxid` + 1 on. */
+  /** A quorum has synced with this leader, which may now serve and propose from `zxid` + 1. */
   | { readonly kind: "established"; readonly epoch: number; readonly zxid: Zxid }
   | { readonly kind: "append"; readonly transaction: Transaction }
   | { readonly kind: "commit"; readonly transaction: Transaction }
-  /** The longest waiting sync of this member's own clients. */
+  /** Complete the oldest pending sync of a local client. */
   | { readonly kind: "synced" }
   | { readonly kind: "touch"; readonly touched: readonly Touch[] }
-  /** Whether the session lives, and its owner if so; answered by "revalidated". */
+  /** Check that the session is alive and, if so, make the learner its owner. Respond with "revalidated". */
   | {
       readonly kind: "revalidate";
       readonly learner: LearnerId;
       readonly sessionId: SessionId;
       readonly timeOut: number;
     }
-  /** To be proposed, or, if a sync, to come back as one, in the order of these effects. */
+  /** Propose a forwarded request, or feed it back as a "sync" input, in the order of these effects. */
   | { readonly kind: "request"; readonly learner: LearnerId; readonly request: ForwardedRequest }
-  /** Once, and the last of all: back to the election, when epochs are written, the log is on the disk and all of it in the tree. */
+  /** Always the final effect. Start an election once the epochs are written and the log is durable and applied. */
   | { readonly kind: "stepDown"; readonly reason: string }
-  /** In place of the one set before. */
+  /** Replaces the previous timer. */
   | { readonly kind: "setTimer"; readonly at: number };
 
-/** epoch: who follows? ackEpoch: is nobody ahead? sync: a quorum takes over the history. */
+/**
+ * epoch: collecting FOLLOWERINFO to choose the new epoch. ackEpoch: collecting ACKEPOCH to check that no follower is
+ * ahead. sync: waiting for a quorum to acknowledge NEWLEADER.
+ */
 type Phase = "epoch" | "ackEpoch" | "sync" | "serving" | "stopped";
 
 interface Learner {
   readonly id: LearnerId;
-  /** Undefined until it has said, or if it has none. */
+  /** Undefined until the learner has sent its id, or if it has none. */
   serverId: number | undefined;
   observer: boolean;
   stage: "connected" | "introduced" | "leaderInfo" | "ackedEpoch" | "synchronizing" | "following";
-  /** Of its log, from ACKEPOCH. */
+  /** The learner's last logged zxid, from ACKEPOCH. */
   lastZxid: Zxid | undefined;
-  /** Its log is durable up to here, as far as this connection has said. */
+  /** The highest zxid acknowledged on this connection. */
   acked: Zxid;
-  /** Without a packet by then it is cut off. */
+  /** The learner is disconnected if no packet arrives by this time. */
   deadline: number;
-  /** A proposal that was sent to it and is not acknowledged. */
+  /** A proposal sent to the learner and not yet acknowledged, tracked to enforce syncLimit. */
   awaited: Zxid | undefined;
   awaitedSince: number;
 }
@@ -115,8 +118,8 @@ interface WaitingSync {
 }
 
 /**
- * The leader's half of Zab: a new epoch that a quorum has promised to follow, its history taken over by a quorum,
- * then transactions in order, each committed once a quorum has it on its disks. Times are ms of the monotonic clock.
+ * The leader's half of Zab. A quorum accepts a new epoch and syncs with the leader's history; then transactions are
+ * proposed in order, and each commits once it is durable on a quorum. Times are monotonic clock times in ms.
  * Sources: Leader, LearnerHandler.
  *
  * committed ≤ what a quorum has acknowledged ≤ lastProposed. Acknowledgements count by connection, and only after
@@ -134,9 +137,9 @@ export class LeaderCore {
   #epochIsFixed = false;
   #epochIsAccepted = false;
   #epochIsCurrent = false;
-  /** Voters that are counted on in the present phase. */
-  readonly #introduced = new Set<number>();
-  readonly #electors = new Set<number>();
+  /** The voters that count towards a quorum in each phase. */
+  readonly #connectingFollowers = new Set<number>();
+  readonly #electingFollowers = new Set<number>();
   readonly #counted = new Set<number>();
   #lastProposed: Zxid;
   #committed: Zxid;
@@ -153,12 +156,12 @@ export class LeaderCore {
     this.#durable = options.lastZxid;
   }
 
-  /** Meaningful once it is fixed, from "persistAcceptedEpoch" on. */
+  /** Only valid once the new epoch is chosen, from "persistAcceptedEpoch" onwards. */
   get epoch(): number {
     return this.#epoch;
   }
 
-  /** Followers that have the leader's history. */
+  /** The number of synced followers. */
   get following(): number {
     return [...this.#learners.values()].filter(({ stage, observer }) => stage === "following" && !observer).length;
   }
@@ -171,20 +174,20 @@ export class LeaderCore {
     return this.#lastProposed;
   }
 
-  /** Proposed and not committed, oldest first: after "stepDown" they belong to this member's history all the same. */
+  /** Uncommitted proposals, oldest first. After "stepDown" they remain part of this member's history. */
   get uncommitted(): readonly Transaction[] {
     return this.#outstanding.map((proposal) => proposal.transaction);
   }
 
-  /** The effects belong to the caller. */
+  /** The caller owns the returned array. */
   step(input: LeaderInput, now: number): readonly LeaderEffect[] {
-    if (this.#phase !== "stopped") this.#take(input, now);
+    if (this.#phase !== "stopped") this.#handle(input, now);
     const effects = this.#effects;
     this.#effects = [];
     return effects;
   }
 
-  #take(input: LeaderInput, now: number): void {
+  #handle(input: LeaderInput, now: number): void {
     switch (input.kind) {
       case "start":
         return this.#start(now);
@@ -203,7 +206,7 @@ export class LeaderCore {
         return;
       case "received": {
         const learner = this.#learners.get(input.learner);
-        // Gone already: what it had sent may still arrive.
+        // Packets can still arrive from a learner that has been disconnected.
         if (learner !== undefined) this.#received(learner, input.packet, now);
         return;
       }
@@ -212,7 +215,7 @@ export class LeaderCore {
         return;
       case "streamed": {
         const learner = this.#learners.get(input.learner);
-        if (learner !== undefined) this.#heard(learner, now);
+        if (learner !== undefined) this.#resetDeadline(learner, now);
         return;
       }
       case "acceptedEpochPersisted":
@@ -223,7 +226,7 @@ export class LeaderCore {
       case "durable":
         if (input.zxid <= this.#durable) return;
         this.#durable = input.zxid;
-        return this.#commitWhatAQuorumHas();
+        return this.#tryToCommit();
       case "propose":
         return this.#propose(input.transaction, now);
       case "sync":
@@ -256,7 +259,7 @@ export class LeaderCore {
 
   #start(now: number): void {
     this.#epoch = this.#options.acceptedEpoch + 1;
-    this.#introduced.add(this.#options.id);
+    this.#connectingFollowers.add(this.#options.id);
     this.#enter("epoch", now);
     this.#setTimer(now);
     this.#fixEpoch(now);
@@ -287,7 +290,7 @@ export class LeaderCore {
     this.#effects.push({ kind: "stepDown", reason });
   }
 
-  /** The server id of a learner whose word counts. */
+  /** The learner's server id if it is a voter, otherwise undefined. */
   #voterOf(learner: Learner): number | undefined {
     return learner.observer || learner.serverId === undefined || !this.#voters.has(learner.serverId)
       ? undefined
@@ -298,20 +301,20 @@ export class LeaderCore {
     return isQuorum(this.#options.ensemble, ids);
   }
 
-  /** Until there is an established leader, who has acknowledged everything has nothing to say. */
-  #heard(learner: Learner, now: number): void {
+  /** Until the leader is established a synced learner has nothing to send, so initLimit still applies to it. */
+  #resetDeadline(learner: Learner, now: number): void {
     learner.deadline = now + (learner.stage === "following" && this.#phase === "serving" ? this.#syncMs : this.#initMs);
   }
 
   #received(learner: Learner, packet: LearnerPacket, now: number): void {
-    this.#heard(learner, now);
+    this.#resetDeadline(learner, now);
     switch (packet.kind) {
       case "info":
-        if (learner.stage !== "connected") return this.#close(learner, "it introduced itself twice");
-        return this.#introduce(learner, packet, now);
+        if (learner.stage !== "connected")
+          return this.#close(learner, "the learner sent FOLLOWERINFO or OBSERVERINFO twice");
+        return this.#learnerInfo(learner, packet, now);
       case "ackEpoch":
-        if (learner.stage !== "leaderInfo")
-          return this.#close(learner, "it acknowledged an epoch that it had not been told");
+        if (learner.stage !== "leaderInfo") return this.#close(learner, "the learner sent an unexpected ACKEPOCH");
         return this.#ackEpoch(learner, packet.lastZxid, packet.currentEpoch, now);
       case "ack":
         return this.#ack(learner, packet.zxid, now);
@@ -320,7 +323,7 @@ export class LeaderCore {
         return;
       case "revalidate":
         if (learner.stage !== "following" || this.#phase !== "serving")
-          return this.#close(learner, "it asked for a session before it was up to date");
+          return this.#close(learner, "the learner sent REVALIDATE before UPTODATE");
         this.#effects.push({
           kind: "revalidate",
           learner: learner.id,
@@ -330,7 +333,7 @@ export class LeaderCore {
         return;
       case "request":
         if (learner.stage !== "following" || this.#phase !== "serving")
-          return this.#close(learner, "it sent a request before it was up to date");
+          return this.#close(learner, "the learner sent REQUEST before UPTODATE");
         this.#effects.push({ kind: "request", learner: learner.id, request: packet.request });
         return;
       default:
@@ -338,52 +341,53 @@ export class LeaderCore {
     }
   }
 
-  #introduce(learner: Learner, info: LearnerPacket & { readonly kind: "info" }, now: number): void {
+  #learnerInfo(learner: Learner, info: LearnerPacket & { readonly kind: "info" }, now: number): void {
     if (info.configVersion > this.#options.ensemble.version)
-      return this.#close(learner, "it has a later configuration of the ensemble than this leader");
+      return this.#close(learner, "the learner has a newer ensemble config than this leader");
     const { serverId } = info;
     for (const other of this.#learners.values()) {
-      // The member has given up that connection, and what it acknowledged there may not hold any more.
+      // The member has abandoned that connection, and its acknowledgements there may no longer hold.
       if (serverId !== undefined && serverId >= 0 && other.serverId === serverId)
-        this.#close(other, "the same member has connected again");
+        this.#close(other, "the same member opened a new connection");
     }
     learner.serverId = serverId;
     learner.observer = info.observer;
     learner.stage = "introduced";
     if (this.#epochIsAccepted && info.acceptedEpoch > this.#epoch) {
-      // It would stay away for as long as this epoch lasts. Apache's leaders let it.
+      // Otherwise the learner could not join for the rest of this epoch, which is what happens with an Apache leader.
       this.#effects.push({ kind: "persistAcceptedEpoch", epoch: info.acceptedEpoch });
       return this.#stepDown(
-        `member ${serverId ?? "?"} has accepted epoch ${info.acceptedEpoch} and can't follow in epoch ${this.#epoch}: the next leader begins one above both`,
+        `member ${serverId ?? "?"} has accepted epoch ${info.acceptedEpoch} and cannot follow in epoch ${this.#epoch}: ` +
+          "the next leader will start a higher epoch",
       );
     }
-    if (this.#epochIsAccepted) return this.#tellEpoch(learner);
+    if (this.#epochIsAccepted) return this.#sendLeaderInfo(learner);
     if (this.#epochIsFixed) return;
     this.#epoch = Math.max(this.#epoch, info.acceptedEpoch + 1);
     const voter = this.#voterOf(learner);
-    if (voter !== undefined) this.#introduced.add(voter);
+    if (voter !== undefined) this.#connectingFollowers.add(voter);
     this.#fixEpoch(now);
   }
 
   #fixEpoch(now: number): void {
-    if (this.#epochIsFixed || !this.#isQuorum(this.#introduced)) return;
+    if (this.#epochIsFixed || !this.#isQuorum(this.#connectingFollowers)) return;
     this.#epochIsFixed = true;
     this.#phaseDeadline = now + this.#initMs;
     this.#effects.push({ kind: "persistAcceptedEpoch", epoch: this.#epoch });
   }
 
   #epochAccepted(now: number): void {
-    assert(this.#epochIsFixed && !this.#epochIsAccepted, "the epoch was to be accepted");
+    assert(this.#epochIsFixed && !this.#epochIsAccepted, "acceptedEpochPersisted must follow persistAcceptedEpoch");
     this.#epochIsAccepted = true;
     this.#enter("ackEpoch", now);
     for (const learner of this.#learners.values()) {
-      if (learner.stage === "introduced") this.#tellEpoch(learner);
+      if (learner.stage === "introduced") this.#sendLeaderInfo(learner);
     }
-    this.#electors.add(this.#options.id);
+    this.#electingFollowers.add(this.#options.id);
     this.#endAckEpoch(now);
   }
 
-  #tellEpoch(learner: Learner): void {
+  #sendLeaderInfo(learner: Learner): void {
     learner.stage = "leaderInfo";
     this.#send(learner.id, { kind: "leaderInfo", epoch: this.#epoch });
   }
@@ -397,16 +401,16 @@ export class LeaderCore {
     if (currentEpoch > own.currentEpoch || (currentEpoch === own.currentEpoch && lastZxid > own.lastZxid)) {
       return this.#close(
         learner,
-        `its history (epoch ${currentEpoch}, 0x${toHex(lastZxid)}) is ahead of this leader's`,
+        `the learner (epoch ${currentEpoch}, zxid 0x${toHex(lastZxid)}) is ahead of this leader`,
       );
     }
     const voter = this.#voterOf(learner);
-    if (voter !== undefined) this.#electors.add(voter);
+    if (voter !== undefined) this.#electingFollowers.add(voter);
     this.#endAckEpoch(now);
   }
 
   #endAckEpoch(now: number): void {
-    if (!this.#isQuorum(this.#electors)) return;
+    if (!this.#isQuorum(this.#electingFollowers)) return;
     this.#enter("sync", now);
     this.#effects.push({ kind: "persistCurrentEpoch", epoch: this.#epoch });
     for (const learner of this.#learners.values()) {
@@ -414,14 +418,14 @@ export class LeaderCore {
     }
   }
 
-  /** From here on the learner hears of everything, in order. */
+  /** From now on the learner is sent every proposal and commit, in order. */
   #synchronize(learner: Learner, now: number): void {
     learner.stage = "synchronizing";
     this.#effects.push({
       kind: "synchronize",
       learner: learner.id,
       observer: learner.observer,
-      lastZxid: must(learner.lastZxid, "the learner's last transaction"),
+      lastZxid: must(learner.lastZxid, "last zxid of the learner"),
       epoch: this.#epoch,
     });
     this.#send(learner.id, { kind: "newLeader", epoch: this.#epoch, config: this.#options.config });
@@ -442,26 +446,26 @@ export class LeaderCore {
       // Sent for NEWLEADER, and once more for UPTODATE.
       if (learner.stage !== "synchronizing" || epochOf(zxid) !== this.#epoch) return;
       learner.stage = "following";
-      this.#heard(learner, now);
-      // What waits for it has not waited for the disk, but for the synchronization.
+      this.#resetDeadline(learner, now);
+      // Outstanding proposals were waiting for the sync, not for the learner's disk, so restart their timeout.
       learner.awaitedSince = now;
       if (this.#phase === "serving") {
         this.#send(learner.id, { kind: "upToDate" });
-        return this.#commitWhatAQuorumHas();
+        return this.#tryToCommit();
       }
       return this.#establish(now);
     }
     if (learner.stage !== "synchronizing" && learner.stage !== "following")
-      return this.#close(learner, "it acknowledged a transaction before it was synchronized");
+      return this.#close(learner, "the learner acknowledged a proposal before its sync began");
     if (zxid > this.#lastProposed)
-      return this.#close(learner, `it acknowledged 0x${toHex(zxid)}, which was never proposed`);
+      return this.#close(learner, `the learner acknowledged zxid 0x${toHex(zxid)}, which was never proposed`);
     if (zxid <= learner.acked) return;
     learner.acked = zxid;
     if (learner.awaited !== undefined && zxid >= learner.awaited) {
       learner.awaited = zxid < this.#lastProposed ? this.#lastProposed : undefined;
       learner.awaitedSince = now;
     }
-    this.#commitWhatAQuorumHas();
+    this.#tryToCommit();
   }
 
   #establish(now: number): void {
@@ -474,12 +478,12 @@ export class LeaderCore {
     this.#effects.push({ kind: "established", epoch: this.#epoch, zxid: this.#lastProposed });
     for (const learner of this.#learners.values()) {
       if (learner.stage !== "following") continue;
-      this.#heard(learner, now);
+      this.#resetDeadline(learner, now);
       this.#send(learner.id, { kind: "upToDate" });
     }
   }
 
-  /** This member and the followers for which `holds`. */
+  /** Fills #counted with this member and the synced followers that satisfy `holds`. */
   #count(holds: (learner: Learner) => boolean): void {
     this.#counted.clear();
     this.#counted.add(this.#options.id);
@@ -493,7 +497,7 @@ export class LeaderCore {
     const { zxid } = transaction.header;
     assert(this.#phase === "serving", "only an established leader proposes");
     assert(zxid === this.#lastProposed + 1, "transactions are proposed in order, without a gap");
-    if (counterOf(zxid) === COUNTER_MAX) return this.#stepDown("the numbers of this epoch are used up");
+    if (counterOf(zxid) === COUNTER_MAX) return this.#stepDown("the zxid counter of this epoch is exhausted");
     const packet: LeaderPacket = { kind: "proposal", transaction };
     this.#lastProposed = zxid;
     this.#outstanding.push({ transaction, packet });
@@ -504,7 +508,7 @@ export class LeaderCore {
     }
   }
 
-  #commitWhatAQuorumHas(): void {
+  #tryToCommit(): void {
     if (this.#phase !== "serving") return;
     let done = 0;
     for (const { transaction } of this.#outstanding) {
@@ -512,7 +516,7 @@ export class LeaderCore {
       if (!this.#quorumHas(zxid)) break;
       done += 1;
       this.#commit(transaction, zxid);
-      // Before the next commit: it may be of a request that came after the sync, and is answered after it.
+      // Complete syncs before the next commit, which may belong to a later request and must be responded to later.
       while (this.#syncs[0] !== undefined && this.#syncs[0].zxid <= zxid) this.#synced(this.#syncs.shift()?.learner);
     }
     if (done > 0) this.#outstanding.splice(0, done);
@@ -527,7 +531,7 @@ export class LeaderCore {
   #commit(transaction: Transaction, zxid: Zxid): void {
     assert(zxid > this.#committed, "transactions are committed in order");
     this.#committed = zxid;
-    // First: whoever waits for it here is answered before the others are told, each of whom costs a system call.
+    // Commit locally first, so a local client gets its response before we spend a system call on each learner.
     this.#effects.push({ kind: "commit", transaction });
     const commit: LeaderPacket = { kind: "commit", zxid };
     const inform: LeaderPacket = { kind: "inform", transaction };
@@ -544,30 +548,30 @@ export class LeaderCore {
 
   #timer(now: number): void {
     for (const learner of this.#learners.values()) {
-      if (learner.deadline <= now) this.#close(learner, "it has been silent for too long");
+      if (learner.deadline <= now) this.#close(learner, "timed out waiting for a packet from the learner");
       else if (
         learner.stage === "following" &&
         learner.awaited !== undefined &&
         learner.awaitedSince + this.#syncMs <= now
       )
-        this.#close(learner, "it has not acknowledged a transaction for too long");
+        this.#close(learner, "the learner has not acknowledged a proposal within syncLimit");
     }
     if (this.#phase === "serving") this.#pingAndCheck();
-    else if (this.#phaseDeadline <= now) this.#stepDown(this.#lacking());
+    else if (this.#phaseDeadline <= now) this.#stepDown(this.#timeoutReason());
     if (this.#phase !== "stopped") this.#setTimer(now);
   }
 
-  /** Twice a tick; every other time a quorum has to be there still. */
+  /** Runs twice per tick. Every second run also checks that the leader still has a quorum. */
   #pingAndCheck(): void {
     this.#halfTicks += 1;
     if (this.#halfTicks % 2 === 0 && !this.#isQuorum(this.#present()))
-      return this.#stepDown("too few followers are there to make a quorum");
+      return this.#stepDown("too few followers are connected for a quorum");
     for (const learner of this.#learners.values()) {
       if (learner.stage === "following") this.#send(learner.id, { kind: "ping", zxid: this.#lastProposed });
     }
   }
 
-  /** Those who are being synchronized count, so that it may take its time. */
+  /** The connected voters. Followers that are still syncing count, so that a slow sync does not end the term. */
   #present(): ReadonlySet<number> {
     this.#counted.clear();
     this.#counted.add(this.#options.id);
@@ -578,10 +582,10 @@ export class LeaderCore {
     return this.#counted;
   }
 
-  #lacking(): string {
+  #timeoutReason(): string {
     const { initLimit } = this.#options;
     if (this.#phase === "sync")
-      return `no quorum took over this leader's history within initLimit (${initLimit} ticks): raise it if there is much to send`;
-    return `no quorum of followers came within initLimit (${initLimit} ticks)`;
+      return `no quorum synced with this leader within initLimit (${initLimit} ticks): raise initLimit if there is a lot of data`;
+    return `no quorum of followers joined within initLimit (${initLimit} ticks)`;
   }
 }

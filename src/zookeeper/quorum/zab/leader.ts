@@ -9,7 +9,7 @@ import type { JuteLimits } from "../../jute/limits.ts";
 import type { SessionId, Zxid } from "../../protocol/ids.ts";
 import { OpCode } from "../../protocol/op-codes.ts";
 import type { Transaction } from "../../protocol/transactions.ts";
-import { settleHistory, type History } from "./history.ts";
+import { finalizeHistory, type History } from "./history.ts";
 import { LeaderCore, type LeaderEffect, type LeaderInput, type LearnerId } from "./leader-core.ts";
 import { LearnerLink } from "./learner-link.ts";
 import { encodeLeaderPacket, type ForwardedRequest, type LeaderPacket, type Touch } from "./packets.ts";
@@ -18,7 +18,7 @@ import { Synchronizer, type SynchronizerOptions } from "./synchronizer.ts";
 export interface LeaderDriverOptions extends Omit<SynchronizerOptions, "database"> {
   readonly self: Member;
   readonly ensemble: Ensemble;
-  /** The key quorumListenOnAllIPs. */
+  /** The config key quorumListenOnAllIPs. */
   readonly listenOnAllAddresses: boolean;
   readonly tickMs: number;
   /** In ticks. */
@@ -27,29 +27,29 @@ export interface LeaderDriverOptions extends Omit<SynchronizerOptions, "database
   readonly limits: JuteLimits;
 }
 
-/** What a leader's member does with its term. */
+/** Events of a leader's term, handled by the server. */
 export interface LeaderListener {
-  /** Serve, and propose from `zxid` + 1 on. */
+  /** Start serving, and propose from `zxid` + 1. */
   established(epoch: number, zxid: Zxid): void;
   commit(transaction: Transaction): void;
-  /** The longest waiting sync of this member's own clients. */
+  /** Completes the oldest pending sync of a local client. */
   synced(): void;
   touched(touched: readonly Touch[]): void;
-  /** Whether the session lives; if so, this learner speaks for it from now on. */
+  /** Returns whether the session is alive. If it is, the learner becomes its owner. */
   revalidate(learner: LearnerId, sessionId: SessionId, timeoutMs: number): boolean;
-  /** To be proposed. */
+  /** A forwarded request to propose. */
   request(learner: LearnerId, request: ForwardedRequest): void;
-  /** The term is over: serve no more. Once, whether or not it was established. */
+  /** The term has ended: stop serving. Called exactly once, even if the leader was never established. */
   ended(): void;
 }
 
-/** Learners that have not said who they are would otherwise hold connections without end. */
+/** Bounds the connections that unidentified learners can hold open. */
 const LINKS_MAX = 1024;
-/** How soon a member that could not open its quorum port looks for a leader again. */
+/** The delay before a new election after failing to bind the quorum port. */
 const BIND_RETRY_MS = 1000;
 
 /**
- * One term as a leader: the core's effects carried out on sockets, disk and timers. Sources: Leader, LearnerHandler.
+ * Runs one term as leader, performing the core's effects on sockets, disk and timers. Sources: Leader, LearnerHandler.
  */
 export class Leader {
   readonly #host: Host;
@@ -62,12 +62,12 @@ export class Leader {
   readonly #tasks: TaskGroup;
   readonly #links = new Map<LearnerId, LearnerLink>();
   readonly #inputs: LeaderInput[] = [];
-  readonly #over: Promise<string>;
+  readonly #termEnded: Promise<string>;
   #end: (reason: string) => void = () => undefined;
   #stepping = false;
   #ended = false;
   #lastLearner = 0;
-  /** What was sent last, and its bytes: one packet goes to many. */
+  /** The last packet sent and its encoding, cached because one packet goes to many learners. */
   #packet: LeaderPacket | undefined;
   #bytes: readonly Buffer[] = [];
 
@@ -91,50 +91,50 @@ export class Leader {
     this.#synchronizer = new Synchronizer(host, { ...options, database });
     this.#alarm = new Alarm(host, () => this.#step({ kind: "timer" }));
     this.#tasks = new TaskGroup((error) => host.fail(error));
-    this.#over = new Promise((resolve) => (this.#end = resolve));
+    this.#termEnded = new Promise((resolve) => (this.#end = resolve));
   }
 
-  /** How many learners are connected, how many followers have the leader's history, and how many syncs wait. */
+  /** The numbers of connected learners, synced followers and pending syncs. */
   get learners(): { readonly connected: number; readonly following: number; readonly waitingSyncs: number } {
     return { connected: this.#links.size, following: this.#core.following, waitingSyncs: this.#core.waitingSyncs };
   }
 
-  /** Leads until the term is over, and returns why; then this member may look for a leader again. */
+  /** Leads until the term ends and returns the reason. The member may then start a new election. */
   async lead(): Promise<string> {
     let quorumPort: Listener;
     try {
       quorumPort = await this.#listen();
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
-      const reason = `the quorum port ${this.#options.self.quorumPort} can't be opened: ${toError(error).message}`;
+      const reason = `failed to bind quorum port ${this.#options.self.quorumPort}: ${toError(error).message}`;
       this.#host.timers.after(BIND_RETRY_MS, () => this.#finish(reason));
-      return this.#over;
+      return this.#termEnded;
     }
     this.#history.database.listen({ durable: (zxid) => this.#step({ kind: "durable", zxid }) });
     this.#step({ kind: "start" });
-    const reason = await this.#over;
+    const reason = await this.#termEnded;
     await quorumPort.close();
     const links = Array.from(this.#links.values());
     for (const link of links) link.close();
     for (const link of links) await link.settled();
     await this.#tasks.settled();
-    await settleHistory(this.#history, this.#core.uncommitted);
+    await finalizeHistory(this.#history, this.#core.uncommitted);
     return reason;
   }
 
-  /** The next transaction, once established. */
+  /** Only valid once the leader is established. */
   propose(transaction: Transaction): void {
     this.#step({ kind: "propose", transaction });
   }
 
-  /** For a client of this member; `synced` answers. */
+  /** A sync from a local client. It completes through `synced`. */
   sync(): void {
     this.#step({ kind: "sync", learner: undefined });
   }
 
-  /** Gives the term up. */
+  /** Ends the term. */
   close(): void {
-    this.#finish("this member closes");
+    this.#finish("this member is shutting down");
   }
 
   #listen(): Promise<Listener> {
@@ -157,7 +157,7 @@ export class Leader {
       received: (packet) => this.#step({ kind: "received", learner, packet }),
       streamed: () => this.#step({ kind: "streamed", learner }),
       closed: (reason) => {
-        this.#host.log.info("a learner is gone", { learner, from: connection.remoteHost, reason });
+        this.#host.log.info("Learner disconnected", { learner, from: connection.remoteHost, reason });
         this.#links.delete(learner);
         this.#step({ kind: "disconnected", learner });
       },
@@ -167,7 +167,7 @@ export class Leader {
     this.#step({ kind: "connected", learner });
   }
 
-  /** Inputs that effects bring about wait until all effects of this one are carried out. */
+  /** Inputs caused by effects are queued until all effects of the current input have been performed. */
   #step(input: LeaderInput): void {
     if (this.#ended) return;
     this.#inputs.push(input);
@@ -195,7 +195,7 @@ export class Leader {
         return;
       }
       case "close":
-        this.#host.log.warn("a learner is cut off", { learner: effect.learner, reason: effect.reason });
+        this.#host.log.warn("Closing learner connection", { learner: effect.learner, reason: effect.reason });
         this.#links.get(effect.learner)?.close();
         this.#links.delete(effect.learner);
         return;

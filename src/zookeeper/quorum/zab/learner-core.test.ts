@@ -54,7 +54,7 @@ class Scene {
     return this.step({ kind: "durable", zxid });
   }
 
-  /** It has acknowledged epoch 3. */
+  /** Advances the learner until it has acknowledged epoch 3. */
   discovered(): this {
     this.step({ kind: "connected" });
     this.receive({ kind: "leaderInfo", epoch: 3 });
@@ -71,7 +71,7 @@ class Scene {
     return this.receive({ kind: "newLeader", epoch: 3, config: "text" });
   }
 
-  /** With nothing to catch up on. */
+  /** Advances the learner to serving, with an empty sync. */
   serving(): this {
     this.synced().newLeader();
     this.step({ kind: "currentEpochPersisted" });
@@ -80,8 +80,8 @@ class Scene {
   }
 }
 
-describe("a learner finds its leader's epoch", () => {
-  test("a new epoch is on the disk before it is acknowledged", () => {
+describe("a learner in discovery", () => {
+  test("persists a new epoch before acknowledging it", () => {
     const scene = new Scene();
     expect(scene.step({ kind: "connected" })).toEqual([
       { kind: "send", packet: { kind: "info", observer: false, acceptedEpoch: 2, serverId: 2, configVersion: 0 } },
@@ -92,7 +92,7 @@ describe("a learner finds its leader's epoch", () => {
     ]);
   });
 
-  test("an epoch accepted before is acknowledged without a say in the election", () => {
+  test("acknowledges an already accepted epoch without counting towards the quorum", () => {
     const scene = new Scene({ acceptedEpoch: 3 });
     scene.step({ kind: "connected" });
     expect(scene.receive({ kind: "leaderInfo", epoch: 3 })).toEqual([
@@ -100,7 +100,7 @@ describe("a learner finds its leader's epoch", () => {
     ]);
   });
 
-  test("a leader of an epoch that is over is refused", () => {
+  test("rejects a leader with a stale epoch", () => {
     const scene = new Scene({ acceptedEpoch: 4 });
     scene.step({ kind: "connected" });
     expect(scene.receive({ kind: "leaderInfo", epoch: 3 })).toEqual([failure("refused")]);
@@ -108,8 +108,8 @@ describe("a learner finds its leader's epoch", () => {
   });
 });
 
-describe("a learner takes over the history", () => {
-  test("what came is on the disk, then the epoch, then NEWLEADER is acknowledged", () => {
+describe("a learner's sync", () => {
+  test("persists the history, then the epoch, then acknowledges NEWLEADER", () => {
     const scene = new Scene().synced({ kind: "diff", zxid: z(2, 9) });
     expect(scene.receive(proposal(z(2, 8)))).toEqual([append(z(2, 8))]);
     expect(scene.receive({ kind: "commit", zxid: z(2, 8) })).toEqual([]);
@@ -122,7 +122,7 @@ describe("a learner takes over the history", () => {
     expect(scene.receive({ kind: "upToDate" })).toEqual([ack(z(3, 0)), { kind: "upToDate", epoch: 3 }]);
   });
 
-  test("what is outstanding at the leader is acknowledged after NEWLEADER, each once it is on the disk", () => {
+  test("acknowledges outstanding proposals after NEWLEADER, each once it is durable", () => {
     const scene = new Scene().synced();
     expect(scene.newLeader()).toEqual([{ kind: "persistCurrentEpoch", epoch: 3 }]);
     scene.receive(proposal(z(3, 1)));
@@ -132,7 +132,7 @@ describe("a learner takes over the history", () => {
     expect(scene.durable(z(3, 2))).toEqual([ack(z(3, 2))]);
   });
 
-  test("outstanding proposals may come before NEWLEADER, as Apache's leaders send them", () => {
+  test("accepts outstanding proposals before NEWLEADER, as Apache leaders send them", () => {
     const scene = new Scene().synced();
     scene.receive(proposal(z(3, 1)));
     expect(scene.newLeader()).toEqual([]);
@@ -140,7 +140,7 @@ describe("a learner takes over the history", () => {
     expect(scene.step({ kind: "currentEpochPersisted" })).toEqual([ack(z(3, 0)), ack(z(3, 1))]);
   });
 
-  test("commits that came early take effect before it serves", () => {
+  test("applies early commits before serving", () => {
     const scene = new Scene().synced();
     scene.newLeader();
     scene.receive(proposal(z(3, 1)));
@@ -155,7 +155,7 @@ describe("a learner takes over the history", () => {
     expect(scene.durable(z(3, 1))).toEqual([ack(z(3, 1))]);
   });
 
-  test("TRUNC: packets wait until the end of the history is gone", () => {
+  test("TRUNC: packets wait until the truncation is done", () => {
     const scene = new Scene().discovered();
     expect(scene.receive({ kind: "trunc", zxid: z(2, 5) })).toEqual([{ kind: "truncate", zxid: z(2, 5) }]);
     expect(scene.core.busy).toBe(true);
@@ -164,7 +164,7 @@ describe("a learner takes over the history", () => {
     expect(scene.receive(proposal(z(2, 6)))).toEqual([append(z(2, 6))]);
   });
 
-  test("SNAP: the snapshot comes first, and what it holds may be sent once more", () => {
+  test("SNAP: the snapshot comes first, and its transactions may be sent again", () => {
     const scene = new Scene().discovered();
     expect(scene.receive({ kind: "snap", zxid: z(2, 20) })).toEqual([{ kind: "installSnapshot", zxid: z(2, 20) }]);
     expect(scene.core.busy).toBe(true);
@@ -177,7 +177,7 @@ describe("a learner takes over the history", () => {
     expect(scene.receive(proposal(z(2, 21)))).toEqual([append(z(2, 21))]);
   });
 
-  test("SNAP: a proposal that the snapshot holds already is acknowledged all the same: its leader waits for that", () => {
+  test("SNAP: a proposal already in the snapshot is still acknowledged, because the leader waits for it", () => {
     const scene = new Scene().discovered();
     scene.receive({ kind: "snap", zxid: z(3, 6) });
     scene.step({ kind: "snapshotInstalled" });
@@ -187,7 +187,7 @@ describe("a learner takes over the history", () => {
     expect(scene.step({ kind: "currentEpochPersisted" })).toEqual([ack(z(3, 0)), ack(z(3, 6))]);
   });
 
-  test("who could not go back to the leader's history asks for a snapshot, and takes nothing else", () => {
+  test("after diverging, requests a snapshot and rejects any other sync", () => {
     const scene = new Scene({ wantsSnapshot: true });
     scene.step({ kind: "connected" });
     scene.receive({ kind: "leaderInfo", epoch: 3 });
@@ -197,7 +197,7 @@ describe("a learner takes over the history", () => {
     expect(scene.receive({ kind: "trunc", zxid: z(2, 5) })).toEqual([failure("diverged")]);
   });
 
-  test("who asks for a snapshot counts for a leader whose history is of a later epoch", () => {
+  test("when requesting a snapshot, counts towards the quorum of a leader from a later epoch", () => {
     const scene = new Scene({ wantsSnapshot: true, currentEpoch: 1 });
     scene.step({ kind: "connected" });
     scene.receive({ kind: "leaderInfo", epoch: 3 });
@@ -206,7 +206,7 @@ describe("a learner takes over the history", () => {
     ]);
   });
 
-  test("an Apache leader's snapshot may stand at the beginning of an epoch", () => {
+  test("accepts an Apache leader's snapshot whose zxid is the start of an epoch", () => {
     const scene = new Scene().discovered();
     scene.receive({ kind: "snap", zxid: z(3, 0) });
     scene.step({ kind: "snapshotInstalled" });
@@ -217,29 +217,29 @@ describe("a learner takes over the history", () => {
   test.each<[string, LeaderPacket[], string]>([
     ["a gap in an epoch", [proposal(z(2, 9))], "diverged"],
     ["an epoch that does not begin with its first transaction", [proposal(z(3, 2))], "diverged"],
-    ["a commit of what was never proposed", [{ kind: "commit", zxid: z(2, 8) }], "diverged"],
+    ["a commit without a proposal", [{ kind: "commit", zxid: z(2, 8) }], "diverged"],
     ["a commit out of order", [proposal(z(2, 8)), proposal(z(2, 9)), { kind: "commit", zxid: z(2, 9) }], "diverged"],
-    ["another epoch than it acknowledged", [{ kind: "newLeader", epoch: 4, config: undefined }], "refused"],
+    ["NEWLEADER with a different epoch", [{ kind: "newLeader", epoch: 4, config: undefined }], "refused"],
     ["UPTODATE too early", [{ kind: "upToDate" }], "refused"],
     ["a second synchronization", [{ kind: "diff", zxid: LAST }], "refused"],
-  ])("it stops at %s", (_what, packets, expected) => {
+  ])("fails on %s", (_what, packets, expected) => {
     const scene = new Scene().synced();
     expect(packets.flatMap((packet) => scene.receive(packet)).at(-1)).toEqual(failure(expected));
     expect(scene.receive({ kind: "upToDate" })).toEqual([]);
   });
 
-  test("it stops where the leader's history ends later than what was sent of it", () => {
+  test("fails if the sync ends before the leader's history does", () => {
     expect(new Scene().synced({ kind: "diff", zxid: z(2, 9) }).newLeader()).toEqual([failure("diverged")]);
   });
 
-  test("transactions before the synchronization are refused", () => {
+  test("rejects transactions before the sync has begun", () => {
     expect(new Scene().discovered().receive(proposal(z(2, 8)))).toEqual([failure("refused")]);
     expect(new Scene().discovered().newLeader()).toEqual([failure("refused")]);
   });
 });
 
-describe("a learner that serves", () => {
-  test("a transaction is acknowledged when it is on the disk, and takes effect when it is committed, whichever is first", () => {
+describe("a serving learner", () => {
+  test("acknowledges a transaction when durable and applies it when committed, in either order", () => {
     const scene = new Scene().serving();
     scene.receive(proposal(z(3, 1)));
     scene.receive(proposal(z(3, 2)));
@@ -248,14 +248,14 @@ describe("a learner that serves", () => {
     expect(scene.receive({ kind: "commit", zxid: z(3, 2) })).toEqual([commit(z(3, 2))]);
   });
 
-  test("a commit that is not the next is the end of this history", () => {
+  test("fails on a commit that is out of order", () => {
     const scene = new Scene().serving();
     scene.receive(proposal(z(3, 1)));
     scene.receive(proposal(z(3, 2)));
     expect(scene.receive({ kind: "commit", zxid: z(3, 2) })).toEqual([failure("diverged")]);
   });
 
-  test("an observer logs and applies what it is told of, and acknowledges none of it", () => {
+  test("as an observer logs and applies INFORM without acknowledging it", () => {
     const scene = new Scene({ observer: true }).serving();
     expect(scene.receive({ kind: "inform", transaction: transaction(z(3, 1)) })).toEqual([
       append(z(3, 1)),
@@ -264,7 +264,7 @@ describe("a learner that serves", () => {
     expect(scene.durable(z(3, 1))).toEqual([]);
   });
 
-  test("pings are answered with the sessions heard of since the last one", () => {
+  test("responds to pings with the sessions touched since the last one", () => {
     const scene = new Scene().serving();
     const touched = { sessionId: sessionId(5n), timeOut: 4000 };
     scene.step({ kind: "touch", ...touched });
@@ -277,11 +277,11 @@ describe("a learner that serves", () => {
     ]);
   });
 
-  test("before UPTODATE pings are not answered, because Apache's leaders expect an acknowledgement first", () => {
+  test("ignores pings before UPTODATE, because Apache leaders expect an ACK first", () => {
     expect(new Scene().synced().receive({ kind: "ping", zxid: z(3, 0) })).toEqual([]);
   });
 
-  test("requests, returning sessions and syncs go to the leader and come back", () => {
+  test("forwards requests, revalidations and syncs to the leader and reports the results", () => {
     const scene = new Scene().serving();
     const request = { sessionId: sessionId(5n), cxid: 1, type: OpCode.sync, body: Buffer.alloc(0), ids: null };
     expect(scene.step({ kind: "request", request })).toEqual([{ kind: "send", packet: { kind: "request", request } }]);
@@ -295,7 +295,7 @@ describe("a learner that serves", () => {
     expect(scene.core.lastProposed).toBe(z(3, 4));
   });
 
-  test("a reconfiguration is taken over as a transaction, and ends the membership", () => {
+  test("commits a reconfiguration and then fails", () => {
     const scene = new Scene().serving();
     scene.receive(proposal(z(3, 1)));
     expect(scene.receive({ kind: "commitAndActivate", zxid: z(3, 1), leader: 1n })).toEqual([
@@ -304,7 +304,7 @@ describe("a learner that serves", () => {
     ]);
   });
 
-  test("the leader's silence is borne for initLimit at first, for syncLimit once it serves", () => {
+  test("times out after initLimit before serving and after syncLimit while serving", () => {
     const waiting = new Scene();
     expect(waiting.core.step({ kind: "connected" }, 0)[0]).toEqual({ kind: "setTimer", at: 1000 });
     waiting.now = 999;
@@ -317,7 +317,7 @@ describe("a learner that serves", () => {
     expect(scene.core.step({ kind: "timer" }, 800)).toEqual([failure("lost")]);
   });
 
-  test("while it replaces its history the leader's silence means nothing", () => {
+  test("does not time out during a truncation or snapshot install", () => {
     const scene = new Scene().discovered();
     scene.receive({ kind: "trunc", zxid: z(2, 5) });
     expect(scene.core.step({ kind: "timer" }, 5000)).toEqual([{ kind: "setTimer", at: 6000 }]);

@@ -13,83 +13,83 @@ export interface LearnerOptions {
   readonly syncLimit: number;
   readonly acceptedEpoch: number;
   readonly currentEpoch: number;
-  /** Of the last transaction in the log, all of which is on the disk and in the tree. */
+  /** The last logged zxid. The whole log must be durable and applied to the tree. */
   readonly lastZxid: Zxid;
-  /** Version of the ensemble as this member knows it. */
+  /** The version of this member's ensemble config. */
   readonly configVersion: number;
-  /** Whether it asks for a snapshot, whatever it has. */
+  /** Whether to force a SNAP sync, regardless of the local history. */
   readonly wantsSnapshot: boolean;
-  /** The epoch of the leader's history, as it was elected. */
+  /** The peer epoch in the vote that elected the leader. */
   readonly leaderEpoch: number;
 }
 
 export type LearnerInput =
-  /** To the leader. */
+  /** Connected to the leader. */
   | { readonly kind: "connected" }
-  /** Not while `busy`. */
+  /** Not allowed while `busy`. */
   | { readonly kind: "received"; readonly packet: LeaderPacket }
   | { readonly kind: "disconnected" }
   | { readonly kind: "acceptedEpochPersisted" }
   | { readonly kind: "currentEpochPersisted" }
   | { readonly kind: "truncated" }
   | { readonly kind: "snapshotInstalled" }
-  /** The log is on the disk up to here. */
+  /** The log is durable up to `zxid`. */
   | { readonly kind: "durable"; readonly zxid: Zxid }
-  /** From this member's clients, while it serves. */
+  /** A request from a local client. Only valid while serving. */
   | { readonly kind: "request"; readonly request: ForwardedRequest }
   | { readonly kind: "revalidate"; readonly sessionId: SessionId; readonly timeOut: number }
-  /** The session has been heard of; the leader is told at its next ping. */
+  /** The session was active. This is reported to the leader in the next ping response. */
   | { readonly kind: "touch"; readonly sessionId: SessionId; readonly timeOut: number }
   | { readonly kind: "timer" };
 
 export type LearnerFailure =
-  /** The connection, or the leader's silence: back to the election. */
+  /** The connection broke or the leader timed out. Start a new election. */
   | "lost"
-  /** The leader's epoch is over, or it breaks the protocol: back to the election. */
+  /** The leader's epoch is stale, or it violated the protocol. Start a new election. */
   | "refused"
-  /** The leader's history and this one do not fit together: back to the election, the next synchronization mends it. */
+  /** This member's history does not match the leader's. Start a new election; the next sync repairs it. */
   | "diverged"
-  /** The ensemble was changed while it ran, which this member cannot follow. */
+  /** The ensemble was reconfigured dynamically, which this member does not support. */
   | "reconfigured";
 
-/** To be carried out in this order; what they bring about comes back as inputs afterwards. */
+/** Effects must be performed in order. Their results are fed back as inputs afterwards. */
 export type LearnerEffect =
   | { readonly kind: "send"; readonly packet: LearnerPacket }
   | { readonly kind: "persistAcceptedEpoch"; readonly epoch: number }
   | { readonly kind: "persistCurrentEpoch"; readonly epoch: number }
-  /** The log, its disk and the tree forget all after `zxid`; then "truncated". */
+  /** Discard everything after `zxid` from the log and the tree. Respond with "truncated". */
   | { readonly kind: "truncate"; readonly zxid: Zxid }
-  /** The snapshot that follows in the stream takes the tree's place and is made durable under `zxid`; then "snapshotInstalled". */
+  /** Replace the tree with the snapshot next in the stream, persisted as `zxid`. Respond with "snapshotInstalled". */
   | { readonly kind: "installSnapshot"; readonly zxid: Zxid }
   | { readonly kind: "append"; readonly transaction: Transaction }
-  /** Into the tree; before "upToDate" no client may see it, and a later leader may take it back. */
+  /** Apply to the tree. Before "upToDate" no client may see it, and a later leader may roll it back. */
   | { readonly kind: "commit"; readonly transaction: Transaction }
-  /** The tree is the leader's: serve. */
+  /** The tree matches the leader's: start serving. */
   | { readonly kind: "upToDate"; readonly epoch: number }
-  /** The longest waiting sync of this member's clients. */
+  /** Complete the oldest pending sync of a local client. */
   | { readonly kind: "synced" }
   | { readonly kind: "revalidated"; readonly sessionId: SessionId; readonly alive: boolean }
   /**
-   * Once, and the last of all: close the connection. The next election may begin when what was begun is done: epochs
-   * written, history replaced, the log on the disk and all of it in the tree, currentEpoch not below its last epoch.
+   * Always the final effect: close the connection. The next election must wait for work in progress: epochs written,
+   * truncation or snapshot finished, the log durable and applied, and currentEpoch at least the log's last epoch.
    */
   | { readonly kind: "fail"; readonly failure: LearnerFailure; readonly reason: string }
-  /** In place of the one set before. */
+  /** Replaces the previous timer. */
   | { readonly kind: "setTimer"; readonly at: number };
 
 /**
- * discovery: which epoch? sync: the leader's history replaces this one's end. takeover: all of it is on its way to
- * the disk, then the epoch. ready: until UPTODATE. following: serving.
+ * discovery: learning the new epoch. sync: receiving DIFF, TRUNC or SNAP. persisting: after NEWLEADER, making the log
+ * and then currentEpoch durable. ready: waiting for UPTODATE. following: serving.
  */
-type Phase = "connecting" | "discovery" | "sync" | "takeover" | "ready" | "following" | "stopped";
+type Phase = "connecting" | "discovery" | "sync" | "persisting" | "ready" | "following" | "stopped";
 
 /**
- * The learner's half of Zab, of a follower or an observer. Times are ms of the monotonic clock.
+ * The learner's half of Zab, for followers and observers. Times are monotonic clock times in ms.
  * Sources: Learner, Follower, Observer, FollowerZooKeeperServer.
  *
- * acceptedEpoch is on the disk before ACKEPOCH leaves; what the leader sent is, and then currentEpoch, before NEWLEADER
- * is acknowledged; each transaction is before it is acknowledged. (Apache's 3.5.9 has currentEpoch on the disk before
- * the transactions: after a crash it may win an election without them.)
+ * acceptedEpoch is durable before ACKEPOCH is sent. The synced history, and then currentEpoch, are durable before
+ * NEWLEADER is acknowledged. Each proposal is durable before it is acknowledged. (Apache's 3.5.9 persists currentEpoch
+ * before the transactions, so after a crash it may win an election without them.)
  */
 export class LearnerCore {
   readonly #options: LearnerOptions;
@@ -99,21 +99,21 @@ export class LearnerCore {
   #epoch = 0;
   #accepted: number;
   #deadline = 0;
-  /** Of the last transaction appended. */
+  /** The zxid of the last appended transaction. */
   #last: Zxid;
-  /** What the leader has said to have proposed: observers hear only of what is committed. */
+  /** The last proposed zxid that the leader has reported. Observers need it because they only receive commits. */
   #proposed: Zxid = ZXID_ZERO;
   #durable: Zxid;
-  /** From DIFF, TRUNC or SNAP: where the leader's history ended when the synchronization began. */
+  /** From DIFF, TRUNC or SNAP: the end of the leader's history when the sync began. */
   #syncZxid: Zxid | undefined;
-  /** What the leader may send once more after a snapshot, because it holds it already. */
+  /** The snapshot contains all transactions up to this zxid, but the leader may send them again. */
   #snapshotZxid: Zxid | undefined;
-  /** Of the last transaction that the leader had sent when it asked to be acknowledged. */
-  #takeoverZxid: Zxid | undefined;
-  /** Appended and not in the tree; the first `#committed` of them the leader has committed. */
+  /** The last zxid received before NEWLEADER. */
+  #newLeaderZxid: Zxid | undefined;
+  /** Transactions appended but not applied. The leader has committed the first `#committed` of them. */
   #pending: Transaction[] = [];
   #committed = 0;
-  /** Appended after the synchronization, and to be acknowledged once they are durable. */
+  /** Proposals appended after the sync, to be acknowledged once they are durable. */
   #unacknowledged: Zxid[] = [];
   #touched = new Map<SessionId, number>();
 
@@ -124,7 +124,10 @@ export class LearnerCore {
     this.#durable = options.lastZxid;
   }
 
-  /** Truncating or taking over a snapshot: no packet may be given to it, and after "installSnapshot" what arrives is the snapshot. */
+  /**
+   * True while truncating or installing a snapshot, when no packet may be passed in. After "installSnapshot", the
+   * incoming bytes are the snapshot.
+   */
   get busy(): boolean {
     return this.#busy;
   }
@@ -137,46 +140,46 @@ export class LearnerCore {
     return this.#last > this.#proposed ? this.#last : this.#proposed;
   }
 
-  /** In the log and not in the tree, oldest first: after "fail" they belong to this member's history all the same. */
+  /** Logged but unapplied transactions, oldest first. After "fail" they remain part of this member's history. */
   get uncommitted(): readonly Transaction[] {
     return this.#pending;
   }
 
-  /** The effects belong to the caller. */
+  /** The caller owns the returned array. */
   step(input: LearnerInput, now: number): readonly LearnerEffect[] {
-    if (this.#phase !== "stopped") this.#take(input, now);
+    if (this.#phase !== "stopped") this.#handle(input, now);
     const effects = this.#effects;
     this.#effects = [];
     return effects;
   }
 
-  #take(input: LearnerInput, now: number): void {
+  #handle(input: LearnerInput, now: number): void {
     switch (input.kind) {
       case "connected":
         return this.#connected(now);
       case "received":
-        assert(!this.#busy, "packets wait while the history is being replaced");
-        this.#heard(now);
+        assert(!this.#busy, "packets must wait during a truncation or snapshot install");
+        this.#resetDeadline(now);
         return this.#received(input.packet, now);
       case "disconnected":
-        return this.#fail("lost", "the connection to the leader broke");
+        return this.#fail("lost", "lost the connection to the leader");
       case "acceptedEpochPersisted":
         this.#accepted = this.#epoch;
         return this.#ackEpoch(this.#options.currentEpoch);
       case "currentEpochPersisted":
-        return this.#tookOver();
+        return this.#ackNewLeader();
       case "truncated":
       case "snapshotInstalled":
-        assert(this.#busy, "the history was being replaced");
+        assert(this.#busy, "a truncation or snapshot install must be in progress");
         this.#busy = false;
-        return this.#heard(now);
+        return this.#resetDeadline(now);
       case "durable":
         return this.#logged(input.zxid);
       case "request":
-        assert(this.serving, "only a member that serves has requests");
+        assert(this.serving, "only a serving learner forwards requests");
         return this.#send({ kind: "request", request: input.request });
       case "revalidate":
-        assert(this.serving, "only a member that serves has sessions come back");
+        assert(this.serving, "only a serving learner revalidates sessions");
         return this.#send({ kind: "revalidate", sessionId: input.sessionId, timeOut: input.timeOut });
       case "touch":
         this.#touched.set(input.sessionId, input.timeOut);
@@ -201,21 +204,21 @@ export class LearnerCore {
   #connected(now: number): void {
     const { id, observer, configVersion } = this.#options;
     this.#phase = "discovery";
-    this.#heard(now);
+    this.#resetDeadline(now);
     this.#effects.push({ kind: "setTimer", at: this.#deadline });
     this.#send({ kind: "info", observer, acceptedEpoch: this.#accepted, serverId: id, configVersion });
   }
 
-  #heard(now: number): void {
+  #resetDeadline(now: number): void {
     const { tickMs, initLimit, syncLimit } = this.#options;
     this.#deadline = now + tickMs * (this.#phase === "following" ? syncLimit : initLimit);
   }
 
-  /** The deadline moves with every packet, the timer only when it has come. */
+  /** Every packet extends the deadline, but the timer is only rescheduled when it fires. */
   #timer(now: number): void {
-    // The leader waits for us here, not we for it.
-    if (this.#busy) this.#heard(now);
-    if (this.#deadline <= now) return this.#fail("lost", "the leader has been silent for too long");
+    // While busy, the leader is waiting for us, so it cannot time out.
+    if (this.#busy) this.#resetDeadline(now);
+    if (this.#deadline <= now) return this.#fail("lost", "timed out waiting for a packet from the leader");
     this.#effects.push({ kind: "setTimer", at: this.#deadline });
   }
 
@@ -259,13 +262,16 @@ export class LearnerCore {
   }
 
   #unexpected(what: string): void {
-    this.#fail("refused", `the leader sent ${what} while this member was in ${this.#phase}`);
+    this.#fail("refused", `unexpected packet from the leader in phase ${this.#phase}: ${what}`);
   }
 
   #leaderInfo(epoch: number): void {
     if (this.#phase !== "discovery" || this.#epoch !== 0) return this.#unexpected("LEADERINFO");
     if (epoch < this.#accepted)
-      return this.#fail("refused", `the leader's epoch ${epoch} is over: this member has accepted ${this.#accepted}`);
+      return this.#fail(
+        "refused",
+        `the leader's epoch ${epoch} is older than this member's accepted epoch ${this.#accepted}`,
+      );
     this.#epoch = epoch;
     if (epoch === this.#accepted) this.#ackEpoch(undefined);
     else this.#effects.push({ kind: "persistAcceptedEpoch", epoch });
@@ -274,12 +280,12 @@ export class LearnerCore {
   #ackEpoch(currentEpoch: number | undefined): void {
     assert(
       this.#phase === "discovery" && this.#accepted === this.#epoch,
-      "an epoch is acknowledged once it is accepted",
+      "an epoch must be accepted before it is acknowledged",
     );
     this.#phase = "sync";
     if (!this.#options.wantsSnapshot) return this.#send({ kind: "ackEpoch", lastZxid: this.#last, currentEpoch });
-    // The number that begins an epoch to come is in nobody's history: leaders answer it with a snapshot. Only to one
-    // whose history is of a later epoch does this member not seem to be ahead, and can be counted: it may be needed.
+    // The first zxid of a future epoch is in no history, so the leader responds with SNAP. That zxid also makes us look
+    // ahead of the leader, unless its epoch is higher than ours. Only then do we let it count us, as it may need to.
     const counts = currentEpoch !== undefined && currentEpoch < this.#options.leaderEpoch;
     this.#send({
       kind: "ackEpoch",
@@ -288,11 +294,11 @@ export class LearnerCore {
     });
   }
 
-  /** The first packet of the synchronization, and only that. */
+  /** Handles DIFF, TRUNC or SNAP, which must be the first packet of the sync. */
   #beginSync(kind: "diff" | "trunc" | "snap", zxid: Zxid): void {
     if (this.#phase !== "sync" || this.#syncZxid !== undefined) return this.#unexpected(kind.toUpperCase());
     if (this.#options.wantsSnapshot && kind !== "snap")
-      return this.#fail("diverged", "only a snapshot would do, and the leader sent none");
+      return this.#fail("diverged", "this member needs a snapshot, but the leader did not send one");
     this.#syncZxid = zxid;
     if (kind === "diff") return;
     this.#busy = true;
@@ -308,16 +314,16 @@ export class LearnerCore {
 
   #append(transaction: Transaction): void {
     const { zxid } = transaction.header;
-    if (this.#syncZxid === undefined) return this.#unexpected("a proposal");
+    if (this.#syncZxid === undefined) return this.#unexpected("PROPOSAL");
     if (this.#snapshotZxid !== undefined && zxid <= this.#snapshotZxid) {
-      // It was committed while the snapshot was awaited; the leader waits for this member's word all the same.
+      // It was committed while the snapshot was pending, but the leader still expects an ACK from this member.
       if (!this.#options.observer && epochOf(zxid) === this.#epoch) this.#unacknowledged.push(zxid);
       return;
     }
     if (!follows(this.#last, zxid))
       return this.#fail(
         "diverged",
-        `the leader proposed 0x${toHex(zxid)} after 0x${toHex(this.#last)}: what was between is missing`,
+        `the leader proposed 0x${toHex(zxid)} after 0x${toHex(this.#last)}: the transactions in between are missing`,
       );
     this.#last = zxid;
     this.#pending.push(transaction);
@@ -325,16 +331,14 @@ export class LearnerCore {
     this.#effects.push({ kind: "append", transaction });
   }
 
-  /** It is the next in line, or this history is not the leader's. */
+  /** The commit must be for the next pending proposal; otherwise this history has diverged from the leader's. */
   #commit(zxid: Zxid): void {
-    if (this.#syncZxid === undefined) return this.#unexpected("a commit");
+    if (this.#syncZxid === undefined) return this.#unexpected("COMMIT");
     if (this.#snapshotZxid !== undefined && zxid <= this.#snapshotZxid) return;
     const next = this.#pending[this.#committed]?.header.zxid;
     if (next !== zxid) {
-      return this.#fail(
-        "diverged",
-        `the leader committed 0x${toHex(zxid)}, but ${next === undefined ? "nothing is waiting here" : `0x${toHex(next)} is the next here`}`,
-      );
+      const pending = next === undefined ? "no proposal is pending" : `the next pending proposal is 0x${toHex(next)}`;
+      return this.#fail("diverged", `the leader committed 0x${toHex(zxid)}, but ${pending}`);
     }
     this.#committed += 1;
     this.#releaseCommitted();
@@ -345,7 +349,7 @@ export class LearnerCore {
     if (this.#phase !== "stopped") this.#commit(transaction.header.zxid);
   }
 
-  /** While it serves a commit says that a quorum's disks have it; before, this member's own has to. */
+  /** While serving, a commit means it is durable on a quorum. Before that, it must be durable locally to be applied. */
   #releaseCommitted(): void {
     let released = 0;
     for (const transaction of this.#pending) {
@@ -361,25 +365,26 @@ export class LearnerCore {
   #newLeader(epoch: number): void {
     if (this.#phase !== "sync" || this.#syncZxid === undefined) return this.#unexpected("NEWLEADER");
     if (epoch !== this.#epoch)
-      return this.#fail("refused", `the leader took epoch ${this.#epoch} and leads with ${epoch}`);
+      return this.#fail("refused", `the leader sent epoch ${this.#epoch} in LEADERINFO but ${epoch} in NEWLEADER`);
     if (this.#last < this.#syncZxid)
       return this.#fail(
         "diverged",
-        `the leader's history ends at 0x${toHex(this.#syncZxid)}, and what it sent of it at 0x${toHex(this.#last)}`,
+        `the leader's history ends at 0x${toHex(this.#syncZxid)}, but its sync ended at 0x${toHex(this.#last)}`,
       );
-    this.#phase = "takeover";
-    this.#takeoverZxid = this.#last;
-    this.#takeOver();
+    this.#phase = "persisting";
+    this.#newLeaderZxid = this.#last;
+    this.#persistEpochOnceDurable();
   }
 
-  #takeOver(): void {
-    if (this.#phase !== "takeover" || this.#takeoverZxid === undefined || this.#durable < this.#takeoverZxid) return;
-    this.#takeoverZxid = undefined;
+  #persistEpochOnceDurable(): void {
+    if (this.#phase !== "persisting" || this.#newLeaderZxid === undefined || this.#durable < this.#newLeaderZxid)
+      return;
+    this.#newLeaderZxid = undefined;
     this.#effects.push({ kind: "persistCurrentEpoch", epoch: this.#epoch });
   }
 
-  #tookOver(): void {
-    assert(this.#phase === "takeover", "the epoch was being taken over");
+  #ackNewLeader(): void {
+    assert(this.#phase === "persisting", "currentEpochPersisted must follow persistCurrentEpoch");
     this.#phase = "ready";
     this.#send({ kind: "ack", zxid: makeZxid(this.#epoch, 0) });
     this.#acknowledge();
@@ -387,14 +392,14 @@ export class LearnerCore {
 
   #logged(zxid: Zxid): void {
     if (zxid <= this.#durable) return;
-    assert(zxid <= this.#last, "nothing is durable that was not appended");
+    assert(zxid <= this.#last, "the durable zxid must not exceed the last appended zxid");
     this.#durable = zxid;
     this.#releaseCommitted();
-    this.#takeOver();
+    this.#persistEpochOnceDurable();
     if (this.#phase === "ready" || this.#phase === "following") this.#acknowledge();
   }
 
-  /** One by one, as Apache's leaders count them. */
+  /** Sends one ACK per proposal, because Apache leaders do not treat ACKs as cumulative. */
   #acknowledge(): void {
     let done = 0;
     for (const zxid of this.#unacknowledged) {
@@ -408,14 +413,14 @@ export class LearnerCore {
   #upToDate(now: number): void {
     if (this.#phase !== "ready") return this.#unexpected("UPTODATE");
     this.#phase = "following";
-    this.#heard(now);
+    this.#resetDeadline(now);
     this.#effects.push({ kind: "setTimer", at: this.#deadline });
     this.#send({ kind: "ack", zxid: makeZxid(this.#epoch, 0) });
     this.#releaseCommitted();
     this.#effects.push({ kind: "upToDate", epoch: this.#epoch });
   }
 
-  /** Before UPTODATE Apache's learners do not answer, and its leaders count on that. */
+  /** Apache learners do not respond to pings before UPTODATE, and Apache leaders rely on that. */
   #ping(zxid: Zxid): void {
     if (!this.serving) return;
     const touched = Array.from(this.#touched, ([sessionId, timeOut]) => ({ sessionId, timeOut }));
@@ -424,4 +429,4 @@ export class LearnerCore {
   }
 }
 
-const RECONFIGURED = "the ensemble was changed while it ran: give this member the new configuration and start it again";
+const RECONFIGURED = "the ensemble was reconfigured dynamically: update this member's config and restart it";

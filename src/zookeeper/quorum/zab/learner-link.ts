@@ -9,23 +9,23 @@ export interface LearnerLinkOptions {
   readonly timers: Timers;
   readonly limits: JuteLimits;
   received(packet: LearnerPacket): void;
-  /** The connection has taken more of a stream, and has room for the next of it. */
+  /** The connection has accepted another part of a stream and can take more. */
   streamed(): void;
-  /** Once, and last, unless this end closes. */
+  /** Called once, as the last event, unless `close` was called first. */
   closed(reason: string): void;
-  /** Something unforeseen in a stream. */
+  /** A stream threw an unexpected error. */
   failed(error: Error): void;
 }
 
-/** What may wait for a learner, beyond which it is cut off: to send it a snapshot will cost less. */
+/** A learner with more unsent bytes than this is disconnected, because sending it a snapshot later is cheaper. */
 const UNSENT_BYTES_MAX = 256 * 1024 * 1024;
 
-/** Writes to the learner, and comes back when it has room for more. Rejects with ECANCELED once the link is closed. */
+/** Writes to the learner and resolves when it can take more. Rejects with ECANCELED once the link is closed. */
 export type Output = (chunks: readonly Buffer[]) => Promise<void>;
 
 /**
- * A learner's connection at its leader. What goes out keeps its order: behind a stream (a snapshot, or a part of the
- * log) packets wait until it is through. Source: LearnerHandler.
+ * The leader's end of a learner connection. Output stays in order: packets queue behind a stream (a snapshot or part of
+ * the log) until it finishes. Source: LearnerHandler.
  */
 export class LearnerLink {
   readonly #options: LearnerLinkOptions;
@@ -35,7 +35,7 @@ export class LearnerLink {
   #streaming = false;
   #waiting: Buffer[] = [];
   #waitingBytes = 0;
-  /** Of a stream that waits for the connection to take more. */
+  /** Resumes a stream that is waiting for the socket to drain. */
   #wake: (() => void) | undefined;
   #closed = false;
 
@@ -47,7 +47,7 @@ export class LearnerLink {
     connection.start({
       data: (chunk) => this.#received(chunk),
       drain: () => this.#continue(),
-      close: (error) => this.#lost(error === undefined ? "it has closed the connection" : error.message),
+      close: (error) => this.#lost(error === undefined ? "the learner closed the connection" : error.message),
     });
   }
 
@@ -62,10 +62,10 @@ export class LearnerLink {
       this.#waiting.push(...packet);
     } else for (const chunk of packet) this.#connection.write(chunk);
     if (this.#waitingBytes + this.#connection.bufferedBytes > UNSENT_BYTES_MAX)
-      this.#lost("it does not take in what it is sent");
+      this.#lost("the learner is not reading fast enough: too much unsent data");
   }
 
-  /** What the stream writes goes out next, and everything sent from here on after its end. */
+  /** Sends the stream's output next. Packets passed to `send` in the meantime follow it. */
   stream(write: (output: Output) => Promise<void>): void {
     this.#streaming = true;
     this.#tasks.run(async () => {
@@ -83,7 +83,7 @@ export class LearnerLink {
     });
   }
 
-  /** Nothing is heard or sent any more; a stream under way ends by itself. */
+  /** Stops sending and receiving. A stream in progress is canceled at its next write. */
   close(): void {
     this.#closed = true;
     this.#waiting = [];

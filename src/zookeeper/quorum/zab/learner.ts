@@ -8,20 +8,20 @@ import type { Address, Member } from "../../config/ensemble.ts";
 import type { JuteLimits } from "../../jute/limits.ts";
 import type { SessionId, Zxid } from "../../protocol/ids.ts";
 import type { Transaction } from "../../protocol/transactions.ts";
-import { settleHistory, type History } from "./history.ts";
+import { finalizeHistory, type History } from "./history.ts";
 import { LearnerCore, type LearnerEffect, type LearnerFailure, type LearnerInput } from "./learner-core.ts";
 import { encodeLearnerPacket, PacketStream, type ForwardedRequest, type LeaderPacket } from "./packets.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 
 export interface LearnerDriverOptions {
   readonly self: Member;
-  /** Where the leader takes learners' connections. */
+  /** The leader's quorum address. */
   readonly leader: Address;
-  /** Of the ensemble, as this member knows it. */
+  /** The version of this member's ensemble config. */
   readonly configVersion: number;
-  /** Whether only a snapshot of the leader's will do, because an attempt to go back to its history has failed. */
+  /** Whether to force a SNAP sync, because an earlier sync found that the histories diverge. */
   readonly wantsSnapshot: boolean;
-  /** The epoch of the leader's history, as it was elected. */
+  /** The peer epoch in the vote that elected the leader. */
   readonly leaderEpoch: number;
   readonly tickMs: number;
   /** In ticks. */
@@ -30,33 +30,33 @@ export interface LearnerDriverOptions {
   readonly limits: JuteLimits;
 }
 
-/** What a learner's member does with its term. */
+/** Events of a learner's term, handled by the server. */
 export interface LearnerListener {
-  /** The tree is the leader's: serve. */
+  /** The tree matches the leader's: start serving. */
   upToDate(epoch: number): void;
-  /** Only while it serves: before that a commit is between the learner and the tree. */
+  /** Called only while serving. Before that, the learner applies commits to the tree itself. */
   commit(transaction: Transaction): void;
-  /** The longest waiting sync of this member's clients. */
+  /** Completes the oldest pending sync of a local client. */
   synced(): void;
   revalidated(sessionId: SessionId, alive: boolean): void;
-  /** The term is over: serve no more. Once, whether or not it ever served. */
+  /** The term has ended: stop serving. Called exactly once, even if the learner never served. */
   ended(): void;
 }
 
 export interface TermEnd {
-  /** Undefined where this member closes. */
+  /** Undefined if this member is shutting down. */
   readonly failure: LearnerFailure | undefined;
   readonly reason: string;
 }
 
-/** As Apache's learners, but the first tries sooner: who has just won an election opens its port in a moment. */
+/** Like Apache's connect retries, but faster at first, since a newly elected leader opens its port almost at once. */
 const RETRY_MS = [20, 50, 100, 200, 500, 1000, 1000, 1000, 1000];
-/** What may wait for the leader. */
+/** The learner disconnects if more than this is buffered for the leader. */
 const UNSENT_BYTES_MAX = 256 * 1024 * 1024;
 
 /**
- * One term as a follower or an observer: the core's effects carried out on socket, disk and timers. Sources: Learner,
- * Follower, Observer.
+ * Runs one term as a follower or observer, performing the core's effects on the socket, disk and timers.
+ * Sources: Learner, Follower, Observer.
  */
 export class Learner {
   readonly #host: Host;
@@ -66,11 +66,11 @@ export class Learner {
   readonly #core: LearnerCore;
   readonly #packets: PacketStream<LeaderPacket>;
   readonly #alarm: Alarm;
-  /** While a snapshot comes in. */
-  readonly #silence: Alarm;
+  /** The read timeout while a snapshot is being received. */
+  readonly #snapshotTimeout: Alarm;
   readonly #tasks: TaskGroup;
   readonly #inputs: LearnerInput[] = [];
-  readonly #over: Promise<TermEnd>;
+  readonly #termEnded: Promise<TermEnd>;
   #end: (end: TermEnd) => void = () => undefined;
   #connection: Connection | undefined;
   #snapshot: SnapshotReceiver | undefined;
@@ -101,32 +101,32 @@ export class Learner {
     });
     this.#packets = PacketStream.ofLeader(options.limits);
     this.#alarm = new Alarm(host, () => this.#step({ kind: "timer" }));
-    this.#silence = new Alarm(host, () => this.#step({ kind: "disconnected" }));
+    this.#snapshotTimeout = new Alarm(host, () => this.#step({ kind: "disconnected" }));
     this.#tasks = new TaskGroup((error) => host.fail(error));
-    this.#over = new Promise((resolve) => (this.#end = resolve));
+    this.#termEnded = new Promise((resolve) => (this.#end = resolve));
   }
 
-  /** Of the last transaction that the leader has sent. */
+  /** The last zxid that the leader is known to have proposed. */
   get lastProposed(): Zxid {
     return this.#core.lastProposed;
   }
 
-  /** Follows until the term is over, and returns why; then this member may look for a leader again. */
+  /** Follows until the term ends and returns the reason. The member may then start a new election. */
   async follow(): Promise<TermEnd> {
     await this.#connect();
-    const end = await this.#over;
+    const end = await this.#termEnded;
     this.#connection?.destroy();
     await this.#tasks.settled();
-    await settleHistory(this.#history, this.#core.uncommitted);
+    await finalizeHistory(this.#history, this.#core.uncommitted);
     return end;
   }
 
-  /** A write or a sync of this member's clients, while it serves. */
+  /** Forwards a local client's write or sync to the leader. Only valid while serving. */
   request(request: ForwardedRequest): void {
     this.#step({ kind: "request", request });
   }
 
-  /** Whether the session lives; `revalidated` answers. */
+  /** Asks the leader whether the session is alive. The result arrives through `revalidated`. */
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     this.#step({ kind: "revalidate", sessionId, timeOut: timeoutMs });
   }
@@ -135,9 +135,9 @@ export class Learner {
     this.#step({ kind: "touch", sessionId, timeOut: timeoutMs });
   }
 
-  /** Gives the term up. */
+  /** Ends the term. */
   close(): void {
-    this.#finish({ failure: undefined, reason: "this member closes" });
+    this.#finish({ failure: undefined, reason: "this member is shutting down" });
   }
 
   async #connect(): Promise<void> {
@@ -158,9 +158,9 @@ export class Learner {
         if (last)
           return this.#finish({
             failure: "lost",
-            reason: `the leader can't be reached at ${leader.host}:${leader.port}: ${toError(error).message}`,
+            reason: `failed to connect to the leader at ${leader.host}:${leader.port}: ${toError(error).message}`,
           });
-        log.debug("the leader can't be reached; trying again", { ...leader, error });
+        log.debug("Failed to connect to the leader, retrying", { ...leader, error });
         await new Promise<void>((resolve) => {
           this.#wakeRetry = resolve;
           timers.after(retryMs, resolve);
@@ -201,7 +201,7 @@ export class Learner {
     const { clock } = this.#host;
     this.#guarded(() => {
       const rest = snapshot.push(chunk);
-      this.#silence.set(
+      this.#snapshotTimeout.set(
         rest === undefined ? clock.monotonicMs() + this.#options.tickMs * this.#options.initLimit : undefined,
       );
       if (rest === undefined) return;
@@ -211,18 +211,18 @@ export class Learner {
     });
   }
 
-  /** What makes no sense ends the term as a lost connection does. */
+  /** Malformed input ends the term like a lost connection. */
   #guarded(read: () => void): void {
     try {
       read();
     } catch (error) {
       if (errorCode(error) !== "ZK_PACKET") throw error;
-      this.#host.log.warn("the leader's stream can't be read", { error });
+      this.#host.log.warn("Received malformed data from the leader", { error });
       this.#step({ kind: "disconnected" });
     }
   }
 
-  /** Inputs that effects bring about wait until all effects of this one are carried out. */
+  /** Inputs caused by effects are queued until all effects of the current input have been performed. */
   #step(input: LearnerInput): void {
     if (this.#ended) return;
     this.#inputs.push(input);
@@ -244,10 +244,10 @@ export class Learner {
       case "persistCurrentEpoch":
         return this.#persist(() => epochs.setCurrent(effect.epoch), { kind: "currentEpochPersisted" });
       case "truncate":
-        this.#host.log.info("going back to the leader's history", { zxid: effect.zxid });
+        this.#host.log.info("Truncating transaction log to match the leader", { zxid: effect.zxid });
         return this.#replace(() => this.#truncate(effect.zxid), { kind: "truncated" });
       case "installSnapshot": {
-        this.#host.log.info("taking over a snapshot of the leader's", { zxid: effect.zxid });
+        this.#host.log.info("Receiving snapshot from the leader", { zxid: effect.zxid });
         const receiver = new SnapshotReceiver(database.newTree(), effect.zxid, this.#options.limits.fieldBytesMax);
         this.#snapshot = receiver;
         return this.#receivedSnapshot(receiver, this.#packets.takeRest());
@@ -287,7 +287,7 @@ export class Learner {
     });
   }
 
-  /** The history changes under the learner: what arrives meanwhile waits. */
+  /** Runs a truncation or snapshot install, pausing input from the leader until it is done. */
   #replace(change: () => Promise<void>, then: LearnerInput): void {
     this.#connection?.pause();
     this.#tasks.run(async () => {
@@ -310,11 +310,11 @@ export class Learner {
 
   #finish(end: TermEnd): void {
     if (this.#ended) return;
-    assert(end.reason !== "", "a term ends for a reason");
+    assert(end.reason !== "", "the reason for ending a term must not be empty");
     this.#ended = true;
     this.#inputs.length = 0;
     this.#alarm.set(undefined);
-    this.#silence.set(undefined);
+    this.#snapshotTimeout.set(undefined);
     this.#wakeRetry?.();
     this.#listener.ended();
     this.#end(end);

@@ -73,7 +73,7 @@ const fromLeader: LeaderPacket[] = [
 ];
 
 describe("quorum packets", () => {
-  test("every packet of either side comes back as it went, in one stream, whatever the chunks", () => {
+  test("every packet type round-trips through one stream, however it is chunked", () => {
     const learner = Buffer.concat(fromLearner.flatMap((packet) => encodeLearnerPacket(packet)));
     const leader = Buffer.concat(fromLeader.flatMap((packet) => encodeLeaderPacket(packet)));
     for (const bytes of [1, 3, 50, 10_000]) {
@@ -82,12 +82,12 @@ describe("quorum packets", () => {
     }
   });
 
-  test("the bytes are those of Apache's members", () => {
+  test("the encoding matches Apache's", () => {
     const hex = (chunks: Buffer[]): string =>
       Buffer.concat(chunks)
         .toString("hex")
         .replaceAll(/(.{8})(?=.)/g, "$1 ");
-    // Type, zxid, length and data, and no ids: FOLLOWERINFO, ACK and an answered PING.
+    // Type, zxid, length and data, with no ids: FOLLOWERINFO, ACK and a PING response.
     expect(
       hex(encodeLearnerPacket({ kind: "info", observer: false, acceptedEpoch: 1, serverId: 2, configVersion: 0 })),
     ).toBe("0000000b 00000001 00000000 00000014 00000000 00000002 00010000 00000000 00000000 ffffffff");
@@ -105,7 +105,7 @@ describe("quorum packets", () => {
     expect(hex(encodeLeaderPacket({ kind: "sync" }))).toBe("00000007 00000000 00000000 ffffffff ffffffff");
   });
 
-  test("who an older member is, is read from as much as it sends", () => {
+  test("the server id is read from the shorter info of older versions", () => {
     const info = (data: Buffer | null): LearnerPacket | undefined =>
       decodeLearnerPacket({ type: 11, zxid: makeZxid(1, 0), data, authinfo: null });
     expect(info(null)).toMatchObject({ kind: "info", serverId: undefined });
@@ -117,7 +117,7 @@ describe("quorum packets", () => {
     });
   });
 
-  test("what 3.6 and later append to a proposal is not taken over", () => {
+  test("extra bytes that 3.6 and later append to a proposal are dropped", () => {
     const longer = Buffer.concat([transaction.payload, Buffer.from("0000000200000000deadbeef", "hex")]);
     expect(decodeLeaderPacket({ type: 2, zxid, data: longer, authinfo: null })).toEqual({
       kind: "proposal",
@@ -125,7 +125,7 @@ describe("quorum packets", () => {
     });
   });
 
-  test("a packet of the wrong side, with another zxid than its transaction's or with too little data is refused", () => {
+  test("a packet from the wrong side, with a mismatched zxid or with too little data is rejected", () => {
     expect(decodeLearnerPacket({ type: 2, zxid, data: transaction.payload, authinfo: null })).toBeUndefined();
     expect(decodeLeaderPacket({ type: 3, zxid, data: null, authinfo: null })).toBeUndefined();
     expect(
@@ -140,7 +140,7 @@ describe("quorum packets", () => {
     expect(() => stream.next()).toThrow(/type 99/);
   });
 
-  test("a packet longer than the limits is given up instead of gathered", () => {
+  test("an oversized packet is rejected instead of buffered", () => {
     const stream = PacketStream.ofLearner(juteLimits(2048));
     const endless = Buffer.alloc(1024 * 1024);
     endless.writeInt32BE(1, 0);
@@ -149,7 +149,7 @@ describe("quorum packets", () => {
     expect(() => stream.next()).toThrow(expect.objectContaining({ code: "ZK_PACKET" }));
   });
 
-  test("what follows a SNAP packet can be taken out of the stream, and the packets after it be read", () => {
+  test("the snapshot after SNAP can be taken out of the stream, and later packets are still decoded", () => {
     const stream = PacketStream.ofLeader(limits);
     stream.push(
       Buffer.concat([

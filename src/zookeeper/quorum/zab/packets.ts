@@ -18,14 +18,14 @@ import {
 import { sessionIdField, type Id } from "../../protocol/records.ts";
 import { decodeTransaction, type Transaction } from "../../protocol/transactions.ts";
 
-/** What passes between a leader and its learners on the quorum port. Sources: Leader, LearnerHandler, Learner. */
+/** The packets that a leader and its learners exchange on the quorum port. Sources: Leader, LearnerHandler, Learner. */
 
 export interface Touch {
   readonly sessionId: SessionId;
   readonly timeOut: number;
 }
 
-/** A client's request on its way to the leader; `ids` is null where a server made it. */
+/** A client request forwarded to the leader. `ids` is null if a server generated the request. */
 export interface ForwardedRequest {
   readonly sessionId: SessionId;
   readonly cxid: number;
@@ -36,7 +36,7 @@ export interface ForwardedRequest {
 
 /** From a learner to its leader. */
 export type LearnerPacket =
-  /** `serverId` undefined: the learner does not say who it is. */
+  /** FOLLOWERINFO or OBSERVERINFO. `serverId` is undefined if the learner sent none. */
   | {
       readonly kind: "info";
       readonly observer: boolean;
@@ -44,7 +44,7 @@ export type LearnerPacket =
       readonly serverId: number | undefined;
       readonly configVersion: number;
     }
-  /** `currentEpoch` undefined: it had accepted this epoch before, and does not count. */
+  /** `currentEpoch` is undefined if the learner had already accepted this epoch, and does not count for the quorum. */
   | { readonly kind: "ackEpoch"; readonly lastZxid: Zxid; readonly currentEpoch: number | undefined }
   | { readonly kind: "ack"; readonly zxid: Zxid }
   | { readonly kind: "ping"; readonly zxid: Zxid; readonly touched: readonly Touch[] }
@@ -55,13 +55,13 @@ export type LearnerPacket =
 export type LeaderPacket =
   | { readonly kind: "leaderInfo"; readonly epoch: number }
   | { readonly kind: "diff" | "trunc" | "snap"; readonly zxid: Zxid }
-  /** `config` is the text of the ensemble that the leader saw last. */
+  /** `config` is the leader's last seen ensemble config, as text. */
   | { readonly kind: "newLeader"; readonly epoch: number; readonly config: string | undefined }
   | { readonly kind: "upToDate" }
   | { readonly kind: "proposal" | "inform"; readonly transaction: Transaction }
   | { readonly kind: "commit"; readonly zxid: Zxid }
   | { readonly kind: "ping"; readonly zxid: Zxid }
-  /** `zxid`: of the last transaction that was proposed; Apache's leaders leave it out, as NO_ZXID. */
+  /** `zxid` is the last proposed zxid. Apache leaders send NO_ZXID instead. */
   | { readonly kind: "revalidated"; readonly zxid: Zxid; readonly sessionId: SessionId; readonly alive: boolean }
   | { readonly kind: "sync" }
   | { readonly kind: "commitAndActivate"; readonly zxid: Zxid; readonly leader: bigint }
@@ -75,13 +75,13 @@ const designatedLeader = juteRecord("DesignatedLeader", { leader: longExact() })
 const INFO_BYTES = 20;
 const SERVER_ID_BYTES = 8;
 const LEADER_ID_BYTES = 8;
-/** Ids of clients and the other fields of a packet, beside its data. */
+/** Allowance for a packet's auth ids and other fields, on top of its data. */
 const PACKET_EXTRA_BYTES = 64 * 1024;
 const NO_DATA = Buffer.alloc(0);
 
 /**
- * The packets that arrive on one side of a connection: no length stands before them. Where the bytes hold no packet,
- * or one that makes no sense, `next` throws ZK_PACKET, and nothing after that can be read.
+ * Decodes one direction of a quorum connection, where packets have no length prefix. If a packet is malformed, `next`
+ * throws ZK_PACKET and the rest of the stream is unreadable.
  */
 export class PacketStream<P extends LearnerPacket | LeaderPacket> {
   readonly #packetBytesMax: number;
@@ -102,7 +102,7 @@ export class PacketStream<P extends LearnerPacket | LeaderPacket> {
     return new PacketStream(limits, decodeLeaderPacket);
   }
 
-  /** The chunk belongs to the stream from here on. */
+  /** The stream takes ownership of the chunk. */
   push(chunk: Buffer): void {
     this.#stream.push(chunk);
   }
@@ -111,17 +111,16 @@ export class PacketStream<P extends LearnerPacket | LeaderPacket> {
   next(): P | undefined {
     const packet = this.#stream.read(quorumPacket);
     if (packet === undefined) {
-      if (this.#stream.malformed)
-        throw malformed("what arrived is no quorum packet, or longer than jute.maxbuffer allows");
+      if (this.#stream.malformed) throw malformed("quorum packet is malformed or larger than jute.maxbuffer allows");
       return undefined;
     }
     const decoded = this.#decode(packet);
     if (decoded === undefined)
-      throw malformed(`a quorum packet of type ${packet.type} does not hold what belongs to it`);
+      throw malformed(`quorum packet of type ${packet.type} is unexpected or has invalid data`);
     return decoded;
   }
 
-  /** Bytes not read yet: after "snap" the snapshot begins with them. What is left of them afterwards is pushed again. */
+  /** Removes the unread bytes. After "snap" they start the snapshot; the caller pushes back whatever follows it. */
   takeRest(): Buffer {
     const rest = this.#stream.rest();
     this.#stream = new RecordStream(this.#packetBytesMax);
@@ -130,10 +129,10 @@ export class PacketStream<P extends LearnerPacket | LeaderPacket> {
 }
 
 function malformed(what: string): OperationalError {
-  return new OperationalError("ZK_PACKET", `${what}: the connection is given up`);
+  return new OperationalError("ZK_PACKET", `${what}: closing the connection`);
 }
 
-/** Chunks for one gathered write. */
+/** Returns chunks for one vectored write. */
 export function encodeLearnerPacket(packet: LearnerPacket): Buffer[] {
   switch (packet.kind) {
     case "info": {
@@ -217,7 +216,7 @@ export function encodeLeaderPacket(packet: LeaderPacket): Buffer[] {
   }
 }
 
-/** A transaction of which only its bytes are at hand. */
+/** Encodes a PROPOSAL or INFORM from an already serialized transaction. */
 export function encodeProposed(kind: "proposal" | "inform", zxid: Zxid, payload: Buffer): Buffer[] {
   return encode(PacketType[kind], zxid, payload);
 }
@@ -228,7 +227,7 @@ function encode(type: PacketType, zxid: Zxid, data: Buffer | null, authinfo: rea
   return writer.finish();
 }
 
-/** Undefined where the packet is none that a learner sends, or its data is not what belongs to it. */
+/** Returns undefined if learners do not send this packet type, or its data is malformed. */
 export function decodeLearnerPacket(packet: QuorumPacket): LearnerPacket | undefined {
   const { type, zxid } = packet;
   const data = packet.data ?? NO_DATA;
@@ -236,7 +235,7 @@ export function decodeLearnerPacket(packet: QuorumPacket): LearnerPacket | undef
     case PacketType.followerInfo:
     case PacketType.observerInfo: {
       if (zxid < 0) return undefined;
-      // Older members send less; who they are is in the first eight bytes.
+      // Older versions send a shorter record. The server id is always the first eight bytes.
       const info =
         data.length < SERVER_ID_BYTES
           ? undefined
@@ -293,7 +292,7 @@ function decodeTouched(data: Buffer): Touch[] | undefined {
   return reader.bad ? undefined : touched;
 }
 
-/** Undefined where the packet is none that a leader sends, or its data is not what belongs to it. */
+/** Returns undefined if leaders do not send this packet type, or its data is malformed. */
 export function decodeLeaderPacket(packet: QuorumPacket): LeaderPacket | undefined {
   const { type, zxid } = packet;
   const data = packet.data ?? NO_DATA;
@@ -322,8 +321,8 @@ export function decodeLeaderPacket(packet: QuorumPacket): LeaderPacket | undefin
     case PacketType.ping:
       return { kind: "ping", zxid };
     case PacketType.revalidate: {
-      const answer = revalidation.decode(data);
-      return answer && { kind: "revalidated", zxid, ...answer };
+      const response = revalidation.decode(data);
+      return response && { kind: "revalidated", zxid, ...response };
     }
     case PacketType.sync:
       return { kind: "sync" };

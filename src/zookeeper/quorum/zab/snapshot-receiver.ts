@@ -6,12 +6,12 @@ import type { DataTree } from "../../tree/tree.ts";
 
 const SIGNATURE_BYTES = snapshotSignature.encode({ text: SNAPSHOT_SIGNATURE }).length;
 
-/** The snapshot that follows a SNAP packet in the stream. Source: Learner.syncWithLeader. */
+/** Decodes the snapshot that follows a SNAP packet in the stream. Source: Learner.syncWithLeader. */
 export class SnapshotReceiver {
   readonly tree: DataTree;
   readonly zxid: Zxid;
   readonly #reader: TreeReader;
-  /** What came after the tree. */
+  /** The bytes received after the tree. */
   #tail: Buffer | undefined;
 
   constructor(tree: DataTree, zxid: Zxid, fieldBytesMax: number) {
@@ -21,8 +21,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Returns the bytes behind the snapshot once it is whole, undefined until then. ZK_PACKET where what comes is no
-   * snapshot. The chunk belongs to the receiver.
+   * Returns the bytes after the snapshot once it is complete, and undefined until then. Throws ZK_PACKET if the
+   * snapshot is malformed. Takes ownership of the chunk.
    */
   push(chunk: Buffer): Buffer | undefined {
     if (this.#tail === undefined) {
@@ -33,12 +33,12 @@ export class SnapshotReceiver {
     } else this.#tail = Buffer.concat([this.#tail, chunk]);
     if (this.#tail.length < SIGNATURE_BYTES) return undefined;
     if (snapshotSignature.decode(this.#tail.subarray(0, SIGNATURE_BYTES))?.text !== SNAPSHOT_SIGNATURE)
-      throw malformed("its end mark is missing");
+      throw malformed("the trailing signature is missing");
     this.#reader.finish(this.zxid);
     return this.#tail.subarray(SIGNATURE_BYTES);
   }
 }
 
 function malformed(what: string): OperationalError {
-  return new OperationalError("ZK_PACKET", `the leader's snapshot can't be read: ${what}`);
+  return new OperationalError("ZK_PACKET", `malformed snapshot from the leader: ${what}`);
 }

@@ -3,18 +3,18 @@ import { counterOf, epochOf, makeZxid, type Zxid } from "../../protocol/ids.ts";
 import type { CommittedTransaction, CommittedWindow } from "../../store/committed-window.ts";
 
 /**
- * How a learner's history is made the leader's. Sources: LearnerHandler.syncFollower and queueCommittedProposals,
- * ZKDatabase.calculateTxnLogSizeLimit.
+ * Chooses how to sync a learner with the leader: DIFF, TRUNC or SNAP. Sources: LearnerHandler.syncFollower and
+ * queueCommittedProposals, ZKDatabase.calculateTxnLogSizeLimit.
  */
 
-/** What the leader has, at one moment; nothing of it is applied before what was decided stands in the learner's queue. */
+/** The leader's state at one moment. No transaction may be applied until the plan is queued for the learner. */
 export interface LeaderHistory {
-  /** Of the last transaction in the tree. */
+  /** The last zxid applied to the tree. */
   readonly lastZxid: Zxid;
   readonly window: Pick<CommittedWindow, "min" | "max" | "from">;
   /**
-   * From this transaction on the log holds each one. A member that took over a leader's snapshot has a gap before it:
-   * the log alone does not show that. Undefined: the log is not to be used (`zookeeper.snapshotSizeFactor` below 0).
+   * The log is complete from this zxid onwards. A member that installed a leader's snapshot has a gap before it, which
+   * the log itself does not reveal. Undefined if the log must not be used (`zookeeper.snapshotSizeFactor` below 0).
    */
   readonly logStart: Zxid | undefined;
   /** `zookeeper.forceSnapshotSync`. */
@@ -31,7 +31,7 @@ export type SyncPlan =
   | { readonly kind: "snap" }
   /** The head, then each transaction as a proposal and its commit. */
   | { readonly kind: "history"; readonly head: SyncHead; readonly transactions: readonly CommittedTransaction[] }
-  /** First the log, from the learner's transaction up to `until`, then `rest`: `walk` says of each what becomes of it. */
+  /** Send the log from the learner's zxid up to `until`, then `rest`. `walk` decides which transactions to send. */
   | {
       readonly kind: "log";
       readonly walk: HistoryWalk;
@@ -48,10 +48,10 @@ export function planSync(learnerZxid: Zxid, history: LeaderHistory): SyncPlan {
   const max = window.max ?? lastZxid;
   if (history.forceSnapshot) return SNAP;
   if (learnerZxid === lastZxid) return { kind: "history", head: { kind: "diff", zxid: learnerZxid }, transactions: [] };
-  // Such a number is nobody's transaction: it may stand for a snapshot that lacked what this history has before it.
+  // No transaction has such a zxid. It may denote a snapshot that lacks earlier transactions of this history.
   if (beginsEpoch(learnerZxid)) return SNAP;
-  // Whoever has more of an epoch than its later leaders has all that they have of it, too.
-  // Where `max` is in no log Apache's learners would cut theirs behind the next transaction.
+  // A learner with more of an epoch than later leaders have also has all they have of it, so truncating is enough.
+  // But if `max` is in no log, Apache learners would truncate after the next transaction instead.
   if (learnerZxid > max && !beginsEpoch(max))
     return { kind: "history", head: { kind: "trunc", zxid: max }, transactions: [] };
   if (learnerZxid > max) return SNAP;
@@ -62,23 +62,23 @@ export function planSync(learnerZxid: Zxid, history: LeaderHistory): SyncPlan {
 }
 
 /**
- * What a snapshot of the tree at `treeZxid` stands for on a learner: Apache's keep their log, so that it has to come
- * after all that is to be forgotten. Nothing of an epoch that is over follows, nor has this leader more of it; what a
- * learner has of `leaderEpoch` itself is not to be forgotten: it is proposed, and comes again.
+ * The zxid to announce in SNAP for a tree at `treeZxid`. Apache learners keep their log, so it must exceed every
+ * transaction they have to discard. That is safe for a finished epoch, of which this leader has and will send no more.
+ * Transactions of `leaderEpoch` must not be discarded: they are outstanding proposals and will be sent again.
  */
 export function snapshotZxid(learnerZxid: Zxid, treeZxid: Zxid, leaderEpoch: number): Zxid {
-  const toForget = learnerZxid > treeZxid && !beginsEpoch(learnerZxid) && epochOf(learnerZxid) !== leaderEpoch;
-  return toForget ? makeZxid(epochOf(learnerZxid) + 1, 0) : treeZxid;
+  const mustDiscard = learnerZxid > treeZxid && !beginsEpoch(learnerZxid) && epochOf(learnerZxid) !== leaderEpoch;
+  return mustDiscard ? makeZxid(epochOf(learnerZxid) + 1, 0) : treeZxid;
 }
 
 function fromWindow(walk: HistoryWalk, entries: readonly CommittedTransaction[]): SyncPlan {
   const transactions = entries.filter((entry) => walk.next(entry.zxid) === "send");
-  return walk.end() ? { kind: "history", head: must(walk.head, "a head"), transactions } : SNAP;
+  return walk.end() ? { kind: "history", head: must(walk.head, "DIFF or TRUNC packet"), transactions } : SNAP;
 }
 
 /**
- * Goes through the leader's transactions in order, from one on that the learner has or should have. As soon as
- * there is a `head` it can be sent, and after it all that is to "send"; "broken" means that only a snapshot helps.
+ * Walks the leader's transactions in order, starting at one that the learner should have. Once `head` is set it can be
+ * sent, followed by each transaction marked "send". "broken" means that the learner needs a snapshot.
  */
 export class HistoryWalk {
   readonly #learnerZxid: Zxid;
@@ -104,13 +104,13 @@ export class HistoryWalk {
     this.#last = zxid;
     if (zxid < this.#learnerZxid) return "skip";
     if (this.#head !== undefined) return "send";
-    // Nobody is sent the transactions of an epoch that another history has instead of them: that takes a snapshot.
+    // The learner's last zxid is not in this history, so it has diverged and needs a snapshot.
     if (zxid > this.#learnerZxid) return this.#break();
     this.#head = { kind: "diff", zxid: this.#max };
     return "skip";
   }
 
-  /** After the last one: whether the learner has, with what was sent, all that the leader has. */
+  /** Call after the last transaction. Returns whether the transactions sent bring the learner fully up to date. */
   end(): boolean {
     return !this.#broken && this.#last === this.#max && this.#head !== undefined;
   }
@@ -126,7 +126,7 @@ export function follows(last: Zxid, next: Zxid): boolean {
   return next === last + 1 || (epochOf(next) > epochOf(last) && counterOf(next) === 1);
 }
 
-/** No transaction has such a number, but a leader's snapshot may, before its first one. */
+/** No transaction has counter 0, but a snapshot taken before the leader's first transaction may. */
 function beginsEpoch(zxid: Zxid): boolean {
   return counterOf(zxid) === 0;
 }
@@ -134,8 +134,8 @@ function beginsEpoch(zxid: Zxid): boolean {
 const SNAPSHOT_SIZE_FACTOR = 0.33;
 
 /**
- * How much log may be read instead of sending a snapshot, by `zookeeper.snapshotSizeFactor`; undefined: none at all.
- * A factor of 0 sets no limit, one above 1 counts as the default.
+ * How many bytes of log may be sent instead of a snapshot, per `zookeeper.snapshotSizeFactor`; undefined means none.
+ * A factor of 0 means no limit, and a factor above 1 falls back to the default.
  */
 export function logBytesMax(factor: number, snapshotBytes: number): number | undefined {
   if (factor < 0) return undefined;

@@ -14,27 +14,27 @@ import { logBytesMax, planSync, snapshotZxid, type SyncPlan } from "./sync-plan.
 
 export interface SynchronizerOptions {
   readonly database: Database;
-  /** The keys of the same names. */
+  /** The config keys of the same names. */
   readonly snapshotSizeFactor: number;
   readonly forceSnapshotSync: boolean;
   readonly maxConcurrentSnapshots: number;
 }
 
-export interface Behind {
-  /** Last of its log. */
+export interface LearnerPosition {
+  /** The learner's last logged zxid. */
   readonly lastZxid: Zxid;
   readonly observer: boolean;
-  /** In which it is to follow. */
+  /** The leader's new epoch. */
   readonly epoch: number;
 }
 
 const FLUSH_BYTES = 64 * 1024;
-/** Or after this long: a learner takes a leader that is silent for lost, and many small files, or a slow disk, take longer to read than it waits. */
+/** Also flush after this long: reading many small files or a slow disk can outlast the learner's read timeout. */
 const FLUSH_MS = 100;
-/** Nothing can be sent while log files are sized: who is more of them behind gets a snapshot. */
+/** Nothing is sent while log files are being sized, so a learner more than this many files behind gets a snapshot. */
 const SIZED_FILES_MAX = 64;
 
-/** Sends learners what they lack of the leader's history. Sources: LearnerHandler.syncFollower, LearnerSnapshotThrottler. */
+/** Sends learners the history they are missing. Sources: LearnerHandler.syncFollower, LearnerSnapshotThrottler. */
 export class Synchronizer {
   readonly #host: Host;
   readonly #options: SynchronizerOptions;
@@ -46,9 +46,9 @@ export class Synchronizer {
     this.#snapshots = new Slots(options.maxConcurrentSnapshots);
   }
 
-  /** What is decided here and now stands in the link's queue when the call returns. */
-  synchronize(link: LearnerLink, behind: Behind): void {
-    const { lastZxid, observer } = behind;
+  /** Plans the sync and queues it on the link before returning. */
+  synchronize(link: LearnerLink, position: LearnerPosition): void {
+    const { lastZxid, observer } = position;
     const { database, forceSnapshotSync, snapshotSizeFactor } = this.#options;
     const { tree, window, logStart } = database;
     const plan = planSync(lastZxid, {
@@ -57,7 +57,7 @@ export class Synchronizer {
       logStart: snapshotSizeFactor < 0 ? undefined : logStart,
       forceSnapshot: forceSnapshotSync,
     });
-    this.#host.log.info("a learner is synchronized", {
+    this.#host.log.info("Synchronizing learner", {
       from: link.remoteHost,
       its: `0x${toHex(lastZxid)}`,
       ours: `0x${toHex(tree.lastZxid)}`,
@@ -65,21 +65,21 @@ export class Synchronizer {
     });
     switch (plan.kind) {
       case "snap":
-        return link.stream((output) => this.#sendSnapshot(output, behind));
+        return link.stream((output) => this.#sendSnapshot(output, position));
       case "history":
         link.send(encodeLeaderPacket(plan.head));
         for (const transaction of plan.transactions) link.send(encodeCommitted(transaction, observer));
         return;
       case "log":
-        return link.stream((output) => this.#sendLog(output, plan, behind));
+        return link.stream((output) => this.#sendLog(output, plan, position));
       default:
         assertNever(plan);
     }
   }
 
-  #sendSnapshot(output: Output, { lastZxid, epoch }: Behind): Promise<void> {
+  #sendSnapshot(output: Output, { lastZxid, epoch }: LearnerPosition): Promise<void> {
     return this.#snapshots.run(async () => {
-      // What is committed from here on the learner hears of too, and what was committed since it began to wait once more.
+      // The learner also receives all later commits. Those made while waiting for a snapshot slot reach it twice.
       const writer = new TreeWriter(this.#options.database.tree);
       try {
         await output(encodeLeaderPacket({ kind: "snap", zxid: snapshotZxid(lastZxid, writer.zxid, epoch) }));
@@ -96,8 +96,8 @@ export class Synchronizer {
     });
   }
 
-  async #sendLog(output: Output, plan: SyncPlan & { readonly kind: "log" }, behind: Behind): Promise<void> {
-    const { lastZxid, observer } = behind;
+  async #sendLog(output: Output, plan: SyncPlan & { readonly kind: "log" }, position: LearnerPosition): Promise<void> {
+    const { lastZxid, observer } = position;
     const { database, snapshotSizeFactor } = this.#options;
     const { walk, until, rest } = plan;
     const { clock } = this.#host;
@@ -106,7 +106,7 @@ export class Synchronizer {
       bytesMax === undefined ||
       (bytesMax !== Number.POSITIVE_INFINITY && (await database.logBytesFrom(lastZxid, SIZED_FILES_MAX)) > bytesMax)
     )
-      return this.#sendSnapshot(output, behind);
+      return this.#sendSnapshot(output, position);
     let begun = false;
     let gathered: Buffer[] = [];
     let gatheredBytes = 0;
@@ -131,18 +131,18 @@ export class Synchronizer {
           await flush();
       }
     } catch (error) {
-      // A file that has been purged meanwhile, or was damaged all along: the window does not join on to what was read.
+      // A file was purged in the meantime or is corrupt, so what was read will not connect to the committed window.
       if (errorCode(error) === undefined || errorCode(error) === "ECANCELED") throw error;
-      this.#host.log.warn("the log can't be read to bring a learner up to date", { error });
+      this.#host.log.warn("Failed to read the transaction log to sync a learner", { error });
     }
     for (const transaction of rest) take(transaction);
     if (walk.end()) return flush();
-    // What is missing comes before the window's first transaction; next time the log is not tried.
+    // The gap is before the window's first transaction. Record that, so the next sync does not try the log.
     database.logBrokenBefore(until);
-    if (!begun) return this.#sendSnapshot(output, behind);
+    if (!begun) return this.#sendSnapshot(output, position);
     throw new OperationalError(
       "ZK_LOG",
-      "the log lacks transactions that the learner needs; when it comes back it gets a snapshot",
+      "the transaction log is missing transactions that the learner needs; it will get a snapshot when it reconnects",
     );
   }
 }

@@ -12,8 +12,8 @@ import { encodeLeaderPacket, encodeLearnerPacket, PacketStream } from "./packets
 import { planSync } from "./sync-plan.ts";
 
 /**
- * Leaders and learners against each other, stepped in one loop: links that delay, stall and break, disks that finish
- * late, members that crash and lose what was not on the disk, and elections that are sometimes wrong.
+ * A model that steps leader and learner cores in one loop, with links that delay, stall and break, slow disks, crashes
+ * that lose whatever was not durable, and elections that are sometimes wrong.
  */
 
 const TICK_MS = 100;
@@ -64,7 +64,7 @@ type Role =
     };
 
 interface Write {
-  /** What the disk holds from then on. */
+  /** Makes the write take effect on the disk. */
   readonly land: () => void;
   readonly after: () => void;
 }
@@ -73,7 +73,7 @@ class Member {
   readonly id: number;
   readonly observer: boolean;
   up = true;
-  /** Events of an earlier role or life are void. */
+  /** Events scheduled by an earlier role or process are ignored. */
   generation = 0;
   timer = 0;
   role: Role = { kind: "looking" };
@@ -81,7 +81,7 @@ class Member {
   accepted = 0;
   current = 0;
   log: Transaction[] = [];
-  /** Length of what `log` and the committed transactions have in common. */
+  /** The length of the common prefix of `log` and the committed transactions. */
   match = 0;
   // In memory.
   tail: Transaction[] = [];
@@ -190,7 +190,7 @@ export class Model {
   }
 
   #settled(): boolean {
-    // Writing goes on for a while; it is the state between two writes that counts.
+    // Writes continue for a while, so compare the state between two writes.
     return this.members.every(
       ({ log, tail, tree }) => tail.length === 0 && log.length === this.#committed.length && tree.length === log.length,
     );
@@ -220,7 +220,7 @@ export class Model {
     this.#events.push({ at, order: this.#order, run });
   }
 
-  /** Unless the member has another role, or none, by then. */
+  /** Skipped if the member's role has changed by then. */
   #afterFor(member: Member, ms: number, run: () => void): void {
     const { generation } = member;
     this.#after(ms, () => {
@@ -235,7 +235,7 @@ export class Model {
     });
   }
 
-  // What has to hold, always.
+  // Invariants.
 
   #check(): void {
     const majority = Math.floor(this.#ensemble.members.filter(({ role }) => role === "participant").length / 2) + 1;
@@ -248,12 +248,12 @@ export class Model {
       )
         member.match += 1;
       if (!member.observer && member.match === this.#committed.length) holders += 1;
-      assert(member.current <= member.accepted, "a member has accepted the epoch that it is in");
+      assert(member.current <= member.accepted, "currentEpoch never exceeds acceptedEpoch");
     }
-    assert(holders >= majority, "what is committed is on the disks of a quorum");
+    assert(holders >= majority, "committed transactions are durable on a quorum");
   }
 
-  /** A member that serves has a prefix of what is committed; a leader makes it longer. */
+  /** A serving member holds a prefix of the committed history, which only a leader extends. */
   #checkTree(member: Member, from: number): void {
     for (let at = from; at < member.tree.length; at++) {
       const transaction = must(member.tree[at], "a transaction");
@@ -292,7 +292,7 @@ export class Model {
   #crash(member: Member): void {
     this.#mark("crash");
     member.up = false;
-    // What was on its way to the disk may have come there, in the order in which it was written.
+    // Pending writes may have reached the disk, in the order in which they were issued.
     for (const { land } of member.writes) {
       if (this.#prng.chance(1, 2)) break;
       land();
@@ -314,14 +314,14 @@ export class Model {
     this.#look(member);
   }
 
-  /** All of the log is in the tree, and its last epoch counts as the member's, as EpochFiles has it. */
+  /** Applies the whole log to the tree and raises the member's epoch to the log's last, as EpochFiles does. */
   #look(member: Member): void {
     member.tree = [...member.log];
     member.current = Math.max(member.current, epochOf(member.last));
     member.role = { kind: "looking" };
   }
 
-  /** A role ends, and the member lives: what was begun is finished first. */
+  /** Ends the role without a crash, so pending writes finish first. */
   #leave(member: Member): void {
     for (const { land } of member.writes) land();
     this.#saveTail(member, member.tail.length);
@@ -355,7 +355,7 @@ export class Model {
     });
   }
 
-  // Elections, from above, and not always right.
+  // Elections are decided by the model, and are not always correct.
 
   #elect(): void {
     const prng = this.#prng;
@@ -428,7 +428,7 @@ export class Model {
       this.#lead(leader, { kind: "connected", learner: link.id });
       this.#afterFor(member, this.#delay(), () => this.#follow(member, { kind: "connected" }));
     });
-    // A leader that goes before it accepts: the connection is refused.
+    // If the leader stops before accepting, the connection is refused.
     this.#afterFor(member, 400, () => {
       if (member.role.kind === "following" && (leader.role.kind !== "leading" || !leader.role.links.has(link.id)))
         this.#cut(link);
@@ -467,7 +467,7 @@ export class Model {
     }
   }
 
-  /** In order, one after the other. */
+  /** Writes complete one at a time, in order. */
   #disk(member: Member, write: Write): void {
     member.writes.push(write);
     if (member.writes.length === 1) this.#nextWrite(member);
@@ -502,12 +502,12 @@ export class Model {
   }
 
   #accept(member: Member, epoch: number): void {
-    assert(epoch > member.accepted, "an accepted epoch is never taken back");
+    assert(epoch > member.accepted, "acceptedEpoch only increases");
     member.accepted = epoch;
   }
 
-  #takeOver(member: Member, epoch: number): void {
-    assert(epoch >= member.current, "the current epoch never goes back");
+  #persistEpochOnceDurable(member: Member, epoch: number): void {
+    assert(epoch >= member.current, "currentEpoch never decreases");
     member.current = epoch;
   }
 
@@ -520,10 +520,14 @@ export class Model {
 
   #commit(member: Member, transaction: Transaction): void {
     const logged = member.log[member.tree.length] ?? member.tail[member.tree.length - member.log.length];
-    assert(logged?.header.cxid === transaction.header.cxid, "what is committed is the next in the log");
+    assert(logged?.header.cxid === transaction.header.cxid, "the committed transaction is the next one in the log");
     member.tree.push(transaction);
     if (member.serving) this.#checkTree(member, member.tree.length - 1);
-    else assert(member.tree.length <= member.log.length, "what is not known to be on a quorum's disks is on this one");
+    else
+      assert(
+        member.tree.length <= member.log.length,
+        "a transaction not known to be durable on a quorum is durable locally",
+      );
   }
 
   #arm(member: Member, at: number, run: () => void): void {
@@ -536,7 +540,7 @@ export class Model {
 
   // Drivers.
 
-  /** An input waits until the effects of the one before are carried out. */
+  /** An input waits until the effects of the previous one have been performed. */
   #queue(member: Member, step: () => void): void {
     member.inputs.push(step);
     if (member.draining) return;
@@ -563,7 +567,7 @@ export class Model {
         });
       case "persistCurrentEpoch":
         return this.#disk(member, {
-          land: () => this.#takeOver(member, effect.epoch),
+          land: () => this.#persistEpochOnceDurable(member, effect.epoch),
           after: () => this.#lead(member, { kind: "currentEpochPersisted" }),
         });
       case "send": {
@@ -686,14 +690,14 @@ export class Model {
         });
       case "persistCurrentEpoch":
         return this.#disk(member, {
-          land: () => this.#takeOver(member, effect.epoch),
+          land: () => this.#persistEpochOnceDurable(member, effect.epoch),
           after: () => this.#follow(member, { kind: "currentEpochPersisted" }),
         });
       case "truncate":
         return this.#disk(member, {
           land: () => {
             const end = member.log.findIndex(({ header }) => header.zxid === effect.zxid);
-            assert(end >= 0 || effect.zxid === 0, "what the history is cut at is in the log");
+            assert(end >= 0 || effect.zxid === 0, "the truncation zxid is in the log");
             this.#replaceLog(member, member.log.slice(0, end + 1));
           },
           after: () => this.#replaced(member, { kind: "truncated" }),
@@ -710,7 +714,7 @@ export class Model {
       case "synced": {
         this.#mark("sync");
         const seen = must(role.syncs.shift(), "a waiting sync");
-        assert(member.tree.length >= seen, "what was committed before a sync is in the tree after it");
+        assert(member.tree.length >= seen, "transactions committed before a sync are in the tree after it");
         return;
       }
       case "revalidated":
@@ -727,7 +731,7 @@ export class Model {
   }
 
   #receiveSnapshot(member: Member): void {
-    assert(member.role.kind === "following", "a learner takes snapshots over");
+    assert(member.role.kind === "following", "only a learner installs snapshots");
     const snapshot: Item | undefined = member.role.inbox.shift();
     if (snapshot === undefined) {
       this.#afterFor(member, 1, () => this.#receiveSnapshot(member));
@@ -750,7 +754,7 @@ export class Model {
   #write(): void {
     const serving = this.members.filter((member) => member.up && member.serving);
     if (serving.length === 0) return;
-    // A pause now and then lets histories come to rest.
+    // An occasional pause lets the histories converge.
     if (this.#now % 400 > 200) return;
     const member = this.#prng.pick(serving);
     const kind = this.#prng.below(8);
@@ -763,7 +767,7 @@ export class Model {
       const { core, link, syncs } = member.role;
       if (!core.serving) return;
       if (kind === 0) {
-        // A leader whose epoch is over, and that does not know it, answers for its own time only.
+        // A deposed leader that does not know it yet only guarantees the commits of its own epoch.
         syncs.push(this.#committed.filter(({ header }) => epochOf(header.zxid) <= link.leader.current).length);
         this.#follow(member, {
           kind: "request",

@@ -18,8 +18,8 @@ function optionsOf(seed: number): Options {
   return { seed, voters: seed % 2 === 0 ? 3 : 5, observers: seed % 3 === 0 ? 1 : 0 };
 }
 
-describe("leaders and learners against each other", () => {
-  test("over crashes, broken links and wrong elections nothing committed is lost, and all agree in the end", () => {
+describe("the Zab model", () => {
+  test("loses no commits and converges under crashes, broken links and wrong elections", () => {
     const marks = new Map<string, number>();
     let committed = 0;
     for (let seed = 1; seed <= SEEDS; seed++) {
@@ -27,7 +27,7 @@ describe("leaders and learners against each other", () => {
       committed += model.committed;
       for (const [what, count] of model.marks) marks.set(what, (marks.get(what) ?? 0) + count);
     }
-    // Without these the run has shown little.
+    // Check that the runs covered these cases.
     const rare = [
       "diff",
       "trunc",

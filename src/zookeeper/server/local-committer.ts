@@ -1,22 +1,22 @@
 import type { Zxid } from "../protocol/ids.ts";
 import type { Transaction } from "../protocol/transactions.ts";
 import type { Database } from "../store/database.ts";
-import type { Commits, Order } from "./role.ts";
+import type { CommitListener, Committer } from "./role.ts";
 
-/** Of a member by itself: what its disk has is committed. */
-export class LocalOrder implements Order {
+/** The committer of a standalone member: a transaction is committed once it is durable in the local log. */
+export class LocalCommitter implements Committer {
   readonly #database: Pick<Database, "append" | "listen">;
-  /** Appended to the log and not known to be durable. */
+  /** Transactions appended to the log but not yet durable. */
   #logged: Transaction[] = [];
-  /** For each waiting sync the last transaction before it. */
+  /** For each pending sync, the zxid of the last transaction proposed before it. */
   #syncs: Zxid[] = [];
-  #commits: Commits | undefined;
+  #commits: CommitListener | undefined;
 
   constructor(database: Pick<Database, "append" | "listen">) {
     this.#database = database;
   }
 
-  begin(commits: Commits): void {
+  begin(commits: CommitListener): void {
     this.#commits = commits;
     this.#database.listen({ durable: (zxid) => this.#durable(zxid) });
   }
