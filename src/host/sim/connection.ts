@@ -1,7 +1,7 @@
 import { assert, must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import type { Connection, ConnectionHandlers } from "../net.ts";
-import type { Fabric, Machine, Stalled } from "./fabric.ts";
+import type { ConnectionHandlers } from "../net.ts";
+import type { Endpoint, Fabric, Machine, Stalled } from "./fabric.ts";
 import type { Life } from "./life.ts";
 import { eventKinds, type EventKind, type ScheduledEvent } from "./schedule.ts";
 
@@ -33,7 +33,7 @@ export interface EndOptions {
  * `write` → queue → (one flush a turn) wire → the peer's inbox → `data`. The kernel's half works on while
  * the process is paused, and sends what is on the wire after the process has gone.
  */
-export class SimConnection implements Connection, Stalled {
+export class SimConnection implements Endpoint, Stalled {
   readonly machine: Machine;
   readonly remoteHost: string;
   readonly remotePort: number;

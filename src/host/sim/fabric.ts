@@ -1,6 +1,6 @@
 import { OperationalError } from "../../lib/error.ts";
 import type { Prng } from "../../lib/prng.ts";
-import type { SimConnection } from "./connection.ts";
+import type { Connection } from "../net.ts";
 import type { Life } from "./life.ts";
 import type { NetworkOptions } from "./options.ts";
 import { eventKinds, type Schedule } from "./schedule.ts";
@@ -23,7 +23,18 @@ export interface ListeningSocket {
   /** Undefined: every address of the machine. */
   readonly address: string | undefined;
   readonly life: Life;
-  accept(connection: SimConnection): void;
+  accept(connection: Connection): void;
+}
+
+/** One end of a connection, as seen by fault injection. */
+export interface Endpoint extends Connection {
+  readonly machine: Machine;
+  readonly peerMachine: Machine;
+  readonly life: Life;
+  processDied(): void;
+  powerLost(): void;
+  breakBoth(): void;
+  breakHere(): void;
 }
 
 /** Something on its way that met a closed road. */
@@ -46,7 +57,7 @@ export class Fabric {
   readonly faults: Prng;
   readonly machines: Machine[] = [];
   /** Every end that a process holds. */
-  readonly ends = new Set<SimConnection>();
+  readonly ends = new Set<Endpoint>();
   readonly #latencies: Prng;
   readonly #byName = new Map<string, Machine>();
   readonly #byAddress = new Map<string, Machine>();

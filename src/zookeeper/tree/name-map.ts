@@ -1,5 +1,4 @@
 import { getChildrenResponse } from "../protocol/records.ts";
-import type { Znode } from "./nodes.ts";
 
 /** From here on a directory is split: a Map that grows past it would stall for tens of milliseconds at once. */
 const SPLIT_SIZE = 1 << 15;
@@ -11,8 +10,8 @@ const KEPT_SIZE_MIN = 1000;
  * The children of a znode by name, in no promised order. A huge directory is kept in many small maps, because a
  * single one copies all it holds whenever it doubles: 120 to 500 ms at a million names.
  */
-export class NameMap {
-  #maps: Map<string, Znode>[] = [new Map()];
+export class NameMap<Child extends { readonly name: string }> {
+  #maps: Map<string, Child>[] = [new Map()];
   #size = 0;
   #encoded: Buffer | undefined;
 
@@ -20,12 +19,12 @@ export class NameMap {
     return this.#size;
   }
 
-  get(name: string): Znode | undefined {
+  get(name: string): Child | undefined {
     return this.#mapOf(name).get(name);
   }
 
   /** Adds a name that is not there yet. */
-  add(name: string, node: Znode): void {
+  add(name: string, node: Child): void {
     this.#mapOf(name).set(name, node);
     this.#size += 1;
     this.#encoded = undefined;
@@ -39,7 +38,7 @@ export class NameMap {
   }
 
   /** May be left and taken up again while names come and go. */
-  *values(): IterableIterator<Znode> {
+  *values(): IterableIterator<Child> {
     for (const map of this.#maps) yield* map.values();
   }
 
@@ -60,13 +59,13 @@ export class NameMap {
     return encoded;
   }
 
-  #mapOf(name: string): Map<string, Znode> {
-    return this.#maps[this.#maps.length === 1 ? 0 : hash(name) & (SHARDS - 1)] as Map<string, Znode>;
+  #mapOf(name: string): Map<string, Child> {
+    return this.#maps[this.#maps.length === 1 ? 0 : hash(name) & (SHARDS - 1)] as Map<string, Child>;
   }
 
   #split(): void {
     const whole = [...this.values()];
-    this.#maps = Array.from({ length: SHARDS }, () => new Map<string, Znode>());
+    this.#maps = Array.from({ length: SHARDS }, () => new Map<string, Child>());
     for (const node of whole) this.#mapOf(node.name).set(node.name, node);
   }
 }

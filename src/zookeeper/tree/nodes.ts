@@ -13,7 +13,7 @@ export class Znode {
   readonly name: string;
   readonly parent: Znode | undefined;
   /** Made with the first child, gone with the last. */
-  children: NameMap | undefined = undefined;
+  children: NameMap<Znode> | undefined = undefined;
   /** Bytes as characters 0 to 255; null stays null. */
   data: string | null;
   acl: Acl;
