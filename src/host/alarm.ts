@@ -1,7 +1,7 @@
 import type { Timer } from "./clock.ts";
 import type { Host } from "./host.ts";
 
-/** One deadline at a time, of the monotonic clock. */
+/** A timer for a single, replaceable deadline on the monotonic clock. */
 export class Alarm {
   readonly #host: Pick<Host, "clock" | "timers">;
   readonly #ring: () => void;
@@ -12,14 +12,14 @@ export class Alarm {
     this.#ring = ring;
   }
 
-  /** In place of the one before; undefined: none. */
+  /** Replaces the current deadline; undefined cancels it. */
   set(atMs: number | undefined): void {
     this.#timer?.cancel();
     this.#timer = undefined;
     if (atMs === undefined) return;
     const { clock, timers } = this.#host;
     const timer = timers.after(Math.max(0, atMs - clock.monotonicMs()), () => {
-      // After a stall of this process, what has arrived meanwhile is heard before silence is concluded from.
+      // After a process stall, handle pending input first so that the stall is not mistaken for a peer's timeout.
       timers.soon(() => {
         if (this.#timer !== timer) return;
         this.#timer = undefined;

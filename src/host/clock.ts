@@ -1,8 +1,11 @@
-/** Time as this machine tells it. Durations and deadlines use `monotonicMs`; only data that leaves the process uses `wallMs`. */
+/**
+ * The machine's clocks. Use `monotonicMs` for durations and deadlines, and `wallMs` only for data that leaves the
+ * process.
+ */
 export interface Clock {
-  /** Milliseconds since an arbitrary origin, fractional, never going back. */
+  /** Fractional milliseconds since an arbitrary origin. Never decreases. */
   monotonicMs(): number;
-  /** Whole milliseconds since the Unix epoch; steps when the machine's clock is set. */
+  /** Whole milliseconds since the Unix epoch. Jumps when the system clock is set. */
   wallMs(): number;
 }
 
@@ -14,6 +17,6 @@ export interface Timer {
 export interface Timers {
   /** Runs `callback` once, at least `delayMs` from now. */
   after(delayMs: number, callback: () => void): Timer;
-  /** Runs `callback` once the current turn's input has been handled: the place to flush what a turn has gathered. */
+  /** Runs `callback` after the current event-loop turn's input is handled. Use it to flush batched work. */
   soon(callback: () => void): void;
 }

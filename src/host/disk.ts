@@ -1,16 +1,16 @@
 /**
- * Files. The synchronous forms exist for short appends to a warm page, for rolling a file in the midst of
- * an append, and for start-up; everything cold or large goes through the asynchronous ones.
+ * File system access. The synchronous methods are for short appends to the page cache, for rolling a file during an
+ * append, and for startup. Use the asynchronous ones for cold or large I/O.
  * Errors are operational: an `Error` with a Node-style `code` (ENOENT, EEXIST, ENOSPC, EIO, EACCES, …) and the path.
  */
 export interface Disk {
   open(path: string, mode: OpenMode): Promise<File>;
   openSync(path: string, mode: OpenMode): File;
-  /** The whole file. ENOENT where there is none. */
+  /** Reads the whole file. Rejects with ENOENT if it does not exist. */
   readFile(path: string): Promise<Buffer>;
-  /** Names in no particular order. ENOENT where there is no directory. */
+  /** Lists entries in no particular order. Rejects with ENOENT if the directory does not exist. */
   readDirectory(path: string): Promise<DirectoryEntry[]>;
-  /** Undefined where nothing has that name. */
+  /** Returns undefined if the path does not exist. */
   stat(path: string): Promise<FileStat | undefined>;
   /** Creates missing parents too; an existing directory is fine. */
   makeDirectory(path: string): Promise<void>;
@@ -18,23 +18,27 @@ export interface Disk {
   /** Replaces `to` atomically; durable only after `syncDirectory`. */
   rename(from: string, to: string): Promise<void>;
   renameSync(from: string, to: string): void;
-  /** A missing file is fine. */
+  /** Succeeds if the file does not exist. */
   remove(path: string): Promise<void>;
   removeSync(path: string): void;
-  /** Removes a directory and all it holds. A missing one is fine. */
+  /** Removes a directory recursively. Succeeds if it does not exist. */
   removeDirectory(path: string): Promise<void>;
   /** Makes creations, renames and removals in that directory durable. */
   syncDirectory(path: string): Promise<void>;
   syncDirectorySync(path: string): void;
   setModifiedTime(path: string, wallMs: number): Promise<void>;
   /**
-   * Takes the exclusive lock on `path` (created where missing), or undefined where another process holds it.
-   * The lock also excludes a JVM's FileChannel.lock and is gone with the process that holds it.
+   * Takes an exclusive lock on `path`, creating the file if needed. Returns undefined if another process holds the
+   * lock. The lock conflicts with a JVM's FileChannel.lock and is released when its process exits.
    */
   lock(path: string): Promise<FileLock | undefined>;
 }
 
-/** `read`: must exist · `write`: read and write, created where missing, kept as it is · `truncate`: read and write, emptied. */
+/**
+ * `read`: read-only; the file must exist.
+ * `write`: read-write; creates a missing file and keeps existing content.
+ * `truncate`: like `write`, but empties the file.
+ */
 export type OpenMode = "read" | "write" | "truncate";
 
 export interface DirectoryEntry {
@@ -53,26 +57,26 @@ export interface FileLock {
 }
 
 /**
- * Positions and sizes in bytes. Asynchronous writes, truncations and syncs of one file take effect in the order in
- * which they were called. While a write or truncation is under way, a synchronous one must not be called (an assertion
- * says so), and a read of the bytes that it changes may give the old ones or the new. A sync may be under way: it covers
+ * An open file. Positions and sizes are in bytes. Asynchronous writes, truncations and syncs of one file take effect in
+ * call order. While a write or truncation is in flight, a synchronous one must not be called (this is asserted), and a
+ * read of the affected range may return the old or the new bytes. Writing during a sync is allowed: the sync covers
  * what was written before it was called.
  */
 export interface File {
   readonly path: string;
-  /** The size as the system has it now. */
+  /** The current size according to the operating system. */
   sizeSync(): number;
   /** Fills `into` from `position`; returns the bytes read, fewer only at the end of the file. */
   read(into: Buffer, position: number): Promise<number>;
   readSync(into: Buffer, position: number): number;
-  /** Writes all of `chunks`, one after the other, from `position` on. After an error the range is undefined. */
+  /** Writes all `chunks` contiguously, starting at `position`. After an error the range's content is undefined. */
   write(chunks: readonly Buffer[], position: number): Promise<void>;
   writeSync(chunks: readonly Buffer[], position: number): void;
   truncate(size: number): Promise<void>;
   truncateSync(size: number): void;
-  /** Data and metadata are on the disk (fsync). A failure means that earlier writes may be lost: do not retry. */
+  /** Flushes data and metadata to disk (fsync). A failure means that earlier writes may be lost: do not retry. */
   sync(): Promise<void>;
-  /** As `sync`, without metadata that reading does not need (fdatasync). */
+  /** Like `sync`, but skips metadata that is not needed to read the data (fdatasync). */
   dataSync(): Promise<void>;
   close(): Promise<void>;
   closeSync(): void;

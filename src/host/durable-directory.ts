@@ -1,20 +1,22 @@
 import { errorCode } from "../lib/error.ts";
 import type { Disk } from "./disk.ts";
 
-/** Some ancestors are somebody else's, and older: those that may not be opened, or that have nothing to sync, as an automounter's. */
-const NOT_OURS: ReadonlySet<string | undefined> = new Set(["EACCES", "EPERM", "EINVAL"]);
+/**
+ * Errors to ignore for an ancestor that we did not create: it may be unreadable or not support fsync (an automount).
+ */
+const IGNORED_ERRORS: ReadonlySet<string | undefined> = new Set(["EACCES", "EPERM", "EINVAL"]);
 
 export async function syncAncestor(disk: Disk, path: string): Promise<void> {
   try {
     await disk.syncDirectory(path);
   } catch (error) {
-    if (!NOT_OURS.has(errorCode(error))) throw error;
+    if (!IGNORED_ERRORS.has(errorCode(error))) throw error;
   }
 }
 
 /**
- * Makes a directory, with its parents, and their names durable. Those that are there already are synced too: whoever
- * made them may have been killed before it could.
+ * Creates a directory and its parents, and makes their entries durable. Existing ancestors are synced too: the process
+ * that created them may have been killed before it synced them.
  */
 export async function makeDirectoryDurably(disk: Disk, path: string): Promise<void> {
   await disk.makeDirectory(path);

@@ -1,6 +1,9 @@
 import type { Disk } from "./disk.ts";
 
-/** Replaces the file so that after a crash it has the old content or the new: `.tmp`, fsync, rename, fsync of the directory. */
+/**
+ * Replaces a file atomically, so that a crash leaves the old content or the new: writes `.tmp`, fsyncs it, renames it
+ * and fsyncs the directory.
+ */
 export async function replaceFile(
   disk: Disk,
   directory: string,
@@ -23,7 +26,7 @@ export function replaceTextFile(disk: Disk, directory: string, name: string, tex
   return replaceFile(disk, directory, name, [Buffer.from(text)]);
 }
 
-/** Makes a file's content durable, not its name. One that is missing is created, empty. */
+/** Makes a file's content durable, but not its directory entry. Creates an empty file if there is none. */
 export async function syncFile(disk: Disk, path: string): Promise<void> {
   const file = await disk.open(path, "write");
   try {

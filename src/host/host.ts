@@ -6,8 +6,8 @@ import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
 
 /**
- * The world as a parameter: everything that a component may reach outside itself. `host/real` is this machine,
- * `host/sim` a seeded world in which many nodes live in one process (docs/design/host.md).
+ * A component's only access to the outside: time, network, disk, randomness and logging. `host/real` implements it on
+ * this machine, `host/sim` as a seeded simulation of many nodes in one process (docs/design/host.md).
  */
 export interface Host {
   readonly clock: Clock;
@@ -16,10 +16,10 @@ export interface Host {
   readonly disk: Disk;
   readonly random: Random;
   readonly log: Logger;
-  /** Memory for what comes and goes in large pieces. */
+  /** Pool for large, short-lived buffers. */
   readonly buffers: BufferPool;
-  /** This machine's own name, as `hostname` prints it. */
+  /** The machine's name, as printed by `hostname`. */
   readonly hostName: string;
-  /** A broken invariant or a disk that can't be trusted: the node stops here, at once. Does not return to the caller's turn on a real host. */
+  /** Stops the node immediately, after an invariant violation or a fatal disk error. Never returns on a real host. */
   fail(reason: Error): void;
 }

@@ -1,11 +1,14 @@
 export type LogFields = Readonly<Record<string, unknown>>;
 
-/** One line an event. `fields.error` carries an Error with its cause; messages are plain sentences without a final stop. */
+/**
+ * Logs one line per event. Messages are constant strings that start with a capital and have no final period. Values go
+ * in `fields`; `fields.error` carries an Error with its cause.
+ */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;
   info(message: string, fields?: LogFields): void;
   warn(message: string, fields?: LogFields): void;
   error(message: string, fields?: LogFields): void;
-  /** A logger whose lines name the component. */
+  /** Returns a logger that tags its lines with the component. */
   child(component: string): Logger;
 }

@@ -1,14 +1,17 @@
-/** Every address, of IPv4 and of IPv6, as to a JVM. */
+/** Whether `host` is a wildcard address. As in the JVM, either form covers both IPv4 and IPv6. */
 export function isEverywhere(host: string): boolean {
   return host === "0.0.0.0" || host === "::";
 }
 
-/** Stream sockets. Errors are operational: an `Error` with a Node-style `code` (ECONNREFUSED, ECONNRESET, EADDRINUSE, ETIMEDOUT, …). */
+/**
+ * TCP sockets. Errors are operational: an `Error` with a Node-style `code` (ECONNREFUSED, ECONNRESET, EADDRINUSE,
+ * ETIMEDOUT, …).
+ */
 export interface Network {
   /**
-   * Rejects with EADDRINUSE, EACCES, EADDRNOTAVAIL or ENOTFOUND. `host` undefined, 0.0.0.0 or :: means every address, of
-   * IPv4 and of IPv6; a name all the addresses that it has (of which the listener gives the first); port 0 any port that
-   * is free on all of them.
+   * Rejects with EADDRINUSE, EACCES, EADDRNOTAVAIL or ENOTFOUND. If `host` is undefined, 0.0.0.0 or ::, binds every
+   * IPv4 and IPv6 address. A host name binds all the addresses it resolves to, and the listener reports the first. Port
+   * 0 picks a port that is free on all of them.
    */
   listen(options: ListenOptions, onConnection: (connection: Connection) => void): Promise<Listener>;
   /** Rejects with ECONNREFUSED, ETIMEDOUT, ENOTFOUND, … The connection delivers nothing until `start`. */
@@ -29,20 +32,20 @@ export interface ConnectOptions {
 export interface Listener {
   readonly host: string;
   readonly port: number;
-  /** Stops accepting. Connections already accepted live on. */
+  /** Stops accepting connections. Established ones stay open. */
   close(): Promise<void>;
 }
 
 export interface ConnectionHandlers {
-  /** Bytes in arrival order, split anywhere. The chunk belongs to the receiver, but for `chunksAreLent`. */
+  /** Receives bytes in order, split at arbitrary points. The receiver owns the chunk unless `chunksAreLent` is set. */
   data(chunk: Buffer): void;
-  /** A chunk is lent for the call alone: its memory is used for the next one. */
+  /** If true, a chunk is valid only during the `data` call: its memory is reused for the next read. */
   readonly chunksAreLent?: boolean;
   /** The write buffer has emptied after a `write` that returned false. */
   drain?(): void;
-  /** The peer has finished writing (half-close). Without this handler the connection ends its own side too. */
+  /** The peer has finished writing (half-close). Without this handler, the connection ends its own side too. */
   end?(): void;
-  /** Exactly once, last: the connection is gone. `error` tells why where it was not a plain close. */
+  /** Called exactly once, after all other handlers. `error` is undefined for a clean close. */
   close(error: Error | undefined): void;
 }
 
@@ -52,21 +55,21 @@ export interface Connection {
   readonly remotePort: number;
   readonly localHost: string;
   readonly localPort: number;
-  /** Bytes accepted by `write` that the system has not taken yet. */
+  /** Bytes accepted by `write` but not yet handed to the kernel. */
   readonly bufferedBytes: number;
   readonly closed: boolean;
-  /** Begins delivery. Call once, in the turn that received the connection. */
+  /** Starts delivering data. Call once, in the event-loop turn that received the connection. */
   start(handlers: ConnectionHandlers): void;
   /**
-   * Queues bytes, in order; the caller must not change them afterwards. What one turn writes leaves in one
-   * system call. False: over the high-water mark, wait for `drain` (the bytes are queued all the same).
-   * Writing to a closed connection is ignored and returns false. `taken` is called once the system has the bytes, and
-   * may never be called where the connection ends before.
+   * Queues bytes in order; the caller must not modify them afterwards. All writes of one event-loop turn go out in one
+   * system call. Returns false above the high-water mark: the bytes are still queued, but wait for `drain`. A write to
+   * a closed connection is ignored and returns false. `taken` is called once the kernel has the bytes, and may never be
+   * called if the connection closes first.
    */
   write(bytes: Buffer, taken?: () => void): boolean;
   pause(): void;
   resume(): void;
-  /** Sends what is queued, then closes. */
+  /** Closes gracefully, after sending the queued bytes. */
   end(): void;
   /** Closes now; queued bytes may be lost. */
   destroy(): void;

@@ -7,7 +7,7 @@ import { World } from "./sim/world.ts";
 const world = new World({ seed: 1 });
 const node = world.addNode("n1");
 
-/** A machine whose first `failures` binds end with `code`. */
+/** A host whose first `failures` binds fail with `code`. */
 function starting(
   code: string,
   failures: number,
@@ -28,7 +28,7 @@ function starting(
 }
 
 test.each(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"])(
-  "%s: the address is tried again each second until it is there, with one warning",
+  "%s: retries every second until the address is available, and warns once",
   async (code) => {
     const host = starting(code, 5);
     const beganMs = world.nowMs;
@@ -40,7 +40,7 @@ test.each(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"])(
   },
 );
 
-test("an address that does not come is given up after a minute, a port that is taken at once", async () => {
+test("gives up on an unavailable address after a minute, and on a port in use immediately", async () => {
   const beganMs = world.nowMs;
   await expect(
     world.settle(listenPatiently(starting("EADDRINUSE", 1), { port: 2181 }, () => undefined)),

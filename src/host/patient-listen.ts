@@ -2,12 +2,12 @@ import { errorCode } from "../lib/error.ts";
 import type { Host } from "./host.ts";
 import type { Connection, Listener, ListenOptions } from "./net.ts";
 
-/** What a machine says that is still starting: its name service or its addresses come later than its servers. */
-const NOT_THERE_YET: ReadonlySet<string | undefined> = new Set(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"]);
+/** Bind errors seen during boot, when a server starts before DNS or the network interfaces are up. */
+const RETRIABLE_ERRORS: ReadonlySet<string | undefined> = new Set(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"]);
 const RETRY_MS = 1000;
 const RETRIES = 60;
 
-/** As `Network.listen`, but a name or an address that is not there yet is waited for, a minute at most. */
+/** Like `Network.listen`, but retries for up to a minute while the host name or address is unavailable. */
 export async function listenPatiently(
   host: Pick<Host, "net" | "timers" | "log">,
   options: ListenOptions,
@@ -17,9 +17,9 @@ export async function listenPatiently(
     try {
       return await host.net.listen(options, onConnection);
     } catch (error) {
-      if (retries === RETRIES || !NOT_THERE_YET.has(errorCode(error))) throw error;
+      if (retries === RETRIES || !RETRIABLE_ERRORS.has(errorCode(error))) throw error;
       if (retries === 0)
-        host.log.warn("an address to listen on is not there yet; trying again for a minute", {
+        host.log.warn("Listen address is not available; retrying for up to a minute", {
           host: options.host,
           port: options.port,
           error,

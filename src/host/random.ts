@@ -1,6 +1,6 @@
-/** Entropy. In a simulated world all of it comes from the seed. */
+/** Source of randomness. In the simulation it derives entirely from the seed. */
 export interface Random {
-  /** A uniform whole number, 0 ≤ n < `bound` ≤ 2^32. */
+  /** A uniformly distributed integer, 0 ≤ n < `bound` ≤ 2^32. */
   below(bound: number): number;
   bytes(length: number): Buffer;
 }

@@ -5,7 +5,7 @@ function hold(ms: number): void {
   for (const until = performance.now() + ms; performance.now() < until;);
 }
 
-test("a callback lasts until all that it set going in its turn has run, promises and ticks, and no longer; the next one counts anew", async () => {
+test("a callback's time includes its promises and ticks, and the next callback is timed separately", async () => {
   const host = realHost({ logLevel: "silent" });
   const { callbacks, timers } = host;
   timers.soon(() => hold(5));
@@ -28,7 +28,7 @@ test("a callback lasts until all that it set going in its turn has run, promises
   });
   const { counts, bounds, count } = callbacks.seconds;
   expect(count).toBe(3);
-  // One of at least 80 ms; on a busy machine any of them may be longer than it was asked to be.
+  // One callback took at least 80 ms. On a busy machine any of them may take longer than requested.
   const atLeast = (seconds: number): number =>
     Array.from(bounds).reduce(
       (sum, bound, at) => (bound > seconds ? sum + (counts[at] ?? 0) : sum),

@@ -1,7 +1,7 @@
 import { performance } from "node:perf_hooks";
 import { Histogram } from "../../lib/metrics.ts";
 
-/** In seconds; 10 and 50 ms are what a broker's loop is judged by. */
+/** Bucket bounds in seconds. 10 ms and 50 ms are the thresholds used to assess a broker's event loop. */
 const BOUNDS = Float64Array.of(
   0.0001,
   0.00025,
@@ -21,33 +21,33 @@ const BOUNDS = Float64Array.of(
 );
 
 /**
- * How long single callbacks hold an event loop: from the call into this program, by a socket, a timer or a file
- * operation, until all that it has set going in its turn, microtasks and next ticks, has run too. Not seen: callbacks
- * of modules that bypass the host (the metrics endpoint, the process's channel), connections made or ended, and what
- * runs between callbacks, such as some of the garbage collector's work; the loop's delay shows those.
+ * Measures how long each callback blocks the event loop: from the socket, timer or file callback until its microtasks
+ * and next ticks have run. It does not cover modules that bypass the host (the metrics endpoint, the IPC channel),
+ * connection setup and teardown, or work between callbacks such as some garbage collection. Those show up in the
+ * event-loop delay.
  */
 export class CallbackTimes {
   /** In seconds. */
   readonly seconds = new Histogram(BOUNDS);
-  #measures = false;
+  #enabled = false;
   #inside = false;
   #startMs = 0;
 
-  /** Measures from here on; until then `enter` does nothing. */
+  /** Starts measuring. Until then `enter` does nothing. */
   begin(): void {
-    this.#measures = true;
+    this.#enabled = true;
   }
 
-  /** To be called first in each callback. */
+  /** Call at the start of each callback. */
   readonly enter = (): void => {
-    if (!this.#measures || this.#inside) return;
+    if (!this.#enabled || this.#inside) return;
     this.#inside = true;
     this.#startMs = performance.now();
-    void settled.then(this.#amongMicrotasks);
+    void settled.then(this.#afterMicrotasks);
   };
 
-  /** A tick that a microtask asks for comes when no microtask is left. */
-  readonly #amongMicrotasks = (): void => process.nextTick(this.#end);
+  /** A tick scheduled from a microtask runs after the microtask queue has drained. */
+  readonly #afterMicrotasks = (): void => process.nextTick(this.#end);
 
   readonly #end = (): void => {
     this.#inside = false;

@@ -6,10 +6,10 @@ export const realClock: Clock = {
   wallMs: () => Date.now(),
 };
 
-/** Node fires a timer of a longer delay at once. */
+/** Node fires a timer with a longer delay immediately. */
 const DELAY_MS_MAX = 0x7fff_ffff;
 
-/** `enter` is called first in each callback. */
+/** `enter` is called at the start of each callback. */
 export function realTimers(enter: () => void): Timers {
   return {
     after(delayMs, callback) {

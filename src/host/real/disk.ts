@@ -7,7 +7,7 @@ import type { DirectoryEntry, Disk, File, FileLock, FileStat, OpenMode } from ".
 import { tryLock } from "./file-lock.ts";
 import type { DataSync } from "./sync-thread.ts";
 
-/** IOV_MAX: the kernel takes no more buffers in one writev. */
+/** IOV_MAX: the maximum number of buffers in one writev. */
 const WRITEV_CHUNKS_MAX = 1024;
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
@@ -16,11 +16,11 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   truncate: constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC,
 };
 
-const ownDisk: Omit<Disk, "open" | "openSync"> = {
+const pathOperations: Omit<Disk, "open" | "openSync"> = {
   readFile: (path) => fs.promises.readFile(path),
   async readDirectory(path) {
     const entries = await fs.promises.readdir(path, { withFileTypes: true });
-    // A link is what it leads to: a partition's directory may lie on another disk.
+    // Follow symlinks: a partition directory may be on another disk.
     const kindAt = async (entry: Dirent): Promise<DirectoryEntry["kind"]> =>
       entry.isSymbolicLink() ? ((await this.stat(join(path, entry.name)))?.kind ?? "other") : kindOf(entry);
     return Promise.all(
@@ -82,18 +82,18 @@ const ownDisk: Omit<Disk, "open" | "openSync"> = {
   },
 };
 
-/** What else a disk does than to call the system. */
+/** Hooks around the disk's system calls. */
 export interface DiskHooks {
-  /** Called first when an operation on an open file has ended. */
+  /** Called at the start of each completion callback for an open file. */
   readonly enter: () => void;
   /** Syncs the data of an open file. */
   readonly dataSync: DataSync;
 }
 
-export function diskWith({ enter = () => undefined, dataSync = fs.fdatasync }: Partial<DiskHooks> = {}): Disk {
+export function createDisk({ enter = () => undefined, dataSync = fs.fdatasync }: Partial<DiskHooks> = {}): Disk {
   const hooks: DiskHooks = { enter, dataSync };
   return {
-    ...ownDisk,
+    ...pathOperations,
     open: (path, mode) =>
       callbackToPromise<number>(enter, (done) => fs.open(path, OPEN_FLAGS[mode], 0o644, done)).then(
         (fd) => new DescriptorFile(path, fd, hooks),
@@ -106,9 +106,9 @@ class DescriptorFile implements File {
   readonly path: string;
   readonly #fd: number;
   readonly #hooks: DiskHooks;
-  /** Keeps asynchronous writes, truncations and syncs in the order of their calls. */
+  /** Serializes asynchronous writes, truncations and syncs in call order. */
   #tail: Promise<void> = Promise.resolve();
-  /** Writes and truncations that are under way. */
+  /** Number of writes and truncations in flight. */
   #changes = 0;
 
   constructor(path: string, fd: number, hooks: DiskHooks) {
@@ -118,14 +118,14 @@ class DescriptorFile implements File {
   }
 
   sizeSync(): number {
-    return this.#named(() => fs.fstatSync(this.#fd).size);
+    return this.#callSync(() => fs.fstatSync(this.#fd).size);
   }
 
   async read(into: Buffer, position: number): Promise<number> {
     let total = 0;
     while (total < into.length) {
       const at = total;
-      const count = await this.#called<number>((done) =>
+      const count = await this.#callAsync<number>((done) =>
         fs.read(this.#fd, into, at, into.length - at, position + at, done),
       );
       if (count === 0) break;
@@ -135,7 +135,7 @@ class DescriptorFile implements File {
   }
 
   readSync(into: Buffer, position: number): number {
-    return this.#named(() => {
+    return this.#callSync(() => {
       let total = 0;
       while (total < into.length) {
         const count = fs.readSync(this.#fd, into, total, into.length - total, position + total);
@@ -153,7 +153,7 @@ class DescriptorFile implements File {
       while (rest.length > 0) {
         const head = rest.slice(0, WRITEV_CHUNKS_MAX);
         const offset = at;
-        const written = await this.#called<number>((done) => fs.writev(this.#fd, head, offset, done));
+        const written = await this.#callAsync<number>((done) => fs.writev(this.#fd, head, offset, done));
         at += written;
         rest = dropBytes(rest, written);
       }
@@ -162,7 +162,7 @@ class DescriptorFile implements File {
 
   writeSync(chunks: readonly Buffer[], position: number): void {
     this.#assertIdle();
-    this.#named(() => {
+    this.#callSync(() => {
       let at = position;
       let rest = chunks;
       while (rest.length > 0) {
@@ -178,24 +178,24 @@ class DescriptorFile implements File {
   }
 
   truncate(size: number): Promise<void> {
-    return this.#changing(() => this.#called<void>((done) => fs.ftruncate(this.#fd, size, done)));
+    return this.#changing(() => this.#callAsync<void>((done) => fs.ftruncate(this.#fd, size, done)));
   }
 
   truncateSync(size: number): void {
     this.#assertIdle();
-    this.#named(() => fs.ftruncateSync(this.#fd, size));
+    this.#callSync(() => fs.ftruncateSync(this.#fd, size));
   }
 
   sync(): Promise<void> {
-    return this.#inOrder(() => this.#called<void>((done) => fs.fsync(this.#fd, done)));
+    return this.#inOrder(() => this.#callAsync<void>((done) => fs.fsync(this.#fd, done)));
   }
 
   dataSync(): Promise<void> {
-    return this.#inOrder(() => this.#called<void>((done) => this.#hooks.dataSync(this.#fd, done)));
+    return this.#inOrder(() => this.#callAsync<void>((done) => this.#hooks.dataSync(this.#fd, done)));
   }
 
   close(): Promise<void> {
-    return this.#inOrder(() => this.#called<void>((done) => fs.close(this.#fd, done)));
+    return this.#inOrder(() => this.#callAsync<void>((done) => fs.close(this.#fd, done)));
   }
 
   closeSync(): void {
@@ -203,7 +203,7 @@ class DescriptorFile implements File {
     fs.closeSync(this.#fd);
   }
 
-  async #called<T>(start: (done: (error: NodeJS.ErrnoException | null, value?: T) => void) => void): Promise<T> {
+  async #callAsync<T>(start: (done: (error: NodeJS.ErrnoException | null, value?: T) => void) => void): Promise<T> {
     try {
       return await callbackToPromise<T>(this.#hooks.enter, start);
     } catch (error) {
@@ -211,7 +211,7 @@ class DescriptorFile implements File {
     }
   }
 
-  #named<T>(operation: () => T): T {
+  #callSync<T>(operation: () => T): T {
     try {
       return operation();
     } catch (error) {
@@ -219,7 +219,7 @@ class DescriptorFile implements File {
     }
   }
 
-  /** The system's errors on a descriptor don't say which file it is. */
+  /** Adds the path, which errors from descriptor-based calls lack. */
   #withPath(thrown: unknown): Error {
     const error: NodeJS.ErrnoException = toError(thrown);
     if (error.code !== undefined && error.path === undefined) {
@@ -250,9 +250,11 @@ class DescriptorFile implements File {
   }
 }
 
-export const realDisk: Disk = diskWith();
+export const realDisk: Disk = createDisk();
 
-/** What is left of `chunks` after `count` bytes. Empty chunks go too, so that a rest is never empty bytes only. */
+/**
+ * Returns `chunks` without the first `count` bytes. Also drops leading empty chunks, so a non-empty result has data.
+ */
 function dropBytes(chunks: readonly Buffer[], count: number): readonly Buffer[] {
   let skip = count;
   let index = 0;

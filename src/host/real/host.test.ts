@@ -10,7 +10,7 @@ import type { Connection } from "../net.ts";
 import { realHost } from "./host.ts";
 import { serveHttp } from "./http.ts";
 
-/** What the name service knows in these tests; the sockets are real. */
+/** Fake DNS records for these tests. The sockets are real. */
 const names = vi.hoisted(() => new Map<string, readonly string[]>());
 vi.mock("node:dns/promises", async (importOriginal) => ({
   ...(await importOriginal<typeof dns>()),
@@ -26,7 +26,7 @@ const directory = mkdtempSync(join(tmpdir(), "odradek-host-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 describe("files", () => {
-  test("chunks are written one after the other, synchronously and not, and read back", async () => {
+  test("writes chunks contiguously, synchronously and asynchronously, and reads them back", async () => {
     const file = await host.disk.open(join(directory, "a"), "write");
     file.writeSync([Buffer.from("abc"), Buffer.alloc(0), Buffer.from("def")], 0);
     await file.write([Buffer.from("ghi"), Buffer.from("j")], 6);
@@ -40,7 +40,7 @@ describe("files", () => {
     await file.close();
   });
 
-  test("in a directory a link is what it leads to, and one that leads nowhere is neither file nor directory", async () => {
+  test("directory listings follow symlinks, and a dangling one is neither file nor directory", async () => {
     const links = join(directory, "links");
     mkdirSync(join(directory, "elsewhere/t-0"), { recursive: true });
     mkdirSync(links);
@@ -52,7 +52,7 @@ describe("files", () => {
     ]);
   });
 
-  test("more chunks than one writev takes are all written", async () => {
+  test("writes more chunks than fit in one writev", async () => {
     const file = await host.disk.open(join(directory, "many"), "truncate");
     const chunks = Array.from({ length: 3000 }, (_, i) => Buffer.from([i & 0xff, i >> 8]));
     await file.write(chunks, 0);
@@ -61,7 +61,7 @@ describe("files", () => {
     await file.close();
   });
 
-  test("operations called without waiting take effect in their order", async () => {
+  test("operations that are not awaited take effect in call order", async () => {
     const file = await host.disk.open(join(directory, "order"), "truncate");
     const done = [
       file.write([Buffer.from("1234")], 0),
@@ -74,7 +74,7 @@ describe("files", () => {
     await file.close();
   });
 
-  test("a synchronous write may be made while a sync is under way, and not while a write is", async () => {
+  test("allows a synchronous write during a sync, but not during an asynchronous write", async () => {
     const file = await host.disk.open(join(directory, "overtaking"), "truncate");
     const syncing = file.dataSync();
     file.writeSync([Buffer.from("ab")], 0);
@@ -87,14 +87,14 @@ describe("files", () => {
     await file.close();
   });
 
-  test("a missing file: stat says undefined, remove is silent, reading fails with ENOENT", async () => {
+  test("for a missing file, stat returns undefined, remove succeeds and read fails with ENOENT", async () => {
     const missing = join(directory, "missing");
     expect(await host.disk.stat(missing)).toBeUndefined();
     await host.disk.remove(missing);
     await expect(host.disk.readFile(missing)).rejects.toMatchObject({ code: "ENOENT" });
   });
 
-  test("the lock excludes another process, a JVM's FileChannel too, until it is released", async () => {
+  test("the lock excludes other processes, including a JVM's FileChannel, until it is released", async () => {
     const path = join(directory, ".lock");
     const lock = await host.disk.lock(path);
     expect(lock).toBeDefined();
@@ -135,7 +135,7 @@ describe("sockets", () => {
     return { bytes: () => received, closed };
   }
 
-  test("what is written before the end arrives, and both sides see a plain close", async () => {
+  test("data written before end() arrives, and both sides see a clean close", async () => {
     const { client, server, close } = await pair();
     const [atServer, atClient] = [collect(server), collect(client)];
     client.write(Buffer.from("hello "));
@@ -148,7 +148,7 @@ describe("sockets", () => {
     await close();
   });
 
-  test("a chunk belongs to who receives it, unless it is lent", async () => {
+  test("the receiver owns each chunk unless it borrows the read buffer", async () => {
     for (const chunksAreLent of [false, true]) {
       const { client, server, close } = await pair();
       const chunks: Buffer[] = [];
@@ -178,7 +178,7 @@ describe("sockets", () => {
     await close();
   });
 
-  test("a full peer makes write return false, and drain follows once it reads", async () => {
+  test("write returns false under backpressure, and drain follows once the peer reads", async () => {
     const { client, server, close } = await pair();
     let drained = false;
     const closed = new Promise((resolve) => {
@@ -199,7 +199,7 @@ describe("sockets", () => {
     await close();
   });
 
-  test("small and large pieces of one turn arrive in their order, are counted until then, and each is told that it was taken", async () => {
+  test("small and large writes of one turn arrive in order, count as buffered until sent, and call back", async () => {
     const { client, server, close } = await pair();
     const [atServer, atClient] = [collect(server), collect(client)];
     const pieces = Array.from({ length: 500 }, (_, index) =>
@@ -217,7 +217,7 @@ describe("sockets", () => {
     await close();
   });
 
-  test("drain follows a write that returned false also where all of it leaves at the turn's end", async () => {
+  test("drain follows a write that returned false even if the flush sends everything", async () => {
     const { client, server, close } = await pair();
     const atServer = collect(server);
     const drained = new Promise<void>((resolve) => {
@@ -232,7 +232,7 @@ describe("sockets", () => {
     await close();
   });
 
-  test("nobody listening: ECONNREFUSED; a taken port: EADDRINUSE", async () => {
+  test("fails with ECONNREFUSED without a listener, and with EADDRINUSE on a port in use", async () => {
     const listener = await host.net.listen({ host: "127.0.0.1", port: 0 }, () => undefined);
     await expect(host.net.listen({ host: "127.0.0.1", port: listener.port }, () => undefined)).rejects.toMatchObject({
       code: "EADDRINUSE",
@@ -243,10 +243,10 @@ describe("sockets", () => {
     });
   });
 
-  describe("at a name", () => {
-    // Of 127.0.0.0/8 other systems than Linux have 127.0.0.1 only.
+  describe("listening on a host name", () => {
+    // Systems other than Linux have only 127.0.0.1 out of 127.0.0.0/8.
 
-    /** The address that was reached, or why none was. */
+    /** Returns the address connected to, or the reason for the failure. */
     async function reach(address: string, port: number): Promise<string> {
       try {
         const connection = await host.net.connect({ host: address, port, timeoutMs: 1000 });
@@ -258,7 +258,7 @@ describe("sockets", () => {
       }
     }
 
-    test("localhost answers on 127.0.0.1 and, where the machine has it, ::1, on one port, until it is closed", async () => {
+    test("localhost binds 127.0.0.1 and, if available, ::1 on one port until closed", async () => {
       const listener = await host.net.listen({ host: "localhost", port: 0 }, (connection) => connection.destroy());
       const { port } = listener;
       expect(listener.host).toBe("127.0.0.1");
@@ -270,7 +270,7 @@ describe("sockets", () => {
       if (hasIpv6) expect(await reach("::1", port)).toBe("ECONNREFUSED");
     });
 
-    test.runIf(hasIpv6)("a literal address opens no other", async () => {
+    test.runIf(hasIpv6)("a literal address binds only that address", async () => {
       const listener = await host.net.listen({ host: "::1", port: 0 }, (connection) => connection.destroy());
       expect(await reach("::1", listener.port)).toBe("::1");
       expect(await reach("127.0.0.1", listener.port)).toBe("ECONNREFUSED");
@@ -278,7 +278,7 @@ describe("sockets", () => {
     });
 
     test.runIf(hasIpv6).each([undefined, "0.0.0.0", "::"])(
-      "%s is every address, of IPv4 and of IPv6, and callers have the addresses that they know themselves by",
+      "%s binds all IPv4 and IPv6 addresses and reports client addresses unmapped",
       async (everywhere) => {
         const accepted: Connection[] = [];
         const listener = await host.net.listen({ host: everywhere, port: 0 }, (connection) =>
@@ -296,43 +296,36 @@ describe("sockets", () => {
       },
     );
 
-    test.runIf(process.platform === "linux")(
-      "every address is opened once, though the name service gives one twice",
-      async () => {
-        names.set("twice.test", ["127.0.0.1", "127.0.0.2", "127.0.0.1"]);
-        const listener = await host.net.listen({ host: "twice.test", port: 0 }, (connection) => connection.destroy());
-        expect(await reach("127.0.0.2", listener.port)).toBe("127.0.0.2");
-        await listener.close();
-      },
-    );
+    test.runIf(process.platform === "linux")("binds each address once even if DNS returns duplicates", async () => {
+      names.set("twice.test", ["127.0.0.1", "127.0.0.2", "127.0.0.1"]);
+      const listener = await host.net.listen({ host: "twice.test", port: 0 }, (connection) => connection.destroy());
+      expect(await reach("127.0.0.2", listener.port)).toBe("127.0.0.2");
+      await listener.close();
+    });
 
-    test.runIf(process.platform === "linux")(
-      "idle connections are probed after a minute, from either end: firewalls forget them within two hours",
-      async () => {
-        const accepted: Connection[] = [];
-        const listener = await host.net.listen({ host: "127.0.0.1", port: 0 }, (connection) =>
-          accepted.push(connection),
+    test.runIf(process.platform === "linux")("both ends send keepalive probes after one idle minute", async () => {
+      const accepted: Connection[] = [];
+      const listener = await host.net.listen({ host: "127.0.0.1", port: 0 }, (connection) => accepted.push(connection));
+      const client = await host.net.connect({ host: "127.0.0.1", port: listener.port, timeoutMs: 1000 });
+      await vi.waitFor(() => expect(accepted).toHaveLength(1));
+      for (const connection of [client, ...accepted]) {
+        connection.start({ data: () => undefined, close: () => undefined });
+        // Columns: local address, remote address, state, queues, then the timer (2 = keepalive) and its remaining
+        // time in hundredths of a second.
+        const [port, peer] = [connection.localPort, connection.remotePort].map((number) =>
+          number.toString(16).toUpperCase().padStart(4, "0"),
         );
-        const client = await host.net.connect({ host: "127.0.0.1", port: listener.port, timeoutMs: 1000 });
-        await vi.waitFor(() => expect(accepted).toHaveLength(1));
-        for (const connection of [client, ...accepted]) {
-          connection.start({ data: () => undefined, close: () => undefined });
-          // The system's table: the local and the remote address, the state, the queues, then 2 for a probe to come, and in how many hundredths of a second.
-          const [port, peer] = [connection.localPort, connection.remotePort].map((number) =>
-            number.toString(16).toUpperCase().padStart(4, "0"),
-          );
-          const probe = new RegExp(`:${port} \\w+:${peer} \\w+ \\w+:\\w+ 02:(\\w+)`).exec(
-            readFileSync("/proc/net/tcp", "utf8"),
-          )?.[1];
-          expect(Number.parseInt(probe ?? "", 16) / 100).toBeGreaterThan(50);
-          expect(Number.parseInt(probe ?? "", 16) / 100).toBeLessThanOrEqual(60);
-        }
-        for (const connection of [client, ...accepted]) connection.destroy();
-        await listener.close();
-      },
-    );
+        const probe = new RegExp(`:${port} \\w+:${peer} \\w+ \\w+:\\w+ 02:(\\w+)`).exec(
+          readFileSync("/proc/net/tcp", "utf8"),
+        )?.[1];
+        expect(Number.parseInt(probe ?? "", 16) / 100).toBeGreaterThan(50);
+        expect(Number.parseInt(probe ?? "", 16) / 100).toBeLessThanOrEqual(60);
+      }
+      for (const connection of [client, ...accepted]) connection.destroy();
+      await listener.close();
+    });
 
-    test("an address that this machine lacks is left out, and is the error where there is no other", async () => {
+    test("skips an address that this machine lacks, and fails if it is the only one", async () => {
       names.set("partly.test", ["192.0.2.1", "127.0.0.1"]);
       const listener = await host.net.listen({ host: "partly.test", port: 0 }, (connection) => connection.destroy());
       expect(await reach("127.0.0.1", listener.port)).toBe("127.0.0.1");
@@ -344,7 +337,7 @@ describe("sockets", () => {
     });
 
     test.runIf(process.platform === "linux")(
-      "taken at one of the addresses: EADDRINUSE, and nothing is left open at the others",
+      "fails with EADDRINUSE if one address is in use, and leaves the others closed",
       async () => {
         names.set("two.test", ["127.0.0.1", "127.0.0.2"]);
         const holder = await host.net.listen({ host: "127.0.0.2", port: 0 }, () => undefined);
@@ -357,7 +350,7 @@ describe("sockets", () => {
     );
 
     test.runIf(process.platform === "linux")(
-      "a free port of the first address that is taken at the second is given up for another",
+      "picks another ephemeral port if the first is in use on the second address",
       async () => {
         names.set("two.test", ["127.0.0.1", "127.0.0.2"]);
         // oxlint-disable-next-line typescript/unbound-method -- below it is applied to its own server

@@ -4,29 +4,29 @@ import { isOperational, plainMessage } from "../../lib/error.ts";
 import type { Host } from "../host.ts";
 import { CallbackTimes } from "./callbacks.ts";
 import { realClock, realTimers } from "./clock.ts";
-import { diskWith } from "./disk.ts";
+import { createDisk } from "./disk.ts";
 import { realLogger, type LogLevel } from "./log.ts";
-import { networkOf } from "./net.ts";
+import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
-import { dataSyncApart } from "./sync-thread.ts";
+import { threadedDataSync } from "./sync-thread.ts";
 
-/** As Kafka's LogManager halts with where no log directory is left, and ZooKeeper's ExitCode.UNEXPECTED_ERROR. */
+/** Matches Kafka's exit code when all log directories have failed, and ZooKeeper's ExitCode.UNEXPECTED_ERROR. */
 const EXIT_CODE_FAILED = 1;
-/** Kept apart from Node's own codes, so that a supervisor can tell a broken invariant from a crash. */
+/** Distinct from Node's own exit codes, so that a supervisor can tell an invariant violation from a crash. */
 const EXIT_CODE_BROKEN = 70;
 
 export interface RealHostOptions {
   readonly logLevel: LogLevel;
-  /** Syncs of data are not held up by what else the process does with its files. */
+  /** Keeps other file I/O of the process from delaying fdatasync calls (see sync-thread.ts). */
   readonly syncsApart?: boolean;
 }
 
 export interface RealHost extends Host {
-  /** Of what this host has called; measured once somebody has begun it. */
+  /** Durations of this host's callbacks. Empty until `begin` is called. */
   readonly callbacks: CallbackTimes;
 }
 
-/** This machine. */
+/** Creates the host backed by this machine. */
 export function realHost(options: RealHostOptions): RealHost {
   const log = realLogger({ level: options.logLevel });
   const callbacks = new CallbackTimes();
@@ -34,17 +34,17 @@ export function realHost(options: RealHostOptions): RealHost {
     callbacks,
     clock: realClock,
     timers: realTimers(callbacks.enter),
-    net: networkOf(callbacks.enter),
-    disk: diskWith({ enter: callbacks.enter, ...(options.syncsApart === true && { dataSync: dataSyncApart() }) }),
+    net: createNetwork(callbacks.enter),
+    disk: createDisk({ enter: callbacks.enter, ...(options.syncsApart === true && { dataSync: threadedDataSync() }) }),
     random: realRandom,
     log,
     buffers: new BufferPool({ later: (callback, ms) => setTimeout(callback, ms).unref() }),
     hostName: hostname(),
     fail(reason) {
-      const foreseen = isOperational(reason);
-      if (foreseen) log.error(`the node stops: ${plainMessage(reason)}`);
-      else log.error("the node stops: a broken invariant", { error: reason });
-      process.exit(foreseen ? EXIT_CODE_FAILED : EXIT_CODE_BROKEN);
+      const operational = isOperational(reason);
+      if (operational) log.error(`Fatal error, stopping the node: ${plainMessage(reason)}`);
+      else log.error("Fatal error, stopping the node: invariant violated", { error: reason });
+      process.exit(operational ? EXIT_CODE_FAILED : EXIT_CODE_BROKEN);
     },
   };
 }

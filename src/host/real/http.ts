@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { toError } from "../../lib/error.ts";
 import { hostOption } from "./net.ts";
 
-/** An answer to GET; its chunks are written one a turn. */
+/** A response to GET. One chunk is written per event-loop turn. */
 export interface Page {
   readonly status: number;
   readonly contentType: string;
@@ -13,10 +13,10 @@ export interface Page {
 }
 
 export interface HttpOptions {
-  /** As `ListenOptions` has it. */
+  /** Same meaning as in `ListenOptions`. */
   readonly host: string | undefined;
   readonly port: number;
-  /** By path. */
+  /** Page handlers by URL path. */
   readonly pages: Readonly<Record<string, () => Promise<Page>>>;
 }
 
@@ -25,21 +25,21 @@ export interface HttpServer {
   close(): Promise<void>;
 }
 
-/** Who asks is a scraper or a probe: few, and with little to say. */
+/** The only clients are scrapers and probes, so connections are few and requests small. */
 const CONNECTIONS_MAX = 64;
 const HEADER_BYTES_MAX = 8192;
 const REQUEST_MS_MAX = 10_000;
 
 /**
- * Pages to read, over HTTP. Node's own server is loaded only here: a process that serves no pages does without it.
- * Rejects with EADDRINUSE and its like.
+ * Serves read-only pages over HTTP. node:http is imported lazily, so a process that serves no pages never loads it.
+ * Rejects with bind errors such as EADDRINUSE.
  */
 export async function serveHttp({ host, port, pages }: HttpOptions): Promise<HttpServer> {
   const { createServer } = await import("node:http");
   const server = createServer(
     { maxHeaderSize: HEADER_BYTES_MAX, headersTimeout: REQUEST_MS_MAX, requestTimeout: REQUEST_MS_MAX },
     (request, response) => {
-      answer(pages, request, response).catch((error: unknown) => {
+      handleRequest(pages, request, response).catch((error: unknown) => {
         if (response.headersSent) response.destroy();
         else respond(response, 500, `${toError(error).message}\n`);
       });
@@ -58,14 +58,18 @@ export async function serveHttp({ host, port, pages }: HttpOptions): Promise<Htt
   };
 }
 
-async function answer(pages: HttpOptions["pages"], request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function handleRequest(
+  pages: HttpOptions["pages"],
+  request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
   const path = (request.url ?? "").replace(/[?#].*$/s, "");
   const page = Object.hasOwn(pages, path) ? pages[path] : undefined;
   if (page === undefined)
-    return respond(response, 404, `no such page; there are ${Object.keys(pages).join(" and ")}\n`);
+    return respond(response, 404, `Not found. Available paths: ${Object.keys(pages).join(" and ")}\n`);
   if (request.method !== "GET" && request.method !== "HEAD") {
     response.setHeader("Allow", "GET, HEAD");
-    return respond(response, 405, "only GET and HEAD\n");
+    return respond(response, 405, "Method not allowed. Use GET or HEAD.\n");
   }
   const { status, contentType, chunks } = await page();
   response.writeHead(status, { "Content-Type": contentType });

@@ -14,25 +14,25 @@ import {
 
 const LISTEN_BACKLOG = 511;
 
-/** Probed after a minute, an idle connection is not forgotten by the firewalls that it passes: Linux by itself waits for two hours. */
+/** Probe after one idle minute so that firewalls keep the connection. Linux defaults to two hours. */
 const KEEP_ALIVE = { keepAlive: true, keepAliveInitialDelay: 60_000 };
 
-/** How long, once all is sent, `end` waits for the peer's half to end. */
+/** How long `end` waits for the peer's FIN once everything is sent. */
 const END_LINGER_MS = 2000;
 
-/** How long `end` takes at most, however slowly the peer reads. */
+/** Upper bound on `end`, however slowly the peer reads. */
 const END_MS_MAX = 30_000;
 
-/** How many free ports of a name's first address are tried at its others. */
+/** For port 0: how many ephemeral ports to try until one is free on all of a host name's addresses. */
 const FREE_PORT_TRIES = 20;
 
-export const realNetwork: Network = networkOf(() => undefined);
+export const realNetwork: Network = createNetwork(() => undefined);
 
-/** `enter` is called first when bytes arrive on a connection, or may be sent again. */
-export function networkOf(enter: () => void): Network {
-  const shared: Shared = { enter, lent: undefined };
+/** `enter` is called at the start of each data and drain callback. */
+export function createNetwork(enter: () => void): Network {
+  const shared: Shared = { enter, readBuffer: undefined };
   return {
-    /** A name is listened on at each address that it has and this machine can open. */
+    /** Binds a host name on each of its addresses that this machine has. */
     async listen(options: ListenOptions, onConnection) {
       const { host, port } = options;
       const accept = (socket: Socket): void => onConnection(new SocketConnection(socket, shared));
@@ -42,7 +42,7 @@ export function networkOf(enter: () => void): Network {
         try {
           return new ServerListener(await listenAtAll(addresses, port, accept));
         } catch (error) {
-          // The port that the system chose at the first address belongs to somebody else at another.
+          // Retry if the ephemeral port chosen for the first address is in use on another.
           if (port !== 0 || errorCode(error) !== "EADDRINUSE" || tries === FREE_PORT_TRIES) throw error;
         }
       }
@@ -62,13 +62,13 @@ export function networkOf(enter: () => void): Network {
           reject(
             new OperationalError(
               "ETIMEDOUT",
-              `no answer from ${options.host}:${options.port} within ${options.timeoutMs} ms`,
+              `connection to ${options.host}:${options.port} timed out after ${options.timeoutMs} ms`,
             ),
           );
         }, options.timeoutMs);
         socket.once("error", (error) => {
           clearTimeout(timer);
-          // Where a name has several addresses, each failed in its own way, and the error that holds them says nothing.
+          // For a name with several addresses Node reports an AggregateError without a message. Join its errors.
           reject(
             "errors" in error && Array.isArray(error.errors)
               ? new OperationalError(
@@ -91,8 +91,7 @@ export function networkOf(enter: () => void): Network {
 }
 
 /**
- * The part of Node's options for listening that says where. Node listens on the addresses of IPv4 and, where the machine
- * has it, of IPv6 only where it is given none.
+ * The `host` part of Node's listen options. Node binds both IPv4 and (if available) IPv6 only when `host` is omitted.
  */
 export function hostOption(host: string | undefined): { readonly host?: string } {
   return host === undefined || isEverywhere(host) ? {} : { host };
@@ -111,12 +110,12 @@ async function listenAt(host: string | undefined, port: number, accept: (socket:
       resolve();
     });
   });
-  // accept() can fail for want of descriptors; the server goes on when there are some again.
+  // accept() can fail when file descriptors run out. The server recovers once some are free.
   server.on("error", () => undefined);
   return server;
 }
 
-/** On one port at all of the addresses, or nowhere. Those that this machine lacks are left out as long as one is had. */
+/** Binds the same port on all addresses, or on none. Skips addresses this machine lacks, provided one can be bound. */
 async function listenAtAll(
   addresses: readonly string[],
   port: number,
@@ -142,7 +141,10 @@ async function listenAtAll(
   }
 }
 
-/** Those of IPv4 first: the first one names the listener. localhost means both loopbacks whatever the machine's files say (RFC 6761). */
+/**
+ * Resolves a name, IPv4 first: the listener reports the first address. localhost always means both loopback addresses,
+ * regardless of /etc/hosts (RFC 6761).
+ */
 async function addressesOf(name: string): Promise<string[]> {
   if (name.toLowerCase() === "localhost") return ["127.0.0.1", "::1"];
   const found = await lookup(name, { all: true });
@@ -166,66 +168,67 @@ class ServerListener implements Listener {
   readonly #servers: readonly Server[];
 
   constructor(servers: readonly Server[]) {
-    const { address, port } = addressOf(must(servers[0], "a server"));
+    const { address, port } = addressOf(must(servers[0], "listening server"));
     this.host = plainAddress(address);
     this.port = port;
     this.#servers = servers;
   }
 
   close(): Promise<void> {
-    // close() calls back only when the last connection has ended; the listening sockets themselves are shut at once.
+    // Do not wait for close()'s callback, which runs only after the last connection ends. The listening sockets close
+    // immediately.
     for (const server of this.#servers) server.close();
     return Promise.resolve();
   }
 }
 
-/** Smaller pieces are put together before they are written: each costs Node more than copying it. */
-const GATHERED_BYTES_MIN = 2048;
-/** What is put together in one piece. */
-const GATHERED_BYTES_MAX = 64 * 1024;
+/** Smaller writes are concatenated: Node's overhead per buffer exceeds the cost of copying them. */
+const COALESCE_BELOW_BYTES = 2048;
+/** Maximum size of a concatenated buffer. */
+const COALESCED_BYTES_MAX = 64 * 1024;
 
-/** How much is read at once into memory that is lent. */
-const LENT_BYTES = 256 * 1024;
+/** Size of the shared read buffer. */
+const READ_BUFFER_BYTES = 256 * 1024;
 
-interface Piece {
+interface PendingWrite {
   readonly bytes: Buffer;
   readonly taken: (() => void) | undefined;
 }
 
-/** The same bytes in fewer pieces. */
-function gathered(pieces: readonly Piece[]): readonly Piece[] {
-  if (pieces.length === 1) return pieces;
-  const fewer: Piece[] = [];
+/** Concatenates runs of small writes into fewer buffers. */
+function coalesce(writes: readonly PendingWrite[]): readonly PendingWrite[] {
+  if (writes.length === 1) return writes;
+  const merged: PendingWrite[] = [];
   let small: Buffer[] = [];
   let smallBytes = 0;
   const closeSmall = (): void => {
     if (small.length > 0)
-      fewer.push({
+      merged.push({
         bytes: small.length === 1 ? (small[0] as Buffer) : Buffer.concat(small, smallBytes),
         taken: undefined,
       });
     small = [];
     smallBytes = 0;
   };
-  for (const piece of pieces) {
-    const { bytes, taken } = piece;
-    const alone = taken !== undefined || bytes.length >= GATHERED_BYTES_MIN;
-    if (alone || smallBytes + bytes.length > GATHERED_BYTES_MAX) closeSmall();
-    if (alone) fewer.push(piece);
+  for (const write of writes) {
+    const { bytes, taken } = write;
+    const alone = taken !== undefined || bytes.length >= COALESCE_BELOW_BYTES;
+    if (alone || smallBytes + bytes.length > COALESCED_BYTES_MAX) closeSmall();
+    if (alone) merged.push(write);
     else {
       small.push(bytes);
       smallBytes += bytes.length;
     }
   }
   closeSmall();
-  return fewer;
+  return merged;
 }
 
-/** What the connections of one host have in common. */
+/** State shared by all connections of one host. */
 interface Shared {
   readonly enter: () => void;
-  /** One for all: whatever is read is looked at in the same call. */
-  lent: Buffer | undefined;
+  /** One read buffer suffices, because each chunk is consumed within its callback. */
+  readBuffer: Buffer | undefined;
 }
 
 class SocketConnection implements Connection {
@@ -235,10 +238,10 @@ class SocketConnection implements Connection {
   readonly localPort: number;
   readonly #shared: Shared;
   #socket: Socket;
-  /** What this turn has written. */
-  #pieces: Piece[] = [];
-  #pieceBytes = 0;
-  /** `write` has returned false, and `drain` is to come. */
+  /** Writes queued in the current event-loop turn. */
+  #writes: PendingWrite[] = [];
+  #writeBytes = 0;
+  /** `write` has returned false and `drain` has not been called yet. */
   #full = false;
   #drain: (() => void) | undefined;
   #ending = false;
@@ -255,7 +258,7 @@ class SocketConnection implements Connection {
   }
 
   get bufferedBytes(): number {
-    return this.#socket.writableLength + this.#pieceBytes;
+    return this.#socket.writableLength + this.#writeBytes;
   }
 
   get closed(): boolean {
@@ -264,16 +267,16 @@ class SocketConnection implements Connection {
 
   start(handlers: ConnectionHandlers): void {
     const keeps = handlers.chunksAreLent !== true;
-    // Who keeps chunks gets copies: Node would otherwise make 64 KB for each read, which costs more than all else in it.
-    this.#readInto((this.#shared.lent ??= Buffer.allocUnsafeSlow(LENT_BYTES)), (chunk) => {
+    // Handlers that keep chunks get a copy. That is cheaper than the 64 KB that Node would allocate for each read.
+    this.#readInto((this.#shared.readBuffer ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES)), (chunk) => {
       this.#shared.enter();
       if (!this.#ending) handlers.data(keeps ? Buffer.from(chunk) : chunk);
     });
     const socket = this.#socket;
     this.#drain = handlers.drain?.bind(handlers);
     socket.on("drain", () => {
-      // What this turn has written since leaves at its end, and may fill the buffer again.
-      if (this.#pieces.length === 0) this.#drained();
+      // Writes queued since then are flushed at the end of this turn and may fill the buffer again.
+      if (this.#writes.length === 0) this.#drained();
     });
     socket.on("end", () => (handlers.end === undefined ? this.end() : handlers.end()));
     socket.on("close", () => handlers.close(this.#error));
@@ -288,8 +291,8 @@ class SocketConnection implements Connection {
   }
 
   /**
-   * From now on the socket reads into `memory`, which Node allows only to one that is made for it: a new one takes the
-   * handle over. Nothing has been read yet.
+   * Makes the socket read into `memory`. Node accepts `onread` only at construction, so a new Socket takes over the
+   * handle. Must be called before anything has been read.
    */
   #readInto(memory: Buffer, received: (chunk: Buffer) => void): void {
     const old = this.#socket as unknown as { _handle: unknown };
@@ -310,26 +313,26 @@ class SocketConnection implements Connection {
   write(bytes: Buffer, taken?: () => void): boolean {
     const socket = this.#socket;
     if (socket.destroyed || this.#ending) return false;
-    if (this.#pieces.length === 0) process.nextTick(this.#flush);
-    this.#pieces.push({ bytes, taken });
-    this.#pieceBytes += bytes.length;
+    if (this.#writes.length === 0) process.nextTick(this.#flush);
+    this.#writes.push({ bytes, taken });
+    this.#writeBytes += bytes.length;
     if (this.bufferedBytes >= socket.writableHighWaterMark) this.#full = true;
     return !this.#full;
   }
 
   readonly #flush = (): void => {
-    const pieces = this.#pieces;
-    if (pieces.length === 0) return;
-    this.#pieces = [];
-    this.#pieceBytes = 0;
+    const writes = this.#writes;
+    if (writes.length === 0) return;
+    this.#writes = [];
+    this.#writeBytes = 0;
     const socket = this.#socket;
     if (socket.destroyed) return;
-    // What one turn writes leaves in one writev.
+    // Send all writes of this turn in one writev.
     socket.cork();
     let room = true;
-    for (const { bytes, taken } of gathered(pieces)) room = socket.write(bytes, taken);
+    for (const { bytes, taken } of coalesce(writes)) room = socket.write(bytes, taken);
     socket.uncork();
-    // Who was told to wait may have been told so by what has left since.
+    // `write` may have returned false for bytes that the socket has now accepted. Node emits no drain then.
     if (room && this.#full) this.#drained();
   };
 
@@ -353,14 +356,14 @@ class SocketConnection implements Connection {
     this.#ending = true;
     this.#flush();
     const socket = this.#socket;
-    // A peer that does not read must not keep its socket, and what is queued for it, for ever.
+    // A peer that does not read must not hold the socket and its queued bytes forever.
     let timer = setTimeout(() => socket.destroy(), END_MS_MAX).unref();
-    // Closing at once, with input unread, would reset the connection and take the last reply from the peer.
+    // Linger: closing with unread input would send a reset, and the peer could lose the last response.
     socket.end(() => {
       clearTimeout(timer);
       if (!socket.destroyed) timer = setTimeout(() => socket.destroy(), END_LINGER_MS).unref();
     });
-    // A timer that waits on would keep what has gone long before.
+    // A pending timer would keep the closed socket in memory.
     socket.on("close", () => clearTimeout(timer));
     socket.resume();
   }
@@ -374,7 +377,7 @@ class SocketConnection implements Connection {
   }
 }
 
-/** IPv4-mapped IPv6 addresses in their IPv4 form. */
+/** Converts an IPv4-mapped IPv6 address to its IPv4 form. */
 function plainAddress(address: string): string {
   return address.startsWith("::ffff:") && address.includes(".") ? address.slice("::ffff:".length) : address;
 }

@@ -10,7 +10,7 @@ import process from "node:process";
 import { histogram, Histogram, labels, line, single, family, type Family } from "../../lib/metrics.ts";
 import type { CallbackTimes } from "./callbacks.ts";
 
-/** A finer one wakes an idle process more often. */
+/** A finer resolution wakes an idle process more often. */
 const DELAY_RESOLUTION_MS = 20;
 
 const DELAYS = ["min", "max", "mean"] as const;
@@ -22,16 +22,16 @@ const GC_BOUNDS = Float64Array.of(0.001, 0.01, 0.1, 1, 2, 5);
 const GC_KINDS: Readonly<Record<number, string>> = { 1: "minor", 4: "major", 8: "incremental", 16: "weakcb" };
 
 /**
- * The event loop of this thread, under the names of prom-client's default metrics, which dashboards of Node.js ask for;
- * its idle share also under the names of Kafka's thread pools, whose work it does. Begins to measure. `loop` tells two
- * loops of a process apart. Delays and the idle share are since the last asking.
+ * Starts measuring this thread's event loop and returns its metrics, named like prom-client's defaults so that Node.js
+ * dashboards work. The idle ratio is also exported under the names of the Kafka thread pools that the loop replaces.
+ * The `loop` label distinguishes the loops of one process. Lag and idle ratio cover the time since the last scrape.
  */
 export function loopFamilies(loop: string, callbacks: CallbackTimes): readonly Family[] {
   const label = labels({ loop });
   callbacks.begin();
   const delay = monitorEventLoopDelay({ resolution: DELAY_RESOLUTION_MS });
   delay.enable();
-  // What is counted is the time between two of its timers, of which only what is too much is a delay.
+  // The monitor records the interval between its timer ticks. Only the excess over the resolution is lag.
   const lag = (nanoseconds: number): number =>
     delay.count === 0 ? 0 : Math.max(0, nanoseconds / 1e9 - DELAY_RESOLUTION_MS / 1000);
   const collections = observeCollections();
@@ -46,7 +46,7 @@ export function loopFamilies(loop: string, callbacks: CallbackTimes): readonly F
     {
       name: "nodejs_eventloop_utilization",
       type: "gauge",
-      help: "The share of the time in which the event loop was busy, since the last scrape",
+      help: "Fraction of time the event loop was busy since the last scrape",
       *lines() {
         const now = performance.eventLoopUtilization();
         const { utilization } = performance.eventLoopUtilization(now, before);
@@ -59,28 +59,32 @@ export function loopFamilies(loop: string, callbacks: CallbackTimes): readonly F
       ? [
           gauge(
             "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
-            "The share of the time in which the event loop was idle, from 0 to 1",
+            "Fraction of time the event loop was idle, from 0 to 1",
             share,
           ),
-          gauge("kafka_network_socketserver_networkprocessoravgidle_percent", "The same: one loop does both", share),
+          gauge(
+            "kafka_network_socketserver_networkprocessoravgidle_percent",
+            "Same as the request handler idle ratio: one event loop does both jobs",
+            share,
+          ),
         ]
       : []),
     ...DELAYS.map((each) =>
-      gauge(
-        `nodejs_eventloop_lag_${each}_seconds`,
-        `How late the event loop's timers are (${each}), since the last scrape`,
-        () => lag(delay[each]),
+      gauge(`nodejs_eventloop_lag_${each}_seconds`, `Event loop lag (${each}) since the last scrape`, () =>
+        lag(delay[each]),
       ),
     ),
     ...PERCENTILES.map((each) =>
-      gauge(`nodejs_eventloop_lag_p${String(each).replace(".", "")}_seconds`, `The same, percentile ${each}`, () =>
-        lag(delay.percentile(each)),
+      gauge(
+        `nodejs_eventloop_lag_p${String(each).replace(".", "")}_seconds`,
+        `Event loop lag (percentile ${each}) since the last scrape`,
+        () => lag(delay.percentile(each)),
       ),
     ),
     {
       name: "nodejs_eventloop_lag_seconds",
       type: "gauge",
-      help: "The same, the greatest",
+      help: "Maximum event loop lag since the last scrape",
       *lines() {
         yield line("nodejs_eventloop_lag_seconds", label, lag(delay.max));
         delay.reset();
@@ -88,20 +92,20 @@ export function loopFamilies(loop: string, callbacks: CallbackTimes): readonly F
     },
     histogram(
       "odradek_callback_seconds",
-      "How long single callbacks, with all that they set going in their turn, hold the event loop",
+      "Time each callback blocks the event loop, including its microtasks and ticks",
       () => [[label, callbacks.seconds]],
     ),
     gauge(
       "odradek_callback_max_seconds",
-      "The longest of them in the last minute or two",
+      "Longest callback in the last one to two minutes",
       () => callbacks.seconds.recent(performance.now()).max,
     ),
-    histogram("nodejs_gc_duration_seconds", "Garbage collections by kind", () =>
+    histogram("nodejs_gc_duration_seconds", "Garbage collection duration by kind", () =>
       Array.from(collections, ([kind, observed]) => [labels({ loop, kind }), observed]),
     ),
-    heap("nodejs_heap_size_total_bytes", "The heap of this thread", ({ heapTotal }) => heapTotal),
-    heap("nodejs_heap_size_used_bytes", "The part of it that is in use", ({ heapUsed }) => heapUsed),
-    heap("nodejs_external_memory_bytes", "Memory outside the heap, buffers among it", ({ external }) => external),
+    heap("nodejs_heap_size_total_bytes", "Heap size of this thread", ({ heapTotal }) => heapTotal),
+    heap("nodejs_heap_size_used_bytes", "Heap in use by this thread", ({ heapUsed }) => heapUsed),
+    heap("nodejs_external_memory_bytes", "Off-heap memory, including buffers", ({ external }) => external),
   ];
 }
 
@@ -116,7 +120,7 @@ function observeCollections(): ReadonlyMap<string, Histogram> {
   return byKind;
 }
 
-/** The process, under the names that Prometheus' client libraries share. */
+/** Process metrics, under the standard names of the Prometheus client libraries. */
 export function processFamilies(): readonly Family[] {
   const startSeconds = Date.now() / 1000 - process.uptime();
   return [
@@ -127,15 +131,15 @@ export function processFamilies(): readonly Family[] {
     single(
       "gauge",
       "process_start_time_seconds",
-      "When the process was started, in seconds since the epoch",
+      "Start time of the process in seconds since the Unix epoch",
       () => startSeconds,
     ),
-    single("gauge", "process_resident_memory_bytes", "Memory of the process that is in RAM", () =>
+    single("gauge", "process_resident_memory_bytes", "Resident memory size of the process", () =>
       process.memoryUsage.rss(),
     ),
-    single("gauge", "process_open_fds", "Open file descriptors; only Linux tells", openDescriptors),
-    single("gauge", "process_max_fds", "How many may be open; only Linux tells", descriptorsMax),
-    family("gauge", "nodejs_version_info", "The version of Node.js", () => [[labels({ version: process.version }), 1]]),
+    single("gauge", "process_open_fds", "Open file descriptors (Linux only)", openDescriptors),
+    single("gauge", "process_max_fds", "Limit on open file descriptors (Linux only)", descriptorsMax),
+    family("gauge", "nodejs_version_info", "Node.js version", () => [[labels({ version: process.version }), 1]]),
   ];
 }
 

@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
 import { afterAll, expect, test } from "vitest";
-import { diskWith } from "./disk.ts";
-import { dataSyncApart, type DataSync } from "./sync-thread.ts";
+import { createDisk } from "./disk.ts";
+import { threadedDataSync, type DataSync } from "./sync-thread.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "odradek-sync-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -14,7 +14,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 const POOL_THREADS_MAX = 1024;
 const poolThreads = Math.min(Number(process.env["UV_THREADPOOL_SIZE"] ?? 4), POOL_THREADS_MAX);
 
-/** Holds every thread of libuv's pool, until it is told to let go: who opens a pipe to read waits for a writer. */
+/** Blocks every thread of libuv's pool until released: opening a FIFO for reading waits for a writer. */
 async function heldPool(): Promise<() => Promise<void>> {
   const pipes = Array.from({ length: poolThreads }, (_, at) => join(directory, `pipe-${at}`));
   execFileSync("mkfifo", pipes);
@@ -26,11 +26,11 @@ async function heldPool(): Promise<() => Promise<void>> {
   };
 }
 
-/** Syncs that have gone through the pool once, and whose thread has begun. */
+/** Returns a sync function that has used the pool once and whose thread has started. */
 async function apart(fd: number): Promise<DataSync> {
   let sync: DataSync = fs.fdatasync;
   await new Promise<void>((serving) => {
-    sync = dataSyncApart({ slowMs: 0, onServing: serving });
+    sync = threadedDataSync({ slowMs: 0, onServing: serving });
     sync(fd, () => undefined);
   });
   return sync;
@@ -53,18 +53,18 @@ test.skipIf(process.platform === "win32")("after a slow sync, syncs no longer wa
   fs.closeSync(fd);
 });
 
-test("an error of the sync reaches who waits for it, in the pool and in the thread, and the next sync works", async () => {
+test("reports a sync error to the caller, from the pool and from the thread, and the next sync works", async () => {
   const fd = fs.openSync(join(directory, "b"), "w");
-  await expect(done(dataSyncApart(), 999_999)).rejects.toMatchObject({ code: "EBADF" });
+  await expect(done(threadedDataSync(), 999_999)).rejects.toMatchObject({ code: "EBADF" });
   const sync = await apart(fd);
   await expect(done(sync, 999_999)).rejects.toMatchObject({ code: "EBADF" });
   await done(sync, fd);
   fs.closeSync(fd);
 });
 
-test("a file's writes, syncs and its close keep their order with syncs apart", async () => {
+test("a file's writes, syncs and close stay in order with the sync thread", async () => {
   const other = fs.openSync(join(directory, "d"), "w");
-  const disk = diskWith({ dataSync: await apart(other) });
+  const disk = createDisk({ dataSync: await apart(other) });
   const file = await disk.open(join(directory, "c"), "write");
   await Promise.all([
     file.write([Buffer.from("ab")], 0),

@@ -2,13 +2,16 @@ import fs from "node:fs";
 import { SHARE_ENV, Worker } from "node:worker_threads";
 import { OperationalError } from "../../lib/error.ts";
 
-/** Syncs the data of an open file, as fdatasync, and says how that went. */
+/** Runs fdatasync on an open file and reports the result. */
 export type DataSync = (fd: number, done: (error: Error | null) => void) => void;
 
-/** A sync that has taken so long may have waited for the pool, where others read and write. */
+/** A sync this slow may have queued behind other file I/O in libuv's thread pool. */
 const SLOW_MS = 100;
 
-/** The thread's program: a string, because a file of its own would have to be found from sources, dist/ and bundles alike. Descriptors are the process's. */
+/**
+ * The worker's source. It is inline because a separate file would have to be located from src/, dist/ and the bundles
+ * alike. File descriptors are shared by all threads of the process.
+ */
 const PROGRAM = `
 const { fdatasyncSync } = require("node:fs");
 const { parentPort } = require("node:worker_threads");
@@ -23,28 +26,28 @@ parentPort.on("message", ({ number, fd }) => {
 parentPort.postMessage({ number: 0 });
 `;
 
-/** Small: the program keeps nothing. */
+/** The worker retains nothing, so a small heap suffices. */
 const LIMITS = { maxYoungGenerationSizeMb: 1, maxOldGenerationSizeMb: 8 };
 
-interface Answer {
-  /** 0: the thread has begun. */
+interface SyncResponse {
+  /** The request number; 0 announces that the thread has started. */
   readonly number: number;
   readonly error?: { readonly code: string; readonly message: string };
 }
 
 /**
- * Syncs that no busy pool can hold up: in the pool as long as that is quick, and in a thread of their own from the first
- * slow one on (docs/design/sync-thread.md). As many are under way at once as files are synced, since a
- * file's operations wait for each other. The thread ends with the one that uses it, and holds it up only while a sync
- * is under way. An error is fdatasync's, or ERR_SYNC_THREAD where the thread has ended meanwhile.
+ * Returns an fdatasync that a busy thread pool cannot keep delaying. Syncs use libuv's pool until the first slow one,
+ * and a dedicated thread from then on (docs/design/sync-thread.md). At most one sync per file is in flight, because a
+ * file's operations are serialized. The thread exits with its parent and keeps it alive only while a sync is in flight.
+ * Fails with fdatasync's error, or with ERR_SYNC_THREAD if the thread exits during the sync.
  */
-export function dataSyncApart({
+export function threadedDataSync({
   slowMs = SLOW_MS,
   onServing = () => undefined,
 }: { readonly slowMs?: number; readonly onServing?: () => void } = {}): DataSync {
   let thread: SyncThread | undefined;
   return (fd, done) => {
-    if (thread?.serves === true) return thread.dataSync(fd, done);
+    if (thread?.ready === true) return thread.dataSync(fd, done);
     const startedMs = performance.now();
     fs.fdatasync(fd, (error) => {
       if (performance.now() - startedMs >= slowMs) thread ??= new SyncThread(onServing);
@@ -70,13 +73,13 @@ class SyncThread {
       name: "sync",
     });
     this.#worker.unref();
-    this.#worker.on("message", (answer: Answer) => this.#answered(answer));
+    this.#worker.on("message", (response: SyncResponse) => this.#onResponse(response));
     this.#worker.on("error", (error) => this.#end(error));
     this.#worker.on("exit", (code) => this.#end(new Error(`exit code ${code}`)));
   }
 
-  /** Until it does, and once it has ended, the pool is there. */
-  get serves(): boolean {
+  /** False while the thread is starting and after it has exited. Syncs then use the pool. */
+  get ready(): boolean {
     return this.#state === "serving";
   }
 
@@ -87,7 +90,7 @@ class SyncThread {
     this.#worker.postMessage({ number: this.#last, fd }, []);
   }
 
-  #answered({ number, error }: Answer): void {
+  #onResponse({ number, error }: SyncResponse): void {
     if (number === 0) {
       this.#state = "serving";
       this.#onServing();
@@ -107,7 +110,7 @@ class SyncThread {
       done(
         new OperationalError(
           "ERR_SYNC_THREAD",
-          `the thread that syncs files has ended (${cause.message}): what was written last may not be on the disk`,
+          `the fsync thread exited (${cause.message}): the most recent writes may not be on disk`,
           { cause },
         ),
       );

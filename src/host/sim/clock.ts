@@ -4,15 +4,15 @@ import type { Clock, Timer, Timers } from "../clock.ts";
 import type { Life } from "./life.ts";
 import { eventKinds, type Schedule, type ScheduledEvent } from "./schedule.ts";
 
-/** Where the monotonic clock of a life may begin, in microseconds: nobody may compare it with another life's. */
+/** Upper bound for the random origin of a process's monotonic clock. Readings of two processes are not comparable. */
 const monotonicOriginUsMax = 1_000_000_000;
 
-/** A machine's oscillator and wall clock. They outlive its processes. */
+/** A machine's oscillator and wall clock. They survive process restarts. */
 export class MachineClock {
   readonly #schedule: Schedule;
   #wallOffsetMs: number;
   #driftPpm: number;
-  /** Where the present rate began: world time and local time, in whole microseconds. */
+  /** World time and local time at the last drift change, in whole microseconds. */
   #sinceWorldUs = 0;
   #sinceLocalUs = 0;
 
@@ -30,20 +30,20 @@ export class MachineClock {
     return Math.floor(this.#wallOffsetMs + this.localUs / 1000);
   }
 
-  /** Moves the wall clock, forward or back; durations do not see it. */
+  /** Steps the wall clock forward or back. The monotonic clock is unaffected. */
   step(ms: number): void {
     this.#wallOffsetMs += ms;
   }
 
-  /** From now on a second of this machine is 1 000 000 / (1 000 000 + `ppm`) s of the world's: positive runs fast. */
+  /** From now on, a local second lasts 1,000,000 / (1,000,000 + `ppm`) world seconds. A positive drift runs fast. */
   setDrift(ppm: number): void {
-    assert(Number.isInteger(ppm) && Math.abs(ppm) <= 500_000, `a drift of ${ppm} ppm`);
+    assert(Number.isInteger(ppm) && Math.abs(ppm) <= 500_000, `invalid clock drift: ${ppm} ppm`);
     this.#sinceLocalUs = this.localUs;
     this.#sinceWorldUs = this.#schedule.nowUs;
     this.#driftPpm = ppm;
   }
 
-  /** The first world time at which `localUs` has come, at the present rate. */
+  /** The earliest world time at which the local clock reaches `localUs`, at the current drift. */
   worldAt(localUs: number): number {
     if (this.#driftPpm === 0) return this.#sinceWorldUs + localUs - this.#sinceLocalUs;
     let world =
@@ -58,7 +58,7 @@ export class MachineClock {
   }
 }
 
-/** The clock as one life sees it. */
+/** The clock as seen by one process. */
 export function lifeClock(machine: MachineClock, random: Prng): Clock {
   const originUs = machine.localUs - random.below(monotonicOriginUsMax);
   return {
@@ -82,7 +82,7 @@ export class SimTimers implements Timers {
   }
 
   after(delayMs: number, callback: () => void): Timer {
-    if (!Number.isFinite(delayMs)) assert(false, `a timer of ${delayMs} ms`);
+    if (!Number.isFinite(delayMs)) assert(false, `invalid timer delay: ${delayMs} ms`);
     if (!this.#life.alive) return deadTimer;
     const lateUs = this.#lateUsMax === 0 ? 0 : this.#random.below(this.#lateUsMax + 1);
     const dueUs = this.#clock.localUs + Math.ceil(Math.max(0, delayMs) * 1000) + lateUs;
@@ -92,12 +92,12 @@ export class SimTimers implements Timers {
   soon(callback: () => void): void {
     if (!this.#life.alive) return;
     this.#soon.push(callback);
-    // Every event takes the head of the list, so that callbacks keep their order whatever order is drawn.
+    // Each event runs the oldest callback, so callbacks stay in order however the events are shuffled.
     this.#life.after(this.#random.below(soonUsMax), eventKinds.soon, () => this.#soon.shift()?.());
   }
 }
 
-/** The longest a turn goes on gathering input before its `soon` callbacks, in microseconds. */
+/** Maximum delay before a `soon` callback runs, in microseconds. */
 const soonUsMax = 20;
 
 const deadTimer: Timer = { cancel: () => undefined };

@@ -5,20 +5,20 @@ import type { Endpoint, Fabric, Machine, Stalled } from "./fabric.ts";
 import type { Life } from "./life.ts";
 import { eventKinds, type EventKind, type ScheduledEvent } from "./schedule.ts";
 
-/** Node reads a socket in pieces of this size at most. */
+/** Node reads at most this much from a socket at once. */
 const chunkBytesMax = 64 * 1024;
 
-/** How long the kernel and the event loop take between two steps of one machine. */
+/** Maximum kernel and event-loop latency between two steps on one machine. */
 const turnUsMax = 10;
 
-/** As on a real host: how long `end` waits for the peer's half to end. */
+/** How long `end` waits for the peer's FIN, as on the real host. */
 const endLingerUs = 2_000_000;
 
 type Segment =
   | { readonly kind: "data"; readonly bytes: Buffer; readonly arrivalUs: number }
   | { readonly kind: "fin" | "reset"; readonly arrivalUs: number };
 
-export interface EndOptions {
+export interface EndpointOptions {
   readonly fabric: Fabric;
   readonly machine: Machine;
   readonly life: Life;
@@ -29,9 +29,9 @@ export interface EndOptions {
 }
 
 /**
- * One end of a stream: the socket that a process holds, its kernel's buffers, and the wire to the other end.
- * `write` → queue → (one flush a turn) wire → the peer's inbox → `data`. The kernel's half works on while
- * the process is paused, and sends what is on the wire after the process has gone.
+ * One end of a TCP connection: the process's socket, its kernel buffers, and the wire to the peer. Data flows `write` →
+ * queue → wire (one flush per turn) → the peer's inbox → `data`. The kernel side keeps working while the process is
+ * paused, and still delivers what is on the wire after the process has died.
  */
 export class SimConnection implements Endpoint, Stalled {
   readonly machine: Machine;
@@ -44,42 +44,45 @@ export class SimConnection implements Endpoint, Stalled {
   readonly #boot: number;
   #peer: SimConnection | undefined;
 
-  // The process's side.
+  // Process side.
   #handlers: ConnectionHandlers | undefined;
   #paused = false;
   #ending = false;
   #closed = false;
   #closeError: Error | undefined;
-  #closeTold = false;
+  #closeNotified = false;
   #queue: Buffer[] = [];
   #queuedBytes = 0;
-  /** Of all that was ever written. */
+  /** Total bytes ever written. */
   #writtenBytes = 0;
-  /** Who is to hear that all up to there is on the wire, in order. */
-  #takers: { readonly upTo: number; readonly taken: () => void }[] = [];
+  /** Write callbacks in order, each due once `upTo` bytes are on the wire. */
+  #writeCallbacks: { readonly upTo: number; readonly taken: () => void }[] = [];
   #wantDrain = false;
   #flushEvent: ScheduledEvent | undefined;
   #deliverEvent: ScheduledEvent | undefined;
 
-  // The kernel's side.
+  // Kernel side.
   #open = true;
   #finSent = false;
-  #finTaken = false;
+  #finReceived = false;
   #inbox: Buffer[] = [];
   #inboxBytes = 0;
-  /** What follows the inbox. */
+  /** The FIN or error to deliver once the inbox is empty. */
   #terminal: "fin" | Error | undefined;
 
   // The wire to the peer.
   #wire: Segment[] = [];
-  /** On the wire or in the peer's inbox; with `#unackable`, read there but not known here. 0 ≤ unackable ≤ unacked. */
+  /**
+   * Bytes on the wire or in the peer's inbox. Includes `#unackableBytes`, which the peer has read but cannot
+   * acknowledge because the return link is down. 0 ≤ unackable ≤ unacked.
+   */
   #unackedBytes = 0;
   #unackableBytes = 0;
   #lastArrivalUs = 0;
   #arriveEvent: ScheduledEvent | undefined;
   #timeoutEvent: ScheduledEvent | undefined;
 
-  constructor(options: EndOptions) {
+  constructor(options: EndpointOptions) {
     this.#fabric = options.fabric;
     this.machine = options.machine;
     this.#life = options.life;
@@ -113,9 +116,9 @@ export class SimConnection implements Endpoint, Stalled {
   }
 
   start(handlers: ConnectionHandlers): void {
-    assert(this.#handlers === undefined, "a connection is started once");
+    assert(this.#handlers === undefined, "connection is already started");
     this.#handlers = handlers;
-    if (this.#closed) this.#tellClosedSoon();
+    if (this.#closed) this.#notifyClosedSoon();
     else this.#wake();
   }
 
@@ -125,7 +128,7 @@ export class SimConnection implements Endpoint, Stalled {
     this.#queue.push(bytes);
     this.#queuedBytes += bytes.length;
     this.#writtenBytes += bytes.length;
-    if (taken !== undefined) this.#takers.push({ upTo: this.#writtenBytes, taken });
+    if (taken !== undefined) this.#writeCallbacks.push({ upTo: this.#writtenBytes, taken });
     this.#flushSoon();
     if (this.#queuedBytes < this.#fabric.options.highWaterBytes) return true;
     this.#wantDrain = true;
@@ -145,22 +148,22 @@ export class SimConnection implements Endpoint, Stalled {
     if (this.#closed || this.#ending || !this.#life.alive) return;
     this.#ending = true;
     this.#flushSoon();
-    // From here on input is thrown away, but it has to be read to see its end.
+    // Input is discarded from now on, but must still be read to see the peer's FIN.
     this.resume();
   }
 
   destroy(): void {
     if (this.#closed || !this.#life.alive) return;
     this.#closed = true;
-    this.#leave(this.#inboxBytes > 0 ? "reset" : "fin");
-    this.#tellClosedSoon();
+    this.#closeSocket(this.#inboxBytes > 0 ? "reset" : "fin");
+    this.#notifyClosedSoon();
   }
 
   reset(): void {
     if (this.#closed || !this.#life.alive) return;
     this.#closed = true;
-    this.#leave("reset");
-    this.#tellClosedSoon();
+    this.#closeSocket("reset");
+    this.#notifyClosedSoon();
   }
 
   /** The process died: its kernel closes the socket. */
@@ -168,28 +171,28 @@ export class SimConnection implements Endpoint, Stalled {
     if (!this.#open) return;
     this.#closed = true;
     const { faults, options } = this.#fabric;
-    this.#leave(this.#inboxBytes > 0 || faults.chance(options.killResetsPerMille, 1000) ? "reset" : "fin");
+    this.#closeSocket(this.#inboxBytes > 0 || faults.chance(options.killResetsPerMille, 1000) ? "reset" : "fin");
   }
 
-  /** The machine died: nobody tells the peer. */
+  /** The machine lost power: the peer is not notified. */
   powerLost(): void {
     this.#closed = true;
-    this.#forget();
+    this.#release();
     this.#clearWire();
   }
 
-  /** A fault of the network between the ends. */
+  /** Breaks the connection at both ends. */
   breakBoth(): void {
     this.#other.#break("ECONNRESET", `the connection from ${this.machine.name} broke`);
     this.breakHere();
   }
 
-  /** This end alone is told; the other stays half open until it writes. */
+  /** Breaks this end only. The peer stays half-open until it writes. */
   breakHere(): void {
     this.#break("ECONNRESET", `the connection to ${this.peerMachine.name} broke`);
   }
 
-  /** Called by the fabric where the road may be open again. */
+  /** Called by the fabric when the link may be up again. */
   retry(): void {
     this.#timeoutEvent?.cancel();
     this.#timeoutEvent = undefined;
@@ -198,7 +201,7 @@ export class SimConnection implements Endpoint, Stalled {
   }
 
   get #other(): SimConnection {
-    return must(this.#peer, "the other end of a connection");
+    return must(this.#peer, "connection peer");
   }
 
   // From the process to the wire.
@@ -214,7 +217,7 @@ export class SimConnection implements Endpoint, Stalled {
   #flush(): void {
     if (!this.#open) return;
     if (this.#terminal instanceof Error) {
-      // A paused socket learns of a reset when it writes.
+      // A paused socket notices a reset when it writes.
       this.#finish(this.#terminal);
       return;
     }
@@ -228,17 +231,17 @@ export class SimConnection implements Endpoint, Stalled {
       this.#send({ kind: "data", bytes, arrivalUs: this.#nextArrivalUs() });
     }
     for (
-      let first = this.#takers[0];
+      let first = this.#writeCallbacks[0];
       first !== undefined && first.upTo <= this.#writtenBytes - this.#queuedBytes;
-      first = this.#takers[0]
+      first = this.#writeCallbacks[0]
     ) {
-      this.#takers.shift();
+      this.#writeCallbacks.shift();
       first.taken();
     }
     if (this.#queuedBytes > 0) return;
     if (this.#ending) {
       if (!this.#finSent) this.#sendFin();
-      if (this.#finTaken) this.#finish(undefined);
+      if (this.#finReceived) this.#finish(undefined);
       else this.#soon(eventKinds.netTimeout, endLingerUs, () => this.destroy());
     } else if (this.#wantDrain) {
       this.#wantDrain = false;
@@ -268,7 +271,7 @@ export class SimConnection implements Endpoint, Stalled {
   }
 
   #awaitArrival(atUs: number): void {
-    const segment = must(this.#wire[0], "a segment on the wire");
+    const segment = must(this.#wire[0], "segment on the wire");
     const size = segment.kind === "data" ? segment.bytes.length : 0;
     this.#arriveEvent = this.#fabric.schedule.at(
       atUs,
@@ -288,7 +291,7 @@ export class SimConnection implements Endpoint, Stalled {
       this.#clearWire();
       return;
     }
-    // Without a road back the sender could not be told that nobody holds the socket any more.
+    // If the peer's socket is closed, its reset needs the return link to be up.
     if (
       !fabric.reachable(this.machine, peer.machine) ||
       (!peer.#open && !fabric.reachable(peer.machine, this.machine))
@@ -305,19 +308,19 @@ export class SimConnection implements Endpoint, Stalled {
       this.breakBoth();
       return;
     }
-    const segment = must(this.#wire.shift(), "a segment on the wire");
+    const segment = must(this.#wire.shift(), "segment on the wire");
     const next = this.#wire[0];
     if (next !== undefined) this.#awaitArrival(next.arrivalUs);
     if (peer.#open) peer.#receive(segment);
-    else if (this.#open && (segment.kind === "data" || (segment.kind === "fin" && !this.#finTaken))) this.#refuse();
+    else if (this.#open && (segment.kind === "data" || (segment.kind === "fin" && !this.#finReceived))) this.#refuse();
   }
 
-  /** What arrived found no socket: the kernel over there answers with a reset. */
+  /** A segment arrived at a closed socket: the peer's kernel responds with a reset. */
   #refuse(): void {
     const fabric = this.#fabric;
     const atUs = fabric.schedule.nowUs + fabric.delayUs(this.peerMachine, this.machine);
     fabric.schedule.at(atUs, eventKinds.arrive, this.machine.index, undefined, () =>
-      this.#break("ECONNRESET", `${this.peerMachine.name} knows no such connection`),
+      this.#break("ECONNRESET", `${this.peerMachine.name} has no socket for this connection`),
     );
   }
 
@@ -368,7 +371,7 @@ export class SimConnection implements Endpoint, Stalled {
     this.#deliverNow();
   }
 
-  /** The end of this end, told after what the inbox holds. */
+  /** Fails this end. The error is delivered after the data already in the inbox. */
   #break(code: string, message: string): void {
     if (!this.#open || this.#terminal instanceof Error) return;
     this.#clearWire();
@@ -392,7 +395,7 @@ export class SimConnection implements Endpoint, Stalled {
     });
   }
 
-  /** Hands over one chunk, or the end. */
+  /** Delivers one chunk, or the FIN or error. */
   #deliver(): void {
     const handlers = this.#handlers;
     if (handlers === undefined || this.#closed || this.#paused) return;
@@ -405,14 +408,14 @@ export class SimConnection implements Endpoint, Stalled {
       if (handlers.chunksAreLent === true) chunk.fill(POISON);
     } else if (this.#terminal === "fin") {
       this.#terminal = undefined;
-      this.#finTaken = true;
+      this.#finReceived = true;
       if (handlers.end === undefined) this.end();
       else handlers.end();
       if (this.#finSent) this.#finish(undefined);
     } else if (this.#terminal !== undefined) this.#finish(this.#terminal);
   }
 
-  /** What was sent in one piece is memory of its own already; several are read as one. */
+  /** A single segment is already a private copy. Several segments are merged into one read. */
   #nextChunk(): Buffer {
     const [first] = this.#inbox;
     if (this.#inbox.length > 1 || first === undefined || first.length > chunkBytesMax)
@@ -427,16 +430,16 @@ export class SimConnection implements Endpoint, Stalled {
     if (this.#closed) return;
     this.#closed = true;
     this.#closeError = error;
-    this.#forget();
-    this.#tellClosed();
+    this.#release();
+    this.#notifyClosed();
   }
 
-  /** The process lets go; the kernel ends the stream in its own way. */
-  #leave(how: "fin" | "reset"): void {
-    this.#forget();
+  /** The process closes the socket; the kernel sends a FIN or a reset. */
+  #closeSocket(how: "fin" | "reset"): void {
+    this.#release();
     if (this.#terminal instanceof Error) return;
     if (how === "reset") {
-      // What was not sent yet never will be.
+      // A reset discards a random suffix of the data on the wire.
       const kept = this.#fabric.cuts.below(this.#wire.length + 1);
       const [first] = this.#wire;
       this.#wire.length = kept;
@@ -448,11 +451,11 @@ export class SimConnection implements Endpoint, Stalled {
     } else if (!this.#finSent) this.#sendFin();
   }
 
-  #forget(): void {
+  #release(): void {
     this.#open = false;
     this.#queue = [];
     this.#queuedBytes = 0;
-    this.#takers = [];
+    this.#writeCallbacks = [];
     this.#inbox = [];
     this.#inboxBytes = 0;
     this.#fabric.ends.delete(this);
@@ -460,26 +463,26 @@ export class SimConnection implements Endpoint, Stalled {
     this.#timeoutEvent = undefined;
   }
 
-  #tellClosedSoon(): void {
-    this.#soon(eventKinds.closed, 0, () => this.#tellClosed());
+  #notifyClosedSoon(): void {
+    this.#soon(eventKinds.closed, 0, () => this.#notifyClosed());
   }
 
-  #tellClosed(): void {
-    if (this.#closeTold || this.#handlers === undefined) return;
-    this.#closeTold = true;
+  #notifyClosed(): void {
+    if (this.#closeNotified || this.#handlers === undefined) return;
+    this.#closeNotified = true;
     this.#handlers.close(this.#closeError);
   }
 
-  /** An event of this end's process. */
+  /** Schedules an event for this end's process. */
   #soon(kind: EventKind, delayUs: number, action: () => void): ScheduledEvent {
     return this.#life.after(delayUs + 1 + this.#fabric.cuts.below(turnUsMax), kind, action);
   }
 }
 
-/** What a lent chunk holds afterwards. */
+/** Overwrites a borrowed chunk after delivery, to expose use after the callback. */
 const POISON = 0xdb;
 
-/** Removes the first `length` bytes from `chunks` into memory of their own. */
+/** Removes the first `length` bytes from `chunks` and returns a copy of them. */
 function take(chunks: Buffer[], length: number): Buffer {
   const taken = Buffer.allocUnsafe(length);
   let at = 0;

@@ -11,8 +11,8 @@ import { World } from "./world.ts";
 import type { TraceEntry } from "./schedule.ts";
 
 /*
- * A toy to try the world with: a counter that each node may add to, replicated by gossip. A node's own part is a
- * log of records (count, check), synced before an addition is acknowledged; what the others have it learns from them.
+ * A toy system to exercise the simulation: a counter that any node can increment, replicated by gossip. Each node logs
+ * its own count as (count, check) records, syncs before acknowledging, and learns the other counts from peers.
  */
 
 const port = 7000;
@@ -41,7 +41,7 @@ class Counter {
     return this.#file !== undefined;
   }
 
-  /** True once the addition can't be lost any more. */
+  /** Resolves to true once the increment is durable. */
   async add(): Promise<boolean> {
     const file = must(this.#file, "open log");
     const count = ++this.counts[this.#id]!;
@@ -74,7 +74,7 @@ class Counter {
       log.readUInt32BE(at + 4) === ~(count + 1) >>> 0;
     while (valid(count * recordBytes)) count++;
     file.truncateSync(count * recordBytes);
-    // Written anew: after a failed sync and a restart the page cache may show what will never be on the disk.
+    // Rewrite the log: after a failed sync and a restart, the page cache may show data that never reaches the disk.
     file.writeSync([log.subarray(0, count * recordBytes)], 0);
     await file.sync();
     this.counts[this.#id] = count;
@@ -100,7 +100,7 @@ class Counter {
       });
       other?.destroy();
     } catch (error) {
-      this.host.log.debug("peer not reached", { peer: name, error });
+      this.host.log.debug("Failed to reach peer", { peer: name, error });
     }
   }
 
@@ -213,7 +213,7 @@ async function runToy(seed: bigint): Promise<Outcome> {
 }
 
 describe("a seed", () => {
-  test("gives the same run twice, through kills, power losses, partitions, pauses and restarts; another seed another run", async () => {
+  test("reproduces a run with kills, power losses, partitions, pauses and restarts; another seed differs", async () => {
     const hashes = new Set<string>();
     let additions = 0;
     let lives = 0;
@@ -231,12 +231,12 @@ describe("a seed", () => {
       lives += one.lives;
     }
     expect(hashes.size).toBe(25);
-    // The runs were not idle.
+    // Check that the runs did real work.
     expect(additions).toBeGreaterThan(2500);
     expect(lives).toBeGreaterThan(200);
   }, 120_000);
 
-  test("gives the same run in another process and on another Node: its hash is pinned until the world itself changes", async () => {
+  test("has a pinned hash, so runs match across processes and Node versions", async () => {
     expect((await runToy(1n)).hash).toMatchInlineSnapshot(`"e1989ba7eb3200f4"`);
   });
 });

@@ -20,7 +20,7 @@ function readAll(file: File): string {
 }
 
 describe("files", () => {
-  test("chunks are written one after the other, synchronously and not, and read back; only the end reads short", async () => {
+  test("writes chunks contiguously, synchronously and asynchronously; reads are short only at the end", async () => {
     const { world, node } = machine();
     const file = await world.settle(node.host.disk.open("/a", "write"));
     file.writeSync([bytes("abc"), Buffer.alloc(0), bytes("def")], 0);
@@ -35,7 +35,7 @@ describe("files", () => {
     expect(readAll(file)).toBe("abcd\0\0");
   });
 
-  test("operations on a file take effect in the order of their calls; a synchronous one must not overtake a write, and may overtake a sync", async () => {
+  test("operations take effect in call order; a synchronous one may overtake a sync but not a write", async () => {
     for (let seed = 0; seed < 20; seed++) {
       const { world, node } = machine({ seed });
       const file = node.host.disk.openSync("/a", "write");
@@ -56,7 +56,7 @@ describe("files", () => {
     }
   });
 
-  test("open modes: read must exist and does not write, write keeps, truncate empties", async () => {
+  test("open modes: read needs an existing file and is read-only, write keeps content, truncate empties", async () => {
     const { node } = machine();
     const { disk } = node.host;
     expect(() => disk.openSync("/a", "read")).toThrow(expect.objectContaining({ code: "ENOENT" }));
@@ -68,7 +68,7 @@ describe("files", () => {
     expect(readAll(disk.openSync("/a", "truncate"))).toBe("");
   });
 
-  test("a closed file answers EBADF, and open files can be counted", async () => {
+  test("a closed file fails with EBADF, and open files are tracked", async () => {
     const { world, node } = machine();
     const file = node.host.disk.openSync("/a", "write");
     expect(node.resources.files).toEqual(["/a"]);
@@ -80,7 +80,7 @@ describe("files", () => {
     expect(String(node.disk.peek("/a"))).toBe("last");
   });
 
-  test("names: what a system allows and what it refuses", async () => {
+  test("path operations succeed and fail as on a real file system", async () => {
     const { world, node } = machine();
     const { disk } = node.host;
     await world.settle(disk.makeDirectory("/d/e/f"));
@@ -119,7 +119,7 @@ describe("files", () => {
     expect(await world.settle(disk.stat("/d"))).toBeUndefined();
   });
 
-  test("names of a directory come in an order that the seed draws", async () => {
+  test("lists a directory in an order that depends on the seed", async () => {
     const orders = new Set<string>();
     for (let seed = 0; seed < 5; seed++) {
       const { world, node } = machine({ seed });
@@ -129,7 +129,7 @@ describe("files", () => {
     expect(orders.size).toBeGreaterThan(1);
   });
 
-  test("a lock is one holder's until it is released or its process dies", async () => {
+  test("a lock is exclusive until it is released or its process dies", async () => {
     const { world, node } = machine();
     const lock = await world.settle(node.host.disk.lock("/data/.lock"));
     expect(lock).toBeDefined();
@@ -141,14 +141,14 @@ describe("files", () => {
     const next = node.start();
     const again = await world.settle(next.disk.lock("/data/.lock"));
     expect(again).toBeDefined();
-    // The lock of the life before is not this one's to release.
+    // Releasing the previous process's lock must not release the current one.
     await lock?.release();
     expect(await world.settle(next.disk.lock("/data/.lock"))).toBeUndefined();
   });
 });
 
 describe("a killed process", () => {
-  test("leaves every completed write to the page cache", async () => {
+  test("leaves every completed write in the page cache", async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), fc.array(fc.tuple(fc.nat(5000), fc.nat(3000))), async (seed, writes) => {
         const { world, node } = machine({ seed });
@@ -169,7 +169,7 @@ describe("a killed process", () => {
     );
   });
 
-  test("leaves writes that were under way done, done in part or not begun, as drawn, and of one file in order", () => {
+  test("applies in-flight writes fully, partly or not at all, in order per file", () => {
     const states = new Set<string>();
     for (let seed = 0; seed < 100; seed++) {
       const { node } = machine({ seed });
@@ -183,7 +183,7 @@ describe("a killed process", () => {
     expect(states.size).toBeGreaterThan(6);
   });
 
-  test("may leave a directory removed in part", () => {
+  test("may leave a directory partly removed", () => {
     const left = new Set<number>();
     for (let seed = 0; seed < 50; seed++) {
       const { node } = machine({ seed });
@@ -198,8 +198,8 @@ describe("a killed process", () => {
   });
 });
 
-describe("faults of the disk", () => {
-  test("inject() fails the operation it picks, of any kind, by its number", async () => {
+describe("disk faults", () => {
+  test("inject() fails an operation of any kind by its index", async () => {
     const { world, node } = machine();
     const calls: DiskCall[] = [];
     node.disk.inject = (call) => {
@@ -219,7 +219,7 @@ describe("faults of the disk", () => {
     ]);
   });
 
-  test("drawn errors hit reads, writes and syncs at their own rates, synchronous calls too", async () => {
+  test("random errors hit reads, writes and syncs at their own rates, including synchronous calls", async () => {
     const { world, node } = machine({ disk: { writeErrorsPerMillion: 1_000_000 } });
     node.disk.options.writeErrorsPerMillion = 0;
     const file = node.host.disk.openSync("/a", "write");
@@ -232,7 +232,7 @@ describe("faults of the disk", () => {
     file.writeSync([bytes("d")], 3);
   });
 
-  test("a failed write leaves a part of itself", () => {
+  test("a failed write is partly applied", () => {
     const lengths = new Set<number | undefined>();
     for (let seed = 0; seed < 30; seed++) {
       const { node } = machine({ seed });
@@ -245,7 +245,7 @@ describe("faults of the disk", () => {
     expect(lengths.size).toBeGreaterThan(3);
   });
 
-  test("a full disk: ENOSPC, until something is removed; a sparse file takes only what it holds", () => {
+  test("a full disk fails with ENOSPC until space is freed; holes in a sparse file take no space", () => {
     const { node } = machine({ disk: { capacityBytes: 40_960 } });
     const { disk } = node.host;
     const sparse = disk.openSync("/sparse", "write");
@@ -264,7 +264,7 @@ describe("faults of the disk", () => {
     file.writeSync([Buffer.alloc(60_000, 1)], 0);
   });
 
-  test("rot() flips one bit, which a sync does not mend", async () => {
+  test("rot() flips one bit, which a sync does not repair", async () => {
     const { world, node } = machine();
     const file = node.host.disk.openSync("/a", "write");
     file.writeSync([Buffer.alloc(1000)], 0);

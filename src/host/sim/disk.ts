@@ -25,33 +25,33 @@ const errorClasses = {
   syncDirectory: "sync",
 } as const;
 
-/** One operation as it takes effect; `index` counts those of this disk from 1. */
+/** An operation at the moment it takes effect. `index` numbers this disk's operations from 1. */
 export interface DiskCall {
   readonly operation: keyof typeof errorClasses;
   readonly path: string;
   readonly index: number;
 }
 
-/** What a process asked for and has not been told the end of. */
-interface Work {
+/** An asynchronous operation whose completion has not been reported yet. */
+interface PendingOperation {
   readonly file: SimFile | undefined;
   done: boolean;
   run(): void;
-  /** Takes effect in part, where the process dies in its midst. */
+  /** Applies part of the operation, for a process that dies during it. */
   runPart(prng: Prng): void;
 }
 
-/** A machine's disk. It outlives processes and power; the members here are the test's to read and to harm. */
+/** A machine's disk, which survives restarts and power loss. Tests use the public members to inspect and corrupt it. */
 export class SimDisk {
   readonly files: FileSystem;
   readonly options: DiskOptions;
   readonly schedule: Schedule;
-  /** Returns the code with which an operation is to fail: `(call) => (call.index === 7 ? "EIO" : undefined)`. */
+  /** Fault hook that returns the error code for an operation: `(call) => (call.index === 7 ? "EIO" : undefined)`. */
   inject: ((call: DiskCall) => string | undefined) | undefined;
-  /** Operations that took effect so far. */
+  /** Number of operations so far. */
   calls = 0;
   readonly locks = new Map<string, Life>();
-  readonly works = new Set<Work>();
+  readonly works = new Set<PendingOperation>();
   readonly latencies: Prng;
   readonly faults: Prng;
   readonly names: Prng;
@@ -71,22 +71,22 @@ export class SimDisk {
     });
   }
 
-  /** The file as a process would read it now, or undefined where there is none. */
+  /** The file's content as a process would read it now, or undefined if there is no such file. */
   peek(path: string): Buffer | undefined {
     const node = this.files.find(path);
     return node?.kind === "file" ? contentOf(node) : undefined;
   }
 
-  /** Flips one bit, at a drawn position unless one is given; returns the position. Syncs do not mend it. */
+  /** Flips one bit at `position` (random by default) and returns the position. A sync does not repair it. */
   rot(path: string, position?: number): number {
     const file = this.files.file(path);
-    assert(file.content.size > 0, `a byte to rot in ${path}`);
+    assert(file.content.size > 0, `cannot corrupt empty file ${path}`);
     const at = position ?? this.faults.below(file.content.size);
     file.content.flipBit(at, this.faults.below(8));
     return at;
   }
 
-  /** The error with which this operation is to fail, if any. Draws once a call, whatever the rates are. */
+  /** Returns the error to inject into this operation, if any. Draws one random number per call, whatever the rates. */
   check(operation: DiskCall["operation"], path: string): OperationalError | undefined {
     this.calls++;
     const rates = {
@@ -99,7 +99,7 @@ export class SimDisk {
     return code === undefined ? undefined : diskError(code, path);
   }
 
-  /** The process died: what it had asked for was done, done in part or not begun; of one file, in order. */
+  /** Handles a process's death: each pending operation is applied fully, partly or not at all, in order per file. */
   endLife(life: Life): void {
     const stopped = new Set<SimFile>();
     for (const work of this.works) {
@@ -120,11 +120,11 @@ export class SimDisk {
   }
 }
 
-/** The disk as one life of a node sees it. */
+/** The disk as seen by one process. */
 export class LifeDisk implements Disk {
   readonly #disk: SimDisk;
   readonly #life: Life;
-  /** For those who look for leaks. */
+  /** Exposed for leak checks. */
   readonly openFiles = new Set<File>();
 
   constructor(options: { disk: SimDisk; life: Life }) {
@@ -230,16 +230,16 @@ export class LifeDisk implements Disk {
     });
   }
 
-  /** Takes effect now. */
+  /** Runs an operation synchronously. */
   now<T>(operation: DiskCall["operation"], path: string, effect: () => T, options: EffectOptions = {}): T {
     if (!this.#life.alive)
-      throw new OperationalError("ESHUTDOWN", `${path}: this life of ${this.#life.nodeName} is over`);
+      throw new OperationalError("ESHUTDOWN", `${path}: this process of ${this.#life.nodeName} has exited`);
     this.#disk.schedule.note(eventKinds.diskSync, this.#life.node, options.size ?? 0);
     options.file?.runQueued();
     return this.#checked(operation, path, effect, options.part);
   }
 
-  /** Takes effect, and settles, after a drawn time; for a file, after all that was asked of it before. */
+  /** Runs an operation after a random delay, and after all earlier operations on the same file. */
   later<T>(operation: DiskCall["operation"], path: string, effect: () => T, options: EffectOptions = {}): Promise<T> {
     const life = this.#life;
     if (!life.alive) return never();
@@ -247,7 +247,7 @@ export class LifeDisk implements Disk {
     const { works, options: rates, latencies, schedule } = this.#disk;
     return new Promise<T>((resolve, reject) => {
       let settle: () => void = () => undefined;
-      const work: Work = {
+      const work: PendingOperation = {
         file,
         done: false,
         run: () => {
@@ -298,15 +298,15 @@ interface EffectOptions {
   readonly file?: SimFile;
   /** Bytes, for the rolling hash. */
   readonly size?: number;
-  /** What happens instead of the effect where the operation fails, or where the process dies in its midst. */
+  /** The partial effect if the operation fails or the process dies during it. */
   readonly part?: (prng: Prng, why: "failure" | "death") => void;
 }
 
 class SimFile implements File {
   readonly path: string;
-  /** Asked for and not in effect, oldest first. */
-  queue: Work[] = [];
-  /** When the last of the queue takes effect, in world time. */
+  /** Pending operations, oldest first. */
+  queue: PendingOperation[] = [];
+  /** World time at which the last queued operation takes effect. */
   nextUs = 0;
   readonly #disk: SimDisk;
   readonly #owner: LifeDisk;
@@ -324,8 +324,8 @@ class SimFile implements File {
     this.#writable = options.writable;
   }
 
-  /** Brings the queue into effect up to and with `last`, or all of it. */
-  runQueued(last?: Work): void {
+  /** Runs queued operations up to and including `last`, or all of them. */
+  runQueued(last?: PendingOperation): void {
     if (last?.done === true) return;
     for (let work = this.queue.shift(); work !== undefined; work = this.queue.shift()) {
       work.run();
@@ -389,7 +389,7 @@ class SimFile implements File {
 
   async close(): Promise<void> {
     this.#close();
-    // What was asked of the file before still comes to pass, and first.
+    // Pending operations on the file complete first.
     return this.#owner.later("stat", this.path, () => undefined, { file: this });
   }
 
@@ -408,7 +408,7 @@ class SimFile implements File {
     }
   }
 
-  /** As on a real machine, where the system would not put them in order. */
+  /** Same assertion as on the real host, where the kernel would not order the operations. */
   #mustNotOvertake(): void {
     if (this.#changes > 0)
       assert(false, `a synchronous operation on ${this.path} would overtake ${this.#changes} asynchronous ones`);

@@ -9,11 +9,11 @@ import { eventKinds, type Schedule } from "./schedule.ts";
 export interface Machine {
   readonly index: number;
   readonly name: string;
-  /** Textual IPv4. */
+  /** IPv4 address in dotted form. */
   readonly address: string;
-  /** False after a power loss: nothing answers, not even with a refusal. */
+  /** False after a power loss: the machine does not respond, not even with a reset. */
   on: boolean;
-  /** What an earlier boot's kernel had still to send is gone. */
+  /** Boot count. Unsent data from an earlier boot is discarded. */
   boots: number;
   readonly listeners: Map<number, ListeningSocket[]>;
   nextPort: number;
@@ -37,26 +37,26 @@ export interface Endpoint extends Connection {
   breakHere(): void;
 }
 
-/** Something on its way that met a closed road. */
+/** A segment or handshake that is waiting for a blocked link. */
 export interface Stalled {
   retry(): void;
 }
 
-/** Connects two nodes or names of nodes in the faults below. */
+/** A node or its name, as an argument to the fault methods below. */
 type Named = string | { readonly name: string };
 
 const loopbackUsMax = 30;
 const retransmitUsMax = 200_000;
 
-/** The roads between machines: who reaches whom, how long it takes, what breaks. The faults here are the test's to call. */
+/** The links between machines: reachability, latency and faults. Tests call the fault methods. */
 export class Fabric {
   readonly schedule: Schedule;
   readonly options: NetworkOptions;
-  /** Where a stream is cut, and what of it survives a reset. */
+  /** Decides where streams are split and how much data survives a reset. */
   readonly cuts: Prng;
   readonly faults: Prng;
   readonly machines: Machine[] = [];
-  /** Every end that a process holds. */
+  /** All open endpoints. */
   readonly ends = new Set<Endpoint>();
   readonly #latencies: Prng;
   readonly #byName = new Map<string, Machine>();
@@ -83,7 +83,7 @@ export class Fabric {
     return machine;
   }
 
-  /** The address that `host` stands for on `from`, and its machine where there is one. Undefined: no such name. */
+  /** Resolves `host` on `from` to an address and its machine, if any. Returns undefined for an unknown name. */
   resolve(from: Machine, host: string): { address: string; machine: Machine | undefined } | undefined {
     if (host === "localhost" || host === "0.0.0.0" || host === "::1" || host === "::" || host.startsWith("127."))
       return { address: "127.0.0.1", machine: from };
@@ -94,15 +94,15 @@ export class Fabric {
   }
 
   reachable(from: Machine, to: Machine): boolean {
-    return to.on && (from === to || !this.#blocked.has(roadKey(from, to)));
+    return to.on && (from === to || !this.#blocked.has(linkKey(from, to)));
   }
 
-  /** Until when the road carries nothing, in world time; 0 where it is free. */
+  /** World time until which the link delivers nothing; 0 if it is not clogged. */
   cloggedUntil(from: Machine, to: Machine): number {
-    return this.#cloggedUntilUs.get(roadKey(from, to)) ?? 0;
+    return this.#cloggedUntilUs.get(linkKey(from, to)) ?? 0;
   }
 
-  /** How long the next delivery takes. */
+  /** Draws the latency of the next delivery. */
   delayUs(from: Machine, to: Machine): number {
     if (from === to) return 1 + this.#latencies.below(loopbackUsMax);
     return drawDelayUs(this.#latencies, this.options.latencyMs, this.options);
@@ -116,7 +116,7 @@ export class Fabric {
     this.#stalled.delete(stalled);
   }
 
-  /** After a road opened or a machine came back: each stalled sender tries again when its retransmission comes due. */
+  /** Call when a link or machine comes back. Each stalled sender retries after a random retransmission delay. */
   retryStalled(): void {
     for (const stalled of this.#stalled) {
       const delayUs = 1 + this.#latencies.below(retransmitUsMax);
@@ -126,39 +126,39 @@ export class Fabric {
     }
   }
 
-  /** Cuts every road from a node of `from` to a node of `to`; the other direction too, unless `oneWay`. */
+  /** Blocks every link from a node in `from` to a node in `to`, and the reverse links unless `oneWay` is set. */
   partition(from: readonly Named[], to: readonly Named[], options: { oneWay?: boolean } = {}): void {
     for (const a of from) {
       for (const b of to) {
         const [source, target] = [this.#machine(a), this.#machine(b)];
         if (source === target) continue;
-        this.#blocked.add(roadKey(source, target));
-        if (options.oneWay !== true) this.#blocked.add(roadKey(target, source));
+        this.#blocked.add(linkKey(source, target));
+        if (options.oneWay !== true) this.#blocked.add(linkKey(target, source));
       }
     }
   }
 
-  /** Cuts one node off from all others. */
+  /** Partitions one node from all others. */
   isolate(node: Named): void {
     this.partition([node], this.machines);
   }
 
-  /** Opens every road. What was on its way is sent again. */
+  /** Restores every link. Stalled data is retransmitted. */
   heal(): void {
     this.#blocked.clear();
     this.#cloggedUntilUs.clear();
     this.retryStalled();
   }
 
-  /** Nothing from one node arrives at the other for `ms`; then all of it does. */
+  /** Holds back all traffic from one node to the other for `ms`, then delivers it. */
   clog(from: Named, to: Named, ms: number): void {
     this.#cloggedUntilUs.set(
-      roadKey(this.#machine(from), this.#machine(to)),
+      linkKey(this.#machine(from), this.#machine(to)),
       this.schedule.nowUs + Math.round(ms * 1000),
     );
   }
 
-  /** Breaks every connection between the two nodes, in mid-stream: both ends see ECONNRESET. Returns how many broke. */
+  /** Resets every connection between two nodes: both ends see ECONNRESET. Returns the number of connections. */
   resetConnections(a: Named, b: Named): number {
     const [one, other] = [this.#machine(a), this.#machine(b)];
     const doomed = [...this.ends].filter((end) => end.machine === one && end.peerMachine === other);
@@ -166,7 +166,7 @@ export class Fabric {
     return doomed.length;
   }
 
-  /** Breaks every connection between the two nodes for `a` alone; `b` learns of it when it writes. Returns how many broke. */
+  /** Breaks every connection between two nodes on `a`'s side only; `b` notices when it writes. Returns their number. */
   halfOpen(a: Named, b: Named): number {
     const [one, other] = [this.#machine(a), this.#machine(b)];
     const doomed = [...this.ends].filter((end) => end.machine === one && end.peerMachine === other);
@@ -177,12 +177,12 @@ export class Fabric {
   #machine(named: Named): Machine {
     const name = typeof named === "string" ? named : named.name;
     const machine = this.#byName.get(name);
-    if (machine === undefined) throw new OperationalError("ENOTFOUND", `no node is called ${name}`);
+    if (machine === undefined) throw new OperationalError("ENOTFOUND", `unknown node ${name}`);
     return machine;
   }
 }
 
-/** A draw within `range`, and sometimes up to `spikeMs` more. Whole microseconds, at least 1. */
+/** A random delay within `range`, occasionally plus up to `spikeMs`. In whole microseconds, at least 1. */
 export function drawDelayUs(
   prng: Prng,
   range: readonly [number, number],
@@ -193,6 +193,6 @@ export function drawDelayUs(
   return Math.max(1, prng.between(least, most) + spike);
 }
 
-function roadKey(from: Machine, to: Machine): number {
+function linkKey(from: Machine, to: Machine): number {
   return from.index * 0x1_0000 + to.index;
 }

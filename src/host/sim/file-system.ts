@@ -6,12 +6,12 @@ export type Inode = FileNode | DirectoryNode;
 
 export interface FileNode {
   readonly kind: "file";
-  /** As the page cache has it. */
+  /** The content in the page cache. */
   readonly content: SparseBytes;
-  /** What leads from the disk's bytes to the page cache's, oldest first. */
+  /** The changes between the on-disk content and the page cache, oldest first. */
   changes: ContentChange[];
   modifiedMs: number;
-  /** False once no name leads to it: its space counts as free, although those who hold it open read and write on. */
+  /** False once unlinked. Its space then counts as free, although open descriptors can still read and write it. */
   linked: boolean;
 }
 
@@ -21,7 +21,7 @@ export interface DirectoryNode {
   modifiedMs: number;
 }
 
-/** A write to, or a change of size that affects, the bytes from `from` to `to`; `before` are those it replaced. */
+/** A write or resize that affects the range `from` to `to`. `before` holds the bytes it replaced. */
 export interface ContentChange {
   readonly kind: "write" | "resize";
   readonly timeUs: number;
@@ -30,11 +30,11 @@ export interface ContentChange {
   readonly sizeBefore: number;
   readonly sizeAfter: number;
   readonly before: readonly Piece[];
-  /** `lost`: a failed sync dropped it, and only the page cache still shows it. `durable`: later than a lost one, but synced. */
+  /** `lost`: dropped by a failed sync and visible only in the page cache. `durable`: synced, but after a lost one. */
   state: "pending" | "lost" | "durable";
 }
 
-/** Entries that change together or not at all. */
+/** Directory entries that change atomically. */
 export interface NameChange {
   readonly timeUs: number;
   readonly entries: readonly EntryChange[];
@@ -47,19 +47,19 @@ export interface EntryChange {
   readonly after: Inode | undefined;
 }
 
-/** The most changes of a file, or of names, that wait for a sync; the system writes back older ones by itself. */
+/** Maximum number of unsynced changes per file, and to directory entries. Older ones are written back automatically. */
 const changesMax = 1024;
 
 /**
- * A machine's files as its system shows them, with what it takes to go back to what the disk has for certain.
- * Content becomes durable with its file's sync, names with their directory's: neither with the other's.
- * Every method is one step that takes effect at once.
+ * A machine's files as the kernel shows them, plus the undo records needed to return to the durable state. Syncing a
+ * file makes only its content durable, and syncing a directory only its entries. Every method takes effect immediately
+ * and atomically.
  */
 export class FileSystem {
   readonly root: DirectoryNode;
   names: NameChange[] = [];
   usedBytes = 0;
-  /** Of each path so far: the same ones come again and again. */
+  /** Cache of split paths: the same paths recur constantly. */
   readonly #parts = new Map<string, readonly string[]>();
   readonly #nowUs: () => number;
   readonly #wallMs: () => number;
@@ -97,7 +97,7 @@ export class FileSystem {
     return node;
   }
 
-  /** The file of that name, made where there is none. */
+  /** Returns the file at `path`, creating it if needed. */
   create(path: string): FileNode {
     if (this.find(path) !== undefined) return this.file(path);
     const { parent, name } = this.#place(path);
@@ -152,7 +152,7 @@ export class FileSystem {
     this.#free(node);
   }
 
-  /** What removing a directory with all it holds does, step by step. */
+  /** The individual steps of a recursive removal. */
   removalSteps(path: string): (() => void)[] {
     const node = this.find(path);
     if (node === undefined) return [];
@@ -208,7 +208,7 @@ export class FileSystem {
   }
 
   sync(file: FileNode): void {
-    // A lost change stays on record, and with it all that was written over it.
+    // Keep a lost change on record, along with every change made on top of it.
     if (file.changes.some((change) => change.state === "lost")) {
       for (const change of file.changes) if (change.state === "pending") change.state = "durable";
     } else file.changes = [];
@@ -217,7 +217,7 @@ export class FileSystem {
   syncDirectory(path: string): void {
     const directory = this.directory(path);
     if (!this.names.some(({ entries }) => entries.some((entry) => entry.directory === directory))) return;
-    // Durable with it: what those changes rest on, such as the other half of a move.
+    // Changes that these depend on become durable too, such as the other half of a rename.
     const durable = new Set<NameChange>();
     const touched = new Map<DirectoryNode, Set<string>>();
     for (const change of this.names.toReversed()) {
@@ -234,14 +234,14 @@ export class FileSystem {
     this.names = this.names.filter((change) => !durable.has(change));
   }
 
-  /** Nothing is there any more, nor ever was. */
+  /** Erases all files and their history. */
   clear(): void {
     this.root.entries.clear();
     this.names = [];
     this.usedBytes = 0;
   }
 
-  /** Counts anew, after the past was changed. */
+  /** Recomputes `usedBytes` after a rollback. */
   recount(): void {
     this.usedBytes = allocated(this.root);
   }
@@ -261,7 +261,7 @@ export class FileSystem {
 
   #unlink(path: string, node: Inode): void {
     const { parent, name } = this.#place(path);
-    assert(node.kind === "file" || node.entries.size === 0, `${path} is removed last`);
+    assert(node.kind === "file" || node.entries.size === 0, `directory ${path} must be empty when it is unlinked`);
     this.#change([{ directory: parent, name, before: node, after: undefined }]);
   }
 
@@ -277,7 +277,7 @@ export class FileSystem {
     file.changes = this.#stillPending(file.changes, (oldest) => oldest.state !== "lost");
   }
 
-  /** Without what was written back for its age or its number; only ever a run of the oldest. */
+  /** Drops the oldest changes, which count as written back once they are too old or too many. */
   #stillPending<T extends { readonly timeUs: number }>(changes: T[], mayGo: (change: T) => boolean): T[] {
     const oldUs = this.#nowUs() - this.#writebackUs();
     const first = changes[0];
@@ -316,9 +316,9 @@ export function diskError(code: string, path: string): OperationalError {
 
 const errorTexts: Readonly<Record<string, string>> = {
   EBADF: "the file is closed, or open for reading only",
-  EBUSY: "in use by the system",
-  EEXIST: "a file has that name",
-  EINVAL: "a directory can't be moved into itself",
+  EBUSY: "device or resource busy",
+  EEXIST: "file exists",
+  EINVAL: "cannot move a directory into itself",
   EIO: "the disk failed",
   EISDIR: "is a directory",
   ENOENT: "no such file or directory",

@@ -1,17 +1,22 @@
 import { toError } from "../../lib/error.ts";
 import type { EventKind, EventOwner, Schedule, ScheduledEvent } from "./schedule.ts";
 
-/** Whose turn it is: what is thrown by nobody's callback, such as an unhandled rejection, is blamed on the last of these. */
+/**
+ * Tracks which process is running, so that an error outside any callback, such as an unhandled rejection, can be
+ * attributed to the one that ran last.
+ */
 export interface CurrentTurn {
-  /** Those that have run since the last event began. */
+  /** The processes that have run since the last event began. */
   readonly lives: Life[];
 }
 
-/** One process of a node, from its start to its end. Nothing of it runs, fires or settles afterwards. */
+/**
+ * One incarnation of a node's process, from start to exit. None of its callbacks, timers or promises run afterwards.
+ */
 export class Life implements EventOwner {
   readonly node: number;
   readonly nodeName: string;
-  /** The first life of a node is 1. */
+  /** The node's incarnation number, starting at 1. */
   readonly number: number;
   readonly schedule: Schedule;
   alive = true;
@@ -60,12 +65,12 @@ export class Life implements EventOwner {
     if (this.alive) this.#onFail(this, reason);
   }
 
-  /** An event of this life, `delayUs` from now. */
+  /** Schedules an event for this process, `delayUs` from now. */
   after(delayUs: number, kind: EventKind, action: () => void, size = 0): ScheduledEvent {
     return this.schedule.at(this.schedule.nowUs + delayUs, kind, this.node, this, action, size);
   }
 
-  /** Settles with what `effect` returns or throws `delayUs` from now, or never where the life ends before. */
+  /** Runs `effect` after `delayUs` and settles with its result. Never settles if the process exits first. */
   later<T>(delayUs: number, kind: EventKind, effect: () => T, size = 0): Promise<T> {
     if (!this.alive) return never();
     return new Promise<T>((resolve, reject) => {
@@ -85,7 +90,7 @@ export class Life implements EventOwner {
   }
 }
 
-/** What a call gets that comes from a life that is over. */
+/** A promise that never settles, returned to calls from a dead process. */
 export function never<T>(): Promise<T> {
   return new Promise<T>(() => undefined);
 }

@@ -12,7 +12,7 @@ interface LogLine {
   readonly fields: LogFields | undefined;
 }
 
-/** The last lines of a node, over all its lives. They never reach the rolling hash. */
+/** A node's most recent log lines, across restarts. They do not affect the rolling hash. */
 export class LogTail {
   readonly #nodeName: string;
   readonly #linesMax: number;
@@ -33,7 +33,7 @@ export class LogTail {
     this.#count++;
   }
 
-  /** Oldest first. Fields are written out now, so an object that changed since shows its present state. */
+  /** Oldest first. Fields are formatted now, so an object mutated since it was logged shows its current state. */
   lines(): string[] {
     const start = this.#count > this.#linesMax ? this.#count % this.#linesMax : 0;
     return [...this.#lines.slice(start), ...this.#lines.slice(0, start)].map((line) => this.#format(line));

@@ -40,7 +40,7 @@ interface Pair {
   readonly world: World;
   readonly a: SimNode;
   readonly b: SimNode;
-  /** a's end and b's. */
+  /** The endpoints on a and b. */
   readonly client: Side;
   readonly server: Side;
 }
@@ -67,7 +67,7 @@ async function pair(
 const text = (from: string): Buffer => Buffer.from(from);
 
 describe("a stream", () => {
-  test("brings every byte in order whatever the writes, cuts, pauses and directions", async () => {
+  test("delivers every byte in order for any writes, splits, pauses and directions", async () => {
     const writes = fc.array(fc.tuple(fc.integer({ min: 1, max: 30_000 }), fc.integer({ min: 0, max: 3 })), {
       maxLength: 25,
     });
@@ -109,7 +109,7 @@ describe("a stream", () => {
     );
   });
 
-  test("what one turn writes arrives together unless it is cut; a cut may fall anywhere", async () => {
+  test("a turn's writes arrive together unless they are split, which can happen at any byte", async () => {
     const whole = await pair({ net: { splitsPerMille: 0 } });
     whole.client.connection.write(text("one "));
     whole.client.connection.write(text("turn"));
@@ -122,7 +122,7 @@ describe("a stream", () => {
     expect(cut.server.text()).toBe("one turn");
   });
 
-  test("a chunk is the receiver's own memory", async () => {
+  test("the receiver gets its own copy of a chunk", async () => {
     const { world, client, server } = await pair();
     const bytes = text("abc");
     client.connection.write(bytes);
@@ -131,7 +131,7 @@ describe("a stream", () => {
     expect(bytes.toString()).toBe("abc");
   });
 
-  test("has the addresses that a socket has", async () => {
+  test("reports local and remote addresses like a real socket", async () => {
     const { a, b, client, server } = await pair();
     expect([a.address, b.address]).toEqual(["10.0.0.1", "10.0.0.2"]);
     expect(client.connection).toMatchObject({ localHost: "10.0.0.1", remoteHost: "10.0.0.2", remotePort: 9092 });
@@ -161,8 +161,8 @@ describe("a stream", () => {
   });
 });
 
-describe("the end of a stream", () => {
-  test("end() sends what is queued; both sides see a plain close and nothing more is written", async () => {
+describe("closing a stream", () => {
+  test("end() sends queued data; both sides see a clean close and later writes are ignored", async () => {
     const { world, client, server } = await pair();
     client.connection.write(Buffer.alloc(1_000_000, 1));
     client.connection.end();
@@ -173,7 +173,7 @@ describe("the end of a stream", () => {
     expect([client.connection.closed, server.connection.closed]).toEqual([true, true]);
   });
 
-  test("with an `end` handler the other half stays open, until the one who ended has waited two seconds", async () => {
+  test("with an `end` handler the connection stays half-open until the two-second linger expires", async () => {
     const ends: number[] = [];
     const { world, client, server } = await pair({}, { server: { end: () => ends.push(1) } });
     client.connection.end();
@@ -187,7 +187,7 @@ describe("the end of a stream", () => {
     expect(server.closed).toMatchObject({ error: { code: "ECONNRESET" } });
   });
 
-  test("destroy() closes at once, tells its own side later, and the peer sees an end", async () => {
+  test("destroy() closes immediately, calls its close handler later, and the peer sees a FIN", async () => {
     const { world, client, server } = await pair();
     client.connection.destroy();
     expect([client.connection.closed, client.closed, client.connection.write(text("x"))]).toEqual([
@@ -214,7 +214,7 @@ describe("the end of a stream", () => {
     }
   });
 
-  test("a reset leaves the peer with a prefix of what was sent, cut anywhere", async () => {
+  test("a reset leaves the peer with an arbitrary prefix of the data", async () => {
     const received = new Set<number>();
     for (let seed = 0; seed < 30; seed++) {
       const { world, client, server } = await pair({ seed, net: { splitsPerMille: 800, windowBytes: 1_000_000 } });
@@ -231,7 +231,7 @@ describe("the end of a stream", () => {
     expect(received.size).toBeGreaterThan(5);
   });
 
-  test("a paused receiver learns of a reset when it reads on, or when it writes", async () => {
+  test("a paused receiver notices a reset when it resumes or writes", async () => {
     for (const learn of [(side: Side) => side.connection.resume(), (side: Side) => side.connection.write(text("x"))]) {
       const { world, client, server } = await pair();
       server.connection.pause();
@@ -244,7 +244,7 @@ describe("the end of a stream", () => {
     }
   });
 
-  test("close is told to a connection that is started only after its end", async () => {
+  test("calls the close handler of a connection that is started after it closed", async () => {
     const world = new World({ seed: 1 });
     const node = world.addNode("a");
     const listener = await world.settle(node.host.net.listen({ port: 0 }, (connection) => watch(world, connection)));
@@ -260,7 +260,7 @@ describe("the end of a stream", () => {
 });
 
 describe("connecting and listening", () => {
-  test("localhost and the node's own name reach the node itself; a listener on localhost is nobody else's", async () => {
+  test("localhost and the node's own name reach the node; other nodes cannot reach a localhost listener", async () => {
     const world = new World({ seed: 1 });
     const [a, b] = [world.addNode("a"), world.addNode("b")];
     const remotes: string[] = [];
@@ -281,7 +281,7 @@ describe("connecting and listening", () => {
     expect(remotes).toEqual(["127.0.0.1 at 127.0.0.1", "10.0.0.1 at 10.0.0.1", "10.0.0.2 at 10.0.0.1"]);
   });
 
-  test("a taken port: EADDRINUSE; another's address: EADDRNOTAVAIL; a closed listener frees its port and keeps its connections", async () => {
+  test("listen fails with EADDRINUSE or EADDRNOTAVAIL; a closed listener frees its port and keeps its connections", async () => {
     const { world, b, client, server } = await pair();
     const listen = (host: string | undefined, port: number) =>
       world.settle(b.host.net.listen({ host, port }, () => undefined));
@@ -312,7 +312,7 @@ describe("connecting and listening", () => {
     await expect(connect("b")).rejects.toMatchObject({ code: "ECONNREFUSED" });
   });
 
-  test("a paused node's system accepts for it; the process sees connection and bytes when it goes on", async () => {
+  test("a paused node's kernel accepts connections; the process sees them and their data on resume", async () => {
     const world = new World({ seed: 1 });
     const [a, b] = [world.addNode("a"), world.addNode("b")];
     let server: Side | undefined;
@@ -328,8 +328,8 @@ describe("connecting and listening", () => {
   });
 });
 
-describe("faults of the network", () => {
-  test("a partition holds bytes and handshakes back both ways; after heal() all of it arrives, in order", async () => {
+describe("network faults", () => {
+  test("a partition blocks data and handshakes both ways; after heal() everything arrives in order", async () => {
     const { world, a, client, server } = await pair();
     world.net.partition(["a"], ["b"]);
     client.connection.write(text("1"));
@@ -388,7 +388,7 @@ describe("faults of the network", () => {
     ]);
   });
 
-  test("bytes that nobody acknowledges for too long end their connection with ETIMEDOUT; an idle one lives through it", async () => {
+  test("unacknowledged data fails a connection with ETIMEDOUT; an idle connection survives", async () => {
     const { world, client, server } = await pair({ net: { ackTimeoutMs: 20_000 } });
     world.net.partition(["a"], ["b"]);
     client.connection.write(text("x"));
@@ -403,7 +403,7 @@ describe("faults of the network", () => {
     expect(server.closed).toMatchObject({ error: { code: "ECONNRESET" } });
   });
 
-  test("a clogged road delivers nothing for its time, then everything", async () => {
+  test("a clogged link delivers nothing for the given time, then everything", async () => {
     const { world, client, server } = await pair();
     world.net.clog("a", "b", 500);
     client.connection.write(text("slow"));
@@ -414,7 +414,7 @@ describe("faults of the network", () => {
     expect(server.text()).toBe("slow");
   });
 
-  test("resetConnections() and the drawn resets break both ends", async () => {
+  test("resetConnections() and random resets break both ends", async () => {
     const asked = await pair();
     expect(asked.world.net.resetConnections(asked.b, asked.a)).toBe(1);
     const drawn = await pair({ net: { resetsPerMillion: 1_000_000 } });
@@ -430,8 +430,8 @@ describe("faults of the network", () => {
   });
 });
 
-describe("a node that goes", () => {
-  test("killed: its peers see a reset or an end, as drawn, after what its system had taken; its port is free", async () => {
+describe("a node that goes down", () => {
+  test("killed: peers get the data already sent, then a reset or a FIN; its port is freed", async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 20; seed++) {
       const { world, a, b, client, server } = await pair({ seed });
@@ -451,7 +451,7 @@ describe("a node that goes", () => {
     expect([...seen].toSorted((x, y) => x.localeCompare(y))).toEqual(["ECONNRESET", "end"]);
   });
 
-  test("half open: one end hears of the break at once, the other when it writes", async () => {
+  test("half-open: one end notices the break immediately, the other when it writes", async () => {
     const { world, a, b, client, server } = await pair();
     expect(world.net.halfOpen(a, b)).toBe(1);
     await world.run({ forMs: 10_000 });
@@ -462,7 +462,7 @@ describe("a node that goes", () => {
     expect(server.closed).toMatchObject({ error: { code: "ECONNRESET" } });
   });
 
-  test("without power: its peers stay half open, and learn of it when they write to its next life", async () => {
+  test("power loss: peers stay half-open until they write to the restarted node", async () => {
     const { world, b, client } = await pair();
     b.powerLoss();
     await world.run({ forMs: 10_000 });
@@ -474,7 +474,7 @@ describe("a node that goes", () => {
     expect(client.closed).toMatchObject({ error: { code: "ECONNRESET" } });
   });
 
-  test("killed, and then without power: what its system had still to send never comes", async () => {
+  test("killed, then power loss: data still in its kernel is never delivered", async () => {
     const { world, b, client, server } = await pair({ net: { latencyMs: [5, 5], spikesPerMille: 0 } });
     server.connection.write(text("last words"));
     await world.run({ forMs: 1 });
@@ -486,7 +486,7 @@ describe("a node that goes", () => {
     expect([client.text(), client.closed]).toEqual(["", undefined]);
   });
 
-  test("a connect that its own side gave up on is not left open on the other", async () => {
+  test("an abandoned connect leaves no open connection on the server", async () => {
     const world = new World({ seed: 1, net: { latencyMs: [5, 5], spikesPerMille: 0 } });
     const [a, b] = [world.addNode("a"), world.addNode("b")];
     const accepted: Side[] = [];

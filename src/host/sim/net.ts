@@ -12,10 +12,10 @@ import type { Fabric, ListeningSocket, Machine, Stalled } from "./fabric.ts";
 import { never, type Life } from "./life.ts";
 import { eventKinds, type ScheduledEvent } from "./schedule.ts";
 
-/** Asking for a name or binding a port is a call into the machine itself. */
+/** Latency of a local call: a name lookup or a bind. */
 const localCallUs = 20;
 
-/** The network as one life of a node sees it. */
+/** The network as seen by one process. */
 export class SimNetwork implements Network {
   readonly #fabric: Fabric;
   readonly #machine: Machine;
@@ -61,7 +61,7 @@ export class SimNetwork implements Network {
     if (others.some((other) => other.address === undefined || address === undefined || other.address === address)) {
       throw new OperationalError(
         "EADDRINUSE",
-        `listen on ${options.host ?? "0.0.0.0"}:${port}: ${machine.name} listens there already`,
+        `listen on ${options.host ?? "0.0.0.0"}:${port}: address already in use on ${machine.name}`,
       );
     }
     const socket: ListeningSocket = { address, life: this.#life, accept: onConnection };
@@ -77,7 +77,7 @@ export class SimNetwork implements Network {
   }
 }
 
-/** Ends everything that a life held on the network. */
+/** Closes all listeners and connections of a process. */
 export function endNetwork(fabric: Fabric, machine: Machine, life: Life, how: "process" | "power"): void {
   machine.listeners.clear();
   for (const end of fabric.ends) {
@@ -100,7 +100,7 @@ function freePort(machine: Machine): number {
   return machine.nextPort;
 }
 
-/** A handshake: lookup, SYN there, answer back, accept. */
+/** A connection attempt: lookup, SYN, SYN-ACK, accept. */
 class Attempt implements Stalled {
   readonly #fabric: Fabric;
   readonly #machine: Machine;
@@ -131,17 +131,17 @@ class Attempt implements Stalled {
   begin(): void {
     const { host, timeoutMs } = this.#target;
     this.#timeout = this.#life.after(Math.ceil(timeoutMs * 1000), eventKinds.netTimeout, () =>
-      this.#fail("ETIMEDOUT", `no answer within ${timeoutMs} ms`),
+      this.#fail("ETIMEDOUT", `timed out after ${timeoutMs} ms`),
     );
     this.#life.after(localCallUs, eventKinds.lookup, () => {
       const resolved = this.#fabric.resolve(this.#machine, host);
-      if (resolved === undefined) this.#fail("ENOTFOUND", "no such name");
-      // An address that nobody has answers nothing: the time runs out.
+      if (resolved === undefined) this.#fail("ENOTFOUND", "unknown host");
+      // An address without a machine never responds, so the attempt times out.
       else if (resolved.machine !== undefined) this.#sendSyn(resolved.machine, resolved.address);
     });
   }
 
-  /** The road is open again: the handshake starts over. */
+  /** Restarts the handshake once the link is up again. */
   retry(): void {
     const resolved = this.#fabric.resolve(this.#machine, this.#target.host);
     if (!this.#settled && this.#life.alive && resolved?.machine !== undefined)
@@ -153,12 +153,12 @@ class Attempt implements Stalled {
     const clearUs = Math.max(fabric.schedule.nowUs, fabric.cloggedUntil(this.#machine, to));
     fabric.schedule.at(clearUs + fabric.delayUs(this.#machine, to), eventKinds.syn, to.index, undefined, () => {
       if (this.#settled || !this.#life.alive) return;
-      if (fabric.reachable(this.#machine, to) && fabric.reachable(to, this.#machine)) this.#answer(to, address);
+      if (fabric.reachable(this.#machine, to) && fabric.reachable(to, this.#machine)) this.#onSyn(to, address);
       else fabric.stall(this);
     });
   }
 
-  #answer(to: Machine, address: string): void {
+  #onSyn(to: Machine, address: string): void {
     const fabric = this.#fabric;
     const { port } = this.#target;
     const backUs = fabric.delayUs(to, this.#machine);
@@ -166,9 +166,7 @@ class Attempt implements Stalled {
       .get(port)
       ?.find((socket) => socket.address === undefined || socket.address === address);
     if (listener === undefined) {
-      this.#life.after(backUs, eventKinds.refuse, () =>
-        this.#fail("ECONNREFUSED", `nobody listens there on ${to.name}`),
-      );
+      this.#life.after(backUs, eventKinds.refuse, () => this.#fail("ECONNREFUSED", `connection refused by ${to.name}`));
       return;
     }
     const from = { host: to === this.#machine ? address : this.#machine.address, port: freePort(this.#machine) };

@@ -28,12 +28,14 @@ export interface NodeOptions {
   onFailure(failure: NodeFailure): void;
 }
 
-/** A machine with one process at a time. Its disk, address, name and clock stay; a life has its own `host`. */
+/**
+ * A machine that runs one process at a time. Disk, address, name and clock persist; each process gets its own `host`.
+ */
 export class SimNode {
   readonly clock: MachineClock;
   readonly disk: SimDisk;
   readonly log: LogTail;
-  /** Called after each event in which this node's process has run, once its microtasks have. What they throw fails the run. */
+  /** Called after each event in which this node ran, once its microtasks are done. An exception fails the run. */
   readonly afterEvent: (() => void)[] = [];
   readonly #options: NodeOptions;
   #lives = 0;
@@ -66,22 +68,22 @@ export class SimNode {
     return this.#life?.held === true;
   }
 
-  /** Lives begun so far. */
+  /** Number of processes started so far. */
   get lives(): number {
     return this.#lives;
   }
 
-  /** One more with each `replace`. */
+  /** Disk generation, incremented by `replace`. */
   get disks(): number {
     return this.#disks;
   }
 
-  /** The present life's host. */
+  /** The current process's host. */
   get host(): Host {
     return must(this.#host, `host of ${this.name}: it is down`);
   }
 
-  /** What the present life holds, for those who look for leaks. */
+  /** Resources held by the current process, for leak checks. */
   get resources(): { files: string[]; connections: number; listeners: number } {
     const { fabric, machine } = this.#options;
     return {
@@ -91,9 +93,9 @@ export class SimNode {
     };
   }
 
-  /** A new process, on a machine that is switched on where it was off. */
+  /** Starts a new process, powering the machine on if needed. */
   start(): Host {
-    assert(this.#life === undefined, `${this.name} is down when it is started`);
+    assert(this.#life === undefined, `${this.name} is already running`);
     const { schedule, fabric, machine, current, prng, timerLateMsMax, lentBytesMin } = this.#options;
     this.#lives++;
     const random = prng.fork(`life/${this.#lives}`);
@@ -122,7 +124,7 @@ export class SimNode {
       disk: files,
       random: simRandom(random.fork("entropy")),
       log,
-      // Whoever reads what was given back reads nonsense, and the run fails.
+      // Released buffers are poisoned, so a use after release fails the run.
       buffers: new BufferPool({ poisons: true, bytesMin: lentBytesMin }),
       hostName: machine.name,
       fail: (reason) => life.fail(reason),
@@ -130,12 +132,12 @@ export class SimNode {
     return this.#host;
   }
 
-  /** The process dies at once, as from SIGKILL: the system and its page cache live on. Nothing happens to a node that is down. */
+  /** Kills the process as SIGKILL would: the kernel and its page cache survive. Does nothing if the node is down. */
   kill(): void {
     this.#end("process");
   }
 
-  /** The machine loses its power: peers learn nothing, and what was not synced is at the mercy of the seed. */
+  /** Cuts the power. Peers are not notified, and the seed decides what happens to unsynced data. */
   powerLoss(): void {
     const { machine } = this.#options;
     this.#end("power");
@@ -144,14 +146,14 @@ export class SimNode {
     this.disk.losePower();
   }
 
-  /** Another machine takes the place of this one, which is off: its name and address are the same, its disk is empty. */
+  /** Powers the machine off and replaces it with one that has the same name and address but an empty disk. */
   replace(): void {
     this.powerLoss();
     this.disk.files.clear();
     this.#disks++;
   }
 
-  /** The process stands still, as from SIGSTOP; its clocks and its system go on. */
+  /** Suspends the process as SIGSTOP would. The clocks and the kernel keep running. */
   pause(): void {
     if (this.#life === undefined) return;
     this.#note(3);
@@ -178,7 +180,7 @@ export class SimNode {
   }
 
   #failed(life: Life, reason: Error): void {
-    this.host.log.error("the node stops", { error: reason });
+    this.host.log.error("Fatal error, stopping the node", { error: reason });
     this.kill();
     this.#options.onFailure({ node: this.name, life: life.number, atMs: this.#options.schedule.nowUs / 1000, reason });
   }

@@ -1,42 +1,42 @@
 import type { TraceEntry } from "./schedule.ts";
 
-/** Least and most, both included. Times in milliseconds, with fractions down to a microsecond. */
+/** An inclusive range. Times are in milliseconds, with microsecond precision. */
 export type Range = readonly [least: number, most: number];
 
-/** Rates are chances for each delivery. All may be changed while the world runs. */
+/** Rates are probabilities per delivery. All options may be changed during a run. */
 export interface NetworkOptions {
   latencyMs: Range;
-  /** Now and then a delivery takes up to `spikeMs` longer. */
+  /** Occasionally a delivery takes up to `spikeMs` longer. */
   spikeMs: number;
   spikesPerMille: number;
-  /** How often what one turn wrote is cut at an arbitrary byte. */
+  /** How often a turn's writes are split at a random byte. */
   splitsPerMille: number;
-  /** Connections that break in mid-stream. */
+  /** How often a connection is reset mid-stream. */
   resetsPerMillion: number;
-  /** How often the sockets of a killed process end with a reset rather than with a plain end. Unread input always resets. */
+  /** How often a killed process's socket sends a reset instead of a FIN. Unread input always causes a reset. */
   killResetsPerMille: number;
-  /** Bytes a direction holds between the sender's process and the receiver's. */
+  /** Maximum bytes in flight per direction, from the sending process to the receiving one. */
   windowBytes: number;
-  /** `write` returns false from here on. */
+  /** `write` returns false once this many bytes are queued. */
   highWaterBytes: number;
-  /** Bytes that went unacknowledged for so long end their connection with ETIMEDOUT. */
+  /** A connection fails with ETIMEDOUT if data stays unacknowledged for this long. */
   ackTimeoutMs: number;
 }
 
-/** Rates are chances for each operation. All may be changed while the world runs. */
+/** Rates are probabilities per operation. All options may be changed during a run. */
 export interface DiskOptions {
   latencyMs: Range;
   syncMs: Range;
-  /** Now and then an operation takes up to `spikeMs` longer. */
+  /** Occasionally an operation takes up to `spikeMs` longer. */
   spikeMs: number;
   spikesPerMille: number;
   readErrorsPerMillion: number;
   writeErrorsPerMillion: number;
   syncErrorsPerMillion: number;
   capacityBytes: number;
-  /** After so long the system has written back by itself what nobody synced. */
+  /** Age at which the kernel writes back unsynced changes. */
   writebackMs: number;
-  /** Whether a power loss may keep parts of a write only, and whether it may leave garbage in its place. */
+  /** Whether a power loss may keep only part of a write, and whether it may replace a write with garbage. */
   tearing: boolean;
   garbling: boolean;
 }
@@ -44,31 +44,31 @@ export interface DiskOptions {
 export interface WorldOptions {
   /** 64 bits; reports print it in decimal. */
   readonly seed: bigint | number | string;
-  /** A run that needs more has gone astray. */
+  /** A run that exceeds this many events fails. */
   readonly eventsMax?: number;
   /** The wall clock's start, in milliseconds since the Unix epoch. */
   readonly epochMs?: number;
-  /** Each machine's wall clock is off by up to this much, drawn. */
+  /** Maximum random offset of each machine's wall clock. */
   readonly clockSkewMsMax?: number;
-  /** Each machine's clock runs fast or slow by up to this much, drawn. */
+  /** Maximum random drift of each machine's clock. */
   readonly clockDriftPpmMax?: number;
-  /** Timers fire up to this much late, drawn. */
+  /** Maximum random lateness of a timer. */
   readonly timerLateMsMax?: number;
-  /** Buffers from this size on are lent, and poisoned when they come back. */
+  /** Buffers of at least this size are pooled, and poisoned on release. */
   readonly lentBytesMin?: number;
   readonly net?: Partial<NetworkOptions>;
   readonly disk?: Partial<DiskOptions>;
   /** Log lines kept for each node. */
   readonly logLinesMax?: number;
-  /** Prints each log line as it comes. */
+  /** Receives each log line as it is written. */
   readonly print?: (line: string) => void;
-  /** Whether a node may stop like this. Without it every `Host.fail`, and every error nobody caught, fails the run. */
+  /** Whether a node failure is expected. By default every `Host.fail` and every uncaught error fails the run. */
   readonly expected?: (failure: NodeFailure) => boolean;
-  /** Sees what goes into the rolling hash, to find where two runs part. */
+  /** Observes the input of the rolling hash, to find where two runs diverge. */
   readonly onEvent?: ((entry: TraceEntry) => void) | undefined;
 }
 
-/** A life that stopped itself. */
+/** A process that stopped on a fatal error. */
 export interface NodeFailure {
   readonly node: string;
   readonly life: number;

@@ -7,7 +7,7 @@ import { World } from "./world.ts";
 const bytes = (from: string): Buffer => Buffer.from(from);
 const seeds = Array.from({ length: 150 }, (_, seed) => seed);
 
-/** Runs `act` on a fresh machine for each seed, cuts its power, and returns what is found afterwards, with how often. */
+/** For each seed, runs `act` on a fresh machine and cuts the power. Returns each outcome with its frequency. */
 async function afterPowerLoss(
   act: (host: Host, world: World, node: SimNode) => Promise<void> | void,
   look: (node: SimNode, world: World) => string,
@@ -29,7 +29,7 @@ async function afterPowerLoss(
 const content = (path: string) => (node: SimNode) => String(node.disk.peek(path) ?? "missing");
 
 describe("a power loss", () => {
-  test("never touches what was synced, content and name, whatever was written over and after it since", async () => {
+  test("preserves synced content and names that have not been changed since", async () => {
     const write = fc.record({ at: fc.nat(9000), length: fc.nat(5000), sync: fc.boolean(), cut: fc.boolean() });
     await fc.assert(
       fc.asyncProperty(fc.nat(), fc.array(write, { maxLength: 20 }), async (seed, plan) => {
@@ -39,7 +39,7 @@ describe("a power loss", () => {
         const file = disk.openSync("/a", "write");
         await world.settle(disk.syncDirectory("/"));
         let synced: Buffer = Buffer.alloc(0);
-        // Where no change since the last sync has reached: there the bytes must be as they were then.
+        // Bytes untouched since the last sync must be unchanged.
         let touched = Buffer.alloc(20_000);
         for (const step of plan) {
           const from = step.cut ? Math.min(step.at, file.sizeSync()) : step.at;
@@ -54,7 +54,7 @@ describe("a power loss", () => {
         }
         node.powerLoss();
         const found = node.disk.peek("/a");
-        if (found === undefined) throw new Error("its name was synced");
+        if (found === undefined) throw new Error("the file is missing although its directory was synced");
         expect([...synced.keys()].filter((at) => touched[at] === 0 && found[at] !== synced[at])).toEqual([]);
         if (plan.at(-1)?.sync === true) expect(found.equals(synced)).toBe(true);
       }),
@@ -62,7 +62,7 @@ describe("a power loss", () => {
     );
   });
 
-  test("keeps, drops, tears or garbles an append that was not synced, and leaves zeros where a later one survived alone", async () => {
+  test("keeps, drops, tears or garbles an unsynced append, and leaves zeros if only a later one survives", async () => {
     const found = await afterPowerLoss(
       async ({ disk }, world) => {
         const file = disk.openSync("/a", "write");
@@ -86,7 +86,7 @@ describe("a power loss", () => {
     expect([...found.keys()].some((state) => state.includes("?"))).toBe(true);
   });
 
-  test("leaves a write of no bytes what it is: nothing", async () => {
+  test("is unaffected by an empty write", async () => {
     const found = await afterPowerLoss(
       async ({ disk }, world) => {
         const file = disk.openSync("/a", "write");
@@ -99,7 +99,7 @@ describe("a power loss", () => {
     expect([...found.keys()]).toEqual(["0"]);
   });
 
-  test("without tearing and garbling, a write is there or not", async () => {
+  test("without tearing and garbling, a write is all or nothing", async () => {
     for (const seed of seeds) {
       const world = new World({ seed, disk: { tearing: false, garbling: false } });
       const node = world.addNode("a");
@@ -111,7 +111,7 @@ describe("a power loss", () => {
     }
   });
 
-  test("may lose the name of a file that was synced itself, until its directory is synced", async () => {
+  test("may lose a synced file until its directory is synced", async () => {
     const create =
       (syncName: boolean) =>
       async ({ disk }: Host, world: World) => {
@@ -126,7 +126,7 @@ describe("a power loss", () => {
     expect([...(await afterPowerLoss(create(true), content("/a"))).keys()]).toEqual(["x"]);
   });
 
-  test("a rename over a file is atomic: the old content or the new, under one name, and the new once the directory is synced", async () => {
+  test("a rename over a file is atomic, and durable once the directory is synced", async () => {
     const replace =
       (syncName: boolean) =>
       async ({ disk }: Host, world: World) => {
@@ -149,7 +149,7 @@ describe("a power loss", () => {
     expect([...(await afterPowerLoss(replace(true), look)).keys()]).toEqual(["new missing"]);
   });
 
-  test("a rename without a sync of the file may bring an empty file, as on a real system", async () => {
+  test("renaming an unsynced file may leave an empty file, as on a real system", async () => {
     const found = await afterPowerLoss(async ({ disk }, world) => {
       disk.openSync("/a.tmp", "write").writeSync([bytes("new")], 0);
       disk.renameSync("/a.tmp", "/a");
@@ -159,7 +159,7 @@ describe("a power loss", () => {
     expect([...found.keys()]).toContain("new");
   });
 
-  test("may bring a removed file back, with its content, and never half a directory tree", async () => {
+  test("may restore a removed file with its content, but never without its parent directory", async () => {
     const found = await afterPowerLoss(
       async ({ disk }, world) => {
         disk.makeDirectorySync("/d");
@@ -180,7 +180,7 @@ describe("a power loss", () => {
     );
   });
 
-  test("a move between directories happens once, whichever of the two is synced", async () => {
+  test("a move between directories is atomic, whichever of the two is synced", async () => {
     for (const synced of ["/from", "/to"]) {
       const found = await afterPowerLoss(
         async ({ disk }, world) => {
@@ -199,7 +199,7 @@ describe("a power loss", () => {
     }
   });
 
-  test("a failed sync loses changes for good, though the page cache shows them and a later sync succeeds", async () => {
+  test("a failed sync loses changes permanently, although the page cache shows them and a later sync succeeds", async () => {
     const shown = new Set<string>();
     const found = await afterPowerLoss(async ({ disk }, world, node) => {
       const file = disk.openSync("/a", "write");
@@ -218,7 +218,7 @@ describe("a power loss", () => {
     expect(new Set(found.keys())).toEqual(new Set(["12", "\u00002"]));
   });
 
-  test("what is older than the system's write-back is on the disk unasked", async () => {
+  test("keeps unsynced changes that are older than the writeback delay", async () => {
     for (const seed of seeds.slice(0, 20)) {
       const world = new World({ seed, disk: { writebackMs: 1000 } });
       const node = world.addNode("a");

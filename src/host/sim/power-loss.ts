@@ -9,17 +9,20 @@ import {
 } from "./file-system.ts";
 import type { Piece } from "./sparse-bytes.ts";
 
-/** What a disk writes as one. */
+/** The unit that a disk writes atomically. */
 const sectorBytes = 512;
 
-/** How the changes that nobody synced fare together, drawn for each file: fates of single changes would seldom agree. */
+/**
+ * What happens to a file's unsynced changes as a group. Drawn per file, because independent draws per change would
+ * rarely keep or drop all of them.
+ */
 const modes = ["keepAll", "dropAll", "keepPrefix", "each"] as const;
 
 type Fate = "keep" | "drop" | "tear" | "garble";
 
 /**
- * The machine loses its power: what was synced stays, of the rest each change is kept, dropped, torn at a sector
- * or garbled, as drawn. Names go back to a state that some order of writing back could have left.
+ * Simulates a power loss. Synced data survives; each other change is randomly kept, dropped, torn at a sector boundary
+ * or garbled. Directory entries revert to a state that some writeback order could have produced.
  */
 export function losePower(files: FileSystem, prng: Prng, faults: { tearing: boolean; garbling: boolean }): void {
   loseNames(files, prng);
@@ -45,7 +48,7 @@ function loseNames(files: FileSystem, prng: Prng): void {
   }
 }
 
-/** A change rests on those before it: a rename on the creation, the removal of a directory on its having become empty. */
+/** A change depends on earlier ones: a rename on the creation, a directory's removal on the removal of its entries. */
 function stillApplies({ entries }: NameChange): boolean {
   return entries.every(({ directory, name, before }) => {
     const vanishes = before?.kind === "directory" && !entries.some(({ after }) => after === before);
@@ -56,7 +59,7 @@ function stillApplies({ entries }: NameChange): boolean {
 function loseContent(file: FileNode, prng: Prng, faults: { tearing: boolean; garbling: boolean }): void {
   const { changes, content } = file;
   file.changes = [];
-  // Back to what the disk has for certain, remembering what each change had written.
+  // Roll back to the durable content, remembering what each change wrote.
   const written: Piece[][] = [];
   for (const change of changes.toReversed()) {
     written.unshift(change.kind === "write" ? content.extract(change.from, change.to) : []);
@@ -64,10 +67,10 @@ function loseContent(file: FileNode, prng: Prng, faults: { tearing: boolean; gar
     content.resize(change.sizeBefore);
     for (const piece of change.before) content.write(piece.bytes, piece.position);
   }
-  const harms: Fate[] = ["drop"];
-  if (faults.tearing) harms.push("tear");
-  if (faults.garbling) harms.push("garble");
-  const fates = drawFates(changes.length, prng, harms);
+  const failures: Fate[] = ["drop"];
+  if (faults.tearing) failures.push("tear");
+  if (faults.garbling) failures.push("garble");
+  const fates = drawFates(changes.length, prng, failures);
   for (const [index, change] of changes.entries()) {
     const fate = change.state === "pending" ? fates[index] : change.state === "lost" ? "drop" : "keep";
     if (fate === "drop") continue;
@@ -96,7 +99,7 @@ function rewrite(file: FileNode, change: ContentChange, pieces: readonly Piece[]
   const edge = (sector: number): number =>
     Math.min(to, Math.max(from, (Math.floor(from / sectorBytes) + sector) * sectorBytes));
   if (fate === "tear") {
-    // A run of its sectors from the front, or any of them; the size may be there before the bytes are.
+    // Keep a prefix or a random subset of the sectors. The new size may reach the disk before the data does.
     const kept = prng.below(sectors + 1);
     const scattered = prng.chance(1, 3);
     for (let sector = 0; sector < sectors; sector++)
@@ -111,7 +114,7 @@ function rewrite(file: FileNode, change: ContentChange, pieces: readonly Piece[]
   if (prng.chance(1, 2)) content.write(prng.bytes(end - start), start);
 }
 
-function drawFates(count: number, prng: Prng, harms: readonly Fate[]): Fate[] {
+function drawFates(count: number, prng: Prng, failures: readonly Fate[]): Fate[] {
   const mode = prng.pick(modes);
   const prefix = prng.below(count + 1);
   return Array.from({ length: count }, (_, index): Fate => {
@@ -121,9 +124,9 @@ function drawFates(count: number, prng: Prng, harms: readonly Fate[]): Fate[] {
       case "dropAll":
         return "drop";
       case "keepPrefix":
-        return index < prefix ? "keep" : index === prefix ? prng.pick(harms) : "drop";
+        return index < prefix ? "keep" : index === prefix ? prng.pick(failures) : "drop";
       case "each":
-        return prng.chance(1, 2) ? "keep" : prng.pick(harms);
+        return prng.chance(1, 2) ? "keep" : prng.pick(failures);
     }
   });
 }

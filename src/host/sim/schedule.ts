@@ -4,7 +4,7 @@ import type { Prng } from "../../lib/prng.ts";
 import type { Timer } from "../clock.ts";
 import { RollingHash } from "./hash.ts";
 
-/** What an event is, as the rolling hash and a trace see it. */
+/** Event types, as recorded in the rolling hash and in traces. */
 export const eventKinds = {
   world: 1,
   timer: 2,
@@ -28,12 +28,14 @@ export const eventKinds = {
 
 export type EventKind = (typeof eventKinds)[keyof typeof eventKinds];
 
-/** Whom an event belongs to: the events of an owner that is not alive are dropped, those of a held one wait. */
+/**
+ * The process that an event belongs to. A dead owner's events are dropped, and a held (paused) owner's are deferred.
+ */
 export interface EventOwner {
   readonly alive: boolean;
   readonly held: boolean;
   hold(event: ScheduledEvent): void;
-  /** Runs the action as a turn of this owner: what it throws is the owner's end, not the world's. */
+  /** Runs the action as a turn of this owner. An exception stops the owner, not the simulation. */
   turn(action: () => void): void;
 }
 
@@ -45,7 +47,7 @@ export class ScheduledEvent implements Timer {
   readonly node: number;
   readonly owner: EventOwner | undefined;
   readonly size: number;
-  /** In the heap; a held event is not. */
+  /** Whether the event is in the heap. A held event is not. */
   queued = true;
   /** Undefined once it has run or was cancelled. */
   action: (() => void) | undefined;
@@ -80,7 +82,7 @@ export class ScheduledEvent implements Timer {
   }
 }
 
-/** One step of a run: whole microseconds since the world began, the kind, the node's index, bytes or a count. */
+/** One step of a run: microseconds since the start, event kind, node index, and a byte count or other value. */
 export interface TraceEntry {
   readonly timeUs: number;
   readonly kind: EventKind;
@@ -88,18 +90,18 @@ export interface TraceEntry {
   readonly size: number;
 }
 
-/** The least number of cancelled events worth a sweep. */
-const sweepLeast = 256;
+/** Minimum number of cancelled events before the heaps are swept. */
+const sweepThreshold = 256;
 const nearUsMax = 20_000;
-/** Priorities are signed words, which V8 keeps without a box. */
+/** Priorities are signed 32-bit integers, which V8 stores unboxed. */
 const priorityFirst = -0x8000_0000;
 
-/** All that is still to happen, ordered by (time, drawn priority, sequence); and the hash of all that happened. */
+/** The queue of pending events, ordered by (time, random priority, sequence), and the hash of all past events. */
 export class Schedule {
   nowUs = 0;
   ran = 0;
   readonly hash = new RollingHash();
-  /** Most events come due within moments, and most that wait are timeouts: apart, the busy heap stays shallow. */
+  /** Most events are due soon, while most of those waiting are timeouts. Two heaps keep the busy one shallow. */
   readonly #near = new Heap<ScheduledEvent>(before);
   readonly #far = new Heap<ScheduledEvent>(before);
   readonly #priorities: Prng;
@@ -124,7 +126,7 @@ export class Schedule {
     action: () => void,
     size = 0,
   ): ScheduledEvent {
-    if (!Number.isSafeInteger(timeUs)) assert(false, `an event at ${timeUs} µs`);
+    if (!Number.isSafeInteger(timeUs)) assert(false, `invalid event time: ${timeUs} µs`);
     const event = new ScheduledEvent(
       this,
       Math.max(timeUs, this.nowUs),
@@ -140,7 +142,7 @@ export class Schedule {
     return event;
   }
 
-  /** Puts events that had come due while their owner was held back, to run now, ahead of others and in their order. */
+  /** Requeues events that came due while their owner was held. They run now, in order, ahead of other events. */
   release(events: readonly ScheduledEvent[]): void {
     for (const event of events) {
       if (event.action === undefined) continue;
@@ -152,7 +154,7 @@ export class Schedule {
     }
   }
 
-  /** Runs the next event due at or before `limitUs`; false where there is none. */
+  /** Runs the next event due at or before `limitUs`. Returns false if there is none. */
   runNext(limitUs: number): boolean {
     for (;;) {
       const heap = this.#earlier();
@@ -187,7 +189,7 @@ export class Schedule {
     return near === undefined || (far !== undefined && before(far, near)) ? this.#far : this.#near;
   }
 
-  /** Something worth a place in the hash that is no event of its own, such as a synchronous write. */
+  /** Adds a step to the hash. Also used for steps that are not events, such as a synchronous write. */
   note(kind: EventKind, node: number, size: number): void {
     this.hash.word(this.nowUs);
     this.hash.word(Math.floor(this.nowUs / 0x1_0000_0000) ^ (kind << 24) ^ node);
@@ -197,7 +199,7 @@ export class Schedule {
 
   noteCancelled(): void {
     this.#cancelled++;
-    if (this.#cancelled < sweepLeast || this.#cancelled < this.pending) return;
+    if (this.#cancelled < sweepThreshold || this.#cancelled < this.pending) return;
     for (const heap of [this.#near, this.#far])
       heap.retain((event) => event.action !== undefined && event.owner?.alive !== false);
     this.#cancelled = 0;

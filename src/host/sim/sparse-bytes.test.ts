@@ -19,7 +19,7 @@ const edits = fc.array(
 );
 
 describe("SparseBytes", () => {
-  test("reads back as plain bytes would, after any writes, resizes, zeroings and copies by pieces", () => {
+  test("behaves like a plain buffer under random writes, resizes, zeroing and extracts", () => {
     fc.assert(
       fc.property(edits, (plan) => {
         const sparse = new SparseBytes();
@@ -53,7 +53,7 @@ describe("SparseBytes", () => {
     );
   });
 
-  test("keeps no zeros: a preallocated file of 64 MiB costs its first pages only", () => {
+  test("does not store zeros: a preallocated 64 MiB file allocates only its first pages", () => {
     const sparse = new SparseBytes();
     sparse.write(Buffer.alloc(64 << 20), 0);
     expect(sparse.allocatedBytes).toBe(0);

@@ -6,7 +6,7 @@ export interface Piece {
   readonly bytes: Buffer;
 }
 
-/** A file's bytes in pages, of which those that only hold zeros need not exist. */
+/** A file's content, stored in pages. All-zero pages need not be allocated. */
 export class SparseBytes {
   readonly #pages = new Map<number, Buffer>();
   #size = 0;
@@ -19,7 +19,7 @@ export class SparseBytes {
     return this.#pages.size * pageBytes;
   }
 
-  /** What `write` would add to `allocatedBytes`, at most. */
+  /** Upper bound on what `write` would add to `allocatedBytes`. */
   growth(position: number, length: number): number {
     let pages = 0;
     for (let page = pageOf(position); page * pageBytes < position + length; page++) if (!this.#pages.has(page)) pages++;
@@ -44,7 +44,7 @@ export class SparseBytes {
     this.#size = Math.max(this.#size, position + bytes.length);
   }
 
-  /** Fills `into` from `position`; returns the bytes there are. */
+  /** Fills `into` from `position` and returns the number of bytes read. */
   read(into: Buffer, position: number): number {
     const length = Math.max(0, Math.min(into.length, this.#size - position));
     let done = 0;
@@ -61,12 +61,12 @@ export class SparseBytes {
   }
 
   resize(size: number): void {
-    // To the end of the last page, so that it goes too where nothing of it is left.
+    // Zero to the end of the last page, so that it is freed if nothing remains in it.
     if (size < this.#size) this.zero(size, Math.ceil(this.#size / pageBytes) * pageBytes);
     this.#size = size;
   }
 
-  /** Zeros from `from` to `to`, without a change of size. */
+  /** Zeroes the range `from` to `to` without changing the size. */
   zero(from: number, to: number): void {
     for (const page of this.#pagesIn(from, to)) {
       const start = Math.max(0, from - page * pageBytes);
@@ -76,7 +76,7 @@ export class SparseBytes {
     }
   }
 
-  /** Copies of what is not zero from `from` to `to`. */
+  /** Copies the allocated parts of the range `from` to `to`. */
   extract(from: number, to: number): Piece[] {
     return this.#pagesIn(from, to).map((page) => {
       const start = Math.max(from, page * pageBytes);

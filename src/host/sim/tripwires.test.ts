@@ -23,7 +23,7 @@ const reaches: readonly (readonly [name: string, reach: () => unknown, instead: 
 
 describe("withTripwires", () => {
   test.each(reaches)(
-    "%s throws, and names what to use instead, also inside a node's turn",
+    "%s throws and names the replacement, also inside a node's turn",
     async (_name, reach, instead) => {
       await withTripwires(async () => {
         expect(reach).toThrow(instead);
@@ -35,7 +35,7 @@ describe("withTripwires", () => {
     },
   );
 
-  test("a date of a given time is no entropy", async () => {
+  test("allows a Date with an explicit time", async () => {
     const shown = await withTripwires(() => {
       const date = new Date(0);
       return Promise.resolve([
@@ -48,7 +48,7 @@ describe("withTripwires", () => {
     expect(shown).toEqual([true, "1970-01-01T00:00:00.000Z", 0, 0]);
   });
 
-  test("everything is as before afterwards, also where the body failed", async () => {
+  test("restores everything afterwards, even if the body fails", async () => {
     await expect(withTripwires(() => Promise.reject(new Error("body")))).rejects.toThrow("body");
     for (const [, reach] of reaches) expect(reach).not.toThrow();
     expect(Object.hasOwn(performance, "now")).toBe(false);
@@ -56,7 +56,7 @@ describe("withTripwires", () => {
   });
 });
 
-test("withoutRealWork lets promises pass, and names a request to the real disk", async () => {
+test("withoutRealWork allows promises and reports a real disk request", async () => {
   expect(await withoutRealWork(() => Promise.resolve(1))).toBe(1);
   await expect(withoutRealWork(() => stat("."))).rejects.toThrow("a real FSREQPROMISE");
 });

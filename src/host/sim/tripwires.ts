@@ -27,15 +27,15 @@ const wires: readonly (readonly [object: object, property: string, instead: stri
 ];
 
 /**
- * While `body` runs, real time, timers and entropy throw, naming what to use instead; afterwards all is as before.
- * A function that someone took out of its module's exports earlier, as `const now = Date.now`, goes unnoticed.
+ * Runs `body` with real clocks, timers and randomness replaced by stubs that throw and name the host API to use.
+ * Restores them afterwards. References captured earlier, such as `const now = Date.now`, are not detected.
  */
 export async function withTripwires<T>(body: () => Promise<T>): Promise<T> {
   const restorers: (() => void)[] = [];
   try {
     for (const [holder, property, instead] of wires)
       restorers.unshift(replace(holder, property, trap(property, instead)));
-    restorers.unshift(replace(globalThis, "Date", timelessDate(Date)));
+    restorers.unshift(replace(globalThis, "Date", guardedDate(Date)));
     syncBuiltinESMExports();
     return await body();
   } finally {
@@ -44,12 +44,15 @@ export async function withTripwires<T>(body: () => Promise<T>): Promise<T> {
   }
 }
 
-/** What a world itself is made of; ticks, which Node queues in a forked process for each new listener; and gzip's handle, which works within the call. */
+/**
+ * Allowed async resources: those the simulation itself uses; ticks, which Node queues for each new listener in a forked
+ * process; and gzip's handle, which is used synchronously.
+ */
 const ownResources: ReadonlySet<string> = new Set(["PROMISE", "Immediate", "Microtask", "TickObject", "ZLIB"]);
 
 /**
- * Rejects where anything real was begun while `body` ran, however it was reached: a timer, a socket, a file request.
- * For a process that does nothing else; its promises are slower ever after.
+ * Rejects if any real async resource (a timer, a socket, a file request) was created while `body` ran. Use it only in a
+ * dedicated process: async hooks permanently slow down promises.
  */
 export async function withoutRealWork<T>(body: () => Promise<T>): Promise<T> {
   let tripped: Error | undefined;
@@ -70,9 +73,9 @@ function trap(name: string, instead: string): () => never {
   return Object.assign(throws, { bigint: throws });
 }
 
-/** Dates of a given time work; those that ask for the present do not. */
-function timelessDate(real: DateConstructor): DateConstructor {
-  const now = trap("the present Date", "host.clock.wallMs");
+/** A Date constructor that accepts explicit times but throws when asked for the current time. */
+function guardedDate(real: DateConstructor): DateConstructor {
+  const now = trap("the current Date", "host.clock.wallMs");
   return new Proxy(real, {
     construct: (target, parameters, newTarget) =>
       parameters.length === 0 ? now() : (Reflect.construct(target, parameters, newTarget) as Date),

@@ -1,6 +1,6 @@
 import { setImmediate } from "node:timers";
 
-/** Taken while the module loads: tripwires replace the exported binding during a run. */
+/** Captured at module load, because tripwires replace the exported binding during a run. */
 const queueImmediate = setImmediate;
 
 /** Immediates queued together share one pass of Node's loop; between two of them Node drains ticks and microtasks. */

@@ -6,7 +6,7 @@ import { World } from "./world.ts";
 const sleep = (timers: Timers, ms: number): Promise<void> => new Promise((resolve) => void timers.after(ms, resolve));
 
 describe("a run", () => {
-  test("passes world time only, event by event, and ends at the time asked for", async () => {
+  test("advances only simulated time, event by event, and stops at the requested time", async () => {
     const world = new World({ seed: 1 });
     const { timers, clock } = world.addNode("a").host;
     const began = clock.monotonicMs();
@@ -45,7 +45,7 @@ describe("a run", () => {
     expect(world.nowMs).toBe(3);
   });
 
-  test("fails when the time is up, when nothing is left to happen, and after too many events", async () => {
+  test("fails on timeout, on deadlock and after too many events", async () => {
     const late = new World({ seed: 5 });
     late.after(50, () => undefined);
     await expect(late.run({ until: () => false, withinMs: 10 })).rejects.toMatchObject({
@@ -59,7 +59,7 @@ describe("a run", () => {
     await expect(endless.run({ forMs: 1000 })).rejects.toMatchObject({ code: "EOVERFLOW" });
   });
 
-  test("fails where the test's own event throws", async () => {
+  test("fails if a test event throws", async () => {
     const world = new World({ seed: 1 });
     world.after(1, () => {
       throw new RangeError("checker");
@@ -67,7 +67,7 @@ describe("a run", () => {
     await expect(world.run({ forMs: 10 })).rejects.toThrow("checker");
   });
 
-  test("settle() passes a value and an error on, and runs no event past it", async () => {
+  test("settle() returns the value or error, and runs no further events", async () => {
     const world = new World({ seed: 1 });
     const { timers, disk } = world.addNode("a").host;
     await world.settle(sleep(timers, 5));
@@ -75,7 +75,7 @@ describe("a run", () => {
     await expect(world.settle(disk.readFile("/none"))).rejects.toMatchObject({ code: "ENOENT" });
   });
 
-  test("events of one instant happen in an order that the seed draws", async () => {
+  test("simultaneous events run in an order that depends on the seed", async () => {
     const order = async (seed: number): Promise<string> => {
       const world = new World({ seed });
       let seen = "";
@@ -88,7 +88,7 @@ describe("a run", () => {
     expect(await order(1)).toBe(orders[0]);
   });
 
-  test("a cancelled timer never runs, and many of them take no room", async () => {
+  test("cancelled timers never run and do not accumulate", async () => {
     const world = new World({ seed: 1 });
     const { timers } = world.addNode("a").host;
     let ran = 0;
@@ -100,7 +100,7 @@ describe("a run", () => {
     expect(world.events).toBe(1);
   });
 
-  test("onEvent shows what enters the hash, and a mark is part of it", async () => {
+  test("onEvent observes the hash input, including marks", async () => {
     const run = async (word: number): Promise<{ hash: string; trace: TraceEntry[] }> => {
       const trace: TraceEntry[] = [];
       const world = new World({ seed: 1, onEvent: (entry) => trace.push(entry) });
@@ -115,8 +115,8 @@ describe("a run", () => {
   });
 });
 
-describe("a life", () => {
-  test("after kill() none of its timers, soons and promises comes to anything, and its calls do nothing", async () => {
+describe("a process", () => {
+  test("after kill(), its timers, callbacks and promises never run, and its calls have no effect", async () => {
     const world = new World({ seed: 1 });
     const node = world.addNode("a");
     const { timers, disk, net } = node.host;
@@ -130,7 +130,7 @@ describe("a life", () => {
     timers.soon(() => seen.push("late soon"));
     void disk.readFile("/a").finally(() => seen.push("late read"));
     void net.connect({ host: "a", port: 1, timeoutMs: 5 }).finally(() => seen.push("late connect"));
-    expect(() => disk.openSync("/a", "write")).toThrow("life of a is over");
+    expect(() => disk.openSync("/a", "write")).toThrow("process of a has exited");
     expect(node.up).toBe(false);
     node.start();
     await world.run({ forMs: 1000 });
@@ -138,7 +138,7 @@ describe("a life", () => {
     expect(node.lives).toBe(2);
   });
 
-  test("a paused node does nothing until it is resumed; then all that came due happens in its order", async () => {
+  test("a paused node does nothing until resumed, then runs overdue events in order", async () => {
     const world = new World({ seed: 1 });
     const node = world.addNode("a");
     const { timers, clock } = node.host;
@@ -160,7 +160,7 @@ describe("a life", () => {
     ]);
   });
 
-  test("a node killed while it is paused loses what came due", async () => {
+  test("a node killed while paused drops its overdue events", async () => {
     const world = new World({ seed: 1 });
     const node = world.addNode("a");
     let ran = false;
@@ -174,7 +174,7 @@ describe("a life", () => {
     expect(ran).toBe(false);
   });
 
-  test("Host.fail ends the life at once and fails the run, naming node, reason and seed", async () => {
+  test("Host.fail stops the process immediately and fails the run with node, reason and seed", async () => {
     const world = new World({ seed: 77 });
     const node = world.addNode("a");
     const { host } = node;
@@ -188,13 +188,13 @@ describe("a life", () => {
     const run = world.run({ forMs: 100 });
     await expect(run).rejects.toMatchObject({ code: "EFAILED" });
     await expect(run).rejects.toThrow(
-      /a stopped itself in life 1: index behind log\nseed 77, 5 ms[^]*about to break \{ zxid: 12 \}/,
+      /a failed in life 1: index behind log\nseed 77, 5 ms[^]*about to break \{ zxid: 12 \}/,
     );
     expect(node.up).toBe(false);
     expect(later).toBe(false);
   });
 
-  test("an expected failure is recorded and the run goes on", async () => {
+  test("an expected failure is recorded and the run continues", async () => {
     const world = new World({ seed: 1, expected: (failure) => failure.reason.message === "fsync" });
     const node = world.addNode("a");
     node.host.timers.after(5, () => node.host.fail(new Error("fsync")));
@@ -202,7 +202,7 @@ describe("a life", () => {
     expect(world.failures).toMatchObject([{ node: "a", life: 1, atMs: 5 }]);
   });
 
-  test("an error that a callback throws is the end of its node", async () => {
+  test("an exception in a callback stops its node", async () => {
     const world = new World({ seed: 1, expected: () => true });
     const [a, b] = [world.addNode("a"), world.addNode("b")];
     a.host.timers.after(5, () => {
@@ -212,8 +212,8 @@ describe("a life", () => {
     expect([a.up, b.up]).toEqual([false, true]);
   });
 
-  test("a rejection that nobody handles is the end of its node", async () => {
-    // The test runner would count it as a failure of its own.
+  test("an unhandled rejection stops its node", async () => {
+    // The test runner would otherwise report the rejection as a failure.
     const others = process.listeners("unhandledRejection");
     process.removeAllListeners("unhandledRejection");
     try {
@@ -249,7 +249,7 @@ describe("a life", () => {
     expect(draws(1)).toEqual(draws(1));
   });
 
-  test("the log tail keeps the last lines over all lives, with component and fields", async () => {
+  test("the log tail keeps the last lines across restarts, with component and fields", async () => {
     const world = new World({ seed: 1, logLinesMax: 3 });
     const node = world.addNode("a");
     node.host.log.info("dropped");
@@ -264,7 +264,7 @@ describe("a life", () => {
     ]);
   });
 
-  test("logging leaves the hash alone, and prints only where it is asked to", async () => {
+  test("logging does not affect the hash, and prints only on request", async () => {
     const run = async (message: string, print?: (line: string) => void): Promise<string> => {
       const world = new World({ seed: 1, ...(print === undefined ? {} : { print }) });
       const { timers, log } = world.addNode("a").host;
@@ -279,7 +279,7 @@ describe("a life", () => {
 });
 
 describe("clocks", () => {
-  test("stepping the wall clock leaves durations alone", async () => {
+  test("stepping the wall clock does not affect durations", async () => {
     const world = new World({ seed: 1, epochMs: 1_000_000 });
     const node = world.addNode("a");
     const { clock } = node.host;
@@ -291,7 +291,7 @@ describe("clocks", () => {
     expect(clock.monotonicMs() - began).toBeCloseTo(20, 3);
   });
 
-  test("a timer fires at least its delay later by its own clock, whatever the drift, also one that changes meanwhile", async () => {
+  test("a timer never fires early by its own clock, even if the drift changes while it waits", async () => {
     for (const [first, then] of [
       [0, 0],
       [137, 137],
@@ -313,7 +313,7 @@ describe("clocks", () => {
     }
   });
 
-  test("drawn skew, drift and lateness stay within their bounds and differ between nodes", async () => {
+  test("random skew, drift and lateness stay within their bounds and differ between nodes", async () => {
     const world = new World({ seed: 9, epochMs: 0, clockSkewMsMax: 100, clockDriftPpmMax: 200, timerLateMsMax: 3 });
     const nodes = [1, 2, 3, 4].map((n) => world.addNode(`n${n}`));
     const walls = nodes.map((node) => node.host.clock.wallMs());
@@ -328,7 +328,7 @@ describe("clocks", () => {
   });
 });
 
-test("a node is looked at after each of its events and their microtasks, and what a look throws fails the run", async () => {
+test("afterEvent hooks run after each event and its microtasks, and an exception fails the run", async () => {
   const world = new World({ seed: 1 });
   const [a, b] = [world.addNode("a"), world.addNode("b")];
   const seen: number[] = [];

@@ -16,20 +16,20 @@ import {
 import { eventKinds, Schedule } from "./schedule.ts";
 import { drive } from "./turns.ts";
 
-/** Until a time of the world, for a while, or until something holds, looked at before every event, within a while. */
+/** When a run stops: at a world time, after a duration, or once a condition (checked before every event) holds. */
 export type RunGoal =
   | { readonly untilMs: number }
   | { readonly forMs: number }
   | { readonly until: () => boolean; readonly withinMs: number };
 
-/** Log lines of each node in the message of a run that failed. */
+/** Log lines per node in a failed run's error message. */
 const reportLinesMax = 15;
 
-/** A seeded world of many nodes in one process. Time passes, and things happen, only in `run` and `settle`. */
+/** A seeded simulation of many nodes in one process. Time advances only inside `run` and `settle`. */
 export class World {
   readonly net: Fabric;
   readonly nodes: SimNode[] = [];
-  /** Every life that stopped itself so far, expected or not. */
+  /** All node failures so far, expected or not. */
   readonly failures: NodeFailure[] = [];
   readonly #options: WorldOptions;
   readonly #root: Prng;
@@ -62,16 +62,16 @@ export class World {
     return this.#schedule.ran;
   }
 
-  /** Of everything that happened so far, as 16 hexadecimal digits: equal for equal seeds, options and code. */
+  /** Hash of all events so far, as 16 hexadecimal digits. Equal for equal seeds, options and code. */
   get hash(): string {
     return this.#schedule.hash.toString();
   }
 
-  /** A machine, switched on, and its first process. */
+  /** Adds a machine and starts its first process. */
   addNode(name: string, options: { readonly disk?: Partial<DiskOptions> } = {}): SimNode {
     assert(
       this.nodes.every((node) => node.name !== name),
-      `${name} is a new node's name`,
+      `duplicate node name ${name}`,
     );
     const world = { ...worldDefaults, ...this.#options };
     const prng = this.#root.fork(`node/${name}`);
@@ -97,27 +97,27 @@ export class World {
     return node;
   }
 
-  /** Draws for one concern of the test's own, such as its workload or its faults. */
+  /** Returns an independent random stream for one part of a test, such as its workload or its faults. */
   prng(name: string): Prng {
     return this.#root.fork(`test/${name}`);
   }
 
-  /** The test's own event, which belongs to no node: a fault, a step of a workload. What it throws fails the run. */
+  /** Schedules an event that belongs to no node, such as a fault or a workload step. An exception fails the run. */
   after(delayMs: number, action: () => void): Timer {
     return this.#schedule.at(this.#schedule.nowUs + Math.round(delayMs * 1000), eventKinds.world, 0, undefined, action);
   }
 
-  /** Puts a word of the test's own, such as what a client saw, into the rolling hash. */
+  /** Adds a 32-bit value from the test, such as a client's observation, to the rolling hash. */
   mark(word: number): void {
     this.#schedule.note(eventKinds.mark, 0, word);
   }
 
   /**
-   * Rejects with ETIMEDOUT where the time passed before `until` held, EDEADLK where nothing is left to happen
-   * that could bring it about, EOVERFLOW beyond `eventsMax`, EFAILED where a node stopped itself unexpectedly.
+   * Rejects with ETIMEDOUT if `until` does not hold in time, EDEADLK if it does not hold and no events remain,
+   * EOVERFLOW after `eventsMax` events, and EFAILED if a node fails unexpectedly.
    */
   async run(goal: RunGoal): Promise<void> {
-    assert(!this.#running, "one run of a world at a time");
+    assert(!this.#running, "the world is already running");
     const schedule = this.#schedule;
     const limitUs =
       "untilMs" in goal
@@ -136,9 +136,9 @@ export class World {
         if (schedule.ran >= eventsMax) throw this.#failure("EOVERFLOW", `more than ${eventsMax} events`);
         if (schedule.runNext(limitUs)) return true;
         if (until !== undefined && schedule.pending === 0)
-          throw this.#failure("EDEADLK", "nothing is left to happen, and what was waited for does not hold");
+          throw this.#failure("EDEADLK", "deadlock: no events remain and the awaited condition does not hold");
         schedule.nowUs = Math.max(schedule.nowUs, limitUs);
-        if (until !== undefined) throw this.#failure("ETIMEDOUT", "what was waited for did not come about in time");
+        if (until !== undefined) throw this.#failure("ETIMEDOUT", "timed out waiting for the condition");
         return false;
       });
     } finally {
@@ -147,7 +147,7 @@ export class World {
     }
   }
 
-  /** Runs until the promise settles, and passes its outcome on. */
+  /** Runs until the promise settles and returns its result. */
   async settle<T>(promise: Promise<T>, withinMs = 60_000): Promise<T> {
     let settled = false;
     const settle = (): void => {
@@ -158,7 +158,7 @@ export class World {
     return promise;
   }
 
-  /** The seed, where the run is, and the last log lines of every node. */
+  /** Returns the seed, the run's progress, and each node's last log lines. */
   report(linesMax = Infinity): string {
     const where = `seed ${this.seed}, ${this.nowMs} ms, ${this.events} events, hash ${this.hash}`;
     const nodes = this.nodes.map((node) =>
@@ -173,7 +173,7 @@ export class World {
   #afterEvent(): void {
     const { lives } = this.#current;
     for (let life = lives.pop(); life !== undefined; life = lives.pop()) {
-      if (life.alive) for (const look of must(this.nodes[life.node], "node of a life").afterEvent) look();
+      if (life.alive) for (const hook of must(this.nodes[life.node], "node of a life").afterEvent) hook();
     }
   }
 
@@ -186,12 +186,12 @@ export class World {
     if (this.#options.expected?.(failure) === true) return;
     this.#fatal ??= {
       code: "EFAILED",
-      what: `${failure.node} stopped itself in life ${failure.life}: ${failure.reason.message}`,
+      what: `${failure.node} failed in life ${failure.life}: ${failure.reason.message}`,
       cause: failure.reason,
     };
   }
 
-  /** A promise that nobody handles would end a real process; it was rejected in the turn that just ran. */
+  /** An unhandled rejection would end a real process. Attribute it to the process that ran last. */
   #onRejection(reason: Error): void {
     const life = this.#current.lives.at(-1);
     if (life !== undefined) life.fail(reason);
