@@ -1,13 +1,16 @@
 import { must } from "../../lib/assert.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
 
-/** Who belongs to an ensemble and who of them makes a quorum. Sources: server/quorum/{QuorumPeer,flexible/QuorumMaj,flexible/QuorumHierarchical}.java. */
+/**
+ * The members of an ensemble and its quorum rule. Sources:
+ * server/quorum/{QuorumPeer,flexible/QuorumMaj,flexible/QuorumHierarchical}.java.
+ */
 export interface Ensemble {
   /** In ascending order of id. */
   readonly members: readonly Member[];
-  /** Undefined: more than half of the voters are a quorum. */
+  /** Hierarchical quorum groups. If undefined, a quorum is a majority of the voters. */
   readonly groups: Groups | undefined;
-  /** 0 for what a file says; otherwise the zxid of the reconfig that made it. */
+  /** 0 for a static configuration; otherwise the zxid of the reconfig that created it. */
   readonly version: number;
 }
 
@@ -25,7 +28,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** Voters by group, and the weight of each that has another than 1. */
+/** The voters in each group, and their weights (1 if absent). */
 export interface Groups {
   readonly members: ReadonlyMap<number, readonly number[]>;
   readonly weights: ReadonlyMap<number, number>;
@@ -36,8 +39,8 @@ export function voters(ensemble: Ensemble): readonly Member[] {
 }
 
 /**
- * Whether these members, of which only voters count, are a quorum: more than half of the voters; with groups, more
- * than half of the groups, each by more than half of its weight, where groups without weight don't count.
+ * Whether `ids` form a quorum: a majority of the voters or, with groups, a weighted majority within a majority of the
+ * groups. Observers and groups of zero weight do not count.
  */
 export function isQuorum(ensemble: Ensemble, ids: ReadonlySet<number>): boolean {
   const voting = voters(ensemble);
@@ -45,19 +48,22 @@ export function isQuorum(ensemble: Ensemble, ids: ReadonlySet<number>): boolean 
   if (groups === undefined) return voting.filter((member) => ids.has(member.id)).length > Math.floor(voting.length / 2);
   const weigh = (members: readonly number[]): number =>
     members.reduce((sum, id) => sum + (groups.weights.get(id) ?? 1), 0);
-  const weighty = [...groups.members.values()].filter((members) => weigh(members) > 0);
-  const won = weighty.filter((members) => weigh(members.filter((id) => ids.has(id))) > Math.floor(weigh(members) / 2));
-  return won.length > Math.floor(weighty.length / 2);
+  const weighted = [...groups.members.values()].filter((members) => weigh(members) > 0);
+  const won = weighted.filter((members) => weigh(members.filter((id) => ids.has(id))) > Math.floor(weigh(members) / 2));
+  return won.length > Math.floor(weighted.length / 2);
 }
 
-/** `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`, IPv6 in brackets; a sentence where it is not. */
+/**
+ * Parses `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`, with IPv6 addresses in brackets. Returns an
+ * error message if the text is invalid.
+ */
 export function parseMember(id: number, text: string): Member | string {
   const match =
     /^(?:\[([^\]]+)\]|([^:;[\]]+)):([0-9]+):([0-9]+)(?::([a-zA-Z]+))?(?:;(?:(?:\[([^\]]+)\]|([^:;[\]]+)):)?([0-9]+))?$/.exec(
       text.trim(),
     );
   if (match === null)
-    return "expected host:port:port, then :participant or :observer and ;clientHost:clientPort or ;clientPort if wanted";
+    return "expected host:port:port, optionally followed by :participant or :observer and by ;clientHost:clientPort or ;clientPort";
   const [
     ,
     hostInBrackets,
@@ -70,7 +76,8 @@ export function parseMember(id: number, text: string): Member | string {
     clientPort,
   ] = match;
   const role = roleText.toLowerCase();
-  if (role !== "participant" && role !== "observer") return `${roleText} is no role: expected participant or observer`;
+  if (role !== "participant" && role !== "observer")
+    return `invalid role ${roleText}: expected participant or observer`;
   const member: Member = {
     id,
     host: must(hostInBrackets ?? plainHost, "host"),
@@ -83,8 +90,8 @@ export function parseMember(id: number, text: string): Member | string {
         : { host: clientInBrackets ?? plainClient ?? "0.0.0.0", port: Number(clientPort) },
   };
   if (Math.max(member.quorumPort, member.electionPort, member.clientAddress?.port ?? 0) > 65_535)
-    return "a port is at most 65535";
-  if (member.quorumPort === member.electionPort) return "the quorum's port and the election's must differ";
+    return "ports must be at most 65535";
+  if (member.quorumPort === member.electionPort) return "the quorum port and the election port must differ";
   return member;
 }
 
@@ -99,8 +106,8 @@ function bracketed(host: string): string {
 }
 
 /**
- * The text that members exchange and that /zookeeper/config holds: a line for each member, group and weight, and the
- * version last, without a newline. Parses as properties with `readEnsemble`.
+ * Formats the text that members exchange and store in /zookeeper/config: one line per member, group and weight, then
+ * the version without a trailing newline. `readEnsemble` reads it back once it is parsed as properties.
  */
 export function formatEnsemble(ensemble: Ensemble): string {
   const lines = ensemble.members.map((member) => `server.${member.id}=${formatMember(member)}\n`);
@@ -116,12 +123,12 @@ export interface EnsembleReading {
   readonly problems: readonly { readonly property: Property; readonly message: string }[];
 }
 
-/** Whether a key speaks of the ensemble rather than of this member. */
+/** Whether a key describes the ensemble rather than this member. */
 export function isEnsembleKey(key: string): boolean {
   return /^(server|group|weight)\./.test(key);
 }
 
-/** The `server.N`, `group.N`, `weight.N` and `version` lines among `properties`; the others are left alone. */
+/** Reads the `server.N`, `group.N`, `weight.N` and `version` entries of `properties` and ignores the rest. */
 export function readEnsemble(properties: Properties): EnsembleReading {
   const problems: { property: Property; message: string }[] = [];
   const members: Member[] = [];
@@ -147,7 +154,7 @@ export function readEnsemble(properties: Properties): EnsembleReading {
       else members.push(member);
     } else if (kind === "group") {
       if (/^[0-9]{1,15}(:[0-9]{1,15})*$/.test(value)) grouped.set(id, value.split(":").map(Number));
-      else fault("expected members' numbers separated by colons");
+      else fault("expected server ids separated by colons");
     } else if (/^[0-9]{1,9}$/.test(value)) {
       weights.set(id, Number(value));
     } else {
@@ -158,13 +165,17 @@ export function readEnsemble(properties: Properties): EnsembleReading {
   if (grouped.size === 0 && weights.size === 0) return { ensemble: { members, groups: undefined, version }, problems };
   for (const property of properties.values()) {
     const group = /^group\.([0-9]+)$/.exec(property.key);
-    const strangers =
+    const duplicates =
       group === null ? [] : (grouped.get(Number(group[1])) ?? []).filter((id) => countIn(grouped, id) > 1);
-    if (strangers.length > 0) problems.push({ property, message: `${strangers.join(", ")} is in more than one group` });
+    if (duplicates.length > 0)
+      problems.push({ property, message: `${duplicates.join(", ")} is in more than one group` });
     const server = /^server\.([0-9]+)$/.exec(property.key);
     const member = members.find(({ id }) => server !== null && id === Number(server[1]));
     if (member?.role === "participant" && countIn(grouped, member.id) === 0)
-      problems.push({ property, message: "is in no group, and all voters must be once there is any group or weight" });
+      problems.push({
+        property,
+        message: "is not in any group; when groups or weights are configured, every voter must be in a group",
+      });
   }
   return { ensemble: { members, groups: { members: grouped, weights }, version }, problems };
 }

@@ -1,7 +1,7 @@
 import type { Properties, Property } from "../../lib/properties.ts";
 import { commandLineKeys, propertyKeys } from "./member-keys.ts";
 
-/** What Apache's scripts hand on to the JVM. */
+/** The environment variables that Apache's scripts pass to the JVM. */
 const VARIABLES = [
   "KAFKA_OPTS",
   "KAFKA_JVM_PERFORMANCE_OPTS",
@@ -11,8 +11,9 @@ const VARIABLES = [
 ] as const;
 
 /**
- * A member's settings among the options of a JVM in the environment: `-Dzookeeper.<key>=value`, and some without the
- * prefix. Apache's manual has jute.maxbuffer and extendedTypesEnabled set so, without which data that is there is unreadable.
+ * Reads a member's config from JVM options in the environment: `-Dzookeeper.<key>=value`, and a few keys without the
+ * prefix. Apache's manual sets jute.maxbuffer and extendedTypesEnabled this way, and existing data may be unreadable
+ * without them.
  */
 export function readJavaOptions(environment: Readonly<Record<string, string | undefined>>): Properties {
   const found = new Map<string, Property>();

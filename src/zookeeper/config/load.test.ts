@@ -16,7 +16,7 @@ function disk(files: Record<string, string>): { readFile(path: string): Promise<
 
 const servers = "server.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2\n";
 
-test("reads the file, myid in its dataDir and the file of server lines, whose name holds the version", async () => {
+test("reads the config file, myid and the dynamic file, whose name carries the version", async () => {
   const files = {
     "/zoo.cfg": "dataDir= /d \ninitLimit=1\nsyncLimit=1\ndynamicConfigFile=/zoo.cfg.dynamic.100000002",
     "/d/myid": "3\n",
@@ -26,7 +26,7 @@ test("reads the file, myid in its dataDir and the file of server lines, whose na
   expect(config).toMatchObject({ myId: 3, ensemble: { version: 0x1_0000_0002 }, self: { host: "c" } });
 });
 
-test("takes what Apache's manual has set for the JVM; the file wins", async () => {
+test("reads JVM options from the environment, and the file overrides them", async () => {
   const options = readJavaOptions({
     KAFKA_OPTS: "-Dfoo=1 -Djute.maxbuffer=8388608 -Dzookeeper.extendedTypesEnabled=true",
     SERVER_JVMFLAGS: "-Dzookeeper.snapCount=5 -Dzookeeper.dataDir=/x -Xmx1g",
@@ -40,13 +40,13 @@ test("takes what Apache's manual has set for the JVM; the file wins", async () =
   expect(warnings).toEqual([]);
 });
 
-test("a member that stands alone needs no myid", async () => {
+test("a standalone member needs no myid", async () => {
   expect((await loadMemberConfig(disk({ "/zoo.cfg": "dataDir=/d" }), "/zoo.cfg")).config.mode).toBe("standalone");
 });
 
-test("says which file can't be read and why", async () => {
-  await expect(loadMemberConfig(disk({}), "/zoo.cfg")).rejects.toThrow("/zoo.cfg can't be read: there is no such file");
-  await expect(loadMemberConfig(disk({}), "/locked")).rejects.toThrow("/locked can't be read: no /locked");
+test("reports which file cannot be read and why", async () => {
+  await expect(loadMemberConfig(disk({}), "/zoo.cfg")).rejects.toThrow("cannot read /zoo.cfg: no such file");
+  await expect(loadMemberConfig(disk({}), "/locked")).rejects.toThrow("cannot read /locked: no /locked");
   const missing = { "/zoo.cfg": "dataDir=/d\ndynamicConfigFile=/gone" };
-  await expect(loadMemberConfig(disk(missing), "/zoo.cfg")).rejects.toThrow("/gone can't be read");
+  await expect(loadMemberConfig(disk(missing), "/zoo.cfg")).rejects.toThrow("cannot read /gone");
 });

@@ -4,9 +4,9 @@ import { mergeProperties, parseProperties, type Properties } from "../../lib/pro
 import { readMemberConfig, type MemberReading } from "./member-config.ts";
 
 /**
- * What zookeeper-server-start is given: the file, and with it myid and the file that dynamicConfigFile names. Throws
- * ERR_CONFIG_FILE where a file can't be read, ERR_PROPERTIES, or a ConfigError with all there is to mend. `options`:
- * settings made elsewhere, over which the file wins.
+ * Loads the config file given to zookeeper-server-start, plus myid and the dynamicConfigFile. Values in the file
+ * override `options`. Throws ERR_CONFIG_FILE if a file cannot be read, ERR_PROPERTIES if it cannot be parsed, or a
+ * ConfigError that lists every problem.
  */
 export async function loadMemberConfig(
   disk: Pick<Disk, "readFile">,
@@ -22,7 +22,7 @@ export async function loadMemberConfig(
     myId:
       dataDir === undefined || dataDir === ""
         ? undefined
-        : (await readIfThere(disk, `${dataDir}/myid`))?.toString("latin1"),
+        : (await readIfExists(disk, `${dataDir}/myid`))?.toString("latin1"),
     dynamic:
       dynamicPath === undefined ? undefined : { lines: await load(disk, dynamicPath), version: versionOf(dynamicPath) },
   });
@@ -35,18 +35,17 @@ function versionOf(path: string): number {
 }
 
 async function load(disk: Pick<Disk, "readFile">, path: string): Promise<Properties> {
-  const bytes = await readIfThere(disk, path);
-  if (bytes === undefined)
-    throw new OperationalError("ERR_CONFIG_FILE", `${path} can't be read: there is no such file`);
+  const bytes = await readIfExists(disk, path);
+  if (bytes === undefined) throw new OperationalError("ERR_CONFIG_FILE", `cannot read ${path}: no such file`);
   return parseProperties(bytes.toString("latin1"), path);
 }
 
-async function readIfThere(disk: Pick<Disk, "readFile">, path: string): Promise<Buffer | undefined> {
+async function readIfExists(disk: Pick<Disk, "readFile">, path: string): Promise<Buffer | undefined> {
   try {
     return await disk.readFile(path);
   } catch (thrown) {
     if (errorCode(thrown) === "ENOENT") return undefined;
-    throw new OperationalError("ERR_CONFIG_FILE", `${path} can't be read: ${toError(thrown).message}`, {
+    throw new OperationalError("ERR_CONFIG_FILE", `cannot read ${path}: ${toError(thrown).message}`, {
       cause: thrown,
     });
   }

@@ -8,15 +8,15 @@ import { memberKeys } from "./member-keys.ts";
 type Values = ConfigValues<typeof memberKeys>;
 
 interface Derived {
-  /** `quorum`: with other members, or alone where standaloneEnabled is false. */
+  /** `quorum` if there are several voters or standaloneEnabled is false. */
   readonly mode: "standalone" | "quorum";
-  /** The content of myid; undefined where a standalone member has none. */
+  /** The content of myid; undefined for a standalone member without one. */
   readonly myId: number | undefined;
   readonly ensemble: Ensemble;
-  /** This member's own server line; undefined where standalone. */
+  /** This member's own server line; undefined in standalone mode. */
   readonly self: Member | undefined;
   readonly role: Member["role"];
-  /** Undefined: no port for clients. */
+  /** Undefined if the member has no client port. */
   readonly clientAddress: Address | undefined;
   readonly dataLogDir: string;
   /** In ms. */
@@ -33,17 +33,20 @@ type Replaced =
   | "observerSyncEnabled"
   | "dynamicConfigFile";
 
-/** A member's settings by camel-case name. Times in ms unless in ticks (`initLimit`, `syncLimit`); `preAllocSize` in KiB. */
+/**
+ * A member's config, by camel-case name. Times are in ms, except `initLimit` and `syncLimit` (ticks). `preAllocSize` is
+ * in KiB.
+ */
 export type MemberConfig = Omit<Values, Replaced> & Derived;
 
 export interface MemberFiles {
   /** The main file. */
   readonly main: Properties;
-  /** Its name, for messages. */
+  /** The main file's name, for error messages. */
   readonly origin: string;
-  /** The content of <dataDir>/myid, where there is one. */
+  /** The content of <dataDir>/myid, if it exists. */
   readonly myId: string | undefined;
-  /** What dynamicConfigFile names, where the main file names one; `version` is the hexadecimal ending of its name, or 0. */
+  /** The dynamicConfigFile, if one is configured. `version` is the hexadecimal suffix of its name, or 0. */
   readonly dynamic: { readonly lines: Properties; readonly version: number } | undefined;
 }
 
@@ -53,15 +56,15 @@ export interface MemberReading {
 }
 
 /**
- * Checks what ZooKeeper 3.5.9 checks (server/quorum/QuorumPeerConfig.java) and throws a ConfigError that lists all
- * there is to mend.
+ * Validates the config as ZooKeeper 3.5.9 does (server/quorum/QuorumPeerConfig.java). Throws a ConfigError that lists
+ * every problem.
  */
 export function readMemberConfig(files: MemberFiles): MemberReading {
   const { main, origin, dynamic } = files;
   const reading: Reading = new ConfigReading(memberKeys, main, {
     origin,
     accepts: (key) => isEnsembleKey(key) || key === "version",
-    unknown: unknownFate,
+    unknown: describeUnknownKey,
   });
   const { values } = reading;
   if (dynamic !== undefined) checkDynamic(reading, main, dynamic.lines);
@@ -78,23 +81,24 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
     reading.expect(
       self !== undefined,
       ["dataDir"],
-      `${values.dataDir}/myid holds ${myId}, but there is no server.${myId}: the members are ${known}`,
+      `${values.dataDir}/myid contains ${myId}, but there is no server.${myId}: the configured ids are ${known}`,
     );
   }
   const role = self?.role ?? "participant";
   if (reading.has("peerType") && role !== values.peerType)
-    reading.warn(main.get("peerType"), `the server line makes this member a ${role}, which holds`);
+    reading.warn(main.get("peerType"), `ignored: the server line sets this member's role to ${role}`);
 
   const minSessionTimeout = values.minSessionTimeout === -1 ? values.tickTime * 2 : values.minSessionTimeout;
   const maxSessionTimeout = values.maxSessionTimeout === -1 ? values.tickTime * 20 : values.maxSessionTimeout;
   reading.expect(
     minSessionTimeout <= maxSessionTimeout,
     ["minSessionTimeout", "maxSessionTimeout", "tickTime"],
-    `the shortest session timeout, ${minSessionTimeout} ms, is above the longest, ${maxSessionTimeout} ms`,
+    `the minimum session timeout (${minSessionTimeout} ms) exceeds the maximum (${maxSessionTimeout} ms)`,
   );
-  // A member that stands alone by a single server line may have its client port there too.
+  // A standalone member with a single server line may define its client port in that line too.
   const clientAddress = readClientAddress(reading, self ?? ensemble.members.find((member) => member.id === myId));
-  if (values.autopurgeSnapRetainCount < 3) reading.warn(main.get("autopurge.snapRetainCount"), "means 3, the least");
+  if (values.autopurgeSnapRetainCount < 3)
+    reading.warn(main.get("autopurge.snapRetainCount"), "raised to the minimum of 3");
   reading.settle();
   const config: MemberConfig = {
     ...values,
@@ -114,21 +118,21 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
 
 type Reading = ConfigReading<typeof memberKeys>;
 
-function unknownFate(key: string): string {
+function describeUnknownKey(key: string): string {
   const plain = key.replace(/^zookeeper\./, "");
-  const meant = plain !== key && Object.hasOwn(memberKeys, plain) ? `; write ${plain}` : "";
-  return `Apache's ZooKeeper would set the Java system property zookeeper.${key}, here nothing reads it${meant}`;
+  const hint = plain !== key && Object.hasOwn(memberKeys, plain) ? `; use ${plain}` : "";
+  return `Apache ZooKeeper would set the system property zookeeper.${key}, but it is ignored here${hint}`;
 }
 
 function checkDynamic(reading: Reading, main: Properties, dynamic: Properties): void {
   for (const property of main.values()) {
-    if (isEnsembleKey(property.key)) reading.fault(property, "belongs into the file that dynamicConfigFile names");
+    if (isEnsembleKey(property.key)) reading.fault(property, "must be moved to the file named by dynamicConfigFile");
   }
   for (const property of dynamic.values()) {
     if (property.key === "version")
-      reading.fault(property, "the version is the ending of the file's name, not a line in it");
+      reading.fault(property, "not allowed here: the version is taken from the suffix of the file name");
     else if (!isEnsembleKey(property.key))
-      reading.fault(property, "only server, group and weight lines may stand here");
+      reading.fault(property, "only server, group and weight lines are allowed in this file");
   }
 }
 
@@ -139,22 +143,22 @@ function readMyId(reading: Reading, files: MemberFiles, mode: MemberConfig["mode
     reading.expect(
       mode === "standalone",
       ["dataDir"],
-      `${place} is missing: it holds this member's number, the N of its server.N line`,
+      `${place} is missing: it must contain this member's id, the N of its server.N line`,
     );
     return undefined;
   }
-  const sound = /^[0-9]{1,15}$/.test(text);
+  const valid = /^[0-9]{1,15}$/.test(text);
   reading.expect(
-    sound,
+    valid,
     ["dataDir"],
-    `${place} holds ${JSON.stringify(text)}, expected this member's number, the N of its server.N line`,
+    `${place} contains ${JSON.stringify(text)}, expected this member's id, the N of its server.N line`,
   );
-  const myId = sound ? Number(text) : undefined;
+  const myId = valid ? Number(text) : undefined;
   const extended = reading.values.extendedTypesEnabled;
   reading.expect(
     !extended || myId === undefined || myId <= 254,
     ["extendedTypesEnabled"],
-    `needs a member's number of at most 254, and ${place} holds ${myId}`,
+    `requires a server id of at most 254, but ${place} contains ${myId}`,
   );
   return myId;
 }
@@ -166,25 +170,25 @@ function checkEnsemble(reading: Reading, ensemble: Ensemble, mode: MemberConfig[
   reading.expect(
     voting > 0 || values.standaloneEnabled,
     ["standaloneEnabled"],
-    "at least one server line of a participant is needed",
+    "requires at least one server line for a participant",
   );
-  const lone = mode === "standalone" && observers > 0;
+  const observersWithoutEnsemble = mode === "standalone" && observers > 0;
   reading.expect(
-    !lone,
+    !observersWithoutEnsemble,
     [],
-    `observers need an ensemble to follow, but ${voting === 0 ? "there is no participant" : "one participant alone is standalone"}`,
+    `observers require an ensemble, but ${voting === 0 ? "there is no participant" : "a single participant runs standalone"}`,
   );
   if (mode === "standalone") {
     if (voting === 1)
-      reading.warn(undefined, "a single server line: this member stands alone, as without it (standaloneEnabled)");
+      reading.warn(undefined, "only one server line: this member runs in standalone mode (see standaloneEnabled)");
     return;
   }
-  reading.expect(values.initLimit > 0, ["initLimit"], "an ensemble needs it, such as 10");
-  reading.expect(values.syncLimit > 0, ["syncLimit"], "an ensemble needs it, such as 5");
+  reading.expect(values.initLimit > 0, ["initLimit"], "must be set for an ensemble, for example to 10");
+  reading.expect(values.syncLimit > 0, ["syncLimit"], "must be set for an ensemble, for example to 5");
   if (voting <= 2)
     reading.warn(
       undefined,
-      `${voting} voting ${voting === 1 ? "member tolerates" : "members tolerate"} no failure: 3 are needed for that`,
+      `${voting} voting ${voting === 1 ? "member" : "members"} cannot tolerate a failure: at least 3 are needed`,
     );
   else if (voting % 2 === 0)
     reading.warn(undefined, `${voting} voting members tolerate no more failures than ${voting - 1}`);
@@ -195,7 +199,7 @@ function readClientAddress(reading: Reading, self: Member | undefined): Address 
   reading.expect(
     clientPort > 0 || clientPortAddress === undefined,
     ["clientPortAddress"],
-    "needs clientPort beside it",
+    "requires clientPort to be set",
   );
   const own = clientPort === 0 ? undefined : { host: clientPortAddress ?? "0.0.0.0", port: clientPort };
   const named = self?.clientAddress;
@@ -204,7 +208,7 @@ function readClientAddress(reading: Reading, self: Member | undefined): Address 
   reading.expect(
     same,
     ["clientPort", "clientPortAddress"],
-    `differs from this member's server line, which names ${named.host}:${named.port} for clients`,
+    `conflicts with the client address ${named.host}:${named.port} in this member's server line`,
   );
   return named;
 }

@@ -12,19 +12,22 @@ import {
   type KeyFacts,
 } from "../../lib/config/key.ts";
 
-const noAdmin = "the HTTP server for administration is still to come";
-const noTls = "TLS is still to come";
-const noSasl = "SASL is still to come";
-const onlyJvm = "only a JVM has it";
+const noAdmin = "the AdminServer is not implemented yet";
+const noTls = "TLS is not supported yet";
+const noSasl = "SASL is not supported yet";
+const onlyJvm = "it applies only to a JVM";
 export const PROMETHEUS_PROVIDER = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 const BUILT_IN_PROVIDERS = [
   "org.apache.zookeeper.metrics.impl.DefaultMetricsProvider",
   "org.apache.zookeeper.metrics.impl.NullMetricsProvider",
 ] as const;
-const oneLoop = "one event loop does this work";
-const noDelay = "sockets send at once in any case";
+const oneLoop = "a single event loop replaces these threads";
+const noDelay = "TCP_NODELAY is always enabled";
 
-/** As Java's Boolean.parseBoolean, to which anything but `true` is false; of yes and no anything unknown means the default. It is said aloud. */
+/**
+ * A boolean parsed like Java's Boolean.parseBoolean: anything but `true` is false. For yes/no keys, an unknown value
+ * means the default. Unknown values produce a warning.
+ */
 function lenient(fallback: boolean, facts: KeyFacts, yes: "true" | "yes" = "true"): ConfigKey<boolean> {
   const no = yes === "true" ? "false" : "no";
   return configKey<boolean, boolean>(
@@ -36,14 +39,18 @@ function lenient(fallback: boolean, facts: KeyFacts, yes: "true" | "yes" = "true
       const known = given === yes || given === no;
       const value = given === yes || (!known && yes === "yes" && fallback);
       const [meant, other] = value ? [yes, no] : [no, yes];
-      return { value, text: meant, ...(known ? {} : { warning: `means ${meant}, as everything but ${other} does` }) };
+      return {
+        value,
+        text: meant,
+        ...(known ? {} : { warning: `treated as ${meant}, like any value other than ${other}` }),
+      };
     },
     (value) => (value ? yes : no),
     facts,
   );
 }
 
-/** `true` or `false` in any case; anything else is an error in Apache's too. */
+/** `true` or `false`, case-insensitive. Anything else is an error, as in Apache ZooKeeper. */
 function strict(fallback: boolean, facts: KeyFacts): ConfigKey<boolean> {
   const spec = oneOf(["true", "false"], fallback ? "true" : "false", { ...facts, ignoreCase: true });
   const parse = (text: string): { value: boolean; text: string } | undefined => {
@@ -54,259 +61,281 @@ function strict(fallback: boolean, facts: KeyFacts): ConfigKey<boolean> {
 }
 
 /**
- * Keys that the file's own reader knows. Source: server/quorum/QuorumPeerConfig.java at release-3.5.9. `server.N`,
- * `group.N` and `weight.N` stand beside them (ensemble.ts).
+ * Keys that Apache's config parser handles itself. Source: server/quorum/QuorumPeerConfig.java at release-3.5.9. See
+ * ensemble.ts for `server.N`, `group.N` and `weight.N`.
  */
 const fileKeys = {
   dataDir: string(required, {
     importance: "high",
-    doc: "The directory for snapshots, in which the file myid holds this member's number",
+    doc: "Directory for snapshots and for the myid file, which contains this member's id",
     check: { allowed: "a path", test: (path) => path !== "" },
   }),
   dataLogDir: string(null, {
     importance: "high",
-    doc: "The directory for transaction logs, best on a disk of its own; dataDir where unset",
+    doc: "Directory for transaction logs, ideally on a dedicated disk; defaults to dataDir",
   }),
   clientPort: int(0, {
     importance: "high",
     min: 0,
     max: 65_535,
-    doc: "The port for clients; 0 means none, unless this member's server line names one",
+    doc: "Port for client connections; 0 means none, unless this member's server line sets one",
   }),
-  clientPortAddress: string(null, { doc: "The address for clients; all addresses where unset" }),
-  secureClientPort: int(0, { min: 0, max: 65_535, doc: "The port for clients with TLS", refused: noTls }),
-  secureClientPortAddress: string(null, { doc: "The address for clients with TLS", noEffect: noTls }),
+  clientPortAddress: string(null, { doc: "Address to listen on for clients; all addresses if unset" }),
+  secureClientPort: int(0, { min: 0, max: 65_535, doc: "Port for TLS client connections", refused: noTls }),
+  secureClientPortAddress: string(null, { doc: "Address to listen on for TLS clients", noEffect: noTls }),
   tickTime: int(3000, {
     importance: "high",
     min: 1,
-    doc: "The length of a tick in ms, in which the limits below are counted",
+    doc: "Length of a tick in ms, the unit of initLimit and syncLimit",
   }),
-  maxClientCnxns: int(60, { importance: "high", doc: "How many connections one address may have; 0 means no limit" }),
-  minSessionTimeout: int(-1, { doc: "The shortest session timeout in ms that a client gets; -1 means two ticks" }),
-  maxSessionTimeout: int(-1, { doc: "The longest session timeout in ms that a client gets; -1 means twenty ticks" }),
+  maxClientCnxns: int(60, { importance: "high", doc: "Maximum connections per client address; 0 means no limit" }),
+  minSessionTimeout: int(-1, { doc: "Minimum session timeout granted to a client, in ms; -1 means 2 ticks" }),
+  maxSessionTimeout: int(-1, { doc: "Maximum session timeout granted to a client, in ms; -1 means 20 ticks" }),
   initLimit: int(0, {
     importance: "high",
     min: 0,
-    doc: "In how many ticks a follower must have joined its leader; needed in an ensemble",
+    doc: "Ticks allowed for a follower to connect to and sync with the leader; required in an ensemble",
   }),
   syncLimit: int(0, {
     importance: "high",
     min: 0,
-    doc: "How many ticks a follower may be silent; needed in an ensemble",
+    doc: "Ticks a follower may go without responding to the leader; required in an ensemble",
   }),
   localSessionsEnabled: lenient(false, {
-    doc: "Whether a session lives in its own member only until it creates something ephemeral",
-    noEffect: "every session is known to the whole ensemble",
+    doc: "Whether a session stays local to one member until it creates an ephemeral znode",
+    noEffect: "all sessions are global",
   }),
   localSessionsUpgradingEnabled: lenient(false, {
-    doc: "Whether such a session may become a session of the whole ensemble",
-    noEffect: "every session is known to the whole ensemble",
+    doc: "Whether a local session can be upgraded to a global one",
+    noEffect: "all sessions are global",
   }),
   electionAlg: int(3, {
     importance: "low",
     min: 0,
     max: 3,
-    doc: "The election's algorithm: 3 is fast leader election over TCP",
-    refused: "the older algorithms are gone from ZooKeeper too",
+    doc: "Leader election algorithm; 3 is fast leader election over TCP",
+    refused: "the older algorithms have been removed from ZooKeeper too",
   }),
   quorumListenOnAllIPs: lenient(false, {
-    doc: "Whether the ports for other members are opened on all addresses instead of the one in this member's server line",
+    doc: "Whether the quorum and election ports bind all addresses instead of the one in this member's server line",
   }),
   peerType: oneOf(["participant", "observer"], "participant", {
     ignoreCase: true,
     importance: "low",
-    doc: "This member's role; the one in its server line wins",
+    doc: "This member's role; its server line takes precedence",
   }),
   syncEnabled: lenient(true, {
     importance: "low",
-    doc: "Whether an observer writes transactions and snapshots to its disk; observer.syncEnabled wins",
-    noEffect: "an observer always does",
+    doc: "Whether an observer writes transactions and snapshots to disk; observer.syncEnabled takes precedence",
+    noEffect: "observers always write to disk",
   }),
-  dynamicConfigFile: string(null, { doc: "A file of its own for the server, group and weight lines" }),
-  "autopurge.snapRetainCount": int(3, { doc: "How many snapshots a purge leaves; below 3 means 3" }),
+  dynamicConfigFile: string(null, { doc: "Separate file for the server, group and weight lines" }),
+  "autopurge.snapRetainCount": int(3, { doc: "Number of snapshots that a purge retains; at least 3" }),
   "autopurge.purgeInterval": int(0, {
-    doc: "How many hours lie between two purges of old snapshots and logs; 0 means that none takes place",
+    doc: "Hours between purges of old snapshots and logs; 0 disables purging",
   }),
   standaloneEnabled: strict(true, {
-    doc: "Whether a single server line makes a member of its own instead of an ensemble of one",
+    doc: "Whether a single server line means standalone mode instead of an ensemble of one",
   }),
   reconfigEnabled: strict(false, {
-    doc: "Whether the ensemble can be changed while it runs",
-    noEffect: "the ensemble is the one in the file",
+    doc: "Whether the ensemble's membership can be changed at runtime",
+    noEffect: "dynamic reconfiguration is not supported",
   }),
-  sslQuorum: lenient(false, { doc: "Whether members talk to each other with TLS", refused: noTls }),
-  portUnification: lenient(false, { doc: "Whether members accept each other with TLS and without", noEffect: noTls }),
-  sslQuorumReloadCertFiles: lenient(false, {
-    importance: "low",
-    doc: "Whether changed certificates are read anew",
+  sslQuorum: lenient(false, { doc: "Whether members connect to each other over TLS", refused: noTls }),
+  portUnification: lenient(false, {
+    doc: "Whether members accept both TLS and plaintext from each other",
     noEffect: noTls,
   }),
-  "quorum.auth.enableSasl": lenient(false, { doc: "Whether members log in to each other", refused: noSasl }),
+  sslQuorumReloadCertFiles: lenient(false, {
+    importance: "low",
+    doc: "Whether certificate files are reloaded when they change",
+    noEffect: noTls,
+  }),
+  "quorum.auth.enableSasl": lenient(false, {
+    doc: "Whether members authenticate each other with SASL",
+    refused: noSasl,
+  }),
   "quorum.auth.serverRequireSasl": lenient(false, {
-    doc: "Whether a member lets in only those who log in",
+    doc: "Whether a member accepts only authenticated peers",
     refused: noSasl,
   }),
   "quorum.auth.learnerRequireSasl": lenient(false, {
-    doc: "Whether a member goes only to those where it can log in",
+    doc: "Whether a member must authenticate when it connects to a peer",
     refused: noSasl,
   }),
   "quorum.auth.learner.saslLoginContext": string("QuorumLearner", {
     importance: "low",
-    doc: "The JAAS section of a member that logs in",
+    doc: "JAAS section for outgoing quorum connections",
     noEffect: noSasl,
   }),
   "quorum.auth.server.saslLoginContext": string("QuorumServer", {
     importance: "low",
-    doc: "The JAAS section of a member that lets in",
+    doc: "JAAS section for incoming quorum connections",
     noEffect: noSasl,
   }),
   "quorum.auth.kerberos.servicePrincipal": string("zkquorum/localhost", {
     importance: "low",
-    doc: "The members' name in Kerberos",
+    doc: "Kerberos service principal of the members",
     noEffect: noSasl,
   }),
-  "quorum.cnxn.threads.size": int(20, { importance: "low", doc: "Threads for members that log in", noEffect: noSasl }),
+  "quorum.cnxn.threads.size": int(20, {
+    importance: "low",
+    doc: "Threads for authenticating quorum connections",
+    noEffect: noSasl,
+  }),
 };
 
-/** Keys that Apache's reader passes on as the Java system property `zookeeper.<key>`, where its server finds them. */
+/** Keys that Apache's config parser passes to the server as the Java system property `zookeeper.<key>`. */
 export const propertyKeys = {
   globalOutstandingLimit: int(1000, {
-    doc: "How many requests may wait in a member before it stops reading from its clients",
+    doc: "Maximum queued requests before a member stops reading from its clients",
   }),
-  preAllocSize: long(65_536, { min: 0, doc: "By how many KiB a transaction log grows ahead of its content" }),
+  preAllocSize: long(65_536, { min: 0, doc: "Size in KiB by which a transaction log file is preallocated" }),
   snapCount: int(100_000, {
     min: 2,
-    doc: "After how many transactions, at random from half of it on, a new snapshot and log begin",
+    doc: "Transactions between snapshots and log rolls; the actual number is random, from half of this value up",
   }),
-  forceSync: lenient(true, { doc: "Whether a transaction is on the disk before it is acknowledged" }, "yes"),
+  forceSync: lenient(true, { doc: "Whether a transaction is synced to disk before it is acknowledged" }, "yes"),
   "fsync.warningthresholdms": long(1000, {
-    doc: "How long forcing a log to the disk may take before it is worth a warning",
+    doc: "Log a warning if syncing the transaction log takes longer than this many ms",
   }),
-  "snapshot.trust.empty": lenient(false, { doc: "Whether a member may start from logs alone, without any snapshot" }),
-  "datadir.autocreate": lenient(true, { doc: "Whether missing data directories are made" }),
+  "snapshot.trust.empty": lenient(false, {
+    doc: "Whether a member may start from transaction logs without a snapshot",
+  }),
+  "datadir.autocreate": lenient(true, { doc: "Whether missing data directories are created" }),
   snapshotSizeFactor: double(0.33, {
-    doc: "How large, against the last snapshot, the transactions for a returning follower may be; a negative number sends none from the log",
+    doc: "Maximum log size, relative to the latest snapshot, for syncing a follower from the log; negative disables this",
   }),
-  forceSnapshotSync: lenient(false, { importance: "low", doc: "Whether a returning follower always gets a snapshot" }),
-  leaderServes: lenient(true, { doc: "Whether the leader has clients of its own", noEffect: "it always has" }, "yes"),
+  forceSnapshotSync: lenient(false, { importance: "low", doc: "Whether a follower is always synced with a snapshot" }),
+  leaderServes: lenient(
+    true,
+    { doc: "Whether the leader serves clients", noEffect: "the leader always serves clients" },
+    "yes",
+  ),
   "leader.maxConcurrentSnapshots": int(10, {
     min: 1,
-    doc: "How many snapshots a leader sends at once; further learners wait",
+    doc: "Maximum snapshots that a leader sends concurrently; other learners wait",
   }),
   "leader.maxConcurrentSnapshotTimeout": long(5, {
-    doc: "For how many seconds a leader remembers such a sending at most",
-    noEffect: "a sending ends with its connection",
+    doc: "Maximum time in seconds that a leader tracks a snapshot transfer",
+    noEffect: "a transfer is tracked until it ends or its connection closes",
   }),
-  cnxTimeout: int(5000, { min: 1, doc: "How long, in ms, a connection to another member's election port may take" }),
-  electionPortBindRetry: int(3, { doc: "How often opening the election port is tried; 0 means without end" }),
+  cnxTimeout: int(5000, { min: 1, doc: "Timeout in ms for connecting to another member's election port" }),
+  electionPortBindRetry: int(3, { doc: "Attempts to bind the election port; 0 means unlimited" }),
   tcpKeepAlive: lenient(false, {
     importance: "low",
-    doc: "Whether the system probes idle connections on the election port",
-    noEffect: "it always does, after a minute",
+    doc: "Whether TCP keepalive is enabled on election connections",
+    noEffect: "keepalive is always enabled, after one idle minute",
   }),
   "observer.syncEnabled": lenient(true, {
     importance: "low",
-    doc: "Wins over syncEnabled",
-    noEffect: "an observer always does",
+    doc: "Overrides syncEnabled",
+    noEffect: "observers always write to disk",
   }),
-  skipACL: lenient(false, { doc: "Whether everybody may do everything" }, "yes"),
-  "DigestAuthenticationProvider.superDigest": string(null, { doc: "The user who may do everything, as name:digest" }),
-  superUser: string(null, { importance: "low", doc: "The SASL user who may do everything", noEffect: noSasl }),
+  skipACL: lenient(false, { doc: "Whether ACL checks are skipped" }, "yes"),
+  "DigestAuthenticationProvider.superDigest": string(null, { doc: "The superuser, as name:digest" }),
+  superUser: string(null, { importance: "low", doc: "SASL name of the superuser", noEffect: noSasl }),
   letAnySaslUserDoX: string(null, {
     importance: "low",
-    doc: "Whether SASL users may name others in ACLs",
+    doc: "Whether SASL users may name other users in ACLs",
     noEffect: noSasl,
   }),
   "X509AuthenticationProvider.superUser": string(null, {
     importance: "low",
-    doc: "The certificate that may do everything",
+    doc: "Certificate principal of the superuser",
     noEffect: noTls,
   }),
   "SASLAuthenticationProvider.superPassword": password({
     importance: "low",
-    doc: "The password of the user super",
+    doc: "SASL password of the user super",
     noEffect: noSasl,
   }),
   allowSaslFailedClients: lenient(false, {
     importance: "low",
-    doc: "Whether clients whose login failed may stay",
+    doc: "Whether clients stay connected after failed SASL authentication",
     noEffect: noSasl,
   }),
-  sessionRequireClientSASLAuth: lenient(false, { doc: "Whether clients must log in", refused: noSasl }),
-  "sasl.serverconfig": string("Server", { importance: "low", doc: "The JAAS section of the server", noEffect: noSasl }),
+  sessionRequireClientSASLAuth: lenient(false, { doc: "Whether clients must authenticate with SASL", refused: noSasl }),
+  "sasl.serverconfig": string("Server", { importance: "low", doc: "JAAS section of the server", noEffect: noSasl }),
   "kerberos.removeHostFromPrincipal": lenient(false, {
     importance: "low",
-    doc: "Whether a Kerberos user's host is dropped",
+    doc: "Whether the host is removed from a Kerberos principal",
     noEffect: noSasl,
   }),
   "kerberos.removeRealmFromPrincipal": lenient(false, {
     importance: "low",
-    doc: "Whether a Kerberos user's realm is dropped",
+    doc: "Whether the realm is removed from a Kerberos principal",
     noEffect: noSasl,
   }),
   "security.auth_to_local": string("DEFAULT", {
     importance: "low",
-    doc: "Rules that turn a Kerberos name into a user's name",
+    doc: "Rules that map Kerberos principals to user names",
     noEffect: noSasl,
   }),
-  extendedTypesEnabled: lenient(false, { doc: "Whether znodes may live for a limited time (TTL)" }),
+  extendedTypesEnabled: lenient(false, { doc: "Whether TTL znodes are enabled" }),
   emulate353TTLNodes: lenient(false, {
     importance: "low",
-    doc: "Whether TTL znodes are told by the mark that ZooKeeper 3.5.3 used",
+    doc: "Whether TTL znodes are recognized by ZooKeeper 3.5.3's encoding",
   }),
   "4lw.commands.whitelist": list(["srvr"], {
     importance: "high",
-    doc: "The four-letter words that are answered beside srvr, separated by commas, or *",
+    doc: "Comma-separated four-letter words to enable in addition to srvr, or * for all",
   }),
   "admin.enableServer": lenient(true, {
-    doc: "Whether the HTTP server for administration runs, which is still to come",
+    doc: "Whether the HTTP AdminServer runs; it is not implemented yet",
   }),
-  "admin.serverAddress": string("0.0.0.0", { doc: "Its address", noEffect: noAdmin }),
-  "admin.serverPort": int(8080, { min: 0, max: 65_535, doc: "Its port", noEffect: noAdmin }),
-  "admin.idleTimeout": int(30_000, { doc: "After how many ms it closes an idle connection", noEffect: noAdmin }),
-  "admin.commandURL": string("/commands", { doc: "The path of its commands", noEffect: noAdmin }),
-  serverCnxnFactory: string(null, { importance: "low", doc: "The Java class that accepts clients", noEffect: onlyJvm }),
-  "nio.numSelectorThreads": int(null, { importance: "low", doc: "Threads that wait for sockets", noEffect: oneLoop }),
+  "admin.serverAddress": string("0.0.0.0", { doc: "Address of the AdminServer", noEffect: noAdmin }),
+  "admin.serverPort": int(8080, { min: 0, max: 65_535, doc: "Port of the AdminServer", noEffect: noAdmin }),
+  "admin.idleTimeout": int(30_000, { doc: "Idle timeout in ms for AdminServer connections", noEffect: noAdmin }),
+  "admin.commandURL": string("/commands", { doc: "URL path of the AdminServer's commands", noEffect: noAdmin }),
+  serverCnxnFactory: string(null, {
+    importance: "low",
+    doc: "Java class that accepts client connections",
+    noEffect: onlyJvm,
+  }),
+  "nio.numSelectorThreads": int(null, { importance: "low", doc: "Number of NIO selector threads", noEffect: oneLoop }),
   "nio.numWorkerThreads": int(null, {
     importance: "low",
-    doc: "Threads that read from and write to sockets",
+    doc: "Number of NIO worker threads",
     noEffect: oneLoop,
   }),
   "nio.directBufferBytes": int(65_536, {
     importance: "low",
-    doc: "The buffer with which those threads write",
+    doc: "Size of each NIO worker thread's write buffer",
     noEffect: oneLoop,
   }),
   "nio.shutdownTimeout": int(5000, {
     importance: "low",
-    doc: "How long those threads may take to end",
+    doc: "Shutdown timeout in ms for NIO worker threads",
     noEffect: oneLoop,
   }),
   "nio.sessionlessCnxnTimeout": int(10_000, {
     min: 1,
-    doc: "After how many ms a connection without a session is closed",
+    doc: "Time in ms after which a connection without a session is closed",
   }),
   "commitProcessor.numWorkerThreads": int(null, {
     importance: "low",
-    doc: "Threads that carry out requests",
+    doc: "Number of commit processor threads",
     noEffect: oneLoop,
   }),
   "commitProcessor.shutdownTimeout": long(5000, {
     importance: "low",
-    doc: "How long those threads may take to end",
+    doc: "Shutdown timeout in ms for commit processor threads",
     noEffect: oneLoop,
   }),
   "client.portUnification": lenient(false, {
-    doc: "Whether clients with and without TLS share a port",
+    doc: "Whether the client port accepts both TLS and plaintext",
     noEffect: noTls,
   }),
   "jute.maxbuffer.extrasize": int(null, {
     importance: "low",
-    doc: "How much larger than jute.maxbuffer a record from another member or the disk may be; as large again where unset",
+    doc: "Bytes by which a record from disk or from another member may exceed jute.maxbuffer; defaults to jute.maxbuffer",
   }),
 };
 
-/** Of ZooKeeper 3.6 and later (3.6.3: QuorumPeerConfig.java, PrometheusMetricsProvider.java); 3.5.9 reads over them. */
+/**
+ * Keys from ZooKeeper 3.6 and later (3.6.3: QuorumPeerConfig.java, PrometheusMetricsProvider.java); 3.5.9 ignores them.
+ */
 const metricsKeys = {
   "metricsProvider.className": configKey<string, string>(
     "class",
@@ -320,158 +349,170 @@ const metricsKeys = {
         : { warning: `has no effect: ${onlyJvm}` }),
     }),
     (value) => value,
-    { doc: "Who is told of metrics: the named class, Prometheus', opens a port with /metrics and /ready" },
+    { doc: "Metrics provider; the Prometheus provider opens an HTTP port that serves /metrics and /ready" },
   ),
-  "metricsProvider.httpHost": string("0.0.0.0", { doc: "The address of that port" }),
-  "metricsProvider.httpPort": int(7000, { min: 1, max: 65_535, doc: "That port" }),
+  "metricsProvider.httpHost": string("0.0.0.0", { doc: "Address of the metrics port" }),
+  "metricsProvider.httpPort": int(7000, { min: 1, max: 65_535, doc: "Port for /metrics and /ready" }),
   "metricsProvider.exportJvmInfo": lenient(true, {
     importance: "low",
-    doc: "Whether the metrics tell of the JVM too",
+    doc: "Whether JVM metrics are exported",
     noEffect: onlyJvm,
   }),
 };
 
 /**
- * Settings that Apache's server takes from the command line of its JVM only, and ignores in the file. There is no JVM
- * here, so the file is their place.
+ * Keys that Apache ZooKeeper accepts only as JVM options and ignores in the config file. There is no JVM here, so they
+ * can be set in the file.
  */
 export const commandLineKeys = {
   "jute.maxbuffer": int(0xf_ffff, {
     importance: "high",
     min: 1,
-    doc: "The largest request, and so about the largest znode, in bytes; Apache's ZooKeeper wants it as -Djute.maxbuffer and ignores it in the file",
+    doc: "Maximum request size in bytes, which also limits znode size; Apache ZooKeeper reads it only from -Djute.maxbuffer",
   }),
   "readonlymode.enabled": lenient(false, {
-    doc: "Whether a member without a quorum lets clients read, which is still to come: it only allows the word isro; Apache's ZooKeeper wants it as -Dreadonlymode.enabled",
+    doc:
+      "Whether a member without a quorum serves reads (not implemented yet: it only enables the isro command); " +
+      "Apache ZooKeeper reads it only from -Dreadonlymode.enabled",
   }),
   "znode.container.checkIntervalMs": int(60_000, {
     importance: "low",
     min: 1,
-    doc: "How often empty containers and expired znodes are looked for; Apache's ZooKeeper wants it as -Dznode.container.checkIntervalMs",
+    doc:
+      "Interval in ms between checks for empty containers and expired TTL znodes; " +
+      "Apache ZooKeeper reads it only from -Dznode.container.checkIntervalMs",
   }),
   "znode.container.maxPerMinute": int(10_000, {
     importance: "low",
     min: 1,
-    doc: "How many of them are deleted in a minute; Apache's ZooKeeper wants it as -Dznode.container.maxPerMinute",
+    doc: "Maximum container and TTL znodes deleted per minute; Apache ZooKeeper reads it only from -Dznode.container.maxPerMinute",
   }),
   "leader.nodelay": lenient(true, {
     importance: "low",
-    doc: "Whether a leader's sockets send at once",
+    doc: "Whether the leader's sockets set TCP_NODELAY",
     noEffect: noDelay,
   }),
   "follower.nodelay": lenient(true, {
     importance: "low",
-    doc: "Whether a follower's sockets send at once",
+    doc: "Whether a follower's sockets set TCP_NODELAY",
     noEffect: noDelay,
   }),
 };
 
 const tlsKeys = {
-  "ssl.protocol": string("TLSv1.2", { importance: "low", doc: "The TLS version for clients", noEffect: noTls }),
+  "ssl.protocol": string("TLSv1.2", { importance: "low", doc: "TLS protocol for client connections", noEffect: noTls }),
   "ssl.enabledProtocols": list(null, {
     importance: "low",
-    doc: "The TLS versions allowed for clients",
+    doc: "TLS protocols enabled for client connections",
     noEffect: noTls,
   }),
   "ssl.ciphersuites": list(null, {
     importance: "low",
-    doc: "The TLS cipher suites allowed for clients",
+    doc: "Cipher suites enabled for client connections",
     noEffect: noTls,
   }),
-  "ssl.keyStore.location": string(null, { doc: "The file with the member's certificate for clients", noEffect: noTls }),
-  "ssl.keyStore.password": password({ doc: "The password of that file", noEffect: noTls }),
-  "ssl.keyStore.type": string(null, { importance: "low", doc: "The format of that file", noEffect: noTls }),
+  "ssl.keyStore.location": string(null, { doc: "Key store for client connections", noEffect: noTls }),
+  "ssl.keyStore.password": password({ doc: "Password of the client key store", noEffect: noTls }),
+  "ssl.keyStore.type": string(null, { importance: "low", doc: "Format of the client key store", noEffect: noTls }),
   "ssl.trustStore.location": string(null, {
-    doc: "The file with the certificates trusted of clients",
+    doc: "Trust store for client connections",
     noEffect: noTls,
   }),
-  "ssl.trustStore.password": password({ doc: "The password of that file", noEffect: noTls }),
-  "ssl.trustStore.type": string(null, { importance: "low", doc: "The format of that file", noEffect: noTls }),
+  "ssl.trustStore.password": password({ doc: "Password of the client trust store", noEffect: noTls }),
+  "ssl.trustStore.type": string(null, { importance: "low", doc: "Format of the client trust store", noEffect: noTls }),
   "ssl.hostnameVerification": lenient(true, {
     importance: "low",
-    doc: "Whether a client's certificate must fit its host name",
+    doc: "Whether a client's certificate must match its host name",
     noEffect: noTls,
   }),
   "ssl.crl": lenient(false, {
     importance: "low",
-    doc: "Whether revoked certificates are looked up in lists",
+    doc: "Whether client certificates are checked against revocation lists",
     noEffect: noTls,
   }),
   "ssl.ocsp": lenient(false, {
     importance: "low",
-    doc: "Whether revoked certificates are asked for with OCSP",
+    doc: "Whether client certificates are checked with OCSP",
     noEffect: noTls,
   }),
   "ssl.clientAuth": string("need", {
     importance: "low",
-    doc: "Whether clients must show a certificate",
+    doc: "Whether clients must present a certificate",
     noEffect: noTls,
   }),
   "ssl.handshakeDetectionTimeoutMillis": int(5000, {
     importance: "low",
-    doc: "How long a port with and without TLS waits for a first byte",
+    doc: "Time in ms that a unified client port waits for the first byte",
     noEffect: noTls,
   }),
   "ssl.authProvider": string("x509", {
     importance: "low",
-    doc: "The scheme of users with certificates",
+    doc: "Authentication scheme for clients with certificates",
     noEffect: noTls,
   }),
   "ssl.quorum.protocol": string("TLSv1.2", {
     importance: "low",
-    doc: "The TLS version between members",
+    doc: "TLS protocol for quorum connections",
     noEffect: noTls,
   }),
   "ssl.quorum.enabledProtocols": list(null, {
     importance: "low",
-    doc: "The TLS versions allowed between members",
+    doc: "TLS protocols enabled for quorum connections",
     noEffect: noTls,
   }),
   "ssl.quorum.ciphersuites": list(null, {
     importance: "low",
-    doc: "The TLS cipher suites allowed between members",
+    doc: "Cipher suites enabled for quorum connections",
     noEffect: noTls,
   }),
   "ssl.quorum.keyStore.location": string(null, {
-    doc: "The file with the member's certificate for other members",
+    doc: "Key store for quorum connections",
     noEffect: noTls,
   }),
-  "ssl.quorum.keyStore.password": password({ doc: "The password of that file", noEffect: noTls }),
-  "ssl.quorum.keyStore.type": string(null, { importance: "low", doc: "The format of that file", noEffect: noTls }),
+  "ssl.quorum.keyStore.password": password({ doc: "Password of the quorum key store", noEffect: noTls }),
+  "ssl.quorum.keyStore.type": string(null, {
+    importance: "low",
+    doc: "Format of the quorum key store",
+    noEffect: noTls,
+  }),
   "ssl.quorum.trustStore.location": string(null, {
-    doc: "The file with the certificates trusted of other members",
+    doc: "Trust store for quorum connections",
     noEffect: noTls,
   }),
-  "ssl.quorum.trustStore.password": password({ doc: "The password of that file", noEffect: noTls }),
-  "ssl.quorum.trustStore.type": string(null, { importance: "low", doc: "The format of that file", noEffect: noTls }),
+  "ssl.quorum.trustStore.password": password({ doc: "Password of the quorum trust store", noEffect: noTls }),
+  "ssl.quorum.trustStore.type": string(null, {
+    importance: "low",
+    doc: "Format of the quorum trust store",
+    noEffect: noTls,
+  }),
   "ssl.quorum.hostnameVerification": lenient(true, {
     importance: "low",
-    doc: "Whether a member's certificate must fit its host name",
+    doc: "Whether a member's certificate must match its host name",
     noEffect: noTls,
   }),
   "ssl.quorum.crl": lenient(false, {
     importance: "low",
-    doc: "Whether members' revoked certificates are looked up in lists",
+    doc: "Whether members' certificates are checked against revocation lists",
     noEffect: noTls,
   }),
   "ssl.quorum.ocsp": lenient(false, {
     importance: "low",
-    doc: "Whether members' revoked certificates are asked for with OCSP",
+    doc: "Whether members' certificates are checked with OCSP",
     noEffect: noTls,
   }),
   "ssl.quorum.clientAuth": string("need", {
     importance: "low",
-    doc: "Whether members must show a certificate",
+    doc: "Whether members must present a certificate",
     noEffect: noTls,
   }),
   "ssl.quorum.handshakeDetectionTimeoutMillis": int(5000, {
     importance: "low",
-    doc: "How long a port with and without TLS waits for a first byte",
+    doc: "Time in ms that a unified quorum port waits for the first byte",
     noEffect: noTls,
   }),
 };
 
-/** Every setting of a ZooKeeper 3.5.9 member's file. docs/config.md is made from it. */
+/** Every key of a ZooKeeper 3.5.9 config file. docs/config.md is generated from this table. */
 export const memberKeys = { ...fileKeys, ...propertyKeys, ...metricsKeys, ...commandLineKeys, ...tlsKeys };
 
 export type MemberKey = keyof typeof memberKeys;

@@ -1,13 +1,14 @@
 /**
- * The bounds that ZooKeeper puts on what it reads: `jute.maxbuffer` limits a client's frame, and with
- * `zookeeper.jute.maxbuffer.extrasize` on top a string or buffer in files and between servers.
- * Source: BinaryInputArchive.checkLength.
+ * ZooKeeper's size limits on input. `jute.maxbuffer` limits a client frame. A string or buffer in a file or between
+ * servers may be larger by `zookeeper.jute.maxbuffer.extrasize`. Source: BinaryInputArchive.checkLength.
  */
 export interface JuteLimits {
   readonly frameBytesMax: number;
   /** Longest string or buffer in a log, a snapshot or a quorum packet. */
   readonly fieldBytesMax: number;
-  /** Longest transaction: a multi may take more bytes in the log than in its request, by suffixes and expanded ACLs. */
+  /**
+   * Longest transaction. Sequence suffixes and expanded ACLs can make a multi larger in the log than in its request.
+   */
   readonly transactionBytesMax: number;
 }
 

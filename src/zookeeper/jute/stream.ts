@@ -3,9 +3,9 @@ import type { DecodedOf, Fields } from "../../codec/model.ts";
 import type { Schema } from "../../codec/schema.ts";
 
 /**
- * Records from an unframed stream that arrives in chunks: snapshots, in a file or from a leader, and quorum
- * packets. Bytes wait until a whole record is there; what does not become a record within `recordBytesMax` is
- * malformed, and stays so.
+ * Decodes records from an unframed stream that arrives in chunks: snapshots (from a file or a leader) and quorum
+ * packets. Input is buffered until a record is complete. If none completes within `recordBytesMax`, the stream is
+ * permanently malformed.
  */
 export class RecordStream {
   readonly #recordBytesMax: number;
@@ -21,12 +21,12 @@ export class RecordStream {
     return this.#malformed;
   }
 
-  /** Bytes that have arrived and are not read. */
+  /** Number of bytes received but not yet read. */
   get buffered(): number {
     return this.#reader.remaining;
   }
 
-  /** The chunk belongs to the stream from here on: decoded buffers are views of it. */
+  /** Takes ownership of the chunk: decoded buffers are views of it. */
   push(chunk: Buffer): void {
     const rest = this.rest();
     this.#reader = new Reader(rest.length === 0 ? chunk : Buffer.concat([rest, chunk]));

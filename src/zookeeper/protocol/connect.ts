@@ -4,14 +4,14 @@ import type { Writer } from "../../codec/writer.ts";
 import { NO_SESSION, sessionId, type SessionId } from "./ids.ts";
 import { connectRequest, connectResponse } from "./records.ts";
 
-/** The first packet of a connection and what a session is made of. Sources: ZooKeeperServer, SessionTrackerImpl. */
+/** The connect handshake, session ids and session passwords. Sources: ZooKeeperServer, SessionTrackerImpl. */
 
-/** Bytes of the length before every message. */
+/** Size of the length prefix of every message. */
 export const FRAME_HEADER_BYTES = 4;
 export const PASSWORD_BYTES = 16;
 
 export type ConnectRequest = Decoded<typeof connectRequest> & {
-  /** Undefined where the client sent no such byte; the answer must then hold none either. */
+  /** Undefined if the client did not send this byte. The response must then omit it too. */
   readonly readOnly: boolean | undefined;
 };
 
@@ -22,7 +22,7 @@ export function decodeConnectRequest(body: Buffer): ConnectRequest | undefined {
   return reader.bad ? undefined : { ...request, readOnly };
 }
 
-/** `readOnly` undefined leaves the byte out. */
+/** Omits the readOnly byte if `readOnly` is undefined. */
 export function writeConnectResponse(
   writer: Writer,
   response: Input<typeof connectResponse>,
@@ -32,7 +32,7 @@ export function writeConnectResponse(
   if (readOnly !== undefined) writer.bool(readOnly);
 }
 
-/** What a client with an expired session or a wrong password is told, before its connection is closed. */
+/** The response to an expired session or a wrong password, sent before the connection is closed. */
 export const INVALID_SESSION: Input<typeof connectResponse> = {
   protocolVersion: 0,
   timeOut: 0,
@@ -65,8 +65,8 @@ export function isPasswordOf(session: SessionId, password: Buffer | null): boole
 const CONTAINER_OWNER = 1n << 63n;
 
 /**
- * The first id that a tracker hands out, each next one being one more: the server's low byte on top, then 40 bits
- * of the monotonic clock. Source: SessionTrackerImpl.initializeNextSession.
+ * The first session id that a tracker issues; later ones increment it. The top byte is the server id's low byte,
+ * followed by 40 bits of the monotonic clock. Source: SessionTrackerImpl.initializeNextSession.
  */
 export function firstSessionId(serverId: number, monotonicMs: number): SessionId {
   const clock = BigInt.asUintN(64, BigInt(Math.floor(monotonicMs)) << 24n) >> 8n;

@@ -1,12 +1,15 @@
 import { assert } from "../../lib/assert.ts";
 import type { Brand } from "../../lib/brand.ts";
 
-/** A transaction's number: the leader's epoch in the upper 32 bits, a counter in the lower. Safe while the epoch is below 2^21. */
+/**
+ * A transaction id: the leader's epoch in the upper 32 bits and a counter in the lower 32. It is a safe integer while
+ * the epoch is below 2^21.
+ */
 export type Zxid = Brand<number, "Zxid">;
 export type SessionId = Brand<bigint, "SessionId">;
 
 const COUNTER_RANGE = 0x1_0000_0000;
-/** At this counter the leader gives up, so that a new epoch begins. Source: Leader.propose. */
+/** When the counter reaches this value, the leader steps down to force a new epoch. Source: Leader.propose. */
 export const COUNTER_MAX = COUNTER_RANGE - 1;
 
 export function zxid(value: number): Zxid {
@@ -15,11 +18,11 @@ export function zxid(value: number): Zxid {
 }
 
 export const ZXID_ZERO = zxid(0);
-/** Where a packet or a reply has no zxid. */
+/** Used in packets and replies that have no zxid. */
 export const NO_ZXID = zxid(-1);
 
 export function makeZxid(epoch: number, counter: number): Zxid {
-  assert(counter >= 0 && counter <= COUNTER_MAX, "the counter fits a zxid");
+  assert(counter >= 0 && counter <= COUNTER_MAX, "zxid counter is out of range");
   return zxid(epoch * COUNTER_RANGE + counter);
 }
 
@@ -32,7 +35,7 @@ export function counterOf(id: Zxid): number {
 }
 
 export function nextZxid(id: Zxid): Zxid {
-  assert(counterOf(id) < COUNTER_MAX, "the zxid is not the last of its epoch");
+  assert(counterOf(id) < COUNTER_MAX, "zxid counter is exhausted for this epoch");
   return zxid(id + 1);
 }
 
@@ -42,7 +45,7 @@ export function sessionId(value: bigint): SessionId {
 
 export const NO_SESSION = sessionId(0n);
 
-/** As in logs, four-letter words and file names: hexadecimal of the 64 bits, without a prefix. */
+/** Formats 64 bits as unsigned hexadecimal without a prefix, as in logs, four-letter words and file names. */
 export function toHex(value: number | bigint): string {
   return BigInt.asUintN(64, BigInt(value)).toString(16);
 }

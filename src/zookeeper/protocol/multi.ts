@@ -28,8 +28,8 @@ import {
 } from "./records.ts";
 
 /**
- * Bodies of multi and multiRead: elements with a header each, then a header that says done.
- * Sources: MultiOperationRecord and MultiResponse (MultiTransactionRecord in 3.5.9).
+ * Bodies of multi and multiRead: a header and a record per element, terminated by a header with `done` set. Sources:
+ * MultiOperationRecord and MultiResponse (MultiTransactionRecord in 3.5.9).
  */
 
 export type MultiOp =
@@ -47,7 +47,10 @@ export type MultiReadOp = {
   readonly record: ReadRequest;
 };
 
-/** Results of createTTL and createContainer come as create2. An error of 0 stands for an operation before the one that failed. */
+/**
+ * createTTL and createContainer results have type create2. In a failed multi, error 0 marks an operation that came
+ * before the failed one.
+ */
 export type MultiResult =
   | { readonly type: typeof OpCode.create; readonly record: Decoded<typeof pathRecord> }
   | { readonly type: typeof OpCode.create2; readonly record: Decoded<typeof create2Response> }
@@ -114,7 +117,7 @@ function writeAll<T extends number>(
   multiHeader.write(writer, DONE);
 }
 
-/** Undefined where the body does not parse or holds a type that a multi may not. */
+/** Returns undefined if the body is malformed or contains an operation that is not allowed in a multi. */
 export function decodeMulti(body: Buffer): MultiOp[] | undefined {
   return readAll(new Reader(body), WRITES);
 }

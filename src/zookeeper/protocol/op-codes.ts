@@ -37,7 +37,7 @@ export const OpCode = {
 
 export type OpCode = (typeof OpCode)[keyof typeof OpCode];
 
-/** Transaction ids that clients give to what is not an ordinary request, and servers to events. */
+/** Reserved xids for special requests and for watch notifications. */
 export const Xid = { notification: -1, ping: -2, auth: -4, setWatches: -8 } as const;
 
 /** Source: CreateMode. */
@@ -70,7 +70,7 @@ export type EventType = (typeof EventType)[keyof typeof EventType];
 /** The only state a server puts into events: SyncConnected. */
 export const EVENT_STATE_CONNECTED = 3;
 
-/** What checkWatches and removeWatches look at; 4 and 5 came with 3.9.5. Source: Watcher.WatcherType. */
+/** The watch types for checkWatches and removeWatches; 4 and 5 are from 3.9.5. Source: Watcher.WatcherType. */
 export const WatcherType = { children: 1, data: 2, any: 3, persistent: 4, persistentRecursive: 5 } as const;
 
 export type WatcherType = (typeof WatcherType)[keyof typeof WatcherType];

@@ -26,7 +26,7 @@ import { quorumAuthPacket, quorumPacket, QUORUM_AUTH_MAGIC } from "./quorum.ts";
 import { connectRequest, replyHeader, stat, type Stat } from "./records.ts";
 import { decodeTransaction, encodeTransaction, type TxnBody } from "./transactions.ts";
 
-/** Bytes, set apart for the reader. */
+/** Hex bytes, with separators for readability. */
 const hex = (spaced: string) => spaced.replaceAll(" ", "");
 const header = { clientId: sessionId(0x0100000000000001n), cxid: 7, zxid: zxid(0x100000002), time: 0x18bcfe56800 };
 const world = [{ perms: 31, id: { scheme: "world", id: "anyone" } }];
@@ -49,7 +49,7 @@ describe("session passwords and ids", () => {
     [0x0100000000000000n, "f22acd4a97e69d6d20a49bb638eadb38"],
     [0x0001000012345678n, "007804ac6839d526b41e047435626984"],
     [0x02000000abcd0001n, "3ce2a199a29138d5a4a928c4efc3a49a"],
-  ])("the password of %x is the one that java.util.Random gives", (id, password) => {
+  ])("the password of %x matches java.util.Random", (id, password) => {
     expect(sessionPassword(sessionId(id)).toString("hex")).toBe(password);
     expect(isPasswordOf(sessionId(id), Buffer.from(password, "hex"))).toBe(true);
     expect(isPasswordOf(sessionId(id), null)).toBe(false);
@@ -59,7 +59,7 @@ describe("session passwords and ids", () => {
     expect(isPasswordOf(sessionId(0n), sessionPassword(sessionId(0n)))).toBe(false);
   });
 
-  test("the first id has the server's byte on top, then 40 bits of the clock, and is never a container's owner", () => {
+  test("the first id is the server byte plus 40 clock bits, and never equals the container owner", () => {
     expect(toHex(firstSessionId(1, 0x123456789a))).toBe("1123456789a0000");
     expect(toHex(firstSessionId(254, 0x12_3456789abc))).toBe("fe3456789abc0000");
     expect(firstSessionId(254, 5)).toBeLessThan(0n);
@@ -83,7 +83,7 @@ describe("connecting", () => {
     passwd: Buffer.alloc(16),
   };
 
-  test("the readOnly byte is optional, and its absence is known", () => {
+  test("the readOnly byte is optional, and its absence is detected", () => {
     const bytes = connectRequest.encode(request);
     expect(bytes.length).toBe(44);
     expect(decodeConnectRequest(bytes)?.readOnly).toBeUndefined();
@@ -105,7 +105,7 @@ describe("connecting", () => {
   });
 });
 
-describe("records have the reference's sizes", () => {
+describe("record sizes match Apache ZooKeeper's", () => {
   test.each([
     ["Stat", stat.encode(someStat).length, 68],
     ["ReplyHeader", replyHeader.encode({ xid: 1, zxid: zxid(2), err: 0 }).length, 16],
@@ -158,7 +158,7 @@ const bodies: readonly TxnBody[] = [
 
 describe("transactions", () => {
   test.each(bodies.map((body) => [body.type, body] as const))(
-    "type %i survives encoding, and bytes after it are ignored",
+    "type %i round-trips, and trailing bytes are ignored",
     (type, body) => {
       const { header: whole, payload } = encodeTransaction(header, body);
       expect(whole.type).toBe(type);
@@ -167,14 +167,14 @@ describe("transactions", () => {
     },
   );
 
-  test("the bytes of a createSession transaction", () => {
+  test("encodes a createSession transaction to the expected bytes", () => {
     const { payload } = encodeTransaction(header, { type: OpCode.createSession, record: { timeOut: 30_000 } });
     expect(payload.toString("hex")).toBe(
       hex("0100000000000001 00000007 0000000100000002 0000018bcfe56800 fffffff6 00007530"),
     );
   });
 
-  test("a create of the time before parentCVersion asks for the old counting", () => {
+  test("an old create record without parentCVersion decodes with -1", () => {
     const { payload } = encodeTransaction(header, {
       type: OpCode.create,
       record: { path: "/a", data: null, acl: world, ephemeral: false, parentCVersion: 9 },
@@ -184,7 +184,7 @@ describe("transactions", () => {
     });
   });
 
-  test("an unknown type, a bare check and cut bytes are no transaction", () => {
+  test("rejects an unknown type, a check outside a multi and truncated bytes", () => {
     const { payload } = encodeTransaction(header, { type: OpCode.delete, record: { path: "/a" } });
     for (const type of [99, OpCode.check, 0]) {
       const bytes = Buffer.from(payload);
@@ -205,13 +205,13 @@ describe("multi", () => {
     { type: OpCode.delete, record: { path: "/b", version: 0 } },
   ];
 
-  test("a request survives encoding", () => {
+  test("a request round-trips", () => {
     const writer = new Writer();
     writeMulti(writer, operations);
     expect(decodeMulti(writer.finishBuffer())).toEqual(operations);
   });
 
-  test("a request with another type in it, or without an end, is refused whole", () => {
+  test("rejects a request with a disallowed type or without a terminator", () => {
     const writer = new Writer();
     writeMulti(writer, operations);
     const bytes = writer.finishBuffer();
@@ -220,7 +220,7 @@ describe("multi", () => {
     expect(decodeMulti(bytes)).toBeUndefined();
   });
 
-  test("delete and check answer with a header alone, an error has its code twice", () => {
+  test("delete and check results are a header only, and an error carries its code twice", () => {
     const results: MultiResult[] = [
       { type: OpCode.delete, record: {} },
       { type: OpCode.check, record: {} },
@@ -239,7 +239,7 @@ describe("multi", () => {
 });
 
 describe("a stream of records", () => {
-  test("gives the same packets however the bytes are cut", () => {
+  test("yields the same packets however the bytes are split", () => {
     const packets = [1, 2, 3].map((n) => ({
       type: n,
       zxid: zxid(n),
@@ -267,7 +267,7 @@ describe("a stream of records", () => {
     );
   });
 
-  test("is malformed once more bytes wait than a record may have", () => {
+  test("is malformed once the buffered bytes exceed the record limit", () => {
     const stream = new RecordStream(64);
     stream.push(Buffer.from(hex("00000003 0000000000000001 7fffffff"), "hex"));
     expect(stream.read(quorumPacket)).toBeUndefined();

@@ -2,7 +2,10 @@ import { buffer, int, juteRecord, long, longExact, ustring, vector } from "../..
 import type { Decoded } from "../../codec/schema.ts";
 import { id, sessionIdField, zxidField } from "./records.ts";
 
-/** Between members: packets have no outer length. Sources: zookeeper.jute (org.apache.zookeeper.server.quorum), Leader. */
+/**
+ * The protocol between members. Packets have no length prefix. Sources: zookeeper.jute
+ * (org.apache.zookeeper.server.quorum), Leader.
+ */
 
 export const PacketType = {
   request: 1,
@@ -29,7 +32,7 @@ export const PacketType = {
 export type PacketType = (typeof PacketType)[keyof typeof PacketType];
 
 export const QUORUM_PROTOCOL_VERSION = 0x10000;
-/** After the snapshot that follows a SNAP packet. */
+/** Sent after the snapshot that follows a SNAP packet. */
 export const SNAPSHOT_SIGNATURE = "BenWasHere";
 
 export const quorumPacket = juteRecord("QuorumPacket", {
@@ -53,8 +56,8 @@ export const quorumAuthPacket = juteRecord("QuorumAuthPacket", {
 export const QUORUM_AUTH_MAGIC = -0xa0dbcafecafe1234n;
 export const QuorumAuthStatus = { inProgress: 0, success: 1, error: -1 } as const;
 
-/** Stands at the head of a REQUEST packet's data; the request's body follows. */
+/** The start of a REQUEST packet's data, followed by the request body. */
 export const learnerRequest = juteRecord("LearnerRequest", { sessionId: sessionIdField(), cxid: int(), type: int() });
-/** The data of a REVALIDATE packet to the leader, and of each touched session in an answered PING. */
+/** The data of a REVALIDATE packet to the leader, and of each touched session in a PING response. */
 export const touchedSession = juteRecord("TouchedSession", { sessionId: sessionIdField(), timeOut: int() });
 export const snapshotSignature = juteRecord("SnapshotSignature", { text: ustring() });

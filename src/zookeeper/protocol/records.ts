@@ -16,9 +16,9 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { SessionId, Zxid } from "./ids.ts";
 
 /**
- * The records between clients and servers. Source: zookeeper.jute, modules org.apache.zookeeper.data and .proto
- * (3.5.9, with the additions up to 3.9). A field that Java's server would stumble over when null is not nullable
- * here: such a body does not decode, which answers the same MarshallingError.
+ * The client protocol's records. Source: zookeeper.jute, modules org.apache.zookeeper.data and .proto (3.5.9, with the
+ * additions up to 3.9). A field is not nullable here if a null makes the Java server fail. Such a body does not decode,
+ * which yields the same MarshallingError.
  */
 
 export const zxidField = juteScalar<Zxid>("int64");
@@ -30,7 +30,7 @@ export const noFields = juteRecord("NoFields", {});
 export type NoFields = Readonly<Record<string, never>>;
 
 export const id = juteRecord("Id", { scheme: ustring(nullable), id: ustring(nullable) });
-/** What a connection holds, and what an ACL entry names. */
+/** An identity, as held by a connection or named in an ACL entry. */
 export type Id = Readonly<Decoded<typeof id>>;
 
 export const acl = juteRecord("ACL", { perms: int(), id: nested(id) });
@@ -56,7 +56,7 @@ export type Stat = Readonly<Decoded<typeof stat>>;
 
 export const clientInfo = juteRecord("ClientInfo", { authScheme: ustring(), user: ustring() });
 
-/** The optional readOnly byte stands after the record: see `readConnectRequest`. */
+/** The optional readOnly byte follows the record: see `decodeConnectRequest`. */
 export const connectRequest = juteRecord("ConnectRequest", {
   protocolVersion: int(),
   lastZxidSeen: zxidField(),
@@ -116,14 +116,14 @@ export const reconfigRequest = juteRecord("ReconfigRequest", {
 });
 export type ReconfigRequest = Decoded<typeof reconfigRequest>;
 
-/** ExistsRequest, GetDataRequest, GetChildrenRequest and GetChildren2Request are alike. */
+/** The layout shared by ExistsRequest, GetDataRequest, GetChildrenRequest and GetChildren2Request. */
 export const readRequest = juteRecord("ReadRequest", { path: ustring(), watch: boolean() });
 export type ReadRequest = Decoded<typeof readRequest>;
-/** GetACLRequest, SyncRequest, SyncResponse, CreateResponse and GetAllChildrenNumberRequest are alike. */
+/** The layout shared by GetACLRequest, SyncRequest, SyncResponse, CreateResponse and GetAllChildrenNumberRequest. */
 export const pathRecord = juteRecord("Path", { path: ustring() });
 export const getEphemeralsRequest = juteRecord("GetEphemeralsRequest", { prefixPath: ustring(nullable) });
 
-/** ExistsResponse, SetDataResponse and SetACLResponse are alike. */
+/** The layout shared by ExistsResponse, SetDataResponse and SetACLResponse. */
 export const statResponse = juteRecord("StatResponse", { stat: nested(stat) });
 export const create2Response = juteRecord("Create2Response", { path: ustring(), stat: nested(stat) });
 export const getDataResponse = juteRecord("GetDataResponse", { data: buffer(nullable), stat: nested(stat) });
@@ -137,5 +137,5 @@ export const errorResponse = juteRecord("ErrorResponse", { err: int() });
 export const getAllChildrenNumberResponse = juteRecord("GetAllChildrenNumberResponse", { totalNumber: int() });
 export const getEphemeralsResponse = juteRecord("GetEphemeralsResponse", { ephemerals: vectorOf(ustring) });
 export const whoAmIResponse = juteRecord("WhoAmIResponse", { clientInfo: vector(clientInfo) });
-/** GetSASLRequest, SetSASLRequest and SetSASLResponse are alike. */
+/** The layout shared by GetSASLRequest, SetSASLRequest and SetSASLResponse. */
 export const saslToken = juteRecord("SaslToken", { token: buffer(nullable) });

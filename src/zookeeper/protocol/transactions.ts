@@ -8,8 +8,8 @@ import { OpCode } from "./op-codes.ts";
 import { acl, noFields, sessionIdField, zxidField, type NoFields } from "./records.ts";
 
 /**
- * Transactions as the log, proposals and the committed window hold them: a header, then the record that belongs
- * to its type. Sources: zookeeper.jute (org.apache.zookeeper.txn), SerializeUtils.deserializeTxn.
+ * Transactions as stored in the log, in proposals and in the committed window: a header, then the record for its type.
+ * Sources: zookeeper.jute (org.apache.zookeeper.txn), SerializeUtils.deserializeTxn.
  */
 
 const nullable = { nullable: true } as const;
@@ -30,7 +30,7 @@ const createTxnV0 = juteRecord("CreateTxnV0", { ...aclOf, ephemeral: boolean() }
 const createTTLTxn = juteRecord("CreateTTLTxn", { ...aclOf, parentCVersion: int(), ttl: long() });
 const createContainerTxn = juteRecord("CreateContainerTxn", { ...aclOf, parentCVersion: int() });
 const deleteTxn = juteRecord("DeleteTxn", { path: ustring() });
-/** `version` is the resulting one, here and in SetACLTxn. */
+/** `version` is the version after the change, here and in SetACLTxn. */
 const setDataTxn = juteRecord("SetDataTxn", { path: ustring(), data: buffer(nullable), version: int() });
 const setACLTxn = juteRecord("SetACLTxn", { path: ustring(), acl: vector(acl, nullable), version: int() });
 const checkVersionTxn = juteRecord("CheckVersionTxn", { path: ustring(), version: int() });
@@ -61,7 +61,7 @@ interface RecordOf {
 
 export type TxnType = keyof RecordOf;
 export type TxnRecord<T extends TxnType> = RecordOf[T];
-/** What a multi may hold. 15 comes from leaders of 3.8.2 and later only. */
+/** The types allowed in a multi. Only leaders of 3.8.2 and later send create2 (15). */
 export type SubTxnType = Exclude<
   TxnType,
   | typeof OpCode.multi
@@ -71,10 +71,10 @@ export type SubTxnType = Exclude<
   | typeof OpCode.closeSession
 >;
 
-/** A record with its type: what a transaction does. */
+/** A transaction's type and record, without its header. */
 export type TxnBody<T extends TxnType = TxnType> = { [K in T]: { readonly type: K; readonly record: RecordOf[K] } }[T];
 
-/** `payload` is header and record as they stand in logs and proposals. */
+/** `payload` is the encoded header and record, as stored in logs and proposals. */
 export interface Transaction {
   readonly header: TxnHeader;
   readonly body: TxnBody;
@@ -120,8 +120,8 @@ export function encodeTransaction(header: Omit<TxnHeader, "type">, body: TxnBody
 }
 
 /**
- * Undefined where the bytes hold no transaction of a known type. Bytes after the record (the digest and the list
- * of closed ephemerals that 3.6 and later append) are cut off the payload, because they are not verified.
+ * Returns undefined if the bytes are not a transaction of a known type. Trailing bytes (the digest and the list of
+ * closed ephemerals that 3.6 and later append) are not verified, so they are dropped from the payload.
  */
 export function decodeTransaction(bytes: Buffer): Transaction | undefined {
   const reader = new Reader(bytes);
@@ -131,7 +131,7 @@ export function decodeTransaction(bytes: Buffer): Transaction | undefined {
 }
 
 function readBody(reader: Reader, type: number): TxnBody | undefined {
-  // Outside a multi Apache logs a check that it cannot read back either.
+  // Apache ZooKeeper logs a check outside a multi, but cannot read it back either.
   if (type === OpCode.check) return undefined;
   if (type === OpCode.multi) {
     const { txns } = multiTxn.read(reader);
@@ -154,9 +154,9 @@ function decodeSub(type: SubTxnType, data: Buffer): TxnBody<SubTxnType> | undefi
   return record && (bodyOf(type, record) as TxnBody<SubTxnType>);
 }
 
-/** The schema tables pair each type with its record; the compiler cannot follow that. */
+/** The schema tables pair each type with its record, but the compiler cannot verify that. */
 function bodyOf(type: TxnType, record: unknown): TxnBody {
-  assert(type !== OpCode.multi, "a multi has no schema of its own");
+  assert(type !== OpCode.multi, "a multi must not be decoded through the schema table");
   return { type, record } as TxnBody;
 }
 

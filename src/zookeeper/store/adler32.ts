@@ -1,4 +1,4 @@
-/** The checksum of logs and snapshots: RFC 1950's Adler-32, over bytes that come in pieces. */
+/** Incremental Adler-32 (RFC 1950), the checksum of transaction logs and snapshots. */
 export class Adler32 {
   #a = 1;
   #b = 0;
@@ -26,7 +26,7 @@ export class Adler32 {
 }
 
 const MODULUS = 65_521;
-/** So many steps keep both sums below 2^31. */
+/** Reducing after this many bytes keeps both sums below 2^31. */
 const RUN_BYTES = 3800;
 
 export function adler32(bytes: Buffer): number {

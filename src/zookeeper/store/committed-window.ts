@@ -2,19 +2,19 @@ import { assert } from "../../lib/assert.ts";
 import type { Zxid } from "../protocol/ids.ts";
 import type { Transaction } from "../protocol/transactions.ts";
 
-/** A transaction as a learner that lacks it is sent it. */
+/** A committed transaction in the form sent to a lagging learner. */
 export interface CommittedTransaction {
   readonly zxid: Zxid;
   readonly payload: Buffer;
 }
 
-/** As ZKDatabase.commitLogCount. */
+/** Same as ZKDatabase.commitLogCount. */
 const TRANSACTIONS_MAX = 500;
 const BYTES_MAX = 64 * 1024 * 1024;
 
 /**
- * The last transactions committed, from which learners that were away for a moment are brought up to date.
- * Bounded by number, as ZooKeeper's, and by bytes. Source: ZKDatabase.addCommittedProposal.
+ * The most recently committed transactions, used to catch up learners after a short absence. Bounded by count, as in
+ * ZooKeeper, and also by bytes. Source: ZKDatabase.addCommittedProposal.
  */
 export class CommittedWindow {
   #entries: CommittedTransaction[] = [];
@@ -35,7 +35,7 @@ export class CommittedWindow {
 
   add(transaction: Transaction): void {
     const { zxid } = transaction.header;
-    assert(this.max === undefined || zxid > this.max, "transactions are committed in zxid order");
+    assert(this.max === undefined || zxid > this.max, "transactions must be committed in zxid order");
     // A copy: the payload may be a view of a large read buffer.
     const payload = Buffer.from(transaction.payload);
     this.#entries.push({ zxid, payload });
@@ -50,7 +50,7 @@ export class CommittedWindow {
     }
   }
 
-  /** Those at and after `zxid`, oldest first. */
+  /** Returns the transactions from `zxid` on, oldest first. */
   from(zxid: Zxid): readonly CommittedTransaction[] {
     const at = this.#entries.findIndex((entry, index) => index >= this.#first && entry.zxid >= zxid);
     return at < 0 ? [] : this.#entries.slice(at);

@@ -10,14 +10,14 @@ import type { Transaction } from "../protocol/transactions.ts";
 import { applyTransaction, type Applied } from "../tree/apply.ts";
 import type { DataTree } from "../tree/tree.ts";
 import { CommittedWindow } from "./committed-window.ts";
-import { filesFrom, holdsAny, listFiles, VERSION_DIRECTORY, type NumberedFile } from "./file-names.ts";
+import { filesFrom, containsAny, listFiles, VERSION_DIRECTORY, type NumberedFile } from "./file-names.ts";
 import { LogFileReader } from "./log-format.ts";
 import {
-  cutOverlap,
+  truncateOverlap,
   dropAfter,
   purgeFiles,
-  refuseDamage,
-  renewEnd,
+  requireTornWrite,
+  rewriteTail,
   truncateLogs,
   type Directories,
 } from "./maintenance.ts";
@@ -29,31 +29,31 @@ export interface DatabaseOptions extends Omit<TransactionLogOptions, "directory"
   readonly dataLogDir: string;
   /** `zookeeper.datadir.autocreate`. */
   readonly autocreate: boolean;
-  /** `zookeeper.snapshot.trust.empty`: a log without any snapshot is taken for whole. */
+  /** `zookeeper.snapshot.trust.empty`: treat a log without any snapshot as complete. */
   readonly trustEmptySnapshot: boolean;
   readonly limits: JuteLimits;
   newTree(): DataTree;
 }
 
 export interface DatabaseListener {
-  /** Everything appended up to here has reached the disk. */
+  /** Every transaction up to `zxid` is on disk. */
   durable(zxid: Zxid): void;
 }
 
-const NOBODY: DatabaseListener = { durable: () => undefined };
+const NO_LISTENER: DatabaseListener = { durable: () => undefined };
 
 /**
- * A member's state: the tree in memory, the log and the snapshots it can be made from again, and the last
- * transactions committed. Standalone members, leaders and learners append and apply through this.
- * Sources: ZKDatabase, FileTxnSnapLog, SyncRequestProcessor.
+ * A member's state: the in-memory tree, the log and snapshots from which it is recovered, and the most recently
+ * committed transactions. Standalone members, leaders and learners all append and apply through it. Sources:
+ * ZKDatabase, FileTxnSnapLog, SyncRequestProcessor.
  *
- * Every transaction is appended before it is applied, and may be applied only once it is durable here, or on a quorum.
+ * A transaction is appended before it is applied, and may be applied only once it is durable locally or on a quorum.
  */
 export class Database {
   readonly window = new CommittedWindow();
-  /** Syncs of the transaction log, in ms. */
+  /** Transaction log sync times, in ms. */
   readonly syncTimes = new Histogram(fineBounds(0.01, 65_000));
-  /** Snapshots written, in ms. */
+  /** Snapshot write times, in ms. */
   readonly snapshotTimes = new Histogram(fineBounds(1, 600_000));
   readonly #host: Host;
   readonly #options: DatabaseOptions;
@@ -62,9 +62,9 @@ export class Database {
   readonly #tasks: TaskGroup;
   #tree: DataTree;
   #log: TransactionLog;
-  #listener: DatabaseListener = NOBODY;
+  #listener: DatabaseListener = NO_LISTENER;
   #snapshotting = false;
-  /** How many have been applied that might have been taken back then. */
+  /** Number of transactions applied before they were known to be committed. */
   #tentative = 0;
   #lastDurable = ZXID_ZERO;
   #logStart: Zxid = ZXID_ZERO;
@@ -77,7 +77,8 @@ export class Database {
     this.#tasks = new TaskGroup((error) =>
       this.#fail(
         "ZK_SNAPSHOT",
-        `a snapshot could not be written to ${this.#snapshotDirectory}: ${plainMessage(error)}. Mend that, then start this member again: nothing that was acknowledged is lost`,
+        `failed to write a snapshot to ${this.#snapshotDirectory}: ${plainMessage(error)}. ` +
+          "Fix the cause and restart this member; no acknowledged write is lost",
         error,
       ),
     );
@@ -86,8 +87,8 @@ export class Database {
   }
 
   /**
-   * Loads the newest snapshot and replays the log over it; makes an empty database where there is none.
-   * ZK_DATA_DIRECTORY, ZK_SNAPSHOT and ZK_LOG say what keeps that from being done.
+   * Loads the newest snapshot and replays the log over it, or creates an empty database if there is no data. Rejects
+   * with ZK_DATA_DIRECTORY, ZK_SNAPSHOT or ZK_LOG.
    */
   static async open(host: Host, options: DatabaseOptions): Promise<Database> {
     const database = new Database(host, options);
@@ -100,7 +101,7 @@ export class Database {
     return this.#tree;
   }
 
-  /** Where currentEpoch and acceptedEpoch stand too. */
+  /** Also holds currentEpoch and acceptedEpoch. */
   get snapshotDirectory(): string {
     return this.#snapshotDirectory;
   }
@@ -109,7 +110,7 @@ export class Database {
     return this.#logDirectory;
   }
 
-  /** The transaction that this process has brought to the disk last. */
+  /** The last transaction that this process made durable. */
   get lastDurable(): Zxid {
     return this.#lastDurable;
   }
@@ -118,37 +119,37 @@ export class Database {
     return this.#log.slowSyncs;
   }
 
-  /** From the transaction after this one on the log is known to hold each. */
+  /** The log is known to contain every transaction after this one. */
   get logStart(): Zxid {
     return this.#logStart;
   }
 
-  /** For a snapshot of another member to be read into. */
+  /** Creates an empty tree, to load another member's snapshot into. */
   newTree(): DataTree {
     return this.#options.newTree();
   }
 
-  /** Who hears of durability from here on; nobody where undefined. */
+  /** Sets or clears the listener for durability notifications. */
   listen(listener: DatabaseListener | undefined): void {
-    this.#listener = listener ?? NOBODY;
+    this.#listener = listener ?? NO_LISTENER;
   }
 
-  /** What is appended is on the disk when the promise is fulfilled. */
+  /** Resolves once everything appended is on disk. */
   flushed(): Promise<void> {
     return this.#log.flushed();
   }
 
-  /** A reader has found transactions missing before this one. */
+  /** Records that a reader found a gap in the log before `zxid`. */
   logBrokenBefore(zxid: Zxid): void {
     if (zxid > this.#logStart) this.#logStart = zxid;
   }
 
-  /** To the log; `durable` tells when it has reached the disk. */
+  /** Appends to the log. The listener's `durable` is called once the transaction is on disk. */
   append(transaction: Transaction): void {
     this.#log.append(transaction);
   }
 
-  /** A committed transaction takes effect. */
+  /** Applies a committed transaction. */
   apply(transaction: Transaction): Applied {
     const applied = applyTransaction(this.#tree, transaction);
     this.window.add(transaction);
@@ -156,24 +157,27 @@ export class Database {
   }
 
   /**
-   * One that a later leader may take back. A snapshot that is being written is given up: it may hold what this one does,
-   * under the name of an earlier transaction, and would stay when this one is cut off.
+   * Applies a transaction that a later leader may truncate. Aborts any snapshot in progress: it could capture this
+   * transaction's effects under an earlier zxid, and would then survive the truncation.
    */
   applyTentatively(transaction: Transaction): Applied {
     this.#tentative += 1;
     return this.apply(transaction);
   }
 
-  /** Under the last transaction applied, while others go on, and after one that is being written. Undefined where it was given up; rejects where the disk does. */
+  /**
+   * Waits for any snapshot in progress, then writes one at the last applied zxid while transactions continue. Returns
+   * undefined if it was aborted, and rejects on a disk error.
+   */
   async takeSnapshot(): Promise<Zxid | undefined> {
     await this.#tasks.settled();
     return this.#writeSnapshot();
   }
 
   /**
-   * A leader's snapshot takes the place of everything here, in memory and, when the promise is fulfilled, on the disk.
-   * A crash on the way leaves the old history or the new one: what the log holds after the snapshot's transaction
-   * goes only once the snapshot is there.
+   * Replaces the state with a leader's snapshot: first in memory and, once the promise resolves, on disk. A crash
+   * leaves either the old history or the new one, because log entries after the snapshot's zxid are removed only once
+   * the snapshot is durable.
    */
   async adopt(tree: DataTree): Promise<void> {
     await this.#log.close();
@@ -181,12 +185,18 @@ export class Database {
     this.#tree = tree;
     this.#logStart = tree.lastZxid;
     this.window.clear();
-    assert((await this.#writeSnapshot()) !== undefined, "nothing is applied before a leader's snapshot is on the disk");
+    assert(
+      (await this.#writeSnapshot()) !== undefined,
+      "no transaction may be applied before the leader's snapshot is on disk",
+    );
     await dropAfter(this.#host.disk, this.#directories, tree.lastZxid, this.#options.limits.transactionBytesMax);
     this.#log = this.#newLog();
   }
 
-  /** Forgets every transaction after `zxid`, in the log and in memory. ZK_TRUNCATE, and nothing has changed, where the log cannot be cut there. */
+  /**
+   * Discards every transaction after `zxid`, in the log and in memory. Rejects with ZK_TRUNCATE, changing nothing, if
+   * the log cannot be truncated there.
+   */
   async truncate(zxid: Zxid): Promise<void> {
     await this.#log.close();
     await this.#tasks.settled();
@@ -200,16 +210,16 @@ export class Database {
     if (this.#tree.lastZxid !== zxid)
       throw new OperationalError(
         "ZK_TRUNCATE",
-        `the log ends at 0x${toHex(this.#tree.lastZxid)} after it was cut at 0x${toHex(zxid)}`,
+        `the log ends at 0x${toHex(this.#tree.lastZxid)} after truncation to 0x${toHex(zxid)}`,
       );
   }
 
-  /** Keeps the newest snapshots, `retain` of them, and the logs that belong to them. Returns the names of what went. */
+  /** Keeps the newest `retain` snapshots and the logs they need. Returns the names of the deleted files. */
   purge(retain: number): Promise<string[]> {
     return purgeFiles(this.#host.disk, this.#directories, retain);
   }
 
-  /** Size of the newest snapshot in bytes; 0 where there is none. */
+  /** Size of the newest snapshot in bytes, or 0 if there is none. */
   async newestSnapshotBytes(): Promise<number> {
     const newest = (await listFiles(this.#host.disk, this.#snapshotDirectory, "snapshot")).at(-1);
     return newest === undefined
@@ -217,7 +227,7 @@ export class Database {
       : ((await this.#host.disk.stat(`${this.#snapshotDirectory}/${newest.name}`))?.size ?? 0);
   }
 
-  /** Bytes of the log files from which `readLog(from)` reads; Infinity where they are more than `filesMax`. */
+  /** Total size of the log files that `readLog(from)` would read, or Infinity if there are more than `filesMax`. */
   async logBytesFrom(from: Zxid, filesMax: number): Promise<number> {
     const files = await this.#logFilesFrom(from);
     if (files.length > filesMax) return Number.POSITIVE_INFINITY;
@@ -226,8 +236,8 @@ export class Database {
   }
 
   /**
-   * What the log holds up to `until`, from the file on in which `from` is or would be: the first ones may come
-   * before it. Some at a time.
+   * Yields batches of transactions up to `until`. Starts at the beginning of the file that would contain `from`, so the
+   * first ones may precede it.
    */
   async *readLog(from: Zxid, until: Zxid): AsyncGenerator<readonly Transaction[], void> {
     const files = await this.#logFilesFrom(from);
@@ -241,7 +251,7 @@ export class Database {
     }
   }
 
-  /** What is appended is on the disk, and no file is held any more. */
+  /** Flushes the log, waits for any snapshot in progress and closes all files. */
   async close(): Promise<void> {
     await this.#log.close();
     await this.#tasks.settled();
@@ -251,7 +261,7 @@ export class Database {
     return { snapshots: this.#snapshotDirectory, logs: this.#logDirectory };
   }
 
-  /** Up to where the next file begins: a crash in `renewEnd` leaves what follows in both. */
+  /** Reads only up to the next file's first zxid: a crash in `rewriteTail` can leave later entries in both files. */
   #openLog(files: readonly NumberedFile[], index: number, until = Number.MAX_SAFE_INTEGER): Promise<LogFileReader> {
     const { name } = must(files[index], "log file");
     const next = files[index + 1]?.zxid ?? Number.MAX_SAFE_INTEGER;
@@ -276,7 +286,8 @@ export class Database {
       failed: (error) =>
         this.#fail(
           "ZK_LOG",
-          `the transaction log in ${this.#logDirectory} could not be written: ${plainMessage(error)}. Mend that, then start this member again: nothing that was acknowledged is lost`,
+          `failed to write the transaction log in ${this.#logDirectory}: ${plainMessage(error)}. ` +
+            "Fix the cause and restart this member; no acknowledged write is lost",
           error,
         ),
     };
@@ -285,7 +296,7 @@ export class Database {
 
   #snapshotInBackground(): void {
     if (this.#snapshotting) {
-      this.#host.log.warn("a snapshot is due while the last one is still being written, and left out");
+      this.#host.log.warn("Skipping snapshot: the previous one is still being written");
       return;
     }
     this.#tasks.run(async () => {
@@ -293,7 +304,7 @@ export class Database {
     });
   }
 
-  /** Undefined where it was given up. */
+  /** Returns undefined if the snapshot was aborted. */
   async #writeSnapshot(): Promise<Zxid | undefined> {
     this.#snapshotting = true;
     const tentative = this.#tentative;
@@ -307,11 +318,11 @@ export class Database {
         () => this.#tentative === tentative,
       );
       if (zxid === undefined) {
-        this.#host.log.info("gave up a snapshot: what is applied meanwhile may be taken back");
+        this.#host.log.info("Snapshot aborted: the tree may hold uncommitted transactions");
         return undefined;
       }
       this.snapshotTimes.observe(clock.monotonicMs() - startMs);
-      this.#host.log.info("wrote a snapshot", { zxid: `0x${toHex(zxid)}` });
+      this.#host.log.info("Wrote snapshot", { zxid: `0x${toHex(zxid)}` });
       return zxid;
     } finally {
       this.#snapshotting = false;
@@ -328,20 +339,20 @@ export class Database {
       if (!this.#options.autocreate && (await disk.stat(directory)) === undefined)
         throw new OperationalError(
           "ZK_DATA_DIRECTORY",
-          `${directory} does not exist and zookeeper.datadir.autocreate is false: make it, or restore the data that belongs there`,
+          `${directory} does not exist and zookeeper.datadir.autocreate is false: create it or restore its data`,
         );
       await makeDirectoryDurably(disk, directory);
     }
     if (this.#snapshotDirectory === this.#logDirectory) return;
-    if (await holdsAny(disk, this.#logDirectory, "snapshot"))
+    if (await containsAny(disk, this.#logDirectory, "snapshot"))
       throw new OperationalError(
         "ZK_DATA_DIRECTORY",
-        `${this.#logDirectory} is for transaction logs, but holds snapshots: check dataDir and dataLogDir`,
+        `transaction log directory ${this.#logDirectory} contains snapshots: check dataDir and dataLogDir`,
       );
-    if (await holdsAny(disk, this.#snapshotDirectory, "log"))
+    if (await containsAny(disk, this.#snapshotDirectory, "log"))
       throw new OperationalError(
         "ZK_DATA_DIRECTORY",
-        `${this.#snapshotDirectory} is for snapshots, but holds transaction logs: check dataDir and dataLogDir`,
+        `snapshot directory ${this.#snapshotDirectory} contains transaction logs: check dataDir and dataLogDir`,
       );
   }
 
@@ -358,28 +369,29 @@ export class Database {
     if (snapshot === undefined && logs.length > 0 && !this.#options.trustEmptySnapshot) {
       throw new OperationalError(
         "ZK_SNAPSHOT",
-        `${this.#logDirectory} holds transaction logs, but ${this.#snapshotDirectory} no snapshot: data is missing (zookeeper.snapshot.trust.empty=true starts from the logs alone)`,
+        `found transaction logs in ${this.#logDirectory} but no snapshot in ${this.#snapshotDirectory}: ` +
+          "data is missing (set zookeeper.snapshot.trust.empty=true to start from the logs alone)",
       );
     }
     if (snapshot === undefined && logs.length === 0) {
       await this.takeSnapshot();
       return;
     }
-    await this.#replay(logs, snapshot?.damaged ?? []);
-    // A killed process may have renamed and not synced: the next loss of power must not take back what is built on here.
+    await this.#replay(logs, snapshot?.corrupt ?? []);
+    // A killed process may have left a rename unsynced. Sync now, so that a power loss cannot undo what we build on.
     for (const directory of new Set([this.#snapshotDirectory, this.#logDirectory]))
       await this.#host.disk.syncDirectory(directory);
   }
 
   /**
-   * Where snapshots are damaged the log has to stand in for them: without a gap, and through the very transactions
-   * they were taken at. Otherwise they came from a leader whose history is not the log's.
+   * Replays the log over the loaded snapshot. If newer snapshots are corrupt, the log must replace them: it must have
+   * no gap and must contain their zxids. Otherwise they came from a leader whose history differs from the log.
    */
-  async #replay(logs: readonly NumberedFile[], damagedSnapshots: readonly Zxid[]): Promise<void> {
+  async #replay(logs: readonly NumberedFile[], corruptSnapshots: readonly Zxid[]): Promise<void> {
     const from = this.#tree.lastZxid;
     const files = filesFrom(logs, (from + 1) as Zxid);
-    const missing = new Set(damagedSnapshots);
-    let cut = missing.size > 0;
+    const missing = new Set(corruptSnapshots);
+    let incomplete = missing.size > 0;
     let replayed = 0;
     for (const [index, { name }] of files.entries()) {
       const reader = await this.#openLog(files, index);
@@ -387,7 +399,7 @@ export class Database {
         for (let batch = await reader.next(); batch !== undefined; batch = await reader.next()) {
           for (const transaction of batch) {
             missing.delete(transaction.header.zxid);
-            if (this.#replayOne(transaction, name, cut)) replayed += 1;
+            if (this.#replayOne(transaction, name, incomplete)) replayed += 1;
           }
         }
       } finally {
@@ -395,43 +407,44 @@ export class Database {
       }
       const { end } = reader;
       const last = index === files.length - 1;
-      if (end?.kind === "cut" && !last) cut = true;
+      if (end?.kind === "incomplete" && !last) incomplete = true;
       else if (end !== undefined && end.kind !== "end")
-        await refuseDamage(this.#host, `${this.#logDirectory}/${name}`, {
+        await requireTornWrite(this.#host, `${this.#logDirectory}/${name}`, {
           validBytes: reader.position,
           last,
           what: end.what,
           entryBytesMax: this.#options.limits.transactionBytesMax,
         });
       else if (index === files.length - 2)
-        await cutOverlap(this.#host.disk, `${this.#logDirectory}/${name}`, reader.position);
-      if (last) await renewEnd(this.#host.disk, this.#logDirectory, name, reader);
+        await truncateOverlap(this.#host.disk, `${this.#logDirectory}/${name}`, reader.position);
+      if (last) await rewriteTail(this.#host.disk, this.#logDirectory, name, reader);
     }
     for (const zxid of missing)
       throw new OperationalError(
         "ZK_LOG",
-        `${this.#snapshotDirectory}/snapshot.${toHex(zxid)} is damaged, and the log does not lead there: take this member's data from the others`,
+        `${this.#snapshotDirectory}/snapshot.${toHex(zxid)} is corrupt and cannot be rebuilt from the transaction ` +
+          "log: resync this member from the ensemble",
       );
-    this.#host.log.info("loaded the database", {
+    this.#host.log.info("Loaded database", {
       snapshot: `0x${toHex(from)}`,
       replayed,
       zxid: `0x${toHex(this.#tree.lastZxid)}`,
     });
   }
 
-  /** False for what the snapshot, or an entry before it, holds already. */
+  /** Returns false for a transaction already covered by the snapshot or an earlier entry. */
   #replayOne(transaction: Transaction, name: string, incomplete: boolean): boolean {
     const { zxid } = transaction.header;
     const last = this.#tree.lastZxid;
     if (zxid <= last) return false;
     if (!follows(last, zxid)) {
-      const what = `${this.#logDirectory}/${name}: 0x${toHex(zxid)} follows 0x${toHex(last)}, what was between is missing`;
+      const what = `${this.#logDirectory}/${name}: transactions are missing between 0x${toHex(last)} and 0x${toHex(zxid)}`;
       if (incomplete || epochOf(zxid) === epochOf(last))
         throw new OperationalError(
           "ZK_LOG",
-          `${what}: restore it, or empty this member's directories so that it takes its data from the others`,
+          `${what}: restore the log, or empty this member's data directories so that it resyncs from the ensemble`,
         );
-      this.#host.log.warn(what);
+      this.#host.log.warn("Found a gap in the transaction log at an epoch change", { what });
       this.#logStart = zxid;
     }
     this.apply(transaction);

@@ -4,8 +4,8 @@ import { errorCode, OperationalError } from "../../lib/error.ts";
 import { epochOf, type Zxid } from "../protocol/ids.ts";
 
 /**
- * What a member has promised: the newest epoch it has accepted a leader for, and the epoch of the history that it
- * has taken over. Decimal texts beside the snapshots. Source: QuorumPeer.
+ * A member's persistent epochs: the newest epoch for which it accepted a leader, and the epoch of the history it has
+ * adopted. Stored as decimal text next to the snapshots. Source: QuorumPeer.
  */
 export class EpochFiles {
   readonly #disk: Disk;
@@ -20,20 +20,17 @@ export class EpochFiles {
     this.#current = current;
   }
 
-  /** Missing files are made from the epoch of the last transaction. ZK_EPOCH where files and log contradict each other. */
+  /** Initializes missing files from the last transaction's epoch. Rejects with ZK_EPOCH if they contradict the log. */
   static async load(disk: Disk, directory: string, lastZxid: Zxid): Promise<EpochFiles> {
     const epoch = epochOf(lastZxid);
     const accepted = await readEpoch(disk, directory, ACCEPTED);
     const current = await readEpoch(disk, directory, CURRENT);
     const files = new EpochFiles(disk, directory, accepted ?? epoch, current ?? epoch);
     if (epoch > files.current) {
-      // A crash between logging what a new leader sent and taking over its epoch: the log holds a prefix of that
-      // leader's history, which counts as the history of its last transaction's epoch.
+      // The member crashed after logging a new leader's transactions but before adopting its epoch. The log holds a
+      // prefix of that leader's history, which counts as the history of its last transaction's epoch.
       if (accepted === undefined || accepted < epoch)
-        throw contradiction(
-          directory,
-          `currentEpoch is ${files.current}, but the last transaction is of epoch ${epoch}`,
-        );
+        throw contradiction(directory, `currentEpoch is ${files.current}, but the last transaction has epoch ${epoch}`);
       await files.setCurrent(epoch);
     } else if (current === undefined) await files.setCurrent(epoch);
     if (accepted === undefined) await files.setAccepted(epoch);
@@ -50,7 +47,7 @@ export class EpochFiles {
     return this.#current;
   }
 
-  /** On the disk when the promise is fulfilled. */
+  /** Resolves once the epoch is on disk. */
   async setAccepted(epoch: number): Promise<void> {
     await replaceTextFile(this.#disk, this.#directory, ACCEPTED, String(epoch));
     this.#accepted = epoch;
@@ -78,11 +75,14 @@ async function readEpoch(disk: Disk, directory: string, name: string): Promise<n
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(epoch))
     throw new OperationalError(
       "ZK_EPOCH",
-      `${path} holds no epoch ("${text}"): restore it, or take this member's data from another one`,
+      `${path} contains an invalid epoch ("${text}"): restore it, or resync this member from the ensemble`,
     );
   return epoch;
 }
 
 function contradiction(directory: string, what: string): OperationalError {
-  return new OperationalError("ZK_EPOCH", `${directory}: ${what}: files of different members or times are mixed here`);
+  return new OperationalError(
+    "ZK_EPOCH",
+    `${directory}: ${what}: the directory mixes files from different members or points in time`,
+  );
 }

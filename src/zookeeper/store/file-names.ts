@@ -2,7 +2,9 @@ import type { DirectoryEntry, Disk } from "../../host/disk.ts";
 import { errorCode } from "../../lib/error.ts";
 import { toHex, zxid, type Zxid } from "../protocol/ids.ts";
 
-/** Logs and snapshots are named by a zxid: of a log's first transaction, of the last one before a snapshot. Source: persistence/Util. */
+/**
+ * A log is named after its first zxid, and a snapshot after the last zxid before it began. Source: persistence/Util.
+ */
 export type FileKind = "log" | "snapshot";
 
 export interface NumberedFile {
@@ -16,7 +18,7 @@ export function fileName(kind: FileKind, id: Zxid): string {
   return `${kind}.${toHex(id)}`;
 }
 
-/** Ascending. Names of another form are none of ours: 3.8's compressed snapshots, files in the making. */
+/** Lists files by ascending zxid. Ignores other names, such as 3.8's compressed snapshots and temporary files. */
 export async function listFiles(disk: Disk, directory: string, kind: FileKind): Promise<NumberedFile[]> {
   const files: NumberedFile[] = [];
   for (const { name } of await entriesOf(disk, directory)) {
@@ -26,8 +28,8 @@ export async function listFiles(disk: Disk, directory: string, kind: FileKind): 
   return files.toSorted((a, b) => a.zxid - b.zxid);
 }
 
-/** Whether anything begins like a file of this kind, whatever follows. */
-export async function holdsAny(disk: Disk, directory: string, kind: FileKind): Promise<boolean> {
+/** Whether any name in the directory starts with this kind's prefix. */
+export async function containsAny(disk: Disk, directory: string, kind: FileKind): Promise<boolean> {
   return (await entriesOf(disk, directory)).some(({ name }) => name.startsWith(`${kind}.`));
 }
 
@@ -40,10 +42,10 @@ async function entriesOf(disk: Disk, directory: string): Promise<DirectoryEntry[
   }
 }
 
-/** Twelve digits are 48 bits: more than a safe zxid begins with is no file of ours. */
+/** At most 13 hex digits (52 bits), so that the zxid is a safe integer. Longer names are ignored. */
 const NAME = /^(log|snapshot)\.([0-9a-fA-F]{1,13})$/;
 
-/** From the last file that begins below `from` on: those that may hold it and what follows. */
+/** The files that may contain `from` or later transactions, starting with the last one that begins before `from`. */
 export function filesFrom(files: readonly NumberedFile[], from: Zxid): readonly NumberedFile[] {
   const below = files.findLastIndex((file) => file.zxid < from);
   return files.slice(Math.max(below, 0));

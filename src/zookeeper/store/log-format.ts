@@ -5,8 +5,8 @@ import { decodeTransaction, fileHeader, type Transaction } from "../protocol/tra
 import { adler32 } from "./adler32.ts";
 
 /**
- * A transaction log: a header, then entries of a checksum (a long), a length, the payload and a closing byte;
- * behind them zeros, because space is taken in advance. Source: FileTxnLog.
+ * The transaction log format: a header, then entries made of a checksum (a long), a length, the payload and an
+ * end-of-record byte, then preallocated zeros. Source: FileTxnLog.
  */
 
 export const LOG_MAGIC = 0x5a4b4c47;
@@ -14,11 +14,11 @@ export const LOG_HEADER_BYTES = 16;
 const LOG_VERSION = 2;
 
 export const ENTRY_HEAD_BYTES = 12;
-export const CLOSING_BYTE = 0x42;
-/** What an entry takes beside its payload. */
+export const END_OF_RECORD = 0x42;
+/** Size of an entry without its payload. */
 export const ENTRY_FRAMING_BYTES = ENTRY_HEAD_BYTES + 1;
 
-/** What is written and synced together, unless one entry alone is larger: a torn write is never longer, whatever the disk did. */
+/** Maximum bytes written and synced together, unless a single entry is larger. This bounds the size of a torn write. */
 export const BATCH_BYTES_MAX = 1024 * 1024;
 
 export function logHeader(): Buffer {
@@ -27,31 +27,32 @@ export function logHeader(): Buffer {
 
 /** Writes an entry at `at` and returns where it ends. */
 export function putEntry(into: Buffer, at: number, payload: Buffer): number {
-  assert(payload.length > 0, "a transaction has bytes");
+  assert(payload.length > 0, "transaction payload must not be empty");
   into.writeUInt32BE(0, at);
   into.writeUInt32BE(adler32(payload), at + 4);
   into.writeInt32BE(payload.length, at + 8);
   payload.copy(into, at + ENTRY_HEAD_BYTES);
   const end = at + ENTRY_HEAD_BYTES + payload.length;
-  into.writeUInt8(CLOSING_BYTE, end);
+  into.writeUInt8(END_OF_RECORD, end);
   return end + 1;
 }
 
 /**
- * Why a log file has no further entry. `end`: nothing follows, or a zero length from space taken in advance, or
- * what was not asked for · `cut`: an entry was not written to its end, which the reference takes for the end too ·
- * `damaged`: bytes follow that are no entry.
+ * Why a log file has no more entries.
+ * `end`: end of file, preallocated zeros, or the `until` limit.
+ * `incomplete`: an incomplete entry, which Apache ZooKeeper also treats as the end.
+ * `corrupt`: the following bytes are not a valid entry.
  */
-export type LogEnd = { readonly kind: "end" } | { readonly kind: "cut" | "damaged"; readonly what: string };
+export type LogEnd = { readonly kind: "end" } | { readonly kind: "incomplete" | "corrupt"; readonly what: string };
 
 export interface LogReadOptions {
   readonly payloadBytesMax: number;
-  /** Later transactions count as not there. */
+  /** Transactions after this zxid are ignored. */
   readonly until?: Zxid;
 }
 
 /** Where an entry begins. */
-export interface LogPlace {
+export interface LogPosition {
   readonly zxid: Zxid;
   readonly position: number;
 }
@@ -61,13 +62,13 @@ export class LogFileReader {
   readonly #file: File;
   readonly #options: LogReadOptions;
   #buffer = Buffer.alloc(0);
-  /** Of #buffer in the file. */
+  /** File offset of #buffer. */
   #bufferPosition = 0;
   #position = 0;
   #end: LogEnd | undefined;
-  #tail: LogPlace | undefined;
-  /** Where the tail will begin once a batch may begin behind it. */
-  #nextTail: LogPlace | undefined;
+  #tail: LogPosition | undefined;
+  /** The next value of #tail, once a full batch has been read after it. */
+  #nextTail: LogPosition | undefined;
 
   private constructor(file: File, options: LogReadOptions) {
     this.#file = file;
@@ -85,27 +86,27 @@ export class LogFileReader {
     }
   }
 
-  /** Where the last entry ends, or the header where there is none; 0 where the header is damaged. */
+  /** The end of the last valid entry, or of the header if there is none; 0 if the header is corrupt. */
   get position(): number {
     return this.#position;
   }
 
-  /** Once `next` has returned undefined. */
+  /** Set once `next` has returned undefined. */
   get end(): LogEnd | undefined {
     return this.#end;
   }
 
-  /** Between here and the position is the last batch, with no more than another before it; undefined where there is no entry. */
-  get tail(): LogPlace | undefined {
+  /** The start of a suffix that covers the last batch and at most one more; undefined if the file has no entries. */
+  get tail(): LogPosition | undefined {
     return this.#tail;
   }
 
-  /** Some transactions, at least one, in their order; undefined at the end. Payloads are views that may be kept. */
+  /** Returns the next transactions in order, or undefined at the end. Payloads are views that the caller may keep. */
   async next(): Promise<Transaction[] | undefined> {
     const batch: Transaction[] = [];
     while (this.#end === undefined && batch.length === 0) {
       if (!(await this.#fill(ENTRY_HEAD_BYTES))) {
-        this.#end = this.#unread > 0 && !this.#isZero() ? CUT_OFF : { kind: "end" };
+        this.#end = this.#unread > 0 && !this.#isZero() ? INCOMPLETE_ENTRY : { kind: "end" };
         break;
       }
       for (let txn = this.#take(); txn !== undefined; txn = this.#take()) batch.push(txn);
@@ -122,7 +123,7 @@ export class LogFileReader {
     const whole = await this.#fill(LOG_HEADER_BYTES);
     const header = whole ? fileHeader.decode(this.#buffer) : undefined;
     if (header?.magic === LOG_MAGIC) this.#position = LOG_HEADER_BYTES;
-    else this.#end = damaged("the header is not a transaction log's");
+    else this.#end = corrupt("invalid transaction log header");
   }
 
   /** The next entry, if all of it is in the buffer. */
@@ -133,7 +134,7 @@ export class LogFileReader {
     const length = buffer.readInt32BE(at + 8);
     if (length === 0) this.#end = { kind: "end" };
     else if (length < 0 || length > this.#options.payloadBytesMax)
-      this.#end = damaged(`an entry claims a length of ${length}`);
+      this.#end = corrupt(`invalid entry length ${length}`);
     if (this.#end !== undefined || buffer.length - at < ENTRY_FRAMING_BYTES + length) return undefined;
     const from = at + ENTRY_HEAD_BYTES;
     const payload = buffer.subarray(from, from + length);
@@ -141,8 +142,9 @@ export class LogFileReader {
       buffer.readUInt32BE(at) === 0 && buffer.readUInt32BE(at + 4) === adler32(payload)
         ? decodeTransaction(payload)
         : undefined;
-    if (txn === undefined) this.#end = damaged("an entry does not match its checksum, or is of an unknown type");
-    else if (buffer[from + length] !== CLOSING_BYTE) this.#end = { kind: "cut", what: "an entry has no closing byte" };
+    if (txn === undefined) this.#end = corrupt("checksum mismatch or unknown transaction type");
+    else if (buffer[from + length] !== END_OF_RECORD)
+      this.#end = { kind: "incomplete", what: "missing end-of-record byte" };
     else if (this.#options.until !== undefined && txn.header.zxid > this.#options.until) this.#end = { kind: "end" };
     if (txn === undefined || this.#end !== undefined) return undefined;
     if (this.#nextTail === undefined || this.#position - this.#nextTail.position >= BATCH_BYTES_MAX) {
@@ -157,7 +159,7 @@ export class LogFileReader {
 
   async #fillEntry(): Promise<void> {
     const length = this.#buffer.readInt32BE(this.#position - this.#bufferPosition + 8);
-    if (!(await this.#fill(ENTRY_FRAMING_BYTES + length))) this.#end = CUT_OFF;
+    if (!(await this.#fill(ENTRY_FRAMING_BYTES + length))) this.#end = INCOMPLETE_ENTRY;
   }
 
   get #unread(): number {
@@ -168,7 +170,7 @@ export class LogFileReader {
     return this.#buffer.subarray(this.#position - this.#bufferPosition).every((byte) => byte === 0);
   }
 
-  /** Whether `bytes` from the position on are in the buffer; reads more where they are not. */
+  /** Reads ahead until `bytes` bytes from the current position are buffered. Returns false if the file ends first. */
   async #fill(bytes: number): Promise<boolean> {
     if (this.#unread >= bytes) return true;
     const rest = this.#buffer.subarray(this.#position - this.#bufferPosition);
@@ -181,11 +183,11 @@ export class LogFileReader {
   }
 }
 
-/** Decoding so much takes a few milliseconds. */
+/** Decoding this much takes a few milliseconds. */
 const READ_BYTES = 256 * 1024;
 
-const CUT_OFF: LogEnd = { kind: "cut", what: "an entry is cut off" };
+const INCOMPLETE_ENTRY: LogEnd = { kind: "incomplete", what: "incomplete entry" };
 
-function damaged(what: string): LogEnd {
-  return { kind: "damaged", what };
+function corrupt(what: string): LogEnd {
+  return { kind: "corrupt", what };
 }

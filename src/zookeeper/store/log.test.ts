@@ -24,7 +24,7 @@ function range(from: number, to: number, bytes?: number): Transaction[] {
 }
 
 describe("Adler-32", () => {
-  test("is the one of RFC 1950, however the bytes are cut", () => {
+  test("matches RFC 1950 however the bytes are split", () => {
     expect(adler32(Buffer.from("Wikipedia"))).toBe(0x11e60398);
     const bytes = Buffer.alloc(100_000, 0xff);
     let [a, b] = [1, 0];
@@ -37,7 +37,7 @@ describe("Adler-32", () => {
   });
 });
 
-test("names are hexadecimal, and only those of the reference's form count", async () => {
+test("file names are hexadecimal, and only Apache's naming pattern is listed", async () => {
   expect(fileName("log", zxid(0x1f00000001))).toBe("log.1f00000001");
   const world = new World({ seed: 2 });
   const node = world.addNode("a");
@@ -94,7 +94,7 @@ describe("reading a log file", () => {
     return { seen, end: reader.end, position: reader.position };
   }
 
-  test("the bytes of a file with one transaction", () => {
+  test("a file with one transaction has the expected bytes", () => {
     const { payload } = encodeTransaction(
       { clientId: sessionId(0x100000000000001n), cxid: 0, zxid: zxid(1), time: 0x18bcfe56800 },
       { type: OpCode.createSession, record: { timeOut: 30_000 } },
@@ -106,7 +106,7 @@ describe("reading a log file", () => {
     );
   });
 
-  test("gives every transaction, short and long, and where the last one ends", async () => {
+  test("returns every transaction, short and long, and the end position", async () => {
     const transactions = [...range(1, 300, 100), setData(301, 600_000), ...range(302, 900, 2000)];
     const content = Buffer.concat([logHeader(), entries(transactions)]);
     const { seen, end, position } = await world.settle(read(content));
@@ -128,31 +128,31 @@ describe("reading a log file", () => {
   };
 
   test.each<[string, Buffer, string, number, number]>([
-    ["space taken in advance", Buffer.concat([whole, Buffer.alloc(5000)]), "end", 3, whole.length],
+    ["preallocated space", Buffer.concat([whole, Buffer.alloc(5000)]), "end", 3, whole.length],
     ["a few zeros at the end", Buffer.concat([whole, Buffer.alloc(3)]), "end", 3, whole.length],
-    ["nothing behind the header", logHeader(), "end", 0, 16],
-    ["an entry cut off in its head", whole.subarray(0, good + 8), "cut", 2, good],
-    ["an entry cut off in its payload", whole.subarray(0, good + 20), "cut", 2, good],
-    ["an entry without its closing byte", changed(whole.length - 1, 0), "cut", 2, good],
-    ["an entry with a changed payload", changed(good + 15, 0xee), "damaged", 2, good],
-    ["an entry with a changed checksum", changed(good, 1), "damaged", 2, good],
-    ["an entry with an absurd length", changed(good + 8, 0x7f), "damaged", 2, good],
-    ["an entry with a negative length", changed(good + 8, 0xff), "damaged", 2, good],
-    ["another magic", changed(0, 0), "damaged", 0, 0],
-    ["no whole header", whole.subarray(0, 10), "damaged", 0, 0],
-    ["no bytes", Buffer.alloc(0), "damaged", 0, 0],
+    ["a header only", logHeader(), "end", 0, 16],
+    ["an entry truncated in its header", whole.subarray(0, good + 8), "incomplete", 2, good],
+    ["an entry truncated in its payload", whole.subarray(0, good + 20), "incomplete", 2, good],
+    ["an entry without its end-of-record byte", changed(whole.length - 1, 0), "incomplete", 2, good],
+    ["an entry with a changed payload", changed(good + 15, 0xee), "corrupt", 2, good],
+    ["an entry with a changed checksum", changed(good, 1), "corrupt", 2, good],
+    ["an entry with an absurd length", changed(good + 8, 0x7f), "corrupt", 2, good],
+    ["an entry with a negative length", changed(good + 8, 0xff), "corrupt", 2, good],
+    ["a wrong magic number", changed(0, 0), "corrupt", 0, 0],
+    ["an incomplete header", whole.subarray(0, 10), "corrupt", 0, 0],
+    ["no bytes", Buffer.alloc(0), "corrupt", 0, 0],
   ])("%s", async (_name, content, kind, count, position) => {
     const result = await world.settle(read(content));
     expect([result.end?.kind, result.seen.length, result.position]).toEqual([kind, count, position]);
   });
 
-  test("a type that nobody knows is damage, although its checksum is right", async () => {
+  test("treats an unknown type as corruption even if its checksum is valid", async () => {
     const payload = Buffer.from(setData(2).payload);
     payload.writeInt32BE(99, 28);
     const { end, seen } = await world.settle(
       read(Buffer.concat([logHeader(), entries([setData(1), { ...setData(2), payload }])])),
     );
-    expect([end?.kind, seen.length]).toEqual(["damaged", 1]);
+    expect([end?.kind, seen.length]).toEqual(["corrupt", 1]);
   });
 });
 
@@ -205,7 +205,7 @@ describe("appending", () => {
     if (node.up) await world.settle(log.close());
   });
 
-  test("what a turn appends, and what comes during a sync, shares one sync", async () => {
+  test("appends in one turn, or during a sync, share one sync", async () => {
     for (const txn of range(1, 50)) log.append(txn);
     world.after(2, () => range(51, 60).forEach((txn) => log.append(txn)));
     world.after(4, () => range(61, 70).forEach((txn) => log.append(txn)));
@@ -226,7 +226,7 @@ describe("appending", () => {
     expect(durable).toEqual([1000, 2000, 2501, 2502, 2503]);
   });
 
-  test("space is taken in advance as the reference takes it", async () => {
+  test("preallocates like Apache ZooKeeper", async () => {
     const size = async () => (await node.host.disk.stat("/log/log.1"))?.size;
     log.append(setData(1));
     await world.run({ until: () => durable.length === 1, withinMs: 100 });
@@ -239,7 +239,7 @@ describe("appending", () => {
     expect(await world.settle(size())).toBe(16 + 2 * 65_536);
   });
 
-  test("a file ends after half of snapCount and a random part of the rest, and the next begins with the next transaction", async () => {
+  test("rolls after a random count between half of snapCount and snapCount", async () => {
     open({ snapCount: 20 });
     for (let id = 1; id <= 100; id++) {
       log.append(setData(id));
@@ -254,7 +254,7 @@ describe("appending", () => {
     expect(rolled).toBe(counts.length);
   });
 
-  test("a log that is opened again begins a new file, and empties one of the same name", async () => {
+  test("a reopened log starts a new file, and truncates an existing one of the same name", async () => {
     range(1, 5).forEach((txn) => log.append(txn));
     await world.settle(log.close());
     open();
@@ -269,36 +269,36 @@ describe("appending", () => {
     ]);
   });
 
-  test("closing waits for what is appended, and gives the file back", async () => {
+  test("close flushes pending transactions and closes the file", async () => {
     range(1, 5).forEach((txn) => log.append(txn));
     await world.settle(log.close());
     expect(durable).toEqual([5]);
     expect(node.resources.files).toEqual([]);
   });
 
-  test("without forceSync nothing waits for the disk", async () => {
+  test("does not sync without forceSync", async () => {
     open({ forceSync: false });
     log.append(setData(1));
     await world.run({ until: () => durable.length === 1, withinMs: 1 });
     expect(durable).toEqual([1]);
   });
 
-  test("a slow sync is counted and said", async () => {
+  test("counts and logs a slow sync", async () => {
     open({ syncWarningMs: 4 });
     log.append(setData(1));
     await world.run({ until: () => durable.length === 1, withinMs: 100 });
     expect(log.slowSyncs).toBe(1);
-    expect(node.log.lines().join("\n")).toContain("took long");
+    expect(node.log.lines().join("\n")).toContain("Slow fsync");
   });
 
-  test("a failed sync is told, and nothing counts as durable from there on", async () => {
+  test("reports a failed sync, and nothing is durable after it", async () => {
     log.append(setData(1));
     await world.run({ until: () => durable.length === 1, withinMs: 100 });
     node.disk.options.syncErrorsPerMillion = 1_000_000;
     log.append(setData(2));
     await world.run({ until: () => failed.length === 1, withinMs: 100 });
     expect(durable).toEqual([1]);
-    expect(() => log.append(setData(3))).toThrow("the log is open");
+    expect(() => log.append(setData(3))).toThrow("the transaction log is closed");
   });
 
   test("transactions are appended in order", () => {
@@ -322,7 +322,7 @@ describe("the committed window", () => {
     expect(window.size).toBe(0);
   });
 
-  test("keeps fewer where they are large", () => {
+  test("keeps fewer if they are large", () => {
     const window = new CommittedWindow();
     for (const txn of range(1, 80, 1024 * 1024)) window.add(txn);
     expect(window.size).toBe(63);

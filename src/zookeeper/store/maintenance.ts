@@ -7,7 +7,7 @@ import { adler32 } from "./adler32.ts";
 import { fileName, filesFrom, listFiles, type NumberedFile } from "./file-names.ts";
 import {
   BATCH_BYTES_MAX,
-  CLOSING_BYTE,
+  END_OF_RECORD,
   ENTRY_FRAMING_BYTES,
   ENTRY_HEAD_BYTES,
   LOG_HEADER_BYTES,
@@ -15,15 +15,15 @@ import {
   logHeader,
 } from "./log-format.ts";
 
-/** What is done to whole files: mending, cutting, throwing away. */
+/** Recovery, truncation and purging of log and snapshot files. */
 
 export interface Directories {
   readonly snapshots: string;
   readonly logs: string;
 }
 
-export interface DamagedLog {
-  /** Where the last good entry ends; 0 where not even the header is good. */
+export interface CorruptLog {
+  /** The end of the last valid entry; 0 if the header is invalid. */
   readonly validBytes: number;
   /** Whether no later log file exists. */
   readonly last: boolean;
@@ -32,43 +32,47 @@ export interface DamagedLog {
 }
 
 /**
- * What a power loss left of the last batch, which nobody was told of, may go. Anything else is damage to what others
- * rely on: ZK_LOG.
+ * Tolerates a torn write in the last batch, which was never acknowledged. Any other corruption affects acknowledged
+ * data and rejects with ZK_LOG.
  */
-export async function refuseDamage(host: Host, path: string, damage: DamagedLog): Promise<void> {
+export async function requireTornWrite(host: Host, path: string, corruption: CorruptLog): Promise<void> {
   const file = await host.disk.open(path, "read");
   try {
-    const payloadBytes = await soundEntryAt(file, damage.validBytes);
+    const payloadBytes = await intactEntryAt(file, corruption.validBytes);
     if (payloadBytes !== undefined) {
       throw new OperationalError(
         "ZK_LOG",
-        `${path} holds a transaction of ${payloadBytes} bytes at byte ${damage.validBytes}, which is whole and which this member can't take: ${damage.what}. It may be larger than jute.maxbuffer allows (Apache's server has it as -Djute.maxbuffer), or of a later ZooKeeper`,
+        `cannot load the intact transaction of ${payloadBytes} bytes at byte ${corruption.validBytes} of ${path}: ` +
+          `${corruption.what}. It may exceed jute.maxbuffer (-Djute.maxbuffer in Apache ZooKeeper) or come from a ` +
+          "newer ZooKeeper version",
       );
     }
     const torn =
-      damage.last && (await endOfContent(file)) - damage.validBytes <= BATCH_BYTES_MAX + damage.entryBytesMax;
+      corruption.last &&
+      (await endOfContent(file)) - corruption.validBytes <= BATCH_BYTES_MAX + corruption.entryBytesMax;
     if (!torn) {
       throw new OperationalError(
         "ZK_LOG",
-        `${path} is damaged behind byte ${damage.validBytes}: ${damage.what}. Restore it, or empty this member's directories so that it takes its data from the others`,
+        `${path} is corrupt after byte ${corruption.validBytes}: ${corruption.what}. Restore it, ` +
+          "or empty this member's data directories so that it resyncs from the ensemble",
       );
     }
   } finally {
     await file.close();
   }
-  host.log.warn("cut off a torn write at the end of the transaction log", {
+  host.log.warn("Truncating a torn write at the end of the transaction log", {
     path,
-    validBytes: damage.validBytes,
-    what: damage.what,
+    validBytes: corruption.validBytes,
+    what: corruption.what,
   });
 }
 
 /**
- * Makes the last log durable as it was read, and no longer. Its last batch may not be on the disk, and no sync of this
- * file may bring it there: after one that failed, in an earlier process, the page cache goes on showing what was lost.
- * So it is written anew, into a file of its own where more is before it. A log without any entry goes.
+ * Makes the last log durable exactly as it was read. Its last batch may not be on disk, and syncing the file may not
+ * help: after a failed fsync in an earlier process, the page cache still shows the lost data. So the tail is rewritten,
+ * into a new file if other entries precede it. A log without entries is deleted.
  */
-export async function renewEnd(
+export async function rewriteTail(
   disk: Disk,
   directory: string,
   name: string,
@@ -83,9 +87,9 @@ export async function renewEnd(
   try {
     const entries = Buffer.allocUnsafeSlow(position - tail.position);
     await file.read(entries, tail.position);
-    const renewed = fileName("log", tail.zxid);
-    await replaceFile(disk, directory, renewed, [logHeader(), entries]);
-    if (renewed === name) return;
+    const tailFile = fileName("log", tail.zxid);
+    await replaceFile(disk, directory, tailFile, [logHeader(), entries]);
+    if (tailFile === name) return;
     await file.truncate(tail.position);
     await file.sync();
   } finally {
@@ -93,8 +97,11 @@ export async function renewEnd(
   }
 }
 
-/** What a crash in `renewEnd` has left behind `position`, where the next file begins: Apache's server would read it twice. */
-export async function cutOverlap(disk: Disk, path: string, position: number): Promise<void> {
+/**
+ * Truncates entries that a crash in `rewriteTail` left after `position`. They are also in the next file, and Apache
+ * ZooKeeper would read them twice.
+ */
+export async function truncateOverlap(disk: Disk, path: string, position: number): Promise<void> {
   const file = await disk.open(path, "write");
   try {
     const head = Buffer.alloc(LOG_HEADER_BYTES);
@@ -107,8 +114,8 @@ export async function cutOverlap(disk: Disk, path: string, position: number): Pr
   }
 }
 
-/** The length of an entry's payload where the whole entry is there as it was written, whatever it says. */
-async function soundEntryAt(file: File, position: number): Promise<number | undefined> {
+/** Returns the payload length if a complete entry with a valid checksum starts at `position`, decodable or not. */
+async function intactEntryAt(file: File, position: number): Promise<number | undefined> {
   const head = Buffer.alloc(ENTRY_HEAD_BYTES);
   await file.read(head, position);
   const length = head.readInt32BE(8);
@@ -116,14 +123,14 @@ async function soundEntryAt(file: File, position: number): Promise<number | unde
     return undefined;
   const payload = Buffer.allocUnsafeSlow(length + 1);
   await file.read(payload, position + ENTRY_HEAD_BYTES);
-  const isWhole =
-    payload[length] === CLOSING_BYTE &&
+  const isIntact =
+    payload[length] === END_OF_RECORD &&
     head.readUInt32BE(0) === 0 &&
     head.readUInt32BE(4) === adler32(payload.subarray(0, length));
-  return isWhole ? length : undefined;
+  return isIntact ? length : undefined;
 }
 
-/** Behind the last byte that is not zero. */
+/** Returns the offset just past the last non-zero byte. */
 async function endOfContent(file: File): Promise<number> {
   const chunk = Buffer.allocUnsafeSlow(SCAN_BYTES);
   for (let end = file.sizeSync(); end > 0;) {
@@ -138,9 +145,9 @@ async function endOfContent(file: File): Promise<number> {
 const SCAN_BYTES = 1024 * 1024;
 
 /**
- * Removes every transaction after `zxid` from the logs, and the snapshots that hold any: a member that has taken
- * a snapshot at its start, before a leader told it to go back, must not find it again. ZK_TRUNCATE where `zxid`
- * itself is not there to end with. Source: FileTxnLog.truncate.
+ * Removes every transaction after `zxid` from the logs, and every snapshot after it: a snapshot taken at startup,
+ * before the leader ordered the truncation, must not be loaded again. Rejects with ZK_TRUNCATE if the history cannot
+ * end exactly at `zxid`. Source: FileTxnLog.truncate.
  */
 export async function truncateLogs(
   disk: Disk,
@@ -149,17 +156,18 @@ export async function truncateLogs(
   payloadBytesMax: number,
 ): Promise<void> {
   const { snapshots, logs } = directories;
-  const taken = await listFiles(disk, snapshots, "snapshot");
-  const cut = await findCut(disk, logs, await listFiles(disk, logs, "log"), zxid, payloadBytesMax);
-  if (!taken.some((file) => file.zxid <= zxid)) throw cannotTruncate(zxid, `every snapshot in ${snapshots} is newer`);
-  if (cut?.last !== zxid && !taken.some((file) => file.zxid === zxid))
-    throw cannotTruncate(zxid, `${logs} does not hold it`);
+  const snapshotFiles = await listFiles(disk, snapshots, "snapshot");
+  const point = await findTruncationPoint(disk, logs, await listFiles(disk, logs, "log"), zxid, payloadBytesMax);
+  if (!snapshotFiles.some((file) => file.zxid <= zxid))
+    throw cannotTruncate(zxid, `every snapshot in ${snapshots} is newer`);
+  if (point?.last !== zxid && !snapshotFiles.some((file) => file.zxid === zxid))
+    throw cannotTruncate(zxid, `${logs} does not contain it`);
   await dropAfter(disk, directories, zxid, payloadBytesMax);
 }
 
 /**
- * What is after `zxid` goes, from the newest on, logs before the snapshots that stand in for them: a crash on the way
- * leaves more than is wanted, but no gap.
+ * Deletes everything after `zxid`, newest first and logs before the snapshots that cover them. A crash partway leaves
+ * extra data but never a gap.
  */
 export async function dropAfter(
   disk: Disk,
@@ -169,36 +177,36 @@ export async function dropAfter(
 ): Promise<void> {
   const files = await listFiles(disk, logs, "log");
   await removeAll(disk, logs, files.filter((file) => file.zxid > zxid).toReversed());
-  const cut = await findCut(disk, logs, files, zxid, payloadBytesMax);
-  if (cut !== undefined) {
-    const file = await disk.open(cut.path, "write");
+  const point = await findTruncationPoint(disk, logs, files, zxid, payloadBytesMax);
+  if (point !== undefined) {
+    const file = await disk.open(point.path, "write");
     try {
-      await file.truncate(cut.end);
+      await file.truncate(point.end);
       await file.sync();
     } finally {
       await file.close();
     }
   }
-  const taken = await listFiles(disk, snapshots, "snapshot");
-  await removeAll(disk, snapshots, taken.filter((file) => file.zxid > zxid).toReversed());
+  const snapshotFiles = await listFiles(disk, snapshots, "snapshot");
+  await removeAll(disk, snapshots, snapshotFiles.filter((file) => file.zxid > zxid).toReversed());
 }
 
-interface Cut {
+interface TruncationPoint {
   readonly path: string;
-  /** The last transaction that stays. */
+  /** The last transaction to keep. */
   readonly last: Zxid | undefined;
-  /** Where it ends. */
+  /** The file offset at which it ends. */
   readonly end: number;
 }
 
-/** In the file that `zxid` is or would be in. */
-async function findCut(
+/** Finds the truncation point in the file that would contain `zxid`. */
+async function findTruncationPoint(
   disk: Disk,
   logs: string,
   files: readonly NumberedFile[],
   zxid: Zxid,
   payloadBytesMax: number,
-): Promise<Cut | undefined> {
+): Promise<TruncationPoint | undefined> {
   const holding = files.findLast((file) => file.zxid <= zxid);
   return (
     holding && {
@@ -229,25 +237,28 @@ async function lastUpTo(
 function cannotTruncate(zxid: Zxid, why: string): OperationalError {
   return new OperationalError(
     "ZK_TRUNCATE",
-    `cannot go back to transaction 0x${toHex(zxid)}: ${why}. Empty this member's directories so that it takes its data from the others`,
+    `cannot truncate to transaction 0x${toHex(zxid)}: ${why}. Empty this member's data directories so that it resyncs from the ensemble`,
   );
 }
 
-/** Keeps the newest `retain` snapshots, the logs since the oldest of them, and the one log before. Source: PurgeTxnLog. */
+/**
+ * Keeps the newest `retain` snapshots, the logs since the oldest of them, and the one log before that. Source:
+ * PurgeTxnLog.
+ */
 export async function purgeFiles(disk: Disk, { snapshots, logs }: Directories, retain: number): Promise<string[]> {
-  const taken = await listFiles(disk, snapshots, "snapshot");
-  const oldest = taken.at(-retain) ?? taken[0];
+  const snapshotFiles = await listFiles(disk, snapshots, "snapshot");
+  const oldest = snapshotFiles.at(-retain) ?? snapshotFiles[0];
   if (oldest === undefined) return [];
   const files = await listFiles(disk, logs, "log");
   const needed = new Set(filesFrom(files, (oldest.zxid + 1) as Zxid));
-  const oldSnapshots = taken.filter((file) => file.zxid < oldest.zxid);
+  const oldSnapshots = snapshotFiles.filter((file) => file.zxid < oldest.zxid);
   const oldLogs = files.filter((file) => !needed.has(file));
   await removeAll(disk, snapshots, oldSnapshots);
   await removeAll(disk, logs, oldLogs);
   return [...oldSnapshots, ...oldLogs].map((file) => file.name);
 }
 
-/** Durably, one after the other. */
+/** Removes the files in order, making each removal durable before the next. */
 async function removeAll(disk: Disk, directory: string, files: readonly NumberedFile[]): Promise<void> {
   for (const { name } of files) {
     await disk.remove(`${directory}/${name}`);

@@ -9,18 +9,18 @@ import { OPEN, UNKNOWN_ACL, type Acl } from "../tree/acl-table.ts";
 import type { Znode } from "../tree/nodes.ts";
 import { ownershipOf } from "../tree/owner.ts";
 import { childPath, nameOf, parentPath, ROOT_PATH } from "../tree/paths.ts";
-import type { DataTree, TreeWitness } from "../tree/tree.ts";
+import type { DataTree, SnapshotTracker } from "../tree/tree.ts";
 
 /**
- * A tree as bytes: sessions, ACLs, znodes with parents before children, an end mark. Snapshot files hold it, and
- * so does the stream with which a leader brings a learner up. Sources: SerializeUtils, DataTree.serialize,
+ * The serialized tree: sessions, ACLs, znodes (parents before children) and an end marker. Used in snapshot files and
+ * in the snapshot that a leader sends to a learner. Sources: SerializeUtils, DataTree.serialize,
  * ReferenceCountedACLCache.
  */
 
 const count = juteRecord("Count", { count: int() });
 const sessionEntry = juteRecord("SessionEntry", { id: sessionIdField(), timeOut: int() });
 const aclEntry = juteRecord("AclEntry", { id: long(), entries: vector(acl) });
-/** After its path. */
+/** Follows the znode's path. */
 const nodeEntry = juteRecord("NodeEntry", {
   data: buffer({ nullable: true }),
   acl: long(),
@@ -35,56 +35,57 @@ const nodeEntry = juteRecord("NodeEntry", {
   pzxid: zxidField(),
 });
 
-/** In place of a further path. */
+/** Written in place of a path after the last znode. */
 const END_MARK = "/";
 
 interface OpenDirectory {
   readonly node: Znode;
   readonly path: string;
   readonly children: Iterator<Znode>;
-  /** Ephemerals in it that are written. */
+  /** The ephemeral children already written. */
   readonly written: Set<Znode>;
 }
 
 /**
- * Writes a tree that goes on changing, a chunk at a time. The result is fuzzy, as the reference's: it stands for
- * the tree at `zxid` only once the transactions after that are replayed over it, which `applyTransaction` allows.
- * It holds no znode made later, sessions and ACLs as they were at the start, and may hold later data and versions
- * and lack what was deleted since; but no ephemeral, because a closeSession does not say what it deletes, and
- * would leave the parent's pzxid behind.
+ * Serializes a tree in chunks while it keeps changing. As in Apache ZooKeeper, the snapshot is fuzzy: it is consistent
+ * only after the transactions that follow `zxid` are replayed over it, which `applyTransaction` supports.
+ *
+ * It contains no znode created after `zxid`, and has sessions and ACLs as of `zxid`. It may contain later data and
+ * versions, and may lack znodes deleted since. It never lacks an ephemeral: a closeSession does not list the znodes it
+ * deletes, so replay could not update the parent's pzxid.
  */
-export class TreeWriter implements TreeWitness {
+export class TreeWriter implements SnapshotTracker {
   readonly zxid: Zxid;
   readonly #tree: DataTree;
   readonly #sessions: readonly (readonly [SessionId, number])[];
   readonly #acls: readonly Acl[];
-  /** ACLs that have been replaced since the start, as they were then. */
+  /** The original ACLs of znodes whose ACL has changed since the start. */
   readonly #replaced = new Map<Znode, Acl>();
-  /** Under way, the innermost last. */
+  /** The stack of directories being written, innermost last. */
   readonly #open: OpenDirectory[] = [];
-  /** Ephemerals that went before their turn came. */
+  /** Ephemerals that were deleted before the traversal reached them. */
   #late: Writer | undefined;
   #step: "sessions" | "acls" | "root" | "nodes" | "done" = "sessions";
   #at = 0;
 
-  /** Must be closed. */
+  /** The caller must call `close`. */
   constructor(tree: DataTree) {
     this.#tree = tree;
     this.zxid = tree.lastZxid;
     this.#sessions = [...tree.sessions];
     this.#acls = tree.acls.list();
-    tree.witnesses.add(this);
+    tree.snapshotTrackers.add(this);
   }
 
   close(): void {
-    this.#tree.witnesses.delete(this);
+    this.#tree.snapshotTrackers.delete(this);
   }
 
   replacingAcl(node: Znode): void {
     if (!this.#replaced.has(node)) this.#replaced.set(node, node.acl);
   }
 
-  /** Matters only where the parent is written and the node is not: while the parent's directory is open. */
+  /** Matters only while the parent's directory is open, when the parent is written but the node may not be. */
   removing(node: Znode): void {
     const directory = this.#open.find((open) => open.node === node.parent);
     if (directory === undefined || directory.written.has(node) || !this.#isEphemeral(node) || !this.#isOld(node))
@@ -92,7 +93,7 @@ export class TreeWriter implements TreeWitness {
     this.#writeNode((this.#late ??= new Writer()), node, childPath(directory.path, node.name));
   }
 
-  /** The next bytes, a little over `bytesMin` of them; undefined after the last. */
+  /** Returns the next chunks, slightly more than `bytesMin` in total, or undefined at the end. */
   next(bytesMin: number): readonly Buffer[] | undefined {
     if (this.#step === "done") return undefined;
     const writer = new Writer(bytesMin + 1024);
@@ -102,7 +103,7 @@ export class TreeWriter implements TreeWitness {
     return writer.finish();
   }
 
-  /** Writes one thing; false after the last. */
+  /** Writes one item. Returns false after the last. */
   #write(writer: Writer): boolean {
     switch (this.#step) {
       case "sessions": {
@@ -143,7 +144,7 @@ export class TreeWriter implements TreeWitness {
     if (directory === undefined) return false;
     const { value: node, done } = directory.children.next();
     if (done === true) this.#open.pop();
-    // A directory may have been split, and its iterator left behind with nodes that are gone, since the last turn.
+    // If the directory was sharded since the last turn, its iterator may still yield deleted nodes.
     else if (node.row >= 0 && this.#isOld(node)) {
       this.#writeNode(writer, node, childPath(directory.path, node.name));
       if (this.#isEphemeral(node)) directory.written.add(node);
@@ -187,14 +188,14 @@ export class TreeWriter implements TreeWitness {
   }
 }
 
-/** Fills a new tree from such bytes, as they come. */
+/** Builds a tree incrementally from its serialized form. */
 export class TreeReader {
   readonly #tree: DataTree;
   readonly #stream: RecordStream;
   readonly #acls = new Map<number, Acl>([[OPEN.id, OPEN]]);
   #step: "sessionCount" | "sessions" | "aclCount" | "acls" | "nodes" | "done" = "sessionCount";
   #left = 0;
-  /** Read, while its znode has yet to arrive. */
+  /** A path that has been read while its znode record has not arrived yet. */
   #path: string | undefined;
   #lastParent: { path: string; node: Znode } | undefined;
   #unknownAcls = 0;
@@ -202,30 +203,30 @@ export class TreeReader {
 
   constructor(tree: DataTree, fieldBytesMax: number) {
     this.#tree = tree;
-    // The longest record is an ACL list, for which the reference knows no limit, or a znode with its data.
+    // The longest record is a znode with its data, or an ACL list, which Apache ZooKeeper does not limit.
     this.#stream = new RecordStream(4 * fieldBytesMax);
   }
 
-  /** All of the tree has been read; `rest` is what follows. */
+  /** Whether the whole tree has been read. `rest` returns the bytes after it. */
   get done(): boolean {
     return this.#step === "done";
   }
 
-  /** What is wrong with the bytes. */
+  /** Why the input is invalid, if it is. */
   get problem(): string | undefined {
     return this.#problem;
   }
 
-  /** Znodes whose ACL is not listed: a fuzzy snapshot of the reference's, which replay puts right. */
+  /** Number of znodes whose ACL is not listed. Apache's fuzzy snapshots can have these; replay repairs them. */
   get unknownAcls(): number {
     return this.#unknownAcls;
   }
 
-  /** Returns the bytes that this call used up. The chunk belongs to the reader. */
+  /** Takes ownership of the chunk and returns the bytes consumed by this call. */
   push(chunk: Buffer): Buffer {
     this.#stream.push(chunk);
     while (this.#problem === undefined && this.#read());
-    if (this.#stream.malformed) this.#problem ??= "a record is longer than any can be";
+    if (this.#stream.malformed) this.#problem ??= "a record exceeds the size limit";
     return this.#stream.takeRead();
   }
 
@@ -234,13 +235,13 @@ export class TreeReader {
     return this.#stream.rest();
   }
 
-  /** After the last byte: `lastZxid` is the one that the snapshot stands for. */
+  /** Call after the last byte, with the snapshot's zxid. */
   finish(lastZxid: Zxid): void {
-    assert(this.done, "the snapshot is read to its end");
+    assert(this.done, "the snapshot must be fully read");
     this.#tree.finishLoading(lastZxid);
   }
 
-  /** Reads one thing; false where more bytes are needed, or none. */
+  /** Reads one item. Returns false if more bytes are needed or the tree is complete. */
   #read(): boolean {
     switch (this.#step) {
       case "sessionCount":
@@ -310,13 +311,12 @@ export class TreeReader {
     const parent = this.#parentOf(path);
     const name = nameOf(path);
     if (parent === undefined || name === "" || !path.startsWith("/"))
-      this.#problem = `the znode ${JSON.stringify(path)} has no parent`;
-    else if (parent.children?.get(name) !== undefined)
-      this.#problem = `the znode ${JSON.stringify(path)} stands there twice`;
+      this.#problem = `znode ${JSON.stringify(path)} has no parent`;
+    else if (parent.children?.get(name) !== undefined) this.#problem = `duplicate znode ${JSON.stringify(path)}`;
     else tree.attach(parent, path, entry.data, shared, entry.ephemeralOwner, entry);
   }
 
-  /** Siblings follow one another. */
+  /** Caches the last parent, because siblings are usually adjacent. */
   #parentOf(path: string): Znode | undefined {
     const parent = parentPath(path);
     if (this.#lastParent?.path === parent) return this.#lastParent.node;

@@ -11,7 +11,7 @@ import { Adler32 } from "./adler32.ts";
 import { fileName, listFiles, type NumberedFile } from "./file-names.ts";
 import { TreeReader, TreeWriter } from "./snapshot-format.ts";
 
-/** Snapshot files: a header, a tree, its checksum, an end mark. Source: FileSnap. */
+/** Snapshot files: a header, the tree, its checksum and an end marker. Source: FileSnap. */
 
 const SNAPSHOT_MAGIC = 0x5a4b534e;
 const SNAPSHOT_VERSION = 2;
@@ -19,28 +19,28 @@ const SNAPSHOT_DBID = -1;
 const HEADER_BYTES = 16;
 
 const seal = juteRecord("Seal", { checksum: long(), ...pathRecord.fields });
-/** The last five bytes of every snapshot that was written to its end. */
+/** The last five bytes of every complete snapshot. */
 const END = pathRecord.encode({ path: "/" });
 const COMPLETE_BYTES_MIN = 10;
 
 const CHUNK_BYTES = 256 * 1024;
-/** Bytes a step, between looks at the clock. */
+/** Bytes serialized between two clock checks. */
 const STEP_BYTES = 16 * 1024;
-/** How long writing a snapshot keeps others waiting at once. */
+/** How long serialization may block the event loop at a time. */
 const SLICE_MS = 4;
-/** Older snapshots than so many are not tried. */
+/** Only this many of the newest snapshots are tried. */
 const CANDIDATES_MAX = 100;
 
 export interface LoadedSnapshot {
   readonly tree: DataTree;
   readonly zxid: Zxid;
-  /** Newer ones that look complete but could not be read. */
-  readonly damaged: readonly Zxid[];
+  /** Newer snapshots that look complete but could not be read. */
+  readonly corrupt: readonly Zxid[];
 }
 
 /**
- * The newest snapshot that can be read, or undefined where there is none that looks complete. ZK_SNAPSHOT where
- * some look complete but none can be read.
+ * Loads the newest readable snapshot. Returns undefined if none looks complete, and rejects with ZK_SNAPSHOT if some
+ * look complete but none is readable.
  */
 export async function loadNewestSnapshot(
   host: Host,
@@ -52,7 +52,7 @@ export async function loadNewestSnapshot(
     if (candidates.length === CANDIDATES_MAX) break;
     if (await isComplete(host.disk, `${directory}/${file.name}`)) candidates.push(file);
     else
-      host.log.warn("a snapshot was not written to its end, an older one is taken", {
+      host.log.warn("Skipping incomplete snapshot", {
         path: `${directory}/${file.name}`,
       });
   }
@@ -60,19 +60,20 @@ export async function loadNewestSnapshot(
     const path = `${directory}/${name}`;
     const tree = options.newTree();
     const problem = await load(host, path, tree, zxid, options.fieldBytesMax);
-    if (problem === undefined) return { tree, zxid, damaged: candidates.slice(0, index).map((file) => file.zxid) };
-    host.log.error("a snapshot is damaged, an older one is tried", { path, problem });
+    if (problem === undefined) return { tree, zxid, corrupt: candidates.slice(0, index).map((file) => file.zxid) };
+    host.log.error("Snapshot is corrupt; trying an older one", { path, problem });
   }
   if (candidates.length === 0) return undefined;
   throw new OperationalError(
     "ZK_SNAPSHOT",
-    `none of the snapshots in ${directory} can be read: restore them, or empty this member's directories so that it takes its data from the others`,
+    `no readable snapshot in ${directory}: restore the snapshots, ` +
+      "or empty this member's data directories so that it resyncs from the ensemble",
   );
 }
 
 /**
- * Writes `tree` as it goes on changing; under its name and durable when the promise is fulfilled. Returns the zxid it
- * stands for; undefined, and there is none, where it was no longer `wanted` before all of the tree was written.
+ * Writes a fuzzy snapshot of `tree`, and resolves to its zxid once it is durable under its final name. If `wanted`
+ * turns false before the whole tree is written, removes the file and resolves to undefined.
  */
 export async function writeSnapshot(
   host: Host,
@@ -84,19 +85,19 @@ export async function writeSnapshot(
   const writer = new TreeWriter(tree);
   const path = `${directory}/${fileName("snapshot", writer.zxid)}`;
   const temporary = `${path}.tmp`;
-  let unwanted = false;
+  let aborted = false;
   try {
     const file = await disk.open(temporary, "truncate");
     try {
       if (await writeAll(host, file, writer, wanted)) await file.sync();
-      else unwanted = true;
+      else aborted = true;
     } finally {
       await file.close();
     }
   } finally {
     writer.close();
   }
-  if (unwanted) {
+  if (aborted) {
     await disk.remove(temporary);
     return undefined;
   }
@@ -105,13 +106,13 @@ export async function writeSnapshot(
   return writer.zxid;
 }
 
-/** What a crash left of snapshots in the making. */
+/** Removes temporary snapshot files left by a crash. */
 export async function removeUnfinishedSnapshots(disk: Disk, directory: string): Promise<void> {
   for (const { name } of await disk.readDirectory(directory))
     if (/^snapshot\.[0-9a-f]+\.tmp$/.test(name)) await disk.remove(`${directory}/${name}`);
 }
 
-/** False where it was given up. */
+/** Returns false if the snapshot was aborted. */
 async function writeAll(host: Host, file: File, writer: TreeWriter, wanted: () => boolean): Promise<boolean> {
   const checksum = new Adler32();
   let position = 0;
@@ -134,7 +135,7 @@ async function writeAll(host: Host, file: File, writer: TreeWriter, wanted: () =
   return false;
 }
 
-/** As much of the tree as a slice of time gives, at most about a chunk; undefined after the last. */
+/** Serializes for one time slice, or about one chunk if that comes first. Returns undefined at the end. */
 export function nextSlice(clock: Clock, writer: TreeWriter): Buffer[] | undefined {
   const slice: Buffer[] = [];
   const until = clock.monotonicMs() + SLICE_MS;
@@ -173,14 +174,14 @@ async function load(
   try {
     const head = Buffer.alloc(HEADER_BYTES);
     await file.read(head, 0);
-    if (fileHeader.decode(head)?.magic !== SNAPSHOT_MAGIC) return "the header is not a snapshot's";
+    if (fileHeader.decode(head)?.magic !== SNAPSHOT_MAGIC) return "invalid snapshot header";
     const checksum = new Adler32().update(head);
     const reader = new TreeReader(tree, fieldBytesMax);
     let position = HEADER_BYTES;
     while (!reader.done) {
       const chunk = Buffer.allocUnsafeSlow(CHUNK_BYTES);
       const read = await file.read(chunk, position);
-      if (read === 0) return "it ends too early";
+      if (read === 0) return "unexpected end of file";
       position += read;
       checksum.update(reader.push(chunk.subarray(0, read)));
       if (reader.problem !== undefined) return reader.problem;
@@ -189,9 +190,9 @@ async function load(
     const tail = Buffer.alloc(seal.encode({ checksum: 0, path: "/" }).length);
     const copied = rest.copy(tail);
     await file.read(tail.subarray(copied), position);
-    if (seal.decode(tail)?.checksum !== checksum.value) return "its checksum does not match";
+    if (seal.decode(tail)?.checksum !== checksum.value) return "checksum mismatch";
     if (reader.unknownAcls > 0)
-      host.log.warn("a snapshot names ACLs that it does not list, replay has to tell them", {
+      host.log.warn("Snapshot refers to unlisted ACLs; relying on log replay to restore them", {
         path,
         znodes: reader.unknownAcls,
       });

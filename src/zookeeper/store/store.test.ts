@@ -36,8 +36,8 @@ function deserialize(bytes: Buffer, last: Zxid, chunkBytes = 1000): DataTree {
   return tree;
 }
 
-describe("a tree as bytes", () => {
-  test("an empty tree's", () => {
+describe("tree serialization", () => {
+  test("an empty tree has the expected bytes", () => {
     const text = serialize(new TreeWriter(newTree()), 1000).toString("hex");
     const zeros = (count: number) => "00".repeat(count);
     const path = (name: string) => `${name.length.toString(16).padStart(8, "0")}${Buffer.from(name).toString("hex")}`;
@@ -45,11 +45,13 @@ describe("a tree as bytes", () => {
     const plain = `00000000${open}${zeros(60)}`;
     const acl = `0000000000000001 00000001 00000001 ${path("world")} ${path("anyone")}`;
     const config = `00000000 0000000000000001 ${zeros(32)} 00000000 00000000 ffffffff ${zeros(16)}`;
-    const nodes = `${path("")} ${plain} ${path("/zookeeper")} ${plain} ${path("/zookeeper/quota")} ${plain} ${path("/zookeeper/config")} ${config}`;
+    const nodes =
+      `${path("")} ${plain} ${path("/zookeeper")} ${plain} ` +
+      `${path("/zookeeper/quota")} ${plain} ${path("/zookeeper/config")} ${config}`;
     expect(text).toBe(`00000000 00000001 ${acl} ${nodes} ${path("/")}`.replaceAll(" ", ""));
   });
 
-  test("any tree comes back, however the bytes are cut", () => {
+  test("any tree round-trips however the bytes are split", () => {
     fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1, max: 200 }), fc.integer({ min: 1, max: 300 }), (seed, steps, cut) => {
         const { tree } = new Workload(seed).run(steps);
@@ -61,7 +63,7 @@ describe("a tree as bytes", () => {
     );
   });
 
-  test("a tree that changes while it is written comes back once the log since then is replayed", () => {
+  test("a tree that changes during serialization is restored by replaying the log", () => {
     fc.assert(
       fc.property(fc.nat(), fc.integer({ min: 1, max: 150 }), fc.integer({ min: 1, max: 60 }), (seed, steps, cut) => {
         const workload = new Workload(seed).run(steps);
@@ -70,13 +72,13 @@ describe("a tree as bytes", () => {
         const again = deserialize(bytes, writer.zxid);
         for (const txn of workload.transactions) if (txn.header.zxid > writer.zxid) applyTransaction(again, txn);
         expect(dump(again)).toEqual(dump(workload.tree));
-        expect(workload.tree.witnesses.size).toBe(0);
+        expect(workload.tree.snapshotTrackers.size).toBe(0);
       }),
       { numRuns: 200 },
     );
   });
 
-  test("a directory that is split while it is written comes back too", () => {
+  test("a directory that is sharded during serialization round-trips", () => {
     const tree = newTree();
     const log: Transaction[] = [];
     const header = (id: number) => ({ clientId: must(SESSIONS[0], "session"), cxid: 0, zxid: zxid(id), time: id });
@@ -105,14 +107,14 @@ describe("a tree as bytes", () => {
     expect(dump(again)).toEqual(dump(tree));
   });
 
-  test("the bytes after a tree are left for others", () => {
+  test("leaves the bytes after the tree unread", () => {
     const bytes = Buffer.concat([serialize(new TreeWriter(newTree()), 1000), Buffer.from("BenWasHere")]);
     const reader = new TreeReader(newTree(), 1000);
     const used = reader.push(bytes);
     expect([reader.done, reader.rest().toString(), used.length]).toEqual([true, "BenWasHere", bytes.length - 10]);
   });
 
-  test("damaged bytes are a problem, another tree, or a wait for more, but no crash", () => {
+  test("corrupt input never crashes the reader", () => {
     const bytes = serialize(new TreeWriter(new Workload(5).run(100).tree), 1000);
     fc.assert(
       fc.property(fc.nat(bytes.length - 1), fc.nat(255), (at, byte) => {
@@ -158,7 +160,7 @@ describe("a database", () => {
     return database;
   }
 
-  /** Logs and applies so many transactions, each when the disk has it. */
+  /** Logs this many transactions and applies each once it is durable. */
   async function write(database: Database, count: number): Promise<void> {
     for (let n = 0; n < count; n++) {
       const txn = workload.step();
@@ -182,7 +184,7 @@ describe("a database", () => {
     await file.close();
   };
 
-  test("a fresh one begins with snapshot.0, and nothing else", async () => {
+  test("starts with only snapshot.0", async () => {
     const database = await settle(open());
     expect(await settle(names())).toEqual(["snapshot.0"]);
     expect(dump(database.tree)).toEqual(dump(newTree()));
@@ -192,7 +194,7 @@ describe("a database", () => {
     expect(node.resources.files).toEqual([]);
   });
 
-  test("comes back as it was, with its committed window, and goes on in a new log file", async () => {
+  test("restores its tree and committed window on restart, and continues in a new log file", async () => {
     let database = await settle(open());
     await write(database, 60);
     await settle(database.close());
@@ -217,7 +219,7 @@ describe("a database", () => {
     expect(await settle(database.newestSnapshotBytes())).toBeGreaterThan(100);
   });
 
-  test("takes a snapshot at every roll of the log, while writes go on, and loads from it", async () => {
+  test("takes a snapshot at every log roll while writes continue, and loads from it", async () => {
     let database = await settle(open({ snapCount: 20 }));
     await write(database, 100);
     await settle(database.close());
@@ -236,7 +238,7 @@ describe("a database", () => {
     expect(dump((await settle(open())).tree)).toEqual(dump(workload.tree));
   });
 
-  test("falls back to an older snapshot where the newest is damaged or unfinished", async () => {
+  test("falls back to an older snapshot if the newest is corrupt or incomplete", async () => {
     const database = await settle(open());
     await write(database, 10);
     await settle(database.takeSnapshot());
@@ -277,7 +279,7 @@ describe("a database", () => {
     });
   });
 
-  test("refuses a log without a snapshot, unless told to trust it", async () => {
+  test("rejects a log without a snapshot unless snapshot.trust.empty is set", async () => {
     const database = await settle(open());
     await write(database, 10);
     await settle(database.close());
@@ -286,7 +288,7 @@ describe("a database", () => {
     expect(dump((await settle(open({ trustEmptySnapshot: true }))).tree)).toEqual(dump(workload.tree));
   });
 
-  test("refuses a missing directory when it may not make it, and directories that are mixed up", async () => {
+  test("rejects a missing directory without autocreate, and swapped directories", async () => {
     await expect(settle(open({ autocreate: false }))).rejects.toMatchObject({ code: "ZK_DATA_DIRECTORY" });
     const apart = { dataLogDir: "/data/log" };
     const database = await settle(open(apart));
@@ -298,7 +300,7 @@ describe("a database", () => {
     });
   });
 
-  test("refuses a whole transaction that is larger than it may take, at the end of the log too", async () => {
+  test("rejects an intact but oversized transaction, even at the end of the log", async () => {
     const database = await settle(open());
     await write(database, 40);
     await settle(database.close());
@@ -309,7 +311,7 @@ describe("a database", () => {
     expect((await settle(open())).tree.lastZxid).toBe(40);
   });
 
-  test("cuts off a torn write at the end of the last log, and refuses damage anywhere else", async () => {
+  test("truncates a torn write at the end of the last log, and rejects corruption elsewhere", async () => {
     let database = await settle(open({ snapCount: 20 }));
     await write(database, 40);
     await settle(database.close());
@@ -324,7 +326,7 @@ describe("a database", () => {
     expect(dump(database.tree)).toEqual(dump(workload.at(zxid(39))));
     expect(node.log.lines().join("\n")).toContain("torn write");
     await settle(database.close());
-    // What was cut is gone for Apache's server too, and the next log continues.
+    // The truncated bytes are gone from the file, so Apache's server would not see them, and the next log continues.
     expect((await settle(node.host.disk.stat(last)))?.size).toBeLessThan(end - 10);
     expect((await settle(open())).tree.lastZxid).toBe(39);
 
@@ -341,7 +343,7 @@ describe("a database", () => {
     await expect(settle(open())).rejects.toMatchObject({ code: "ZK_LOG" });
   });
 
-  test("a last log without even a header goes, an earlier one is damage", async () => {
+  test("deletes a last log without a header, but treats an earlier one as corrupt", async () => {
     const database = await settle(open());
     await write(database, 10);
     await settle(database.close());
@@ -353,7 +355,7 @@ describe("a database", () => {
     await expect(settle(open())).rejects.toMatchObject({ code: "ZK_LOG" });
   });
 
-  test("goes back to an earlier transaction, over files and past a snapshot that knows too much", async () => {
+  test("truncates to an earlier transaction, across files and past a newer snapshot", async () => {
     let database = await settle(open({ snapCount: 20 }));
     await write(database, 30);
     await settle(database.close());
@@ -364,7 +366,7 @@ describe("a database", () => {
     expect(dump(database.tree)).toEqual(dump(workload.at(zxid(17))));
     expect(database.window.max).toBe(17);
     expect((await settle(names())).every((name) => Number.parseInt(name.split(".")[1] ?? "", 16) <= 17)).toBe(true);
-    // Another leader's history goes on from there.
+    // Another leader's history continues from there.
     const other = new Workload(2, makeZxid(1, 1));
     for (let n = 0; n < 10; n++) {
       const txn = other.step();
@@ -378,7 +380,7 @@ describe("a database", () => {
     expect(dump((await settle(open())).tree)).toEqual(dump(expected));
   });
 
-  test("takes over a leader's snapshot alone, whatever it had after that or beyond", async () => {
+  test("adopts a leader's snapshot and discards all later local state", async () => {
     const database = await settle(open({ snapCount: 20 }));
     await write(database, 30);
     await settle(database.takeSnapshot());
@@ -386,7 +388,7 @@ describe("a database", () => {
     expect([database.logStart, database.window.size]).toEqual([17, 0]);
     expect((await settle(names())).every((name) => Number.parseInt(name.split(".")[1] ?? "", 16) <= 17)).toBe(true);
     const next = workload.transactions[17];
-    if (next === undefined) throw new Error("the workload is shorter than that");
+    if (next === undefined) throw new Error("the workload has too few transactions");
     database.append(next);
     await settle(database.flushed());
     expect(durable).toBe(18);
@@ -394,7 +396,7 @@ describe("a database", () => {
     expect(dump((await settle(open())).tree)).toEqual(dump(workload.at(zxid(18))));
   });
 
-  test("does not go back to where no snapshot or log entry is", async () => {
+  test("refuses to truncate to a zxid that is in no snapshot or log", async () => {
     const database = await settle(open());
     await write(database, 10);
     await settle(database.takeSnapshot());
@@ -404,7 +406,7 @@ describe("a database", () => {
     await expect(settle(again.truncate(zxid(5)))).rejects.toMatchObject({ code: "ZK_TRUNCATE" });
   });
 
-  test("reads its log from a transaction on, and tells how much there is", async () => {
+  test("reads its log from a given transaction and reports the size", async () => {
     const database = await settle(open({ snapCount: 20 }));
     await write(database, 50);
     const read = async (from: number, until: number) => {
@@ -422,7 +424,7 @@ describe("a database", () => {
     expect(await settle(database.logBytesFrom(zxid(1), 1))).toBe(Infinity);
   });
 
-  test("stops the member where the log cannot be written", async () => {
+  test("stops the member if the log cannot be written", async () => {
     world = new World({ seed: 1, expected: ({ reason }) => reason.message.includes("transaction log") });
     node = world.addNode("a");
     const database = await settle(open());
@@ -444,7 +446,7 @@ describe("a database", () => {
     return last;
   }
 
-  test("writes the end of its log anew at each start, and whatever ends that, all that was read stays", async () => {
+  test("rewrites the log's tail at each start, and keeps everything it read if that is interrupted", async () => {
     for (let seed = 0; seed < 15; seed++) {
       world = new World({ seed, expected: () => true });
       node = world.addNode("a");
@@ -466,7 +468,7 @@ describe("a database", () => {
       let database = await settle(open());
       for (let id = 1; id <= 30; id++) database.append(created(id));
       await settle(database.flushed());
-      // More than one batch may have, so that the log's beginning stays where it is.
+      // More than one batch, so that the start of the log is not rewritten.
       node.disk.options.syncErrorsPerMillion = 1_000_000;
       database.append(created(31));
       await world.run({ until: () => !node.up, withinMs: 1000 });
@@ -485,7 +487,7 @@ describe("a database", () => {
             .filter((name) => name.startsWith("log."))
             .toSorted((a, b) => Number.parseInt(a.slice(4), 16) - Number.parseInt(b.slice(4), 16));
           expect(logs).toHaveLength(2);
-          // Nor does Apache's server, which reads each file to its end, find anything twice.
+          // Apache's server, which reads each file to its end, must not find duplicates either.
           expect(await settle(lastZxidIn(must(logs[0], "the first log")))).toBeLessThan(
             Number.parseInt(must(logs[1], "the second log").slice(4), 16),
           );
@@ -504,7 +506,7 @@ describe("a database", () => {
     }
   });
 
-  test("refuses a log of which a part is missing in the midst of an epoch", async () => {
+  test("rejects a log with a gap within an epoch", async () => {
     const database = await settle(open({ snapCount: 20 }));
     await write(database, 60);
     await settle(database.close());
@@ -520,7 +522,7 @@ describe("a database", () => {
     });
   });
 
-  describe("after a crash holds every durable transaction and all it had loaded before, and none it was not given, in order", () => {
+  describe("after a crash, has every durable or previously loaded transaction in order, and no invented ones", () => {
     test.each([
       ["power loss", Array.from({ length: 40 }, (_, seed) => seed)],
       ["kill", Array.from({ length: 10 }, (_, seed) => seed)],
@@ -550,7 +552,7 @@ describe("a database", () => {
           expect(last).toBeLessThanOrEqual(workload.tree.lastZxid);
           expect(dump(database.tree), `seed ${seed} life ${life}`).toEqual(dump(workload.at(last)));
           acknowledged = last;
-          // What got lost was never acknowledged: the history forks here.
+          // The lost transactions were never acknowledged, so the history forks here.
           const fork = new Workload(seed * 100 + life, zxid(last + 1));
           for (const txn of workload.transactions.slice(0, last)) applyTransaction(fork.tree, txn);
           fork.transactions.push(...workload.transactions.slice(0, last));
@@ -577,7 +579,7 @@ describe("a database", () => {
               database.append(fork.step());
               await world.run({ until: () => !node.up, withinMs: 1000 });
               node.start();
-              // Sometimes the next process fails too, when it starts.
+              // Sometimes the next process also fails during startup.
               if (draws.chance(1, 2)) await expect(world.settle(open())).rejects.toMatchObject({ code: "EIO" });
               options.syncErrorsPerMillion = 0;
               node.kill();
@@ -605,7 +607,7 @@ describe("epoch files", () => {
     await file.close();
   };
 
-  test("begin with the epoch of the log, and survive a power loss once set", async () => {
+  test("start from the log's epoch, and survive a power loss once set", async () => {
     const node = world.addNode("a");
     await world.settle(node.host.disk.makeDirectory(directory));
     await world.settle(node.host.disk.syncDirectory("/"));
@@ -620,13 +622,13 @@ describe("epoch files", () => {
     expect((await world.settle(node.host.disk.readFile(`${directory}/acceptedEpoch`))).toString()).toBe("5");
   });
 
-  test("follow a log that a new leader has begun to fill, and refuse one from elsewhere", async () => {
+  test("catch up with a log from an accepted leader, and reject a log from an unknown epoch", async () => {
     const epochs = await load(makeZxid(5, 1));
     expect([epochs.accepted, epochs.current]).toEqual([5, 5]);
     await expect(load(makeZxid(6, 1))).rejects.toMatchObject({ code: "ZK_EPOCH" });
   });
 
-  test("must be readable and agree", async () => {
+  test("must be valid and consistent", async () => {
     await world.settle(write("currentEpoch", "7"));
     await expect(load(makeZxid(5, 1))).rejects.toMatchObject({ code: "ZK_EPOCH" });
     for (const text of ["", "x", " 5", "5.5"]) {
@@ -636,7 +638,7 @@ describe("epoch files", () => {
   });
 });
 
-test("a transaction of one byte more than the largest batch still goes", async () => {
+test("writes a transaction one byte larger than the batch limit", async () => {
   const world = new World({ seed: 9 });
   const node = world.addNode("a");
   const options: DatabaseOptions = {

@@ -11,49 +11,49 @@ import { BATCH_BYTES_MAX, ENTRY_FRAMING_BYTES, LOG_HEADER_BYTES, logHeader, putE
 export interface TransactionLogOptions {
   /** Must exist. */
   readonly directory: string;
-  /** Space taken in advance; none where 0. */
+  /** Preallocation step; 0 disables preallocation. */
   readonly preallocateBytes: number;
-  /** A file is closed, and a snapshot due, after half as many transactions and a random part of the other half. */
+  /** The log rolls, and a snapshot is due, after a random number of transactions between half of this and all of it. */
   readonly snapCount: number;
-  /** False trades the promise of `durable` for speed. */
+  /** If false, the log is not synced: faster, but `durable` no longer guarantees durability. */
   readonly forceSync: boolean;
   readonly syncWarningMs: number;
 }
 
 export interface TransactionLogListener {
-  /** Everything appended up to here has reached the disk. In the order of appending, at most once a batch. */
+  /** Every transaction up to `zxid` is on disk. Called in append order, at most once per batch. */
   durable(zxid: Zxid): void;
-  /** The file is full; the next transaction begins another. */
+  /** The file is full; the next transaction starts a new one. */
   rolled(): void;
-  /** A sync of the file took so long. */
+  /** Reports the duration of a sync. */
   synced?(elapsedMs: number): void;
-  /** What is on the disk is unknown now: the member has to stop. */
+  /** The on-disk state is now unknown, so the member must stop. */
   failed(error: Error): void;
 }
 
 const BATCH_TRANSACTIONS_MAX = 1000;
-/** Up to here writing into the page cache takes microseconds, and handing it to another thread 40 of them. */
+/** Up to this size, a write to the page cache takes a few microseconds, while a thread-pool handoff takes 40. */
 const SYNCHRONOUS_BYTES_MAX = 64 * 1024;
-/** How near the end of the space taken a file may come before it takes more. Source: FilePadding. */
+/** More space is preallocated when a write ends this close to the end of the file. Source: FilePadding. */
 const PREALLOCATE_AHEAD_BYTES = 4096;
 
 interface OpenLog {
   readonly file: File;
   position: number;
-  /** Space taken, the part not yet written included. */
+  /** File size, including preallocated space. */
   size: number;
   /** Transactions written. */
   count: number;
-  /** The directory has not been synced since the file was made. */
+  /** The directory has not been synced since the file was created. */
   fresh: boolean;
 }
 
 /**
- * Appends to the transaction log, in batches: what is appended while a batch is on its way to the disk goes with
- * the next one, in one write and one sync. Always begins a new file, named by its first transaction: an existing
- * one is never appended to. Sources: SyncRequestProcessor, FileTxnLog.
+ * Appends to the transaction log with group commit: transactions appended while one batch is being written form the
+ * next batch, which takes one write and one sync. It always starts a new file, named after its first transaction, and
+ * never appends to an existing one. Sources: SyncRequestProcessor, FileTxnLog.
  *
- * Invariants: a batch is written only after the one before it is durable; a batch stays within one file.
+ * Invariants: a batch is written only after the previous one is durable; a batch never spans files.
  */
 export class TransactionLog {
   readonly #host: Host;
@@ -70,12 +70,12 @@ export class TransactionLog {
   #slowSyncs = 0;
 
   constructor(host: Host, options: TransactionLogOptions, listener: TransactionLogListener) {
-    assert(options.snapCount >= 2, "a log file holds a transaction at least");
+    assert(options.snapCount >= 2, "snapCount must be at least 2");
     this.#host = host;
     this.#options = options;
     this.#listener = listener;
     this.#tasks = new TaskGroup((error) => this.#fail(error));
-    this.#rollAt = this.#drawRoll();
+    this.#rollAt = this.#randomRollCount();
   }
 
   /** Syncs over the warning threshold so far. */
@@ -90,8 +90,8 @@ export class TransactionLog {
 
   append(transaction: Transaction): void {
     const { zxid } = transaction.header;
-    assert(!this.#closed, "the log is open");
-    assert(this.#last === undefined || zxid > this.#last, "transactions are appended in zxid order");
+    assert(!this.#closed, "the transaction log is closed");
+    assert(this.#last === undefined || zxid > this.#last, "transactions must be appended in zxid order");
     this.#last = zxid;
     this.#pending.push(transaction);
     if (this.#flushing) return;
@@ -99,7 +99,7 @@ export class TransactionLog {
     this.#host.timers.soon(() => this.#tasks.run(() => this.#flush()));
   }
 
-  /** What is appended is on the disk when the promise is fulfilled. */
+  /** Resolves once everything appended is on disk. */
   async flushed(): Promise<void> {
     while (this.#flushing) {
       if (this.#tasks.size === 0) await new Promise<void>((resolve) => this.#host.timers.soon(resolve));
@@ -107,7 +107,7 @@ export class TransactionLog {
     }
   }
 
-  /** Waits for what is appended, then gives the file back. */
+  /** Flushes pending transactions and closes the file. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.flushed();
@@ -124,7 +124,7 @@ export class TransactionLog {
       const full = log.count >= this.#rollAt;
       if (full) {
         await this.#closeFile();
-        this.#rollAt = this.#drawRoll();
+        this.#rollAt = this.#randomRollCount();
       }
       this.#listener.durable(last);
       if (full) this.#listener.rolled();
@@ -138,7 +138,7 @@ export class TransactionLog {
     return (this.#log = { file, position: LOG_HEADER_BYTES, size: LOG_HEADER_BYTES, count: 0, fresh: true });
   }
 
-  /** Puts as many as may go together into #batch. */
+  /** Encodes as many pending transactions as fit in one batch. */
   #fillBatch(log: OpenLog): { count: number; bytes: Buffer; last: Zxid } {
     const countMax = Math.min(BATCH_TRANSACTIONS_MAX, this.#rollAt - log.count, this.#pending.length);
     let count = 0;
@@ -179,13 +179,13 @@ export class TransactionLog {
     this.#listener.synced?.(elapsedMs);
     if (elapsedMs <= this.#options.syncWarningMs) return;
     this.#slowSyncs += 1;
-    this.#host.log.warn("syncing the transaction log took long, which every write waits for", {
+    this.#host.log.warn("Slow fsync of the transaction log is delaying all writes", {
       elapsedMs: Math.round(elapsedMs),
       path: log.file.path,
     });
   }
 
-  /** One zero byte at the new end: space without content, so that syncs seldom have to write the file's size. */
+  /** Extends the file by writing one zero byte at its new end, so that syncs rarely have to update the file size. */
   #preallocate(log: OpenLog, bytes: number): void {
     const { preallocateBytes } = this.#options;
     if (preallocateBytes <= 0) return;
@@ -200,8 +200,8 @@ export class TransactionLog {
     await log?.file.close();
   }
 
-  /** So that the members of an ensemble do not take their snapshots together. */
-  #drawRoll(): number {
+  /** Randomized so that the members of an ensemble do not all snapshot at once. */
+  #randomRollCount(): number {
     const half = Math.floor(this.#options.snapCount / 2);
     return half + 1 + this.#host.random.below(half);
   }

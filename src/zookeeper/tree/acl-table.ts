@@ -3,8 +3,8 @@ import type { AclEntry } from "../protocol/records.ts";
 import { OPEN_ACL } from "./acl.ts";
 
 /**
- * Every distinct ACL of the tree once, counted. Ids are given in order and never again: what a snapshot has
- * listed keeps its meaning while it is written. Source: ReferenceCountedACLCache.
+ * An interned, reference-counted ACL. Ids are sequential and never reused, so the ids that a snapshot has listed stay
+ * valid while it is being written. Source: ReferenceCountedACLCache.
  */
 export interface Acl {
   readonly id: number;
@@ -12,9 +12,9 @@ export interface Acl {
 }
 
 const OPEN_ID = -1;
-/** World may do everything; never listed in a snapshot. */
+/** world:anyone with all permissions. Never listed in a snapshot. */
 export const OPEN: Acl = { id: OPEN_ID, entries: OPEN_ACL };
-/** For ids that a snapshot uses without listing them: nobody but the super user, until replay tells. */
+/** Placeholder for an id that a snapshot uses without listing. Only the superuser has access until replay fixes it. */
 export const UNKNOWN_ACL: readonly AclEntry[] = [{ perms: 0, id: OPEN_ACL[0]?.id ?? { scheme: null, id: null } }];
 
 interface Counted extends Acl {
@@ -31,7 +31,7 @@ export class AclTable {
     return this.#byKey.size;
   }
 
-  /** The shared ACL of these entries, with one more use; null means open. */
+  /** Returns the shared ACL for these entries and increments its reference count. Null means the open ACL. */
   intern(entries: readonly AclEntry[] | null): Acl {
     if (entries === null || isOpen(entries)) return OPEN;
     const key = keyOf(entries);
@@ -49,7 +49,7 @@ export class AclTable {
     this.#byKey.delete(counted.key);
   }
 
-  /** All but the open one. */
+  /** All ACLs except the open one. */
   list(): Acl[] {
     return [...this.#byId.values()];
   }

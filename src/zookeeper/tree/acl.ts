@@ -3,15 +3,15 @@ import { ErrorCode } from "../protocol/errors.ts";
 import { Perms } from "../protocol/op-codes.ts";
 import type { AclEntry, Id } from "../protocol/records.ts";
 
-/** Who may do what. Sources: PrepRequestProcessor.checkACL and fixupACL, server/auth/*AuthenticationProvider. */
+/** Access control. Sources: PrepRequestProcessor.checkACL and fixupACL, server/auth/*AuthenticationProvider. */
 
 export interface AuthProvider {
-  /** Whether a held id of this scheme stands in for `auth` in an ACL. */
+  /** Whether the `auth` scheme in an ACL expands to a connection's ids of this scheme. */
   readonly authenticated: boolean;
-  /** Whether the text may be the id of an ACL entry. */
+  /** Whether `id` is valid in an ACL entry. */
   accepts(id: string): boolean;
   matches(held: string, wanted: string): boolean;
-  /** What whoAmI shows. */
+  /** The user name that whoAmI returns. */
   userName(held: string): string;
 }
 
@@ -46,28 +46,28 @@ function matchesAny(policy: AclPolicy, wanted: Id, held: readonly Id[]): boolean
 }
 
 /**
- * What `auth` may expand to in one request: without a bound a small multi of a connection that holds many ids
- * would become a transaction of gigabytes.
+ * Limits how far `auth` may expand in one request. Without a limit, a small multi from a connection with many ids could
+ * become a transaction of gigabytes.
  */
 export class AclExpansion {
   #charsLeft = 128 * 1024;
 
-  /** False where there is no room. */
+  /** Returns false once the limit is exceeded. */
   take(id: Id): boolean {
     this.#charsLeft -= (id.scheme?.length ?? 0) + (id.id?.length ?? 0) + 1;
     return this.#charsLeft >= 0;
   }
 }
 
-/** The ACL as it is stored: duplicates dropped, `auth` replaced by the ids held; or why it may not be stored. */
+/** Returns the ACL to store, with duplicates dropped and `auth` expanded to the held ids, or an error code. */
 export function fixAcl(
   policy: AclPolicy,
   held: readonly Id[],
-  asked: readonly AclEntry[],
+  requested: readonly AclEntry[],
   expansion: AclExpansion,
 ): readonly AclEntry[] | ErrorCode {
   const fixed: AclEntry[] = [];
-  for (const entry of dropDuplicates(asked)) {
+  for (const entry of dropDuplicates(requested)) {
     const { scheme, id } = entry.id;
     if (scheme === null) return ErrorCode.invalidACL;
     if (isWorld(entry.id)) fixed.push(entry);
@@ -82,7 +82,7 @@ export function fixAcl(
       fixed.push(entry);
     }
   }
-  // What was no UTF-8 would be stored as this character, three bytes for each, and match nobody any more.
+  // Invalid UTF-8 decodes to U+FFFD, which would be stored as three bytes each and would never match an id.
   const readable = fixed.every(({ id }) => id.id?.includes("\uFFFD") !== true);
   return fixed.length > 0 && readable ? fixed : ErrorCode.invalidACL;
 }
@@ -102,7 +102,7 @@ export function digestOf(userAndPassword: string): string {
   return `${user}:${createHash("sha1").update(userAndPassword).digest("base64")}`;
 }
 
-/** As getACL shows it to those who may not administer the node. */
+/** Masks digests, as getACL does for clients without the admin permission. */
 export function hideDigests(acl: readonly AclEntry[]): AclEntry[] {
   return acl.map((entry) =>
     entry.id.scheme === "digest"

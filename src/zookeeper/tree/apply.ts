@@ -6,16 +6,16 @@ import type { Znode } from "./nodes.ts";
 import { CONTAINER_OWNER, NO_OWNER, ttlOwner } from "./owner.ts";
 import type { DataTree, NewNode } from "./tree.ts";
 
-/** What transactions do to the tree. Source: DataTree.processTxn. */
+/** Applies transactions to the tree. Source: DataTree.processTxn. */
 
-/** What a reply is made of. */
+/** The result of a transaction, from which the reply is built. */
 export interface Applied {
   readonly type: TxnType;
   readonly err: ErrorCode;
   readonly path: string;
-  /** As it was right after; undefined where no reply shows it, and after an error. */
+  /** The stat right after the transaction; undefined after an error or if the reply has none. */
   readonly stat: Stat | undefined;
-  /** Of a multi. */
+  /** Per-operation results of a multi. */
   readonly results: readonly Applied[] | undefined;
 }
 
@@ -64,7 +64,7 @@ function applyPlainCreate<T extends typeof OpCode.create | typeof OpCode.create2
     applyCreate(tree, header, type, record, record.ephemeral ? header.clientId : NO_OWNER);
 }
 
-/** One entry a type; the operations' table takes them in. */
+/** The apply function for each transaction type. */
 export const APPLY: { readonly [T in TxnType]: Apply<T> } = {
   [OpCode.create]: applyPlainCreate(OpCode.create),
   [OpCode.create2]: applyPlainCreate(OpCode.create2),
@@ -91,7 +91,7 @@ export const APPLY: { readonly [T in TxnType]: Apply<T> } = {
   [OpCode.multi]: (tree, header, record) => applyMulti(tree, header, record.txns),
 };
 
-/** All or nothing: with an error among them none is applied, and those before it count as done with code 0. */
+/** All or nothing: if one operation is an error, none is applied, and the ones before it report code 0. */
 function applyMulti(tree: DataTree, header: TxnHeader, txns: readonly TxnBody<SubTxnType>[]): Applied {
   const failed = txns.findIndex((txn) => txn.type === OpCode.error);
   const results = txns.map((txn, at) => {
@@ -109,8 +109,8 @@ function applyBody<T extends TxnType>(tree: DataTree, header: TxnHeader, body: T
 }
 
 /**
- * Applies a committed transaction, or replays a logged one: a fuzzy snapshot may hold the effects of later ones,
- * so that NodeExists and NoNode are to be expected then and mean nothing.
+ * Applies a committed transaction or replays a logged one. A fuzzy snapshot may already contain the effects of later
+ * transactions, so NodeExists and NoNode are expected and harmless during replay.
  */
 export function applyTransaction(
   tree: DataTree,

@@ -1,14 +1,14 @@
 import { getChildrenResponse } from "../protocol/records.ts";
 
-/** From here on a directory is split: a Map that grows past it would stall for tens of milliseconds at once. */
+/** A directory is sharded at this size: growing a larger Map would stall for tens of milliseconds. */
 const SPLIT_SIZE = 1 << 15;
 const SHARDS = 256;
-/** From here on the encoded names are kept. */
-const KEPT_SIZE_MIN = 1000;
+/** The encoded names are cached for directories of at least this size. */
+const CACHED_SIZE_MIN = 1000;
 
 /**
- * The children of a znode by name, in no promised order. A huge directory is kept in many small maps, because a
- * single one copies all it holds whenever it doubles: 120 to 500 ms at a million names.
+ * A znode's children by name, in no guaranteed order. A huge directory is sharded over many small maps, because a
+ * single Map copies all its entries whenever it doubles: 120 to 500 ms at a million names.
  */
 export class NameMap<Child extends { readonly name: string }> {
   #maps: Map<string, Child>[] = [new Map()];
@@ -23,7 +23,7 @@ export class NameMap<Child extends { readonly name: string }> {
     return this.#mapOf(name).get(name);
   }
 
-  /** Adds a name that is not there yet. */
+  /** The name must not exist yet. */
   add(name: string, node: Child): void {
     this.#mapOf(name).set(name, node);
     this.#size += 1;
@@ -37,7 +37,7 @@ export class NameMap<Child extends { readonly name: string }> {
     this.#encoded = undefined;
   }
 
-  /** May be left and taken up again while names come and go. */
+  /** Iteration may be suspended and resumed while names are added and removed. */
   *values(): IterableIterator<Child> {
     for (const map of this.#maps) yield* map.values();
   }
@@ -49,13 +49,13 @@ export class NameMap<Child extends { readonly name: string }> {
   }
 
   /**
-   * As a GetChildrenResponse. A large directory's is kept until a name comes or goes: all who watch it ask at once, and
-   * 100,000 names take 15 ms each time.
+   * The names encoded as a GetChildrenResponse. Cached for a large directory until its children change, because all its
+   * watchers list it at once and encoding 100,000 names takes 15 ms.
    */
   encodedNames(): Buffer {
     if (this.#encoded !== undefined) return this.#encoded;
     const encoded = getChildrenResponse.encode({ children: this.names() });
-    if (this.#size >= KEPT_SIZE_MIN) this.#encoded = encoded;
+    if (this.#size >= CACHED_SIZE_MIN) this.#encoded = encoded;
     return encoded;
   }
 

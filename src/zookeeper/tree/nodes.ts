@@ -4,21 +4,21 @@ import type { Acl } from "./acl-table.ts";
 import type { NameMap } from "./name-map.ts";
 
 /**
- * One znode in a few words of heap: the parent's map holds the name, the numbers of its stat stand in shared typed
- * arrays, and its data is a string of one byte a character. A million znodes of 100 bytes take 320 MB so, against
- * 730 MB as a map of paths to objects with a Buffer, a Set and a stat object each; collecting garbage takes 130 ms
- * in all instead of 620, and filling the tree stalls for 20 ms at most instead of 230 (Node 20).
+ * A compact znode: it stores its name instead of its path, its stat in shared typed arrays, and its data as a latin1
+ * string. A million znodes of 100 bytes take 320 MB, against 730 MB for a map of paths to objects with a Buffer, a Set
+ * and a stat object each. Total garbage collection time is 130 ms instead of 620, and the longest stall while filling
+ * the tree is 20 ms instead of 230 (Node 20).
  */
 export class Znode {
   readonly name: string;
   readonly parent: Znode | undefined;
-  /** Made with the first child, gone with the last. */
+  /** Undefined while the znode has no children. */
   children: NameMap<Znode> | undefined = undefined;
-  /** Bytes as characters 0 to 255; null stays null. */
+  /** The data as a latin1 string, one character per byte. Null data stays null. */
   data: string | null;
   acl: Acl;
   readonly owner: bigint;
-  /** In the stat table; -1 once the znode is out of the tree. */
+  /** The row in the stat table; -1 once the znode is deleted. */
   row: number;
 
   constructor(parent: Znode | undefined, name: string, data: string | null, acl: Acl, owner: bigint, row: number) {
@@ -35,7 +35,7 @@ export class Znode {
   }
 }
 
-/** Data as it is kept. A copy: views of network or file buffers would keep those alive. */
+/** Converts data to its stored form. This copies it: a view would keep a network or file buffer alive. */
 export function packData(data: Buffer | null): string | null {
   return data === null ? null : data.toString("latin1");
 }
@@ -44,14 +44,14 @@ export function unpackData(data: string | null): Buffer | null {
   return data === null ? null : Buffer.from(data, "latin1");
 }
 
-/** V8 copies substrings below this length and lets longer ones keep the whole string alive. */
+/** V8 copies substrings shorter than this. Longer ones are slices that keep the whole string alive. */
 const SLICE_LENGTH_MIN = 13;
 
 export function packName(name: string): string {
   return name.length < SLICE_LENGTH_MIN ? name : Buffer.from(name).toString();
 }
 
-/** What a stat holds beside owner, data and children. */
+/** The stat fields that are not derived from owner, data and children. */
 export interface StatNumbers {
   readonly czxid: Zxid;
   readonly mzxid: Zxid;
@@ -64,8 +64,8 @@ export interface StatNumbers {
 }
 
 const ROW_BITS = 12;
-const ROWS_A_PAGE = 1 << ROW_BITS;
-const ROW_MASK = ROWS_A_PAGE - 1;
+const ROWS_PER_PAGE = 1 << ROW_BITS;
+const ROW_MASK = ROWS_PER_PAGE - 1;
 
 const CZXID = 0;
 const MZXID = 1;
@@ -79,7 +79,7 @@ const CVERSION = 1;
 const AVERSION = 2;
 const INTS = 3;
 
-/** The numbers of all stats: five doubles and three ints a row, in pages, so that growing copies nothing. */
+/** All stats, as rows of five doubles and three ints. Stored in pages, so that growing copies nothing. */
 export class StatTable {
   readonly #longs: Float64Array[] = [];
   readonly #ints: Int32Array[] = [];
@@ -89,8 +89,8 @@ export class StatTable {
   allocate(numbers: StatNumbers): number {
     const row = this.#free.pop() ?? this.#rows++;
     if (row >> ROW_BITS === this.#longs.length) {
-      this.#longs.push(new Float64Array(ROWS_A_PAGE * LONGS));
-      this.#ints.push(new Int32Array(ROWS_A_PAGE * INTS));
+      this.#longs.push(new Float64Array(ROWS_PER_PAGE * LONGS));
+      this.#ints.push(new Int32Array(ROWS_PER_PAGE * INTS));
     }
     this.#setLong(row, CZXID, numbers.czxid);
     this.#setLong(row, MZXID, numbers.mzxid);
@@ -104,7 +104,7 @@ export class StatTable {
   }
 
   release(row: number): void {
-    assert(row >= 0 && row < this.#rows, "the row is in use");
+    assert(row >= 0 && row < this.#rows, "stat row is out of range");
     this.#free.push(row);
   }
 

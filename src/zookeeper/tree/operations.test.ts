@@ -21,12 +21,12 @@ beforeEach(() => {
   member = new Member();
 });
 
-describe("what another member passes on for its clients", () => {
-  /** Every type that Apache's followers hand to a leader, and some that nobody knows. */
+describe("requests forwarded by another member", () => {
+  /** Every type that Apache's followers forward to a leader, plus some unknown ones. */
   const types = [...Object.values(OpCode), 2, 20, 77, 1_000_000, -2_147_483_648];
 
   test.each(types)(
-    "a request of type %i becomes a transaction that can be read back and applied, whatever its body holds",
+    "a request of type %i with any body becomes a transaction that can be decoded and applied",
     (type) => {
       const {
         createRequest,
@@ -75,7 +75,7 @@ describe("what another member passes on for its clients", () => {
     },
   );
 
-  test("a body longer than this member's own clients may send is refused: what came of it might be too long to be read back", () => {
+  test("rejects a body over the client request limit, because its transaction might be too large to read back", () => {
     const { requestBytesMax } = member.environment;
     expect(member.create("/a", { data: "x".repeat(requestBytesMax) }).err).toBe(ErrorCode.marshallingError);
     expect(member.create("/a", { data: "x".repeat(requestBytesMax - 100) }).err).toBe(ErrorCode.ok);
@@ -83,7 +83,7 @@ describe("what another member passes on for its clients", () => {
 });
 
 describe("a new tree", () => {
-  test("has the system's nodes and counts the root twice", () => {
+  test("has the system nodes and counts the root twice", () => {
     expect(member.tree.nodeCount).toBe(5);
     expect(member.stat("/zookeeper/config")).toMatchObject({ czxid: 0, aversion: -1, dataLength: 0 });
     expect(member.tree.find("/zookeeper/config")?.acl.entries).toEqual([
@@ -112,7 +112,7 @@ describe("a new tree", () => {
 });
 
 describe("what each write changes", () => {
-  test("create: the node's numbers, and the parent's children, pzxid and cversion", () => {
+  test("create: the node's stat, and the parent's children, pzxid and cversion", () => {
     expect(member.create("/a", { data: "xyz" }).applied.path).toBe("/a");
     expect(member.stat("/a")).toEqual({
       czxid: 1,
@@ -130,7 +130,7 @@ describe("what each write changes", () => {
     expect(member.stat("/")).toMatchObject({ cversion: 2 * 1 - 2, numChildren: 2, pzxid: 1, mzxid: 0, version: 0 });
   });
 
-  test("the shown cversion counts creations and deletions", () => {
+  test("the visible cversion counts creations and deletions", () => {
     member.create("/a");
     for (const name of ["x", "y", "z"]) member.create(`/a/${name}`);
     expect(member.stat("/a").cversion).toBe(3);
@@ -155,7 +155,7 @@ describe("what each write changes", () => {
     expect(member.stat("/").pzxid).toBe(1);
   });
 
-  test("setACL: aversion and the ACL alone", () => {
+  test("setACL: only aversion and the ACL", () => {
     member.create("/a");
     const before = member.stat("/a");
     member.now += 5;
@@ -180,7 +180,7 @@ describe("what each write changes", () => {
     expect(member.stat("/empty").dataLength).toBe(0);
   });
 
-  test("bytes of all values come back", () => {
+  test("all byte values round-trip", () => {
     const bytes = Buffer.from(Array.from({ length: 256 }, (_, value) => value));
     member.write(OpCode.create, records.createRequest.encode({ path: "/bytes", data: bytes, acl: open, flags: 0 }));
     const { body } = member.read(OpCode.getData, records.readRequest, { path: "/bytes", watch: false });
@@ -218,7 +218,7 @@ describe("what each write changes", () => {
 });
 
 describe("sequential names", () => {
-  test("take the parent's count of creations, which non-sequential children raise too", () => {
+  test("use the parent's creation count, which non-sequential children also increment", () => {
     member.create("/q");
     const path = () => member.create("/q/n-", { flags: CreateFlag.persistentSequential }).applied.path;
     expect([path(), path()]).toEqual(["/q/n-0000000000", "/q/n-0000000001"]);
@@ -228,7 +228,7 @@ describe("sequential names", () => {
     expect(member.create("/q/", { flags: CreateFlag.ephemeralSequential }).applied.path).toBe("/q/0000000004");
   });
 
-  test("wrap around as an int does", () => {
+  test("wrap around like a 32-bit int", () => {
     member.create("/q");
     const node = member.tree.find("/q");
     const path = () => member.create("/q/n", { flags: CreateFlag.persistentSequential }).applied.path;
@@ -238,7 +238,7 @@ describe("sequential names", () => {
     expect([path(), path(), path()]).toEqual(["/q/n-000000002", "/q/n-000000001", "/q/n0000000000"]);
   });
 
-  test("are numbered in the order of preparing, before anything is applied", () => {
+  test("are numbered in preparation order, before anything is applied", () => {
     const body = records.createRequest.encode({
       path: "/n",
       data: null,
@@ -259,12 +259,12 @@ describe("checks", () => {
   test.each<[string, () => ErrorCode, ErrorCode]>([
     ["a flag out of range", () => member.create("/x", { flags: 7 }).err, ErrorCode.badArguments],
     [
-      "a TTL while TTLs are off",
+      "a TTL while TTLs are disabled",
       () => member.create("/x", { flags: 5, type: OpCode.createTTL, ttl: 5 }).err,
       ErrorCode.unimplemented,
     ],
     [
-      "a TTL for a mode without",
+      "a TTL with a non-TTL mode",
       () => member.create("/x", { type: OpCode.createTTL, ttl: 5 }).err,
       ErrorCode.badArguments,
     ],
@@ -276,13 +276,13 @@ describe("checks", () => {
     ["an invalid path", () => member.create("/zookeeper/..").err, ErrorCode.badArguments],
     ["an existing node", () => member.create("/zookeeper").err, ErrorCode.nodeExists],
     ["the root", () => member.create("/").err, ErrorCode.nodeExists],
-    ["deleting with a slash at the end", () => member.delete("/zookeeper/").err, ErrorCode.noNode],
-    ["deleting what is not there", () => member.delete("/x").err, ErrorCode.noNode],
-    ["setting what is not there", () => member.set("/x", "").err, ErrorCode.noNode],
-    ["setting an invalid path", () => member.set("/x//y", "").err, ErrorCode.badArguments],
-    ["an ACL for what is not there", () => member.setAcl("/x", open).err, ErrorCode.noNode],
+    ["deleting with a trailing slash", () => member.delete("/zookeeper/").err, ErrorCode.noNode],
+    ["deleting a missing node", () => member.delete("/x").err, ErrorCode.noNode],
+    ["setData on a missing node", () => member.set("/x", "").err, ErrorCode.noNode],
+    ["setData on an invalid path", () => member.set("/x//y", "").err, ErrorCode.badArguments],
+    ["setACL on a missing node", () => member.setAcl("/x", open).err, ErrorCode.noNode],
     [
-      "a body that does not parse",
+      "a malformed body",
       () => member.write(OpCode.create, Buffer.from("000000", "hex")).err,
       ErrorCode.marshallingError,
     ],
@@ -292,7 +292,7 @@ describe("checks", () => {
       ErrorCode.marshallingError,
     ],
     [
-      "a reconfiguration where it is off",
+      "a reconfig while it is disabled",
       () =>
         member.write(
           OpCode.reconfig,
@@ -310,7 +310,7 @@ describe("checks", () => {
     expect(attempt()).toBe(expected);
   });
 
-  test("versions: -1 is any, another must be the current one", () => {
+  test("version -1 matches any version, and any other must be the current one", () => {
     member.create("/a");
     expect(member.set("/a", "", 0).err).toBe(ErrorCode.ok);
     expect(member.set("/a", "", 0).err).toBe(ErrorCode.badVersion);
@@ -320,14 +320,14 @@ describe("checks", () => {
     expect(member.delete("/a", 1).err).toBe(ErrorCode.ok);
   });
 
-  test("a node with children stays, an ephemeral one gets none", () => {
+  test("a node with children cannot be deleted, and an ephemeral cannot have children", () => {
     member.create("/a");
     member.create("/a/b", { flags: CreateFlag.ephemeral });
     expect(member.delete("/a").err).toBe(ErrorCode.notEmpty);
     expect(member.create("/a/b/c").err).toBe(ErrorCode.noChildrenForEphemerals);
   });
 
-  test("a node may be made again and its parent deleted while the deletions are only prepared", () => {
+  test("a node can be re-created and its parent deleted while the deletions are only prepared", () => {
     member.create("/a");
     member.create("/a/e", { flags: CreateFlag.ephemeral });
     member.prepare(OpCode.closeSession, Buffer.alloc(0));
@@ -342,7 +342,7 @@ describe("checks", () => {
 });
 
 describe("containers and TTLs", () => {
-  test("the op code makes the container, not the flag, and a TTL needs extended types", () => {
+  test("the op code, not the flag, creates a container, and a TTL needs extended types", () => {
     member.create("/plain", { flags: CreateFlag.container });
     member.create("/container", { type: OpCode.createContainer });
     expect([member.tree.find("/plain")?.owner, member.tree.find("/container")?.owner]).toEqual([0n, -(1n << 63n)]);
@@ -350,7 +350,7 @@ describe("containers and TTLs", () => {
     expect(member.create("/container/child").err).toBe(ErrorCode.ok);
   });
 
-  test("containers that have had children and TTL nodes that are over are up for deletion, which checks again", () => {
+  test("emptied containers and expired TTL nodes are listed for deletion, which rechecks them", () => {
     member = new Member({ extendedTypes: true });
     member.create("/fresh", { type: OpCode.createContainer });
     member.create("/used", { type: OpCode.createContainer });
@@ -371,7 +371,7 @@ describe("containers and TTLs", () => {
     expect(member.tree.expiredNodes(T0 + 1000)).toEqual([]);
   });
 
-  test("clients may not ask for what members make, nor for a bare check", () => {
+  test("clients cannot send server-only operations or a check outside a multi", () => {
     for (const type of [
       OpCode.deleteContainer,
       OpCode.createSession,
@@ -389,7 +389,7 @@ describe("containers and TTLs", () => {
 describe("ACLs", () => {
   const alice: Id = { scheme: "digest", id: digestOf("alice:secret") };
 
-  test("each operation asks for its permission, on the parent for create and delete", () => {
+  test("each operation requires its permission, on the parent for create and delete", () => {
     const only = (perms: number): AclEntry[] => [{ perms, id: { scheme: "world", id: "anyone" } }];
     member.create("/none", { acl: only(0) });
     member.create("/none2", { acl: only(Perms.all & ~Perms.delete) });
@@ -408,7 +408,7 @@ describe("ACLs", () => {
     expect(member.delete("/none").err).toBe(ErrorCode.ok);
   });
 
-  test("`auth` becomes the ids held, without ip", () => {
+  test("`auth` expands to the connection's ids, except ip", () => {
     const auth: AclEntry[] = [{ perms: Perms.all, id: { scheme: "auth", id: "whatever" } }];
     expect(member.create("/a", { acl: auth }).err).toBe(ErrorCode.invalidACL);
     member.ids.push(alice);
@@ -420,7 +420,7 @@ describe("ACLs", () => {
     expect(member.set("/a", "x").err).toBe(ErrorCode.ok);
   });
 
-  test("an id that was no text is refused: stored it would be three times as long, and match nobody", () => {
+  test("rejects an id that is not valid UTF-8", () => {
     const digest = (id: string): AclEntry[] => [{ perms: Perms.all, id: { scheme: "digest", id } }];
     expect(member.create("/a", { acl: digest("a:\uFFFD\uFFFD") }).err).toBe(ErrorCode.invalidACL);
     member.ids.push({ scheme: "digest", id: "\uFFFD:hash" });
@@ -430,7 +430,7 @@ describe("ACLs", () => {
     expect(member.create("/a", { acl: digest("ä:hash") }).err).toBe(ErrorCode.ok);
   });
 
-  test("`auth` expands to so much in a request and no further", () => {
+  test("limits the expansion of `auth` per request", () => {
     const auth: AclEntry[] = [{ perms: Perms.all, id: { scheme: "auth", id: "" } }];
     for (let n = 0; n < 10; n++) member.ids.push({ scheme: "digest", id: `${n}:${"x".repeat(10_000)}` });
     const create = (path: string): MultiOp => ({
@@ -442,7 +442,7 @@ describe("ACLs", () => {
     expect(member.create("/d", { acl: auth }).err).toBe(ErrorCode.ok);
   });
 
-  test("who may read but not administer sees no digest", () => {
+  test("masks digests for clients with read but not admin permission", () => {
     member.ids.push(alice);
     member.create("/a", {
       acl: [
@@ -457,13 +457,13 @@ describe("ACLs", () => {
     expect(shown()).toBe("alice:x");
   });
 
-  test("skipACL lets everything through", () => {
+  test("skipACL allows everything", () => {
     member = new Member({ skipAcl: true });
     member.create("/none", { acl: [{ perms: 0, id: { scheme: "world", id: "anyone" } }] });
     expect(member.set("/none", "x").err).toBe(ErrorCode.ok);
   });
 
-  test("equal ACLs are kept once and forgotten with their last node", () => {
+  test("equal ACLs are shared, and released with their last node", () => {
     const acl: AclEntry[] = [
       { perms: Perms.read, id: { scheme: "ip", id: "10.0.0.1" } },
       { perms: Perms.all, id: { scheme: "world", id: "anyone" } },
@@ -480,7 +480,7 @@ describe("ACLs", () => {
 });
 
 describe("watches", () => {
-  test("an event for the node's watchers, then for the parent's, each once", () => {
+  test("notifies the node's watchers, then the parent's, once each", () => {
     member.getChildren("/", 2);
     member.exists("/a", 1);
     member.create("/a");
@@ -489,7 +489,7 @@ describe("watches", () => {
     expect(member.takeEvents()).toEqual([]);
   });
 
-  test("a deletion tells data watchers, child watchers who have not heard, then the parent's", () => {
+  test("a deletion notifies data watchers, then remaining child watchers, then the parent's", () => {
     member.create("/a");
     member.create("/a/b");
     member.getData("/a/b", 1);
@@ -501,7 +501,7 @@ describe("watches", () => {
     expect(member.tree.watches.data.size + member.tree.watches.child.size).toBe(0);
   });
 
-  test("setData tells data watchers only; setACL, checks and failures tell nobody", () => {
+  test("setData notifies only data watchers; setACL, checks and failures notify nobody", () => {
     member.create("/a");
     member.getData("/a", 1);
     member.getChildren("/a", 2);
@@ -516,7 +516,7 @@ describe("watches", () => {
     expect(member.takeEvents()).toEqual(["1 nodeDataChanged /a"]);
   });
 
-  test("exists watches what is missing, getData and getChildren do not, and repeating gives one event", () => {
+  test("only exists watches a missing node, and a repeated watch fires once", () => {
     expect([
       member.exists("/a", 1),
       member.exists("/a", 1),
@@ -527,7 +527,7 @@ describe("watches", () => {
     expect(member.takeEvents()).toEqual(["1 nodeCreated /a"]);
   });
 
-  test("persistent watches stay, recursive ones hear of descendants but never of changed children", () => {
+  test("persistent watches stay; recursive ones fire for descendants but never with NodeChildrenChanged", () => {
     const add = (path: string, mode: number, watcher: WatcherId) =>
       member.read(OpCode.addWatch, records.addWatchRequest, { path, mode }, watcher);
     expect(records.errorResponse.decode(add("/a", 0, 1).body)).toEqual({ err: 0 });
@@ -553,7 +553,7 @@ describe("watches", () => {
     ]);
   });
 
-  test("a one-shot watch beside a persistent one is used up alone", () => {
+  test("firing a one-shot watch leaves a persistent one on the same path", () => {
     member.create("/a");
     member.read(OpCode.addWatch, records.addWatchRequest, { path: "/a", mode: 0 });
     member.getData("/a", 1);
@@ -574,7 +574,7 @@ describe("watches", () => {
     expect(member.takeEvents()).toEqual([]);
   });
 
-  test("setWatches tells what was missed, in the order of its lists, and sets the rest", () => {
+  test("setWatches fires missed events in list order and sets the other watches", () => {
     for (const path of ["/changed", "/same", "/children", "/quiet", "/born"]) member.create(path);
     const seen = member.tree.lastZxid;
     member.set("/changed", "x");
@@ -611,7 +611,7 @@ describe("watches", () => {
     ]);
   });
 
-  test("a connection's watches go with it", () => {
+  test("removes a connection's watches when it closes", () => {
     member.create("/a");
     for (const watcher of [1, 2]) {
       member.getData("/a", watcher);
@@ -660,7 +660,7 @@ describe("multi", () => {
     expect(results?.[2]).toMatchObject({ record: { stat: { version: 1, dataLength: 1, numChildren: 1 } } });
   });
 
-  test("the first failure undoes all, names the others 0 and -2, and its preparation leaves no trace", () => {
+  test("the first failure rolls everything back, reports 0 and -2 for the others, and leaves no prepared state", () => {
     member.create("/q");
     const before = dump(member.tree) as Record<string, unknown>;
     const { txn, applied } = member.multi([
@@ -722,7 +722,7 @@ describe("multi", () => {
     ]);
   });
 
-  test("the flag decides what a create makes, and create2 counts as create", () => {
+  test("the flags determine the create type, and create2 is treated as create", () => {
     const record = { path: "/c", data: null, acl: open, flags: CreateFlag.container };
     const { txn } = member.multi([
       { type: OpCode.create2, record },
@@ -731,7 +731,7 @@ describe("multi", () => {
     expect(txn.body).toMatchObject({ record: { txns: [{ type: OpCode.createContainer }, { type: OpCode.create }] } });
   });
 
-  test("a multi with a type it may not hold fails as a whole", () => {
+  test("a multi with a disallowed type fails as a whole", () => {
     const body = multiBody([create("/a")]);
     body.writeInt32BE(OpCode.setACL, 0);
     expect(member.write(OpCode.multi, body)).toMatchObject({
@@ -740,7 +740,7 @@ describe("multi", () => {
     });
   });
 
-  test("events come operation by operation", () => {
+  test("events fire in operation order", () => {
     for (const path of ["/a", "/b"]) member.exists(path, 1);
     member.getChildren("/", 2);
     member.multi([create("/b"), create("/a")]);
@@ -751,7 +751,7 @@ describe("multi", () => {
 describe("quotas", () => {
   const usage = () => member.tree.find("/zookeeper/quota/a/zookeeper_stats")?.data;
 
-  test("usage is counted below the nearest limit, and going over is said", () => {
+  test("counts usage under the nearest limit, and reports when it is exceeded", () => {
     member.create("/a", { data: "12" });
     member.create("/a/b", { data: "345" });
     member.create("/zookeeper/quota/a");
@@ -800,7 +800,7 @@ test("getEphemerals, getAllChildrenNumber and whoAmI", () => {
   ]);
 });
 
-/** A small world, so that operations meet. */
+/** Few paths and sessions, so that operations conflict. */
 const anyPath = fc.constantFrom(
   "/a",
   "/b",
@@ -864,14 +864,14 @@ const anyRequest = fc.oneof(
 );
 const anyRun = fc.array(fc.tuple(anyRequest, fc.constantFrom(ALICE, BOB)), { minLength: 1, maxLength: 60 });
 
-test("preparing ahead gives the transactions that preparing one by one gives", () => {
+test("pipelined preparation yields the same transactions as sequential preparation", () => {
   fc.assert(
     fc.property(anyRun, fc.array(fc.boolean(), { minLength: 1 }), (run, applyNow) => {
       const [serial, ahead] = [new Member(), new Member()];
       let waiting = 0;
       run.forEach(([{ type, body }, session], at) => {
         const { err } = serial.write(type, body, session);
-        // Prepared and applied agree: what prepare lets through succeeds.
+        // Whatever passes preparation must apply successfully.
         expect(
           serial.log.at(-1)?.header.type === OpCode.error ||
             serial.log.at(-1)?.header.type === OpCode.multi ||
@@ -891,7 +891,7 @@ test("preparing ahead gives the transactions that preparing one by one gives", (
   );
 });
 
-test("replaying a log over a tree that is ahead of it ends where the log ends", () => {
+test("replaying a log over a tree that is ahead converges to the log's final state", () => {
   fc.assert(
     fc.property(anyRun, fc.nat(), fc.nat(), (run, a, b) => {
       const origin = new Member();

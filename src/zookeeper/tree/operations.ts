@@ -15,42 +15,41 @@ import type { Applied } from "./apply.ts";
 import * as prepare from "./prepare.ts";
 import type { Origin, PrepareContext, PrepareEnvironment } from "./prepare.ts";
 import * as read from "./read.ts";
-import type { Answer, ReadContext } from "./read.ts";
+import type { ReadResult, ReadContext } from "./read.ts";
 import type { DataTree } from "./tree.ts";
 
 /**
- * Every operation in one table. A write is prepared into a transaction, which is proposed and logged by others,
- * applied by its type (`apply.ts`, because learners and replay have transactions without requests), and answered;
- * a read is answered from the tree at once. Sources: ZooDefs.OpCode, Request.isValid,
- * PrepRequestProcessor, FinalRequestProcessor.
+ * The table of all operations. A write is prepared into a transaction, proposed and logged elsewhere, applied, and then
+ * replied to. Applying lives in `apply.ts` because learners and replay have transactions but no requests. A read is
+ * served directly from the tree. Sources: ZooDefs.OpCode, Request.isValid, PrepRequestProcessor, FinalRequestProcessor.
  *
- * Left out: a check outside a multi, which Apache logs in a form that nobody can read back, is unknown here.
+ * A check outside a multi is not supported: Apache ZooKeeper logs it in a form that cannot be read back.
  */
 export type Operation = WriteOperation | ReadOperation | OtherOperation;
 
 interface Common {
-  /** As the four-letter word `cons` shows it. */
+  /** The name shown by the four-letter word `cons`. */
   readonly label: string;
-  /** `client`: any request · `multi`: inside a multi only · `server`: made by members themselves. */
+  /** Who may issue it. `client`: any client; `multi`: only inside a multi; `server`: only members themselves. */
   readonly from: "client" | "multi" | "server";
 }
 
 export interface WriteOperation extends Common {
   readonly kind: "write";
-  /** The request's record; `reader.bad` where the body does not hold one. */
+  /** Decodes the request. Sets `reader.bad` if the body is malformed. */
   decode(reader: Reader): unknown;
   prepare(context: PrepareContext, request: unknown): TxnBody | ErrorCode;
-  /** The body of the reply to one that succeeded, right after it was applied to `tree`. */
+  /** Writes the reply body for a successful write, right after it was applied to `tree`. */
   reply(writer: Writer, applied: Applied, tree: DataTree): void;
 }
 
 export interface ReadOperation extends Common {
   readonly kind: "read";
-  /** Writes the reply's body; writes nothing where it returns an error. */
+  /** Writes the reply body, or returns an error and writes nothing. */
   serve(context: ReadContext, body: Buffer, writer: Writer): ErrorCode;
 }
 
-/** The connection's and the pipeline's own business; a sync is answered with its path. */
+/** Handled by the connection or the pipeline. The reply to a sync is its path. */
 export interface OtherOperation extends Common {
   readonly kind: "sync" | "ping" | "connection";
 }
@@ -75,7 +74,7 @@ function write<F extends Fields>(
 function serving<F extends Fields>(
   label: string,
   request: Schema<F>,
-  answer: (context: ReadContext, request: Decoded<Schema<F>>, writer: Writer) => ErrorCode,
+  handle: (context: ReadContext, request: Decoded<Schema<F>>, writer: Writer) => ErrorCode,
 ): ReadOperation {
   return {
     kind: "read",
@@ -83,7 +82,7 @@ function serving<F extends Fields>(
     from: "client",
     serve: (context, body, writer) => {
       const decoded = request.decode(body);
-      return decoded === undefined ? ErrorCode.marshallingError : answer(context, decoded, writer);
+      return decoded === undefined ? ErrorCode.marshallingError : handle(context, decoded, writer);
     },
   };
 }
@@ -92,10 +91,10 @@ function reading<F extends Fields, R extends Fields>(
   label: string,
   request: Schema<F>,
   response: Schema<R>,
-  answer: (context: ReadContext, request: Decoded<Schema<F>>) => Answer<Input<Schema<R>>>,
+  handle: (context: ReadContext, request: Decoded<Schema<F>>) => ReadResult<Input<Schema<R>>>,
 ): ReadOperation {
   return serving(label, request, (context, decoded, writer) => {
-    const body = answer(context, decoded);
+    const body = handle(context, decoded);
     if (typeof body === "number") return body;
     response.write(writer, body);
     return ErrorCode.ok;
@@ -104,9 +103,9 @@ function reading<F extends Fields, R extends Fields>(
 
 /** getChildren2 has the body of getChildren, then the stat. */
 function listing(also: { readonly stat: boolean }): ReadOperation {
-  return serving("GETC", records.readRequest, (context, asked, writer) => {
+  return serving("GETC", records.readRequest, (context, request, writer) => {
     const { tree } = context;
-    const node = read.getChildren(context, asked);
+    const node = read.getChildren(context, request);
     if (typeof node === "number") return node;
     writer.bytes(tree.encodedChildrenOf(node));
     if (also.stat) records.statResponse.write(writer, { stat: tree.statOf(node) });
@@ -129,7 +128,7 @@ const replyStat = (writer: Writer, applied: Applied) => records.statResponse.wri
 
 const replyConfig = (writer: Writer, applied: Applied, tree: DataTree) =>
   records.getDataResponse.write(writer, {
-    data: tree.dataOf(must(tree.find(applied.path), "configuration's node")),
+    data: tree.dataOf(must(tree.find(applied.path), "config znode")),
     stat: stat(applied),
   });
 
@@ -219,13 +218,13 @@ const TABLE: Readonly<Partial<Record<OpCode, Operation>>> = {
   [OpCode.sasl]: other("connection", "NA"),
 };
 
-/** Undefined for what a client may not ask for: answered with `unimplemented`, then the connection is closed. */
+/** Returns undefined for a type that clients may not send. They get `unimplemented` and are disconnected. */
 export function clientOperation(type: number): Operation | undefined {
   const operation = TABLE[type as OpCode];
   return operation?.from === "client" ? operation : undefined;
 }
 
-/** What a server asks for on behalf of a client that connects. */
+/** Issued by a server on behalf of a connecting client. */
 export const createSessionOperation: Operation = must(TABLE[OpCode.createSession], "createSession");
 
 export interface WriteRequest extends Origin {
@@ -235,8 +234,8 @@ export interface WriteRequest extends Origin {
 }
 
 /**
- * The transaction of a write, to be applied under `zxid`: what was asked for, or an error transaction with the
- * reason. `wallMs` is the leader's clock, which becomes the times of znodes.
+ * Turns a write into the transaction for `zxid`, or into an error transaction if it fails validation. `wallMs` is the
+ * leader's clock, used for the znode's ctime and mtime.
  */
 export function prepareRequest(
   environment: PrepareEnvironment,
@@ -249,7 +248,7 @@ export function prepareRequest(
   return encodeTransaction({ clientId: request.sessionId, cxid: request.cxid, zxid, time: wallMs }, body);
 }
 
-/** The request may be another member's, which has passed on what its client sent without looking: any type, any bytes. */
+/** Another member may have forwarded the request without validating it, so its type and body can be anything. */
 function prepareBody(environment: PrepareEnvironment, request: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
   const operation = TABLE[request.type as OpCode];
   if (operation?.kind !== "write" || operation.from === "multi") return ErrorCode.unimplemented;
@@ -261,14 +260,14 @@ function prepareBody(environment: PrepareEnvironment, request: WriteRequest, zxi
     : operation.prepare({ environment, origin: request, zxid, expansion: new AclExpansion() }, decoded);
 }
 
-/** Writes the body of the reply to an applied write, where `applied.err` is ok; a multi has a body either way. */
+/** Writes the reply body for an applied write that succeeded. A multi has a body even if it failed. */
 export function writeReply(type: number, applied: Applied, tree: DataTree, writer: Writer): void {
   writeOperation(type).reply(writer, applied, tree);
 }
 
 function writeOperation(type: number): WriteOperation {
   const operation = TABLE[type as OpCode];
-  assert(operation?.kind === "write", `operation ${type} is a write`);
+  assert(operation?.kind === "write", `operation ${type} is not a write`);
   return operation;
 }
 
@@ -278,7 +277,7 @@ function decodeWhole<T>(reader: Reader, decode: (body: Buffer) => T | undefined)
   return value;
 }
 
-/** All share the zxid; each sees what those before it will have done. After a failure the rest is not looked at. */
+/** All operations share one zxid, and each sees the effects of the earlier ones. A failure skips the rest. */
 function prepareMulti(context: PrepareContext, operations: readonly MultiOp[]): TxnBody {
   const { state } = context.environment;
   const txns: TxnBody<SubTxnType>[] = [];
@@ -342,22 +341,22 @@ function multiResult(applied: Applied): MultiResult {
   }
 }
 
-/** Each by itself; watches are not set. */
+/** Each read succeeds or fails independently. No watches are set. */
 function serveMultiRead(context: ReadContext, body: Buffer, writer: Writer): ErrorCode {
   const operations = decodeMultiRead(body);
   if (operations === undefined) return ErrorCode.marshallingError;
   const results = operations.map(({ type, record }): MultiResult => {
-    const asked = { path: record.path, watch: false };
+    const request = { path: record.path, watch: false };
     if (type === OpCode.getData) {
-      const answer = read.getData(context, asked);
-      return typeof answer === "number"
-        ? { type: OpCode.error, record: { err: answer } }
-        : { type, record: { data: answer.data, stat: answer.stat } };
+      const result = read.getData(context, request);
+      return typeof result === "number"
+        ? { type: OpCode.error, record: { err: result } }
+        : { type, record: { data: result.data, stat: result.stat } };
     }
-    const answer = read.getChildren(context, asked);
-    return typeof answer === "number"
-      ? { type: OpCode.error, record: { err: answer } }
-      : { type, record: { children: context.tree.childrenOf(answer) } };
+    const result = read.getChildren(context, request);
+    return typeof result === "number"
+      ? { type: OpCode.error, record: { err: result } }
+      : { type, record: { children: context.tree.childrenOf(result) } };
   });
   writeMultiResults(writer, results);
   return ErrorCode.ok;

@@ -1,13 +1,11 @@
 import { OperationalError } from "../../lib/error.ts";
 import { sessionId, toHex, type SessionId } from "../protocol/ids.ts";
 
-/**
- * What the 64-bit owner of a znode says: nothing, a session, a container, or a TTL. Source: EphemeralType.
- */
+/** What a znode's 64-bit ephemeralOwner encodes: nothing, a session, a container or a TTL. Source: EphemeralType. */
 export type Ownership = "none" | "session" | "container" | "ttl";
 
 export interface OwnerOptions {
-  /** `zookeeper.extendedTypesEnabled`: without it an owner that encodes a TTL is taken for a session. */
+  /** `zookeeper.extendedTypesEnabled`: if false, an owner that encodes a TTL is treated as a session. */
   readonly extendedTypes: boolean;
   /** `zookeeper.emulate353TTLNodes`: every negative owner but the container's is a TTL. */
   readonly emulate353Ttl: boolean;
@@ -32,7 +30,7 @@ export function ownershipOf(owner: bigint, options: OwnerOptions): Ownership {
       if (((bits >> 40n) & FEATURE_MASK) === 0n) return "ttl";
       throw new OperationalError(
         "ZK_UNKNOWN_OWNER",
-        `owner 0x${toHex(owner)} of a znode encodes an extended type that this version does not know`,
+        `znode owner 0x${toHex(owner)} encodes an unsupported extended type`,
       );
     }
   }

@@ -16,33 +16,36 @@ import { CONTAINER_OWNER, NO_OWNER, ownershipOf, TTL_MS_MAX, ttlOwner, type Owne
 import { CONFIG_PATH, isReservedPath, isValidPath, parentPath, sequenceSuffix } from "./paths.ts";
 import type { PreparedNode, PreparedState } from "./prepared.ts";
 
-/** Checks of writes, each in the reference's order, and what is to be done. Source: PrepRequestProcessor. */
+/**
+ * Validates writes, in the same order of checks as Apache ZooKeeper, and builds their transactions. Source:
+ * PrepRequestProcessor.
+ */
 
-/** Who may act for a session: the tracker of a leader or a standalone member. */
+/** Decides who may act for a session. Implemented by the session tracker of a leader or standalone member. */
 export interface SessionAuthority {
-  /** ok, sessionExpired or sessionMoved. `owner` is where the request came from, opaque here. */
+  /** Returns ok, sessionExpired or sessionMoved. `owner` is an opaque token for where the request came from. */
   check(session: SessionId, owner: unknown): ErrorCode;
-  /** As `check`; a session that only one member knows may not own ephemerals: ephemeralOnLocalSession. */
+  /** Like `check`, but returns ephemeralOnLocalSession for a local session, which may not own ephemerals. */
   checkGlobal(session: SessionId, owner: unknown): ErrorCode;
-  /** A session's creation is under way. */
+  /** Called when a createSession is prepared. */
   opening(session: SessionId, timeoutMs: number, owner: unknown): void;
-  /** A session's end is under way: its requests are refused from here on. */
+  /** Called when a closeSession is prepared. The session's requests are rejected from then on. */
   closing(session: SessionId): void;
 }
 
-/** What prepares for one leadership, or for a standalone member. */
+/** The state for preparing writes during one leadership term, or on a standalone member. */
 export interface PrepareEnvironment {
   readonly state: PreparedState;
   readonly policy: AclPolicy;
   readonly sessions: SessionAuthority;
   readonly owners: OwnerOptions;
-  /** A longer one could become a transaction that no member reads back. */
+  /** A longer request could become a transaction too large for members to read back. */
   readonly requestBytesMax: number;
-  /** The text of the configuration asked for, or why not; its version will be `zxid`. */
+  /** Returns the text of the requested configuration, whose version will be `zxid`, or an error code. */
   reconfigure(request: ReconfigRequest, origin: Origin, zxid: Zxid): Buffer | ErrorCode;
 }
 
-/** Who asks. */
+/** The sender of a request. */
 export interface Origin {
   readonly sessionId: SessionId;
   /** For `SessionAuthority.check`. */
@@ -83,7 +86,7 @@ export type CreateOp =
   | typeof OpCode.createContainer
   | typeof OpCode.createTTL;
 
-/** The op code decides what transaction is made, the flag what is checked. */
+/** The op code selects the transaction type, and the flags select the checks. */
 export function prepareCreate(
   context: PrepareContext,
   type: CreateOp,
@@ -96,7 +99,7 @@ export function prepareCreate(
   if (mode === undefined) return ErrorCode.badArguments;
   if (mode.ttl && !owners.extendedTypes) return ErrorCode.unimplemented;
   if (mode.ttl ? ttl <= 0 || ttl > TTL_MS_MAX : ttl >= 0) return ErrorCode.badArguments;
-  // A createTTL that asks for another mode would be logged with a TTL of -1, which no member can apply.
+  // A createTTL with a non-TTL mode would be logged with a TTL of -1, which no member can apply.
   if (type === OpCode.createTTL && !mode.ttl) return ErrorCode.badArguments;
   const session = mode.ephemeral
     ? sessions.checkGlobal(origin.sessionId, origin.owner)
@@ -133,7 +136,10 @@ function isCreateFlag(flags: number): flags is CreateFlag {
   return Object.hasOwn(MODES, flags);
 }
 
-/** In a multi the flag decides the op code, whatever the client's header says; the TTL counts in a createTTL only. Source: Op.Create. */
+/**
+ * In a multi the flags determine the op code, regardless of the client's header. Only a createTTL carries a TTL.
+ * Source: Op.Create.
+ */
 export function createOpOfFlags(flags: number): CreateOp {
   if (flags === CreateFlag.container) return OpCode.createContainer;
   return isCreateFlag(flags) && MODES[flags].ttl ? OpCode.createTTL : OpCode.create;
@@ -157,7 +163,7 @@ export function prepareDelete(context: PrepareContext, request: DeleteRequest): 
   return { type: OpCode.delete, record: { path } };
 }
 
-/** From the reaper: a container or TTL node that is empty still. */
+/** Issued by the container reaper. Deletes a container or TTL node if it is still empty. */
 export function prepareDeleteContainer(context: PrepareContext, path: string): Prepared<typeof OpCode.deleteContainer> {
   const { environment, zxid } = context;
   const { state } = environment;
@@ -225,7 +231,10 @@ export function prepareCreateSession(context: PrepareContext, timeOut: number): 
   return { type: OpCode.createSession, record: { timeOut } };
 }
 
-/** Not checked: the expiry of a session asks for this without owning it. The ephemerals go in the shadow only; applying lists its own. */
+/**
+ * Skips the session check, because session expiry issues this without owning the session. The ephemerals are removed
+ * only from the prepared state; applying the transaction looks them up again.
+ */
 export function prepareCloseSession(context: PrepareContext): TxnBody<typeof OpCode.closeSession> {
   const { environment, origin, zxid } = context;
   const { state, sessions } = environment;
@@ -237,7 +246,7 @@ export function prepareCloseSession(context: PrepareContext): TxnBody<typeof OpC
   return { type: OpCode.closeSession, record: {} };
 }
 
-/** What setData and check begin with. */
+/** The checks shared by setData and check. */
 function checkNode(context: PrepareContext, path: string): PreparedNode | ErrorCode {
   const { environment, origin } = context;
   const session = environment.sessions.check(origin.sessionId, origin.owner);
@@ -255,7 +264,7 @@ function hasSlashAndNoNul(path: string): boolean {
   return path.includes("/") && !path.includes("\0");
 }
 
-/** -1 expects any version. */
+/** -1 matches any version. */
 function isExpected(expected: number, actual: number): boolean {
   return expected === -1 || expected === actual;
 }

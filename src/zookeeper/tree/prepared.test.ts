@@ -9,7 +9,7 @@ function ephemeral(path: string, owner: bigint): PreparedNode {
   return { path, zxid: ZXID, deleted: false, version: 0, cversion: 0, aversion: 0, owner, childCount: 0, acl: [] };
 }
 
-test("a session's ephemerals are those that the tree will have, whatever is prepared, taken back or applied", () => {
+test("ephemeralsOf reflects prepared, rolled-back and applied changes", () => {
   const { state } = new Member();
   state.put(ephemeral("/a", ALICE));
   state.put(ephemeral("/b", BOB));
@@ -23,7 +23,7 @@ test("a session's ephemerals are those that the tree will have, whatever is prep
   expect([state.ephemeralsOf(ALICE), state.ephemeralsOf(BOB)]).toEqual([[], []]);
 });
 
-test("a session's ephemerals are found without a look at what others have pending: thousands of sessions may end in one turn", () => {
+test("ephemeralsOf does not scan other sessions' pending changes", () => {
   const { state } = new Member();
   let looks = 0;
   for (const path of ["/a", "/b", "/c"]) {

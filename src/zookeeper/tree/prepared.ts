@@ -5,10 +5,10 @@ import { ROOT_PATH } from "./paths.ts";
 import { NO_OWNER } from "./owner.ts";
 import type { DataTree } from "./tree.ts";
 
-/** A znode as it will be once everything prepared is applied; what checks look at. Source: ZooKeeperServer.ChangeRecord. */
+/** A znode as it will be once all prepared transactions are applied. Source: ZooKeeperServer.ChangeRecord. */
 export interface PreparedNode {
   readonly path: string;
-  /** Of the transaction that makes it so; -1 for what the tree holds already. */
+  /** The transaction that produces this state; -1 if it is already in the tree. */
   readonly zxid: Zxid;
   readonly deleted: boolean;
   readonly version: number;
@@ -20,31 +20,31 @@ export interface PreparedNode {
 }
 
 /**
- * The tree with the transactions that are prepared but not applied laid over it. Requests are prepared against
- * this, in zxid order, and it forgets what has been applied.
+ * An overlay on the tree with the transactions that are prepared but not yet applied. Requests are validated against it
+ * in zxid order, and entries are dropped once they are applied.
  */
 export class PreparedState {
   readonly #tree: DataTree;
   /** The last change of each path. */
   readonly #byPath = new Map<string, PreparedNode>();
-  /** Those of `#byPath` that have an owner, by it: thousands of sessions may end in one turn. */
+  /** The owned entries of `#byPath`, indexed by owner: thousands of sessions may close in one turn. */
   readonly #owned = new Map<bigint, Set<PreparedNode>>();
-  /** In zxid order; entries before #head are done with. */
+  /** In zxid order. Entries before #head have been applied. */
   #queue: PreparedNode[] = [];
   #head = 0;
-  /** While a multi is prepared: what stood at the paths that it touched. */
+  /** While a multi is being prepared: the previous state of each path that it touched. */
   #undo: { readonly path: string; readonly before: PreparedNode | undefined }[] | undefined;
 
   constructor(tree: DataTree) {
     this.#tree = tree;
   }
 
-  /** Changes that wait to be applied. */
+  /** Number of changes waiting to be applied. */
   get size(): number {
     return this.#queue.length - this.#head;
   }
 
-  /** Undefined where there will be no such node. */
+  /** Returns undefined if the node will not exist. */
   find(path: string): PreparedNode | undefined {
     const key = path === "" ? ROOT_PATH : path;
     const change = this.#byPath.get(key);
@@ -67,13 +67,13 @@ export class PreparedState {
 
   put(change: PreparedNode): void {
     const last = this.#queue.at(-1);
-    assert(last === undefined || last.zxid <= change.zxid, "changes are prepared in zxid order");
+    assert(last === undefined || last.zxid <= change.zxid, "changes must be prepared in zxid order");
     this.#undo?.push({ path: change.path, before: this.#byPath.get(change.path) });
     this.#queue.push(change);
-    this.#lay(change.path, change);
+    this.#setOverlay(change.path, change);
   }
 
-  /** What `changes` does not name stays as it is. */
+  /** Fields not in `changes` keep their values. */
   change(
     node: PreparedNode,
     zxid: Zxid,
@@ -94,9 +94,9 @@ export class PreparedState {
     this.put({ path, zxid, deleted: true, version: 0, cversion: 0, aversion: 0, owner: 0n, childCount: 0, acl: [] });
   }
 
-  /** From here on changes can be taken back together. */
+  /** Starts a group of changes that can be rolled back together. */
   begin(): void {
-    assert(this.#undo === undefined, "one multi is prepared at a time");
+    assert(this.#undo === undefined, "another multi is already being prepared");
     this.#undo = [];
   }
 
@@ -109,16 +109,16 @@ export class PreparedState {
     this.#undo = undefined;
     for (const { path, before } of undo.toReversed()) {
       this.#queue.pop();
-      this.#lay(path, before);
+      this.#setOverlay(path, before);
     }
   }
 
-  /** The transactions up to `zxid` are in the tree. */
+  /** Drops the changes up to `zxid`, which are now in the tree. */
   applied(zxid: Zxid): void {
     const queue = this.#queue;
     for (let change = queue[this.#head]; change !== undefined && change.zxid <= zxid; change = queue[this.#head]) {
       this.#head += 1;
-      if (this.#byPath.get(change.path) === change) this.#lay(change.path, undefined);
+      if (this.#byPath.get(change.path) === change) this.#setOverlay(change.path, undefined);
     }
     if (this.#head === queue.length) {
       this.#queue = [];
@@ -136,8 +136,8 @@ export class PreparedState {
     return paths;
   }
 
-  /** Undefined: what the tree holds at `path` shows again. */
-  #lay(path: string, change: PreparedNode | undefined): void {
+  /** Sets the overlay entry for `path`. Undefined removes it, exposing the tree's own node. */
+  #setOverlay(path: string, change: PreparedNode | undefined): void {
     const before = this.#byPath.get(path);
     if (before !== undefined && before.owner !== NO_OWNER) {
       const owned = must(this.#owned.get(before.owner), "changes of the owner");

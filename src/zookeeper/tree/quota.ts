@@ -6,9 +6,9 @@ export const LIMITS_NAME = "zookeeper_limits";
 export const STATS_NAME = "zookeeper_stats";
 
 export interface QuotaNumbers {
-  /** Znodes, the one at the top included; -1 for no limit. */
+  /** Number of znodes, including the subtree's root; -1 for no limit. */
   readonly count: number;
-  /** Of data; -1 for no limit. */
+  /** Bytes of data; -1 for no limit. */
   readonly bytes: number;
 }
 
@@ -16,7 +16,7 @@ export function formatQuota(quota: QuotaNumbers): string {
   return `count=${quota.count},bytes=${quota.bytes}`;
 }
 
-/** Takes the form of 3.8 too, which appends hard limits. What does not parse limits nothing. */
+/** Also accepts the 3.8 format, which appends hard limits. Unparsable text means no limit. */
 export function parseQuota(text: string): QuotaNumbers {
   const match = /^count=(-?\d+),bytes=(-?\d+)/.exec(text);
   return match === null ? { count: -1, bytes: -1 } : { count: Number(match[1]), bytes: Number(match[2]) };
@@ -30,7 +30,9 @@ export function statsPath(path: string): string {
   return `${QUOTA_PATH}${path}/${STATS_NAME}`;
 }
 
-/** The path that a limits or stats node at `path` speaks of; undefined outside the quota tree and for the root. */
+/**
+ * The path that the limits and stats nodes under `parent` apply to; undefined outside the quota tree or for the root.
+ */
 export function quotaTarget(parent: string): string | undefined {
   return parent.startsWith(`${QUOTA_PATH}/`) ? parent.slice(QUOTA_PATH.length) : undefined;
 }
@@ -47,7 +49,7 @@ export class QuotaPaths {
     this.#paths.delete(path);
   }
 
-  /** The nearest one at or above `path`. */
+  /** The nearest path with limits at or above `path`. */
   covering(path: string): string | undefined {
     if (this.#paths.size === 0) return undefined;
     for (let at = path; at !== ROOT_PATH; at = parentPath(at)) if (this.#paths.has(at)) return at;

@@ -19,7 +19,7 @@ import type { Znode } from "./nodes.ts";
 import type { DataTree } from "./tree.ts";
 import { WatchMode, type WatcherId } from "./watches.ts";
 
-/** What is answered from the member's own tree. Source: FinalRequestProcessor. */
+/** Reads, served from the member's local tree. Source: FinalRequestProcessor. */
 
 export interface ReadContext {
   readonly tree: DataTree;
@@ -31,11 +31,11 @@ export interface ReadContext {
   readonly watcher: WatcherId;
 }
 
-/** A reply's body, or why there is none. */
-export type Answer<Body> = Body | ErrorCode;
+/** A reply body or an error code. */
+export type ReadResult<Body> = Body | ErrorCode;
 
-/** The watch is set though the node is missing; 3.5.9 asks for no permission. */
-export function exists(context: ReadContext, { path, watch }: ReadRequest): Answer<Input<typeof statResponse>> {
+/** Sets the watch even if the node does not exist. As in 3.5.9, no permission is required. */
+export function exists(context: ReadContext, { path, watch }: ReadRequest): ReadResult<Input<typeof statResponse>> {
   const { tree, watcher } = context;
   if (path.includes("\0")) return ErrorCode.badArguments;
   if (watch) tree.watches.data.add(path, watcher, WatchMode.once);
@@ -43,7 +43,7 @@ export function exists(context: ReadContext, { path, watch }: ReadRequest): Answ
   return node === undefined ? ErrorCode.noNode : { stat: tree.statOf(node) };
 }
 
-export function getData(context: ReadContext, { path, watch }: ReadRequest): Answer<Input<typeof getDataResponse>> {
+export function getData(context: ReadContext, { path, watch }: ReadRequest): ReadResult<Input<typeof getDataResponse>> {
   const { tree, watcher } = context;
   const node = readable(context, path, Perms.read);
   if (typeof node === "number") return node;
@@ -51,8 +51,8 @@ export function getData(context: ReadContext, { path, watch }: ReadRequest): Ans
   return { data: tree.dataOf(node), stat: tree.statOf(node) };
 }
 
-/** The znode whose children are asked for: by getChildren, which sends the names only, and getChildren2. */
-export function getChildren(context: ReadContext, { path, watch }: ReadRequest): Answer<Znode> {
+/** Returns the znode to list, for both getChildren and getChildren2. */
+export function getChildren(context: ReadContext, { path, watch }: ReadRequest): ReadResult<Znode> {
   const { tree, watcher } = context;
   const node = readable(context, path, Perms.read);
   if (typeof node === "number") return node;
@@ -60,8 +60,8 @@ export function getChildren(context: ReadContext, { path, watch }: ReadRequest):
   return node;
 }
 
-/** Those who may read but not administer see no digests. */
-export function getAcl(context: ReadContext, path: string): Answer<Input<typeof getACLResponse>> {
+/** Digests are masked for clients that have read but not admin permission. */
+export function getAcl(context: ReadContext, path: string): ReadResult<Input<typeof getACLResponse>> {
   const { tree, policy, ids } = context;
   const node = readable(context, path, Perms.read | Perms.admin);
   if (typeof node === "number") return node;
@@ -72,7 +72,7 @@ export function getAcl(context: ReadContext, path: string): Answer<Input<typeof 
 export function getAllChildrenNumber(
   context: ReadContext,
   path: string,
-): Answer<Input<typeof getAllChildrenNumberResponse>> {
+): ReadResult<Input<typeof getAllChildrenNumberResponse>> {
   const node = readable(context, path, Perms.read);
   return typeof node === "number" ? node : { totalNumber: context.tree.countDescendants(node) };
 }
@@ -104,39 +104,39 @@ function readable({ tree, policy, ids }: ReadContext, path: string, perm: number
   return permits(policy, node.acl.entries, perm, ids) ? node : ErrorCode.noAuth;
 }
 
-/** What a client that was away has missed is told at once, in the order of its lists; the rest is watched again. */
+/** Restores a reconnecting client's watches. Missed events fire immediately, in list order; the rest are set again. */
 export function restoreWatches(context: ReadContext, lists: Input<typeof setWatches>): void {
   const { tree, watcher } = context;
   const { data, child } = tree.watches;
   const { relativeZxid } = lists;
   for (const path of lists.dataWatches) {
     const node = tree.find(path);
-    if (node === undefined) tell(context, EventType.nodeDeleted, path);
-    else if (tree.stats.mzxid(node.row) > relativeZxid) tell(context, EventType.nodeDataChanged, path, node);
+    if (node === undefined) notify(context, EventType.nodeDeleted, path);
+    else if (tree.stats.mzxid(node.row) > relativeZxid) notify(context, EventType.nodeDataChanged, path, node);
     else data.add(path, watcher, WatchMode.once);
   }
   for (const path of lists.existWatches) {
     const node = tree.find(path);
     if (node === undefined) data.add(path, watcher, WatchMode.once);
-    else tell(context, EventType.nodeCreated, path, node);
+    else notify(context, EventType.nodeCreated, path, node);
   }
   for (const path of lists.childWatches) {
     const node = tree.find(path);
-    if (node === undefined) tell(context, EventType.nodeDeleted, path);
-    else if (tree.stats.pzxid(node.row) > relativeZxid) tell(context, EventType.nodeChildrenChanged, path, node);
+    if (node === undefined) notify(context, EventType.nodeDeleted, path);
+    else if (tree.stats.pzxid(node.row) > relativeZxid) notify(context, EventType.nodeChildrenChanged, path, node);
     else child.add(path, watcher, WatchMode.once);
   }
 }
 
-/** The persistent ones are set without looking back. */
+/** Persistent watches are set without checking for missed events. */
 export function restoreAllWatches(context: ReadContext, lists: Input<typeof setWatches2>): void {
   restoreWatches(context, lists);
   for (const path of lists.persistentWatches) watchPersistently(context, path, WatchMode.persistent);
   for (const path of lists.persistentRecursiveWatches) watchPersistently(context, path, WatchMode.recursive);
 }
 
-function tell({ tree, watcher }: ReadContext, type: EventType, path: string, node?: Znode): void {
-  tree.watches.tell(watcher, { type, path, zxid: tree.lastZxid, acl: node?.acl.entries ?? [] });
+function notify({ tree, watcher }: ReadContext, type: EventType, path: string, node?: Znode): void {
+  tree.watches.notify(watcher, { type, path, zxid: tree.lastZxid, acl: node?.acl.entries ?? [] });
 }
 
 export function addWatch(context: ReadContext, path: string, mode: number): ErrorCode {
@@ -145,13 +145,13 @@ export function addWatch(context: ReadContext, path: string, mode: number): Erro
   return ErrorCode.ok;
 }
 
-/** A recursive watch never hears of changed children, so it stands in the data table alone. */
+/** A recursive watch never receives NodeChildrenChanged, so it goes in the data table only. */
 function watchPersistently({ tree, watcher }: ReadContext, path: string, mode: WatchMode): void {
   tree.watches.data.add(path, watcher, mode);
   if (mode === WatchMode.persistent) tree.watches.child.add(path, watcher, mode);
 }
 
-/** Which modes in which table each type of watcher means. */
+/** The watch modes that each watcher type selects in each table. */
 const WATCHER_MODES: Readonly<Record<WatcherType, { readonly data: number; readonly child: number }>> = {
   [WatcherType.children]: { data: 0, child: WatchMode.once },
   [WatcherType.data]: { data: WatchMode.once, child: 0 },

@@ -45,7 +45,7 @@ describe("paths", () => {
     expect(isValidPath(path)).toBe(false);
   });
 
-  test("the parent is what stands before the last slash", () => {
+  test("the parent is the part before the last slash", () => {
     expect([parentPath("/a"), parentPath("/a/b"), parentPath("/a/"), parentPath("/"), parentPath("//x")]).toEqual([
       "/",
       "/a",
@@ -55,7 +55,7 @@ describe("paths", () => {
     ]);
   });
 
-  test("a suffix has ten digits, or nine behind a minus", () => {
+  test("a suffix has ten digits, or a minus sign and nine", () => {
     expect([0, 12, 2147483647, -1, -12, -2147483648].map(sequenceSuffix)).toEqual([
       "0000000000",
       "0000000012",
@@ -71,7 +71,7 @@ describe("owners", () => {
   const plain = { extendedTypes: false, emulate353Ttl: false };
   const extended = { extendedTypes: true, emulate353Ttl: false };
 
-  test("what an owner means depends on the extended types", () => {
+  test("an owner's meaning depends on whether extended types are enabled", () => {
     const ttl = ttlOwner(0xffffffffff);
     expect([0n, 5n, -(1n << 63n), ttl, -5n << 40n].map((owner) => ownershipOf(owner, plain))).toEqual([
       "none",
@@ -93,7 +93,7 @@ describe("owners", () => {
 });
 
 describe("authentication schemes", () => {
-  test("the digest of super:test is the one of the reference's documentation", () => {
+  test("the digest of super:test matches Apache's documentation", () => {
     expect(digestOf("super:test")).toBe("super:D/InIHSb7yEEbrWz8b9l71RjZJU=");
   });
 
@@ -133,14 +133,14 @@ describe("authentication schemes", () => {
   });
 });
 
-test("quota texts of both forms", () => {
+test("parses both quota formats", () => {
   expect(parseQuota("count=5,bytes=-1")).toEqual({ count: 5, bytes: -1 });
   expect(parseQuota("count=5,bytes=10=;byteHardLimit=10;countHardLimit=-1")).toEqual({ count: 5, bytes: 10 });
   expect(parseQuota("nonsense")).toEqual({ count: -1, bytes: -1 });
   expect(formatQuota({ count: 1, bytes: 2 })).toBe("count=1,bytes=2");
 });
 
-test("rows of the stat table are used again, over pages", () => {
+test("the stat table reuses rows across pages", () => {
   const table = new StatTable();
   const numbers = (n: number) => ({
     czxid: zxid(n),
@@ -170,7 +170,7 @@ test("rows of the stat table are used again, over pages", () => {
   expect(read(5000).slice(0, 5)).toEqual([0, 1, 2, 3, 4].map((offset) => 2 ** 40 + offset));
 });
 
-test("a huge directory is split, and finds, lists and forgets its names all the same", () => {
+test("a huge directory is sharded and still finds, lists and deletes its names", () => {
   const tree = new DataTree(
     { extendedTypes: false, emulate353Ttl: false },
     { watchEvent: () => undefined, quotaExceeded: () => undefined },
@@ -185,7 +185,7 @@ test("a huge directory is split, and finds, lists and forgets its names all the 
   expect([tree.root.childCount, tree.nodeCount, tree.find("/n7")]).toEqual([1, 5, undefined]);
 });
 
-test("a large directory's names are encoded once for all who list it, and anew when one has come or gone", () => {
+test("a large directory's encoded names are cached until its children change", () => {
   const tree = new DataTree(
     { extendedTypes: false, emulate353Ttl: false },
     { watchEvent: () => undefined, quotaExceeded: () => undefined },

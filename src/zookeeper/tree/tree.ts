@@ -22,14 +22,14 @@ import {
 import { Watches, type WatcherId, type WatchEvent } from "./watches.ts";
 
 export interface TreeListener {
-  /** In the order in which clients must see events; all of a transaction's before anything else about it leaves. */
+  /** Called in the order that clients must see events, and before anything else about the transaction is sent. */
   watchEvent(watcher: WatcherId, event: WatchEvent): void;
-  /** A write went over a limit, which only gets said. */
+  /** A write exceeded a quota. Quotas are only reported, not enforced. */
   quotaExceeded(path: string, used: QuotaNumbers, limit: QuotaNumbers): void;
 }
 
-/** Sees what a snapshot in the making has to remember. */
-export interface TreeWitness {
+/** Observes the changes that a snapshot in progress must record. */
+export interface SnapshotTracker {
   /** The node is about to leave the tree. */
   removing(node: Znode): void;
   /** The node's ACL is about to be replaced. */
@@ -41,7 +41,7 @@ export interface NewNode {
   readonly data: Buffer | null;
   readonly acl: readonly AclEntry[] | null;
   readonly owner: bigint;
-  /** The parent's count of creations from here on; -1 for one more than it was. */
+  /** The parent's new creation count; -1 to increment it. */
   readonly parentCVersion: number;
 }
 
@@ -58,11 +58,11 @@ const ZERO_NUMBERS: StatNumbers = {
 };
 
 /**
- * The data tree: znodes, sessions, who owns what, watches. It changes by transactions only (`operations.ts`), in
- * place, and holds what ZooKeeper's holds after the same ones. Source: DataTree.
+ * The data tree: znodes, sessions, ephemeral ownership and watches. Only transactions change it (`operations.ts`), in
+ * place, and the same transactions produce the same state as in Apache ZooKeeper. Source: DataTree.
  *
- * Invariants: a child's parent is in the tree; `children` is undefined or not empty; every session's ephemerals
- * are in the tree; `lastZxid` never falls.
+ * Invariants: a child's parent is in the tree; `children` is undefined or non-empty; every session's ephemerals are in
+ * the tree; `lastZxid` never decreases.
  */
 export class DataTree {
   readonly options: OwnerOptions;
@@ -74,13 +74,13 @@ export class DataTree {
   readonly containers = new Set<Znode>();
   readonly ttls = new Set<Znode>();
   readonly root: Znode;
-  readonly witnesses = new Set<TreeWitness>();
-  /** Of the last transaction applied. */
+  readonly snapshotTrackers = new Set<SnapshotTracker>();
+  /** The last transaction applied. */
   lastZxid: Zxid = ZXID_ZERO;
   readonly #listener: TreeListener;
   readonly #ephemerals = new Map<SessionId, Set<Znode>>();
   readonly #quotas = new QuotaPaths();
-  /** Without the root. */
+  /** Number of znodes, excluding the root. */
   #descendants = 0;
   #dataBytes = 0;
   #pathChars = 0;
@@ -94,7 +94,7 @@ export class DataTree {
     this.#addSystemNodes();
   }
 
-  /** As four-letter words count: the root stands under two names. */
+  /** As reported by four-letter words, which count the root twice ("" and "/"). */
   get nodeCount(): number {
     return this.#descendants + 2;
   }
@@ -103,7 +103,7 @@ export class DataTree {
     return this.#ephemeralCount;
   }
 
-  /** Characters of paths and bytes of data, the root counted twice too. */
+  /** Path characters plus data bytes. The root is counted twice here too. */
   get approximateDataSize(): number {
     return this.#pathChars + this.#dataBytes + ROOT_PATH.length + (this.root.data?.length ?? 0);
   }
@@ -135,12 +135,12 @@ export class DataTree {
     return node.children === undefined ? [] : node.children.names();
   }
 
-  /** As a GetChildrenResponse; not to be changed. */
+  /** The children encoded as a GetChildrenResponse. The buffer is shared: do not modify it. */
   encodedChildrenOf(node: Znode): Buffer {
     return node.children === undefined ? NO_CHILDREN : node.children.encodedNames();
   }
 
-  /** As clients see it: cversion counts changes, and owners that are no sessions do not show. */
+  /** The stat that clients see: cversion counts creations and deletions, and only session owners are shown. */
   statOf(node: Znode): Stat {
     const { stats } = this;
     const { row } = node;
@@ -168,7 +168,6 @@ export class DataTree {
     return [...this.#ephemerals.keys()];
   }
 
-  /** The znodes below `node`. */
   countDescendants(node: Znode): number {
     return node === this.root ? this.#descendants : this.#usage(node).count - 1;
   }
@@ -181,7 +180,7 @@ export class DataTree {
     const { stats } = this;
     const before = stats.cversion(parent.row);
     const cversion = node.parentCVersion === -1 ? (before + 1) | 0 : node.parentCVersion;
-    // Never back: replay over a fuzzy snapshot may meet a parent that is ahead. The count wraps, hence the difference.
+    // Never decrease it: in a fuzzy snapshot the parent may be ahead. The count wraps, so compare the difference.
     if (((cversion - before) | 0) > 0) stats.setCversion(parent.row, cversion);
     stats.raisePzxid(parent.row, zxid);
     const existing = parent.children?.get(name);
@@ -209,7 +208,7 @@ export class DataTree {
     const parentName = parentPath(path);
     const parent = this.find(parentName);
     if (parent === undefined) return ErrorCode.noNode;
-    // Even where replay finds the node gone.
+    // Raise pzxid even if replay finds the node already deleted.
     this.stats.raisePzxid(parent.row, zxid);
     const node = parent.children?.get(nameOf(path));
     if (node === undefined) return ErrorCode.noNode;
@@ -225,7 +224,7 @@ export class DataTree {
     const grown = this.#putData(node, packData(data));
     this.stats.modify(node.row, version, zxid, time);
     const quota = this.#quotas.covering(path);
-    if (quota !== undefined) this.#use(quota, 0, grown);
+    if (quota !== undefined) this.#addUsage(quota, 0, grown);
     this.watches.changed(path, zxid, node.acl.entries);
     return node;
   }
@@ -238,7 +237,7 @@ export class DataTree {
     return node;
   }
 
-  /** The session and its ephemerals are gone. */
+  /** Removes the session and deletes its ephemerals. */
   closeSession(session: SessionId, zxid: Zxid): void {
     this.sessions.delete(session);
     const owned = this.#ephemerals.get(session);
@@ -246,20 +245,23 @@ export class DataTree {
     for (const node of owned) this.delete(this.pathOf(node), zxid);
   }
 
-  /** At load, without a transaction: those who own ephemerals but are in no session table. Returns them. */
+  /** After loading, closes (without a transaction) and returns the unknown sessions that still own ephemerals. */
   closeUnknownSessions(): SessionId[] {
     const unknown = this.ephemeralOwners().filter((session) => !this.sessions.has(session));
     for (const session of unknown) this.closeSession(session, this.lastZxid);
     return unknown;
   }
 
-  /** The ensemble's configuration, put in its znode without a transaction. Source: ZKDatabase.initConfigInZKDatabase. */
+  /** Stores the ensemble's config in its znode without a transaction. Source: ZKDatabase.initConfigInZKDatabase. */
   setConfig(config: Buffer, version: Zxid, wallMs: number): void {
     this.#addSystemNodes();
     this.setData(CONFIG_PATH, config, -1, version, wallMs);
   }
 
-  /** Containers that have had children and TTL nodes that have outlived theirs, in the order of their making. Source: ContainerManager. */
+  /**
+   * Empty containers that once had children, then empty TTL nodes that have expired, each in creation order. Source:
+   * ContainerManager.
+   */
   expiredNodes(wallMs: number): string[] {
     return [...this.containers, ...this.ttls]
       .filter((node) => this.#isExpired(node, wallMs))
@@ -278,14 +280,14 @@ export class DataTree {
     return ttlMs > 0 && wallMs - this.stats.mtime(node.row) > ttlMs;
   }
 
-  /** What every tree has; one that was loaded from a snapshot of 3.4 lacks the configuration. */
+  /** Adds any missing system nodes. A 3.4 snapshot lacks the config node. */
   #addSystemNodes(): void {
     const system = this.#ensure(this.root, SYSTEM_PATH, OPEN.entries, 0);
     this.#ensure(system, QUOTA_PATH, OPEN.entries, 0);
     this.#ensure(system, CONFIG_PATH, READ_ONLY_ACL, -1);
   }
 
-  /** Puts a znode in its place, with its bookkeeping by owner: for `create`, and for the loading of snapshots. */
+  /** Inserts a znode and indexes it by owner. Used by `create` and when loading a snapshot. */
   attach(parent: Znode, path: string, data: Buffer | null, acl: Acl, owner: bigint, numbers: StatNumbers): Znode {
     const ownership = ownershipOf(owner, this.options);
     const node = new Znode(parent, packName(nameOf(path)), packData(data), acl, owner, this.stats.allocate(numbers));
@@ -299,7 +301,7 @@ export class DataTree {
     return node;
   }
 
-  /** After the znodes of a snapshot are in: quotas, whose usage is counted anew. */
+  /** Call after a snapshot's znodes are loaded. Registers the quotas and recomputes their usage. */
   finishLoading(lastZxid: Zxid): void {
     this.lastZxid = lastZxid;
     const quotas = this.find(QUOTA_PATH);
@@ -311,11 +313,13 @@ export class DataTree {
     });
     for (const path of limited) {
       this.#quotas.add(path);
-      this.#measure(path);
+      this.#recomputeUsage(path);
     }
   }
 
-  /** Fills the root of an empty tree from a snapshot; the system nodes, if they are in it, follow. */
+  /**
+   * Loads the root of a new tree from a snapshot. Removes the system nodes, which the snapshot supplies if it has them.
+   */
   loadRoot(data: Buffer | null, acl: Acl, numbers: StatNumbers): void {
     const { root, stats } = this;
     for (const child of root.children?.values() ?? []) this.#detach(root, child, child.name.length + 1);
@@ -347,9 +351,9 @@ export class DataTree {
     this.#ephemeralCount -= 1;
   }
 
-  /** Takes a znode out, and what is below it: replay over a fuzzy snapshot may find later children there. */
+  /** Removes a znode and its descendants: replay over a fuzzy snapshot may find children that were created later. */
   #detach(parent: Znode, node: Znode, pathLength: number): void {
-    for (const witness of this.witnesses) witness.removing(node);
+    for (const tracker of this.snapshotTrackers) tracker.removing(node);
     for (const child of node.children?.values() ?? []) this.#detach(node, child, pathLength + 1 + child.name.length);
     parent.children?.delete(node.name);
     if (parent.children?.size === 0) parent.children = undefined;
@@ -367,7 +371,7 @@ export class DataTree {
 
   #replaceAcl(node: Znode, entries: readonly AclEntry[] | null): void {
     const before = node.acl;
-    for (const witness of this.witnesses) witness.replacingAcl(node);
+    for (const tracker of this.snapshotTrackers) tracker.replacingAcl(node);
     node.acl = this.acls.intern(entries);
     this.acls.release(before);
   }
@@ -383,20 +387,20 @@ export class DataTree {
   #accountForCreation(path: string, parentName: string, name: string, node: Znode): void {
     const target = name === LIMITS_NAME || name === STATS_NAME ? quotaTarget(parentName) : undefined;
     if (target !== undefined && name === LIMITS_NAME) this.#quotas.add(target);
-    if (target !== undefined && name === STATS_NAME) this.#measure(target);
+    if (target !== undefined && name === STATS_NAME) this.#recomputeUsage(target);
     const quota = this.#quotas.covering(path);
-    if (quota !== undefined) this.#use(quota, 1, node.data?.length ?? 0);
+    if (quota !== undefined) this.#addUsage(quota, 1, node.data?.length ?? 0);
   }
 
   #accountForDeletion(path: string, parentName: string, node: Znode): void {
     const target = node.name === LIMITS_NAME ? quotaTarget(parentName) : undefined;
     if (target !== undefined) this.#quotas.delete(target);
     const quota = this.#quotas.covering(path);
-    if (quota !== undefined) this.#use(quota, -1, -(node.data?.length ?? 0));
+    if (quota !== undefined) this.#addUsage(quota, -1, -(node.data?.length ?? 0));
   }
 
-  /** Usage stands in the stats node as text and changes without a transaction, version or watch. */
-  #use(quota: string, count: number, bytes: number): void {
+  /** Updates quota usage, which is stored as text in the stats node without a transaction, version change or watch. */
+  #addUsage(quota: string, count: number, bytes: number): void {
     const node = this.find(statsPath(quota));
     const limits = this.find(limitsPath(quota));
     if (node === undefined || limits === undefined) return;
@@ -408,7 +412,7 @@ export class DataTree {
       this.#listener.quotaExceeded(quota, used, limit);
   }
 
-  #measure(path: string): void {
+  #recomputeUsage(path: string): void {
     const stats = this.find(statsPath(path));
     const top = this.find(path);
     if (stats !== undefined)

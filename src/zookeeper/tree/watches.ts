@@ -5,8 +5,8 @@ import type { AclEntry } from "../protocol/records.ts";
 import { parentPath, ROOT_PATH } from "./paths.ts";
 
 /**
- * Who wants to hear of which path. Sources: WatchManager (3.5.9 for one-shot watches, 3.9.5 for the persistent
- * ones, whose modes stand side by side).
+ * The registry of watches by path. Sources: WatchManager (3.5.9 for one-shot watches, 3.9.5 for persistent ones, where
+ * a watcher can have several modes on one path).
  */
 
 /** Opaque: the server gives each connection a number. */
@@ -20,18 +20,18 @@ export interface WatchEvent {
   readonly type: EventType;
   readonly path: string;
   readonly zxid: Zxid;
-  /** Of the node, or of what it was: 3.9.5 keeps events from those who may not read it. */
+  /** The node's ACL, or its last one if deleted: 3.9.5 withholds events from clients that may not read the node. */
   readonly acl: readonly AclEntry[];
 }
 
 export class WatchTable {
-  /** Modes by watcher by path. */
+  /** Path → watcher → bit mask of modes. */
   readonly #byPath = new Map<string, Map<WatcherId, number>>();
   readonly #byWatcher = new Map<WatcherId, Set<string>>();
   #recursive = 0;
   #size = 0;
 
-  /** Pairs of path and watcher. */
+  /** Number of (path, watcher) pairs. */
   get size(): number {
     return this.#size;
   }
@@ -69,31 +69,31 @@ export class WatchTable {
     return ((this.#byPath.get(path)?.get(watcher) ?? 0) & modes) !== 0;
   }
 
-  /** Whether there was one of these modes to remove. */
+  /** Returns whether the watcher had any of these modes. */
   remove(path: string, watcher: WatcherId, modes: number): boolean {
     const watchers = this.#byPath.get(path);
     const before = watchers?.get(watcher) ?? 0;
     if (watchers === undefined || (before & modes) === 0) return false;
-    this.#keep(path, watchers, watcher, before, before & ~modes);
+    this.#setModes(path, watchers, watcher, before, before & ~modes);
     return true;
   }
 
-  /** At the close of its connection. */
+  /** Called when the watcher's connection closes. */
   removeWatcher(watcher: WatcherId): void {
     for (const path of this.#byWatcher.get(watcher) ?? []) {
       const watchers = this.#byPath.get(path);
-      if (watchers !== undefined) this.#keep(path, watchers, watcher, watchers.get(watcher) ?? 0, 0);
+      if (watchers !== undefined) this.#setModes(path, watchers, watcher, watchers.get(watcher) ?? 0, 0);
     }
   }
 
-  /** Those who hear of an event on `path`, in the order in which they came; one-shot watches on it are used up. */
+  /** Returns the watchers to notify of an event on `path`, in registration order, and removes its one-shot watches. */
   fire(path: string): Set<WatcherId> | undefined {
     let fired: Set<WatcherId> | undefined;
     const here = this.#byPath.get(path);
     if (here !== undefined) {
       fired = new Set(here.keys());
       for (const [watcher, modes] of here)
-        if ((modes & WatchMode.once) !== 0) this.#keep(path, here, watcher, modes, modes & ~WatchMode.once);
+        if ((modes & WatchMode.once) !== 0) this.#setModes(path, here, watcher, modes, modes & ~WatchMode.once);
     }
     if (this.#recursive === 0) return fired;
     for (let above = path; above !== ROOT_PATH;) {
@@ -104,7 +104,7 @@ export class WatchTable {
     return fired;
   }
 
-  #keep(path: string, watchers: Map<WatcherId, number>, watcher: WatcherId, before: number, after: number): void {
+  #setModes(path: string, watchers: Map<WatcherId, number>, watcher: WatcherId, before: number, after: number): void {
     if ((before & ~after & WatchMode.recursive) !== 0) this.#recursive -= 1;
     if (after !== 0) {
       watchers.set(watcher, after);
@@ -135,13 +135,13 @@ export class Watches {
     this.#childrenChanged(parentPath(path), zxid, parentAcl);
   }
 
-  /** A watcher of both tables hears once. */
+  /** A watcher in both tables is notified once. */
   deleted(path: string, zxid: Zxid, acl: readonly AclEntry[], parentAcl: readonly AclEntry[]): void {
     const event: WatchEvent = { type: Event.nodeDeleted, path, zxid, acl };
-    const told = this.data.fire(path);
-    this.#send(told, event);
+    const notified = this.data.fire(path);
+    this.#send(notified, event);
     const others = this.child.fire(path);
-    if (others !== undefined && told !== undefined) for (const watcher of told) others.delete(watcher);
+    if (others !== undefined && notified !== undefined) for (const watcher of notified) others.delete(watcher);
     this.#send(others, event);
     this.#childrenChanged(parentPath(path), zxid, parentAcl);
   }
@@ -150,8 +150,8 @@ export class Watches {
     this.#send(this.data.fire(path), { type: Event.nodeDataChanged, path, zxid, acl });
   }
 
-  /** To one watcher, past the tables: what it missed while it was away. */
-  tell(watcher: WatcherId, event: WatchEvent): void {
+  /** Sends an event to one watcher, bypassing the tables. Used for events missed while disconnected. */
+  notify(watcher: WatcherId, event: WatchEvent): void {
     this.#deliver(watcher, event);
   }
 
