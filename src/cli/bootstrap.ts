@@ -28,15 +28,25 @@ export function parseBootstrap(
   });
 }
 
-/** Brokers to ask first: those that `--bootstrap` names, or those of the cluster in `--dir`. */
-export async function bootstrapOf({
-  bootstrap,
-  dir,
-}: {
+export interface BootstrapOptions {
   readonly bootstrap?: string | undefined;
+  /** Same as `bootstrap`, under the name that Kafka's scripts use. */
+  readonly bootstrapServer?: string | undefined;
   readonly dir: string;
-}): Promise<Endpoint[]> {
-  if (bootstrap !== undefined) return parseBootstrap(bootstrap, "--bootstrap", { defaultPort: DEFAULT_PORT });
+}
+
+/**
+ * The brokers given with `--bootstrap` or `--bootstrap-server`, or else those of the cluster in `--dir`.
+ * Throws ERR_USAGE if both options are given with different values.
+ */
+export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: BootstrapOptions): Promise<Endpoint[]> {
+  if (bootstrap !== undefined && bootstrapServer !== undefined && bootstrap !== bootstrapServer)
+    throw new OperationalError(
+      "ERR_USAGE",
+      `--bootstrap ${bootstrap} conflicts with --bootstrap-server ${bootstrapServer}: they are the same option, so use only one`,
+    );
+  const [option, text] = bootstrap === undefined ? ["--bootstrap-server", bootstrapServer] : ["--bootstrap", bootstrap];
+  if (text !== undefined) return parseBootstrap(text, option, { defaultPort: DEFAULT_PORT });
   // Kafka's scripts have no use for it, and would wait while it loads.
   const { existingCluster } = await import("../cluster/cluster-directory.ts");
   const { nodes } = await existingCluster(resolve(dir));

@@ -1,12 +1,11 @@
 import { InvalidArgumentError, type Command } from "commander";
 import type { Admin } from "../../admin/admin.ts";
-import { bootstrapOf } from "../bootstrap.ts";
+import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { addBootstrapOptions } from "./bootstrap-options.ts";
 
 /** What every command that asks a cluster is given. */
-export interface ClusterOptions {
-  readonly dir: string;
-  readonly bootstrap?: string;
+export interface ClusterOptions extends BootstrapOptions {
   readonly json?: boolean;
   readonly timeout: number;
 }
@@ -18,11 +17,7 @@ const TIMEOUT_MS = 30_000;
 
 /** A subcommand with the options that all have. */
 export function clusterCommand(parent: Command, usage: string, description: string, directory: string): Command {
-  return parent
-    .command(usage)
-    .description(description)
-    .option("--bootstrap <host:port,...>", "brokers of any cluster (default: those of --dir)")
-    .option("--dir <directory>", "the cluster's directory", directory)
+  return addBootstrapOptions(parent.command(usage).description(description), directory)
     .option("--timeout <ms>", "how long the cluster may take", positive, TIMEOUT_MS)
     .option("--json", "print JSON");
 }

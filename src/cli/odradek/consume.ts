@@ -1,16 +1,15 @@
 import { InvalidArgumentError, type Command } from "commander";
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { bootstrapOf } from "../bootstrap.ts";
+import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import { consume } from "../consume.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../print/records.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../tool-io.ts";
+import { addBootstrapOptions } from "./bootstrap-options.ts";
 import { ExitCode } from "./io.ts";
 import { milliseconds } from "./produce.ts";
 
-export interface ConsumeOptions {
-  readonly bootstrap?: string;
-  readonly dir: string;
+export interface ConsumeOptions extends BootstrapOptions {
   readonly group?: string;
   readonly fromBeginning?: boolean;
   readonly partition?: number;
@@ -132,11 +131,8 @@ function fields(text: string): Field[] {
 
 /** `run` gives the command its streams and ends the process with its exit code. */
 export function addConsume(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
-  program
-    .command("consume <topics...>")
-    .description("print records of topics as they come; Ctrl-C ends it")
-    .option("--bootstrap <host:port,...>", "brokers of any cluster (default: those of --dir)")
-    .option("--dir <directory>", "the cluster's directory", directory)
+  const command = program.command("consume <topics...>").description("print records as they arrive; Ctrl-C stops it");
+  addBootstrapOptions(command, directory)
     .option("--group <id>", "read as a member of this group, and commit what was printed")
     .option("--from-beginning", "begin with the oldest record, where the group has not read yet")
     .option("--partition <n>", "read this partition only", wholeNumber)

@@ -1,14 +1,13 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { OperationalError } from "../../lib/error.ts";
-import { bootstrapOf } from "../bootstrap.ts";
+import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import { CODECS, produce } from "../produce.ts";
 import { DEFAULT_LINE_RULES, ruleConflict, type LineRules } from "../record-line.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../tool-io.ts";
+import { addBootstrapOptions } from "./bootstrap-options.ts";
 import { ExitCode } from "./io.ts";
 
-export interface ProduceOptions {
-  readonly bootstrap?: string;
-  readonly dir: string;
+export interface ProduceOptions extends BootstrapOptions {
   readonly timeout: number;
   readonly keySeparator?: string;
   readonly headers?: boolean;
@@ -73,11 +72,8 @@ export function milliseconds(text: string): number {
 
 /** `run` gives the command its streams and ends the process with its exit code. */
 export function addProduce(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
-  program
-    .command("produce <topic>")
-    .description("write a record for each line of the input")
-    .option("--bootstrap <host:port,...>", "brokers of any cluster (default: those of --dir)")
-    .option("--dir <directory>", "the cluster's directory", directory)
+  const command = program.command("produce <topic>").description("send each line of standard input as a record");
+  addBootstrapOptions(command, directory)
     .option("--timeout <ms>", "how long a broker may take to answer", milliseconds, 30_000)
     .option("--key-separator <text>", "lines have a key, up to the first of these")
     .option("--headers", "lines begin with headers: a:1,b:2 and a tab")
