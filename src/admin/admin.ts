@@ -4,19 +4,19 @@ import type { KafkaClient } from "../kafka/client/kafka-client.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../lib/error.ts";
 
-/** What the commands ask with. */
+/** The clients that admin commands use. */
 export interface Admin {
   readonly client: KafkaClient;
   readonly cluster: ClusterAdmin;
   readonly groups: GroupAdmin;
 }
 
-/** `changeTimeoutMs`: how long the cluster may take over one change. */
+/** `changeTimeoutMs` is how long the cluster may take to apply one change. */
 export function adminOf(client: KafkaClient, changeTimeoutMs: number): Admin {
   return { client, cluster: new ClusterAdmin(client, { timeoutMs: changeTimeoutMs }), groups: new GroupAdmin(client) };
 }
 
-/** Throws what the cluster refused: the code's name as `code`, its words as the message. */
-export function ensureDone(outcome: Outcome): void {
+/** Throws if the outcome is an error, with the error code's name as `code` and the broker's text as the message. */
+export function throwIfFailed(outcome: Outcome): void {
   if (outcome.code !== ErrorCode.NONE) throw new OperationalError(errorName(outcome.code), outcomeText(outcome));
 }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { errorCode } from "../lib/error.ts";
 import { parseConfigs } from "./configs.ts";
 
-test("settings are split at commas and equals signs outside of brackets; a value may be empty", () => {
+test("splits configs at commas and equals signs outside brackets, and allows empty values", () => {
   const cases: readonly (readonly [string, readonly (readonly [string, string])[]])[] = [
     ["a=1", [["a", "1"]]],
     [

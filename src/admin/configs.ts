@@ -8,17 +8,17 @@ import type {
 } from "../kafka/client/cluster-admin.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
-import { ensureDone } from "./admin.ts";
+import { throwIfFailed } from "./admin.ts";
 
-/** What the commands about settings mean. Source: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
+/** The logic of the config commands. Source: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
 
 export interface ConfigTarget {
   readonly type: ConfigResourceType;
-  /** Without it: all topics, or all brokers and what they share. */
+  /** If undefined: all topics, or all brokers and the cluster-wide default. */
   readonly name?: string | undefined;
 }
 
-/** Topics by name, brokers by number and then what they share. */
+/** Topics are sorted by name; brokers by id, followed by the cluster-wide default. */
 export async function describeConfigs(admin: ClusterAdmin, target: ConfigTarget): Promise<ConfigAnswer[]> {
   return await admin.describeConfigs(await resourcesOf(admin, target), { synonyms: true });
 }
@@ -35,18 +35,21 @@ export interface ConfigEdit {
   readonly unset: readonly string[];
 }
 
-/** All of it, or nothing. Throws where something is to be unset that was not set for this resource, and what is refused. */
+/**
+ * Applies all changes or none. Throws if a config to unset is not set on this resource, or if the broker rejects the
+ * request.
+ */
 export async function alterConfigs(
   admin: ClusterAdmin,
   resource: ConfigResource,
   { set, unset }: ConfigEdit,
 ): Promise<void> {
-  const [told] = await admin.describeConfigs([resource], { synonyms: false });
-  const answer = must(told, "the settings");
-  ensureDone(answer);
+  const [described] = await admin.describeConfigs([resource], { synonyms: false });
+  const result = must(described, "described configs");
+  throwIfFailed(result);
   const loggers = resource.type === "broker-logger";
   const present = new Set(
-    answer.entries.filter(({ source }) => loggers || source === ownSource(resource)).map(({ name }) => name),
+    result.entries.filter(({ source }) => loggers || source === ownSource(resource)).map(({ name }) => name),
   );
   const missing = [...unset, ...(loggers ? set.keys() : [])].filter((name) => !present.has(name));
   if (missing.length > 0)
@@ -58,16 +61,16 @@ export async function alterConfigs(
     ...[...set].map(([name, value]) => ({ kind: "set" as const, name, value })),
     ...unset.map((name) => ({ kind: "delete" as const, name })),
   ];
-  ensureDone(await admin.alterConfigs(resource, changes));
+  throwIfFailed(await admin.alterConfigs(resource, changes));
 }
 
-/** The source of what was set for this very resource. */
+/** The source of configs that are set on this resource itself, rather than inherited. */
 export function ownSource({ type, name }: ConfigResource): DescribedConfig["source"] {
   if (type === "topic") return "DYNAMIC_TOPIC_CONFIG";
   return name === "" ? "DYNAMIC_DEFAULT_BROKER_CONFIG" : "DYNAMIC_BROKER_CONFIG";
 }
 
-/** `k=v,k2=[a,b],k3=`: brackets hold a value with commas or equals signs. Throws ERR_USAGE. */
+/** Parses `k=v,k2=[a,b],k3=`. Brackets enclose a value that contains commas or equals signs. Throws ERR_USAGE. */
 export function parseConfigs(text: string, option: string): Map<string, string> {
   const outside = "(?=[^\\]]*(?:\\[|$))";
   const pairs = text.replace(/,+$/, "").split(new RegExp(`,${outside}`));
@@ -77,7 +80,7 @@ export function parseConfigs(text: string, option: string): Map<string, string> 
       if (value === undefined || rest.length > 0)
         throw new OperationalError(
           "ERR_USAGE",
-          `${option}: "${pair}": expected name=value, with brackets around a value that has commas or equals signs in it`,
+          `${option}: "${pair}": expected name=value, with brackets around a value that contains commas or equals signs`,
         );
       return [name.trim(), value.replaceAll(/[[\]]/g, "").trim()];
     }),

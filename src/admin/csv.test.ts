@@ -11,7 +11,7 @@ const codeOf = (task: () => unknown): string | undefined => {
   }
 };
 
-test("texts are quoted from 25 units on, and where a blank, a quote or a comma stands in them", () => {
+test("quotes strings of 25 or more characters, and those with a space, a quote or a comma", () => {
   const [plain, long] = ["x".repeat(24), "x".repeat(25)];
   expect(
     formatCsv([
@@ -24,21 +24,21 @@ test("texts are quoted from 25 units on, and where a blank, a quote or a comma s
   ).toBe(`${plain},0,5\n"${long}",1,6\n"a b",2,7\n"a""b",3,8\n"a,b",4,9\n`);
 });
 
-test("what is written is read, with and without a group, with carriage returns and empty lines", () => {
+test("round-trips plans with and without a group, with carriage returns and empty lines", () => {
   const rows = [
     { group: 'g "1"', topic: "t,1", partition: 0, offset: 5 },
     { group: "x".repeat(30), topic: "t", partition: 12, offset: 7 },
   ];
   const text = formatCsv(rows.map(({ group, topic, partition, offset }) => [group, topic, partition, offset]));
-  for (const told of [text, `${text}\n`, text.replaceAll("\n", "\r\n")]) {
-    for (const single of [true, false]) expect(parseResetPlan(told, { origin: "f", single })).toEqual(rows);
+  for (const input of [text, `${text}\n`, text.replaceAll("\n", "\r\n")]) {
+    for (const single of [true, false]) expect(parseResetPlan(input, { origin: "f", single })).toEqual(rows);
   }
   expect(parseResetPlan(' t x , 1 ,"2"\n', { origin: "f", single: true })).toEqual([
     { topic: " t x ", partition: 1, offset: 2 },
   ]);
 });
 
-test("a line of another shape is refused, with its place", () => {
+test("rejects a malformed line with its location", () => {
   const parse = (text: string, single = true) => codeOf(() => parseResetPlan(text, { origin: "f", single }));
   expect(parse("t,0,1\nt,1\n")).toBe("ERR_CSV f:2:");
   expect(parse("t,0,1\ng,t,0,1\n")).toBe("ERR_CSV f:2:");

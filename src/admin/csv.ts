@@ -1,6 +1,6 @@
 import { OperationalError } from "../lib/error.ts";
 
-/** One line of a reset plan. `group` is told where a file holds several. */
+/** One line of a reset plan. `group` is set if the file has a group column. */
 export interface PlannedOffset {
   readonly group?: string;
   readonly topic: string;
@@ -8,10 +8,10 @@ export interface PlannedOffset {
   readonly offset: number;
 }
 
-/** Longer texts are quoted without being looked at. Source: jackson-dataformat-csv, CsvEncoder, as Kafka 2.7.1 sets it up. */
+/** Longer strings are always quoted. Source: jackson-dataformat-csv, CsvEncoder, as Kafka 2.7.1 configures it. */
 const PLAIN_UNITS_MAX = 24;
 
-/** Rows, each ended by "\n"; a text with a blank, a quote or a comma, or one that is long, is quoted. */
+/** Ends each row with "\n". Quotes strings that are long or contain whitespace, a quote or a comma. */
 export function formatCsv(rows: readonly (readonly (string | number)[])[]): string {
   return rows
     .map((row) => `${row.map((cell) => (typeof cell === "number" ? String(cell) : quoted(cell))).join(",")}\n`)
@@ -23,8 +23,8 @@ function quoted(text: string): string {
 }
 
 /**
- * What `formatCsv` writes and people edit: `topic,partition,offset`, or with the group in front; three columns only
- * where `single` and the first line reads so. Throws ERR_CSV with origin and line.
+ * Parses lines of `group,topic,partition,offset`. If `single` is set and the first line has three columns, all lines
+ * are `topic,partition,offset`. Throws ERR_CSV with the origin and line number.
  */
 export function parseResetPlan(
   text: string,
@@ -41,7 +41,7 @@ export function parseResetPlan(
     if (cells.length !== columns)
       throw new OperationalError(
         "ERR_CSV",
-        `${at}: ${cells.length} columns where there have to be ${columns}: ${threeColumns ? "" : "group,"}topic,partition,offset`,
+        `${at}: expected ${columns} columns (${threeColumns ? "" : "group,"}topic,partition,offset), got ${cells.length}`,
       );
     const [offset, partition, topic = "", group] = cells.toReversed();
     return {
@@ -55,7 +55,8 @@ export function parseResetPlan(
 
 function wholeNumber(cell: string | undefined, what: string, at: string): number {
   const value = /^\s*-?\d+\s*$/.test(cell ?? "") ? Number(cell) : Number.NaN;
-  if (!Number.isSafeInteger(value)) throw new OperationalError("ERR_CSV", `${at}: "${cell ?? ""}" is no ${what}`);
+  if (!Number.isSafeInteger(value))
+    throw new OperationalError("ERR_CSV", `${at}: "${cell ?? ""}" is not a valid ${what}`);
   return value;
 }
 
@@ -65,10 +66,7 @@ function cellsOf(line: string, at: string): string[] {
     const match: RegExpExecArray | null =
       /^"((?:[^"]|"")*)"(?:,(.*))?$/s.exec(rest) ?? /^([^",]*)(?:,(.*))?$/s.exec(rest);
     if (match === null)
-      throw new OperationalError(
-        "ERR_CSV",
-        `${at}: a quote is not closed, or stands inside a text that does not begin with one`,
-      );
+      throw new OperationalError("ERR_CSV", `${at}: unclosed quote, or a quote inside an unquoted field`);
     cells.push((match[1] ?? "").replaceAll('""', '"'));
     rest = match[2];
   }

@@ -11,7 +11,7 @@ import { adminOf, type Admin } from "./admin.ts";
 import { groupMemberRows, groupOffsetRows, listGroups, parseGroupStates } from "./groups.ts";
 import { ScriptedCluster, topicLedBy } from "../../test/support/scripted-cluster.ts";
 
-async function stage(): Promise<{
+async function setUp(): Promise<{
   readonly cluster: ScriptedCluster;
   readonly admin: Admin;
   readonly client: KafkaClient;
@@ -31,8 +31,8 @@ async function stage(): Promise<{
 const assigned = (topic: string, ...partitions: readonly number[]): Buffer =>
   encodeAssignment({ assignedPartitions: [{ topic, partitions }] }, 0);
 
-test("groups of other protocols are not listed; states that the broker does not tell are asked for, and filtered here", async () => {
-  const { cluster, admin } = await stage();
+test("lists only consumer groups, looks up states that the broker omits, and filters by state", async () => {
+  const { cluster, admin } = await setUp();
   const group = (groupId: string, protocolType: string, groupState: string) => ({
     groupId,
     protocolType,
@@ -66,8 +66,8 @@ test("groups of other protocols are not listed; states that the broker does not 
   expect(await states(admin, { states: parseGroupStates([" stable "], "--state") })).toEqual([["a", "Stable"]]);
 });
 
-test("members with the most partitions come first, then what nobody owns; bytes that are no assignment are none; ends that can't be had are unknown", async () => {
-  const { cluster, admin } = await stage();
+test("orders members by partition count, then unassigned partitions; tolerates bad assignments and unknown end offsets", async () => {
+  const { cluster, admin } = await setUp();
   cluster.topics = [topicLedBy("t", [1, 1, 1, -1])];
   const member = (memberId: string, memberAssignment: Buffer) => ({
     memberId,
@@ -140,8 +140,8 @@ test("members with the most partitions come first, then what nobody owns; bytes 
   ]);
 });
 
-test("a group that is none of consumers is not described", async () => {
-  const { cluster, admin } = await stage();
+test("refuses to describe a group that is not a consumer group", async () => {
+  const { cluster, admin } = await setUp();
   cluster.every(describeGroups, ({ groups }) => ({
     groups: groups.map((groupId) => ({
       errorCode: 0,

@@ -8,16 +8,22 @@ import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError } from "../lib/error.ts";
 import type { Admin } from "./admin.ts";
 import type { PlannedOffset } from "./csv.ts";
-import { needsOf, planReset, type ResetFacts, type ResetScenario, type ResetWarning } from "./reset-plan.ts";
+import {
+  requiredOffsets,
+  planReset,
+  type PartitionOffsets,
+  type ResetScenario,
+  type ResetWarning,
+} from "./reset-plan.ts";
 
-/** What the commands about groups mean. Source: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1. */
+/** The logic of the consumer group commands. Source: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1. */
 
 export const GROUP_STATES = ["PreparingRebalance", "CompletingRebalance", "Stable", "Dead", "Empty"] as const;
 export type GroupState = (typeof GROUP_STATES)[number];
 
 export interface OffsetRow {
   readonly group: string;
-  /** Undefined in any field: not known, or there is none. */
+  /** This and the following fields are undefined if unknown or absent. */
   readonly topic?: string | undefined;
   readonly partition?: number | undefined;
   readonly committed?: number | undefined;
@@ -30,7 +36,7 @@ export interface OffsetRow {
 export interface MemberRow {
   readonly group: string;
   readonly consumerId: string;
-  /** "": none. */
+  /** Empty unless the member is static. */
   readonly instanceId: string;
   readonly host: string;
   readonly clientId: string;
@@ -52,46 +58,54 @@ export interface GroupView<Row> {
   readonly rows: readonly Row[];
 }
 
-/** `error` undefined: it went well. */
+/** `error` is undefined on success. */
 export interface DeletedGroup {
   readonly group: string;
   readonly error: string | undefined;
 }
 
-/** `error` undefined: it went well; `partition` undefined: of a topic of which none is known. */
+/** `error` is undefined on success. `partition` is undefined if the topic's partitions could not be looked up. */
 export interface DeletedOffset {
   readonly topic: string;
   readonly partition: number | undefined;
   readonly error: string | undefined;
 }
 
-/** Of consumers, by name; with a state each, where `states` is given those in one of them (none: in any). */
+/**
+ * Lists consumer groups by name. With `states`, also looks up each group's state and keeps only groups in those states;
+ * an empty list keeps all.
+ */
 export async function listGroups(
   { groups }: Admin,
   { states }: { readonly states?: readonly GroupState[] } = {},
 ): Promise<ListedGroup[]> {
   const listed = (await groups.list()).filter(({ protocolType }) => protocolType === "consumer" || protocolType === "");
   if (states === undefined) return listed;
-  const silent = listed.filter(({ state }) => state === "").map(({ groupId }) => groupId);
-  const told = new Map((await groups.describe(silent)).map(({ groupId, groupState }) => [groupId, groupState]));
-  const withStates = listed.map((group) => ({ ...group, state: told.get(group.groupId) ?? group.state }));
+  const withoutState = listed.filter(({ state }) => state === "").map(({ groupId }) => groupId);
+  const describedStates = new Map(
+    (await groups.describe(withoutState)).map(({ groupId, groupState }) => [groupId, groupState]),
+  );
+  const withStates = listed.map((group) => ({ ...group, state: describedStates.get(group.groupId) ?? group.state }));
   return states.length === 0 ? withStates : withStates.filter(({ state }) => states.some((one) => one === state));
 }
 
-/** Without regard to case. Throws ERR_USAGE. */
+/** Case-insensitive. Throws ERR_USAGE. */
 export function parseGroupStates(words: readonly string[], option: string): GroupState[] {
   return words.map((word) => {
     const state = GROUP_STATES.find((one) => one.toLowerCase() === word.trim().toLowerCase());
     if (state === undefined)
       throw new OperationalError(
         "ERR_USAGE",
-        `${option}: "${word}" is no state of a group: ${GROUP_STATES.join(", ")}`,
+        `${option}: "${word}" is not a group state: expected one of ${GROUP_STATES.join(", ")}`,
       );
     return state;
   });
 }
 
-/** Members with partitions first, those with the most in front, each by number; then what is committed and nobody's. Groups by name, as in the other views. */
+/**
+ * Groups are sorted by name, as in the other views. Within a group, members with the most partitions come first, each
+ * with its partitions sorted by number, followed by committed partitions that are not assigned to any member.
+ */
 export async function groupOffsetRows(admin: Admin, groupIds: readonly string[]): Promise<GroupView<OffsetRow>[]> {
   return Promise.all(
     (await describe(admin, groupIds)).map(async ({ groupId: group, groupState: state, members }) => {
@@ -111,7 +125,7 @@ export async function groupOffsetRows(admin: Admin, groupIds: readonly string[])
           })),
         );
       const taken = new Set(owned.map(({ partition }) => nameOf(partition)));
-      const free = [...committed.values()].filter((one) => !taken.has(nameOf(one))).toSorted(byPlace);
+      const free = [...committed.values()].filter((one) => !taken.has(nameOf(one))).toSorted(byTopicPartition);
       const all = [...owned, ...free.map((partition) => ({ partition, owner: {} }))];
       const ends = await admin.cluster.offsets(
         all.map(({ partition }) => partition),
@@ -159,7 +173,7 @@ export async function groupStateRows(admin: Admin, groupIds: readonly string[]):
   );
 }
 
-/** By name, each once. Throws for a group that is refused, or none of consumers. */
+/** Sorted by name, without duplicates. Throws if a group returns an error or is not a consumer group. */
 async function describe({ groups }: Admin, groupIds: readonly string[]): Promise<DescribedGroup[]> {
   const described = await groups.describe([...new Set(groupIds)].toSorted());
   for (const { groupId, errorCode: code, protocolType } of described) {
@@ -167,13 +181,13 @@ async function describe({ groups }: Admin, groupIds: readonly string[]): Promise
     if (protocolType !== "consumer" && protocolType !== "")
       throw new OperationalError(
         "ERR_GROUP_TYPE",
-        `group ${groupId} is of the protocol type ${protocolType}, and no group of consumers`,
+        `group ${groupId} is not a consumer group: its protocol type is ${protocolType}`,
       );
   }
   return described;
 }
 
-/** What cannot be read as an assignment is none. */
+/** An assignment that can't be decoded counts as empty. */
 function partitionsOf({ memberAssignment }: DescribedGroup["members"][number]): TopicPartition[] {
   const topics = decodeAssignment(memberAssignment)?.assignedPartitions ?? [];
   return topics.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
@@ -186,12 +200,12 @@ export async function deleteGroups({ groups }: Admin, groupIds: readonly string[
 }
 
 export interface DeletedOffsets {
-  /** Of the whole request, or else the first partition's; undefined: it went well. */
+  /** The request's error, or else the first partition error; undefined on success. */
   readonly error: string | undefined;
   readonly rows: readonly DeletedOffset[];
 }
 
-/** `topics`: names, or with partitions, `t:0,1`. */
+/** Each of `topics` is a topic name, optionally with partitions (`t:0,1`). */
 export async function deleteOffsets(admin: Admin, group: string, topics: readonly string[]): Promise<DeletedOffsets> {
   const { partitions, unknown } = await resolvePartitions(admin, topics);
   const absent = unknown.map(({ topic, code }): DeletedOffset => ({
@@ -216,7 +230,7 @@ export async function deleteOffsets(admin: Admin, group: string, topics: readonl
 
 export type ResetScope =
   | { readonly kind: "committed" }
-  /** Names, or with partitions, `t:0,1`. */
+  /** Topic names, optionally with partitions (`t:0,1`). */
   | { readonly kind: "topics"; readonly topics: readonly string[] }
   | { readonly kind: "plan"; readonly plan: readonly PlannedOffset[] };
 
@@ -227,17 +241,17 @@ export interface PlannedReset extends TopicPartition {
 
 export interface GroupReset {
   readonly group: string;
-  /** Undefined: it can be reset; else what the group is in, and nothing is planned. */
+  /** The group's state if it is still active, in which case nothing is reset; otherwise undefined. */
   readonly active: string | undefined;
-  /** Whether a plan was given that says nothing of this group. */
+  /** Whether a plan was given that has no offsets for this group. */
   readonly unplanned: boolean;
   readonly rows: readonly PlannedReset[];
   readonly warnings: readonly ResetWarning[];
 }
 
 /**
- * Where the group is to go on; `execute` sets it. Throws ERR_USAGE where the scenario does not fit (a partition without
- * a commit can't be shifted), the code's name for what is refused.
+ * Computes the group's new offsets, and commits them if `execute` is set. Throws ERR_USAGE when asked to shift a
+ * partition without a committed offset. Broker errors are thrown with the error code's name.
  */
 export async function resetGroup(
   admin: Admin,
@@ -265,7 +279,7 @@ export async function resetGroup(
     scope.kind === "plan"
       ? { kind: "planned" as const, offsets: new Map(planned.map((one) => [nameOf(one), one.offset])) }
       : scenario;
-  const facts = await factsOf(admin, [...partitions].toSorted(byPlace), wanted);
+  const facts = await partitionOffsetsOf(admin, [...partitions].toSorted(byTopicPartition), wanted);
   const { rows, warnings, uncommitted } = planReset(
     wanted,
     facts.map((fact) => ({ ...fact, committed: committed.get(nameOf(fact))?.offset })),
@@ -274,7 +288,7 @@ export async function resetGroup(
   if (first !== undefined)
     throw new OperationalError(
       "ERR_USAGE",
-      `${nameOf(first)} can't be shifted: group ${group} has committed nothing for it`,
+      `${nameOf(first)} can't be shifted: group ${group} has no committed offset for it`,
     );
   if (execute && rows.length > 0) {
     const codes = await admin.groups.resetOffsets(group, rows);
@@ -285,12 +299,12 @@ export async function resetGroup(
   return { group, active: undefined, unplanned: false, rows: rows.map((row) => ({ group, ...row })), warnings };
 }
 
-async function factsOf(
+async function partitionOffsetsOf(
   { cluster }: Admin,
   partitions: readonly TopicPartition[],
   scenario: ResetScenario,
-): Promise<ResetFacts[]> {
-  const needs = needsOf(scenario);
+): Promise<PartitionOffsets[]> {
+  const needs = requiredOffsets(scenario);
   const offsets = async (at: OffsetPlace, needed: boolean): Promise<readonly (number | undefined)[]> => {
     if (!needed || partitions.length === 0) return [];
     const ends = await cluster.offsets(partitions, at);
@@ -320,7 +334,9 @@ async function knownPartitions(admin: Admin, topics: readonly string[]): Promise
   return partitions;
 }
 
-/** Partitions that are named, each once, and all of the topics that are named without any. Throws ERR_USAGE. */
+/**
+ * The listed partitions, without duplicates; a topic without a list expands to all its partitions. Throws ERR_USAGE.
+ */
 async function resolvePartitions(
   { client }: Admin,
   texts: readonly string[],
@@ -335,19 +351,19 @@ async function resolvePartitions(
     if (numbers === undefined) whole.push(topic);
     for (const number of numbers?.split(",") ?? []) {
       if (!/^\d+$/.test(number))
-        throw new OperationalError("ERR_USAGE", `--topic ${text}: "${number}" is no partition's number`);
+        throw new OperationalError("ERR_USAGE", `--topic ${text}: "${number}" is not a partition number`);
       found.set(`${topic}-${Number(number)}`, { topic, partition: Number(number) });
     }
   }
-  const told = whole.length === 0 ? [] : (await client.metadata(whole)).topics;
-  for (const { name, errorCode: code, partitions } of told) {
+  const metadata = whole.length === 0 ? [] : (await client.metadata(whole)).topics;
+  for (const { name, errorCode: code, partitions } of metadata) {
     if (code !== ErrorCode.NONE) continue;
     for (const { partitionIndex: partition } of partitions)
       found.set(`${name ?? ""}-${partition}`, { topic: name ?? "", partition });
   }
   return {
     partitions: [...found.values()],
-    unknown: told
+    unknown: metadata
       .filter(({ errorCode: code }) => code !== ErrorCode.NONE)
       .map(({ name, errorCode: code }) => ({ topic: name ?? "", code })),
   };
@@ -365,6 +381,6 @@ function byText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0;
 }
 
-function byPlace(a: TopicPartition, b: TopicPartition): number {
+function byTopicPartition(a: TopicPartition, b: TopicPartition): number {
   return byText(a.topic, b.topic) || a.partition - b.partition;
 }

@@ -11,7 +11,7 @@ const codeOf = (task: () => unknown): string | undefined => {
   }
 };
 
-test("dates and times of every zone, with fewer digits, and running over", () => {
+test("parses dates with every zone format, short fields and overflowing fields", () => {
   const at = Date.UTC(2020, 0, 2, 3, 4, 5, 6);
   for (const text of [
     "2020-01-02T03:04:05.006",
@@ -28,7 +28,7 @@ test("dates and times of every zone, with fewer digits, and running over", () =>
   expect(parseDateTime("0050-01-01T00:00:00.000")).toBe(Date.parse("0050-01-01T00:00:00Z"));
 });
 
-test("without milliseconds, without a time, or with anything behind, it is no date and time", () => {
+test("rejects dates without milliseconds, without a time, or with trailing text", () => {
   for (const text of [
     "2020-01-02T03:04:05",
     "2020-01-02",

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { needsOf, planReset, warningText, type ResetFacts, type ResetScenario } from "./reset-plan.ts";
+import { requiredOffsets, planReset, warningText, type PartitionOffsets, type ResetScenario } from "./reset-plan.ts";
 
-const facts: ResetFacts = { topic: "t", partition: 0, start: 3, end: 7, committed: 5, atTime: 4 };
+const facts: PartitionOffsets = { topic: "t", partition: 0, start: 3, end: 7, committed: 5, atTime: 4 };
 
-test("every scenario, clamped to what is there where it names an offset", () => {
+test("plans every scenario, clamping explicit offsets to the log's range", () => {
   const cases: readonly (readonly [ResetScenario, number | undefined, number | undefined])[] = [
     [{ kind: "to-offset", offset: 6 }, 6, undefined],
     [{ kind: "to-offset", offset: 9 }, 7, 9],
@@ -24,15 +24,15 @@ test("every scenario, clamped to what is there where it names an offset", () => 
   }
 });
 
-test("without a commit: the end is current, and nothing can be shifted; without a record at the time: the end", () => {
-  const fresh: ResetFacts = { topic: "t", partition: 1, start: 3, end: 7 };
+test("falls back to the log end without a commit or a record at the time, and can't shift without a commit", () => {
+  const fresh: PartitionOffsets = { topic: "t", partition: 1, start: 3, end: 7 };
   expect(planReset({ kind: "to-current" }, [fresh]).rows[0]?.offset).toBe(7);
   expect(planReset({ kind: "to-time", time: 1 }, [fresh]).rows[0]?.offset).toBe(7);
   const shifted = planReset({ kind: "shift-by", by: 1 }, [facts, fresh]);
   expect([shifted.rows, shifted.uncommitted]).toEqual([[{ topic: "t", partition: 0, offset: 6 }], [fresh]]);
 });
 
-test("a warning tells what was asked for and what it became", () => {
+test("a warning gives the requested and the clamped offset", () => {
   expect(planReset({ kind: "to-offset", offset: 9 }, [facts]).warnings.map(warningText)).toEqual([
     "New offset (9) is higher than latest offset for topic partition t-0. Value will be set to 7",
   ]);
@@ -41,12 +41,12 @@ test("a warning tells what was asked for and what it became", () => {
   ]);
 });
 
-test("a scenario asks for what it looks at", () => {
+test("a scenario requests only the offsets it needs", () => {
   expect([
-    needsOf({ kind: "to-earliest" }),
-    needsOf({ kind: "to-latest" }),
-    needsOf({ kind: "to-time", time: 1 }),
-    needsOf({ kind: "shift-by", by: 1 }),
+    requiredOffsets({ kind: "to-earliest" }),
+    requiredOffsets({ kind: "to-latest" }),
+    requiredOffsets({ kind: "to-time", time: 1 }),
+    requiredOffsets({ kind: "shift-by", by: 1 }),
   ]).toEqual([
     { start: true, end: false, time: false },
     { start: false, end: true, time: false },

@@ -1,23 +1,23 @@
 import { assertNever } from "../lib/assert.ts";
 
-/** How a group's offsets are set anew (KIP-122). Times are milliseconds since the epoch. */
+/** How to reset a group's offsets (KIP-122). Times are milliseconds since the epoch. */
 export type ResetScenario =
   | { readonly kind: "to-offset"; readonly offset: number }
   | { readonly kind: "shift-by"; readonly by: number }
   | { readonly kind: "to-time"; readonly time: number }
   | { readonly kind: "to-earliest" | "to-latest" | "to-current" }
-  /** By partition's name, `topic-0`. */
+  /** Keyed by partition name, such as `topic-0`. */
   | { readonly kind: "planned"; readonly offsets: ReadonlyMap<string, number> };
 
-/** What is known of a partition that is to be reset. */
-export interface ResetFacts {
+/** The current offsets of a partition that is to be reset. */
+export interface PartitionOffsets {
   readonly topic: string;
   readonly partition: number;
   readonly start: number;
   readonly end: number;
-  /** Undefined: nothing is committed. */
+  /** Undefined if the group has no committed offset. */
   readonly committed?: number | undefined;
-  /** Of the first record at the scenario's time or after it; undefined: there is none. */
+  /** The offset of the first record at or after the scenario's time; undefined if there is none. */
   readonly atTime?: number | undefined;
 }
 
@@ -29,19 +29,19 @@ export interface ResetRow {
 
 export interface ResetWarning extends ResetRow {
   readonly kind: "above the end" | "below the start";
-  /** What was asked for; `offset` is what it becomes. */
+  /** The requested offset; `offset` is the value after clamping. */
   readonly wanted: number;
 }
 
 export interface ResetPlan {
   readonly rows: readonly ResetRow[];
   readonly warnings: readonly ResetWarning[];
-  /** Partitions that can't be shifted, since nothing is committed for them: the whole request is wrong then. */
-  readonly uncommitted: readonly ResetFacts[];
+  /** Partitions that can't be shifted because they have no committed offset. Any of these fails the whole request. */
+  readonly uncommitted: readonly PartitionOffsets[];
 }
 
-/** Which facts a scenario looks at, beside the committed offsets. */
-export function needsOf({ kind }: ResetScenario): {
+/** Which offsets a scenario needs, besides the committed ones. */
+export function requiredOffsets({ kind }: ResetScenario): {
   readonly start: boolean;
   readonly end: boolean;
   readonly time: boolean;
@@ -51,10 +51,10 @@ export function needsOf({ kind }: ResetScenario): {
 }
 
 /** Source: core/…/admin/ConsumerGroupCommand.scala, prepareOffsetsToReset, checkOffsetsRange. */
-export function planReset(scenario: ResetScenario, partitions: readonly ResetFacts[]): ResetPlan {
+export function planReset(scenario: ResetScenario, partitions: readonly PartitionOffsets[]): ResetPlan {
   const rows: ResetRow[] = [];
   const warnings: ResetWarning[] = [];
-  const uncommitted: ResetFacts[] = [];
+  const uncommitted: PartitionOffsets[] = [];
   for (const facts of partitions) {
     const wanted = wantedOffset(scenario, facts);
     if (wanted === "uncommitted") {
@@ -75,10 +75,10 @@ export function planReset(scenario: ResetScenario, partitions: readonly ResetFac
   return { rows, warnings, uncommitted };
 }
 
-/** Undefined: not part of the plan. */
+/** Returns undefined if the partition is not in the plan. */
 function wantedOffset(
   scenario: ResetScenario,
-  { topic, partition, start, end, committed, atTime }: ResetFacts,
+  { topic, partition, start, end, committed, atTime }: PartitionOffsets,
 ): { readonly offset: number; readonly clamped: boolean } | "uncommitted" | undefined {
   switch (scenario.kind) {
     case "to-offset":
@@ -102,7 +102,7 @@ function wantedOffset(
   }
 }
 
-/** As Apache's tool warns. */
+/** The same text as the warning of Apache's tool. */
 export function warningText({ kind, topic, partition, wanted, offset }: ResetWarning): string {
   const side = kind === "above the end" ? "higher than latest" : "lower than earliest";
   return `New offset (${wanted}) is ${side} offset for topic partition ${topic}-${partition}. Value will be set to ${offset}`;

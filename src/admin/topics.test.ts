@@ -5,12 +5,12 @@ import { listPartitionReassignments } from "../kafka/protocol/messages/list-part
 import { ClusterAdmin } from "../kafka/client/cluster-admin.ts";
 import {
   describeTopics,
-  hasTrouble,
+  matchesFilter,
   parseReplicaAssignment,
   parseTopicConfigs,
   selectTopics,
   topicPattern,
-  PARTITION_TROUBLES,
+  PARTITION_FILTERS,
 } from "./topics.ts";
 import { ScriptedCluster, topicLedBy } from "../../test/support/scripted-cluster.ts";
 
@@ -23,7 +23,7 @@ const codeOf = (run: () => unknown): string | undefined => {
   }
 };
 
-test("a pattern is for whole names; commas are alternatives, blanks and quotes around it nothing", () => {
+test("a pattern matches whole names, with commas as alternatives, ignoring spaces and surrounding quotes", () => {
   const matched = (text: string): string[] =>
     ["a", "ab", "b", "a.b"].filter((name) => topicPattern(text, "--topic").test(name));
   expect([
@@ -38,18 +38,18 @@ test("a pattern is for whole names; commas are alternatives, blanks and quotes a
   expect(codeOf(() => topicPattern("a(", "--topic"))).toBe("ERR_USAGE");
 });
 
-test("partitions in trouble: replicas on the way don't count, no leader is unavailable and under the minimum", () => {
+test("partition filters ignore replicas being added, and count a leaderless partition as unavailable and under min ISR", () => {
   const partition = { index: 0, leader: 1, replicas: [1, 2], isr: [1, 2], adding: [], removing: [] };
-  const troubles = (changed: Partial<typeof partition>, minIsr: number | undefined, adding: readonly number[] = []) =>
-    PARTITION_TROUBLES.filter((trouble) => hasTrouble(trouble, { ...partition, ...changed, adding }, minIsr));
-  expect(troubles({}, 1)).toEqual([]);
-  expect(troubles({ isr: [1] }, 1)).toEqual(["under-replicated", "at-min-isr"]);
-  expect(troubles({ replicas: [1, 2, 3] }, 1, [3])).toEqual([]);
-  expect(troubles({ leader: -1 }, undefined)).toEqual(["unavailable", "under-min-isr"]);
-  expect(troubles({ isr: [1] }, 2)).toEqual(["under-replicated", "under-min-isr"]);
+  const filters = (changed: Partial<typeof partition>, minIsr: number | undefined, adding: readonly number[] = []) =>
+    PARTITION_FILTERS.filter((filter) => matchesFilter(filter, { ...partition, ...changed, adding }, minIsr));
+  expect(filters({}, 1)).toEqual([]);
+  expect(filters({ isr: [1] }, 1)).toEqual(["under-replicated", "at-min-isr"]);
+  expect(filters({ replicas: [1, 2, 3] }, 1, [3])).toEqual([]);
+  expect(filters({ leader: -1 }, undefined)).toEqual(["unavailable", "under-min-isr"]);
+  expect(filters({ isr: [1] }, 2)).toEqual(["under-replicated", "under-min-isr"]);
 });
 
-test("assignments and settings are read, or are wrong usage", () => {
+test("parses replica assignments and configs, and rejects invalid ones", () => {
   expect(parseReplicaAssignment("0:1, 2:0", "--replica-assignment")).toEqual([
     [0, 1],
     [2, 0],
@@ -64,7 +64,7 @@ test("assignments and settings are read, or are wrong usage", () => {
     expect([bad, codeOf(() => parseTopicConfigs([bad], "--config"))]).toEqual([bad, "ERR_USAGE"]);
 });
 
-test("described as Apache's tool orders and filters; a leader that is gone is none; a topic whose settings are refused rejects", async () => {
+test("describes topics in Apache's order, reports a dead leader as -1, and rejects if describing configs fails", async () => {
   const cluster = await ScriptedCluster.start(2);
   const admin = new ClusterAdmin(cluster.client());
   cluster.topics = [topicLedBy("t1", [1, 9]), topicLedBy("t2", [2]), topicLedBy("t0", [-1])];

@@ -11,17 +11,17 @@ import { OperationalError } from "../lib/error.ts";
 import { javaHashMapOrder } from "../lib/java-hash.ts";
 import { javaPattern } from "../lib/java-pattern.ts";
 import { must } from "../lib/assert.ts";
-import { ensureDone } from "./admin.ts";
+import { throwIfFailed } from "./admin.ts";
 
-/** What the commands about topics mean. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
+/** The logic of the topic commands. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 
 export interface TopicSelection {
   readonly matches: (name: string) => boolean;
-  /** The brokers' own ones too. */
+  /** Whether to include internal topics. */
   readonly internal: boolean;
 }
 
-/** By name. */
+/** Sorted by name. */
 export async function selectTopics(
   admin: ClusterAdmin,
   { matches, internal }: TopicSelection,
@@ -30,8 +30,8 @@ export async function selectTopics(
 }
 
 /**
- * A regular expression for whole names, as Kafka's tools read it: commas separate alternatives, blanks and quotes
- * around it don't count. Throws ERR_USAGE. Source: core/…/utils/TopicFilter.scala.
+ * Builds a regular expression that matches whole names, as Kafka's tools do: commas separate alternatives, and spaces
+ * and surrounding quotes are dropped. Throws ERR_USAGE. Source: core/…/utils/TopicFilter.scala.
  */
 export function topicPattern(text: string, option: string): RegExp {
   const pattern = text
@@ -44,21 +44,21 @@ export function topicPattern(text: string, option: string): RegExp {
 }
 
 export interface DescribedTopic {
-  /** A leader that is not among the brokers is none. */
+  /** A leader that is not a live broker is reported as -1. */
   readonly topic: TopicDescription;
-  /** All that are not the default's, in the order in which Apache's tool shows them. */
+  /** The non-default configs, in the order in which Apache's tool prints them. */
   readonly configs: readonly DescribedConfig[];
-  /** Undefined: the broker does not say. */
+  /** Undefined if the broker does not report min.insync.replicas. */
   readonly minIsr: number | undefined;
 }
 
-/** In the order of Apache's tool, which is that of a hash map. Throws where the settings of one are refused. */
+/** Returns topics in Java HashMap order, like Apache's tool. Throws if describing a topic's configs fails. */
 export async function describeTopics(
   admin: ClusterAdmin,
   topics: readonly TopicDescription[],
 ): Promise<DescribedTopic[]> {
   if (topics.length === 0) return [];
-  const [answers, { brokers }] = await Promise.all([
+  const [results, { brokers }] = await Promise.all([
     admin.describeConfigs(
       topics.map(({ name }) => ({ type: "topic", name })),
       { synonyms: false },
@@ -68,9 +68,9 @@ export async function describeTopics(
   const alive = new Set(brokers.map(({ id }) => id));
   const described = new Map<string, DescribedTopic>();
   for (const [index, topic] of topics.entries()) {
-    const answer = must(answers[index], `the settings of topic ${topic.name}`);
-    ensureDone(answer);
-    const byName = new Map(answer.entries.map((entry) => [entry.name, entry]));
+    const result = must(results[index], `configs of topic ${topic.name}`);
+    throwIfFailed(result);
+    const byName = new Map(result.entries.map((entry) => [entry.name, entry]));
     const inOrder = javaHashMapOrder([...byName.keys()]).map((name) => must(byName.get(name), name));
     const minIsr = byName.get("min.insync.replicas")?.value ?? undefined;
     described.set(topic.name, {
@@ -87,16 +87,15 @@ export async function describeTopics(
   return javaHashMapOrder([...described.keys()], described.size).map((name) => must(described.get(name), name));
 }
 
-export const PARTITION_TROUBLES = ["under-replicated", "unavailable", "under-min-isr", "at-min-isr"] as const;
-export type PartitionTrouble = (typeof PARTITION_TROUBLES)[number];
+export const PARTITION_FILTERS = ["under-replicated", "unavailable", "under-min-isr", "at-min-isr"] as const;
+export type PartitionFilter = (typeof PARTITION_FILTERS)[number];
 
-/** Whether the partition is in that kind of trouble. */
-export function hasTrouble(
-  trouble: PartitionTrouble,
+export function matchesFilter(
+  filter: PartitionFilter,
   { leader, replicas, adding, isr }: PartitionDescription,
   minIsr: number | undefined,
 ): boolean {
-  switch (trouble) {
+  switch (filter) {
     case "under-replicated":
       return replicas.filter((id) => !adding.includes(id)).length > isr.length;
     case "unavailable":
@@ -110,7 +109,7 @@ export function hasTrouble(
 
 const REPLICATION_FACTOR_MAX = 32_767;
 
-/** Whether it was made; false: it was there already, which `ifNotExists` allows. Throws what is refused. */
+/** Returns true if the topic was created, false if it already existed and `ifNotExists` is set. Throws otherwise. */
 export async function createTopic(
   admin: ClusterAdmin,
   topic: NewTopic,
@@ -120,17 +119,17 @@ export async function createTopic(
   if (replicationFactor !== undefined && (replicationFactor < 1 || replicationFactor > REPLICATION_FACTOR_MAX))
     throw new OperationalError(
       "INVALID_REPLICATION_FACTOR",
-      `a replication factor has to be between 1 and ${REPLICATION_FACTOR_MAX}, not ${replicationFactor}`,
+      `the replication factor must be between 1 and ${REPLICATION_FACTOR_MAX}, got ${replicationFactor}`,
     );
   if (partitions !== undefined && partitions < 1)
-    throw new OperationalError("INVALID_PARTITIONS", `a topic has at least one partition, not ${partitions}`);
+    throw new OperationalError("INVALID_PARTITIONS", `the number of partitions must be at least 1, got ${partitions}`);
   const outcome = await admin.createTopic(topic);
   if (ifNotExists && outcome.code === ErrorCode.TOPIC_ALREADY_EXISTS) return false;
-  ensureDone(outcome);
+  throwIfFailed(outcome);
   return true;
 }
 
-/** Outcomes by topic. `assignment` is of all partitions; what it says of those that exist does not count. */
+/** Returns outcomes by topic. `assignment` covers all partitions; its entries for existing ones are ignored. */
 export async function addPartitions(
   admin: ClusterAdmin,
   topics: readonly TopicDescription[],
@@ -148,25 +147,25 @@ export async function addPartitions(
   return new Map(outcomes);
 }
 
-/** `0:1,1:2`: the brokers of partition 0, of partition 1, … Throws ERR_USAGE. */
+/** Parses `0:1,1:2`: the replicas of partition 0, then those of partition 1, and so on. Throws ERR_USAGE. */
 export function parseReplicaAssignment(text: string, option: string): number[][] {
-  const wrong = (problem: string): OperationalError =>
+  const invalid = (problem: string): OperationalError =>
     new OperationalError("ERR_USAGE", `${option} ${text}: ${problem}`);
   const partitions = text.split(",").map((replicas) =>
     replicas.split(":").map((id) => {
-      if (!/^\s*\d+\s*$/.test(id)) throw wrong(`"${id}" is no broker's number`);
+      if (!/^\s*\d+\s*$/.test(id)) throw invalid(`"${id}" is not a broker id`);
       return Number(id);
     }),
   );
   for (const [index, replicas] of partitions.entries()) {
-    if (new Set(replicas).size < replicas.length) throw wrong(`partition ${index} has a broker twice`);
+    if (new Set(replicas).size < replicas.length) throw invalid(`partition ${index} lists a broker twice`);
     if (replicas.length !== partitions[0]?.length)
-      throw wrong(`partition ${index} has ${replicas.length} replicas where partition 0 has ${partitions[0]?.length}`);
+      throw invalid(`partition ${index} has ${replicas.length} replicas, but partition 0 has ${partitions[0]?.length}`);
   }
   return partitions;
 }
 
-/** `name=value` each. Throws ERR_USAGE. */
+/** Parses `name=value` pairs. Throws ERR_USAGE. */
 export function parseTopicConfigs(texts: readonly string[], option: string): Map<string, string> {
   return new Map(
     texts.map((text) => {

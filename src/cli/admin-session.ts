@@ -1,10 +1,10 @@
 import { adminOf, type Admin } from "../admin/admin.ts";
 import type { Host } from "../host/host.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
-import { reachCluster } from "./bootstrap.ts";
+import { waitForCluster } from "./bootstrap.ts";
 import type { CommandIo } from "./odradek/io.ts";
 
-/** What a command that asks a cluster has of the world. `out` and `err` take lines without their end. */
+/** The environment of an admin command. `out` and `err` take lines without a trailing newline. */
 export interface AdminIo extends CommandIo {
   readonly host: Host;
 }
@@ -12,13 +12,13 @@ export interface AdminIo extends CommandIo {
 export interface SessionOptions {
   readonly bootstrap: readonly Endpoint[];
   readonly clientId: string;
-  /** How long one answer may take. */
+  /** Timeout of a single request. */
   readonly requestTimeoutMs: number;
-  /** How long everything that is tried again may take, the first connection too. */
+  /** Timeout of an operation including its retries. Also applies to the first connection. */
   readonly totalTimeoutMs: number;
 }
 
-/** Runs `work` once a broker has answered, and closes the connections after it. Rejects as reachCluster does, and as `work`. */
+/** Runs `work` once a broker has responded, then closes the connections. Rejects if `waitForCluster` or `work` does. */
 export async function withAdmin<T>(
   io: AdminIo,
   { bootstrap, clientId, requestTimeoutMs, totalTimeoutMs }: SessionOptions,
@@ -33,14 +33,14 @@ export async function withAdmin<T>(
     random: io.host.random,
   });
   try {
-    await reachCluster(client, bootstrap, totalTimeoutMs, io.err);
+    await waitForCluster(client, bootstrap, totalTimeoutMs, io.err);
     return await work(adminOf(client, requestTimeoutMs));
   } finally {
     await client.close();
   }
 }
 
-/** Text of whole lines, as the functions of print/ make it. */
+/** Writes newline-terminated text, as the functions in print/ return it, to a line-based output. */
 export function printText(write: (line: string) => void, text: string): void {
   if (text !== "") write(text.replace(/\n$/, ""));
 }

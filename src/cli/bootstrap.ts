@@ -7,8 +7,8 @@ const DEFAULT_PORT = 9092;
 const PORT_MAX = 65_535;
 
 /**
- * `host:port,[::1]:port,...`; without `defaultPort` each needs its port, as with Kafka's scripts. Throws ERR_USAGE
- * naming the option.
+ * Parses `host:port,[::1]:port,...`. Without `defaultPort` every address needs a port, as in Kafka's scripts. Throws
+ * ERR_USAGE naming the option.
  */
 export function parseBootstrap(
   text: string,
@@ -22,7 +22,7 @@ export function parseBootstrap(
     if (host === undefined || number === undefined || number < 1 || number > PORT_MAX)
       throw new OperationalError(
         "ERR_USAGE",
-        `${option} ${text}: expected host:port, or several of them with commas between, not "${part}"`,
+        `${option} ${text}: expected a comma-separated list of host:port, got "${part}"`,
       );
     return { host, port: number };
   });
@@ -47,7 +47,7 @@ export async function bootstrapOf({ bootstrap, bootstrapServer, dir }: Bootstrap
     );
   const [option, text] = bootstrap === undefined ? ["--bootstrap-server", bootstrapServer] : ["--bootstrap", bootstrap];
   if (text !== undefined) return parseBootstrap(text, option, { defaultPort: DEFAULT_PORT });
-  // Kafka's scripts have no use for it, and would wait while it loads.
+  // Imported lazily: Kafka's scripts never need it, and it would slow their startup.
   const { existingCluster } = await import("../cluster/cluster-directory.ts");
   const { nodes } = await existingCluster(resolve(dir));
   return nodes.map(({ kafka }) => kafka);
@@ -57,27 +57,27 @@ export function endpointText({ host, port }: Endpoint): string {
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
 }
 
-/** How often what goes on being wrong is told. */
-const AGAIN_MS = 5000;
+/** Minimum interval between two reports of the same error. */
+const REPEAT_INTERVAL_MS = 5000;
 
-/** Tells each trouble at once, and one that goes on every few seconds. */
-export function troubleTeller({ clock }: Host, err: (line: string) => void): (error: Error) => void {
-  const toldMs = new Map<string, number>();
+/** Returns a function that prints each error at once, and repeats of it at most every few seconds. */
+export function errorReporter({ clock }: Host, err: (line: string) => void): (error: Error) => void {
+  const reportedMs = new Map<string, number>();
   return ({ message }) => {
     const nowMs = clock.monotonicMs();
-    if (nowMs - (toldMs.get(message) ?? -Infinity) < AGAIN_MS) return;
-    toldMs.set(message, nowMs);
+    if (nowMs - (reportedMs.get(message) ?? -Infinity) < REPEAT_INTERVAL_MS) return;
+    reportedMs.set(message, nowMs);
     err(message);
   };
 }
 
-const REACH_PAUSE_MS = 250;
+const RETRY_BACKOFF_MS = 250;
 
 /**
- * Resolves when a broker has answered. What keeps them from it is told at once and while it goes on; rejects with it
- * (ERR_UNREACHABLE) after `forMs`, and where the client is closed meanwhile.
+ * Resolves once a broker has responded. Retriable errors are printed as they occur. Rejects with ERR_UNREACHABLE after
+ * `forMs`, and also rejects if the client is closed in the meantime.
  */
-export async function reachCluster(
+export async function waitForCluster(
   client: KafkaClient,
   bootstrap: readonly Endpoint[],
   forMs: number,
@@ -85,7 +85,7 @@ export async function reachCluster(
 ): Promise<void> {
   const { clock } = client.host;
   const untilMs = clock.monotonicMs() + forMs;
-  const tell = troubleTeller(client.host, err);
+  const report = errorReporter(client.host, err);
   const where = bootstrap.map(endpointText).join(", ");
   for (;;) {
     try {
@@ -94,19 +94,19 @@ export async function reachCluster(
     } catch (error) {
       if (!client.isPassing(error)) throw error;
       const { message } = toError(error);
-      if (clock.monotonicMs() + REACH_PAUSE_MS >= untilMs)
+      if (clock.monotonicMs() + RETRY_BACKOFF_MS >= untilMs)
         throw new OperationalError(
           "ERR_UNREACHABLE",
-          `no broker answers at ${where} within ${forMs / 1000} s: ${message}`,
+          `no broker reachable at ${where} within ${forMs / 1000} s: ${message}`,
           { cause: error },
         );
-      tell(
+      report(
         new OperationalError(
           "ERR_UNREACHABLE",
-          `no broker answers at ${where} yet, trying for ${forMs / 1000} s: ${message}`,
+          `no broker reachable at ${where} yet, retrying for up to ${forMs / 1000} s: ${message}`,
         ),
       );
-      await client.pause(REACH_PAUSE_MS);
+      await client.pause(RETRY_BACKOFF_MS);
     }
   }
 }

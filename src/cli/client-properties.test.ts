@@ -2,12 +2,12 @@ import { expect, test } from "vitest";
 import { World } from "../host/sim/world.ts";
 import { errorCode } from "../lib/error.ts";
 import { parseBootstrap } from "./bootstrap.ts";
-import { ClientSettings, readProperties } from "./client-properties.ts";
+import { ClientConfig, readProperties } from "./client-properties.ts";
 
 const world = new World({ seed: 1 });
 const { disk } = world.addNode("client").host;
 
-test("pairs are split at the first equals sign and win over the file, which is ISO 8859-1", async () => {
+test("reads the file as ISO 8859-1 and overrides it with pairs split at the first equals sign", async () => {
   const writing = async (): Promise<void> => {
     const file = await disk.open("/client.properties", "truncate");
     await file.write([Buffer.from("acks=1\nclient.id=caf\xe9\n", "latin1")], 0);
@@ -29,7 +29,7 @@ test("pairs are split at the first equals sign and win over the file, which is I
   expect(await missing.catch(errorCode)).toBe("ERR_USAGE");
 });
 
-test("brokers are named by host and port, IPv6 in brackets; without a port only where there is a default", () => {
+test("parses host:port and bracketed IPv6 addresses; the port is optional only with a default", () => {
   expect(parseBootstrap("a:1, b.example:65535,[::1]:9092", "--bootstrap-server")).toEqual([
     { host: "a", port: 1 },
     { host: "b.example", port: 65_535 },
@@ -41,13 +41,15 @@ test("brokers are named by host and port, IPv6 in brackets; without a port only 
   ]);
 });
 
-test.each(["", "a", "a:", "a:0", "a:65536", "a:1,", ":1", "::1", "a:b"])("%j names no broker", (bad) => {
-  expect(() => parseBootstrap(bad, "--bootstrap-server")).toThrow(/^--bootstrap-server .*expected host:port/);
+test.each(["", "a", "a:", "a:0", "a:65536", "a:1,", ":1", "::1", "a:b"])("rejects the bootstrap list %j", (bad) => {
+  expect(() => parseBootstrap(bad, "--bootstrap-server")).toThrow(
+    /^--bootstrap-server .*expected a comma-separated list of host:port/,
+  );
 });
 
-test("what is not understood or not supported is wrong usage that names the place; what has no effect is named too", () => {
-  const settings = (...pairs: readonly string[]): ClientSettings =>
-    new ClientSettings(
+test("rejects invalid or unsupported values with their location, and reports keys that have no effect", () => {
+  const settings = (...pairs: readonly string[]): ClientConfig =>
+    new ClientConfig(
       new Map(
         pairs
           .map((pair) => pair.split("=") as [string, string])
@@ -69,12 +71,12 @@ test("what is not understood or not supported is wrong usage that names the plac
     good.flag("enable.idempotence"),
     good.number("batch.size"),
   ]).toEqual([5, "all", false, undefined]);
-  expect(good.notices).toEqual(["c.properties:3: ssl.key.password has no effect here"]);
+  expect(good.notices).toEqual(["c.properties:3: ssl.key.password has no effect"]);
   expect(() => settings("security.protocol=SASL_SSL")).toThrow(
     "c.properties:3: security.protocol=SASL_SSL: only PLAINTEXT",
   );
   expect(() => settings("linger.ms=1.5").number("linger.ms")).toThrow(
-    "c.properties:3: linger.ms=1.5: expected a whole number",
+    "c.properties:3: linger.ms=1.5: expected an integer",
   );
   expect(() => settings("enable.idempotence=yes").flag("enable.idempotence")).toThrow("expected true or false");
   expect(() => settings("acks=some").parsed("acks", () => undefined, "all or a number")).toThrow(

@@ -4,13 +4,13 @@ import { parseProperties, placeOf, type Properties, type Property } from "../lib
 
 export interface PropertySources {
   readonly disk: Disk;
-  /** Path of a file in the syntax of java.util.Properties, and the option that named it. */
+  /** A file in java.util.Properties syntax, and the option that named it. */
   readonly file?: { readonly option: string; readonly path: string } | undefined;
-  /** `key=value` each, and the option that they came by; they win over the file. */
+  /** `key=value` pairs and the option that supplied them. They override the file. */
   readonly pairs?: { readonly option: string; readonly values: readonly string[] } | undefined;
 }
 
-/** `key=value` as Kafka's scripts split it: at the first equals sign; without one the value is empty. */
+/** Splits `key=value` at the first equals sign, as Kafka's scripts do. Without one, the value is empty. */
 export function parsePair(text: string, option: string): Property {
   const at = text.indexOf("=");
   return {
@@ -21,7 +21,7 @@ export function parsePair(text: string, option: string): Property {
   };
 }
 
-/** Throws ERR_USAGE where the file can't be read. */
+/** Throws ERR_USAGE if the file can't be read. */
 export async function readProperties({ disk, file, pairs }: PropertySources): Promise<Properties> {
   const properties = new Map(file === undefined ? [] : await readFile(disk, file));
   for (const text of pairs?.values ?? []) {
@@ -48,39 +48,40 @@ async function readFile(
   }
 }
 
-/** What every client reads, or what says nothing here since it is the command line's. */
+/** Keys that never get a "no effect" notice: the command line overrides the first, and the second is always checked. */
 const ALWAYS_KNOWN = ["bootstrap.servers", "security.protocol"];
 
 /**
- * Settings of a client. Throws ERR_USAGE, naming the place, for what is no number or not one of the words, and for a
- * security.protocol other than PLAINTEXT; `notices` name what has no effect.
+ * Typed access to a client's properties. Throws ERR_USAGE, with the property's location, for an invalid value and for
+ * any security.protocol but PLAINTEXT. `notices` lists the properties that have no effect.
  */
-export class ClientSettings {
+export class ClientConfig {
   readonly #properties: Properties;
   readonly notices: readonly string[];
 
-  /** `used`: the keys that will be asked for. */
+  /** @param used The keys that the caller will read. */
   constructor(properties: Properties, used: readonly string[]) {
     this.#properties = properties;
     const security = properties.get("security.protocol");
-    if (security !== undefined && security.value !== "PLAINTEXT") throw wrong(security, "only PLAINTEXT is supported");
+    if (security !== undefined && security.value !== "PLAINTEXT")
+      throw invalid(security, "only PLAINTEXT is supported");
     const known = new Set([...used, ...ALWAYS_KNOWN]);
     this.notices = [...properties.values()]
       .filter(({ key }) => !known.has(key))
-      .map((property) => `${placeOf(property)}: ${property.key} has no effect here`);
+      .map((property) => `${placeOf(property)}: ${property.key} has no effect`);
   }
 
   text(key: string): string | undefined {
     return this.#properties.get(key)?.value;
   }
 
-  /** A whole number not below `min`. */
+  /** An integer of at least `min`. */
   number(key: string, min = 0): number | undefined {
     const property = this.#properties.get(key);
     if (property === undefined) return undefined;
     const value = Number(property.value.trim());
     if (!/^[+-]?\d+$/.test(property.value.trim()) || !Number.isSafeInteger(value) || value < min)
-      throw wrong(property, `expected a whole number not below ${min}`);
+      throw invalid(property, `expected an integer of at least ${min}`);
     return value;
   }
 
@@ -89,25 +90,25 @@ export class ClientSettings {
     return word === undefined ? undefined : word === "true";
   }
 
-  /** One of the words, however it is written. */
+  /** One of `words`, case-insensitively. */
   word<W extends string>(key: string, words: readonly W[]): W | undefined {
     const property = this.#properties.get(key);
     if (property === undefined) return undefined;
     const found = words.find((word) => word === property.value.trim().toLowerCase());
-    if (found === undefined) throw wrong(property, `expected ${words.join(" or ")}`);
+    if (found === undefined) throw invalid(property, `expected ${words.join(" or ")}`);
     return found;
   }
 
-  /** As `text`; what `parse` does not know is wrong. */
+  /** The value as parsed by `parse`, which returns undefined for invalid text. */
   parsed<T>(key: string, parse: (text: string) => T | undefined, expected: string): T | undefined {
     const property = this.#properties.get(key);
     if (property === undefined) return undefined;
     const value = parse(property.value.trim());
-    if (value === undefined) throw wrong(property, `expected ${expected}`);
+    if (value === undefined) throw invalid(property, `expected ${expected}`);
     return value;
   }
 }
 
-function wrong(property: Property, problem: string): OperationalError {
+function invalid(property: Property, problem: string): OperationalError {
   return new OperationalError("ERR_USAGE", `${placeOf(property)}: ${property.key}=${property.value}: ${problem}`);
 }

@@ -12,12 +12,12 @@ import { produceCommand, type ProduceOptions } from "./odradek/produce.ts";
 import type { ToolIo } from "./tool-io.ts";
 import { SimulatedBrokers } from "../../test/support/simulated-brokers.ts";
 
-/** One command's streams: `give` adds to the input, which goes on until `end`. */
+/** One command's streams. `type` appends to the input, which stays open until `end`. */
 class Terminal {
   readonly io: ToolIo;
   printed = "";
-  readonly told: string[] = [];
-  /** Writes that succeed before the reader has gone. */
+  readonly stderr: string[] = [];
+  /** Number of writes that succeed before the reader closes the output. */
   writesMax = Infinity;
   readonly #interrupt = new AbortController();
   readonly #chunks: Buffer[] = [];
@@ -35,13 +35,13 @@ class Terminal {
           return Promise.resolve(true);
         },
       },
-      err: (line) => void this.told.push(line),
+      err: (line) => void this.stderr.push(line),
       interrupt: this.#interrupt.signal,
       interactive,
     };
   }
 
-  give(text: string): this {
+  type(text: string): this {
     this.#chunks.push(Buffer.from(text));
     this.#wake?.();
     return this;
@@ -67,7 +67,7 @@ class Terminal {
   }
 }
 
-async function stage(count = 1) {
+async function setUp(count = 1) {
   const brokers = await SimulatedBrokers.start(count, ["offsets.topic.replication.factor=1"]);
   const { world } = brokers;
   const { host } = brokers.clientNode;
@@ -88,12 +88,12 @@ async function stage(count = 1) {
     world,
     client,
     settle,
-    /** Codes and output of a command that ends by itself. */
+    /** Runs the command to completion and returns its exit code and output. */
     produce: async (topic: string, text: string, options: Partial<ProduceOptions> = {}) => {
-      const terminal = new Terminal(host).give(text).end();
+      const terminal = new Terminal(host).type(text).end();
       return {
         code: await settle(produceCommand(topic, { ...produceOptions, ...options }, terminal.io)),
-        told: terminal.told,
+        stderr: terminal.stderr,
       };
     },
     consume: async (topics: readonly string[], options: Partial<ConsumeOptions> = {}) => {
@@ -101,15 +101,15 @@ async function stage(count = 1) {
       return {
         code: await settle(consumeCommand(topics, { ...consumeOptions, ...options }, terminal.io)),
         printed: terminal.printed,
-        told: terminal.told,
+        stderr: terminal.stderr,
       };
     },
     producer: async (text: string, ...argv: readonly string[]) => {
-      const terminal = new Terminal(host).give(text).end();
+      const terminal = new Terminal(host).type(text).end();
       return {
         code: await settle(consoleProducer(["--bootstrap-server", bootstrap, ...argv], terminal.io)),
         printed: terminal.printed,
-        told: terminal.told,
+        stderr: terminal.stderr,
       };
     },
     consumer: async (...argv: readonly string[]) => {
@@ -117,7 +117,7 @@ async function stage(count = 1) {
       return {
         code: await settle(consoleConsumer(["--bootstrap-server", bootstrap, ...argv], terminal.io)),
         printed: terminal.printed,
-        told: terminal.told,
+        stderr: terminal.stderr,
       };
     },
     produceOptions,
@@ -129,15 +129,15 @@ async function stage(count = 1) {
 const sorted = (text: string): string[] => text.replace(/\n$/, "").split("\n").toSorted();
 const counted = (count: number): string => `Processed a total of ${count} messages`;
 
-test("odradek produce makes the topic and writes a record a line, odradek consume prints them until nothing comes", async () => {
-  const { produce, consume } = await stage();
-  expect(await produce("t", "one\ntwo\r\n\nlast")).toMatchObject({ code: 0, told: [] });
-  const { code, printed, told } = await consume(["t"]);
-  expect([code, sorted(printed), told]).toEqual([0, ["", "last", "one", "two"], ["no record has come for 2000 ms"]]);
+test("odradek produce creates the topic and sends one record per line; odradek consume prints them until it times out", async () => {
+  const { produce, consume } = await setUp();
+  expect(await produce("t", "one\ntwo\r\n\nlast")).toMatchObject({ code: 0, stderr: [] });
+  const { code, printed, stderr } = await consume(["t"]);
+  expect([code, sorted(printed), stderr]).toEqual([0, ["", "last", "one", "two"], ["no records received for 2000 ms"]]);
 });
 
-test("keys, headers and null go there and back, and every field can be printed; --max is an end", async () => {
-  const { produce, consume } = await stage();
+test("round-trips keys, headers and nulls, prints every field, and stops at --max", async () => {
+  const { produce, consume } = await setUp();
   await produce("t", "a:1,b:-\tk=v\n-\tk=-\n", {
     keySeparator: "=",
     headers: true,
@@ -166,8 +166,8 @@ test("keys, headers and null go there and back, and every field can be printed; 
   });
 });
 
-test("one partition from one offset on; one that is not there is named", async () => {
-  const { produce, consume, client, settle } = await stage();
+test("consumes one partition from an offset, and reports a missing partition", async () => {
+  const { produce, consume, client, settle } = await setUp();
   await settle(new ClusterAdmin(client).createTopic({ name: "one", partitions: 1, replicationFactor: 1 }));
   await produce("one", "a\nb\nc\n");
   expect((await consume(["one"], { partition: 0, offset: 1, fromBeginning: false })).printed).toBe("b\nc\n");
@@ -176,12 +176,12 @@ test("one partition from one offset on; one that is not there is named", async (
   expect(await consume(["one"], { partition: 7, offset: 1, fromBeginning: false })).toEqual({
     code: 0,
     printed: "",
-    told: [missing, "no record has come for 2000 ms"],
+    stderr: [missing, "no records received for 2000 ms"],
   });
 });
 
-test("a group goes on behind what it has printed, also where --max ended it in the midst of a batch", async () => {
-  const { produce, consume, client, settle } = await stage();
+test("a group resumes after the last printed record, even if --max stopped it in the middle of a batch", async () => {
+  const { produce, consume, client, settle } = await setUp();
   await settle(new ClusterAdmin(client).createTopic({ name: "one", partitions: 1, replicationFactor: 1 }));
   await produce("one", "a\nb\nc\n");
   expect(await consume(["one"], { group: "g", max: 2, timeout: 20_000 })).toMatchObject({ code: 0, printed: "a\nb\n" });
@@ -189,8 +189,8 @@ test("a group goes on behind what it has printed, also where --max ended it in t
   expect(await consume(["one"], { group: "g", max: 1, timeout: 20_000 })).toMatchObject({ code: 0, printed: "c\n" });
 });
 
-test("Ctrl-C: what was printed is committed, the member leaves, and the code is that of the signal", async () => {
-  const { host, world, produce, client, settle, consumeOptions } = await stage();
+test("an interrupted consumer commits what it printed, leaves the group and exits with the signal's code", async () => {
+  const { host, world, produce, client, settle, consumeOptions } = await setUp();
   await produce("t", "a\nb\n");
   const terminal = new Terminal(host);
   const { timeout: _none, ...endless } = consumeOptions;
@@ -198,36 +198,36 @@ test("Ctrl-C: what was printed is committed, the member leaves, and the code is 
   await world.run({ until: () => terminal.printed.length === 4, withinMs: 30_000 });
   terminal.interrupt("SIGTERM");
   expect(await settle(running)).toBe(143);
-  expect(terminal.told).toEqual(["2 records"]);
+  expect(terminal.stderr).toEqual(["2 records"]);
   const [described] = await settle(new GroupAdmin(client).describe(["g"]));
   expect(described).toMatchObject({ groupState: "Empty" });
   expect((await settle(fetchOffsets(client, "g", null))).reduce((sum, { offset }) => sum + offset, 0)).toBe(2);
 });
 
-test("a reader that has gone ends it with 0, and what it did not take is not committed", async () => {
-  const { host, produce, client, settle, consumeOptions } = await stage();
+test("exits with 0 when the output is closed, and does not commit unprinted records", async () => {
+  const { host, produce, client, settle, consumeOptions } = await setUp();
   await produce("t", "a\n");
   const terminal = new Terminal(host);
   terminal.writesMax = 0;
   expect(await settle(consumeCommand(["t"], { ...consumeOptions, group: "g", timeout: 20_000 }, terminal.io))).toBe(0);
-  expect(terminal.told).toEqual(["nobody reads the output any more"]);
+  expect(terminal.stderr).toEqual(["output closed by the reader"]);
   expect(await settle(fetchOffsets(client, "g", null))).toEqual([]);
 });
 
-test("Ctrl-C while lines are typed: those that were given are written, the code is 130; each line has a prompt where somebody types", async () => {
-  const { host, world, settle, consume, produceOptions } = await stage();
+test("an interactive producer prompts for each line, and on Ctrl-C sends the complete lines and exits with 130", async () => {
+  const { host, world, settle, consume, produceOptions } = await setUp();
   const terminal = new Terminal(host, true);
   const running = produceCommand("t", produceOptions, terminal.io);
   await world.run({ until: () => terminal.printed === ">", withinMs: 10_000 });
-  terminal.give("a\nb\nunfinished");
+  terminal.type("a\nb\nunfinished");
   await world.run({ until: () => terminal.printed === ">>>", withinMs: 10_000 });
   terminal.interrupt();
   expect(await settle(running)).toBe(130);
   expect(sorted((await consume(["t"])).printed)).toEqual(["a", "b"]);
 });
 
-test("a record that is refused is told and makes odradek fail; the script goes on and ends with 0, with --sync at once and 1", async () => {
-  const { produce, producer, consume, client, settle } = await stage();
+test("a rejected record is reported: odradek exits with 1, the script with 0, or at once with 1 under --sync", async () => {
+  const { produce, producer, consume, client, settle } = await setUp();
   await settle(
     new ClusterAdmin(client).createTopic({
       name: "small",
@@ -240,34 +240,34 @@ test("a record that is refused is told and makes odradek fail; the script goes o
   const failure =
     /^Error when sending message to topic small with key: null, value: 300 bytes with error: .*MESSAGE_TOO_LARGE/;
   const refused = await produce("small", `${long}\na\n`, { sync: false });
-  expect([refused.code, refused.told]).toEqual([1, [expect.stringMatching(failure)]]);
+  expect([refused.code, refused.stderr]).toEqual([1, [expect.stringMatching(failure)]]);
   expect(await producer(`${long}\nb\n`, "--topic", "small")).toMatchObject({
     code: 0,
-    told: [expect.stringMatching(failure)],
+    stderr: [expect.stringMatching(failure)],
   });
   expect(await producer(`${long}\nc\n`, "--topic", "small", "--sync")).toMatchObject({
     code: 1,
-    told: [expect.stringMatching(failure)],
+    stderr: [expect.stringMatching(failure)],
   });
   expect(sorted((await consume(["small"])).printed)).toEqual(["a", "b"]);
 });
 
-test("the script's line without a key ends it with 1, what came before is written", async () => {
-  const { producer, consume } = await stage();
+test("the producer script exits with 1 at a line without a key, after sending the earlier lines", async () => {
+  const { producer, consume } = await setUp();
   const keyed = ["--topic", "t", "--property", "parse.key=true", "--property", "key.separator=:"];
   expect(await producer("k:a\nb\nk:c\n", ...keyed)).toMatchObject({
     code: 1,
-    told: [expect.stringContaining("line 2 has no key")],
+    stderr: [expect.stringContaining("line 2 has no key")],
   });
-  expect(await producer("b\n", ...keyed, "--property", "ignore.error=true")).toMatchObject({ code: 0, told: [] });
+  expect(await producer("b\n", ...keyed, "--property", "ignore.error=true")).toMatchObject({ code: 0, stderr: [] });
   expect(sorted((await consume(["t"], { print: ["key", "value"], separator: "=" })).printed)).toEqual([
     "k=a",
     "null=b",
   ]);
 });
 
-test("acks 0 and 1 and every codec arrive", async () => {
-  const { producer, consume } = await stage();
+test("delivers records with every acks value and every codec", async () => {
+  const { producer, consume } = await setUp();
   for (const acks of ["0", "1", "all"])
     expect((await producer(`acks ${acks}\n`, "--topic", "t", "--request-required-acks", acks)).code).toBe(0);
   for (const codec of ["gzip", "snappy", "lz4", "zstd"])
@@ -285,14 +285,14 @@ test("acks 0 and 1 and every codec arrive", async () => {
   ]);
 });
 
-test("kafka-console-consumer.sh: a group of its own name without commits, or the named one with them; the count comes last", async () => {
-  const { producer, consumer, client, settle } = await stage();
+test("kafka-console-consumer.sh commits for a named group but not for a generated one, and prints the count last", async () => {
+  const { producer, consumer, client, settle } = await setUp();
   await producer("a\nb\n", "--topic", "t.one");
   const first = await consumer("--topic", "t.one", "--from-beginning", "--timeout-ms", "15000");
-  expect([first.code, sorted(first.printed), first.told]).toEqual([
+  expect([first.code, sorted(first.printed), first.stderr]).toEqual([
     0,
     ["a", "b"],
-    ["no record has come for 15000 ms", counted(2)],
+    ["no records received for 15000 ms", counted(2)],
   ]);
   const groups = (await settle(new GroupAdmin(client).list())).map(({ groupId }) => groupId);
   expect(groups.filter((group) => !/^console-consumer-\d{1,5}$/.test(group))).toEqual([]);
@@ -310,7 +310,7 @@ test("kafka-console-consumer.sh: a group of its own name without commits, or the
     "15000",
     "--enable-systest-events",
   );
-  expect([second.code, sorted(second.printed), second.told]).toEqual([
+  expect([second.code, sorted(second.printed), second.stderr]).toEqual([
     0,
     ["a", "b", "shutdown_complete"],
     [counted(2)],
@@ -318,8 +318,8 @@ test("kafka-console-consumer.sh: a group of its own name without commits, or the
   expect((await settle(fetchOffsets(client, "named", null))).reduce((sum, { offset }) => sum + offset, 0)).toBe(2);
 });
 
-test("kafka-console-consumer.sh prints as it is told; what can't be printed ends it with 1, or is skipped", async () => {
-  const { producer, consumer } = await stage();
+test("kafka-console-consumer.sh applies formatter properties, and fails on or skips a record it can't format", async () => {
+  const { producer, consumer } = await setUp();
   await producer("1234=a\n12345=b\n", "--topic", "t", "--property", "parse.key=true", "--property", "key.separator==");
   const options = [
     "--topic",
@@ -337,18 +337,18 @@ test("kafka-console-consumer.sh prints as it is told; what can't be printed ends
   expect(await consumer(...options, ...integer, "--skip-message-on-error")).toMatchObject({
     code: 0,
     printed: "825373492 is a\n",
-    told: [expect.stringContaining("5 bytes are no integer"), expect.anything(), counted(2)],
+    stderr: [expect.stringContaining("invalid integer: expected 4 bytes, got 5"), expect.anything(), counted(2)],
   });
   expect((await consumer(...options, ...integer)).code).toBe(1);
   expect(await consumer(...options, "--formatter", "kafka.tools.NoOpMessageFormatter")).toMatchObject({
     code: 0,
     printed: "",
-    told: [expect.anything(), counted(2)],
+    stderr: [expect.anything(), counted(2)],
   });
   expect(await consumer("--topic", "t", "--max-messages", "0")).toMatchObject({
     code: 0,
     printed: "",
-    told: [counted(0)],
+    stderr: [counted(0)],
   });
 });
 
@@ -366,7 +366,7 @@ test.each<
     "producer: no port",
     consoleProducer,
     ["--topic", "t", "--broker-list", "a"],
-    /^--broker-list a: expected host:port/,
+    /^--broker-list a: expected a comma-separated list of host:port/,
   ],
   [
     "producer: codec",
@@ -439,7 +439,7 @@ test.each<
     "consumer: two groups",
     consoleConsumer,
     ["--bootstrap-server", "a:1", "--topic", "t", "--group", "g", "--consumer-property", "group.id=h"],
-    /different groups/,
+    /conflicting group ids/,
   ],
   [
     "consumer: beginning and latest",
@@ -474,24 +474,26 @@ test.each<
     ["--bootstrap-server", "a:1", "--topic", "t", "--isolation-level", "none"],
     /read_uncommitted or read_committed/,
   ],
-])("wrong usage is named: %s", async (_name, tool, argv, problem) => {
+])("reports a usage error: %s", async (_name, tool, argv, problem) => {
   const { host } = new World({ seed: 1 }).addNode("client");
   const running = tool(argv, new Terminal(host).io);
   await expect(running).rejects.toThrow(problem);
   expect(await running.catch(errorCode)).toBe("ERR_USAGE");
 });
 
-test("a broker that can't be reached is told at once, and after --timeout the producer fails; a consumer waits on, until it is interrupted", async () => {
-  const { host, world, settle, produceOptions, consumeOptions } = await stage();
-  const terminal = new Terminal(host).give("a\n").end();
+test("reports an unreachable broker at once; the producer fails after --timeout, the consumer waits until interrupted", async () => {
+  const { host, world, settle, produceOptions, consumeOptions } = await setUp();
+  const terminal = new Terminal(host).type("a\n").end();
   const producing = produceCommand("t", { ...produceOptions, bootstrap: "kafka1:1" }, terminal.io);
-  await expect(settle(producing)).rejects.toThrow(/no broker answers at kafka1:1 within 5 s/);
-  expect(terminal.told).toEqual([expect.stringMatching(/^no broker answers at kafka1:1 yet, trying for 5 s: /)]);
+  await expect(settle(producing)).rejects.toThrow(/no broker reachable at kafka1:1 within 5 s/);
+  expect(terminal.stderr).toEqual([
+    expect.stringMatching(/^no broker reachable at kafka1:1 yet, retrying for up to 5 s: /),
+  ]);
   const second = new Terminal(host);
   const { timeout: _none, ...endless } = consumeOptions;
   const consuming = consumeCommand(["t"], { ...endless, bootstrap: "kafka1:1" }, second.io);
   await world.run({ forMs: 7000 });
-  expect(second.told).toEqual([expect.stringMatching(/^no broker answers at kafka1:1 yet: /), expect.anything()]);
+  expect(second.stderr).toEqual([expect.stringMatching(/^no broker reachable at kafka1:1 yet: /), expect.anything()]);
   second.interrupt();
   expect(await settle(consuming)).toBe(130);
 });

@@ -1,7 +1,7 @@
 import { Consumer, type ConsumedRecord, type ConsumerOptions } from "../kafka/client/consumer.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import { errorCode, toError } from "../lib/error.ts";
-import { endpointText, troubleTeller } from "./bootstrap.ts";
+import { endpointText, errorReporter } from "./bootstrap.ts";
 import { unlessAborted, type ToolIo } from "./tool-io.ts";
 
 export interface ConsumeRequest {
@@ -9,41 +9,41 @@ export interface ConsumeRequest {
   readonly clientId: string;
   readonly requestTimeoutMs: number;
   readonly consumer: Omit<ConsumerOptions, "onTrouble">;
-  /** How many at most; Infinity: no end. */
+  /** Stop after this many records; Infinity for no limit. */
   readonly recordsMax: number;
-  /** Ends where nothing comes for so long; undefined: waits on. */
+  /** Stop if no record arrives for this long; undefined to wait forever. */
   readonly idleMs: number | undefined;
-  /** Bytes to print; throws ERR_FORMAT for a record that can't be printed so. */
+  /** Returns the bytes to print. Throws ERR_FORMAT if the record can't be formatted. */
   readonly format: (record: ConsumedRecord) => Buffer;
-  /** What can't be printed is told and left out, and no end. */
+  /** Report and skip records that can't be formatted, instead of stopping. */
   readonly skipErrors: boolean;
 }
 
 export interface ConsumeOutcome {
-  /** `closed`: nobody reads the output any more. */
+  /** `closed`: the reader has closed the output. */
   readonly ended: "max" | "idle" | "closed" | "interrupt" | "failure";
   readonly count: number;
 }
 
 const POLL_MS = 10_000;
-/** So much goes out at once. */
+/** Output is flushed once this many bytes are buffered. */
 const WRITE_BYTES = 65_536;
-/** The last commit and the leave may take so long. */
+/** Time limit for the final commit and for leaving the group. */
 const CLOSE_MS_MAX = 5000;
 
 /**
- * Prints records until there are enough, or something else ends it. What was handed to the output, and nothing else, is
- * consumed: that is what a group commits. What goes wrong is told on `err`.
+ * Prints records until the limit is reached or something else stops it. Only records written to the output count as
+ * consumed, so a group commits only those. Errors are printed to `err`.
  */
 export async function consume(request: ConsumeRequest, io: ToolIo): Promise<ConsumeOutcome> {
   const { bootstrap, clientId, requestTimeoutMs, recordsMax, idleMs } = request;
   const { host, interrupt, err } = io;
   const client = new KafkaClient({ host, bootstrap, clientId, requestTimeoutMs, random: host.random });
-  const tell = troubleTeller(host, err);
+  const report = errorReporter(host, err);
   const where = bootstrap.map(endpointText).join(", ");
   const onTrouble = (error: Error): void => {
     const unreachable = errorCode(error)?.startsWith("E") === true && client.brokerIds.length === 0;
-    tell(unreachable ? new Error(`no broker answers at ${where} yet: ${error.message}`) : error);
+    report(unreachable ? new Error(`no broker reachable at ${where} yet: ${error.message}`) : error);
   };
   const consumer = new Consumer(client, { ...request.consumer, onTrouble });
   const printer = new Printer(consumer, request, io);
@@ -58,7 +58,7 @@ export async function consume(request: ConsumeRequest, io: ToolIo): Promise<Cons
       if (records === undefined) ended = "interrupt";
       else if (records.length > 0) ended = await printer.print(records);
       else if (idleMs !== undefined) {
-        err(`no record has come for ${idleMs} ms`);
+        err(`no records received for ${idleMs} ms`);
         ended = "idle";
       }
     }
@@ -80,7 +80,7 @@ class Printer {
   #pieces: Buffer[] = [];
   #bytes = 0;
   #last: ConsumedRecord | undefined;
-  /** Records that were looked at. */
+  /** Records processed, including those that could not be formatted. */
   count = 0;
 
   constructor(consumer: Consumer, request: ConsumeRequest, io: ToolIo) {
@@ -89,7 +89,7 @@ class Printer {
     this.#io = io;
   }
 
-  /** Of one partition. Gives what ends it all, or undefined. */
+  /** Prints records of one partition. Returns the reason to stop, or undefined to continue. */
   async print(records: readonly ConsumedRecord[]): Promise<ConsumeOutcome["ended"] | undefined> {
     const { recordsMax, format, skipErrors } = this.#request;
     for (const record of records) {
@@ -121,7 +121,7 @@ class Printer {
     const written = bytes.length === 0 || (await unlessAborted(this.#io.output.write(bytes), this.#io.interrupt));
     if (written === undefined) return "interrupt";
     if (!written) {
-      this.#io.err("nobody reads the output any more");
+      this.#io.err("output closed by the reader");
       return "closed";
     }
     if (last !== undefined) this.#consumer.consumed(last);

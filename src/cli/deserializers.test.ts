@@ -26,7 +26,7 @@ function float(value: number): Buffer {
   return bytes;
 }
 
-test("each deserializer prints what Java prints of its object", () => {
+test("each deserializer prints the Java object's string form", () => {
   expect(show("String", [0x61, 0xff])).toBe(Buffer.from("a\ufffd").toString("latin1"));
   expect(show("ByteArray", [0x00, 0xff])).toBe("\x00\xff");
   expect(show("Bytes", [0x00, 0x61, 0x5c, 0x7f, 0xff])).toBe("\\x00a\\x5C\\x7F\\xFF");
@@ -42,7 +42,7 @@ test("each deserializer prints what Java prints of its object", () => {
   ]).toEqual([undefined, undefined]);
 });
 
-test("numbers with a point are written as Java writes them", () => {
+test("formats floating-point numbers as Java does", () => {
   expect(
     [0, -0, 1, -1.5, 0.001, 0.00099, 9_999_999, 1e7, 1.25e-10, 1e300, NaN, Infinity, -Infinity].map((value) =>
       show("Double", double(value)),
@@ -71,7 +71,7 @@ test("numbers with a point are written as Java writes them", () => {
   ]);
 });
 
-test("bytes that are no such thing can't be printed", () => {
+test("rejects bytes that are invalid for the type", () => {
   expect([
     show("Short", [1]),
     show("Integer", "null"),

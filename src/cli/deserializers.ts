@@ -1,18 +1,18 @@
 import { OperationalError } from "../lib/error.ts";
-import type { Show } from "./print/records.ts";
+import type { FieldFormatter } from "./print/records.ts";
 
 /**
- * What Apache's console consumer prints for the bytes of a field under a deserializer of the package
- * org.apache.kafka.common.serialization: the text of the Java object. Undefined: not one of these. What the bytes are
- * not throws ERR_FORMAT. A byte array is printed as it is, where Java would print the array's identity.
+ * Returns a function that prints a field as Apache's console consumer does with the given deserializer from
+ * org.apache.kafka.common.serialization: as the Java object's string form. Returns undefined for any other class. The
+ * function throws ERR_FORMAT for invalid bytes. Byte arrays are printed raw, whereas Java prints the array's identity.
  */
-export function deserializerNamed(className: string): Show | undefined {
-  return className.startsWith(PACKAGE) ? SHOWN.get(className.slice(PACKAGE.length)) : undefined;
+export function deserializerNamed(className: string): FieldFormatter | undefined {
+  return className.startsWith(PACKAGE) ? DESERIALIZERS.get(className.slice(PACKAGE.length)) : undefined;
 }
 
 const PACKAGE = "org.apache.kafka.common.serialization.";
 
-const SHOWN: ReadonlyMap<string, Show> = new Map<string, Show>([
+const DESERIALIZERS: ReadonlyMap<string, FieldFormatter> = new Map<string, FieldFormatter>([
   ["StringDeserializer", (bytes) => Buffer.from(bytes.toString("utf8"))],
   ["ByteArrayDeserializer", (bytes) => bytes],
   ["BytesDeserializer", (bytes) => Buffer.from([...bytes].map(escaped).join(""))],
@@ -24,16 +24,16 @@ const SHOWN: ReadonlyMap<string, Show> = new Map<string, Show>([
   ["UUIDDeserializer", uuid],
 ]);
 
-/** As org.apache.kafka.common.utils.Bytes prints itself. */
+/** Escapes a byte as org.apache.kafka.common.utils.Bytes.toString does. */
 function escaped(byte: number): string {
   const char = String.fromCharCode(byte);
   return char >= " " && char <= "~" && char !== "\\" ? char : `\\x${byte.toString(16).toUpperCase().padStart(2, "0")}`;
 }
 
-function sized(what: string, size: number, text: (bytes: Buffer) => string): Show {
+function sized(what: string, size: number, text: (bytes: Buffer) => string): FieldFormatter {
   return (bytes) => {
     if (bytes.length !== size)
-      throw new OperationalError("ERR_FORMAT", `${bytes.length} bytes are no ${what}, which has ${size}`);
+      throw new OperationalError("ERR_FORMAT", `invalid ${what}: expected ${size} bytes, got ${bytes.length}`);
     return Buffer.from(text(bytes));
   };
 }
@@ -43,16 +43,16 @@ function uuid(bytes: Buffer): Buffer {
   const parts = /^([0-9a-f]{1,8})-([0-9a-f]{1,4})-([0-9a-f]{1,4})-([0-9a-f]{1,4})-([0-9a-f]{1,12})$/i
     .exec(text)
     ?.slice(1);
-  if (parts === undefined) throw new OperationalError("ERR_FORMAT", `"${text}" is no UUID`);
+  if (parts === undefined) throw new OperationalError("ERR_FORMAT", `"${text}" is not a UUID`);
   return Buffer.from(parts.map((part, index) => part.toLowerCase().padStart(UUID_WIDTHS[index] ?? 0, "0")).join("-"));
 }
 
 const UUID_WIDTHS = [8, 4, 4, 4, 12];
 const FLOAT_DIGITS_MAX = 9;
-/** Between them, Java prints digits around a point, and mantissa and exponent elsewhere. */
+/** Java uses decimal notation within this range and scientific notation outside it. */
 const [PLAIN_MIN, PLAIN_MAX] = [1e-3, 1e7];
 
-/** Double.toString and Float.toString, with the fewest digits that tell the number from its neighbours. */
+/** Double.toString and Float.toString, using the fewest digits that identify the number uniquely. */
 function javaNumber(value: number, single: boolean): string {
   if (Number.isNaN(value)) return "NaN";
   const sign = value < 0 || Object.is(value, -0) ? "-" : "";

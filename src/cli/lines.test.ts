@@ -12,14 +12,14 @@ async function* stream(chunks: readonly (string | Buffer)[]): AsyncGenerator<Buf
   for (const chunk of chunks) yield Buffer.from(chunk as string);
 }
 
-test("\\n, \\r and \\r\\n end a line, other separators of Unicode do not; the last one needs no end", async () => {
+test("splits at \\n, \\r, \\r\\n and the end of input, but not at other Unicode separators", async () => {
   expect(await lines("a\nb\rc\r\nd")).toEqual(["a", "b", "c", "d"]);
   expect(await lines("a\u2028b\u0085c\u000bd\n")).toEqual(["a\u2028b\u0085c\u000bd"]);
   expect(await lines("\n\r\r\n\n")).toEqual(["", "", "", ""]);
   expect([await lines(), await lines(""), await lines("a")]).toEqual([[], [], ["a"]]);
 });
 
-test("\\r\\n that is cut in two is one end, and a line that ends with \\r is given before anything follows", async () => {
+test("treats \\r\\n across two chunks as one line end, and yields a line ending in \\r at once", async () => {
   expect(await lines("a\r", "\nb", "\r", "", "\n", "\n")).toEqual(["a", "b", ""]);
   const given: string[] = [];
   const reading = (async () => {
@@ -35,14 +35,14 @@ test("\\r\\n that is cut in two is one end, and a line that ends with \\r is giv
   expect(given).toEqual(["a"]);
 });
 
-test("characters that are cut in two come whole, a byte order mark stays, what is no UTF-8 is U+FFFD", async () => {
+test("joins characters split across chunks, keeps a byte order mark, and replaces invalid UTF-8 with U+FFFD", async () => {
   const euro = Buffer.from("€");
   expect(await lines(euro.subarray(0, 1), euro.subarray(1, 2), euro.subarray(2), "\n")).toEqual(["€"]);
   expect(await lines("\ufeffa\n")).toEqual(["\ufeffa"]);
   expect(await lines(Buffer.from([0x61, 0xff, 0x62, 0x0a]), euro.subarray(0, 2))).toEqual(["a\ufffdb", "\ufffd"]);
 });
 
-test("however the bytes are cut, the lines are the same", async () => {
+test("yields the same lines however the input is chunked", async () => {
   const text = fc
     .array(fc.constantFrom("a", "€", "\n", "\r", "\r\n", "\u2028", "😀"), { maxLength: 30 })
     .map((parts) => Buffer.from(parts.join("")));

@@ -1,6 +1,6 @@
 /**
- * Lines of UTF-8 as Java's BufferedReader splits them: ended by \n, \r or \r\n and by nothing else, the last one by the
- * end too; what is no UTF-8 becomes U+FFFD. A line that a lone \r ends is given at once.
+ * Splits UTF-8 input into lines as Java's BufferedReader does: at \n, \r, \r\n and the end of input. Invalid UTF-8
+ * becomes U+FFFD. A line that ends in \r is yielded at once, without waiting for a possible \n.
  */
 export async function* splitLines(chunks: AsyncIterable<Buffer>): AsyncGenerator<string, void, undefined> {
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });

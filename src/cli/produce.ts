@@ -2,7 +2,7 @@ import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import { Producer, type ProducerOptions, type RecordToSend } from "../kafka/client/producer.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { errorCode, toError } from "../lib/error.ts";
-import { reachCluster, troubleTeller } from "./bootstrap.ts";
+import { waitForCluster, errorReporter } from "./bootstrap.ts";
 import { splitLines } from "./lines.ts";
 import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "./tool-io.ts";
@@ -12,9 +12,9 @@ export interface ProduceRequest {
   readonly clientId: string;
   readonly topic: string;
   readonly rules: LineRules;
-  /** Each record waits until the one before is acknowledged; the first failure is the end. */
+  /** Wait for each record's acknowledgement before sending the next, and stop at the first failure. */
   readonly sync: boolean;
-  /** `metadataTimeoutMs` is also how long the first broker may take to answer. */
+  /** `metadataTimeoutMs` also limits the wait for the first broker to respond. */
   readonly producer: Omit<ProducerOptions, "onTrouble">;
 }
 
@@ -24,14 +24,14 @@ export interface ProduceOutcome {
   readonly failed: number;
 }
 
-/** What --compression names. */
+/** The values of --compression. */
 export const CODECS: ReadonlyMap<string, number> = new Map(Object.entries(Codec));
 
 const PROMPT = Buffer.from(">");
 
 /**
- * A record for each line of the input, until it ends. Whatever ends it, all that was read before is sent. What goes
- * wrong is told on `err`; rejects (ERR_UNREACHABLE) where no broker answers.
+ * Sends each input line as a record. However it stops, all lines read until then are sent. Errors are printed to `err`.
+ * Rejects with ERR_UNREACHABLE if no broker responds.
  */
 export async function produce(
   { bootstrap, clientId, topic, rules, sync, producer: options }: ProduceRequest,
@@ -47,11 +47,11 @@ export async function produce(
   });
   try {
     const reached = await unlessAborted(
-      reachCluster(client, bootstrap, options.metadataTimeoutMs, err).then(() => true),
+      waitForCluster(client, bootstrap, options.metadataTimeoutMs, err).then(() => true),
       interrupt,
     );
     if (reached === undefined) return { ended: "interrupt", failed: 0 };
-    const producer = new Producer(client, { ...options, onTrouble: troubleTeller(host, err) });
+    const producer = new Producer(client, { ...options, onTrouble: errorReporter(host, err) });
     let failed = 0;
     const fail = (record: LineRecord, thrown: unknown): void => {
       failed++;

@@ -1,6 +1,6 @@
 import { OperationalError } from "../lib/error.ts";
 
-/** How a line of text stands for a record: `[headers DELIMITER][key SEPARATOR]value`. */
+/** How a line of text encodes a record: `[headers DELIMITER][key SEPARATOR]value`. */
 export interface LineRules {
   readonly key: boolean;
   readonly keySeparator: string;
@@ -9,9 +9,9 @@ export interface LineRules {
   /** Between two headers, and between a header's key and its value. */
   readonly headersSeparator: string;
   readonly headersKeySeparator: string;
-  /** Takes a line that lacks a part as one that has none of it. */
+  /** If a separator is missing, treat that part as absent instead of failing. */
   readonly lenient: boolean;
-  /** Stands for null as headers, key, value or a header's value; undefined: nothing does. */
+  /** Text that represents null as the headers, key, value or a header's value; undefined for none. */
   readonly nullMarker: string | undefined;
 }
 
@@ -32,7 +32,10 @@ export interface LineRecord {
   readonly headers: readonly { readonly key: string; readonly value: Buffer | null }[];
 }
 
-/** Why these rules can't be told apart in a line; undefined where they can. A key may end as the headers do: they stand in a fixed order. */
+/**
+ * Returns why the rules are ambiguous, or undefined if they are not. The key separator may equal the headers delimiter,
+ * because headers always come before the key.
+ */
 export function ruleConflict({
   key,
   keySeparator,
@@ -62,9 +65,9 @@ export function ruleConflict({
 }
 
 /**
- * The record of line `number`, which counts from 1. Each part goes to the first separator behind its beginning.
- * Throws ERR_LINE where one is missing. Source: core/…/tools/ConsoleProducer.scala, LineMessageReader, of Kafka 3.8
- * and 2.7.1; a separator of headers is a text here, and a regular expression there.
+ * Parses line `number` (counted from 1). Each part extends to the first occurrence of its separator; throws ERR_LINE if
+ * that is missing. Source: core/…/tools/ConsoleProducer.scala, LineMessageReader, of Kafka 3.8 and 2.7.1. Header
+ * separators are literal text here, but regular expressions in Kafka.
  */
 export function parseLine(line: string, number: number, rules: LineRules): LineRecord {
   let rest = line;
@@ -75,7 +78,7 @@ export function parseLine(line: string, number: number, rules: LineRules): LineR
       if (rules.lenient) return undefined;
       throw new OperationalError(
         "ERR_LINE",
-        `line ${number} has no ${what}, since ${JSON.stringify(separator)} is not in it: ${line}`,
+        `line ${number} has no ${what} (separator ${JSON.stringify(separator)} not found): ${line}`,
       );
     }
     const found = rest.slice(0, at);
@@ -100,7 +103,7 @@ function parseHeaders(
   bytes: (text: string | undefined) => Buffer | null,
 ): LineRecord["headers"] {
   const pairs = text.split(headersSeparator);
-  // As Java's split: nothing at the end is no header, but a text without any separator is one, even if it is empty.
+  // Like Java's split: trailing empty parts are dropped, but text without a separator is one part, even if empty.
   if (pairs.length > 1) while (pairs.at(-1) === "") pairs.pop();
   return pairs.map((pair) => {
     const at = pair.indexOf(headersKeySeparator);

@@ -2,7 +2,7 @@ import { parseDateTime, parseDuration } from "../admin/java-time.ts";
 import type { ResetScenario } from "../admin/reset-plan.ts";
 import { OperationalError } from "../lib/error.ts";
 
-/** The flags of which one says where a group is to go on, without dashes. */
+/** The mutually exclusive flags that select a group's new offsets, without dashes. */
 export const SCENARIO_FLAGS = [
   "to-offset",
   "shift-by",
@@ -13,7 +13,10 @@ export const SCENARIO_FLAGS = [
   "to-current",
 ] as const;
 
-/** `argument`: of a flag, "" where it has none; undefined: it is not given. Undefined: none of them is. Throws ERR_USAGE, ERR_DATE_TIME, ERR_DURATION. */
+/**
+ * Returns the selected scenario, or undefined if no flag is given. `argument` returns a flag's argument: "" if it takes
+ * none, undefined if the flag is absent. Throws ERR_USAGE, ERR_DATE_TIME or ERR_DURATION.
+ */
 export function resetScenario(
   argument: (flag: (typeof SCENARIO_FLAGS)[number]) => string | undefined,
   nowMs: number,
@@ -41,6 +44,6 @@ export function resetScenario(
 function wholeNumber(flag: string, text: string): number {
   const value = Number(text);
   if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(value))
-    throw new OperationalError("ERR_USAGE", `--${flag}: "${text}" is no whole number that is exact here`);
+    throw new OperationalError("ERR_USAGE", `--${flag}: "${text}" is not an integer within ±(2^53 - 1)`);
   return value;
 }

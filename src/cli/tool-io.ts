@@ -1,26 +1,26 @@
 import type { Host } from "../host/host.ts";
 
-/** What a command that reads or writes streams has of the world, so that it can be tested without a process. */
+/** The environment of a streaming command, injected so that it can be tested without a process. */
 export interface ToolIo {
   readonly host: Host;
   readonly input: AsyncIterable<Buffer>;
   readonly output: ByteOutput;
   readonly err: (line: string) => void;
-  /** Aborted, with the signal's name as the reason, when the user wants it to end. */
+  /** Aborted when the user interrupts the command. The reason is the signal's name. */
   readonly interrupt: AbortSignal;
-  /** Whether somebody sits at both ends. */
+  /** Whether both input and output are terminals. */
   readonly interactive: boolean;
 }
 
-/** A command, given its streams; resolves with its exit code. */
+/** Runs a command on the given streams and resolves with its exit code. */
 export type ToolRun = (io: ToolIo) => Promise<number>;
 
 export interface ByteOutput {
-  /** One at a time. Resolves when more may come; false: nobody reads any more. */
+  /** Call once at a time. Resolves when ready for more, or with false if the reader has closed the output. */
   write(bytes: Buffer): Promise<boolean>;
 }
 
-/** As shells count a process that a signal has ended. */
+/** The shell convention: 128 plus the signal's number. */
 export function interruptExitCode({ reason }: AbortSignal): number {
   return reason === "SIGTERM" ? 143 : 130;
 }
@@ -28,14 +28,14 @@ export function interruptExitCode({ reason }: AbortSignal): number {
 /** The promise's outcome, or undefined as soon as the signal aborts. */
 export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
   return new Promise((resolve, reject) => {
-    const give = (): void => resolve(undefined);
-    if (signal.aborted) give();
-    else signal.addEventListener("abort", give, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", give));
+    const onAbort = (): void => resolve(undefined);
+    if (signal.aborted) onAbort();
+    else signal.addEventListener("abort", onAbort, { once: true });
+    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
   });
 }
 
-/** What comes until the signal aborts, even while nothing comes. */
+/** Yields items until the signal aborts, even if that happens while waiting for the next item. */
 export async function* untilAborted<T>(
   items: AsyncIterable<T>,
   signal: AbortSignal,

@@ -8,8 +8,8 @@ import { interruptExitCode, type ByteOutput, type ToolIo, type ToolRun } from ".
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 /**
- * Lines on this process's streams. What a reader that has gone (`| head -1`) does not take is lost, and no failure:
- * without a listener it would end the process with a stack.
+ * Line output on this process's streams. Write errors are ignored, so a reader that exits early (`| head -1`) does not
+ * crash the process with a stack trace.
  */
 export function processIo(): CommandIo {
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
@@ -20,8 +20,8 @@ export function processIo(): CommandIo {
 }
 
 /**
- * Runs a command on this process's streams and resolves with its exit code. The first SIGINT or SIGTERM asks it to end,
- * the second one ends the process.
+ * Runs a command on this process's streams and resolves with its exit code. The first SIGINT or SIGTERM asks the
+ * command to stop; the second exits the process.
  */
 export async function withToolIo(run: ToolRun): Promise<number> {
   const { err } = processIo();
@@ -42,7 +42,7 @@ export async function withToolIo(run: ToolRun): Promise<number> {
   });
 }
 
-/** The same for one of Kafka's scripts, which then ends: input that nobody reads any more must not hold it. */
+/** Runs one of Kafka's console scripts, then exits explicitly so that an open stdin can't keep the process alive. */
 export async function runTool(run: (argv: readonly string[], io: ToolIo) => Promise<number>): Promise<never> {
   try {
     process.exit(await withToolIo((io) => run(process.argv.slice(2), io)));

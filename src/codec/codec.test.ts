@@ -124,7 +124,7 @@ describe.each(cases)("%s", (_name, schema, version) => {
     );
   });
 
-  test("hostile bytes end as `bad` or as a value, alike in both, and never read past the end", () => {
+  test("compiler and interpreter agree on malformed input and never read past the end", () => {
     const damaged = fc.oneof(
       fc.uint8Array({ maxLength: 300 }).map((value) => Buffer.from(value)),
       fc
@@ -158,14 +158,14 @@ test("a field with a default may be left out when writing", () => {
   expect(schema.decode(schema.encode({ a: 1, b: 2, c: "x" }, 1), 1)).toEqual({ a: 1, b: 2, c: "x" });
 });
 
-test("an unknown tagged field is skipped, a known one of the wrong size is bad", () => {
+test("skips an unknown tagged field and rejects a known one of the wrong size", () => {
   const schema = message("Tags", { versions: "0", flexible: "0+" }, { a: int32("0+", { tag: 3, default: 0 }) });
   expect(schema.decode(Buffer.from("0107020102", "hex"))).toEqual({ a: 0 });
   expect(schema.decode(Buffer.from("01030400000009", "hex"))).toEqual({ a: 9 });
   expect(schema.decode(Buffer.from("0103050000000900", "hex"))).toBeUndefined();
 });
 
-test("lists that hold more together than any real frame are bad, before they are made", () => {
+test("rejects oversized arrays before allocating", () => {
   const schema = message("Lists", { versions: "0", flexible: "none" }, { a: list("0+", int8), b: list("0+", int8) });
   const decode = (each: number) => {
     const frame = Buffer.alloc(2 * (4 + each));
@@ -177,7 +177,7 @@ test("lists that hold more together than any real frame are bad, before they are
   expect(decode(2_200_001)).toBeUndefined();
 });
 
-test("an int64 beyond the safe integers is bad, an exact one is kept", () => {
+test("rejects an int64 beyond the safe integers, but keeps an int64Exact", () => {
   const schema = message("Big", { versions: "0", flexible: "none" }, { a: int64("0+") });
   expect(schema.decode(Buffer.from("0020000000000000", "hex"))).toBeUndefined();
   expect(schema.decode(Buffer.from("ffffffffffffffff", "hex"))).toEqual({ a: -1 });
@@ -185,15 +185,15 @@ test("an int64 beyond the safe integers is bad, an exact one is kept", () => {
   expect(exact.decode(Buffer.from("8000000000000000", "hex"))).toEqual({ a: -(2n ** 63n) });
 });
 
-test("a text that an old version's length can't tell is refused, not cut", () => {
+test("rejects a string too long for an old version instead of truncating it", () => {
   const schema = message("Text", { versions: "0-1", flexible: "1+" }, { a: string("0+") });
   const longest = "x".repeat(32_767);
   expect(schema.decode(schema.encode({ a: longest }, 0), 0)).toEqual({ a: longest });
-  expect(() => schema.encode({ a: `${longest}x` }, 0)).toThrow("a text of 32768 bytes");
+  expect(() => schema.encode({ a: `${longest}x` }, 0)).toThrow("string of 32768 bytes");
   expect(schema.decode(schema.encode({ a: `${longest}x` }, 1), 1)).toEqual({ a: `${longest}x` });
 });
 
-test("a long byte string is handed over uncopied", () => {
+test("references a large byte string without copying it", () => {
   const schema = message("Long", { versions: "0", flexible: "none" }, { a: records("0+"), b: int32("0+") });
   const batch = Buffer.alloc(5000, 7);
   const writer = new Writer();
@@ -204,7 +204,7 @@ test("a long byte string is handed over uncopied", () => {
   expect(schema.decode(Buffer.concat(chunks))).toEqual({ a: [batch], b: 1 });
 });
 
-test("a value that was encoded ahead is written with the same bytes each time, but in its version alone", () => {
+test("reuses a pre-encoded value's bytes, but only for the same version", () => {
   const schema = message(
     "Ahead",
     { versions: "0-1", flexible: "none" },
@@ -222,14 +222,14 @@ test("a value that was encoded ahead is written with the same bytes each time, b
   expect(chunkOf(1)).toBe(chunkOf(1));
 });
 
-test("Jute's strings are UTF-8, also beyond the basic plane: what BinaryOutputArchive writes there not even BinaryInputArchive reads", () => {
+test("encodes Jute strings as UTF-8 beyond the BMP, where BinaryInputArchive can't read BinaryOutputArchive's output", () => {
   const schema = jute.juteRecord("Text", { text: jute.ustring() });
   const encoded = schema.encode({ text: "é😀" });
   expect(encoded).toEqual(Buffer.from("00000006c3a9f09f9880", "hex"));
   expect(schema.decode(encoded)).toEqual({ text: "é😀" });
 });
 
-test("Java's greatest and least time go back as they came, though a number rounds the first", () => {
+test("round-trips Long.MAX_VALUE and Long.MIN_VALUE timestamps, although a number rounds the former", () => {
   const time = message("Time", { versions: "0", flexible: "none" }, { when: timestamp("0+") });
   for (const hex of ["7fffffffffffffff", "8000000000000000", "ffffffffffffffff"]) {
     const decoded = time.decode(Buffer.from(hex, "hex"));

@@ -11,8 +11,9 @@ export interface Compiled {
 }
 
 /**
- * Straight-line functions for one version of a record. The generated source holds no names or values but those of
- * the declaration. Nested structs become functions of their own, so that each stays small enough to inline.
+ * Generates straight-line read and write functions for one version of a record. The generated source contains only
+ * names and values from the declaration. Each nested struct gets its own functions, so that they stay small enough to
+ * inline.
  */
 export function compile(
   record: RecordShape & {
@@ -26,15 +27,15 @@ export function compile(
   const generator = new Generator(record, version);
   const root = generator.struct(record.fields);
   const source = `"use strict";\n${generator.source}return { read: read${root}, write: write${root} };`;
-  // oxlint-disable-next-line no-new-func, typescript/no-implied-eval -- the compiler's purpose; the source is made of declarations only
+  // oxlint-disable-next-line no-new-func, typescript/no-implied-eval -- the compiler's purpose; its input is our own schemas
   const build = new Function("Reader", "Writer", "isDefault", "defaultOf", "fields", "empty", source);
   return build(Reader, Writer, isDefault, defaultOf, generator.fieldTable, EMPTY) as Compiled;
 }
 
-/** Without bytes nothing of it can be changed: all who lack some share it. */
+/** An empty buffer is immutable, so all absent byte fields can share this one. */
 const EMPTY = Buffer.alloc(0);
 
-/** Names `name` as a property: declared names are identifiers, which `struct` checks. */
+/** Field names are inserted into the generated source, so `struct` checks that they are identifiers. */
 const IDENTIFIER = /^[a-z][a-zA-Z0-9]*$/;
 
 class Generator {
@@ -125,7 +126,7 @@ class Generator {
       case "array": {
         const [length, index] = [this.#local("n"), this.#local("i")];
         const encoding = lengthEncoding(this.#shape, field, this.#version, "other");
-        // Jute takes any other negative count for an empty list.
+        // Jute treats a count below -1 as an empty list.
         const count = this.#shape.wire === "jute" ? `r.count(${length} < -1 ? 0 : ${length})` : `r.count(${length})`;
         const element = this.#local("e");
         const fill = `${target} = [];\nfor (let ${index} = 0, c = ${count}; ${index} < c && !r.bad; ${index}++) {\nlet ${element};\n${this.#readInto(element, elementField(field), type.element)}${target}.push(${element});\n}\n`;
@@ -216,7 +217,7 @@ function isTaggedAnywhere(field: Field): boolean {
   return field.tagged.first <= field.tagged.last;
 }
 
-/** Elements of a list are never null; lengths keep the list's form. */
+/** List elements are never null, and use the same length encoding as the list. */
 function elementField(field: Field): Field {
   return { ...field, nullable: { first: 1, last: 0 } };
 }

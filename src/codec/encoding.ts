@@ -1,6 +1,6 @@
 import { covers, type Field, type VersionRange, type Wire } from "./model.ts";
 
-/** How the length of a string, byte string or list stands on the wire; -1 is null in each of them. */
+/** The wire encoding of the length of a string, byte string or list. In all of them, a length of -1 means null. */
 export type LengthEncoding = "int16" | "int32" | "uvarint+1";
 
 export interface RecordShape {
@@ -19,7 +19,7 @@ export function lengthEncoding(
   return of === "string" ? "int16" : "int32";
 }
 
-/** Where a field stands in a version: among the plain fields, in the tagged section, or not at all. */
+/** Where a field is encoded in a version: among the regular fields, in the tagged section, or not at all. */
 export function placeOf(shape: RecordShape, field: Field, version: number): "plain" | "tagged" | "absent" {
   if (!covers(field.versions, version)) return "absent";
   return covers(field.tagged, version) && covers(shape.flexible, version) ? "tagged" : "plain";

@@ -5,8 +5,8 @@ import { isDefault } from "./values.ts";
 import { Writer } from "./writer.ts";
 
 /**
- * The plain reading of a declaration, value by value. Slow, and the oracle for the compiler in tests: the two share
- * nothing but the model and the primitives.
+ * A simple, slow interpreter of declarations. Tests use it as the oracle for the compiler: the two share only the model
+ * and the primitives.
  */
 
 type Values = Record<string, unknown>;

@@ -1,8 +1,8 @@
 /**
- * The schema notation's model. A record is declared once, with the version range of each field; its TypeScript
- * types are inferred from the declaration, and every version decodes into one object shape (what a version
- * lacks has its default). `compile.ts` turns a record into straight-line functions, `interpret.ts` is the
- * plain reading of the same model that tests hold the compiler against.
+ * The model behind the schema notation. A record is declared once, with a version range for each field. Its TypeScript
+ * types are inferred from the declaration, and every version decodes to the same object shape: absent fields get their
+ * defaults. `compile.ts` turns a record into straight-line functions; `interpret.ts` is a simple interpreter of the
+ * same model, which tests compare the compiler with.
  */
 
 /** Inclusive range of message versions; `none` has first > last. */
@@ -35,7 +35,7 @@ export type ScalarKind =
   | "uint16"
   | "int32"
   | "uint32"
-  /** A `number`; a value that is not a safe integer makes the input bad. */
+  /** A `number`. Decoding fails if the value is not a safe integer. */
   | "int64"
   /** A `number` rounded to the nearest double: exact up to the year 287,396. */
   | "timestamp"
@@ -46,7 +46,7 @@ export type ScalarKind =
   | "uuid"
   | "string"
   | "bytes"
-  /** Record batches: a list of buffers that are written one after the other, uncopied; decoded as a list of one view. */
+  /** Record batches: a list of buffers, written in order without copying. Decodes to a list with a single view. */
   | "records";
 
 export type Type =
@@ -54,12 +54,12 @@ export type Type =
   | { readonly kind: "array"; readonly element: Type }
   | { readonly kind: "struct"; readonly name: string; readonly fields: Fields };
 
-/** How lengths and nulls stand on the wire: Kafka's message protocol, or Jute. */
+/** The wire format of lengths and nulls: Kafka's message protocol, or Jute. */
 export type Wire = "kafka" | "jute";
 
 /**
- * One field. `Decoded` is what reading gives, `Input` what writing takes; `Optional` fields may be left out when
- * writing and then have their default.
+ * One field. `Decoded` is the type that reading returns and `Input` the type that writing accepts. `Optional` fields
+ * may be omitted when writing, and then get their default.
  */
 export interface Field<Decoded = unknown, Input = unknown, Optional extends boolean = boolean> {
   readonly type: Type;
@@ -67,7 +67,7 @@ export interface Field<Decoded = unknown, Input = unknown, Optional extends bool
   readonly nullable: VersionRange;
   readonly tagged: VersionRange;
   readonly tag: number;
-  /** False: lengths stay in the old, non-compact form in flexible versions too. */
+  /** If false, lengths keep the non-compact encoding even in flexible versions. */
   readonly compact: boolean;
   readonly default: unknown;
   /** Inference only; never set. */
@@ -90,7 +90,7 @@ export type InputOf<F> = Simplify<
 
 export const ZERO_UUID = "AAAAAAAAAAAAAAAAAAAAAA";
 
-/** The value of a field that the version does not have, made anew for each object. */
+/** The value of a field that is absent from a version. Objects and arrays are created on each call. */
 export function defaultOf(field: Field): unknown {
   if (field.default !== undefined) return Array.isArray(field.default) ? [] : field.default;
   switch (field.type.kind) {

@@ -14,9 +14,9 @@ import {
 export interface FieldOptions<T> {
   /** Versions in which the value may be null. */
   readonly nullable?: string;
-  /** The value where the version lacks the field; a field with a default may be left out when writing. */
+  /** The value in versions that lack the field. A field with a default may be omitted when writing. */
   readonly default?: T | null;
-  /** Number of a tagged field, which stands in the tagged section in the versions `tagged`. */
+  /** The tag of a field that is encoded in the tagged section in the versions given by `tagged`. */
   readonly tag?: number;
   readonly tagged?: string;
   /** `none`: keeps the non-compact form in flexible versions (the client id of request headers). */

@@ -1,14 +1,15 @@
 /**
- * What the lists of one frame may hold together: empty elements by the million take few bytes and much memory and time.
- * Twice what the largest request has: UpdateMetadata with 200,000 partitions, the most that Kafka's makers recommend for
- * a cluster on ZooKeeper (Jun Rao, 2018), of five replicas in sync each, which makes eleven elements a partition.
+ * Limit on the total number of array elements in one frame: millions of empty elements take few bytes but much memory
+ * and time. This is twice the size of the largest realistic request: UpdateMetadata with 200,000 partitions, the
+ * recommended maximum for a ZooKeeper-based cluster (Jun Rao, 2018), at eleven elements per partition (five in-sync
+ * replicas).
  */
 const ELEMENTS_MAX = 4_400_000;
 
 /**
- * Reads primitives from a buffer. Errors are sticky: a length that does not fit, a null where none may be or an
- * unsafe integer sets `bad`, and from then on every read returns an empty value without moving. Decode to the
- * end, then look at `bad` once: hostile bytes become a value, never a crash.
+ * Reads primitives from a buffer. Errors are sticky: an out-of-range length, an unexpected null or an unsafe integer
+ * sets `bad`, after which every read returns an empty value without advancing. Decode to the end, then check `bad`
+ * once. Malformed input never throws.
  */
 export class Reader {
   readonly buffer: Buffer;
@@ -16,7 +17,7 @@ export class Reader {
   position: number;
   readonly end: number;
   bad = false;
-  /** Of all lists so far. */
+  /** Total number of array elements so far. */
   #elements = 0;
 
   constructor(buffer: Buffer, start = 0, end = buffer.length) {
@@ -30,7 +31,7 @@ export class Reader {
     return this.end - this.position;
   }
 
-  /** Advances by `length` and returns where it began; -1, and `bad`, where so much is not there. */
+  /** Advances by `length` and returns the start position. Sets `bad` and returns -1 if too few bytes remain. */
   #take(length: number): number {
     const at = this.position;
     if (this.bad || length < 0 || length > this.end - at) {
@@ -45,7 +46,7 @@ export class Reader {
     this.#take(length);
   }
 
-  /** Marks the input as bad; for values that a caller refuses. */
+  /** Marks the input as malformed, for values that the caller rejects. */
   fail(): void {
     this.bad = true;
   }
@@ -79,7 +80,7 @@ export class Reader {
     return at < 0 ? 0 : this.#view.getUint32(at);
   }
 
-  /** A safe integer; anything else makes the input bad. */
+  /** Sets `bad` unless the value is a safe integer. */
   int64(): number {
     const value = this.timestamp();
     if (Number.isSafeInteger(value)) return value;
@@ -134,8 +135,8 @@ export class Reader {
   }
 
   /**
-   * For an element count. Every element takes at least a byte, so a larger count is bad; so are more than ELEMENTS_MAX
-   * in all, before they are made.
+   * Validates an element count before the elements are allocated. Sets `bad` if the count exceeds the remaining bytes
+   * (every element takes at least one), or if the total exceeds ELEMENTS_MAX.
    */
   count(count: number): number {
     if (!this.bad && count >= 0 && count <= this.end - this.position && (this.#elements += count) <= ELEMENTS_MAX)

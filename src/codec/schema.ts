@@ -12,8 +12,8 @@ import {
 import { Writer } from "./writer.ts";
 
 /**
- * A declared message or record. Codecs are compiled at first use, one a version.
- * `versions` are the declared ones; asking for another is a programming error.
+ * A declared message or record. Each version's codec is compiled on first use. Using a version outside `versions` is a
+ * programming error.
  */
 export class Schema<F extends Fields> {
   readonly name: string;
@@ -40,7 +40,7 @@ export class Schema<F extends Fields> {
     return covers(this.flexible, version);
   }
 
-  /** Reads one value. Look at `reader.bad` before using it. */
+  /** Reads one value. Check `reader.bad` before using it. */
   read(reader: Reader, version = 0): DecodedOf<F> {
     return this.#codec(version).read(reader) as DecodedOf<F>;
   }
@@ -51,13 +51,16 @@ export class Schema<F extends Fields> {
     else this.#codec(version).write(writer, value);
   }
 
-  /** For a large value that goes to many, and that nobody changes: `write` passes on the same bytes each time, in this version. */
+  /**
+   * Caches the encoding of a large value that is sent many times; `write` then reuses the bytes for this version. The
+   * value must not be changed afterwards.
+   */
   encodeAhead(value: InputOf<F>, version: number): void {
     const bytes = this.encode(value, version);
     (this.#encoded ??= new WeakMap()).set(value, { version, bytes });
   }
 
-  /** The value in `bytes`, or undefined where they do not hold one; bytes left over are ignored. */
+  /** Returns undefined if `bytes` are malformed. Trailing bytes are ignored. */
   decode(bytes: Buffer, version = 0): DecodedOf<F> | undefined {
     const reader = new Reader(bytes);
     const value = this.read(reader, version);
@@ -71,7 +74,7 @@ export class Schema<F extends Fields> {
   }
 }
 
-/** What reading a record gives. */
+/** The type that reading a record returns. */
 export type Decoded<R> = R extends Schema<infer F> ? DecodedOf<F> : never;
-/** What writing a record takes: fields with a default may be left out. */
+/** The type that writing a record accepts: fields with a default may be omitted. */
 export type Input<R> = R extends Schema<infer F> ? InputOf<F> : never;

@@ -1,7 +1,7 @@
 import { assert } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 
-/** From this size on a buffer is handed over as it is instead of being copied. */
+/** Buffers of at least this size are referenced instead of copied. */
 const REFERENCE_BYTES_MIN = 1024;
 
 const INT16_MAX = 0x7fff;
@@ -35,13 +35,13 @@ export class Writer {
     return this.#chunks;
   }
 
-  /** The same in one buffer. */
+  /** Like `finish`, but returns a single buffer. */
   finishBuffer(): Buffer {
     const chunks = this.finish();
     return chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks);
   }
 
-  /** Advances by `length` and returns where it began. */
+  /** Advances by `length` and returns the start position. */
   #reserve(length: number): number {
     const at = this.#position;
     if (at + length > this.#buffer.length) return this.#grow(length);
@@ -49,7 +49,7 @@ export class Writer {
     return at;
   }
 
-  /** A fresh buffer takes the open chunk along; chunks already closed stay where they are. */
+  /** Moves the open chunk to a larger buffer. Closed chunks stay where they are. */
   #grow(length: number): number {
     const open = this.#position - this.#chunkStart;
     const grown = Buffer.allocUnsafe(Math.max(2 * this.#buffer.length, 2 * (open + length)));
@@ -82,12 +82,15 @@ export class Writer {
     this.#view.setInt16(at, value);
   }
 
-  /** Throws ERR_TEXT_TOO_LONG where the length does not fit: a text that a newer version brought can't be told in an older one. */
+  /**
+   * Throws ERR_TEXT_TOO_LONG if the length does not fit an int16. That can happen when a string received in a newer
+   * message version is sent in an older one.
+   */
   stringLength(length: number): void {
     if (length > INT16_MAX)
       throw new OperationalError(
         "ERR_TEXT_TOO_LONG",
-        `a text of ${length} bytes, where this version of the message can have ${INT16_MAX}`,
+        `string of ${length} bytes exceeds the limit of ${INT16_MAX} for this message version`,
       );
     this.int16(length);
   }
@@ -112,7 +115,7 @@ export class Writer {
     this.timestamp(value);
   }
 
-  /** Java's Long.MAX_VALUE, which a number can't tell from 2^63, goes back as it came. */
+  /** Java's Long.MAX_VALUE decodes to 2^63 as a number, so 2^63 is written back as Long.MAX_VALUE. */
   timestamp(value: number): void {
     const at = this.#reserve(8);
     if (value >= 2 ** 63) {
@@ -150,7 +153,7 @@ export class Writer {
     this.int8(rest);
   }
 
-  /** UTF-8 bytes without a length; `byteLength` is what `Buffer.byteLength` says of `value`. */
+  /** Writes UTF-8 bytes without a length prefix. `byteLength` must be `Buffer.byteLength(value)`. */
   utf8(value: string, byteLength: number): void {
     const at = this.#reserve(byteLength);
     this.#buffer.write(value, at, byteLength, "utf8");
@@ -167,10 +170,10 @@ export class Writer {
     value.copy(this.#buffer, at);
   }
 
-  /** Overwrites four bytes of the first chunk, at `at`: a frame's length, known only at the end. */
+  /** Overwrites four bytes of the first chunk. Used for a frame's length, which is known only at the end. */
   static patchInt32(chunks: readonly Buffer[], at: number, value: number): void {
     const first = chunks[0];
-    assert(first !== undefined && first.length >= at + 4, "the patched field stands in the first chunk");
+    assert(first !== undefined && first.length >= at + 4, "the patched field must be in the first chunk");
     first.writeInt32BE(value, at);
   }
 }

@@ -1,4 +1,4 @@
 declare const brand: unique symbol;
 
-/** A plain `T` at run time that no other brand, and no bare `T`, can be mistaken for. */
+/** A nominal type: a plain `T` at run time, but neither a bare `T` nor another brand is assignable to it. */
 export type Brand<T, Name extends string> = T & { readonly [brand]: Name };

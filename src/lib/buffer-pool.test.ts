@@ -2,8 +2,8 @@ import { describe, expect, test } from "vitest";
 import { BufferPool } from "./buffer-pool.ts";
 import { Prng } from "./prng.ts";
 
-describe("a pool of buffers", () => {
-  test("lends a buffer again when its last holder has released it, by whatever view", () => {
+describe("BufferPool", () => {
+  test("reuses a buffer after its last reference is released through any view", () => {
     const pool = new BufferPool();
     const first = pool.take(100_000);
     pool.retain(first.subarray(5, 10));
@@ -15,7 +15,7 @@ describe("a pool of buffers", () => {
     expect(pool.freeBytes).toBe(0);
   });
 
-  test("gives at most a quarter more than was asked for, and never less", () => {
+  test("allocates at least the requested size and at most a quarter more", () => {
     const pool = new BufferPool();
     for (let bytes = 4096; bytes < 3_000_000; bytes = Math.ceil(bytes * 1.013)) {
       const taken = pool.take(bytes);
@@ -25,7 +25,7 @@ describe("a pool of buffers", () => {
     }
   });
 
-  test("lends one of up to twice the size where there is none that fits better", () => {
+  test("reuses a buffer of up to twice the size if none fits better", () => {
     const pool = new BufferPool();
     const [larger, tooLarge] = [pool.take(200_000), pool.take(300_000)];
     pool.release(tooLarge);
@@ -35,7 +35,7 @@ describe("a pool of buffers", () => {
     expect([taken.length, taken.buffer === tooLarge.buffer]).toEqual([110_000, false]);
   });
 
-  test("lets go of what nobody has wanted for a while, and then asks for no more time", () => {
+  test("drops idle buffers after a while, then stops its timer", () => {
     const asked: (() => void)[] = [];
     const pool = new BufferPool({ later: (callback) => void asked.push(callback) });
     const three = [pool.take(100_000), pool.take(100_000), pool.take(100_000)];
@@ -58,7 +58,7 @@ describe("a pool of buffers", () => {
     expect(asked.length).toBe(1);
   });
 
-  test("lets buffers be that it has not lent, and small ones", () => {
+  test("ignores small buffers and those that are not from the pool", () => {
     const pool = new BufferPool({ poisons: true });
     const [own, small] = [Buffer.from("own"), pool.take(100)];
     small.fill(1);
@@ -70,15 +70,15 @@ describe("a pool of buffers", () => {
     expect([String(own), small[99], pool.freeBytes]).toEqual(["own", 1, 0]);
   });
 
-  test("what is given back twice, or retained afterwards, is a broken invariant", () => {
+  test("asserts on a double release and on a retain after the last release", () => {
     const pool = new BufferPool();
     const taken = pool.take(10_000);
     pool.release(taken);
-    expect(() => pool.release(taken)).toThrow("given back twice");
-    expect(() => pool.retain(taken)).toThrow("was given back");
+    expect(() => pool.release(taken)).toThrow("released twice");
+    expect(() => pool.retain(taken)).toThrow("retained after its last release");
   });
 
-  test("one that poisons overwrites what is given back, and nothing before", () => {
+  test("poisons a buffer on its last release and not before", () => {
     const pool = new BufferPool({ poisons: true });
     const taken = pool.copyOf(Buffer.alloc(5000, 7));
     pool.retain(taken);
@@ -88,7 +88,7 @@ describe("a pool of buffers", () => {
     expect(taken.every((byte) => byte === 0xdb)).toBe(true);
   });
 
-  test("keeps 64 MB at most, however much is given back, of whatever sizes", () => {
+  test("keeps at most 64 MB of idle buffers, whatever their sizes", () => {
     const pool = new BufferPool();
     const prng = new Prng(7);
     const held: Buffer[] = [];

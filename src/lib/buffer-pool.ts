@@ -1,53 +1,54 @@
 import { assert } from "./assert.ts";
 
-/** Smaller ones are cheaper to allocate than to lend. */
-const LENT_BYTES_MIN = 4096;
-/** What waits to be lent again: what a broker at its peak gives back at once, and wants again within the second. */
+/** Smaller buffers are cheaper to allocate than to pool. */
+const POOLED_BYTES_MIN = 4096;
+/** Limit on idle buffers: about what a broker at peak load releases at once and needs again within a second. */
 const FREE_BYTES_MAX = 64 * 1024 * 1024;
-/** What nobody has wanted for so long is let go. */
+/** Buffers that stay idle for this long are dropped. */
 const UNUSED_MS = 10_000;
-/** Where none of the size asked for is free, one of the next sizes does: up to twice as large. */
+/** If the requested size class is empty, the next classes are tried, up to twice the size. */
 const SIZES_TRIED = 5;
-/** A freed buffer of a pool that poisons. */
+/** The fill byte for released buffers when `poisons` is set. */
 const POISON = 0xdb;
 
-interface Lent {
-  /** The whole of it. */
+interface Pooled {
+  /** The entire allocation, not the view that was handed out. */
   readonly buffer: Buffer;
   readonly size: number;
-  holders: number;
+  references: number;
 }
 
 export interface BufferPoolOptions {
-  /** What is freed is overwritten at once, so that whoever still reads it finds out. */
+  /** Overwrite buffers on release, so that a use after release shows up. */
   readonly poisons?: boolean;
   readonly bytesMin?: number;
-  /** Calls back after so many ms; without it what is free is kept for ever. */
+  /** Schedules a callback after `ms`. Without it, idle buffers are kept forever. */
   readonly later?: (callback: () => void, ms: number) => void;
 }
 
 /**
- * Large buffers that are used again. Their bytes lie outside the heap of V8, which collects the whole of it each few
- * dozen megabytes that it sees come and go there: at the rate of a broker many times a second.
+ * A pool of large, reference-counted buffers. Buffer memory is outside the V8 heap, and V8 runs a full collection for
+ * every few dozen megabytes allocated there, which on a busy broker would be many times a second.
  *
- * A buffer is lent to one holder by `take`; each `retain` makes one more, each `release` one less, by any view of it.
- * The last release gives it back, and its bytes are somebody else's from then on: so only who knows of no other view
- * may release. Who never does leaves it to the collector. All three let other buffers be.
+ * `take` returns a buffer with one reference. `retain` adds one and `release` drops one; both accept any view of the
+ * buffer. The last release returns it to the pool, where its bytes may be overwritten, so release only when no other
+ * view is still in use. A buffer that is never released is garbage-collected. `retain` and `release` ignore buffers
+ * that are not from the pool.
  */
 export class BufferPool {
-  readonly #lent = new WeakMap<ArrayBufferLike, Lent>();
-  /** By size (`sizeFor`); the size that was freed last comes last. */
-  readonly #free = new Map<number, Lent[]>();
-  /** What is smaller is not lent. */
+  readonly #pooled = new WeakMap<ArrayBufferLike, Pooled>();
+  /** Idle buffers by size class (`sizeFor`), with the most recently released class last. */
+  readonly #free = new Map<number, Pooled[]>();
+  /** Smaller buffers are not pooled. */
   readonly bytesMin: number;
   readonly #poisons: boolean;
   readonly #later: BufferPoolOptions["later"];
   #freeBytes = 0;
-  /** So much was free all the time since `#letGo` was asked for. */
+  /** The minimum of `#freeBytes` since `#trim` was scheduled. */
   #unusedBytes = 0;
-  #willLetGo = false;
+  #trimScheduled = false;
 
-  constructor({ poisons = false, bytesMin = LENT_BYTES_MIN, later }: BufferPoolOptions = {}) {
+  constructor({ poisons = false, bytesMin = POOLED_BYTES_MIN, later }: BufferPoolOptions = {}) {
     this.bytesMin = bytesMin;
     this.#poisons = poisons;
     this.#later = later;
@@ -57,7 +58,7 @@ export class BufferPool {
     return this.#freeBytes;
   }
 
-  /** A buffer of that length, with whatever stands in it. */
+  /** Returns an uninitialised buffer of the given length. */
   take(bytes: number): Buffer {
     if (bytes < this.bytesMin) return Buffer.allocUnsafe(bytes);
     const size = sizeFor(bytes);
@@ -66,11 +67,11 @@ export class BufferPool {
       if (free === undefined) continue;
       this.#freeBytes -= free.buffer.length;
       this.#unusedBytes = Math.min(this.#unusedBytes, this.#freeBytes);
-      free.holders = 1;
+      free.references = 1;
       return free.buffer.subarray(0, bytes);
     }
     const buffer = Buffer.allocUnsafeSlow(capacityOf(size));
-    this.#lent.set(buffer.buffer, { buffer, size, holders: 1 });
+    this.#pooled.set(buffer.buffer, { buffer, size, references: 1 });
     return buffer.subarray(0, bytes);
   }
 
@@ -81,45 +82,45 @@ export class BufferPool {
   }
 
   retain(view: Buffer): void {
-    const lent = this.#lent.get(view.buffer);
-    if (lent === undefined) return;
-    assert(lent.holders > 0, "a buffer is retained that was given back");
-    lent.holders += 1;
+    const pooled = this.#pooled.get(view.buffer);
+    if (pooled === undefined) return;
+    assert(pooled.references > 0, "buffer retained after its last release");
+    pooled.references += 1;
   }
 
   release(view: Buffer): void {
-    const lent = this.#lent.get(view.buffer);
-    if (lent === undefined) return;
-    assert(lent.holders > 0, "a buffer is given back twice");
-    lent.holders -= 1;
-    if (lent.holders === 0) this.#give(lent);
+    const pooled = this.#pooled.get(view.buffer);
+    if (pooled === undefined) return;
+    assert(pooled.references > 0, "buffer released twice");
+    pooled.references -= 1;
+    if (pooled.references === 0) this.#recycle(pooled);
   }
 
-  #give(lent: Lent): void {
-    if (this.#poisons) lent.buffer.fill(POISON);
-    const same = this.#free.get(lent.size) ?? [];
-    this.#free.delete(lent.size);
-    this.#free.set(lent.size, same);
-    same.push(lent);
-    this.#freeBytes += lent.buffer.length;
-    this.#keep(FREE_BYTES_MAX);
-    if (this.#willLetGo || this.#later === undefined) return;
-    this.#willLetGo = true;
+  #recycle(pooled: Pooled): void {
+    if (this.#poisons) pooled.buffer.fill(POISON);
+    const same = this.#free.get(pooled.size) ?? [];
+    this.#free.delete(pooled.size);
+    this.#free.set(pooled.size, same);
+    same.push(pooled);
+    this.#freeBytes += pooled.buffer.length;
+    this.#shrinkTo(FREE_BYTES_MAX);
+    if (this.#trimScheduled || this.#later === undefined) return;
+    this.#trimScheduled = true;
     this.#unusedBytes = this.#freeBytes;
-    this.#later(this.#letGo, UNUSED_MS);
+    this.#later(this.#trim, UNUSED_MS);
   }
 
-  readonly #letGo = (): void => {
-    this.#willLetGo = false;
-    this.#keep(this.#freeBytes - this.#unusedBytes);
+  readonly #trim = (): void => {
+    this.#trimScheduled = false;
+    this.#shrinkTo(this.#freeBytes - this.#unusedBytes);
     if (this.#freeBytes === 0) return;
-    this.#willLetGo = true;
+    this.#trimScheduled = true;
     this.#unusedBytes = this.#freeBytes;
-    this.#later?.(this.#letGo, UNUSED_MS);
+    this.#later?.(this.#trim, UNUSED_MS);
   };
 
-  /** No more than so much; sizes that nobody asks for any more go first. */
-  #keep(bytes: number): void {
+  /** Drops idle buffers until at most `bytes` remain, starting with the least recently released size class. */
+  #shrinkTo(bytes: number): void {
     for (const [size, unused] of this.#free) {
       while (this.#freeBytes > bytes && unused.pop() !== undefined) this.#freeBytes -= capacityOf(size);
       if (this.#freeBytes <= bytes) break;
@@ -129,7 +130,7 @@ export class BufferPool {
   }
 }
 
-/** The sizes are numbered: four for each power of two, so that at most a quarter is given away by one that is made. */
+/** Returns the size class. There are four per power of two, so a new buffer is at most a quarter larger than needed. */
 function sizeFor(bytes: number): number {
   const exponent = 29 - Math.clz32(bytes - 1);
   return 4 * exponent + Math.ceil(bytes / 2 ** exponent) - 5;

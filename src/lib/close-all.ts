@@ -2,7 +2,7 @@ export interface Closable {
   close(): Promise<void>;
 }
 
-/** Closes one after the other, each whatever became of those before it. Rejects with the first failure. */
+/** Closes each in order, even if an earlier one fails. Rejects with the first failure. */
 export async function closeAll(open: Iterable<Closable | undefined>): Promise<void> {
   const failures: unknown[] = [];
   for (const one of open) {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { forEach } from "./for-each.ts";
 
-test("runs so many at a time, in order, and nothing more after one that rejects", async () => {
+test("limits concurrency, keeps the order, and starts no task after a rejection", async () => {
   const begun: number[] = [];
   let running = 0;
   let most = 0;

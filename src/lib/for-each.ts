@@ -1,4 +1,7 @@
-/** Runs `task` for each, in order, `atOnce` of them at a time. The first that rejects ends it, though what has begun goes on. */
+/**
+ * Runs `task` for each item in order, at most `atOnce` at a time. The first rejection stops new tasks from starting;
+ * those already running continue.
+ */
 export async function forEach<T>(items: readonly T[], atOnce: number, task: (item: T) => Promise<void>): Promise<void> {
   const waiting = items.toReversed();
   const next = async (): Promise<void> => {

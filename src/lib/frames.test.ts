@@ -11,7 +11,7 @@ function framed(payloads: readonly Uint8Array[]): Buffer {
   );
 }
 
-test("the frames are the same however the stream is cut", () => {
+test("yields the same frames however the stream is chunked", () => {
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 }),
@@ -31,7 +31,7 @@ test("the frames are the same however the stream is cut", () => {
   );
 });
 
-test("a length over the limit, or a negative one, is refused before anything is allocated for it", () => {
+test("rejects an oversized or negative length before allocating", () => {
   for (const [length, hex] of [
     [41, "00000029"],
     [-1, "ffffffff"],
@@ -45,7 +45,7 @@ test("a length over the limit, or a negative one, is refused before anything is 
   }
 });
 
-test("a length that is announced holds little memory until its bytes come, and the frame is whole when they have", () => {
+test("allocates little for an announced length until the bytes arrive, then yields the whole frame", () => {
   const held = (): number => process.memoryUsage().arrayBuffers;
   const before = held();
   const decoders = Array.from({ length: 100 }, () => new FrameDecoder({ frameBytesMax: 100_000_000 }));

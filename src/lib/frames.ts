@@ -1,23 +1,26 @@
 import type { BufferPool } from "./buffer-pool.ts";
 
-/** How much is set aside for a frame before its bytes have come: who announces much and sends nothing holds no more than this. */
-const AHEAD_BYTES_MAX = 1024 * 1024;
+/**
+ * Limit on what is allocated for a frame before its bytes arrive, so that a peer that announces a large frame and sends
+ * nothing holds little memory.
+ */
+const PREALLOCATED_BYTES_MAX = 1024 * 1024;
 
 /**
- * Cuts a byte stream into frames, each an int32 length (big-endian) and so many bytes: the framing of both Kafka and
- * ZooKeeper. A frame that lies within one chunk is a view of it; any other is copied once. Where there is a pool all are
- * copied, so that no chunk is kept, large ones into a buffer that is lent to whoever gets the frame.
+ * Splits a byte stream into frames with a big-endian int32 length prefix, as both Kafka and ZooKeeper use. A frame
+ * within a single chunk is a view of that chunk; other frames are copied. With a pool, every frame is copied so that no
+ * chunk is retained, and the receiver owns the reference to a large frame's pooled buffer.
  */
 export class FrameDecoder {
   readonly #frameBytesMax: number;
   readonly #buffers: BufferPool | undefined;
   readonly #header = Buffer.alloc(4);
   #headerFilled = 0;
-  /** What the frame under way has so far; grows as its bytes come. */
+  /** The incomplete frame. Grows as its bytes arrive. */
   #frame: Buffer | undefined;
   #frameBytes = 0;
   #frameFilled = 0;
-  /** The length that was refused, where `push` has returned false. */
+  /** The invalid length, after `push` has returned false. */
   refusedLength: number | undefined;
 
   constructor(options: { readonly frameBytesMax: number; readonly buffers?: BufferPool }) {
@@ -25,13 +28,16 @@ export class FrameDecoder {
     this.#buffers = options.buffers;
   }
 
-  /** Hands each complete frame to `onFrame`, in order. False: a length is negative or too large, and the stream can't be read on. */
+  /**
+   * Passes each complete frame to `onFrame`, in order. Returns false if a length is negative or too large; the stream
+   * is then unusable.
+   */
   push(chunk: Buffer, onFrame: (frame: Buffer) => void): boolean {
     let at = 0;
     while (at < chunk.length) {
       if (this.#frame !== undefined) {
         const take = Math.min(this.#frameBytes - this.#frameFilled, chunk.length - at);
-        const frame = this.#withRoom(this.#frame, this.#frameFilled + take);
+        const frame = this.#ensureCapacity(this.#frame, this.#frameFilled + take);
         chunk.copy(frame, this.#frameFilled, at, at + take);
         this.#frameFilled += take;
         at += take;
@@ -61,7 +67,7 @@ export class FrameDecoder {
         onFrame(chunk.subarray(at, at + length));
         at += length;
       } else {
-        this.#frame = this.#allocate(Math.min(length, AHEAD_BYTES_MAX));
+        this.#frame = this.#allocate(Math.min(length, PREALLOCATED_BYTES_MAX));
         this.#frameBytes = length;
         this.#frameFilled = 0;
       }
@@ -73,8 +79,8 @@ export class FrameDecoder {
     return this.#buffers?.take(bytes) ?? Buffer.allocUnsafeSlow(bytes);
   }
 
-  /** Doubled where it is full, so that each byte is copied twice at most. */
-  #withRoom(frame: Buffer, bytes: number): Buffer {
+  /** Doubles the buffer when it is full, which bounds the amortised cost at two copies per byte. */
+  #ensureCapacity(frame: Buffer, bytes: number): Buffer {
     if (bytes <= frame.length) return frame;
     const grown = this.#allocate(Math.min(this.#frameBytes, Math.max(bytes, 2 * frame.length)));
     frame.copy(grown, 0, 0, this.#frameFilled);

@@ -31,7 +31,7 @@ describe("Heap", () => {
     );
   });
 
-  it("is undefined at the top when empty", () => {
+  it("returns undefined when empty", () => {
     const heap = new Heap<number>((a, b) => a < b);
     expect(heap.pop()).toBeUndefined();
     expect(heap.size).toBe(0);

@@ -1,4 +1,4 @@
-/** A binary heap. `before` must be a strict total order where equal items must not trade places. */
+/** A binary heap. It is not stable: if the order of ties matters, `before` must be a strict total order. */
 export class Heap<T> {
   readonly #items: T[] = [];
   readonly #before: (a: T, b: T) => boolean;
@@ -37,7 +37,7 @@ export class Heap<T> {
     return first;
   }
 
-  /** Drops every item that `keep` refuses, in linear time. */
+  /** Removes every item for which `keep` returns false, in linear time. */
   retain(keep: (item: T) => boolean): void {
     const items = this.#items;
     let kept = 0;

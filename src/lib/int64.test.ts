@@ -14,7 +14,7 @@ test("every safe integer is read and written as Buffer's bigint methods do", () 
   );
 });
 
-test("int64's bounds survive, and what lies beyond them becomes a bound", () => {
+test("round-trips the int64 bounds and clamps values beyond them", () => {
   for (const [value, bytes] of [
     [2 ** 63, "7fffffffffffffff"],
     [Infinity, "7fffffffffffffff"],

@@ -6,7 +6,7 @@ export function readInt64(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at) * 0x1_0000_0000 + buffer.readUInt32BE(at + 4);
 }
 
-/** Writes a number as a big-endian int64; what lies outside its range becomes the nearest bound. */
+/** Writes a number as a big-endian int64, clamping values outside its range. */
 export function writeInt64(buffer: Buffer, value: number, at: number): void {
   if (value >= 2 ** 63) {
     buffer.writeInt32BE(0x7fff_ffff, at);

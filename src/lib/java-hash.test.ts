@@ -7,12 +7,12 @@ test("strings hash as in Java, with overflow and over surrogate pairs", () => {
   ]);
 });
 
-test("the least integer counts as 0", () => {
+test("javaAbs maps Integer.MIN_VALUE to 0", () => {
   expect([5, -5, 0x7fff_ffff, -0x8000_0000].map(javaAbs)).toEqual([5, 5, 0x7fff_ffff, 0]);
 });
 
 test("keys come in the order of a java.util.HashMap", () => {
-  // From Java: the settings of a topic as kafka-topics.sh --describe prints them.
+  // Observed in Java: a topic's configs as kafka-topics.sh --describe prints them.
   const settings = [
     "compression.type",
     "leader.replication.throttled.replicas",
@@ -29,7 +29,7 @@ test("keys come in the order of a java.util.HashMap", () => {
     "retention.ms",
     "segment.bytes",
   ]);
-  // By hand: one letter hashes to its code. 12 keys fit into 16 buckets, the thirteenth doubles them.
+  // Derived: a single letter hashes to its code. 12 keys fit into 16 buckets, and the thirteenth doubles them.
   const letters = (count: number): string[] =>
     Array.from({ length: count }, (_, index) => String.fromCharCode(0x6f + index));
   expect(javaHashMapOrder(letters(12))[0]).toBe("p");

@@ -1,6 +1,6 @@
 /**
- * Java's `String.hashCode`: a signed 32-bit sum over UTF-16 units, by which Kafka spreads names over fetchers and
- * over partitions of its own topics.
+ * Java's `String.hashCode`: a signed 32-bit hash of the UTF-16 units. Kafka uses it to spread names over fetchers and
+ * over the partitions of internal topics.
  */
 export function javaHash(text: string): number {
   let hash = 0;
@@ -8,14 +8,14 @@ export function javaHash(text: string): number {
   return hash;
 }
 
-/** Kafka's absolute value of a 32-bit integer: the least one, which has none, counts as 0. Source: Utils.abs. */
+/** Kafka's absolute value of a 32-bit integer, which maps Integer.MIN_VALUE to 0. Source: Utils.abs. */
 export function javaAbs(value: number): number {
   return value === -0x8000_0000 ? 0 : Math.abs(value);
 }
 
 /**
- * The keys in the order in which a java.util.HashMap gives them that got them in this order; `capacity` as for its
- * constructor. No bucket may hold so many that Java makes a tree of it (8), where order is by hash.
+ * The iteration order of a java.util.HashMap into which `keys` were inserted in order; `capacity` is its constructor
+ * argument. Valid only while no bucket reaches the 8 entries at which Java turns it into a tree ordered by hash.
  */
 export function javaHashMapOrder(keys: readonly string[], capacity = 16): string[] {
   let buckets = 1;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { javaPattern } from "./java-pattern.ts";
 
-test("what means the same in both is taken as it is", () => {
+test("accepts patterns that mean the same in Java and JavaScript", () => {
   expect(javaPattern("a.*|b\\-c|[d-f]{2,3}?|(?:g)(?<name>h)|i(?!j)(?<=i)|\\d\\w\\.|\\[a[b]", "--include").source).toBe(
     "a.*|b\\-c|[d-f]{2,3}?|(?:g)(?<name>h)|i(?!j)(?<=i)|\\d\\w\\.|\\[a[b]",
   );
@@ -19,10 +19,10 @@ test.each([
   "(?i)a",
   "(?>a)",
   "a\\z",
-])("%s is wrong usage: only Java knows it", (java) => {
+])("rejects the Java-only pattern %s", (java) => {
   expect(() => javaPattern(java, "--include")).toThrow(/^--include .*Java/);
 });
 
-test.each(["(", "*", "[a"])("%s is wrong usage", (broken) => {
+test.each(["(", "*", "[a"])("rejects the invalid pattern %s", (broken) => {
   expect(() => javaPattern(broken, "--include")).toThrow(/^--include: Invalid regular expression/);
 });

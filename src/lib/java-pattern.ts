@@ -1,18 +1,21 @@
 import { OperationalError, toError } from "./error.ts";
 
-/** What java.util.regex knows and RegExp lacks, or understands otherwise: quoting, POSIX and Unicode classes, anchors, possessive quantifiers, intersections of classes. */
+/**
+ * Syntax of java.util.regex that RegExp lacks or interprets differently: quoting, POSIX and Unicode classes, anchors,
+ * possessive quantifiers and class intersections.
+ */
 const JAVA_ONLY = /\\(?:[QEpPAzZGhHRXaex]|0)|[*+?}]\+|&&|\(\?(?![:=!]|<)|(?<!\\)\[(?:\\.|[^\]\\])*\[/;
 
 /**
- * A regular expression of Java's as one of JavaScript's, for those that mean the same in both. Throws ERR_USAGE, naming
- * `option`, for others.
+ * Compiles a Java regular expression that means the same in JavaScript. Throws ERR_USAGE, naming `option`, for any
+ * other.
  */
 export function javaPattern(text: string, option: string): RegExp {
   const foreign = JAVA_ONLY.exec(text);
   if (foreign !== null)
     throw new OperationalError(
       "ERR_USAGE",
-      `${option} ${text}: "${foreign[0]}" means something in Java's regular expressions only, and is not supported`,
+      `${option} ${text}: "${foreign[0]}" is Java-specific regular expression syntax and is not supported`,
     );
   try {
     return new RegExp(text);

@@ -15,8 +15,8 @@ import {
 
 const text = (families: readonly Family[]): string => [...renderMetrics(families)].join("");
 
-describe("the text", () => {
-  test("is read back by a strict parser, whatever stands in labels and help", () => {
+describe("the exposition text", () => {
+  test("passes a strict parser, whatever the labels and help contain", () => {
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.double(), (value, number) => {
         const parsed = parseExposition(
@@ -36,7 +36,7 @@ describe("the text", () => {
     );
   });
 
-  test("has a name once, under one help and type, where several families tell their samples apart", () => {
+  test("has one heading for families that share a name", () => {
     const of = (loop: string): Family[] => [
       family("gauge", "lag", "Lag", () => [[labels({ loop }), 1]]),
       single("counter", `only_${loop}`, "Only", () => 2),
@@ -46,13 +46,13 @@ describe("the text", () => {
     expect([...(parsed.get("lag")?.samples.keys() ?? [])]).toEqual(['lag{loop="broker"}', 'lag{loop="member"}']);
   });
 
-  test("leaves out what has no value, its heading too", () => {
+  test("omits a metric without a value, including its heading", () => {
     expect(text([single("gauge", "absent", "Absent", () => undefined), single("gauge", "g", "G", () => 1.5)])).toBe(
       "# HELP g G\n# TYPE g gauge\ng 1.5\n",
     );
   });
 
-  test("comes in chunks of some KB, so that nobody waits for the whole", () => {
+  test("is rendered in chunks of a few KB", () => {
     const chunks = [
       ...renderMetrics([family("gauge", "g", "G", () => Array.from({ length: 10_000 }, (_, n) => [labels({ n }), n]))]),
     ];
@@ -60,7 +60,7 @@ describe("the text", () => {
     expect(parseExposition(chunks.join("")).get("g")?.samples.size).toBe(10_000);
   });
 
-  test("of a histogram is cumulative, and ends with all", () => {
+  test("of a histogram has cumulative buckets that end with the total", () => {
     const observed = new Histogram(Float64Array.of(1, 10));
     for (const value of [0.5, 1, 2, 100]) observed.observe(value);
     const parsed = parseExposition(text([histogram("h", "H", () => [['loop="x"', observed]])]));
@@ -101,15 +101,15 @@ describe("a histogram", () => {
           const observed = new Histogram(fineBounds(0.001, 10_000));
           for (const value of values) observed.observe(value);
           const truth = values.toSorted((a, b) => a - b)[Math.ceil(q * values.length) - 1] ?? Number.NaN;
-          const told = observed.recent(0).quantile(q);
-          expect(told).toBeGreaterThan(truth / 2 ** 0.26);
-          expect(told).toBeLessThan(truth * 2 ** 0.26);
+          const estimate = observed.recent(0).quantile(q);
+          expect(estimate).toBeGreaterThan(truth / 2 ** 0.26);
+          expect(estimate).toBeLessThan(truth * 2 ** 0.26);
         },
       ),
     );
   });
 
-  test("tells of the last one to two minutes where it is asked often, and of the start at first", () => {
+  test("covers the last one to two minutes if scraped often, and initially everything since creation", () => {
     const observed = new Histogram(fineBounds(0.001, 10_000));
     const about = (value: number): unknown => expect.closeTo(value, -Math.log10(value / 3));
     const p50 = (nowMs: number): number => observed.recent(nowMs).quantile(0.5);
@@ -125,7 +125,7 @@ describe("a histogram", () => {
     expect(observed.sum).toBe(10_010);
   });
 
-  test("as a summary has quantiles of the last while, and the sum and count of all", () => {
+  test("as a summary has recent quantiles, and the all-time sum and count", () => {
     const observed = new Histogram(Float64Array.of(1, 2, 4));
     observed.observe(1.5);
     const parsed = parseExposition(

@@ -1,6 +1,6 @@
 /**
- * What is measured, and its text. Whatever is counted on a hot path is a field of its owner's, or a Histogram: nothing
- * is looked up or allocated there. All else happens when somebody asks: a family reads what it shows at that time.
+ * Metrics and their text format. Hot paths only update a field of the owning object or a Histogram, with no lookup or
+ * allocation. Everything else happens at scrape time, when each family reads its current values.
  */
 
 export type FamilyType = "counter" | "gauge" | "histogram" | "summary";
@@ -11,14 +11,14 @@ export interface Family {
   readonly type: FamilyType;
   /** One sentence. */
   readonly help: string;
-  /** The samples as lines of text without their ends; read once a scrape, and perhaps over several turns. */
+  /** The samples as lines without newlines. Read once per scrape, possibly across several event loop turns. */
   lines(): Iterable<string>;
 }
 
 /** A sample's labels, as `labels` writes them, and its value. */
 export type Sample = readonly [labels: string, value: number];
 
-/** As they stand between the braces of a sample. Escapes backslashes, quotes and line ends. */
+/** Formats labels as they appear between a sample's braces. Escapes backslashes, quotes and newlines. */
 export function labels(values: Readonly<Record<string, string | number>>): string {
   return Object.entries(values)
     .map(([name, value]) => `${name}="${typeof value === "number" ? value : escapeLabel(value)}"`)
@@ -29,7 +29,7 @@ function escapeLabel(value: string): string {
   return /["\\\n]/.test(value) ? value.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n") : value;
 }
 
-/** One value; none where `read` gives undefined. */
+/** A metric with a single sample, which is omitted if `read` returns undefined. */
 export function single(type: "counter" | "gauge", name: string, help: string, read: () => number | undefined): Family {
   return family(type, name, help, () => {
     const value = read();
@@ -62,7 +62,7 @@ function number(value: number): string {
 /** Upper bounds of a histogram's buckets, ascending; the last bucket has none. Histograms may share them. */
 export type Bounds = Float64Array;
 
-/** Four buckets to the doubling, from `least` to beyond `most`: an interpolated quantile is off by some percent. */
+/** Four buckets per doubling, from `least` to at least `most`. Interpolated quantiles are off by a few percent. */
 export function fineBounds(least: number, most: number): Bounds {
   return Float64Array.from(
     { length: Math.ceil(4 * Math.log2(most / least)) + 1 },
@@ -71,8 +71,8 @@ export function fineBounds(least: number, most: number): Bounds {
 }
 
 /**
- * Counts values by size. Observing allocates nothing. Quantiles and the greatest value are of the last while, which is
- * told by whoever asks: since an asking that lies WINDOW_MS back, or up to twice as long, or since the start.
+ * Counts values in buckets; `observe` does not allocate. Quantiles and the maximum cover a recent window that is
+ * advanced by calls to `recent`: it starts at an earlier call, one to two WINDOW_MS ago, or initially at creation.
  */
 export class Histogram {
   readonly bounds: Bounds;
@@ -81,7 +81,7 @@ export class Histogram {
   sum = 0;
   /** The greatest value since `recent` was last called. */
   #max = 0;
-  /** From the first asking on: most histograms are never asked. */
+  /** Allocated on the first call to `recent`, since most histograms are never scraped. */
   #windows: { readonly older: Window; readonly newer: Window } | undefined;
 
   constructor(bounds: Bounds) {
@@ -109,7 +109,7 @@ export class Histogram {
     if (value > this.#max) this.#max = value;
   }
 
-  /** The last while, as of `nowMs` of the monotonic clock. To be read before the next call. */
+  /** Statistics of the recent window as of `nowMs` (monotonic clock). Valid until the next call. */
   recent(nowMs: number): Recent {
     const { older, newer } = (this.#windows ??= {
       older: new Window(this.counts.length),
@@ -125,7 +125,7 @@ export class Histogram {
     return { max: older.max, quantile: (q) => this.#quantile(q, older.counts) };
   }
 
-  /** By linear interpolation in the bucket; the greatest finite bound for what lies above; NaN where there is nothing. */
+  /** Interpolates linearly within the bucket. Capped at the largest finite bound; NaN if there are no observations. */
   #quantile(q: number, base: Float64Array): number {
     let total = 0;
     for (let at = 0; at < this.counts.length; at++) total += (this.counts[at] as number) - (base[at] as number);
@@ -151,7 +151,7 @@ export interface Recent {
   quantile(q: number): number;
 }
 
-/** Where a histogram stood at a time, and the greatest value since. */
+/** A snapshot of a histogram's counts, and the maximum observed since. */
 class Window {
   readonly counts: Float64Array;
   sinceMs = -Infinity;
@@ -176,7 +176,7 @@ class Window {
 
 export type Distribution = readonly [labels: string, histogram: Histogram];
 
-/** Cumulative buckets, as Prometheus computes quantiles of. */
+/** A histogram with cumulative buckets, from which Prometheus computes quantiles. */
 export function histogram(name: string, help: string, distributions: () => Iterable<Distribution>): Family {
   return {
     name,
@@ -203,7 +203,7 @@ export interface SummaryOptions {
   readonly quantiles: readonly string[];
 }
 
-/** Quantiles of the last while, as the dashboards of Java servers expect them. */
+/** A summary with quantiles over the recent window, as dashboards for the Java servers expect. */
 export function summary(
   name: string,
   help: string,
@@ -239,8 +239,8 @@ export const METRICS_CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
 const CHUNK_CHARS = 16 * 1024;
 
 /**
- * The text of Prometheus' exposition format 0.0.4, in chunks between which others may run. A name that several families
- * share, whose samples their labels tell apart, stands once, under the first one's type and help.
+ * Renders Prometheus exposition format 0.0.4 in chunks, so that the caller can yield between them. Families that share
+ * a name (with distinct labels) are written under one heading, with the first family's type and help.
  */
 export function* renderMetrics(families: readonly Family[]): Generator<string, void> {
   const byName = new Map<string, Family[]>();

@@ -9,7 +9,7 @@ describe("Prng", () => {
     expect(draw(new Prng(42), 20)).toEqual(draw(new Prng(42n), 20));
   });
 
-  it("keeps to its first words, so that a committed seed means the same run tomorrow", () => {
+  it("produces a fixed sequence, so that committed seeds stay reproducible", () => {
     expect(draw(new Prng("18446744073709551615"), 4)).toMatchInlineSnapshot(`
       [
         1764797259,
@@ -26,7 +26,7 @@ describe("Prng", () => {
     expect(draw(new Prng(1n << 63n), 4)).not.toEqual(first);
   });
 
-  it("forks by name and seed only: draws from the parent or from another fork shift nothing", () => {
+  it("derives forks from name and seed only, unaffected by the parent's or other forks' use", () => {
     const parent = new Prng(7n);
     const untouched = draw(parent.fork("disk"), 8);
     draw(parent, 100);
@@ -46,7 +46,7 @@ describe("Prng", () => {
     const prng = new Prng(3n);
     const seen = new Set(Array.from({ length: 200 }, () => prng.between(-1, 1)));
     expect([...seen].toSorted((a, b) => a - b)).toEqual([-1, 0, 1]);
-    expect(() => prng.below(0)).toThrow("a draw below 0");
+    expect(() => prng.below(0)).toThrow("invalid bound for a random number: 0");
   });
 
   it("shuffles without losing an item and fills any length of bytes", () => {

@@ -4,10 +4,10 @@ import { assert } from "./assert.ts";
 const wordSpan = 0x1_0000_0000;
 
 /**
- * A seeded generator of 32-bit words (sfc32, Chris Doty-Humphrey's PractRand): integer arithmetic only, so that a
- * seed gives the same run on every machine. The seed is 64 bits wide and printed as a decimal string.
- * `fork` derives a generator from the seed and a name, not from what was drawn so far: concerns that
- * each draw from their own fork do not shift each other.
+ * A seeded generator of 32-bit words (sfc32, from Chris Doty-Humphrey's PractRand). It uses only integer arithmetic, so
+ * a seed gives the same run on every machine. The seed is 64 bits wide and printed in decimal. `fork` derives a
+ * generator from the seed and a name, not from the current state, so components with their own forks do not affect each
+ * other's sequences.
  */
 export class Prng {
   readonly seed: bigint;
@@ -39,7 +39,8 @@ export class Prng {
 
   /** Uniform, 0 ≤ n < `bound` ≤ 2^32. */
   below(bound: number): number {
-    if (!Number.isInteger(bound) || bound < 1 || bound > wordSpan) assert(false, `a draw below ${bound}`);
+    if (!Number.isInteger(bound) || bound < 1 || bound > wordSpan)
+      assert(false, `invalid bound for a random number: ${bound}`);
     const fair = wordSpan - (wordSpan % bound);
     let word = this.next();
     while (word >= fair) word = this.next();

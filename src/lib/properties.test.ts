@@ -15,7 +15,7 @@ describe("parseProperties", () => {
     expect(pairs("# a=1\r\n ! b=2\r\r\n\t\nc=3\rd=4")).toEqual({ c: "3", d: "4" });
   });
 
-  test("continues a line after an odd number of backslashes, without the next line's indent and without seeing comments there", () => {
+  test("continues a line after an odd number of backslashes, dropping the next line's indent and ignoring comment marks", () => {
     expect(pairs("hosts=a,\\\n    b,\\\r\n\t# c\npath=C\\\\\nnext=1")).toEqual({
       hosts: "a,b,# c",
       path: "C\\",

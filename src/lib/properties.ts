@@ -1,15 +1,15 @@
 import { OperationalError } from "./error.ts";
 
-/** One setting and where it was made. `line` counts from 1; settings made elsewhere (a command line) have none. */
+/** A property and its location. `line` counts from 1, and is undefined for properties that are not from a file. */
 export interface Property {
   readonly key: string;
   readonly value: string;
-  /** The file, or what stands for it, such as `--override`. */
+  /** The file's path, or another source such as `--override`. */
   readonly origin: string;
   readonly line: number | undefined;
 }
 
-/** In the order in which the keys first appear; of several lines with one key the last holds. */
+/** Ordered by first appearance. If a key is repeated, the last value wins. */
 export type Properties = ReadonlyMap<string, Property>;
 
 export function placeOf(property: Property): string {
@@ -17,10 +17,10 @@ export function placeOf(property: Property): string {
 }
 
 /**
- * A file in the syntax of java.util.Properties: `key=value`, `key: value` or `key value`, comments after `#` or `!`,
- * a backslash at the end of a line continues it, escapes \t \n \r \f \uXXXX and \ before any other character.
- * White space before a value is dropped, behind it kept. Java reads such files as ISO 8859-1, so decode them as
- * "latin1" to see what Apache sees. Throws ERR_PROPERTIES at a broken \u escape.
+ * Parses java.util.Properties syntax: `key=value`, `key: value` or `key value`; comments after `#` or `!`; line
+ * continuation with a trailing backslash; the escapes \t \n \r \f \uXXXX, and \ before any other character. A value's
+ * leading whitespace is dropped and its trailing whitespace kept. Java reads these files as ISO 8859-1, so decode them
+ * as "latin1" to match Apache. Throws ERR_PROPERTIES for a malformed \u escape.
  */
 export function parseProperties(text: string, origin: string): Properties {
   const lines = text.split(/\r\n|\r|\n/);
@@ -40,7 +40,7 @@ export function parseProperties(text: string, origin: string): Properties {
   return properties;
 }
 
-/** `overrides` win, as if their lines stood below those of `base`. */
+/** `overrides` win, as if their lines followed those of `base`. */
 export function mergeProperties(base: Properties, overrides: Properties): Properties {
   return new Map([...base, ...overrides]);
 }

@@ -1,4 +1,4 @@
-/** The items that are there more than once. */
+/** The items that occur more than once. */
 export function repeated<T>(items: Iterable<T>): Set<T> {
   const once = new Set<T>();
   const more = new Set<T>();

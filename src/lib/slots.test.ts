@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { Slots } from "./slots.ts";
 
-test("two tasks run at once, the others in order as soon as one has ended or failed", async () => {
+test("runs two tasks at once and starts the others in order as tasks finish or fail", async () => {
   const slots = new Slots(2);
   const begun: number[] = [];
   const ends: ((error?: Error) => void)[] = [];

@@ -1,4 +1,4 @@
-/** Lets so many tasks run at once; the others wait for their turn, in order. */
+/** A semaphore: runs at most `count` tasks at once, and queues the others in FIFO order. */
 export class Slots {
   #free: number;
   readonly #waiting: (() => void)[] = [];
@@ -9,7 +9,7 @@ export class Slots {
 
   async run<T>(task: () => Promise<T>): Promise<T> {
     if (this.#free > 0) this.#free--;
-    // Whoever ends hands its slot on.
+    // A finishing task passes its slot directly to the next waiter.
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     try {
       return await task();

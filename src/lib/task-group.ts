@@ -1,8 +1,8 @@
 import { toError } from "./error.ts";
 
 /**
- * Owns background work: `run` starts it, a failure goes to `onError`, `settled` waits for all of it.
- * The only place where a promise may be left to itself.
+ * Owns background tasks: `run` starts one, failures go to `onError`, and `settled` waits for all of them. This is the
+ * only place where a promise may go unawaited.
  */
 export class TaskGroup {
   readonly #running = new Set<Promise<void>>();

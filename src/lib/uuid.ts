@@ -1,4 +1,4 @@
-/** A random (version 4) UUID as 22 characters of URL-safe base64, the form in which Kafka writes ids. Never starts with a dash. */
+/** A random (version 4) UUID in Kafka's id format: 22 characters of URL-safe base64. Never starts with a dash. */
 export function randomUuid(random: { bytes(length: number): Buffer }): string {
   for (;;) {
     const text = randomUuidBytes(random).toString("base64url");
@@ -6,7 +6,7 @@ export function randomUuid(random: { bytes(length: number): Buffer }): string {
   }
 }
 
-/** A random (version 4) UUID as 8-4-4-4-12 hexadecimal digits (RFC 9562), the form that Java's `UUID.toString` gives. */
+/** A random (version 4) UUID as 8-4-4-4-12 hexadecimal digits (RFC 9562), like Java's `UUID.toString`. */
 export function randomUuidText(random: { bytes(length: number): Buffer }): string {
   const hex = randomUuidBytes(random).toString("hex");
   return [hex.slice(0, 8), hex.slice(8, 12), hex.slice(12, 16), hex.slice(16, 20), hex.slice(20)].join("-");

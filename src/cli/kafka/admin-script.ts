@@ -4,23 +4,23 @@ import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import type { AdminIo, SessionOptions } from "../admin-session.ts";
 import { parseBootstrap } from "../bootstrap.ts";
-import { ClientSettings, readProperties } from "../client-properties.ts";
+import { ClientConfig, readProperties } from "../client-properties.ts";
 import { processIo } from "../tool-process.ts";
 import { parseArguments, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { ScriptExit } from "./script.ts";
 import { VERSION_LINE } from "./version.ts";
 import { brokersInZooKeeper } from "./zookeeper-brokers.ts";
 
-/** One of Kafka's scripts that administer a cluster. */
+/** One of Kafka's admin scripts. */
 export interface Script {
-  /** As people call it. */
+  /** The script's file name, for messages. */
   readonly name: string;
   readonly specs: readonly OptionSpec[];
-  /** What is wrong with the options beside each other; undefined: nothing. */
+  /** Validates the combination of options. Returns an error message, or undefined if it is valid. */
   readonly check: (options: GivenOptions) => string | undefined;
 }
 
-/** The options, or the exit code where there is nothing left to do. Throws nothing. */
+/** Returns the options, or an exit code after printing help, the version or a usage error. Never throws. */
 export function adminOptions(
   { name, specs, check }: Script,
   argv: readonly string[],
@@ -34,20 +34,20 @@ export function adminOptions(
     case "version":
       out(VERSION_LINE);
       return 0;
-    case "wrong":
-      return wrongUsage(name, parsed.message, err);
+    case "invalid":
+      return usageError(name, parsed.message, err);
     case "options": {
       const problem = check(parsed.options);
-      if (problem !== undefined) return wrongUsage(name, problem, err);
+      if (problem !== undefined) return usageError(name, problem, err);
       for (const notice of parsed.notices) err(notice);
       return parsed.options;
     }
   }
 }
 
-export function wrongUsage(name: string, problem: string, err: (line: string) => void): number {
+export function usageError(name: string, problem: string, err: (line: string) => void): number {
   err(`${name}: ${problem}`);
-  err(`${name} --help lists the options`);
+  err(`Run ${name} --help to list the options`);
   return ScriptExit.failed;
 }
 
@@ -56,12 +56,12 @@ export const CONNECTION_SPECS: readonly OptionSpec[] = [
     name: "bootstrap-server",
     arg: "required",
     requiredUnless: [],
-    help: "Brokers to ask first, host:port with commas between.",
+    help: "Brokers to connect to, as a comma-separated list of host:port.",
   },
-  { name: "command-config", arg: "required", help: "A file with settings of the client." },
+  { name: "command-config", arg: "required", help: "Properties file with admin client configs." },
 ];
 
-/** The same where --zookeeper, too, tells where the brokers are. */
+/** For scripts that also accept --zookeeper to find the brokers. */
 export const CONNECTION_OR_ZOOKEEPER_SPECS: readonly OptionSpec[] = [
   ...CONNECTION_SPECS.map((spec) =>
     spec.name === "bootstrap-server" ? { ...spec, requiredUnless: ["zookeeper"] } : spec,
@@ -69,17 +69,17 @@ export const CONNECTION_OR_ZOOKEEPER_SPECS: readonly OptionSpec[] = [
   {
     name: "zookeeper",
     arg: "required",
-    help: "A ZooKeeper that knows the brokers, host:port with commas between and the path of the cluster behind them, in place of --bootstrap-server.",
+    help: "ZooKeeper connect string (host:port,.../chroot) for finding the brokers, instead of --bootstrap-server.",
   },
 ];
 
 const CLIENT_KEYS = ["client.id", "request.timeout.ms", "default.api.timeout.ms"];
 
-/** How the cluster is to be reached. Throws ERR_USAGE, and what asking ZooKeeper for it can throw. */
+/** Builds the connection options. Throws ERR_USAGE, or the errors of `brokersInZooKeeper`. */
 export async function sessionOptions(options: GivenOptions, io: AdminIo, timeoutMs?: number): Promise<SessionOptions> {
   const { host, err } = io;
   const path = options.one("command-config");
-  const settings = new ClientSettings(
+  const settings = new ClientConfig(
     await readProperties({
       disk: host.disk,
       ...(path !== undefined && { file: { option: "--command-config", path } }),
@@ -103,20 +103,21 @@ async function bootstrapOf(options: GivenOptions, forMs: number, io: AdminIo): P
     : brokersInZooKeeper(connect, forMs, io);
 }
 
-/** Exactly one of these; undefined: so it is. */
+/** Returns an error message unless exactly one of the options is given. */
 export function exactlyOne(options: GivenOptions, names: readonly string[]): string | undefined {
   const given = names.filter((name) => options.has(name));
+  const flags = (list: readonly string[]): string[] => list.map((name) => `--${name}`);
   return given.length === 1
     ? undefined
-    : `exactly one of ${names.map((name) => `--${name}`).join(", ")} is needed${given.length === 0 ? "" : `, not ${given.map((name) => `--${name}`).join(" and ")}`}`;
+    : `exactly one of ${flags(names).join(", ")} is required${given.length === 0 ? "" : `, got ${flags(given).join(" and ")}`}`;
 }
 
-/** Whether the arguments, not the cluster, are to blame. */
-export function isUsage(error: Error): boolean {
+/** Whether the error was caused by the arguments rather than by the cluster. */
+export function isUsageError(error: Error): boolean {
   return error instanceof OperationalError && (error.code === "ERR_USAGE" || error.code === "ERR_PROPERTIES");
 }
 
-/** Runs a script as this process, which ends with its exit code as soon as all is written. */
+/** Runs a script in this process. Sets the exit code instead of exiting, so that all output is flushed first. */
 export async function runAdminScript(run: (argv: readonly string[], io: AdminIo) => Promise<number>): Promise<void> {
   const io: AdminIo = { ...processIo(), host: realHost({ logLevel: "silent" }) };
   try {

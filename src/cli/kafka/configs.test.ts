@@ -6,10 +6,10 @@ import { kafkaConfigs } from "./configs.ts";
 
 const BOOTSTRAP = ["--bootstrap-server", "kafka1:9092"];
 
-async function stage() {
+async function setUp() {
   const brokers = await SimulatedBrokers.start(2, ["log.retention.ms=7000000"]);
   const { host } = brokers.clientNode;
-  /** Exit code and stdout; stderr of what failed. */
+  /** Returns the exit code and stdout, followed by stderr on failure. */
   const run = async (...argv: string[]): Promise<readonly [number, string]> => {
     const io = new PrintedIo(host);
     const code = await brokers.world.settle(kafkaConfigs([...BOOTSTRAP, ...argv], io));
@@ -22,7 +22,7 @@ async function stage() {
   return { brokers, host, run };
 }
 
-test("wrong arguments are told on stderr with 1, before anything is asked", async () => {
+test("prints usage errors to stderr and exits with 1 before sending any request", async () => {
   const topic = ["--entity-type", "topics", "--entity-name", "t"];
   const wrong: readonly (readonly string[])[] = [
     [],
@@ -51,8 +51,8 @@ test("wrong arguments are told on stderr with 1, before anything is asked", asyn
   }
 });
 
-test("a topic's settings are set, told with where they come from, and taken back", async () => {
-  const { brokers, host, run } = await stage();
+test("sets, describes with their sources, and deletes topic configs", async () => {
+  const { brokers, host, run } = await setUp();
   expect(
     await run(
       "--alter",
@@ -65,12 +65,12 @@ test("a topic's settings are set, told with where they come from, and taken back
     ),
   ).toEqual([0, "Completed updating config for topic t.\n"]);
   await brokers.world.run({ forMs: 500 });
-  const told =
+  const expected =
     "Dynamic configs for topic t are:\n" +
     "  cleanup.policy=delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=delete, DEFAULT_CONFIG:log.cleanup.policy=delete}\n" +
     "  retention.ms=1000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=1000, STATIC_BROKER_CONFIG:log.retention.ms=7000000, DEFAULT_CONFIG:log.retention.hours=168}\n";
-  expect(await run("--describe", "--topic", "t")).toEqual([0, told]);
-  expect(await run("--describe", "--entity-type", "topics")).toEqual([0, told]);
+  expect(await run("--describe", "--topic", "t")).toEqual([0, expected]);
+  expect(await run("--describe", "--entity-type", "topics")).toEqual([0, expected]);
   const [, all] = await run("--describe", "--topic", "t", "--all");
   expect([
     all.startsWith("All configs for topic t are:\n  cleanup.policy=delete "),
@@ -103,8 +103,8 @@ test("a topic's settings are set, told with where they come from, and taken back
   expect((await run("--alter", "--topic", "t", "--add-config-file", "/nosuch"))[0]).toBe(1);
 });
 
-test("what one broker has, and what all share", async () => {
-  const { brokers, run } = await stage();
+test("alters and describes per-broker configs and cluster-wide defaults", async () => {
+  const { brokers, run } = await setUp();
   expect(await run("--alter", "--broker", "2", "--add-config", "log.cleaner.backoff.ms=20000")).toEqual([
     0,
     "Completed updating config for broker 2.\n",

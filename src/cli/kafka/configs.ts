@@ -1,4 +1,4 @@
-import { ensureDone, type Admin } from "../../admin/admin.ts";
+import { throwIfFailed, type Admin } from "../../admin/admin.ts";
 import { alterConfigs, describeConfigs, parseConfigs } from "../../admin/configs.ts";
 import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
@@ -10,10 +10,10 @@ import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import {
   CONNECTION_OR_ZOOKEEPER_SPECS,
   exactlyOne,
-  isUsage,
+  isUsageError,
   adminOptions,
   sessionOptions,
-  wrongUsage,
+  usageError,
   type Script,
 } from "./admin-script.ts";
 import { ScriptExit } from "./script.ts";
@@ -26,16 +26,16 @@ const TYPES: ReadonlyMap<string, ConfigResourceType> = new Map([
   ["broker-loggers", "broker-logger"],
 ]);
 const NO_QUOTAS =
-  "there are no users, quotas or client metrics here yet: topics, brokers and broker-loggers have settings";
+  "users, quotas and client metrics are not supported yet: only topics, brokers and broker-loggers have configs";
 
 /** One resource, or all of its type. */
 interface Entity {
   readonly type: ConfigResourceType;
-  /** "": what all share; undefined: not said. */
+  /** "" for the cluster-wide default; undefined if no name is given. */
   readonly name: string | undefined;
 }
 
-/** Flags that name type and resource at once. */
+/** Shorthand flags that give both the entity type and its name. */
 const SHORT: readonly { readonly flag: string; readonly type: ConfigResourceType }[] = [
   { flag: "topic", type: "topic" },
   { flag: "broker", type: "broker" },
@@ -46,30 +46,30 @@ const LONG = ["entity-type", "entity-name", "entity-default"];
 
 export const CONFIGS_SPECS: readonly OptionSpec[] = [
   ...CONNECTION_OR_ZOOKEEPER_SPECS,
-  { name: "describe", arg: "none", help: "Print settings." },
-  { name: "alter", arg: "none", help: "Change settings." },
+  { name: "describe", arg: "none", help: "Show configs." },
+  { name: "alter", arg: "none", help: "Change configs." },
   { name: "entity-type", arg: "required", list: true, help: "topics, brokers or broker-loggers." },
-  { name: "entity-name", arg: "required", list: true, help: "A topic's name, or a broker's number." },
-  { name: "entity-default", arg: "none", help: "What all brokers share." },
-  { name: "topic", arg: "required", help: "The topic with this name." },
-  { name: "broker", arg: "required", help: "The broker with this number." },
-  { name: "broker-defaults", arg: "none", help: "What all brokers share." },
-  { name: "broker-logger", arg: "required", help: "The loggers of the broker with this number." },
+  { name: "entity-name", arg: "required", list: true, help: "Topic name or broker id." },
+  { name: "entity-default", arg: "none", help: "Select the cluster-wide broker defaults." },
+  { name: "topic", arg: "required", help: "Select the topic with this name." },
+  { name: "broker", arg: "required", help: "Select the broker with this id." },
+  { name: "broker-defaults", arg: "none", help: "Select the cluster-wide broker defaults." },
+  { name: "broker-logger", arg: "required", help: "Select the loggers of the broker with this id." },
   {
     name: "add-config",
     arg: "required",
     onlyWith: ["alter"],
-    help: "Settings, name=value with commas between; brackets around values with commas: a=1,b=[x,y]",
+    help: "Configs to set, as comma-separated name=value pairs. Put values with commas in brackets: a=1,b=[x,y]",
   },
-  { name: "add-config-file", arg: "required", onlyWith: ["alter"], help: "A file with settings." },
+  { name: "add-config-file", arg: "required", onlyWith: ["alter"], help: "Properties file with configs to set." },
   {
     name: "delete-config",
     arg: "required",
     split: true,
     onlyWith: ["alter"],
-    help: "Names of settings that are to be as if they had never been set.",
+    help: "Comma-separated names of configs to remove.",
   },
-  { name: "all", arg: "none", onlyWith: ["describe"], help: "With those that come from a file or are defaults." },
+  { name: "all", arg: "none", onlyWith: ["describe"], help: "Also show static and default configs." },
   { name: "force", arg: "none", ignored: true, help: "No effect." },
   ...["user", "client", "ip", "client-metrics"].map((name): OptionSpec => ({
     name,
@@ -83,11 +83,16 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
     refused: NO_QUOTAS,
     help: "Not supported.",
   })),
-  { name: "zk-tls-config-file", arg: "required", refused: "there is no TLS to ZooKeeper", help: "Not supported." },
+  {
+    name: "zk-tls-config-file",
+    arg: "required",
+    refused: "TLS connections to ZooKeeper are not supported",
+    help: "Not supported.",
+  },
   {
     name: "bootstrap-controller",
     arg: "required",
-    refused: "controllers are brokers here: name them with --bootstrap-server",
+    refused: "the controller is one of the brokers: use --bootstrap-server",
     help: "Not supported.",
   },
 ];
@@ -99,12 +104,12 @@ function check(options: GivenOptions): string | undefined {
   const changes = ["add-config", "add-config-file", "delete-config"];
   if (options.has("alter")) {
     if (name === undefined || (name === "" && type !== "broker"))
-      return `--alter needs the name of one of the ${type}s${type === "broker" ? ", or --entity-default" : ""}`;
-    if (!changes.some((change) => options.has(change))) return `--alter needs --${changes.join(" or --")}`;
+      return `--alter requires a ${type} name${type === "broker" ? " or --entity-default" : ""}`;
+    if (!changes.some((change) => options.has(change))) return `--alter requires --${changes.join(" or --")}`;
   }
-  if (type === "broker-logger" && (name === undefined || name === "")) return "loggers are those of a broker: name it";
+  if (type === "broker-logger" && (name === undefined || name === "")) return "broker-loggers requires a broker id";
   if (type !== "topic" && name !== undefined && name !== "" && !/^\d+$/.test(name))
-    return `"${name}" is no broker's number`;
+    return `"${name}" is not a broker id`;
   return (
     exactlyOne(options, ["describe", "alter"]) ??
     conflict(options, "zookeeper", ["bootstrap-server"]) ??
@@ -112,7 +117,7 @@ function check(options: GivenOptions): string | undefined {
   );
 }
 
-/** What is wrong, as text, or what is asked for. */
+/** Returns the selected entity, or an error message. */
 function entityOf(options: GivenOptions): Entity | string {
   const short = SHORT.filter(({ flag }) => options.has(flag));
   const [first] = short;
@@ -129,16 +134,16 @@ function entityOf(options: GivenOptions): Entity | string {
   const type = TYPES.get(typeName);
   if (type === undefined)
     return `--entity-type ${typeName}: ${["users", "clients", "ips", "client-metrics"].includes(typeName) ? NO_QUOTAS : `expected ${[...TYPES.keys()].join(", ")}`}`;
-  if (others.length > 0) return "one --entity-type at a time";
+  if (others.length > 0) return "only one --entity-type is allowed";
   const names = options.inOrder
     .filter(({ name }) => name === "entity-name" || name === "entity-default")
     .map(({ value }) => value ?? "");
-  return names.length > 1 ? "one --entity-name or --entity-default at a time" : { type, name: names[0] };
+  return names.length > 1 ? "only one --entity-name or --entity-default is allowed" : { type, name: names[0] };
 }
 
 const SCRIPT: Script = { name: "kafka-configs.sh", specs: CONFIGS_SPECS, check };
 
-/** Whatever fails is told on stderr, with exit code 1. */
+/** Failures are printed to stderr, with exit code 1. */
 export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promise<number> {
   const options = adminOptions(SCRIPT, argv, io);
   if (typeof options === "number") return options;
@@ -148,7 +153,7 @@ export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promis
     return 0;
   } catch (thrown) {
     const error = toError(thrown);
-    if (isUsage(error)) return wrongUsage(SCRIPT.name, error.message, io.err);
+    if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
     io.err(error instanceof OperationalError ? error.message : (error.stack ?? error.message));
     return ScriptExit.failed;
   }
@@ -158,10 +163,10 @@ function description(options: GivenOptions, { out }: AdminIo): (admin: Admin) =>
   const { type, name } = checked(options);
   const all = options.has("all");
   return async ({ cluster }) => {
-    for (const answer of await describeConfigs(cluster, { type, name })) {
-      // One that is refused has its heading all the same, as Apache's.
-      printText(out, configsText(answer.resource, answer.entries, { all }));
-      ensureDone(answer);
+    for (const result of await describeConfigs(cluster, { type, name })) {
+      // Like Apache's tool, print the heading even if the resource returned an error.
+      printText(out, configsText(result.resource, result.entries, { all }));
+      throwIfFailed(result);
     }
   };
 }
@@ -186,5 +191,5 @@ async function alteration(options: GivenOptions, { host, out }: AdminIo): Promis
 
 function checked(options: GivenOptions): Entity {
   const entity = entityOf(options);
-  return must(typeof entity === "string" ? undefined : entity, "options that were checked");
+  return must(typeof entity === "string" ? undefined : entity, "validated entity");
 }

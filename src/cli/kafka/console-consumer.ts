@@ -2,32 +2,39 @@ import { rangeAssignor, roundRobinAssignor, type Assignor } from "../../kafka/cl
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { javaPattern } from "../../lib/java-pattern.ts";
 import { parseBootstrap } from "../bootstrap.ts";
-import { ClientSettings, readProperties } from "../client-properties.ts";
+import { ClientConfig, readProperties } from "../client-properties.ts";
 import { consume, type ConsumeRequest } from "../consume.ts";
 import { deserializerNamed } from "../deserializers.ts";
-import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type Show } from "../print/records.ts";
+import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type FieldFormatter } from "../print/records.ts";
 import { interruptExitCode, type ToolIo } from "../tool-io.ts";
 import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { fileOption, pairOption, ScriptExit, scriptOptions, usage } from "./script.ts";
 
-/** kafka-console-consumer.sh. Source: core/…/tools/ConsoleConsumer.scala of Apache Kafka 2.7.1, and of 3.8 where it adds to it. */
+/**
+ * kafka-console-consumer.sh. Source: core/…/tools/ConsoleConsumer.scala of Apache Kafka 2.7.1, with additions from 3.8.
+ */
 
 export const CONSOLE_CONSUMER_OPTIONS: readonly OptionSpec[] = [
-  { name: "bootstrap-server", arg: "required", requiredUnless: [], help: "Brokers to ask first: host:port,..." },
-  { name: "topic", arg: "required", help: "What to read." },
-  { name: "include", arg: "required", help: "The same, a regular expression that whole names match." },
-  { name: "whitelist", arg: "required", help: "The same, by its former name." },
-  { name: "partition", arg: "required", type: "int", onlyWith: ["topic"], help: "Read this partition only." },
+  {
+    name: "bootstrap-server",
+    arg: "required",
+    requiredUnless: [],
+    help: "Brokers to connect to, as a comma-separated list of host:port.",
+  },
+  { name: "topic", arg: "required", help: "Topic to consume." },
+  { name: "include", arg: "required", help: "Consume all topics whose whole name matches this regular expression." },
+  { name: "whitelist", arg: "required", help: "Older name of --include." },
+  { name: "partition", arg: "required", type: "int", onlyWith: ["topic"], help: "Consume only this partition." },
   {
     name: "offset",
     arg: "required",
     onlyWith: ["partition"],
-    help: "Where to begin with it: an offset, earliest or latest (default: latest).",
+    help: "Where to start in --partition: an offset, earliest or latest (default: latest).",
   },
-  { name: "from-beginning", arg: "none", help: "Begin with the oldest record where the group has not read yet." },
-  { name: "group", arg: "required", help: "Read as a member of this group." },
-  { name: "max-messages", arg: "required", type: "int", help: "End after so many records." },
-  { name: "timeout-ms", arg: "required", type: "int", help: "End when nothing has come for so long." },
+  { name: "from-beginning", arg: "none", help: "Start at the earliest offset, unless the group has a committed one." },
+  { name: "group", arg: "required", help: "Consumer group to join." },
+  { name: "max-messages", arg: "required", type: "int", help: "Exit after this many records." },
+  { name: "timeout-ms", arg: "required", type: "int", help: "Exit if no record arrives for this many milliseconds." },
   { name: "isolation-level", arg: "required", help: "read_uncommitted or read_committed (default: read_uncommitted)." },
   {
     name: "formatter",
@@ -38,19 +45,26 @@ export const CONSOLE_CONSUMER_OPTIONS: readonly OptionSpec[] = [
     name: "property",
     arg: "required",
     list: true,
-    help: "How a record is printed, key=value: print.timestamp, print.partition, print.offset, print.headers, print.key, print.value, key.separator, line.separator, headers.separator, null.literal, key.deserializer, value.deserializer, headers.deserializer.",
+    help:
+      "Formatter property, as key=value. Keys: print.timestamp, print.partition, print.offset, " +
+      "print.headers, print.key, print.value, key.separator, line.separator, headers.separator, " +
+      "null.literal, key.deserializer, value.deserializer, headers.deserializer.",
   },
-  { name: "formatter-config", arg: "required", help: "A file with such properties." },
+  { name: "formatter-config", arg: "required", help: "File with formatter properties." },
   {
     name: "key-deserializer",
     arg: "required",
-    help: "How keys are printed: a class of org.apache.kafka.common.serialization.",
+    help: "Deserializer for keys: a class in org.apache.kafka.common.serialization.",
   },
-  { name: "value-deserializer", arg: "required", help: "The same for values." },
-  { name: "consumer-property", arg: "required", list: true, help: "A setting of the consumer, key=value." },
-  { name: "consumer.config", arg: "required", help: "A file with such settings." },
-  { name: "skip-message-on-error", arg: "none", help: "Go on after a record that can't be printed." },
-  { name: "enable-systest-events", arg: "none", help: "Print shutdown_complete at the end." },
+  {
+    name: "value-deserializer",
+    arg: "required",
+    help: "Deserializer for values: a class in org.apache.kafka.common.serialization.",
+  },
+  { name: "consumer-property", arg: "required", list: true, help: "Consumer config, as key=value." },
+  { name: "consumer.config", arg: "required", help: "Properties file with consumer configs." },
+  { name: "skip-message-on-error", arg: "none", help: "Skip records that can't be formatted instead of exiting." },
+  { name: "enable-systest-events", arg: "none", help: "Print shutdown_complete on exit." },
 ];
 
 const CONSUMER_PROPERTIES = [
@@ -75,10 +89,10 @@ const CONSUMER_PROPERTIES = [
   "request.timeout.ms",
 ];
 
-/** Groups that nobody has named are named as Apache's, of which so many are possible. */
+/** Bound of the random number in a generated group id, the same as in Apache's tool. */
 const GENERATED_GROUPS = 100_000;
 
-/** 0 where there were enough records, nothing came for --timeout-ms, or nobody reads any more; the count goes to stderr. */
+/** Exits with 0 on --max-messages, on --timeout-ms, or when the output is closed. Prints the count to stderr. */
 export async function consoleConsumer(argv: readonly string[], io: ToolIo): Promise<number> {
   const options = await scriptOptions("kafka-console-consumer.sh", CONSOLE_CONSUMER_OPTIONS, argv, io);
   if (typeof options === "number") return options;
@@ -90,7 +104,7 @@ export async function consoleConsumer(argv: readonly string[], io: ToolIo): Prom
 }
 
 async function requestOf(options: GivenOptions, io: ToolIo): Promise<ConsumeRequest> {
-  const settings = new ClientSettings(
+  const settings = new ClientConfig(
     await readProperties({
       disk: io.host.disk,
       file: fileOption(options, "consumer.config"),
@@ -134,7 +148,7 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ConsumeRequ
   };
 }
 
-async function sourceOf(options: GivenOptions, settings: ClientSettings, io: ToolIo): Promise<ConsumerSource> {
+async function sourceOf(options: GivenOptions, settings: ClientConfig, io: ToolIo): Promise<ConsumerSource> {
   const topic = options.one("topic");
   const included = options.has("include") ? "include" : "whitelist";
   const pattern = options.one(included);
@@ -142,7 +156,7 @@ async function sourceOf(options: GivenOptions, settings: ClientSettings, io: Too
   const groupId = await groupOf(options, io);
   const partition = options.number("partition");
   if (topic !== undefined && partition !== undefined) {
-    if (groupId !== undefined) throw usage("--partition can't be used with a group, which shares partitions out");
+    if (groupId !== undefined) throw usage("--partition can't be used with a group: the group assigns partitions");
     return { kind: "partitions", partitions: [{ topic, partition, offset: offsetOf(options) }] };
   }
   const topics = topic === undefined ? javaPattern(pattern ?? "", `--${included}`) : [topic];
@@ -175,7 +189,7 @@ function assignorsOf(text: string): Assignor[] | undefined {
   return assignors.length === text.split(",").length ? assignors : undefined;
 }
 
-/** Undefined: nobody has named one. */
+/** The group id from the options and properties, or undefined if none is given. */
 async function groupOf(options: GivenOptions, io: ToolIo): Promise<string | undefined> {
   const named = async (
     file: ReturnType<typeof fileOption>,
@@ -188,7 +202,7 @@ async function groupOf(options: GivenOptions, io: ToolIo): Promise<string | unde
       await named(fileOption(options, "consumer.config")),
     ].filter((group) => group !== undefined),
   );
-  if (groups.size > 1) throw usage(`different groups are named: ${[...groups].join(", ")}`);
+  if (groups.size > 1) throw usage(`conflicting group ids: ${[...groups].join(", ")}`);
   return [...groups][0];
 }
 
@@ -220,7 +234,8 @@ async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: Con
   const kind = FORMATTER.exec(named)?.[1];
   if (kind === undefined)
     throw usage(
-      `--formatter ${named}: Java classes can't be loaded here; there are kafka.tools.DefaultMessageFormatter, LoggingMessageFormatter and NoOpMessageFormatter`,
+      `--formatter ${named}: Java classes can't be loaded; the built-in formatters are ` +
+        "kafka.tools.DefaultMessageFormatter, LoggingMessageFormatter and NoOpMessageFormatter",
     );
   const properties = await readProperties({
     disk: io.host.disk,
@@ -228,18 +243,19 @@ async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: Con
     pairs: pairOption(options, "property"),
   });
   for (const { key, origin } of properties.values())
-    if (!FORMAT_PROPERTIES.includes(key)) io.err(`${origin} ${key} has no effect here`);
+    if (!FORMAT_PROPERTIES.includes(key)) io.err(`${origin} ${key} has no effect`);
   const bytes = (key: string, otherwise: Buffer): Buffer => {
     const text = properties.get(key)?.value;
     return text === undefined ? otherwise : Buffer.from(text);
   };
-  const deserializer = (key: string, option?: string): Show | undefined => {
+  const deserializer = (key: string, option?: string): FieldFormatter | undefined => {
     const className = (option === undefined ? undefined : options.one(option)) || properties.get(key)?.value;
     if (className === undefined) return undefined;
     const show = deserializerNamed(className);
     if (show === undefined)
       throw usage(
-        `${key} ${className}: there are those of org.apache.kafka.common.serialization for String, ByteArray, Bytes, Short, Integer, Long, Float, Double and UUID`,
+        `${key} ${className}: supported are the deserializers in org.apache.kafka.common.serialization for ` +
+          "String, ByteArray, Bytes, Short, Integer, Long, Float, Double and UUID",
       );
     return show;
   };

@@ -11,8 +11,8 @@ import { kafkaConsumerGroups } from "./consumer-groups.ts";
 const BOOTSTRAP = ["--bootstrap-server", "kafka1:9092"];
 const RECORDS = 7;
 
-/** Topics t, with two partitions and seven records in the first, one each second, and u, with none. */
-async function stage() {
+/** Creates topic t, with two partitions and seven records one second apart in the first, and the empty topic u. */
+async function setUp() {
   const brokers = await SimulatedBrokers.start(1);
   const { world } = brokers;
   const { host } = brokers.clientNode;
@@ -24,7 +24,7 @@ async function stage() {
   ] as const)
     await settle(new ClusterAdmin(client).createTopic({ name, partitions, replicationFactor: 1 }));
   const groups = new GroupAdmin(client);
-  /** Makes the coordinator ready too. */
+  // This also waits for the coordinator to be ready.
   await settle(groups.resetOffsets("g", [{ topic: "t", partition: 0, offset: 3 }]));
   for (let at = 0; at < RECORDS; at++) {
     const records = buildBatch([{ key: null, value: Buffer.from(String(at)), timestamp: START + at * 1000 }]);
@@ -83,7 +83,7 @@ const RESET_HEADER = `\n${"GROUP".padEnd(30)} ${"TOPIC".padEnd(30)} PARTITION  N
 const resetRow = (group: string, topic: string, partition: number, offset: number): string =>
   `${group.padEnd(30)} ${topic.padEnd(30)} ${String(partition).padEnd(10)} ${String(offset).padEnd(15)}\n`;
 
-test("wrong arguments are told on stderr with 1, before anything is asked", async () => {
+test("prints usage errors to stderr and exits with 1 before sending any request", async () => {
   const reset = ["--reset-offsets", "--group", "g"];
   const wrong: readonly (readonly string[])[] = [
     [],
@@ -111,7 +111,7 @@ test("wrong arguments are told on stderr with 1, before anything is asked", asyn
   }
 });
 
-test("a time that can't be read is a failure like any other, told on stdout with 0, as Apache's", async () => {
+test("prints an invalid time or duration to stdout and exits with 0, like Apache's tool", async () => {
   for (const time of [
     ["--to-datetime", "2026-11-22T12:00:00"],
     ["--by-duration", "1h"],
@@ -125,8 +125,8 @@ test("a time that can't be read is a failure like any other, told on stdout with
   }
 });
 
-test("groups are listed and described, with members and without; one that is not there is told of, with 0", async () => {
-  const { run, join } = await stage();
+test("lists and describes groups with and without members, and reports a missing group with exit code 0", async () => {
+  const { run, join } = await setUp();
   expect(await run("--list")).toEqual({ code: 0, out: "g\n", err: "" });
   expect(await run("--list", "--state", "stable, Empty")).toEqual({
     code: 0,
@@ -176,8 +176,8 @@ test("groups are listed and described, with members and without; one that is not
   );
 });
 
-test("each scenario says where a group would go on, and sets it only with --execute", async () => {
-  const { run, committed } = await stage();
+test("each scenario prints the new offsets, and commits them only with --execute", async () => {
+  const { run, committed } = await setUp();
   const reset = (...argv: string[]) => run("--reset-offsets", "--group", "g", ...argv);
   const dry = await reset("--topic", "t", "--to-earliest");
   expect([dry.code, dry.out, dry.err.startsWith("WARN: ")]).toEqual([
@@ -216,13 +216,13 @@ test("each scenario says where a group would go on, and sets it only with --exec
     err: "",
   });
   expect(await committed("g")).toEqual(["t-0@7", "t-1@0", "u-0@0"]);
-  // A group that nobody has heard of is made by it.
+  // Resetting an unknown group creates it.
   await run("--reset-offsets", "--group", "new", "--topic", "t:0", "--to-offset", "2", "--execute");
   expect(await committed("new")).toEqual(["t-0@2"]);
 });
 
-test("a plan is exported, and done from the file", async () => {
-  const { host, run, committed } = await stage();
+test("exports a reset plan and applies it from the file", async () => {
+  const { host, run, committed } = await setUp();
   const write = (text: string): void => {
     host.disk.makeDirectorySync("/plan");
     const file = host.disk.openSync("/plan/plan.csv", "truncate");
@@ -278,8 +278,8 @@ test("a plan is exported, and done from the file", async () => {
   });
 });
 
-test("a group with members is neither reset nor deleted; the others are", async () => {
-  const { run, join, groups, settle, committed } = await stage();
+test("resets and deletes empty groups, but not a group with members", async () => {
+  const { run, join, groups, settle, committed } = await setUp();
   await join("busy", "reader");
   await settle(groups.resetOffsets("h", [{ topic: "t", partition: 0, offset: 1 }]));
   expect(await run("--reset-offsets", "--all-groups", "--topic", "t:0", "--to-latest", "--execute")).toEqual({
@@ -308,14 +308,14 @@ test("a group with members is neither reset nor deleted; the others are", async 
   });
 });
 
-test("no broker: told on stdout after --timeout, with 0", async () => {
-  const { brokers, run } = await stage();
+test("reports unreachable brokers on stdout after --timeout and exits with 0", async () => {
+  const { brokers, run } = await setUp();
   brokers.kill(1);
   const from = brokers.world.nowMs;
   expect(await run("--list", "--timeout", "2000")).toMatchObject({
     code: 0,
     out: expect.stringMatching(
-      /^\nError: Executing consumer group command failed due to no broker answers at kafka1:9092 within 2 s/,
+      /^\nError: Executing consumer group command failed due to no broker reachable at kafka1:9092 within 2 s/,
     ),
   });
   expect(brokers.world.nowMs - from).toBeLessThan(3000);

@@ -32,14 +32,16 @@ import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import {
   CONNECTION_SPECS,
   exactlyOne,
-  isUsage,
+  isUsageError,
   adminOptions,
   sessionOptions,
-  wrongUsage,
+  usageError,
   type Script,
 } from "./admin-script.ts";
 
-/** kafka-consumer-groups.sh. Source of flags and outputs: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1. */
+/**
+ * kafka-consumer-groups.sh. Source of flags and outputs: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1.
+ */
 
 const ACTIONS = ["list", "describe", "delete", "reset-offsets", "delete-offsets"];
 const SCENARIOS = [...SCENARIO_FLAGS, "from-file"];
@@ -47,68 +49,75 @@ const TIMEOUT_MS = 5000;
 
 export const GROUPS_SPECS: readonly OptionSpec[] = [
   ...CONNECTION_SPECS,
-  { name: "list", arg: "none", help: "Print the names of all groups of consumers." },
-  { name: "describe", arg: "none", help: "Print what groups have committed, and who reads what." },
-  { name: "delete", arg: "none", help: "Delete groups without members." },
-  { name: "reset-offsets", arg: "none", help: "Set where groups without members go on." },
-  { name: "delete-offsets", arg: "none", help: "Forget what a group has committed for topics." },
-  { name: "group", arg: "required", list: true, help: "A group." },
-  { name: "all-groups", arg: "none", onlyWith: ["describe", "delete", "reset-offsets"], help: "All groups." },
-  { name: "topic", arg: "required", list: true, help: "A topic, or some of its partitions: t:0,1" },
+  { name: "list", arg: "none", help: "List all consumer groups." },
+  { name: "describe", arg: "none", help: "Show committed offsets, lag and partition owners." },
+  { name: "delete", arg: "none", help: "Delete groups that have no active members." },
+  { name: "reset-offsets", arg: "none", help: "Reset the offsets of groups that have no active members." },
+  { name: "delete-offsets", arg: "none", help: "Delete a group's committed offsets for the given topics." },
+  { name: "group", arg: "required", list: true, help: "Group id; repeatable." },
+  { name: "all-groups", arg: "none", onlyWith: ["describe", "delete", "reset-offsets"], help: "Select all groups." },
+  { name: "topic", arg: "required", list: true, help: "A topic, or only some partitions (topic:0,1); repeatable." },
   {
     name: "all-topics",
     arg: "none",
     onlyWith: ["reset-offsets"],
-    help: "All partitions that the group has committed.",
+    help: "Reset every partition with a committed offset.",
   },
   {
     name: "state",
     arg: "optional",
     onlyWith: ["describe", "list"],
-    help: "With --describe the state of groups; with --list states too, or only groups in these, with commas between.",
+    help:
+      "With --describe, show each group's state. With --list, also show states; an optional " +
+      "comma-separated value lists only groups in those states.",
   },
-  { name: "members", arg: "none", onlyWith: ["describe"], help: "The members of groups." },
-  { name: "offsets", arg: "none", onlyWith: ["describe"], help: "What groups have committed, which is the default." },
-  { name: "verbose", arg: "none", onlyWith: ["describe"], help: "With --members: who reads what." },
+  { name: "members", arg: "none", onlyWith: ["describe"], help: "Show each group's members." },
+  { name: "offsets", arg: "none", onlyWith: ["describe"], help: "Show committed offsets (the default)." },
+  {
+    name: "verbose",
+    arg: "none",
+    onlyWith: ["describe"],
+    help: "With --members, show each member's assigned partitions.",
+  },
   {
     name: "timeout",
     arg: "required",
     type: "long",
-    help: "How long the cluster may take to answer, in ms (default: 5000).",
+    help: "Milliseconds to wait for the cluster (default: 5000).",
   },
-  { name: "to-offset", arg: "required", type: "long", onlyWith: ["reset-offsets"], help: "To this offset." },
+  { name: "to-offset", arg: "required", type: "long", onlyWith: ["reset-offsets"], help: "Reset to this offset." },
   {
     name: "shift-by",
     arg: "required",
     type: "long",
     onlyWith: ["reset-offsets"],
-    help: "By so many, forwards or backwards.",
+    help: "Move the committed offset by this amount, which may be negative.",
   },
   {
     name: "to-datetime",
     arg: "required",
     onlyWith: ["reset-offsets"],
-    help: "To the first record at this time or after: 2026-11-22T14:05:00.000",
+    help: "Reset to the first record at or after this time, e.g. 2026-11-22T14:05:00.000",
   },
   {
     name: "by-duration",
     arg: "required",
     onlyWith: ["reset-offsets"],
-    help: "To the first record that is not older: P7D, PT1H30M",
+    help: "Reset to this long ago, e.g. P7D or PT1H30M",
   },
-  { name: "to-earliest", arg: "none", onlyWith: ["reset-offsets"], help: "To the first record." },
-  { name: "to-latest", arg: "none", onlyWith: ["reset-offsets"], help: "Behind the last record." },
-  { name: "to-current", arg: "none", onlyWith: ["reset-offsets"], help: "To what is committed." },
+  { name: "to-earliest", arg: "none", onlyWith: ["reset-offsets"], help: "Reset to the earliest offset." },
+  { name: "to-latest", arg: "none", onlyWith: ["reset-offsets"], help: "Reset to the log end offset." },
+  { name: "to-current", arg: "none", onlyWith: ["reset-offsets"], help: "Keep the committed offset." },
   {
     name: "from-file",
     arg: "required",
     onlyWith: ["reset-offsets"],
-    help: "As a file says that --export has printed.",
+    help: "Reset to the offsets in a CSV file, in the format that --export prints.",
   },
-  { name: "dry-run", arg: "none", help: "Only print what would be set, which is the default." },
-  { name: "execute", arg: "none", help: "Set it." },
-  { name: "export", arg: "none", help: "Print it as CSV." },
-  { name: "type", arg: "optional", refused: "all groups are classic ones here", help: "Not supported." },
+  { name: "dry-run", arg: "none", help: "Print the new offsets without committing them (the default)." },
+  { name: "execute", arg: "none", help: "Commit the new offsets." },
+  { name: "export", arg: "none", help: "Print the new offsets as CSV." },
+  { name: "type", arg: "optional", refused: "only classic groups are supported", help: "Not supported." },
 ];
 
 function check(options: GivenOptions): string | undefined {
@@ -117,27 +126,27 @@ function check(options: GivenOptions): string | undefined {
   const problem = exactlyOne(options, ACTIONS) ?? conflict(options, "all-groups", ["group"]);
   if (problem !== undefined) return problem;
   if (needsGroup !== undefined && !options.has("group") && !options.has("all-groups"))
-    return `--${needsGroup} needs --group or --all-groups`;
+    return `--${needsGroup} requires --group or --all-groups`;
   if (options.has("describe") && views.length > 1) return `--${views.join(" and --")} can't be used together`;
-  if (options.has("describe") && options.one("state") !== undefined) return "--state has no argument with --describe";
-  if (options.has("delete") && options.has("topic")) return "--delete is for whole groups; --delete-offsets for topics";
+  if (options.has("describe") && options.one("state") !== undefined) return "--state takes no argument with --describe";
+  if (options.has("delete") && options.has("topic")) return "--delete can't be used with --topic: use --delete-offsets";
   if (options.has("delete-offsets")) {
-    if (!options.has("group") || !options.has("topic")) return "--delete-offsets needs --group and --topic";
-    if (options.all("group").length > 1) return "--delete-offsets is for one group at a time";
+    if (!options.has("group") || !options.has("topic")) return "--delete-offsets requires --group and --topic";
+    if (options.all("group").length > 1) return "--delete-offsets requires exactly one --group";
   }
   if (options.has("reset-offsets")) {
     const scoped = ["topic", "all-topics"].filter((scope) => options.has(scope));
     const wrong = exactlyOne(options, SCENARIOS) ?? conflict(options, "dry-run", ["execute"]);
     if (wrong !== undefined) return wrong;
     if (scoped.length > 1) return "--topic and --all-topics can't be used together";
-    if (scoped.length === 0 && !options.has("from-file")) return "--reset-offsets needs --topic or --all-topics";
+    if (scoped.length === 0 && !options.has("from-file")) return "--reset-offsets requires --topic or --all-topics";
   }
   return options.has("topic") ? conflict(options, "list", ["topic"]) : undefined;
 }
 
 const SCRIPT: Script = { name: "kafka-consumer-groups.sh", specs: GROUPS_SPECS, check };
 
-/** As Apache's tool: what fails is told on stdout and the exit code is 0 all the same; only wrong arguments are 1. */
+/** Like Apache's tool, prints failures to stdout and still exits with 0. Only a usage error exits with 1. */
 export async function kafkaConsumerGroups(argv: readonly string[], io: AdminIo): Promise<number> {
   const options = adminOptions(SCRIPT, argv, io);
   if (typeof options === "number") return options;
@@ -146,14 +155,14 @@ export async function kafkaConsumerGroups(argv: readonly string[], io: AdminIo):
     await withAdmin(io, await sessionOptions(options, io, options.number("timeout") ?? TIMEOUT_MS), action);
   } catch (thrown) {
     const error = toError(thrown);
-    if (isUsage(error)) return wrongUsage(SCRIPT.name, error.message, io.err);
+    if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
     printText(io.out, errorLine(`Executing consumer group command failed due to ${error.message}`));
     io.err(error instanceof OperationalError ? `${error.code}: ${error.message}` : (error.stack ?? error.message));
   }
   return 0;
 }
 
-/** What is to be done, once the arguments are found to be right. */
+/** Parses the remaining arguments and returns the action to run against the cluster. */
 async function actionOf(options: GivenOptions, io: AdminIo): Promise<(admin: Admin) => Promise<void>> {
   const groupsOf = async (admin: Admin): Promise<readonly string[]> =>
     options.has("all-groups")
@@ -269,7 +278,7 @@ async function reset(
   { out, err }: AdminIo,
 ): Promise<void> {
   const execute = options.has("execute");
-  if (!execute && !options.has("dry-run")) err("WARN: nothing is set without --execute: this is what would be");
+  if (!execute && !options.has("dry-run")) err("WARN: dry run: add --execute to commit these offsets");
   const results: GroupReset[] = [];
   for (const group of groups) {
     const result = await resetGroup(admin, group, scope, scenario ?? { kind: "to-current" }, { execute });
@@ -289,7 +298,7 @@ async function reset(
   else if (results.length > 0) printText(out, resetRows(rows));
 }
 
-/** One line more than there are rows, as Apache's tool prints it. */
+/** Printed with a trailing empty line, as in Apache's tool. */
 function exported(rows: readonly PlannedReset[], single: boolean): string {
   return formatCsv(
     rows.map(({ group, topic, partition, offset }) => [...(single ? [] : [group]), topic, partition, offset]),

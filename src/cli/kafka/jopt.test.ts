@@ -28,10 +28,10 @@ function optionsOf(...argv: string[]): GivenOptions {
 
 function wrong(...argv: string[]): string {
   const parsed = parse(...argv);
-  return parsed.kind === "wrong" ? parsed.message : parsed.kind;
+  return parsed.kind === "invalid" ? parsed.message : parsed.kind;
 }
 
-test("an argument comes behind a blank or an equals sign, which may stand in it too, and may be empty", () => {
+test("an argument follows a space or an equals sign, and may be empty or contain equals signs", () => {
   expect([
     optionsOf("--topic", "v").one("topic"),
     optionsOf("--topic=v").one("topic"),
@@ -41,7 +41,7 @@ test("an argument comes behind a blank or an equals sign, which may stand in it 
   ]).toEqual(["v", "v", "a=b", "", ""]);
 });
 
-test("whatever follows an option with an argument is the argument", () => {
+test("takes the next word as a required argument, even if it looks like an option", () => {
   const options = optionsOf("--topic", "--list", "--partitions", "-1", "--producer.config", "-topic");
   expect([
     options.one("topic"),
@@ -51,7 +51,7 @@ test("whatever follows an option with an argument is the argument", () => {
   ]).toEqual(["--list", -1, false, "-topic"]);
 });
 
-test("an optional argument is the next word where that is no option", () => {
+test("takes the next word as an optional argument unless it is an option", () => {
   const codec = (...argv: string[]) => [
     optionsOf(...argv).has("compression-codec"),
     optionsOf(...argv).one("compression-codec"),
@@ -72,7 +72,7 @@ test("an optional argument is the next word where that is no option", () => {
   expect(optionsOf("--list", "--state=a,b").all("state")).toEqual(["a", "b"]);
 });
 
-test("long names with one dash, and arguments of flags, are taken as jopt-simple takes them", () => {
+test("accepts single-dash long options and arguments on flags, like jopt-simple", () => {
   const options = optionsOf("-topic", "q", "-list", "--describe=3", "-partitions=4");
   expect([options.one("topic"), options.has("list"), options.has("describe"), options.number("partitions")]).toEqual([
     "q",
@@ -83,7 +83,7 @@ test("long names with one dash, and arguments of flags, are taken as jopt-simple
   expect(optionsOf("--producer.config", "f").one("producer.config")).toBe("f");
 });
 
-test("what may be repeated is a list; of the rest, two are too many; flags don't count", () => {
+test("only list options and flags may be repeated", () => {
   expect(optionsOf("--config", "a=1", "--config", "b=2").all("config")).toEqual(["a=1", "b=2"]);
   expect(optionsOf("--delete-config", "a,b", "--delete-config", "c").all("delete-config")).toEqual(["a", "b", "c"]);
   expect(wrong("--topic", "a", "--topic", "b")).toContain("--topic");
@@ -98,7 +98,7 @@ test("options keep the order of the command line", () => {
   ]);
 });
 
-test("numbers are checked, in both sizes", () => {
+test("validates int and long arguments", () => {
   for (const value of ["x", "", "2147483648", "1.5", "1e3"])
     expect([value, wrong("--partitions", value)]).toEqual([value, expect.stringContaining("--partitions")]);
   expect([
@@ -108,7 +108,7 @@ test("numbers are checked, in both sizes", () => {
   ]).toEqual(["options", "options", expect.stringContaining("--to-offset")]);
 });
 
-test("unknown options and missing arguments are wrong; names can't be cut short", () => {
+test("rejects unknown options, abbreviations and missing arguments", () => {
   expect([wrong("--topi", "x"), wrong("--bogus"), wrong("--topic")]).toEqual([
     expect.stringContaining("--topi"),
     expect.stringContaining("--bogus"),
@@ -116,7 +116,7 @@ test("unknown options and missing arguments are wrong; names can't be cut short"
   ]);
 });
 
-test("options that need others, that are required, that have no effect, and that are refused", () => {
+test("handles dependent, required, ignored and refused options", () => {
   expect([wrong("--members"), wrong("--members", "--describe"), wrong("--state"), wrong("--state", "--list")]).toEqual([
     expect.stringContaining("--describe"),
     "options",
@@ -129,23 +129,23 @@ test("options that need others, that are required, that have no effect, and that
   ];
   const kinds = (...argv: string[]) => parseArguments("t", required, argv).kind;
   expect([kinds(), kinds("--broker-list", "a:1"), kinds("--bootstrap-server", "a:1")]).toEqual([
-    "wrong",
+    "invalid",
     "options",
     "options",
   ]);
   expect(wrong("--zk-tls", "f")).toBe("--zk-tls: there is no TLS to ZooKeeper");
   expect(parse("--force", "--socket-buffer-size", "5", "a", "--", "--b")).toMatchObject({
-    notices: ["--socket-buffer-size has no effect here", "ignored: a --b"],
+    notices: ["--socket-buffer-size has no effect", "ignored: a --b"],
   });
 });
 
-test("help and the version win over what is missing, not over what is unknown", () => {
+test("--help and --version take precedence over missing options, but not over unknown ones", () => {
   const help = parse("--members", "--help");
   expect(help.kind === "help" && help.text).toContain("--compression-codec [value]");
-  expect([parse("--members", "--version").kind, parse("--help", "--bogus").kind]).toEqual(["version", "wrong"]);
+  expect([parse("--members", "--version").kind, parse("--help", "--bogus").kind]).toEqual(["version", "invalid"]);
 });
 
-test("two options that exclude each other", () => {
+test("detects mutually exclusive options", () => {
   const options = optionsOf("--list", "--partitions", "3");
   expect([
     conflict(options, "list", ["topic", "partitions"]),

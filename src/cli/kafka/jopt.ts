@@ -1,28 +1,30 @@
 import { Command, CommanderError } from "commander";
 import { must } from "../../lib/assert.ts";
 
-/** An option of one of Kafka's scripts, by its long name without dashes. `--help` and `--version` every tool has. */
+/** An option of one of Kafka's scripts, named without dashes. `--help` and `--version` are added to every script. */
 export interface OptionSpec {
   readonly name: string;
   readonly arg: "none" | "required" | "optional";
   readonly help: string;
-  /** Of the argument; int is what Java's Integer holds, long a whole number that is exact here. */
+  /** The argument's type: `int` is a 32-bit integer, `long` a JavaScript safe integer. */
   readonly type?: "int" | "long";
   /** May be given several times. */
   readonly list?: boolean;
-  /** Each argument is a list with commas. */
+  /** Each argument is a comma-separated list. */
   readonly split?: boolean;
-  /** Makes sense beside one of these only. */
+  /** Valid only together with one of these options. */
   readonly onlyWith?: readonly string[];
-  /** Has to be there, unless one of these is. */
+  /** Required, unless one of these options is given. */
   readonly requiredUnless?: readonly string[];
-  /** Known, but without effect here, which is told; "silently": it never had one. */
+  /**
+   * Accepted but ignored, with a notice. "silently" omits the notice, for options that have no effect in Kafka either.
+   */
   readonly ignored?: true | "silently";
-  /** Known and refused: why. */
+  /** The reason why this option is recognised but rejected. */
   readonly refused?: string;
 }
 
-/** One option as it was given; `value` undefined: without an argument. */
+/** One occurrence of an option. `value` is undefined if it had no argument. */
 export interface GivenOption {
   readonly name: string;
   readonly value: string | undefined;
@@ -32,15 +34,15 @@ export type ParsedArguments =
   | {
       readonly kind: "options";
       readonly options: GivenOptions;
-      /** For people, one line each. */ readonly notices: readonly string[];
+      /** Lines to print to stderr. */ readonly notices: readonly string[];
     }
   | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "version" }
-  | { readonly kind: "wrong"; readonly message: string };
+  | { readonly kind: "invalid"; readonly message: string };
 
-/** What was given, after all checks. */
+/** The validated options of a command line. */
 export class GivenOptions {
-  /** In the order of the command line. */
+  /** In command-line order. */
   readonly inOrder: readonly GivenOption[];
 
   constructor(inOrder: readonly GivenOption[]) {
@@ -51,7 +53,7 @@ export class GivenOptions {
     return this.inOrder.some((given) => given.name === name);
   }
 
-  /** Undefined: not given, or without an argument. */
+  /** The option's argument; undefined if the option is absent or has none. */
   one(name: string): string | undefined {
     return this.inOrder.find((given) => given.name === name)?.value;
   }
@@ -74,8 +76,8 @@ const COMMON: readonly OptionSpec[] = [
 const INT_MAX = 0x7fff_ffff;
 
 /**
- * Arguments as the scripts of Kafka 2.7.1 take them (jopt-simple 5 without abbreviations): also `-topic t`, `--topic=t`,
- * an argument for a flag, which is left out, and words that stand alone, which have no effect. Nothing is printed here.
+ * Parses arguments as the scripts of Kafka 2.7.1 do (jopt-simple 5 without abbreviations). Also accepts `-topic t` and
+ * `--topic=t`, and ignores positional arguments and an argument attached to a flag. Prints nothing.
  */
 export function parseArguments(tool: string, specs: readonly OptionSpec[], argv: readonly string[]): ParsedArguments {
   const known = new Map([...specs, ...COMMON].map((spec) => [spec.name, spec]));
@@ -92,17 +94,17 @@ export function parseArguments(tool: string, specs: readonly OptionSpec[], argv:
   try {
     command.parse(normalized(argv, known), { from: "user" });
   } catch (error) {
-    if (error instanceof CommanderError) return { kind: "wrong", message: error.message.replace(/^error: /, "") };
+    if (error instanceof CommanderError) return { kind: "invalid", message: error.message.replace(/^error: /, "") };
     throw error;
   }
   const options = new GivenOptions(given.flatMap((option) => split(option, known)));
   if (options.has("help")) return { kind: "help", text: command.helpInformation() };
   if (options.has("version")) return { kind: "version" };
-  const [wrong] = faults(specs, options, given);
-  if (wrong !== undefined) return { kind: "wrong", message: wrong };
+  const [wrong] = usageErrors(specs, options, given);
+  if (wrong !== undefined) return { kind: "invalid", message: wrong };
   const ignored = specs
     .filter((spec) => spec.ignored === true && options.has(spec.name))
-    .map(({ name }) => `--${name} has no effect here`);
+    .map(({ name }) => `--${name} has no effect`);
   return {
     kind: "options",
     options,
@@ -112,7 +114,7 @@ export function parseArguments(tool: string, specs: readonly OptionSpec[], argv:
 
 const ARGUMENT: Readonly<Record<OptionSpec["arg"], string>> = { none: "", required: " <value>", optional: " [value]" };
 
-/** What commander does not take: one dash before a long name, an argument for a flag. */
+/** Rewrites what commander would reject: a long option with one dash, and a flag with an attached argument. */
 function normalized(argv: readonly string[], known: ReadonlyMap<string, OptionSpec>): string[] {
   const words: string[] = [];
   for (let index = 0; index < argv.length; index++) {
@@ -120,14 +122,14 @@ function normalized(argv: readonly string[], known: ReadonlyMap<string, OptionSp
     if (word === "--") return [...words, ...argv.slice(index)];
     const match = /^--?([^-=][^=]*)(=.*)?$/s.exec(word);
     const spec = known.get(match?.[1] ?? "");
-    // A single letter behind one dash would be an option of its own.
+    // A single letter after one dash is a short option, so leave it alone.
     if (match === null || spec === undefined || (!word.startsWith("--") && spec.name.length === 1)) {
       words.push(word);
       continue;
     }
     const argument = match[2];
     words.push(`--${spec.name}${spec.arg === "none" ? "" : (argument ?? "")}`);
-    // Whatever it looks like, it is the argument.
+    // The next word is the argument, even if it looks like an option.
     const next = argv[index + 1];
     if (spec.arg === "required" && argument === undefined && next !== undefined) {
       words.push(next);
@@ -143,7 +145,7 @@ function split({ name, value }: GivenOption, known: ReadonlyMap<string, OptionSp
     : [{ name, value }];
 }
 
-function* faults(
+function* usageErrors(
   specs: readonly OptionSpec[],
   options: GivenOptions,
   given: readonly GivenOption[],
@@ -159,11 +161,11 @@ function* faults(
     if (onlyWith !== undefined && !onlyWith.some((other) => options.has(other)))
       yield `--${name} can only be used with --${onlyWith.join(" or --")}`;
     if (arg !== "none" && !list && !splits && given.filter((option) => option.name === name).length > 1)
-      yield `--${name} is given several times, and can have one argument only`;
+      yield `--${name} can only be given once`;
     if (type === undefined) continue;
     const bad = options.all(name).find((value) => !isNumber(value, type));
     if (bad !== undefined)
-      yield `--${name}: "${bad}" is no whole number ${type === "int" ? "of 32 bits" : "that is exact here"}`;
+      yield `--${name}: "${bad}" is not ${type === "int" ? "a 32-bit integer" : "an integer within ±(2^53 - 1)"}`;
   }
 }
 
@@ -173,7 +175,7 @@ function isNumber(text: string, type: "int" | "long"): boolean {
   return type === "long" || (value <= INT_MAX && value >= -INT_MAX - 1);
 }
 
-/** What is wrong where one of the others is given beside it; undefined: nothing. */
+/** Returns an error message if `name` is given together with one of `others`. */
 export function conflict(options: GivenOptions, name: string, others: readonly string[]): string | undefined {
   const other = options.has(name) ? others.find((one) => options.has(one)) : undefined;
   return other === undefined ? undefined : `--${other} can't be used with --${name}`;

@@ -3,12 +3,12 @@ import type { ToolIo } from "../tool-io.ts";
 import { parseArguments, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { VERSION_LINE } from "./version.ts";
 
-/** Exit codes of Kafka's scripts: wrong usage has none of its own. */
+/** Kafka's scripts have no separate exit code for usage errors. */
 export const ScriptExit = { ok: 0, failed: 1 } as const;
 
 /**
- * What one of Kafka's scripts with streams was given; a number: it has said all that there is to say, and ends with this
- * code. Throws ERR_USAGE.
+ * Parses a console script's arguments. Returns an exit code instead after printing help or the version. Throws
+ * ERR_USAGE.
  */
 export async function scriptOptions(
   tool: string,
@@ -28,8 +28,8 @@ export async function scriptOptions(
     case "version":
       await output.write(Buffer.from(`${VERSION_LINE}\n`));
       return ScriptExit.ok;
-    case "wrong":
-      throw usage(`${parsed.message}; ${tool} --help lists the options`);
+    case "invalid":
+      throw usage(`${parsed.message}; run ${tool} --help to list the options`);
   }
 }
 
@@ -37,7 +37,7 @@ export function usage(problem: string): OperationalError {
   return new OperationalError("ERR_USAGE", problem);
 }
 
-/** A file that an option names. */
+/** The file named by an option, if given. */
 export function fileOption(
   options: GivenOptions,
   name: string,
@@ -46,7 +46,7 @@ export function fileOption(
   return path === undefined ? undefined : { option: `--${name}`, path };
 }
 
-/** What came by an option that takes `key=value`, any number of times. */
+/** The values of a repeatable `key=value` option. */
 export function pairOption(
   options: GivenOptions,
   name: string,

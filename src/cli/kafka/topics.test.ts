@@ -5,7 +5,7 @@ import { kafkaTopics } from "./topics.ts";
 
 const BOOTSTRAP = ["--bootstrap-server", "kafka1:9092,kafka2:9092"];
 
-async function stage(count = 2, settings: readonly string[] = []) {
+async function setUp(count = 2, settings: readonly string[] = []) {
   const brokers = await SimulatedBrokers.start(count, settings);
   /** Exit code and stdout. */
   const run = async (...argv: string[]): Promise<readonly [number, string]> => {
@@ -22,7 +22,7 @@ async function usage(...argv: string[]): Promise<readonly [number, string, boole
   return [await kafkaTopics(argv, io), io.stdout, io.stderr !== ""];
 }
 
-test("wrong arguments are told on stderr with 1, before anything is asked; so is the usage where there are none; help goes to stdout", async () => {
+test("prints usage errors to stderr and exits with 1 before sending any request; --help goes to stdout", async () => {
   const wrong: readonly (readonly string[])[] = [
     [],
     ["--list"],
@@ -46,8 +46,8 @@ test("wrong arguments are told on stderr with 1, before anything is asked; so is
   expect(await usage("--version")).toEqual([0, "2.7.1 (Odradek 0.1.0)\n", false]);
 });
 
-test("topics are made, listed, described, altered and deleted", async () => {
-  const { brokers, run } = await stage(2, ["log.segment.bytes=1073741824"]);
+test("creates, lists, describes, alters and deletes topics", async () => {
+  const { brokers, run } = await setUp(2, ["log.segment.bytes=1073741824"]);
   expect(await run("--list")).toEqual([0, "\n"]);
   expect(
     await run(
@@ -108,8 +108,8 @@ test("topics are made, listed, described, altered and deleted", async () => {
   expect(await run("--list")).toEqual([0, "\n"]);
 });
 
-test("partitions in trouble alone, without topic lines, while a broker is away", async () => {
-  const { brokers, run } = await stage(2, ["auto.leader.rebalance.enable=false"]);
+test("partition filters print only the matching partitions, without topic lines, while a broker is down", async () => {
+  const { brokers, run } = await setUp(2, ["auto.leader.rebalance.enable=false"]);
   await run("--create", "--topic", "one", "--replica-assignment", "2,1");
   await run("--create", "--topic", "two", "--replica-assignment", "1:2", "--config", "min.insync.replicas=2");
   await brokers.world.run({ forMs: 1000 });
@@ -136,14 +136,14 @@ test("partitions in trouble alone, without topic lines, while a broker is away",
   ]);
 });
 
-test("--zookeeper tells where the brokers are, which is said, and all goes on as with --bootstrap-server", async () => {
-  const { brokers } = await stage(2);
+test("--zookeeper finds the brokers, prints a notice, and continues as with --bootstrap-server", async () => {
+  const { brokers } = await setUp(2);
   const run = async (...argv: string[]): Promise<readonly [number, string, string]> => {
     const io = new PrintedIo(brokers.clientNode.host);
     return [await brokers.world.settle(kafkaTopics(argv, io)), io.stdout, io.stderr];
   };
-  const said =
-    "--zookeeper only tells where the brokers are: they are asked, as with --bootstrap-server kafka1:9092,kafka2:9092\n";
+  const notice =
+    "--zookeeper is only used to find the brokers; continuing as with --bootstrap-server kafka1:9092,kafka2:9092\n";
   expect(
     await run(
       "--zookeeper",
@@ -156,13 +156,13 @@ test("--zookeeper tells where the brokers are, which is said, and all goes on as
       "--replication-factor",
       "2",
     ),
-  ).toEqual([0, "Created topic t.\n", said]);
+  ).toEqual([0, "Created topic t.\n", notice]);
   await brokers.world.run({ forMs: 1000 });
-  expect(await run("--list", "--zookeeper=elsewhere:2181,zookeeper:2181")).toEqual([0, "t\n", said]);
+  expect(await run("--list", "--zookeeper=elsewhere:2181,zookeeper:2181")).toEqual([0, "t\n", notice]);
   expect(await run("--zookeeper", "zookeeper:2181/kafka", "--list")).toEqual([
     1,
     expect.stringMatching(
-      /^Error while executing topic command : no broker with a PLAINTEXT listener has registered in \/brokers\/ids at zookeeper:2181\/kafka/,
+      /^Error while executing topic command : no broker with a PLAINTEXT listener is registered in \/brokers\/ids at zookeeper:2181\/kafka/,
     ),
     expect.anything(),
   ]);
@@ -172,18 +172,18 @@ test("--zookeeper tells where the brokers are, which is said, and all goes on as
     expect.stringContaining('"zookeeper:2181:1" in the ZooKeeper connect string'),
   ]);
   expect((await run("--zookeeper", "elsewhere:2181", "--list"))[1]).toBe(
-    "Error while executing topic command : no ZooKeeper member answers at elsewhere:2181 within 60 s\n",
+    "Error while executing topic command : no ZooKeeper member reachable at elsewhere:2181 within 60 s\n",
   );
 });
 
-test("brokers that can't be reached are told of, and the command ends with 1", async () => {
-  const { brokers, run } = await stage(1);
+test("reports unreachable brokers and exits with 1", async () => {
+  const { brokers, run } = await setUp(1);
   brokers.kill(1);
   const [code, text] = await run("--list");
   expect([code, text]).toEqual([
     1,
     expect.stringMatching(
-      /^Error while executing topic command : no broker answers at kafka1:9092, kafka2:9092 within 60 s/,
+      /^Error while executing topic command : no broker reachable at kafka1:9092, kafka2:9092 within 60 s/,
     ),
   ]);
 });

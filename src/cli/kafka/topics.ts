@@ -2,15 +2,15 @@ import {
   addPartitions,
   createTopic,
   describeTopics,
-  hasTrouble,
+  matchesFilter,
   parseReplicaAssignment,
   parseTopicConfigs,
-  PARTITION_TROUBLES,
+  PARTITION_FILTERS,
   selectTopics,
   topicPattern,
-  type PartitionTrouble,
+  type PartitionFilter,
 } from "../../admin/topics.ts";
-import { ensureDone, type Admin } from "../../admin/admin.ts";
+import { throwIfFailed, type Admin } from "../../admin/admin.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
@@ -21,102 +21,107 @@ import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import {
   CONNECTION_OR_ZOOKEEPER_SPECS,
   exactlyOne,
-  isUsage,
+  isUsageError,
   adminOptions,
   sessionOptions,
-  wrongUsage,
+  usageError,
   type Script,
 } from "./admin-script.ts";
 import { ScriptExit } from "./script.ts";
 
 /** kafka-topics.sh. Source of flags and outputs: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
 
-const TROUBLES: ReadonlyMap<string, PartitionTrouble> = new Map(
-  PARTITION_TROUBLES.map((trouble) => [`${trouble}-partitions`, trouble]),
+const FILTERS: ReadonlyMap<string, PartitionFilter> = new Map(
+  PARTITION_FILTERS.map((filter) => [`${filter}-partitions`, filter]),
 );
 const ACTIONS = ["list", "create", "describe", "alter", "delete"] as const;
-const DESCRIBE_ONLY = [...TROUBLES.keys(), "topics-with-overrides", "topic-id"];
+const DESCRIBE_ONLY = [...FILTERS.keys(), "topics-with-overrides", "topic-id"];
 
 export const TOPICS_SPECS: readonly OptionSpec[] = [
   ...CONNECTION_OR_ZOOKEEPER_SPECS,
-  { name: "list", arg: "none", help: "Print the names of all topics, or of those that --topic matches." },
-  { name: "create", arg: "none", help: "Make a topic." },
-  { name: "describe", arg: "none", help: "Print topics with their partitions and settings." },
+  { name: "list", arg: "none", help: "List all topics, or those that match --topic." },
+  { name: "create", arg: "none", help: "Create a topic." },
+  { name: "describe", arg: "none", help: "Show the partitions and configs of topics." },
   { name: "alter", arg: "none", help: "Add partitions." },
   { name: "delete", arg: "none", help: "Delete topics." },
   {
     name: "topic",
     arg: "required",
-    help: "With --create the topic's name, else a regular expression for whole names.",
+    help: "With --create, the topic name. Otherwise a regular expression that must match the whole name.",
   },
   {
     name: "partitions",
     arg: "required",
     type: "int",
     onlyWith: ["create", "alter"],
-    help: "How many partitions there are to be (default with --create: as the broker is set).",
+    help: "Total number of partitions (default with --create: the broker's num.partitions).",
   },
   {
     name: "replication-factor",
     arg: "required",
     type: "int",
     onlyWith: ["create"],
-    help: "How many replicas each has (default: as the broker is set).",
+    help: "Replicas per partition (default: the broker's default.replication.factor).",
   },
   {
     name: "replica-assignment",
     arg: "required",
     onlyWith: ["create", "alter"],
-    help: "Brokers of partition 0, of partition 1, ...: 0:1,1:2",
+    help: "Broker ids for each partition in order, e.g. 0:1,1:2",
   },
   {
     name: "config",
     arg: "required",
     list: true,
     onlyWith: ["create"],
-    help: "A setting of the topic, name=value; kafka-configs.sh changes them later.",
+    help: "Topic config, as name=value; repeatable. Use kafka-configs.sh to change it later.",
   },
   {
     name: "delete-config",
     arg: "required",
     list: true,
-    refused: "kafka-configs.sh removes settings",
+    refused: "use kafka-configs.sh to remove configs",
     help: "Not supported.",
   },
   {
     name: "under-replicated-partitions",
     arg: "none",
     onlyWith: ["describe"],
-    help: "Only partitions with replicas that are not in sync.",
+    help: "Show only partitions with out-of-sync replicas.",
   },
-  { name: "unavailable-partitions", arg: "none", onlyWith: ["describe"], help: "Only partitions without a leader." },
+  {
+    name: "unavailable-partitions",
+    arg: "none",
+    onlyWith: ["describe"],
+    help: "Show only partitions without a leader.",
+  },
   {
     name: "under-min-isr-partitions",
     arg: "none",
     onlyWith: ["describe"],
-    help: "Only partitions with fewer replicas in sync than min.insync.replicas.",
+    help: "Show only partitions whose ISR is smaller than min.insync.replicas.",
   },
   {
     name: "at-min-isr-partitions",
     arg: "none",
     onlyWith: ["describe"],
-    help: "Only partitions with exactly min.insync.replicas in sync.",
+    help: "Show only partitions whose ISR size equals min.insync.replicas.",
   },
   {
     name: "topics-with-overrides",
     arg: "none",
     onlyWith: ["describe"],
-    help: "Only topics with settings of their own, without their partitions.",
+    help: "Show only topics with config overrides, without their partitions.",
   },
-  { name: "topic-id", arg: "required", onlyWith: ["describe"], help: "The topic with this id." },
+  { name: "topic-id", arg: "required", onlyWith: ["describe"], help: "Select the topic with this id." },
   {
     name: "if-exists",
     arg: "none",
     onlyWith: ["alter", "delete", "describe"],
-    help: "That no topic matches is no failure.",
+    help: "Do not fail if no topic matches.",
   },
-  { name: "if-not-exists", arg: "none", onlyWith: ["create"], help: "That the topic is there is no failure." },
-  { name: "exclude-internal", arg: "none", onlyWith: ["list", "describe"], help: "Without the brokers' own topics." },
+  { name: "if-not-exists", arg: "none", onlyWith: ["create"], help: "Do not fail if the topic already exists." },
+  { name: "exclude-internal", arg: "none", onlyWith: ["list", "describe"], help: "Exclude internal topics." },
   { name: "disable-rack-aware", arg: "none", ignored: true, help: "No effect." },
   { name: "partition-size-limit-per-response", arg: "required", type: "int", ignored: true, help: "No effect." },
   { name: "force", arg: "none", ignored: "silently", help: "No effect." },
@@ -130,9 +135,9 @@ function check(options: GivenOptions): string | undefined {
     conflict(options, "zookeeper", ["bootstrap-server"]) ??
     (needsTopic && !options.has("topic") ? "--topic is required" : undefined) ??
     (options.has("describe") && options.has("if-exists") && !options.has("topic") && !options.has("topic-id")
-      ? "--if-exists needs --topic"
+      ? "--if-exists requires --topic"
       : undefined) ??
-    (options.has("alter") && !options.has("partitions") ? "--alter needs --partitions" : undefined) ??
+    (options.has("alter") && !options.has("partitions") ? "--alter requires --partitions" : undefined) ??
     (options.has("create")
       ? conflict(options, "replica-assignment", ["partitions", "replication-factor"])
       : undefined) ??
@@ -143,7 +148,7 @@ function check(options: GivenOptions): string | undefined {
 
 const SCRIPT: Script = { name: "kafka-topics.sh", specs: TOPICS_SPECS, check };
 
-/** Whatever fails after the arguments were read is told on stdout, as Apache's tool does. */
+/** Like Apache's tool, prints failures other than usage errors to stdout. */
 export async function kafkaTopics(argv: readonly string[], io: AdminIo): Promise<number> {
   const options = adminOptions(SCRIPT, argv, io);
   if (typeof options === "number") return options;
@@ -153,14 +158,14 @@ export async function kafkaTopics(argv: readonly string[], io: AdminIo): Promise
     return 0;
   } catch (thrown) {
     const error = toError(thrown);
-    if (isUsage(error)) return wrongUsage(SCRIPT.name, error.message, io.err);
+    if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
     io.out(`Error while executing topic command : ${error.message}`);
     io.err(error instanceof OperationalError ? `${error.code}: ${error.message}` : (error.stack ?? error.message));
     return ScriptExit.failed;
   }
 }
 
-/** What is to be done, once the arguments are found to be right. */
+/** Parses the remaining arguments and returns the action to run against the cluster. */
 function actionOf(options: GivenOptions, io: AdminIo): (admin: Admin) => Promise<void> {
   const { out } = io;
   const assignmentText = options.one("replica-assignment");
@@ -188,7 +193,7 @@ function actionOf(options: GivenOptions, io: AdminIo): (admin: Admin) => Promise
   if (options.has("delete")) {
     return async ({ cluster, ...admin }) => {
       const names = (await selectExisting({ cluster, ...admin })).map(({ name }) => name);
-      if (names.length > 0) for (const outcome of (await cluster.deleteTopics(names)).values()) ensureDone(outcome);
+      if (names.length > 0) for (const outcome of (await cluster.deleteTopics(names)).values()) throwIfFailed(outcome);
     };
   }
   if (options.has("alter")) {
@@ -197,7 +202,7 @@ function actionOf(options: GivenOptions, io: AdminIo): (admin: Admin) => Promise
       for (const outcome of (
         await addPartitions(admin.cluster, await selectExisting(admin), { count, assignment })
       ).values())
-        ensureDone(outcome);
+        throwIfFailed(outcome);
     };
   }
   const name = topic ?? "";
@@ -232,14 +237,14 @@ async function describe(
   options: GivenOptions,
   out: (line: string) => void,
 ): Promise<void> {
-  const trouble = [...TROUBLES].find(([name]) => options.has(name))?.[1];
+  const filter = [...FILTERS].find(([name]) => options.has(name))?.[1];
   const overrides = options.has("topics-with-overrides");
   for (const { topic, configs, minIsr } of await describeTopics(cluster, topics)) {
-    if (trouble === undefined && (!overrides || configs.length > 0))
+    if (filter === undefined && (!overrides || configs.length > 0))
       printText(out, topicLine(topic, { configs, withId: options.has("topic-id") }));
     if (overrides) continue;
     for (const partition of topic.partitions)
-      if (trouble === undefined || hasTrouble(trouble, partition, minIsr))
+      if (filter === undefined || matchesFilter(filter, partition, minIsr))
         printText(out, partitionLine(topic.name, partition));
   }
 }

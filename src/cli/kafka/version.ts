@@ -1,2 +1,2 @@
-/** What --version says; scripts take the first word, so that must be the version of Kafka that all of it answers for. */
+/** The output of --version. Scripts parse the first word, so it must be the Kafka version we are compatible with. */
 export const VERSION_LINE = "2.7.1 (Odradek 0.1.0)";

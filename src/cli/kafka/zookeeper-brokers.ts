@@ -9,13 +9,13 @@ import type { AdminIo } from "../admin-session.ts";
 import { endpointText } from "../bootstrap.ts";
 import { usage } from "./script.ts";
 
-/** As kafka-topics.sh and kafka-configs.sh of 2.7.1 have it. */
+/** The same as in kafka-topics.sh and kafka-configs.sh of Kafka 2.7.1. */
 const SESSION_TIMEOUT_MS = 30_000;
 
 /**
- * The brokers that have registered under the path of `connect` (`host:port,…/chroot`), at their plain listeners. Throws
- * ERR_USAGE for a connect string that can't be read, ERR_UNREACHABLE where no member answers within `forMs`, and
- * ERR_NO_BROKERS. Source of the path: ZkData.scala, BrokerIdsZNode.
+ * Returns the PLAINTEXT endpoints of the brokers registered under `connect` (`host:port,…/chroot`). Throws ERR_USAGE
+ * for an invalid connect string, ERR_UNREACHABLE if no member responds within `forMs`, and ERR_NO_BROKERS. Source of
+ * the path: ZkData.scala, BrokerIdsZNode.
  */
 export async function brokersInZooKeeper(connect: string, forMs: number, { host, err }: AdminIo): Promise<Endpoint[]> {
   checkConnect(connect);
@@ -26,7 +26,7 @@ export async function brokersInZooKeeper(connect: string, forMs: number, { host,
     if (!(await client.whenConnected())) throw unreachable(connect, forMs);
     const brokers = await registered(client, connect);
     err(
-      `--zookeeper only tells where the brokers are: they are asked, as with --bootstrap-server ${brokers.map(endpointText).join(",")}`,
+      `--zookeeper is only used to find the brokers; continuing as with --bootstrap-server ${brokers.map(endpointText).join(",")}`,
     );
     return brokers;
   } finally {
@@ -44,7 +44,10 @@ function checkConnect(connect: string): void {
 }
 
 function unreachable(connect: string, forMs: number): OperationalError {
-  return new OperationalError("ERR_UNREACHABLE", `no ZooKeeper member answers at ${connect} within ${forMs / 1000} s`);
+  return new OperationalError(
+    "ERR_UNREACHABLE",
+    `no ZooKeeper member reachable at ${connect} within ${forMs / 1000} s`,
+  );
 }
 
 async function registered(client: ZooKeeperClient, connect: string): Promise<Endpoint[]> {
@@ -52,7 +55,7 @@ async function registered(client: ZooKeeperClient, connect: string): Promise<End
   if (!listed.ok && listed.code !== ErrorCode.noNode)
     throw new OperationalError(
       "ERR_ZOOKEEPER",
-      `${paths.brokerIds} can't be read at ${connect}: error ${listed.code} of ZooKeeper's`,
+      `${paths.brokerIds} can't be read at ${connect}: ZooKeeper error ${listed.code}`,
     );
   const ids = (listed.ok ? listed.value.children : []).map(Number).toSorted((a, b) => a - b);
   const found = await Promise.all(
@@ -68,7 +71,8 @@ async function registered(client: ZooKeeperClient, connect: string): Promise<End
   if (brokers.length === 0)
     throw new OperationalError(
       "ERR_NO_BROKERS",
-      `no broker with a PLAINTEXT listener has registered in ${paths.brokerIds} at ${connect}: name brokers with --bootstrap-server, or the path below which their zookeeper.connect puts them`,
+      `no broker with a PLAINTEXT listener is registered in ${paths.brokerIds} at ${connect}: use ` +
+        "--bootstrap-server, or add the chroot path from the brokers' zookeeper.connect",
     );
   return brokers;
 }

@@ -4,21 +4,21 @@ import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
 
-/** What every command that asks a cluster is given. */
+/** Options shared by the `topics` and `groups` subcommands. */
 export interface ClusterOptions extends BootstrapOptions {
   readonly json?: boolean;
   readonly timeout: number;
 }
 
-/** Runs a command and ends the process with what it gives. */
+/** Runs a command and uses its result as the process's exit code. */
 export type RunAdmin = (command: (io: AdminIo) => Promise<number>) => Promise<void>;
 
 const TIMEOUT_MS = 30_000;
 
-/** A subcommand with the options that all have. */
+/** Adds a subcommand with the shared options. */
 export function clusterCommand(parent: Command, usage: string, description: string, directory: string): Command {
   return addBootstrapOptions(parent.command(usage).description(description), directory)
-    .option("--timeout <ms>", "how long the cluster may take", positive, TIMEOUT_MS)
+    .option("--timeout <ms>", "how long to wait for the cluster", positive, TIMEOUT_MS)
     .option("--json", "print JSON");
 }
 
@@ -42,11 +42,11 @@ export async function withCluster<T>(
 export function positive(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < 1)
-    throw new InvalidArgumentError("expected a whole number above 0.");
+    throw new InvalidArgumentError("expected a positive integer.");
   return value;
 }
 
-/** For options that may be given several times. */
+/** Collects the values of a repeatable option. */
 export function collect(text: string, before: readonly string[] | undefined): readonly string[] {
   return [...(before ?? []), text];
 }

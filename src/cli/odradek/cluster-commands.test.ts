@@ -7,8 +7,8 @@ import { errorCode } from "../../lib/error.ts";
 import { addGroups } from "./groups.ts";
 import { addTopics } from "./topics.ts";
 
-/** `odradek topics …` and `odradek groups …`, from their arguments on. */
-async function stage(count = 2) {
+/** Runs `odradek topics …` and `odradek groups …` from their command lines. */
+async function setUp(count = 2) {
   const brokers = await SimulatedBrokers.start(count);
   const { host } = brokers.clientNode;
   const odradek = async (line: string): Promise<readonly [number | string | undefined, string, string]> => {
@@ -35,8 +35,8 @@ async function stage(count = 2) {
   return { brokers, host, odradek };
 }
 
-test("topics: made, listed, described, changed, deleted; what is not there is told of, with 1", async () => {
-  const { brokers, odradek } = await stage();
+test("creates, lists, describes, alters and deletes topics, and exits with 1 for a missing one", async () => {
+  const { brokers, odradek } = await setUp();
   expect(await odradek("topics list")).toEqual([0, "", ""]);
   expect(await odradek("topics create t --partitions 1 --replication-factor 2 --config retention.ms=1000")).toEqual([
     0,
@@ -48,14 +48,14 @@ test("topics: made, listed, described, changed, deleted; what is not there is to
     '{"name":"t.a","created":true}\n',
     "",
   ]);
-  expect(await odradek("topics create t --if-not-exists")).toEqual([0, "topic t is there already\n", ""]);
+  expect(await odradek("topics create t --if-not-exists")).toEqual([0, "topic t already exists\n", ""]);
   expect((await odradek("topics create t"))[0]).toBe("TOPIC_ALREADY_EXISTS");
   await brokers.world.run({ forMs: 1000 });
   expect(await odradek("topics list")).toEqual([0, "t\nt.a\n", ""]);
   expect(await odradek("topics list --json")).toEqual([0, '["t","t.a"]\n', ""]);
   const replicas = /Leader: (\d)\tReplicas: (\d,\d)/;
-  const [code, text, told] = await odradek("topics describe t none");
-  expect([code, text.replace(replicas, "Leader: 1\tReplicas: 1,2").replace(/Isr: \d,\d/, "Isr: 1,2"), told]).toEqual([
+  const [code, text, stderr] = await odradek("topics describe t none");
+  expect([code, text.replace(replicas, "Leader: 1\tReplicas: 1,2").replace(/Isr: \d,\d/, "Isr: 1,2"), stderr]).toEqual([
     1,
     "Topic: t\tPartitionCount: 1\tReplicationFactor: 2\tConfigs: retention.ms=1000\n\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\n",
     "topic none does not exist\n",
@@ -86,13 +86,13 @@ test("topics: made, listed, described, changed, deleted; what is not there is to
   expect(await odradek("topics delete t none")).toEqual([1, "deleted topic t\n", "topic none does not exist\n"]);
   await brokers.world.run({ forMs: 1000 });
   expect(await odradek("topics delete none --if-exists")).toEqual([0, "", ""]);
-  // A name is a name, whatever it would match.
+  // Without --regex, a name is not a pattern.
   expect(await odradek("topics delete t.*")).toEqual([1, "", "topic t.* does not exist\n"]);
   expect(await odradek("topics delete t.* --regex")).toEqual([0, "deleted topic t.a\n", ""]);
 });
 
-test("groups: listed, described, reset, deleted; what is not there or has members is told of, with 1", async () => {
-  const { brokers, odradek } = await stage(1);
+test("lists, describes, resets and deletes groups, and exits with 1 for a missing one", async () => {
+  const { brokers, odradek } = await setUp(1);
   await odradek("topics create t --partitions 1");
   const groups = new GroupAdmin(brokers.client());
   await brokers.world.settle(groups.resetOffsets("g", [{ topic: "t", partition: 0, offset: 3 }]));
@@ -118,7 +118,7 @@ test("groups: listed, described, reset, deleted; what is not there or has member
   expect(await odradek("groups reset g --topic t --to-earliest")).toEqual([
     0,
     row,
-    "nothing is set yet: --execute does it\n",
+    "dry run: add --execute to commit these offsets\n",
   ]);
   expect((await brokers.world.settle(groups.offsets("g"))).map(({ offset }) => offset)).toEqual([3]);
   expect(await odradek("groups reset g --all-topics --shift-by -1 --execute --json")).toEqual([
@@ -135,8 +135,8 @@ test("groups: listed, described, reset, deleted; what is not there or has member
   expect(await odradek("groups delete none")).toEqual([1, "", "group none can't be deleted: GROUP_ID_NOT_FOUND\n"]);
 });
 
-test("wrong usage is found before anything is asked", async () => {
-  const { odradek } = await stage(1);
+test("rejects invalid usage before sending any request", async () => {
+  const { odradek } = await setUp(1);
   for (const line of [
     "topics create t --partitions 0",
     "topics create",

@@ -25,8 +25,8 @@ const FIELDS = ["timestamp", "partition", "offset", "headers", "key", "value"] a
 export type Field = (typeof FIELDS)[number];
 
 /**
- * Prints the records of topics as they come. Without a group all partitions are read, and nothing of it is left in the
- * cluster. 1 only where something failed: that nothing comes any more is what --timeout asks for.
+ * Prints records as they arrive. Without a group it reads all partitions and leaves no state in the cluster. Exits with
+ * 1 only on failure: reaching --timeout is a normal end.
  */
 export async function consumeCommand(topics: readonly string[], options: ConsumeOptions, io: ToolIo): Promise<number> {
   const { ended, count } = await consume(
@@ -65,12 +65,12 @@ function sourceOf(
   { group, partition, offset, fromBeginning }: ConsumeOptions,
 ): ConsumerSource {
   const usage = (problem: string): OperationalError => new OperationalError("ERR_USAGE", problem);
-  if (offset !== undefined && partition === undefined) throw usage("--offset needs --partition");
+  if (offset !== undefined && partition === undefined) throw usage("--offset requires --partition");
   if (offset !== undefined && fromBeginning === true) throw usage("--offset can't be used with --from-beginning");
   if (partition !== undefined) {
     const [topic, ...others] = topics;
-    if (group !== undefined) throw usage("--partition can't be used with --group, which shares partitions out");
-    if (topic === undefined || others.length > 0) throw usage("--partition needs one topic");
+    if (group !== undefined) throw usage("--partition can't be used with --group: the group assigns partitions");
+    if (topic === undefined || others.length > 0) throw usage("--partition requires exactly one topic");
     return { kind: "partitions", partitions: [{ topic, partition, ...(offset !== undefined && { offset }) }] };
   }
   if (group === undefined) return { kind: "topics", topics };
@@ -94,7 +94,7 @@ function formatter({ print, separator }: ConsumeOptions): (record: ConsumedRecor
   return (record) => formatRecord(record, format);
 }
 
-/** Bytes that are UTF-8 as text, others as an object with their base64. */
+/** Returns valid UTF-8 as a string, and other bytes as `{ base64 }`. */
 function jsonBytes(bytes: Buffer | null): string | null | { readonly base64: string } {
   if (bytes === null) return null;
   const text = bytes.toString("utf8");
@@ -117,30 +117,31 @@ function jsonLine({ topic, partition, offset, timestamp, timestampType, key, val
 
 function wholeNumber(text: string): number {
   const value = Number(text);
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value)) throw new InvalidArgumentError("expected a whole number.");
+  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
+    throw new InvalidArgumentError("expected a non-negative integer.");
   return value;
 }
 
 function fields(text: string): Field[] {
   return text.split(",").map((name) => {
     const field = FIELDS.find((one) => one === name.trim());
-    if (field === undefined) throw new InvalidArgumentError(`expected some of ${FIELDS.join(", ")}.`);
+    if (field === undefined) throw new InvalidArgumentError(`expected a comma-separated list of ${FIELDS.join(", ")}.`);
     return field;
   });
 }
 
-/** `run` gives the command its streams and ends the process with its exit code. */
+/** `run` provides the command's streams and exits the process with its exit code. */
 export function addConsume(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program.command("consume <topics...>").description("print records as they arrive; Ctrl-C stops it");
   addBootstrapOptions(command, directory)
-    .option("--group <id>", "read as a member of this group, and commit what was printed")
-    .option("--from-beginning", "begin with the oldest record, where the group has not read yet")
-    .option("--partition <n>", "read this partition only", wholeNumber)
-    .option("--offset <n>", "begin at this offset of --partition", wholeNumber)
-    .option("--max <n>", "end after so many records", wholeNumber)
-    .option("--timeout <ms>", "end when nothing has come for so long", milliseconds)
-    .option("--print <fields>", `some of ${FIELDS.join(",")}`, fields, ["value"] as Field[])
-    .option("--separator <text>", "what stands between fields", "\t")
-    .option("--json", "print an object a line")
+    .option("--group <id>", "join this consumer group and commit the offsets of printed records")
+    .option("--from-beginning", "start at the earliest offset, unless the group has a committed one")
+    .option("--partition <n>", "read only this partition", wholeNumber)
+    .option("--offset <n>", "start at this offset (requires --partition)", wholeNumber)
+    .option("--max <n>", "exit after this many records", wholeNumber)
+    .option("--timeout <ms>", "exit if no record arrives for this long", milliseconds)
+    .option("--print <fields>", `comma-separated fields to print: ${FIELDS.join(",")}`, fields, ["value"] as Field[])
+    .option("--separator <text>", "separator between printed fields", "\t")
+    .option("--json", "print one JSON object per record")
     .action((topics: string[], options: ConsumeOptions) => run((io) => consumeCommand(topics, options, io)));
 }

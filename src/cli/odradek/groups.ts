@@ -23,7 +23,7 @@ export interface ListGroupsOptions extends ClusterOptions {
   readonly state?: boolean;
 }
 
-/** Names of groups of consumers, a line each, or with their states. */
+/** Prints consumer group ids, one per line, optionally with their states. */
 export async function listNamedGroups(options: ListGroupsOptions, io: AdminIo): Promise<number> {
   const states = options.state === true || options.json === true;
   const rows = (await withCluster(options, io, (admin) => listGroups(admin, states ? { states: [] } : {}))).map(
@@ -41,7 +41,7 @@ export interface DescribeGroupsOptions extends ClusterOptions {
   readonly state?: boolean;
 }
 
-/** What groups have committed, or their members, or their state; 1 where one is not there. JSON has it all. */
+/** Prints committed offsets, members or state; JSON output has all three. Exits with 1 if a group does not exist. */
 export async function describeGroups(
   names: readonly string[],
   options: DescribeGroupsOptions,
@@ -51,9 +51,12 @@ export async function describeGroups(
     throw new OperationalError("ERR_USAGE", "--members and --state can't be used together");
   return withCluster(options, io, async (admin) => {
     const states = await groupStateRows(admin, names);
-    const there = states.filter(({ state }) => state !== "Dead").map(({ group }) => group);
+    const existing = states.filter(({ state }) => state !== "Dead").map(({ group }) => group);
     if (options.json === true) {
-      const [members, offsets] = await Promise.all([groupMemberRows(admin, there), groupOffsetRows(admin, there)]);
+      const [members, offsets] = await Promise.all([
+        groupMemberRows(admin, existing),
+        groupOffsetRows(admin, existing),
+      ]);
       const rows = <Row>(
         views: readonly { readonly group: string; readonly rows: readonly Row[] }[],
         of: string,
@@ -71,10 +74,10 @@ export async function describeGroups(
     } else if (options.state === true) {
       for (const row of states) if (row.state !== "Dead") printText(io.out, groupState(row));
     } else if (options.members === true) {
-      for (const { rows } of await groupMemberRows(admin, there))
+      for (const { rows } of await groupMemberRows(admin, existing))
         if (rows.length > 0) printText(io.out, groupMembers(rows, { verbose: options.verbose === true }));
     } else {
-      for (const { rows } of await groupOffsetRows(admin, there))
+      for (const { rows } of await groupOffsetRows(admin, existing))
         if (rows.length > 0) printText(io.out, groupOffsets(rows));
     }
     for (const { group, state } of states) {
@@ -82,7 +85,7 @@ export async function describeGroups(
       else if (state === "Empty" && options.json !== true) io.err(`group ${group} has no members`);
       else if (state !== "Stable" && options.json !== true) io.err(`group ${group} is rebalancing`);
     }
-    return there.length < states.length ? ExitCode.failed : ExitCode.ok;
+    return existing.length < states.length ? ExitCode.failed : ExitCode.ok;
   });
 }
 
@@ -100,7 +103,7 @@ export interface ResetGroupOptions extends ClusterOptions {
   readonly execute?: boolean;
 }
 
-/** Prints where the group would go on; --execute sets it. */
+/** Prints the group's new offsets, and commits them only with --execute. */
 export async function resetNamedGroup(group: string, options: ResetGroupOptions, io: AdminIo): Promise<number> {
   const scenario = scenarioOf(options, io.host.clock.wallMs());
   const scope = await scopeOf(options, io);
@@ -109,8 +112,8 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
     resetGroup(admin, group, scope, scenario, { execute }),
   );
   for (const warning of warnings) io.err(warningText(warning));
-  if (active !== undefined) io.err(`group ${group} has members (it is ${active}): stop them first`);
-  else if (unplanned) io.err(`the plan says nothing of group ${group}`);
+  if (active !== undefined) io.err(`group ${group} has active members (state ${active}): stop them first`);
+  else if (unplanned) io.err(`the reset plan has no offsets for group ${group}`);
   else {
     if (options.json === true)
       io.out(
@@ -121,7 +124,7 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
         }),
       );
     else printText(io.out, resetRows(rows));
-    if (!execute) io.err("nothing is set yet: --execute does it");
+    if (!execute) io.err("dry run: add --execute to commit these offsets");
     return ExitCode.ok;
   }
   return ExitCode.failed;
@@ -144,14 +147,14 @@ function scenarioOf(options: ResetGroupOptions, nowMs: number): ResetScenario {
   if (given.length !== 1)
     throw new OperationalError(
       "ERR_USAGE",
-      `exactly one of --${[...SCENARIO_FLAGS, "from-file"].join(", --")} is needed`,
+      `exactly one of --${[...SCENARIO_FLAGS, "from-file"].join(", --")} is required`,
     );
   try {
     const scenario = resetScenario((flag) => {
       const value = byFlag[flag];
       return value === true ? "" : typeof value === "string" ? value : undefined;
     }, nowMs);
-    // A plan brings its own offsets.
+    // With --from-file the offsets come from the plan, and the scenario is ignored.
     return scenario ?? { kind: "to-current" };
   } catch (error) {
     if (errorCode(error) === undefined) throw error;
@@ -164,7 +167,7 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
     if (topic !== undefined || allTopics === true)
       throw new OperationalError(
         "ERR_USAGE",
-        "--from-file says which partitions are meant: leave --topic and --all-topics out",
+        "--from-file can't be used with --topic or --all-topics: the file lists the partitions",
       );
     try {
       return {
@@ -179,7 +182,7 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
     }
   }
   if ((topic === undefined) === (allTopics !== true))
-    throw new OperationalError("ERR_USAGE", "either --topic or --all-topics is needed");
+    throw new OperationalError("ERR_USAGE", "exactly one of --topic and --all-topics is required");
   return topic === undefined ? { kind: "committed" } : { kind: "topics", topics: topic };
 }
 
@@ -188,17 +191,17 @@ export interface DeleteGroupsOptions extends ClusterOptions {
   readonly topic?: readonly string[];
 }
 
-/** Groups without members, or with --offsets what one has committed for topics; 1 where something could not be deleted. */
+/** Deletes empty groups or, with --offsets, one group's offsets for some topics. Exits with 1 on any failure. */
 export async function deleteNamedGroups(
   names: readonly string[],
   options: DeleteGroupsOptions,
   io: AdminIo,
 ): Promise<number> {
   if ((options.offsets === true) !== (options.topic !== undefined))
-    throw new OperationalError("ERR_USAGE", "--offsets and --topic belong together");
+    throw new OperationalError("ERR_USAGE", "--offsets and --topic must be used together");
   const [first, ...others] = names;
   if (options.offsets === true) {
-    if (others.length > 0) throw new OperationalError("ERR_USAGE", "--offsets is for one group at a time");
+    if (others.length > 0) throw new OperationalError("ERR_USAGE", "--offsets requires exactly one group");
     const { error, rows } = await withCluster(options, io, (admin) =>
       deleteOffsets(admin, must(first, "group"), options.topic ?? []),
     );
@@ -217,46 +220,33 @@ export async function deleteNamedGroups(
 }
 
 export function addGroups(program: Command, directory: string, run: RunAdmin): void {
-  const groups = program.command("groups").description("list, describe, reset or delete groups of consumers");
-  clusterCommand(groups, "list", "print the names of groups", directory)
-    .option("--state", "with their states")
+  const groups = program.command("groups").description("list, describe, reset or delete consumer groups");
+  clusterCommand(groups, "list", "list consumer groups", directory)
+    .option("--state", "also show each group's state")
     .action((options: ListGroupsOptions) => run((io) => listNamedGroups(options, io)));
-  clusterCommand(
-    groups,
-    "describe <group...>",
-    "print what groups have committed and how far behind they are",
-    directory,
-  )
-    .option("--members", "their members")
-    .option("--verbose", "with --members: who reads what")
-    .option("--state", "their state, coordinator and way of sharing partitions out")
+  clusterCommand(groups, "describe <group...>", "show committed offsets and lag", directory)
+    .option("--members", "show members instead of offsets")
+    .option("--verbose", "with --members: show each member's assigned partitions")
+    .option("--state", "show state, coordinator and assignment strategy instead of offsets")
     .action((names: readonly string[], options: DescribeGroupsOptions) =>
       run((io) => describeGroups(names, options, io)),
     );
-  clusterCommand(groups, "reset <group>", "set where a group without members goes on", directory)
-    .option(
-      "--topic <topic>",
-      "of this topic, or of some of its partitions, t:0,1; may be given several times",
-      collect,
-    )
-    .option("--all-topics", "of all that it has committed")
-    .option("--to-offset <n>", "to this offset")
-    .option("--shift-by <n>", "by so many, forwards or backwards")
-    .option("--to-datetime <time>", "to the first record at this time or after: 2026-11-22T14:05:00.000")
-    .option("--by-duration <duration>", "to the first record that is not older: P7D, PT1H30M")
-    .option("--to-earliest", "to the first record")
-    .option("--to-latest", "behind the last record")
-    .option("--to-current", "to what is committed, the end where nothing is")
-    .option("--from-file <file>", "as a file says: topic,partition,offset a line")
-    .option("--execute", "do it; without it, only print it")
+  clusterCommand(groups, "reset <group>", "reset the offsets of a group that has no active members", directory)
+    .option("--topic <topic>", "reset this topic, or only some partitions (topic:0,1); repeatable", collect)
+    .option("--all-topics", "reset every partition with a committed offset")
+    .option("--to-offset <n>", "reset to this offset")
+    .option("--shift-by <n>", "move the committed offset by n, which may be negative")
+    .option("--to-datetime <time>", "reset to the first record at or after this time, e.g. 2026-11-22T14:05:00.000")
+    .option("--by-duration <duration>", "reset to this long ago, e.g. P7D or PT1H30M")
+    .option("--to-earliest", "reset to the earliest offset")
+    .option("--to-latest", "reset to the log end offset")
+    .option("--to-current", "keep the committed offset; use the log end offset if there is none")
+    .option("--from-file <file>", "reset to the offsets in a CSV file with lines of topic,partition,offset")
+    .option("--execute", "commit the new offsets (default: only print them)")
     .action((name: string, options: ResetGroupOptions) => run((io) => resetNamedGroup(name, options, io)));
-  clusterCommand(groups, "delete <group...>", "delete groups without members", directory)
-    .option("--offsets", "only what a group has committed for --topic")
-    .option(
-      "--topic <topic>",
-      "with --offsets: this topic, or some of its partitions, t:0,1; may be given several times",
-      collect,
-    )
+  clusterCommand(groups, "delete <group...>", "delete groups that have no active members", directory)
+    .option("--offsets", "delete only the group's committed offsets for --topic")
+    .option("--topic <topic>", "with --offsets: a topic, or only some partitions (topic:0,1); repeatable", collect)
     .action((names: readonly string[], options: DeleteGroupsOptions) =>
       run((io) => deleteNamedGroups(names, options, io)),
     );

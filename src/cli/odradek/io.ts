@@ -1,8 +1,8 @@
-/** What a command has of the world, so that it can be tested without a process. */
+/** A command's output, injected so that commands can be tested without a process. */
 export interface CommandIo {
   readonly out: (line: string) => void;
   readonly err: (line: string) => void;
 }
 
-/** 2 is for wrong usage, as with most tools. */
+/** Like most tools, we exit with 2 on a usage error. */
 export const ExitCode = { ok: 0, failed: 1, usage: 2 } as const;

@@ -19,7 +19,7 @@ export interface ProduceOptions extends BootstrapOptions {
 
 const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, 0: 0, 1: 1 };
 
-/** A record for each line of the input. 0 only where every one was acknowledged. */
+/** Sends each input line as a record. Exits with 0 only if every record was acknowledged. */
 export async function produceCommand(topic: string, options: ProduceOptions, io: ToolIo): Promise<number> {
   const { keySeparator = DEFAULT_LINE_RULES.keySeparator, headers = false, sync = false, timeout } = options;
   const rules: LineRules = {
@@ -66,20 +66,24 @@ const RETRY_MS = 250;
 export function milliseconds(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value) || value < 1)
-    throw new InvalidArgumentError("expected a whole number of milliseconds above 0.");
+    throw new InvalidArgumentError("expected a positive integer number of milliseconds.");
   return value;
 }
 
-/** `run` gives the command its streams and ends the process with its exit code. */
+/** `run` provides the command's streams and exits the process with its exit code. */
 export function addProduce(program: Command, directory: string, run: (command: ToolRun) => Promise<void>): void {
   const command = program.command("produce <topic>").description("send each line of standard input as a record");
   addBootstrapOptions(command, directory)
-    .option("--timeout <ms>", "how long a broker may take to answer", milliseconds, 30_000)
-    .option("--key-separator <text>", "lines have a key, up to the first of these")
-    .option("--headers", "lines begin with headers: a:1,b:2 and a tab")
-    .option("--null <text>", "what stands for null as a key, a value or headers")
-    .addOption(new Option("--compression <codec>").choices([...CODECS.keys()]).default("none"))
-    .addOption(new Option("--acks <acks>", "who must have a record").choices(Object.keys(ACKS)).default("all"))
-    .option("--sync", "write one record after the other; the first failure is the end")
+    .option("--timeout <ms>", "how long to wait for a broker's response", milliseconds, 30_000)
+    .option("--key-separator <text>", "split each line into key and value at the first occurrence of this text")
+    .option("--headers", "each line starts with headers (a:1,b:2) followed by a tab")
+    .option("--null <text>", "text that represents a null key, value or header value, or no headers")
+    .addOption(new Option("--compression <codec>", "compression codec").choices([...CODECS.keys()]).default("none"))
+    .addOption(
+      new Option("--acks <acks>", "acknowledgements required for each record")
+        .choices(Object.keys(ACKS))
+        .default("all"),
+    )
+    .option("--sync", "send one record at a time and stop at the first failure")
     .action((topic: string, options: ProduceOptions) => run((io) => produceCommand(topic, options, io)));
 }

@@ -1,16 +1,16 @@
 import type { Command } from "commander";
-import { ensureDone } from "../../admin/admin.ts";
+import { throwIfFailed } from "../../admin/admin.ts";
 import { alterConfigs } from "../../admin/configs.ts";
 import {
   addPartitions,
   createTopic,
   describeTopics,
-  hasTrouble,
+  matchesFilter,
   parseReplicaAssignment,
   parseTopicConfigs,
   selectTopics,
   topicPattern,
-  type PartitionTrouble,
+  type PartitionFilter,
 } from "../../admin/topics.ts";
 import { outcomeText, type TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { OperationalError } from "../../lib/error.ts";
@@ -30,7 +30,7 @@ export interface ListTopicsOptions extends ClusterOptions {
   readonly internal?: boolean;
 }
 
-/** Names, a line each. */
+/** Prints topic names, one per line. */
 export async function listTopics(options: ListTopicsOptions, io: AdminIo): Promise<number> {
   const names = (
     await withCluster(options, io, ({ cluster }) =>
@@ -49,13 +49,13 @@ export interface DescribeTopicsOptions extends ListTopicsOptions {
   readonly atMinIsr?: boolean;
 }
 
-/** Those that are named, or all; 1 where one is not there. */
+/** Describes the named topics, or all if none is named. Exits with 1 if a named topic does not exist. */
 export async function describeNamedTopics(
   names: readonly string[],
   options: DescribeTopicsOptions,
   io: AdminIo,
 ): Promise<number> {
-  const trouble = troubleOf(options);
+  const filter = filterOf(options);
   const described = await withCluster(options, io, async ({ cluster }) => {
     const all = await selectTopics(cluster, {
       matches: named(names),
@@ -66,7 +66,9 @@ export async function describeNamedTopics(
   const shown = described.map(({ topic, configs, minIsr }) => ({
     topic,
     configs,
-    partitions: topic.partitions.filter((partition) => trouble === undefined || hasTrouble(trouble, partition, minIsr)),
+    partitions: topic.partitions.filter(
+      (partition) => filter === undefined || matchesFilter(filter, partition, minIsr),
+    ),
   }));
   if (options.json === true) {
     io.out(
@@ -82,7 +84,7 @@ export async function describeNamedTopics(
     );
   } else {
     for (const { topic, configs, partitions } of shown) {
-      if (trouble === undefined) printText(io.out, topicLine(topic, { configs }));
+      if (filter === undefined) printText(io.out, topicLine(topic, { configs }));
       for (const partition of partitions) printText(io.out, partitionLine(topic.name, partition));
     }
   }
@@ -95,13 +97,13 @@ export async function describeNamedTopics(
     : ExitCode.ok;
 }
 
-function troubleOf({
+function filterOf({
   underReplicated,
   unavailable,
   underMinIsr,
   atMinIsr,
-}: DescribeTopicsOptions): PartitionTrouble | undefined {
-  const given: PartitionTrouble[] = [
+}: DescribeTopicsOptions): PartitionFilter | undefined {
+  const given: PartitionFilter[] = [
     ...(underReplicated === true ? ["under-replicated" as const] : []),
     ...(unavailable === true ? ["unavailable" as const] : []),
     ...(underMinIsr === true ? ["under-min-isr" as const] : []),
@@ -124,7 +126,7 @@ export async function createNamedTopic(name: string, options: CreateTopicOptions
   if (replicaAssignment !== undefined && (partitions !== undefined || replicationFactor !== undefined))
     throw new OperationalError(
       "ERR_USAGE",
-      "--replica-assignment says how many partitions and replicas there are: leave --partitions and --replication-factor out",
+      "--replica-assignment can't be used with --partitions or --replication-factor: it determines both",
     );
   const assignment =
     replicaAssignment === undefined ? undefined : parseReplicaAssignment(replicaAssignment, "--replica-assignment");
@@ -137,7 +139,7 @@ export async function createNamedTopic(name: string, options: CreateTopicOptions
     ),
   );
   if (options.json === true) io.out(JSON.stringify({ name, created }));
-  else io.out(created ? `created topic ${name}` : `topic ${name} is there already`);
+  else io.out(created ? `created topic ${name}` : `topic ${name} already exists`);
   return ExitCode.ok;
 }
 
@@ -146,7 +148,7 @@ export interface DeleteTopicsOptions extends ClusterOptions {
   readonly regex?: boolean;
 }
 
-/** 1 where one is not there, or could not be deleted. */
+/** Exits with 1 if a topic does not exist or could not be deleted. */
 export async function deleteTopics(
   names: readonly string[],
   options: DeleteTopicsOptions,
@@ -179,18 +181,18 @@ export interface AlterTopicOptions extends ClusterOptions {
   readonly unset?: readonly string[];
 }
 
-/** Settings first, then partitions. */
+/** Changes the configs first, then adds partitions. */
 export async function alterTopic(name: string, options: AlterTopicOptions, io: AdminIo): Promise<number> {
   const { partitions: count, unset = [] } = options;
   const set = parseTopicConfigs(options.set ?? [], "--set");
   if (count === undefined && set.size === 0 && unset.length === 0)
-    throw new OperationalError("ERR_USAGE", "nothing is to be changed: give --partitions, --set or --unset");
+    throw new OperationalError("ERR_USAGE", "nothing to change: specify --partitions, --set or --unset");
   return withCluster(options, io, async ({ cluster }) => {
     const found = await selectTopics(cluster, { matches: named([name]), internal: true });
     if (missing([name], found, io)) return ExitCode.failed;
     if (set.size > 0 || unset.length > 0) await alterConfigs(cluster, { type: "topic", name }, { set, unset });
     if (count !== undefined)
-      for (const outcome of (await addPartitions(cluster, found, { count })).values()) ensureDone(outcome);
+      for (const outcome of (await addPartitions(cluster, found, { count })).values()) throwIfFailed(outcome);
     if (options.json === true)
       io.out(
         JSON.stringify({
@@ -205,15 +207,15 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
   });
 }
 
-/** None: all. */
+/** An empty list matches every name. */
 function named(names: readonly string[]): (name: string) => boolean {
   const wanted = new Set(names);
   return (name) => wanted.size === 0 || wanted.has(name);
 }
 
 function missing(names: readonly string[], found: readonly TopicDescription[], { err }: AdminIo): boolean {
-  const there = new Set(found.map(({ name }) => name));
-  const absent = names.filter((name) => !there.has(name));
+  const existing = new Set(found.map(({ name }) => name));
+  const absent = names.filter((name) => !existing.has(name));
   for (const name of absent) err(`topic ${name} does not exist`);
   return absent.length > 0;
 }
@@ -224,33 +226,37 @@ function none(patterns: readonly string[], found: readonly TopicDescription[], {
 }
 
 export function addTopics(program: Command, directory: string, run: RunAdmin): void {
-  const topics = program.command("topics").description("list, create, describe, delete or change topics");
-  clusterCommand(topics, "list", "print the names of topics", directory)
-    .option("--internal", "the brokers' own topics too")
+  const topics = program.command("topics").description("list, create, describe, delete or alter topics");
+  clusterCommand(topics, "list", "list topics", directory)
+    .option("--internal", "include internal topics")
     .action((options: ListTopicsOptions) => run((io) => listTopics(options, io)));
-  clusterCommand(topics, "create <name>", "make a topic", directory)
-    .option("--partitions <n>", "how many partitions (default: as the brokers are set)", positive)
-    .option("--replication-factor <n>", "how many replicas of each (default: as the brokers are set)", positive)
-    .option("--replica-assignment <ids>", "brokers of partition 0, of partition 1, ...: 1:2,2:3")
-    .option("--config <name=value>", "a setting of the topic; may be given several times", collect)
-    .option("--if-not-exists", "that it is there already is no failure")
+  clusterCommand(topics, "create <name>", "create a topic", directory)
+    .option("--partitions <n>", "number of partitions (default: the broker's num.partitions)", positive)
+    .option(
+      "--replication-factor <n>",
+      "replicas per partition (default: the broker's default.replication.factor)",
+      positive,
+    )
+    .option("--replica-assignment <ids>", "broker ids for each partition in order, e.g. 1:2,2:3")
+    .option("--config <name=value>", "set a topic config; repeatable", collect)
+    .option("--if-not-exists", "do not fail if the topic already exists")
     .action((name: string, options: CreateTopicOptions) => run((io) => createNamedTopic(name, options, io)));
-  clusterCommand(topics, "describe [name...]", "print topics with their partitions and settings", directory)
-    .option("--internal", "the brokers' own topics too")
-    .option("--under-replicated", "only partitions with replicas that are not in sync")
-    .option("--unavailable", "only partitions without a leader")
-    .option("--under-min-isr", "only partitions with fewer replicas in sync than min.insync.replicas")
-    .option("--at-min-isr", "only partitions with exactly min.insync.replicas in sync")
+  clusterCommand(topics, "describe [name...]", "show the partitions and configs of topics", directory)
+    .option("--internal", "include internal topics")
+    .option("--under-replicated", "show only partitions with out-of-sync replicas")
+    .option("--unavailable", "show only partitions without a leader")
+    .option("--under-min-isr", "show only partitions whose ISR is smaller than min.insync.replicas")
+    .option("--at-min-isr", "show only partitions whose ISR size equals min.insync.replicas")
     .action((names: readonly string[], options: DescribeTopicsOptions) =>
       run((io) => describeNamedTopics(names, options, io)),
     );
   clusterCommand(topics, "delete <name...>", "delete topics", directory)
-    .option("--if-exists", "that one is not there is no failure")
-    .option("--regex", "names are regular expressions for whole names")
+    .option("--if-exists", "do not fail if a topic does not exist")
+    .option("--regex", "treat each name as a regular expression that must match the whole topic name")
     .action((names: readonly string[], options: DeleteTopicsOptions) => run((io) => deleteTopics(names, options, io)));
-  clusterCommand(topics, "alter <name>", "add partitions, change settings", directory)
-    .option("--partitions <n>", "how many there are to be", positive)
-    .option("--set <name=value>", "a setting; may be given several times", collect)
-    .option("--unset <name>", "a setting that is to be the default again; may be given several times", collect)
+  clusterCommand(topics, "alter <name>", "add partitions or change configs", directory)
+    .option("--partitions <n>", "new total number of partitions", positive)
+    .option("--set <name=value>", "set a topic config; repeatable", collect)
+    .option("--unset <name>", "reset a topic config to its default; repeatable", collect)
     .action((name: string, options: AlterTopicOptions) => run((io) => alterTopic(name, options, io)));
 }

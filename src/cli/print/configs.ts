@@ -1,7 +1,10 @@
 import { ownSource } from "../../admin/configs.ts";
 import type { ConfigResource, DescribedConfig } from "../../kafka/client/cluster-admin.ts";
 
-/** What kafka-configs.sh prints. Source: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1, ordered by name as 3.8.0 does. */
+/**
+ * The output of kafka-configs.sh, sorted by name as in Kafka 3.8.0. Source: core/…/admin/ConfigCommand.scala of Apache
+ * Kafka 2.7.1.
+ */
 export function configsText(
   resource: ConfigResource,
   entries: readonly DescribedConfig[],

@@ -1,7 +1,10 @@
 import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
 import { MISSING, tableLines, type Column } from "./table.ts";
 
-/** What kafka-consumer-groups.sh prints, byte for byte. Source: core/…/admin/ConsumerGroupCommand.scala of Apache Kafka 2.7.1. */
+/**
+ * The output of kafka-consumer-groups.sh, byte for byte. Source: core/…/admin/ConsumerGroupCommand.scala of Apache
+ * Kafka 2.7.1.
+ */
 const grows = (title: string, width: number): Column => ({ title, width, grows: true });
 const fixed = (title: string, width: number): Column => ({ title, width });
 
@@ -26,7 +29,7 @@ export function groupStates(rows: readonly { readonly group: string; readonly st
   );
 }
 
-/** Of one group. */
+/** The offsets table of one group. */
 export function groupOffsets(rows: readonly OffsetRow[]): string {
   const cells = rows.map(({ group, topic, partition, committed, end, consumerId, host, clientId }) => {
     const lag = committed === undefined || end === undefined ? undefined : end - committed;
@@ -37,7 +40,7 @@ export function groupOffsets(rows: readonly OffsetRow[]): string {
   return `\n${text(tableLines(OFFSETS, cells))}`;
 }
 
-/** Of one group. */
+/** The members table of one group. */
 export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly verbose: boolean }): string {
   const isStatic = rows.some(({ instanceId }) => instanceId !== "");
   const columns = [
@@ -71,7 +74,7 @@ function assignmentText({ partitions }: MemberRow): string {
   return topics.length === 0 ? MISSING : topics.map((topic) => `${topic}(${numbersOf(topic).join(",")})`).join(", ");
 }
 
-/** Of one group. The first column takes the width of the second one's value, as in Apache's tool. */
+/** The state table of one group. As in Apache's tool, the first column is sized by the second column's value. */
 export function groupState({ group, coordinator, strategy, state, members }: StateRow): string {
   const columns = [
     fixed("GROUP", Math.max(25, coordinator.length)),
@@ -120,12 +123,12 @@ export function deletedGroups(results: readonly DeletedGroup[]): string {
   );
 }
 
-/** On stdout, as all of the tool's errors. */
+/** Apache's tool prints all errors to stdout in this form. */
 export function errorLine(message: string): string {
   return `\nError: ${message}\n`;
 }
 
-/** What stands in front of a group's table; `table`: whether one follows, where there are rows. */
+/** The notice printed before a group's table. `table` says whether to print the table, if it has rows. */
 export function stateNotice(
   group: string,
   state: string,

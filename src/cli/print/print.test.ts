@@ -26,11 +26,11 @@ const partition: PartitionDescription = {
 };
 const topic: TopicDescription = { name: "t", id: "AAAAAAAAAAAAAAAAAAAAAQ", internal: false, partitions: [partition] };
 
-test("a list of topics is a line each, an empty one an empty line", () => {
+test("prints one topic per line, and an empty line for no topics", () => {
   expect([topicList([]), topicList(["a", "b"])]).toEqual(["\n", "a\nb\n"]);
 });
 
-test("topics and partitions: no settings, some, an id, no leader, no replicas in sync, a reassignment", () => {
+test("prints topics and partitions: with and without configs, with an id, no leader, an empty ISR, a reassignment", () => {
   expect(topicLine(topic, { configs: [] })).toBe("Topic: t\tPartitionCount: 1\tReplicationFactor: 2\tConfigs: \n");
   expect(
     topicLine(topic, {
@@ -52,7 +52,7 @@ test("topics and partitions: no settings, some, an id, no leader, no replicas in
   expect(topicLine({ ...topic, partitions: [moving] }, { configs: [] })).toContain("ReplicationFactor: 2\t");
 });
 
-test("names with a dot or an underscore come with a warning", () => {
+test("warns about names with a dot or an underscore", () => {
   expect([
     collisionWarning("a-b"),
     collisionWarning("a.b").startsWith("WARNING: "),
@@ -60,7 +60,7 @@ test("names with a dot or an underscore come with a warning", () => {
   ]).toEqual(["", true, true]);
 });
 
-test("settings by name, those that were set for the resource, or all", () => {
+test("prints configs by name: only the resource's own, or all", () => {
   const entry = { readOnly: false, sensitive: false };
   const entries = [
     {
@@ -95,7 +95,7 @@ test("settings by name, those that were set for the resource, or all", () => {
   ]);
 });
 
-test("groups with their states: the first column grows from 15 units on", () => {
+test("group states: the first column grows beyond its minimum width of 15", () => {
   const padded = (name: string): string | undefined => groupStates([{ group: name, state: "Stable" }]).split("\n")[1];
   expect(groupStates([])).toBe("GROUP           STATE\n");
   expect([padded("x".repeat(14)), padded("x".repeat(15)), padded("x".repeat(16))]).toEqual([
@@ -105,7 +105,7 @@ test("groups with their states: the first column grows from 15 units on", () => 
   ]);
 });
 
-test("offsets: lag where there is a commit and an end, a dash for what is missing, columns as wide as the longest value", () => {
+test("offsets: prints the lag if known, a dash for missing values, and sizes columns to the longest value", () => {
   const rows = [
     {
       group: "g",
@@ -126,7 +126,7 @@ test("offsets: lag where there is a commit and an end, a dash for what is missin
   );
 });
 
-test("members end in a blank; instance ids have a column where there is one; assignments are sorted", () => {
+test("members: rows end in a space, instance ids get a column if present, and assignments are sorted", () => {
   const member = { group: "g", consumerId: "m", instanceId: "", host: "/h", clientId: "c", partitions: [] };
   expect(groupMembers([member], { verbose: false })).toBe(
     "\nGROUP           CONSUMER-ID     HOST            CLIENT-ID       #PARTITIONS     \n" +
@@ -194,7 +194,7 @@ test("resets and deletions pad the last column too", () => {
   );
 });
 
-test("what is said of a group's state in front of its table", () => {
+test("prints a notice about the group's state before its table", () => {
   expect(stateNotice("g", "Dead")).toEqual({
     out: "\nError: Consumer group 'g' does not exist.\n",
     err: "",
@@ -212,7 +212,7 @@ test("what is said of a group's state in front of its table", () => {
 const bytes = (): fc.Arbitrary<Buffer | null> =>
   fc.option(fc.uint8Array({ maxLength: 8 }).map((array) => Buffer.from(array)));
 
-test("records: every choice of fields, bytes unchanged, nulls as they are called", () => {
+test("records: prints every choice of fields, raw bytes and the null literal", () => {
   const flags = fc.record({
     timestamp: fc.boolean(),
     partition: fc.boolean(),
@@ -241,7 +241,7 @@ test("records: every choice of fields, bytes unchanged, nulls as they are called
           value,
           headers: list,
         };
-        // In latin1 each byte is one character, so that text says it all.
+        // In latin1 each byte is one character, so comparing strings compares bytes.
         const plain = (some: Buffer | null): string => some?.toString("latin1") ?? "null";
         const keyOf = (text: string): string => Buffer.from(text).toString("latin1");
         const parts: string[] = [];
@@ -263,7 +263,7 @@ test("records: every choice of fields, bytes unchanged, nulls as they are called
   );
 });
 
-test("records: separators and the word for null can be others; a deserializer sees that word too", () => {
+test("records: separators and the null literal are configurable, and deserializers also receive the literal", () => {
   const record: ConsumedRecord = {
     topic: "t",
     partition: 3,

@@ -1,7 +1,7 @@
 import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
 
-/** Bytes to print for the bytes of a field. */
-export type Show = (bytes: Buffer) => Buffer;
+/** Converts a field's bytes to the bytes to print. */
+export type FieldFormatter = (bytes: Buffer) => Buffer;
 
 export interface RecordFormat {
   readonly timestamp: boolean;
@@ -13,12 +13,12 @@ export interface RecordFormat {
   readonly keySeparator: Buffer;
   readonly lineSeparator: Buffer;
   readonly headersSeparator: Buffer;
-  /** In place of what is null. */
+  /** Printed in place of null. */
   readonly nullLiteral: Buffer;
-  /** Without one, the bytes as they are. */
-  readonly showKey?: Show | undefined;
-  readonly showValue?: Show | undefined;
-  readonly showHeader?: Show | undefined;
+  /** If undefined, the raw bytes are printed. */
+  readonly showKey?: FieldFormatter | undefined;
+  readonly showValue?: FieldFormatter | undefined;
+  readonly showHeader?: FieldFormatter | undefined;
 }
 
 export const DEFAULT_FORMAT: RecordFormat = {
@@ -35,13 +35,13 @@ export const DEFAULT_FORMAT: RecordFormat = {
 };
 
 /**
- * One record as kafka-console-consumer.sh prints it: what is asked for, in the order of the flags above, the key's
- * separator between and the line's behind. Bytes are not looked at where no deserializer is given.
+ * Formats a record as kafka-console-consumer.sh does: the selected fields in the order of RecordFormat's flags, joined
+ * by the key separator and followed by the line separator. Without a deserializer, bytes pass through unchanged.
  * Source: core/…/tools/ConsoleConsumer.scala of Apache Kafka 2.7.1, DefaultMessageFormatter.
  */
 export function formatRecord(record: ConsumedRecord, format: RecordFormat): Buffer {
   const { timestamp, timestampType, partition, offset, headers, key, value } = record;
-  const show = (bytes: Buffer | null, how: Show | undefined): Buffer => {
+  const show = (bytes: Buffer | null, how: FieldFormatter | undefined): Buffer => {
     const present = bytes ?? format.nullLiteral;
     return how === undefined ? present : how(present);
   };

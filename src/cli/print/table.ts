@@ -1,4 +1,4 @@
-/** A column: the least width, and whether longer values make it wider. The last one is not padded. */
+/** A column's minimum width, and whether longer values widen it. The last column is not padded by default. */
 export interface Column {
   readonly title: string;
   readonly width: number;
@@ -7,7 +7,7 @@ export interface Column {
 
 export const MISSING = "-";
 
-/** Header and rows, one blank between columns; widths count UTF-16 units, as Java's format does. */
+/** The header and rows, with one space between columns. Widths count UTF-16 units, as Java's format does. */
 export function tableLines(
   columns: readonly Column[],
   rows: readonly (readonly string[])[],

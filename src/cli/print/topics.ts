@@ -6,9 +6,9 @@ export function topicList(names: readonly string[]): string {
 }
 
 export interface TopicLineOptions {
-  /** In the order in which they are to stand there. */
+  /** In the order in which they are printed. */
   readonly configs: readonly { readonly name: string; readonly value: string | null }[];
-  /** As newer versions print it, where it is asked for. */
+  /** Also print the topic id, as newer Kafka versions do. */
   readonly withId?: boolean;
 }
 
@@ -32,7 +32,7 @@ export function partitionLine(topic: string, partition: PartitionDescription): s
   return `\tTopic: ${topic}\tPartition: ${index}\tLeader: ${leader < 0 ? "none" : leader}\tReplicas: ${replicas.join(",")}\tIsr: ${isr.join(",")}${moves}\n`;
 }
 
-/** Without those that are only being added. */
+/** Excludes replicas that a reassignment is still adding. */
 export function replicationFactor({ replicas, adding }: PartitionDescription): number {
   return replicas.filter((id) => !adding.includes(id)).length;
 }

@@ -4,7 +4,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { isInternalTopic } from "../protocol/internal-topics.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
-import { dynamicRefusal, type BrokerLayers, type DynamicScope } from "./dynamic.ts";
+import { validateDynamic, type BrokerLayers, type DynamicScope } from "./dynamic.ts";
 import { isTopicKey, topicKeys } from "./topic-config.ts";
 
 /** One entry of CreateTopics or AlterConfigs. */
@@ -21,37 +21,37 @@ export interface ConfigChange extends NamedValue {
 /** AlterConfigOp.OpType */
 export const ConfigOperation = { set: 0, delete: 1, append: 2, subtract: 3 } as const;
 
-/** Either the whole new content of the resource's znode, or an error for the client. */
+/** Either the complete new content of the resource's znode, or an error for the client. */
 export type AlterOutcome =
   | { readonly kind: "settings"; readonly settings: ReadonlyMap<string, string> }
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly message: string };
 
-/** The settings with which a topic is created (kafka/zk/AdminZkClient.scala, validateTopicCreate). */
+/** Validates the configs of a new topic (kafka/zk/AdminZkClient.scala, validateTopicCreate). */
 export function createTopicSettings(entries: readonly NamedValue[], topic: string): AlterOutcome {
-  return refuseCompaction(
+  return rejectCompaction(
     withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_CONFIG)),
     true,
     topic,
   );
 }
 
-/** AlterConfigs replaces all that the topic had. */
+/** AlterConfigs replaces all of the topic's configs. */
 export function alterTopicSettings(entries: readonly NamedValue[], topic: string): AlterOutcome {
-  return refuseCompaction(
+  return rejectCompaction(
     withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)),
     true,
     topic,
   );
 }
 
-/** IncrementalAlterConfigs changes some of the topic's settings and keeps the others. */
+/** IncrementalAlterConfigs changes some of the topic's configs and keeps the others. */
 export function changeTopicSettings(
   current: ReadonlyMap<string, string>,
   changes: readonly ConfigChange[],
   topic: string,
 ): AlterOutcome {
   const wanted = changes.some(({ name }) => name === "cleanup.policy");
-  return refuseCompaction(
+  return rejectCompaction(
     withChanges(current, changes, topicKeys, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)),
     wanted,
     topic,
@@ -64,12 +64,12 @@ export interface BrokerTarget {
   readonly config: BrokerConfig;
 }
 
-/** AlterConfigs of a broker or of all brokers' defaults. That the request is for this broker is the caller's to check. */
+/** AlterConfigs for a broker or the cluster-wide default. The caller checks that the request is for this broker. */
 export function alterBrokerSettings(entries: readonly NamedValue[], target: BrokerTarget): AlterOutcome {
   return withValues(entries, (settings) => checkBroker(settings, target));
 }
 
-/** IncrementalAlterConfigs of a broker or of all brokers' defaults. */
+/** IncrementalAlterConfigs for a broker or the cluster-wide default. */
 export function changeBrokerSettings(changes: readonly ConfigChange[], target: BrokerTarget): AlterOutcome {
   const current = target.scope === "broker" ? target.layers.perBroker : target.layers.clusterDefault;
   return withChanges(current, changes, brokerKeys, (settings) => checkBroker(settings, target));
@@ -97,7 +97,7 @@ function withChanges(
   check: Check,
 ): AlterOutcome {
   const twice = repeated(changes.map((change) => change.name));
-  if (twice.size > 0) return refused(ErrorCode.INVALID_REQUEST, `more than one change of ${[...twice].join(", ")}`);
+  if (twice.size > 0) return refused(ErrorCode.INVALID_REQUEST, `duplicate config keys: ${[...twice].join(", ")}`);
   const settings = new Map(current);
   for (const { name, value, configOperation } of changes) {
     if (configOperation === ConfigOperation.delete) {
@@ -110,9 +110,9 @@ function withChanges(
       continue;
     }
     const spec = Object.hasOwn(table, name) ? table[name] : undefined;
-    if (spec === undefined) return refused(ErrorCode.INVALID_CONFIG, `unknown setting ${name}`);
+    if (spec === undefined) return refused(ErrorCode.INVALID_CONFIG, `unknown config ${name}`);
     if (spec.type !== "list")
-      return refused(ErrorCode.INVALID_REQUEST, `${name} is no list: nothing can be appended to it or taken from it`);
+      return refused(ErrorCode.INVALID_REQUEST, `${name} is not a list, so it does not support APPEND or SUBTRACT`);
     const before = items(settings.get(name) ?? spec.default?.text ?? "");
     const given = items(value);
     if (configOperation === ConfigOperation.append) settings.set(name, [...before, ...given].join(","));
@@ -126,7 +126,7 @@ function items(text: string): string[] {
   return text === "" ? [] : text.split(",");
 }
 
-/** Each item of `taken` removes one of its equals. */
+/** Each item of `taken` removes one equal item from the list. */
 function without(list: readonly string[], taken: readonly string[]): string[] {
   const left = new Map<string, number>();
   for (const item of taken) left.set(item, (left.get(item) ?? 0) + 1);
@@ -137,10 +137,10 @@ function without(list: readonly string[], taken: readonly string[]): string[] {
   });
 }
 
-/** `badValue`: the code for a value that is not allowed, which differs between requests. */
+/** `badValue` is the error code for an invalid value, which differs between APIs. */
 function checkTopic(settings: ReadonlyMap<string, string>, badValue: ErrorCode): AlterOutcome {
   const unknown = [...settings.keys()].find((name) => !isTopicKey(name));
-  if (unknown !== undefined) return refused(ErrorCode.INVALID_CONFIG, `unknown topic setting ${unknown}`);
+  if (unknown !== undefined) return refused(ErrorCode.INVALID_CONFIG, `unknown topic config ${unknown}`);
   for (const [name, text] of settings) {
     if (isTopicKey(name) && topicKeys[name].parse(text) === undefined)
       return refused(badValue, `${name}=${text}: expected ${topicKeys[name].allowed}`);
@@ -151,14 +151,18 @@ function checkTopic(settings: ReadonlyMap<string, string>, badValue: ErrorCode):
   return { kind: "settings", settings };
 }
 
-/** `wanted`: the request itself sets the policy. A topic of another broker's making that has it can still be changed otherwise. */
-function refuseCompaction(outcome: AlterOutcome, wanted: boolean, topic: string): AlterOutcome {
+/**
+ * `wanted` means that the request itself sets the policy. A compacted topic that another broker created can still have
+ * its other configs changed.
+ */
+function rejectCompaction(outcome: AlterOutcome, wanted: boolean, topic: string): AlterOutcome {
   if (outcome.kind === "refused" || !wanted || isInternalTopic(topic)) return outcome;
   const policy = outcome.settings.get("cleanup.policy") ?? "";
   if (topicKeys["cleanup.policy"].parse(policy)?.value.includes("compact") !== true) return outcome;
   return refused(
     ErrorCode.INVALID_CONFIG,
-    `cleanup.policy=${policy}: topic ${topic} would grow without bound, since compaction is still to come for all but the brokers' own topics; use delete`,
+    `cleanup.policy=${policy}: compaction is only supported for internal topics so far, so topic ${topic} ` +
+      "would grow without bound; use delete",
   );
 }
 
@@ -167,6 +171,6 @@ function lag(settings: ReadonlyMap<string, string>, name: "min.compaction.lag.ms
 }
 
 function checkBroker(settings: ReadonlyMap<string, string>, target: BrokerTarget): AlterOutcome {
-  const problem = dynamicRefusal(settings, target.scope, target.layers, target.config);
+  const problem = validateDynamic(settings, target.scope, target.layers, target.config);
   return problem === undefined ? { kind: "settings", settings } : refused(ErrorCode.INVALID_REQUEST, problem);
 }

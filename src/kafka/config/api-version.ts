@@ -42,8 +42,8 @@ export type ApiVersion = (typeof versions)[number];
 export const latestApiVersion: ApiVersion = "2.7-IV2";
 
 /**
- * "2.7-IV1" is that version; "2.7" and "2.7.1" mean the last one of the 2.7 line. Undefined where there is none.
- * Of a version that starts with "0." three parts count, of others two.
+ * "2.7-IV1" is exactly that version; "2.7" and "2.7.1" mean the last one of the 2.7 line. Returns undefined for an
+ * unknown version. Three components are significant in versions that start with "0.", and two in all others.
  */
 export function parseApiVersion(text: string): ApiVersion | undefined {
   const key = text
@@ -57,7 +57,7 @@ export function compareApiVersions(a: ApiVersion, b: ApiVersion): number {
   return versions.indexOf(a) - versions.indexOf(b);
 }
 
-/** The magic of the record batches that belong to a message format version. */
+/** The record batch magic that a message format version uses. */
 export function recordVersion(version: ApiVersion): 0 | 1 | 2 {
   if (compareApiVersions(version, "0.11.0-IV0") >= 0) return 2;
   return compareApiVersions(version, "0.10.0-IV0") >= 0 ? 1 : 0;

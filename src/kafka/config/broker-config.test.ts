@@ -23,7 +23,7 @@ function problems(text: string, ...args: string[]): string[] {
   }
 }
 
-/** The broker's file of the cluster guide, with its own addresses. */
+/** The server.properties from the cluster guide, with the guide's addresses. */
 const guide = `# With the same id
 broker.id=1
 # Change the IP address to your own
@@ -37,7 +37,7 @@ zookeeper.connect=172.31.57.62:2181,172.31.57.63:2181,172.31.57.64:2181
 describe("the guide's server.properties", () => {
   const reading = readBrokerConfig(parseProperties(guide, "config/server.properties"), "config/server.properties");
 
-  test("is read as it stands, without a warning", () => {
+  test("is accepted unchanged, without warnings", () => {
     expect(reading.warnings).toEqual([]);
     expect(reading.config).toMatchObject({
       brokerId: 1,
@@ -79,15 +79,15 @@ describe("precedence", () => {
     expect(config("log.retention.minutes=2\nlog.retention.ms=7").topicDefaults.retentionMs).toBe(7);
   });
 
-  test("a negative retention means for ever, zero is refused", () => {
+  test("a negative retention means forever, and zero is rejected", () => {
     expect(config("log.retention.ms=-5").topicDefaults.retentionMs).toBe(-1);
     expect(config("log.retention.hours=-1").topicDefaults.retentionMs).toBe(-1);
     expect(problems("log.retention.minutes=0")).toEqual([
-      "server.properties:2: log.retention.minutes=0: expected at least 1, or -1 to keep records for ever",
+      "server.properties:2: log.retention.minutes=0: expected at least 1, or -1 to keep records forever",
     ]);
   });
 
-  test("log.roll.ms wins over hours, jitter likewise, log.flush.interval.ms over the scheduler's interval", () => {
+  test("log.roll.ms, log.roll.jitter.ms and log.flush.interval.ms win over their fallbacks", () => {
     expect(
       config("log.roll.hours=2\nlog.roll.jitter.hours=1\nlog.flush.scheduler.interval.ms=9").topicDefaults,
     ).toMatchObject({ segmentMs: 7_200_000, segmentJitterMs: 3_600_000, flushMs: 9 });
@@ -127,7 +127,7 @@ describe("listeners", () => {
     expect(endpoint("host.name=h\nport=1\nlisteners=plaintext://i:2")).toEqual(["PLAINTEXT i 2 PLAINTEXT"]);
   });
 
-  test("may have names of their own, IPv6 addresses and free ports", () => {
+  test("may have custom names, IPv6 addresses and port 0", () => {
     const text =
       "listeners=inside://[::1]:0,OUTSIDE://:0\nlistener.security.protocol.map=Inside:PLAINTEXT,outside:PLAINTEXT\ninter.broker.listener.name=inside";
     expect(endpoint(text)).toEqual(["INSIDE ::1 0 PLAINTEXT", "OUTSIDE  0 PLAINTEXT"]);
@@ -135,26 +135,26 @@ describe("listeners", () => {
     expect(config(text).listeners.map(formatEndpoint)).toEqual(["INSIDE://[::1]:0", "OUTSIDE://:0"]);
   });
 
-  test("are refused where names or ports repeat, a name has no protocol or the form is wrong", () => {
+  test("are rejected for duplicate names or ports, an unmapped name or invalid syntax", () => {
     expect(problems("listeners=PLAINTEXT://a:1,PLAINTEXT://b:1")).toEqual([
-      "server.properties:2: listeners=PLAINTEXT://a:1,PLAINTEXT://b:1: more than one listener is named PLAINTEXT; more than one listener has the port 1",
+      "server.properties:2: listeners=PLAINTEXT://a:1,PLAINTEXT://b:1: more than one listener is named PLAINTEXT; more than one listener uses port 1",
     ]);
     expect(problems("listeners=PLAINTEXT://a:1,CLIENT://b:2,c:3,PLAINTEXT://d:70000")).toEqual([
       "server.properties:2: listeners=PLAINTEXT://a:1,CLIENT://b:2,c:3,PLAINTEXT://d:70000: " +
         "listener.security.protocol.map has no security protocol for CLIENT; c:3 is not NAME://host:port; PLAINTEXT://d:70000 is not NAME://host:port",
     ]);
     expect(problems("listeners=")).toEqual([
-      "server.properties:2: listeners=: at least one listener is needed, such as PLAINTEXT://:9092",
+      "server.properties:2: listeners=: at least one listener is required, such as PLAINTEXT://:9092",
     ]);
   });
 
-  test("that ask for TLS or SASL are refused instead of being served in the clear", () => {
+  test("that use TLS or SASL are rejected instead of being served in plaintext", () => {
     expect(problems("listeners=SSL://:1,PLAINTEXT://:2")).toEqual([
-      "server.properties:2: listeners=SSL://:1,PLAINTEXT://:2: SSL asks for SSL, and listeners with TLS or SASL are still to come",
+      "server.properties:2: listeners=SSL://:1,PLAINTEXT://:2: SSL uses SSL, but TLS and SASL listeners are not supported yet",
     ]);
   });
 
-  test("are advertised as they are, or as advertised.listeners or the older keys say", () => {
+  test("are advertised unchanged, unless advertised.listeners or the legacy keys are set", () => {
     const advertised = (text: string): string[] =>
       config(text).advertisedListeners.map((listener) => `${listener.host}:${listener.port}`);
     expect(advertised("listeners=PLAINTEXT://a:1")).toEqual(["a:1"]);
@@ -164,25 +164,25 @@ describe("listeners", () => {
   });
 
   test("must be advertised under an address and a name that exist", () => {
-    expect(problems("listeners=PLAINTEXT://0.0.0.0:1")[0]).toContain("0.0.0.0 is no address to connect to");
+    expect(problems("listeners=PLAINTEXT://0.0.0.0:1")[0]).toContain("clients can't connect to 0.0.0.0");
     const map = "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT,C:PLAINTEXT\ninter.broker.listener.name=A";
     expect(problems(`${map}\nlisteners=A://a:1,B://a:2\nadvertised.listeners=A://a:1,C://a:1`)).toEqual([
       "server.properties:5: advertised.listeners=A://a:1,C://a:1: the broker has no listener C, only A, B",
     ]);
     expect(problems(`${map}\nlisteners=A://a:1,B://a:2\nadvertised.listeners=B://a:1`)).toEqual([
-      "server.properties:3: inter.broker.listener.name=A: brokers need a listener A among the advertised ones, which are B",
+      "server.properties:3: inter.broker.listener.name=A: the inter-broker listener A must be one of the advertised listeners: B",
     ]);
   });
 
-  test("for the controller must be advertised and not the brokers' own", () => {
+  test("for the control plane must be advertised and differ from the inter-broker listener", () => {
     const text =
       "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\ninter.broker.listener.name=A\nlisteners=A://a:1,B://a:2\ncontrol.plane.listener.name=";
     expect(config(`${text}b`).controlPlaneListenerName).toBe("B");
-    expect(problems(`${text}A`)[0]).toContain("the controller needs one of its own");
-    expect(problems(`${text}C`)[0]).toContain("the advertised listeners are A, B");
+    expect(problems(`${text}A`)[0]).toContain("must differ from the inter-broker listener");
+    expect(problems(`${text}C`)[0]).toContain("must be one of the advertised listeners: A, B");
   });
 
-  test("name their settings with a prefix, which is checked by the setting's own rules", () => {
+  test("take prefixed configs, which are validated like the unprefixed key", () => {
     expect([...config("listener.name.plaintext.max.connections=5").listenerConnectionsMax]).toEqual([["PLAINTEXT", 5]]);
     expect(problems("listener.name.plaintext.max.connections=-1")).toEqual([
       "server.properties:2: listener.name.plaintext.max.connections=-1: expected a whole number from 0 to 2147483647",
@@ -193,52 +193,52 @@ describe("listeners", () => {
     const { warnings } = readBrokerConfig(parseProperties(["zookeeper.connect=z", ...rest].join("\n"), "f"), "f");
     expect(warnings.toSorted()).toEqual([
       "f:2: unknown key listener.name.plaintext.nonsense: it is ignored",
-      "f:3: listener.name.plaintext.max.connection.creation.rate=9: has no effect: still to come",
-      "f:4: listener.name.plaintext.plain.sasl.jaas.config=[hidden]: has no effect: listeners with SASL are still to come",
-      "f:5: listener.name.plaintext.num.partitions=2: has no effect: no listener has this setting for itself",
+      "f:3: listener.name.plaintext.max.connection.creation.rate=9: has no effect: not implemented yet",
+      "f:4: listener.name.plaintext.plain.sasl.jaas.config=[hidden]: has no effect: SASL listeners are not supported yet",
+      "f:5: listener.name.plaintext.num.partitions=2: has no effect: this config is not supported per listener",
     ]);
   });
 
-  test("of brokers are named by one of two keys, not by both", () => {
+  test("between brokers are selected by only one of the two keys", () => {
     expect(problems("inter.broker.listener.name=PLAINTEXT\nsecurity.inter.broker.protocol=PLAINTEXT")).toEqual([
       "server.properties:2: inter.broker.listener.name=PLAINTEXT, server.properties:3: security.inter.broker.protocol=PLAINTEXT: only one of the two may be set",
     ]);
   });
 });
 
-describe("checks of several keys", () => {
+describe("cross-key checks", () => {
   test.each([
     [
       "broker.id=1001",
-      "expected at most reserved.broker.max.id, which is 1000: larger numbers are drawn from ZooKeeper",
+      "expected at most reserved.broker.max.id (1000): larger ids are reserved for generated broker ids",
     ],
     ["broker.id=-2", "expected at least -1"],
     ["broker.id.generation.enable=false", "expected at least 0"],
     ["log.cleaner.threads=128", "expected more than 1 MiB for each thread"],
-    ["replica.fetch.wait.max.ms=30001\nreplica.lag.time.max.ms=40000", "a follower must wait at least as long"],
-    ["replica.lag.time.max.ms=499", "would fall out of sync"],
+    ["replica.fetch.wait.max.ms=30001\nreplica.lag.time.max.ms=40000", "must not exceed replica.socket.timeout.ms"],
+    ["replica.lag.time.max.ms=499", "would drop out of the ISR"],
     ["offsets.commit.required.acks=2", "expected -1, 0 or 1: with any other number every commit would fail"],
     ["offsets.commit.required.acks=-2", "expected -1, 0 or 1"],
-    ["log.cleanup.policy=compact", "compaction is still to come for all but the brokers' own topics"],
+    ["log.cleanup.policy=compact", "compaction is only supported for internal topics"],
     ["log.cleanup.policy=delete,compact", "use delete"],
-    ["queued.max.request.bytes=5", "the largest request must fit into the queue"],
-    ["max.connections.per.ip=0", "0 is possible only where max.connections.per.ip.overrides lets some address in"],
+    ["queued.max.request.bytes=5", "must be at least socket.request.max.bytes"],
+    ["max.connections.per.ip=0", "can only be 0 if max.connections.per.ip.overrides allows some address"],
     ["max.connections.per.ip.overrides=a:b", "a:b is not address:number"],
-    ["connections.max.idle.ms=100", "before its connection counts as idle"],
-    ["log.message.format.version=2.0\ninter.broker.protocol.version=0.10.2", "can't copy so new a format"],
+    ["connections.max.idle.ms=100", "must be shorter than the idle timeout"],
+    ["log.message.format.version=2.0\ninter.broker.protocol.version=0.10.2", "message format is too new"],
     ["log.roll.ms=0", "expected at least 1"],
-    ["log.dirs=,", "at least one log directory is needed"],
+    ["log.dirs=,", "at least one log directory is required"],
   ])("%j is refused", (text, message) => {
     const found = problems(text);
     expect(found).toHaveLength(1);
     expect(found[0]).toContain(message);
   });
 
-  test("broker.id may be any number where none are drawn", () => {
+  test("broker.id may exceed reserved.broker.max.id if id generation is disabled", () => {
     expect(config("broker.id=5000\nbroker.id.generation.enable=false").brokerId).toBe(5000);
   });
 
-  test("addresses may have limits of their own", () => {
+  test("parses per-address connection limits", () => {
     expect(
       config("max.connections.per.ip=0\nmax.connections.per.ip.overrides=10.0.0.1:5, ::1:7")
         .maxConnectionsPerIpOverrides,
@@ -250,17 +250,17 @@ describe("checks of several keys", () => {
     );
   });
 
-  test("that brokers speak 2.7 among themselves, whatever the file says, is said", () => {
+  test("warns that protocol 2.7 is used even if a lower version is configured", () => {
     const warningsOf = (line: string): readonly string[] =>
       readBrokerConfig(parseProperties(`zookeeper.connect=z\n${line}`, "server.properties"), "server.properties")
         .warnings;
     expect(warningsOf("inter.broker.protocol.version=2.7")).toEqual([]);
     expect(warningsOf("inter.broker.protocol.version=2.6")).toEqual([
-      expect.stringContaining("brokers of Kafka before 2.7 can't stand beside it"),
+      expect.stringContaining("can't share a cluster with brokers older than Kafka 2.7"),
     ]);
   });
 
-  test("a version may be short or full, and names another of the same line", () => {
+  test("a short version means the latest of its line, and a full one is exact", () => {
     expect(config("inter.broker.protocol.version=2.4").interBrokerProtocolVersion).toBe("2.4-IV1");
     expect(config("inter.broker.protocol.version=2.7.1").interBrokerProtocolVersion).toBe("2.7-IV2");
     expect(config("log.message.format.version=0.10.1-IV0").topicDefaults.messageFormatVersion).toBe("0.10.1-IV0");
@@ -270,26 +270,28 @@ describe("checks of several keys", () => {
   });
 });
 
-test("what an operator meant to close is refused, what merely has no effect is warned about", () => {
+test("rejects unsupported security configs, and warns about configs that have no effect", () => {
   expect(problems("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nzookeeper.set.acl=true")).toEqual([
-    "server.properties:3: zookeeper.set.acl=true: only false is possible: it needs a ZooKeeper login, which is still to come",
-    "server.properties:2: authorizer.class.name=kafka.security.authorizer.AclAuthorizer: can't be set: authorization is still to come, and without it every client may do everything",
+    "server.properties:3: zookeeper.set.acl=true: only false is supported: it requires ZooKeeper authentication, which is not supported yet",
+    "server.properties:2: authorizer.class.name=kafka.security.authorizer.AclAuthorizer: can't be set: authorization is not supported yet, so every client would be allowed to do everything",
   ]);
   const { warnings } = readBrokerConfig(
     parseProperties("zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x", "f"),
     "f",
   );
   expect(warnings).toEqual([
-    "f:2: num.io.threads=16: has no effect: one event loop does this work",
+    "f:2: num.io.threads=16: has no effect: a single event loop does this work",
     "f:4: unknown key log.dir.: it is ignored; did you mean log.dir?",
   ]);
 });
 
-test("zookeeper.connect names members, then a path if wanted", () => {
+test("zookeeper.connect takes members and an optional chroot path", () => {
   for (const text of ["a", "a:1,", "a:1, b:2 ,[::1]:3", "a:1,b:2/kafka/one"])
     expect(problems(`zookeeper.connect=${text}`)).toEqual([]);
   for (const text of ["", ",", "/kafka", "a:x", "a b:1", "a:123456"])
-    expect(problems(`zookeeper.connect=${text}`)[0]).toContain("expected host:port,host:port,… and a path");
+    expect(problems(`zookeeper.connect=${text}`)[0]).toContain(
+      "expected host:port,host:port,… with an optional chroot path",
+    );
 });
 
 test("a file without zookeeper.connect says what is missing", () => {
@@ -298,7 +300,7 @@ test("a file without zookeeper.connect says what is missing", () => {
   );
 });
 
-test("this project's own settings are read, checked with all others, and not named as unknown", () => {
+test("parses and validates Odradek's own configs", () => {
   expect(config("").metricsAddress).toBeUndefined();
   expect(config("odradek.metrics.port=9404").metricsAddress).toEqual({ host: undefined, port: 9404 });
   expect(config("odradek.metrics.port=9404\nodradek.metrics.host=localhost").metricsAddress).toEqual({

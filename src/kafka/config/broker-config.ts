@@ -13,26 +13,26 @@ import type { TopicConfig } from "./topic-config.ts";
 
 type Values = ConfigValues<typeof brokerKeys>;
 
-/** Settings that several keys make together, in the form in which the broker uses them. */
+/** Values derived from several keys, in the form in which the broker uses them. */
 interface Derived {
   readonly listeners: readonly Endpoint[];
   readonly advertisedListeners: readonly Endpoint[];
   readonly interBrokerListenerName: string;
   readonly interBrokerSecurityProtocol: SecurityProtocol;
   readonly controlPlaneListenerName: string | undefined;
-  /** Of listeners that have a limit of their own, by name. */
+  /** Per-listener connection limits, by listener name. */
   readonly listenerConnectionsMax: ReadonlyMap<string, number>;
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
   readonly zookeeperConnectionTimeoutMs: number;
   readonly logDirs: readonly string[];
   readonly interBrokerProtocolVersion: ApiVersion;
-  /** What a topic without settings of its own goes by. */
+  /** The config of a topic without overrides. */
   readonly topicDefaults: TopicConfig;
-  /** Where /metrics and /ready are; undefined: nowhere. */
+  /** Where /metrics and /ready are served; undefined if disabled. */
   readonly metricsAddress: { readonly host: string | undefined; readonly port: number } | undefined;
 }
 
-/** Keys whose part in a broker's life is played by one of the derived settings. */
+/** Keys that are superseded by a derived value. */
 type Replaced =
   | keyof Derived
   | "port"
@@ -53,20 +53,20 @@ type Replaced =
   | "logMessageFormatVersion";
 
 /**
- * A broker's settings by camel-case name. The object has some two hundred fields and is slow to read from: take what
- * a hot path needs out of it once.
+ * A broker's configs by camel-case name. With some two hundred fields, the object is slow to read from, so hot paths
+ * should copy out what they need once.
  */
 export type BrokerConfig = Omit<Values, Replaced> & Derived;
 
 export interface BrokerReading {
   readonly config: BrokerConfig;
-  /** What the operator should know: unknown keys, keys without effect. */
+  /** Warnings for the operator, such as unknown keys and keys that have no effect. */
   readonly warnings: readonly string[];
 }
 
 /**
- * Checks what Kafka 2.7.1 checks (KafkaConfig.scala, validateValues) and throws a ConfigError that lists all there is
- * to mend. `origin` names the whole, as a rule the file.
+ * Runs the checks of Kafka 2.7.1 (KafkaConfig.scala, validateValues) and throws a ConfigError that lists every problem.
+ * `origin` names the configuration in messages, and is usually the file's path.
  */
 export function readBrokerConfig(properties: Properties, origin: string, { compactsAll = false } = {}): BrokerReading {
   const reading = new ConfigReading(brokerKeys, properties, {
@@ -84,7 +84,7 @@ export function readBrokerConfig(properties: Properties, origin: string, { compa
   if (compareApiVersions(interBrokerProtocolVersion, latestApiVersion) < 0) {
     reading.warn(
       properties.get("inter.broker.protocol.version"),
-      `this broker speaks ${latestApiVersion} to others all the same: brokers of Kafka before 2.7 can't stand beside it`,
+      `this broker always uses protocol ${latestApiVersion}: it can't share a cluster with brokers older than Kafka 2.7`,
     );
   }
   const topicDefaults = readTopicDefaults(reading, interBrokerProtocolVersion, compactsAll);
@@ -92,7 +92,7 @@ export function readBrokerConfig(properties: Properties, origin: string, { compa
   const logDirs = splitList(values.logDirs ?? values.logDir);
   const connectionsMax = listenerConnectionsMax(properties, reading);
   checkNumbers(reading);
-  reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is needed");
+  reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.settle();
   const config: BrokerConfig = {
     ...values,
@@ -137,13 +137,13 @@ function readListeners(reading: Reading): Listeners {
   reading.expect(
     listeners.value.length > 0,
     listenersKeys,
-    "at least one listener is needed, such as PLAINTEXT://:9092",
+    "at least one listener is required, such as PLAINTEXT://:9092",
   );
   for (const { listenerName, securityProtocol } of listeners.value) {
     reading.expect(
       servedProtocols.includes(securityProtocol),
       listenersKeys,
-      `${listenerName} asks for ${securityProtocol}, and listeners with TLS or SASL are still to come`,
+      `${listenerName} uses ${securityProtocol}, but TLS and SASL listeners are not supported yet`,
     );
   }
 
@@ -161,19 +161,19 @@ function readListeners(reading: Reading): Listeners {
   if (advertised !== listeners)
     reading.expect(advertised.problems.length === 0, advertisedKeys, advertised.problems.join("; "));
   if (listeners.problems.length === 0) {
-    const strangers = advertisedNames.filter((name) => !names.includes(name));
+    const unknownNames = advertisedNames.filter((name) => !names.includes(name));
     reading.expect(
-      strangers.length === 0,
+      unknownNames.length === 0,
       advertisedKeys,
-      `the broker has no listener ${strangers.join(", ")}, only ${names.join(", ")}`,
+      `the broker has no listener ${unknownNames.join(", ")}, only ${names.join(", ")}`,
     );
   }
-  const everywhere = advertised.value.some((endpoint) => endpoint.host === "0.0.0.0");
-  const everywhereKeys = advertised === listeners ? listenersKeys : advertisedKeys;
+  const wildcard = advertised.value.some((endpoint) => endpoint.host === "0.0.0.0");
+  const wildcardKeys = advertised === listeners ? listenersKeys : advertisedKeys;
   reading.expect(
-    !everywhere,
-    everywhereKeys,
-    "0.0.0.0 is no address to connect to: name one that clients and other brokers reach in advertised.listeners",
+    !wildcard,
+    wildcardKeys,
+    "clients can't connect to 0.0.0.0: set advertised.listeners to an address that clients and other brokers can reach",
   );
 
   const both = reading.has("inter.broker.listener.name") && reading.has("security.inter.broker.protocol");
@@ -192,25 +192,25 @@ function readListeners(reading: Reading): Listeners {
   const interBrokerKeys = reading.has("inter.broker.listener.name")
     ? (["inter.broker.listener.name"] as const)
     : (["security.inter.broker.protocol"] as const);
-  const sound = listeners.problems.length === 0 && listeners.value.length > 0 && advertised.problems.length === 0;
-  const reachable = !sound || advertisedNames.includes(interBrokerListenerName);
+  const valid = listeners.problems.length === 0 && listeners.value.length > 0 && advertised.problems.length === 0;
+  const reachable = !valid || advertisedNames.includes(interBrokerListenerName);
   reading.expect(
     reachable,
     interBrokerKeys,
-    `brokers need a listener ${interBrokerListenerName} among the advertised ones, which are ${advertisedNames.join(", ")}`,
+    `the inter-broker listener ${interBrokerListenerName} must be one of the advertised listeners: ${advertisedNames.join(", ")}`,
   );
 
   const controlPlaneListenerName = values.controlPlaneListenerName?.toUpperCase();
-  if (controlPlaneListenerName !== undefined && sound) {
+  if (controlPlaneListenerName !== undefined && valid) {
     reading.expect(
       advertisedNames.includes(controlPlaneListenerName),
       ["control.plane.listener.name"],
-      `the advertised listeners are ${advertisedNames.join(", ")}`,
+      `must be one of the advertised listeners: ${advertisedNames.join(", ")}`,
     );
     reading.expect(
       controlPlaneListenerName !== interBrokerListenerName,
       ["control.plane.listener.name"],
-      "brokers use this listener among themselves: the controller needs one of its own",
+      "must differ from the inter-broker listener",
     );
   }
   return {
@@ -243,18 +243,18 @@ function readTopicDefaults(
   reading.expect(
     retentionMs !== 0,
     ["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
-    "expected at least 1, or -1 to keep records for ever",
+    "expected at least 1, or -1 to keep records forever",
   );
   reading.expect(
     compactsAll || !values.logCleanupPolicy.includes("compact"),
     ["log.cleanup.policy"],
-    "compact would let every topic grow without bound, since compaction is still to come for all but the brokers' own topics; use delete",
+    "compaction is only supported for internal topics so far, so every other topic would grow without bound; use delete",
   );
   const messageFormatVersion = must(parseApiVersion(values.logMessageFormatVersion), "log.message.format.version");
   reading.expect(
     recordVersion(messageFormatVersion) <= recordVersion(interBrokerProtocolVersion),
     ["log.message.format.version", "inter.broker.protocol.version"],
-    "brokers that speak so old a protocol can't copy so new a format",
+    "the message format is too new for this inter-broker protocol version",
   );
   return {
     segmentBytes: values.logSegmentBytes,
@@ -297,7 +297,7 @@ function readPerIpOverrides(reading: Reading): ReadonlyMap<string, number> {
   reading.expect(
     values.maxConnectionsPerIp > 0 || overrides.size > 0,
     ["max.connections.per.ip"],
-    "0 is possible only where max.connections.per.ip.overrides lets some address in",
+    "can only be 0 if max.connections.per.ip.overrides allows some address",
   );
   return overrides;
 }
@@ -312,7 +312,7 @@ function checkNumbers(reading: Reading): void {
   reading.expect(
     !values.brokerIdGenerationEnable || values.brokerId <= values.reservedBrokerMaxId,
     ["broker.id", "reserved.broker.max.id"],
-    `expected at most reserved.broker.max.id, which is ${values.reservedBrokerMaxId}: larger numbers are drawn from ZooKeeper`,
+    `expected at most reserved.broker.max.id (${values.reservedBrokerMaxId}): larger ids are reserved for generated broker ids`,
   );
   reading.expect(
     values.logCleanerDedupeBufferSize / values.logCleanerThreads > 1_048_576,
@@ -322,12 +322,12 @@ function checkNumbers(reading: Reading): void {
   reading.expect(
     values.replicaFetchWaitMaxMs <= values.replicaSocketTimeoutMs,
     ["replica.fetch.wait.max.ms", "replica.socket.timeout.ms"],
-    "a follower must wait at least as long as its leader may take to answer",
+    "replica.fetch.wait.max.ms must not exceed replica.socket.timeout.ms, or fetches would time out",
   );
   reading.expect(
     values.replicaFetchWaitMaxMs <= values.replicaLagTimeMaxMs,
     ["replica.fetch.wait.max.ms", "replica.lag.time.max.ms"],
-    "a follower that waits longer than replica.lag.time.max.ms would fall out of sync",
+    "replica.fetch.wait.max.ms must not exceed replica.lag.time.max.ms, or followers would drop out of the ISR",
   );
   reading.expect(
     values.offsetsCommitRequiredAcks >= -1 && values.offsetsCommitRequiredAcks <= 1,
@@ -337,11 +337,11 @@ function checkNumbers(reading: Reading): void {
   reading.expect(
     values.queuedMaxRequestBytes <= 0 || values.queuedMaxRequestBytes >= values.socketRequestMaxBytes,
     ["queued.max.request.bytes", "socket.request.max.bytes"],
-    "the largest request must fit into the queue",
+    "queued.max.request.bytes must be at least socket.request.max.bytes, so that the largest request fits",
   );
   reading.expect(
     values.connectionsMaxIdleMs < 0 || values.connectionFailedAuthenticationDelayMs < values.connectionsMaxIdleMs,
     ["connection.failed.authentication.delay.ms", "connections.max.idle.ms"],
-    "the answer to a failed login must come before its connection counts as idle",
+    "the failed authentication delay must be shorter than the idle timeout",
   );
 }

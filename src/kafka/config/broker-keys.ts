@@ -4,8 +4,8 @@ import { securityKeys } from "./keys/security.ts";
 import { serverKeys } from "./keys/server.ts";
 
 /**
- * Every setting of a Kafka 2.7.1 broker (core/src/main/scala/kafka/server/KafkaConfig.scala; which of them a running
- * broker takes: DynamicBrokerConfig.scala). docs/config.md is made from it.
+ * Every config of a Kafka 2.7.1 broker (core/src/main/scala/kafka/server/KafkaConfig.scala; update modes from
+ * DynamicBrokerConfig.scala). docs/config.md is generated from this table.
  */
 export const brokerKeys = {
   ...serverKeys,

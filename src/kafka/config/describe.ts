@@ -16,7 +16,7 @@ export const ConfigSource = {
 } as const;
 export type ConfigSource = (typeof ConfigSource)[keyof typeof ConfigSource];
 
-/** ConfigType of the same file; 0 is a key that nobody knows. */
+/** ConfigType in the same file; 0 is used for unknown keys. */
 const typeIds: Readonly<Record<ConfigType, number>> = {
   boolean: 1,
   string: 2,
@@ -29,7 +29,7 @@ const typeIds: Readonly<Record<ConfigType, number>> = {
   password: 9,
 };
 
-/** One element of a DescribeConfigs answer, complete for every version. */
+/** One entry of a DescribeConfigs response, with the fields of all versions. */
 export interface ConfigEntry {
   readonly name: string;
   readonly value: string | null;
@@ -49,13 +49,13 @@ export interface ConfigSynonym {
 }
 
 export interface DescribeOptions {
-  /** Null or empty: all. */
+  /** Null or empty for all keys. */
   readonly keys: readonly string[] | null;
   readonly synonyms: boolean;
   readonly documentation: boolean;
 }
 
-/** Every setting of this broker, those that nobody knows among them (kafka/server/AdminManager.scala, describeConfigs). */
+/** Every config of this broker, including unknown keys (kafka/server/AdminManager.scala, describeConfigs). */
 export function describeBroker(layers: BrokerLayers, options: DescribeOptions): ConfigEntry[] {
   const properties = effectiveProperties(layers);
   const names = new Set([...Object.keys(brokerKeys), ...properties.keys()]);
@@ -67,18 +67,23 @@ export function describeBroker(layers: BrokerLayers, options: DescribeOptions): 
   });
 }
 
-/** What all brokers share: the settings in /config/brokers/<default> and no others. */
+/** The cluster-wide defaults: only the configs in /config/brokers/<default>. */
 export function describeClusterDefaults(layers: BrokerLayers, options: DescribeOptions): ConfigEntry[] {
   return wanted(layers.clusterDefault.keys(), options).map((name) => {
-    const made = brokerValues(layers, name).filter((synonym) => synonym.source === ConfigSource.dynamicDefaultBroker);
-    return entry(name, layers.clusterDefault.get(name) ?? null, specOf(name), made, {
+    const synonyms = brokerValues(layers, name).filter(
+      (synonym) => synonym.source === ConfigSource.dynamicDefaultBroker,
+    );
+    return entry(name, layers.clusterDefault.get(name) ?? null, specOf(name), synonyms, {
       readOnly: !isDynamic(name),
       options,
     });
   });
 }
 
-/** Every setting of a topic with these overrides, which are the content of its znode under /config/topics. `defaults`: as `layers` make them. */
+/**
+ * Every config of a topic. `overrides` is the content of its znode under /config/topics, and `defaults` are the topic
+ * defaults that result from `layers`.
+ */
 export function describeTopic(
   layers: BrokerLayers,
   defaults: TopicConfig,
@@ -90,9 +95,9 @@ export function describeTopic(
     const spec = isTopicKey(name) ? topicKeys[name] : undefined;
     const text = overrides.get(name);
     const value = spec === undefined ? null : text === undefined ? inherited(defaults, name, spec) : shown(spec, text);
-    const made: ConfigSynonym[] = text === undefined ? [] : [{ name, value, source: ConfigSource.topic }];
-    if (spec?.brokerKey !== undefined) made.push(...brokerValues(layers, spec.brokerKey));
-    return entry(name, value, spec, made, { readOnly: false, options });
+    const synonyms: ConfigSynonym[] = text === undefined ? [] : [{ name, value, source: ConfigSource.topic }];
+    if (spec?.brokerKey !== undefined) synonyms.push(...brokerValues(layers, spec.brokerKey));
+    return entry(name, value, spec, synonyms, { readOnly: false, options });
   });
 }
 
@@ -105,11 +110,11 @@ function entry(
   name: string,
   value: string | null,
   spec: ConfigKey<unknown> | undefined,
-  made: readonly ConfigSynonym[],
+  synonyms: readonly ConfigSynonym[],
   facts: { readonly readOnly: boolean; readonly options: DescribeOptions },
 ): ConfigEntry {
   const isSensitive = spec === undefined || spec.type === "password";
-  const configSource = made[0]?.source ?? ConfigSource.default;
+  const configSource = synonyms[0]?.source ?? ConfigSource.default;
   return {
     name,
     value: isSensitive ? null : value,
@@ -118,14 +123,14 @@ function entry(
     configSource,
     isSensitive,
     synonyms: facts.options.synonyms
-      ? made.map((synonym) => (isSensitive ? { ...synonym, value: null } : synonym))
+      ? synonyms.map((synonym) => (isSensitive ? { ...synonym, value: null } : synonym))
       : [],
     configType: spec === undefined ? 0 : typeIds[spec.type],
     documentation: facts.options.documentation ? (spec?.doc ?? null) : null,
   };
 }
 
-/** The table's entry for a name, for that without a listener's prefix, or for one that only znodes hold. */
+/** Looks up a broker key, a dynamic-only key, or a key with a listener prefix. */
 function specOf(name: string): ConfigKey<unknown> | undefined {
   if (isBrokerKey(name)) return brokerKeys[name];
   if (isDynamicOnly(name)) return dynamicOnlyKeys[name];
@@ -134,8 +139,8 @@ function specOf(name: string): ConfigKey<unknown> | undefined {
 }
 
 /**
- * All the values that a setting has, the one in force first. What stands before the first value under the setting's
- * own name belongs to a stronger synonym and is left out.
+ * All values of a config in order of precedence. Values before the first one under the config's own name belong to a
+ * higher-priority synonym and are omitted.
  */
 function brokerValues(layers: BrokerLayers, name: string): ConfigSynonym[] {
   const names = brokerSynonyms(name, true);
@@ -154,7 +159,7 @@ function brokerValues(layers: BrokerLayers, name: string): ConfigSynonym[] {
   return first === -1 ? [] : values.slice(first);
 }
 
-/** A value as Java prints it; as it was written where it is not allowed. */
+/** Formats a value as Java prints it. Invalid text is returned unchanged. */
 function shown(spec: ConfigKey<unknown>, text: string | undefined): string | null {
   return (text === undefined ? spec.default?.text : (spec.parse(text)?.text ?? text)) ?? null;
 }

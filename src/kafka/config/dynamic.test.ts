@@ -40,23 +40,23 @@ function brief(entry: ConfigEntry | undefined): unknown {
   );
 }
 
-describe("places of settings", () => {
-  test("the broker's znode wins over all brokers', that over the file", () => {
-    const places = layers(
+describe("config layers", () => {
+  test("per-broker configs override cluster-wide ones, which override the file", () => {
+    const configLayers = layers(
       "message.max.bytes=1\nmin.insync.replicas=1",
       { "message.max.bytes": "2", "min.insync.replicas": "2" },
       { "message.max.bytes": "3" },
     );
-    const { config } = readBrokerConfig(effectiveProperties(places), "f");
+    const { config } = readBrokerConfig(effectiveProperties(configLayers), "f");
     expect(config.topicDefaults).toMatchObject({ maxMessageBytes: 3, minInsyncReplicas: 2 });
   });
 
-  test("a synonym set in a stronger place displaces the others, whatever their own order", () => {
-    const places = layers("log.retention.ms=1000", { "log.retention.hours": "2" });
-    expect(readBrokerConfig(effectiveProperties(places), "f").config.topicDefaults.retentionMs).toBe(7_200_000);
+  test("a synonym in a higher layer overrides the others, whatever their own precedence", () => {
+    const configLayers = layers("log.retention.ms=1000", { "log.retention.hours": "2" });
+    expect(readBrokerConfig(effectiveProperties(configLayers), "f").config.topicDefaults.retentionMs).toBe(7_200_000);
   });
 
-  test("names of a setting come strongest first, those of a listener also without the prefix", () => {
+  test("lists synonyms by precedence, including a listener config's unprefixed name", () => {
     expect(brokerSynonyms("log.retention.hours", true)).toEqual([
       "log.retention.ms",
       "log.retention.minutes",
@@ -74,7 +74,7 @@ describe("places of settings", () => {
     expect(brokerSynonyms("listener.name.a.max.connections", false)).toEqual(["listener.name.a.max.connections"]);
   });
 
-  test("what a znode may not hold is ignored, one by one", () => {
+  test("ignores each invalid entry of a znode separately", () => {
     const { accepted, ignored } = acceptDynamic(
       new Map([
         ["broker.id", "7"],
@@ -88,10 +88,10 @@ describe("places of settings", () => {
     );
     expect([...accepted.keys()]).toEqual(["log.retention.ms", "my.plugin"]);
     expect(ignored).toEqual([
-      "broker.id can't be changed while the broker runs",
+      "broker.id can't be changed while the broker is running",
       "num.io.threads=none: expected a whole number from 1 to 2147483647",
-      "listeners can be set for one broker only, not for all of them",
-      "ssl.keystore.type can be changed for one listener only: listener.name.<name>.ssl.keystore.type",
+      "listeners can only be set per broker, not cluster-wide",
+      "ssl.keystore.type can only be changed per listener: use listener.name.<name>.ssl.keystore.type",
     ]);
   });
 });
@@ -120,7 +120,7 @@ describe("describing a broker", () => {
     });
   });
 
-  test("gives a value's source and all its other values, strongest first", () => {
+  test("gives a value's source and its synonyms in order of precedence", () => {
     expect(brief(entries.get("message.max.bytes"))).toEqual([
       "3000",
       2,
@@ -135,7 +135,7 @@ describe("describing a broker", () => {
     ]);
   });
 
-  test("leaves out synonyms until the setting's own name appears", () => {
+  test("omits synonyms that precede the config's own name", () => {
     expect(brief(entries.get("log.retention.hours"))).toEqual([
       "24",
       4,
@@ -155,7 +155,7 @@ describe("describing a broker", () => {
     expect(JSON.stringify([...entries.values()])).not.toContain("hunter2");
   });
 
-  test("types a listener's setting by the key behind the prefix", () => {
+  test("gives a listener config the type of its unprefixed key", () => {
     expect(entries.get("listener.name.plaintext.ssl.keystore.type")).toMatchObject({
       value: "PEM",
       configType: 2,
@@ -169,7 +169,7 @@ describe("describing a broker", () => {
     ]);
   });
 
-  test("answers for some keys only, and without synonyms and documentation, where asked so", () => {
+  test("can be limited to some keys, without synonyms and documentation", () => {
     expect(
       describeBroker(layers(""), { keys: ["broker.id", "nothing"], synonyms: false, documentation: false }),
     ).toEqual([
@@ -187,14 +187,19 @@ describe("describing a broker", () => {
     ]);
   });
 
-  test("of all brokers' defaults lists nothing but what is set there", () => {
-    const places = layers(
+  test("for the cluster-wide default lists only what is set there", () => {
+    const configLayers = layers(
       "message.max.bytes=1",
       { "message.max.bytes": "2", "leader.replication.throttled.rate": "9" },
       { "message.max.bytes": "3" },
     );
     expect(
-      describeClusterDefaults(places, all).map((entry) => [entry.name, entry.readOnly, entry.configType, brief(entry)]),
+      describeClusterDefaults(configLayers, all).map((entry) => [
+        entry.name,
+        entry.readOnly,
+        entry.configType,
+        brief(entry),
+      ]),
     ).toEqual([
       ["message.max.bytes", false, 3, ["2", 3, ["3:message.max.bytes=2"]]],
       ["leader.replication.throttled.rate", true, 5, ["9", 3, ["3:leader.replication.throttled.rate=9"]]],
@@ -203,13 +208,13 @@ describe("describing a broker", () => {
 });
 
 describe("describing a topic", () => {
-  const places = layers("log.retention.hours=24\nlog.segment.bytes=5000");
+  const configLayers = layers("log.retention.hours=24\nlog.segment.bytes=5000");
 
-  test("lists every key, the topic's own first, then the broker's", () => {
+  test("lists every key, with the topic's override before the broker's values", () => {
     const entries = new Map(
       describeTopic(
-        places,
-        readBrokerConfig(effectiveProperties(places), "f").config.topicDefaults,
+        configLayers,
+        readBrokerConfig(effectiveProperties(configLayers), "f").config.topicDefaults,
         new Map([
           ["segment.bytes", " 6000 "],
           ["mystery", "1"],
@@ -237,7 +242,7 @@ function outcome(result: AlterOutcome): unknown {
 }
 
 describe("changing topics", () => {
-  test("AlterConfigs replaces all settings", () => {
+  test("AlterConfigs replaces all configs", () => {
     expect(outcome(alterTopicSettings([{ name: "retention.ms", value: "1" }], "t"))).toEqual({ "retention.ms": "1" });
   });
 
@@ -245,11 +250,11 @@ describe("changing topics", () => {
     const unknown = [{ name: "retention", value: "1" }];
     expect(outcome(createTopicSettings(unknown, "t"))).toEqual([
       ErrorCode.INVALID_CONFIG,
-      "unknown topic setting retention",
+      "unknown topic config retention",
     ]);
     expect(outcome(alterTopicSettings(unknown, "t"))).toEqual([
       ErrorCode.INVALID_CONFIG,
-      "unknown topic setting retention",
+      "unknown topic config retention",
     ]);
     const bad = [{ name: "min.insync.replicas", value: "0" }];
     expect(outcome(createTopicSettings(bad, "t"))).toEqual([
@@ -262,7 +267,7 @@ describe("changing topics", () => {
     ]);
   });
 
-  test("no value is INVALID_REQUEST, and compaction lags that cross are INVALID_CONFIG", () => {
+  test("a null value is INVALID_REQUEST, and a minimum compaction lag above the maximum is INVALID_CONFIG", () => {
     expect(outcome(createTopicSettings([{ name: "retention.ms", value: null }], "t"))).toEqual([
       ErrorCode.INVALID_REQUEST,
       "retention.ms has no value",
@@ -305,18 +310,18 @@ describe("changing topics", () => {
         ["retention.ms", "2", 0],
       ],
       ErrorCode.INVALID_REQUEST,
-      "more than one change of retention.ms",
+      "duplicate config keys: retention.ms",
     ],
     ["lacks a value", [["retention.ms", null, 0]], ErrorCode.INVALID_REQUEST, "retention.ms has no value"],
     [
       "appends to a number",
       [["retention.ms", "1", 2]],
       ErrorCode.INVALID_REQUEST,
-      "retention.ms is no list: nothing can be appended to it or taken from it",
+      "retention.ms is not a list, so it does not support APPEND or SUBTRACT",
     ],
-    ["appends to a stranger", [["retention", "1", 2]], ErrorCode.INVALID_CONFIG, "unknown setting retention"],
+    ["appends to an unknown key", [["retention", "1", 2]], ErrorCode.INVALID_CONFIG, "unknown config retention"],
     [
-      "makes a list wrong",
+      "makes a list invalid",
       [["cleanup.policy", "shred", 2]],
       ErrorCode.INVALID_REQUEST,
       "cleanup.policy=delete,shred: expected a comma-separated list of compact, delete",
@@ -339,7 +344,7 @@ describe("compaction", () => {
   ];
 
   test.each(["compact", "delete,compact", " compact , delete "])(
-    "cleanup.policy=%s is refused for every topic but the brokers' own",
+    "cleanup.policy=%s is rejected except for internal topics",
     (value) => {
       for (const topic of ["t", "__consumer_offsets_", "consumer_offsets"]) {
         for (const result of [
@@ -349,7 +354,8 @@ describe("compaction", () => {
         ]) {
           expect(outcome(result)).toEqual([
             ErrorCode.INVALID_CONFIG,
-            `cleanup.policy=${value}: topic ${topic} would grow without bound, since compaction is still to come for all but the brokers' own topics; use delete`,
+            `cleanup.policy=${value}: compaction is only supported for internal topics so far, so topic ` +
+              `${topic} would grow without bound; use delete`,
           ]);
         }
       }
@@ -358,7 +364,7 @@ describe("compaction", () => {
     },
   );
 
-  test("a topic that has it all the same can be changed otherwise, and can lose it", () => {
+  test("an already compacted topic can have other configs changed, and can switch to delete", () => {
     const current = new Map([["cleanup.policy", "compact"]]);
     expect(
       outcome(
@@ -371,11 +377,11 @@ describe("compaction", () => {
 });
 
 describe("changing brokers", () => {
-  const places = layers("num.io.threads=8", {}, { "log.retention.ms": "5" });
-  const { config } = readBrokerConfig(effectiveProperties(places), "f");
-  const target = { scope: "broker" as const, layers: places, config };
+  const configLayers = layers("num.io.threads=8", {}, { "log.retention.ms": "5" });
+  const { config } = readBrokerConfig(effectiveProperties(configLayers), "f");
+  const target = { scope: "broker" as const, layers: configLayers, config };
 
-  test("a setting that can change is taken, and incremental changes start from what the znode holds", () => {
+  test("accepts a dynamic config, and applies incremental changes to the znode's content", () => {
     expect(outcome(alterBrokerSettings([{ name: "message.max.bytes", value: "9" }], target))).toEqual({
       "message.max.bytes": "9",
     });
@@ -393,13 +399,13 @@ describe("changing brokers", () => {
   });
 
   test.each([
-    ["broker.id", "9", "broker.id can't be changed while the broker runs"],
-    ["num.io.threads", "17", "num.io.threads=17: expected 4 to 16, half to double of what it is"],
-    ["log.retention.ms", "0", "log.retention.ms=0: expected at least 1, or -1 to keep records for ever"],
+    ["broker.id", "9", "broker.id can't be changed while the broker is running"],
+    ["num.io.threads", "17", "num.io.threads=17: expected 4 to 16, between half and double the current value"],
+    ["log.retention.ms", "0", "log.retention.ms=0: expected at least 1, or -1 to keep records forever"],
     [
       "listener.name.plaintext.ssl.key.password",
       "hunter2",
-      "listener.name.plaintext.ssl.key.password: listeners with TLS are still to come",
+      "listener.name.plaintext.ssl.key.password: TLS listeners are not supported yet",
     ],
   ])("%s=%s is refused as INVALID_REQUEST", (name, value, message) => {
     const result = alterBrokerSettings([{ name, value }], target);

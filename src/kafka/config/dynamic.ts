@@ -6,8 +6,8 @@ import { dynamicOnlyKeys } from "./keys/coordinator.ts";
 import { isBrokerKey, parseListenerKey } from "./listener-keys.ts";
 
 /**
- * The places in which a broker's settings are made; a later one wins (kafka/server/DynamicBrokerConfig.scala). The
- * two dynamic ones are what the znodes hold, less what `acceptDynamic` ignores.
+ * The sources of a broker's configs; later ones take precedence (kafka/server/DynamicBrokerConfig.scala). The two
+ * dynamic layers hold the znodes' content, minus what `acceptDynamic` ignores.
  */
 export interface BrokerLayers {
   /** The file and the command line. */
@@ -18,7 +18,7 @@ export interface BrokerLayers {
   readonly perBroker: ReadonlyMap<string, string>;
 }
 
-/** Which of the two znodes a setting is for. */
+/** Which of the two znodes a config is stored in. */
 export type DynamicScope = "cluster default" | "broker";
 
 const synonyms: readonly (readonly BrokerKey[])[] = [
@@ -27,7 +27,7 @@ const synonyms: readonly (readonly BrokerKey[])[] = [
   ["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
 ];
 
-/** The names under which a setting can be made, the strongest first; `listeners`: also that without the listener's prefix. */
+/** A config's synonyms in order of precedence. With `listeners`, includes the name without its listener prefix. */
 export function brokerSynonyms(name: string, listeners: boolean): readonly string[] {
   if (name === "log.flush.interval.ms") return [name, "log.flush.scheduler.interval.ms"];
   const group = synonyms.find((names) => (names as readonly string[]).includes(name));
@@ -36,7 +36,7 @@ export function brokerSynonyms(name: string, listeners: boolean): readonly strin
   return listener === null ? [name] : [name, parseListenerKey(name)?.key ?? listener[1] ?? ""];
 }
 
-/** What holds. A setting made in a stronger place displaces its synonyms from the weaker ones. */
+/** Merges the layers. A config set in a higher layer also removes its synonyms from the lower ones. */
 export function effectiveProperties(layers: BrokerLayers): Properties {
   const effective = new Map(layers.static);
   const dynamic = [
@@ -52,12 +52,12 @@ export function effectiveProperties(layers: BrokerLayers): Properties {
   return effective;
 }
 
-/** Whether a running broker takes new values of a setting. False for names with a listener's prefix, as in Kafka 2.7.1. */
+/** Whether a config can be updated at run time. False for names with a listener prefix, as in Kafka 2.7.1. */
 export function isDynamic(name: string): boolean {
   return isBrokerKey(name) && brokerKeys[name].update !== "read-only";
 }
 
-/** Of a znode's settings those that can be used; the rest comes back in `ignored`, one sentence each. */
+/** Returns the valid configs of a znode, and one message in `ignored` for each of the others. */
 export function acceptDynamic(
   settings: ReadonlyMap<string, string>,
   scope: DynamicScope,
@@ -73,10 +73,10 @@ export function acceptDynamic(
 }
 
 /**
- * Why these settings can't become the whole content of a znode, or undefined where they can. `current` is the
- * broker's configuration now, which limits how far thread counts may go at once.
+ * Returns why these configs can't replace a znode's content, or undefined if they can. `current` is the broker's
+ * current configuration, which limits how much a thread count may change in one step.
  */
-export function dynamicRefusal(
+export function validateDynamic(
   settings: ReadonlyMap<string, string>,
   scope: DynamicScope,
   layers: BrokerLayers,
@@ -98,15 +98,15 @@ export function dynamicRefusal(
 function dynamicProblem(name: string, value: string, scope: DynamicScope): string | undefined {
   const listener = parseListenerKey(name);
   const key = listener?.key ?? name;
-  if (isBrokerKey(name) && !isDynamic(name)) return `${name} can't be changed while the broker runs`;
+  if (isBrokerKey(name) && !isDynamic(name)) return `${name} can't be changed while the broker is running`;
   if (listener === undefined && isBrokerKey(name) && securityStores.has(name))
-    return `${name} can be changed for one listener only: listener.name.<name>.${name}`;
+    return `${name} can only be changed per listener: use listener.name.<name>.${name}`;
   const spec = isBrokerKey(key) ? brokerKeys[key] : isDynamicOnly(key) ? dynamicOnlyKeys[key] : undefined;
   if (spec !== undefined && spec.parse(value) === undefined)
     return `${name}=${spec.type === "password" ? "…" : value}: expected ${spec.allowed}`;
   if (spec?.type === "password") return `${name}: ${spec.reason ?? "passwords can't be stored"}`;
   const oneBroker = listener === undefined ? spec?.update === "per-broker" : spec?.update !== "cluster-wide";
-  if (scope === "cluster default" && oneBroker) return `${name} can be set for one broker only, not for all of them`;
+  if (scope === "cluster default" && oneBroker) return `${name} can only be set per broker, not cluster-wide`;
   return undefined;
 }
 
@@ -141,7 +141,7 @@ function threadProblem(next: BrokerConfig, current: BrokerConfig): string | unde
     const [now, then] = [current[field], next[field]];
     const least = Math.max(1, Math.floor(now / 2));
     if (then !== now && (then < least || then > now * 2))
-      return `${name}=${then}: expected ${least} to ${now * 2}, half to double of what it is`;
+      return `${name}=${then}: expected ${least} to ${now * 2}, between half and double the current value`;
   }
   return undefined;
 }

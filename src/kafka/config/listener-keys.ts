@@ -1,7 +1,7 @@
 import type { Properties, Property } from "../../lib/properties.ts";
 import { brokerKeys, type BrokerKey } from "./broker-keys.ts";
 
-/** A setting for one listener, `listener.name.<name>.<key>` or, for logins, `listener.name.<name>.<mechanism>.<key>`. */
+/** A per-listener config: `listener.name.<name>.<key>` or, for SASL, `listener.name.<name>.<mechanism>.<key>`. */
 export interface ListenerKey {
   /** Upper case, as in `listeners`. */
   readonly listenerName: string;
@@ -17,7 +17,7 @@ const mechanismKeys: readonly BrokerKey[] = [
   "connections.max.reauth.ms",
 ];
 
-/** Undefined where the name has another form or ends in a key that no broker knows. */
+/** Returns undefined if the name has another form or does not end in a broker key. */
 export function parseListenerKey(name: string): ListenerKey | undefined {
   const match = /^listener\.name\.([^.]*)\.(.*)$/.exec(name);
   if (match === null) return undefined;
@@ -37,12 +37,12 @@ export function isBrokerKey(name: string): name is BrokerKey {
 }
 
 interface Notes {
-  /** A value that is not allowed. */
+  /** Reports an invalid value. */
   fault(property: Property, message: string): void;
   warn(property: Property, message: string): void;
 }
 
-/** Checks every setting that is for one listener. Gives what max.connections is for those that have their own, by listener name. */
+/** Validates all per-listener configs, and returns their max.connections values by listener name. */
 export function listenerConnectionsMax(properties: Properties, notes: Notes): ReadonlyMap<string, number> {
   const limits = new Map<string, number>();
   for (const property of properties.values()) {
@@ -52,7 +52,7 @@ export function listenerConnectionsMax(properties: Properties, notes: Notes): Re
     const setting = key.parse(property.value);
     if (setting === undefined) notes.fault(property, `expected ${key.allowed}`);
     else if (parsed.key === "max.connections") limits.set(parsed.listenerName, Number(setting.value));
-    else notes.warn(property, `has no effect: ${key.reason ?? "no listener has this setting for itself"}`);
+    else notes.warn(property, `has no effect: ${key.reason ?? "this config is not supported per listener"}`);
   }
   return limits;
 }

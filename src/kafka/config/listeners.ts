@@ -1,9 +1,9 @@
 import { repeated } from "../../lib/repeated.ts";
-/** Endpoints as settings, znodes and answers spell them. Source: core/src/main/scala/kafka/cluster/EndPoint.scala. */
+/** An endpoint in configs, znodes and responses. Source: core/src/main/scala/kafka/cluster/EndPoint.scala. */
 export interface Endpoint {
   /** Upper case. */
   readonly listenerName: string;
-  /** Empty: the machine's own name. IPv6 without brackets. */
+  /** Empty for the machine's host name. IPv6 addresses have no brackets. */
   readonly host: string;
   /** 0: any free port. */
   readonly port: number;
@@ -13,10 +13,10 @@ export interface Endpoint {
 export const securityProtocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
 export type SecurityProtocol = (typeof securityProtocols)[number];
 
-/** The protocols that this broker's listeners can speak today. */
+/** The security protocols that listeners currently support. */
 export const servedProtocols: readonly SecurityProtocol[] = ["PLAINTEXT"];
 
-/** What is wrong follows in `problems`, one sentence each. */
+/** A parsed value, with one message for each problem found. */
 export interface Parsed<T> {
   readonly value: T;
   readonly problems: readonly string[];
@@ -43,7 +43,7 @@ export function parseProtocolMap(text: string): Parsed<ReadonlyMap<string, Secur
   return { value: map, problems };
 }
 
-/** `NAME://host:port,NAME://[v6]:port`. Names must differ, and so must ports other than 0 where `distinctPorts`. */
+/** Parses `NAME://host:port,NAME://[v6]:port`. Names must be unique, and with `distinctPorts` so must nonzero ports. */
 export function parseEndpoints(
   text: string,
   protocols: ReadonlyMap<string, SecurityProtocol>,
@@ -65,7 +65,7 @@ export function parseEndpoints(
     problems.push(`more than one listener is named ${name}`);
   if (options.distinctPorts) {
     for (const port of repeated(endpoints.map((endpoint) => endpoint.port))) {
-      if (port !== 0) problems.push(`more than one listener has the port ${port}`);
+      if (port !== 0) problems.push(`more than one listener uses port ${port}`);
     }
   }
   return { value: endpoints, problems };

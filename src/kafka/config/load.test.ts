@@ -9,7 +9,7 @@ const disk = {
       : Promise.reject(new OperationalError("ENOENT", `no ${path}`)),
 };
 
-test("reads the file with the command line's overrides over it", async () => {
+test("applies command-line overrides to the file", async () => {
   const loaded = await loadBrokerConfig(disk, "/server.properties", [
     "--override",
     "broker.id=2",
@@ -21,7 +21,7 @@ test("reads the file with the command line's overrides over it", async () => {
   expect(loaded.static.get("host.name")?.value).toBe("");
 });
 
-test("says which file can't be read, and what arguments are possible", async () => {
+test("names an unreadable file, and rejects invalid arguments", async () => {
   await expect(loadBrokerConfig(disk, "/gone", [])).rejects.toThrow("/gone can't be read: no /gone");
   for (const args of [["server.properties"], ["--override"]]) {
     const error: unknown = await loadBrokerConfig(disk, "/server.properties", args).catch((thrown: unknown) => thrown);

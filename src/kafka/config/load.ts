@@ -4,13 +4,13 @@ import { mergeProperties, parseProperties, type Properties, type Property } from
 import { readBrokerConfig, type BrokerReading } from "./broker-config.ts";
 
 export interface LoadedBroker extends BrokerReading {
-  /** The file with the overrides over it, as `BrokerLayers` wants it. */
+  /** The file merged with the overrides, for `BrokerLayers`. */
   readonly static: Properties;
 }
 
 /**
- * What kafka-server-start is given: server.properties and the arguments after it. Throws ERR_USAGE, ERR_CONFIG_FILE
- * where the file can't be read, ERR_PROPERTIES, or a ConfigError with all there is to mend.
+ * Loads kafka-server-start's server.properties and the arguments after it. Throws ERR_USAGE, ERR_CONFIG_FILE if the
+ * file can't be read, ERR_PROPERTIES, or a ConfigError that lists every problem.
  */
 export async function loadBrokerConfig(
   disk: Pick<Disk, "readFile">,
@@ -28,8 +28,8 @@ export async function loadBrokerConfig(
 }
 
 /**
- * `--override key=value` or `--override=key=value`, as often as wanted; a key without "=" is set to the empty text.
- * Throws ERR_USAGE at anything else. Source: core/src/main/scala/kafka/Kafka.scala.
+ * Parses any number of `--override key=value` or `--override=key=value`; a key without "=" gets an empty value. Throws
+ * ERR_USAGE for anything else. Source: core/src/main/scala/kafka/Kafka.scala.
  */
 export function parseOverrides(args: readonly string[]): Properties {
   const overrides = new Map<string, Property>();

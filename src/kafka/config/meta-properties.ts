@@ -2,16 +2,16 @@ import { OperationalError } from "../../lib/error.ts";
 import { formatProperties, parseProperties } from "../../lib/properties.ts";
 
 /**
- * Who a log directory belongs to: its file meta.properties. Source: core/src/main/scala/kafka/server/
+ * The owner of a log directory, from its meta.properties. Source: core/src/main/scala/kafka/server/
  * BrokerMetadataCheckpoint.scala and KafkaServer.scala (getBrokerMetadataAndOfflineDirs, getOrGenerateBrokerId).
  */
 export interface DirectoryOwner {
   readonly brokerId: number;
-  /** Files of Kafka before 0.10.1 have none. */
+  /** Absent in files written by Kafka before 0.10.1. */
   readonly clusterId: string | undefined;
 }
 
-/** Throws ERR_META_PROPERTIES where the file can't be understood: the directory is to be treated as failed. */
+/** Throws ERR_META_PROPERTIES if the file is invalid; the caller must then treat the directory as failed. */
 export function parseMetaProperties(text: string, path: string): DirectoryOwner {
   const properties = parseProperties(text, path);
   const number = (key: string): number => {
@@ -24,7 +24,7 @@ export function parseMetaProperties(text: string, path: string): DirectoryOwner 
   };
   const version = number("version");
   if (version !== 0)
-    throw new OperationalError("ERR_META_PROPERTIES", `${path}: version=${version}: this broker knows version 0 only`);
+    throw new OperationalError("ERR_META_PROPERTIES", `${path}: version=${version}: only version 0 is supported`);
   return { brokerId: number("broker.id"), clusterId: properties.get("cluster.id")?.value };
 }
 
@@ -33,12 +33,12 @@ export function formatMetaProperties(owner: DirectoryOwner): string {
   return formatProperties([["broker.id", String(owner.brokerId)], ["version", "0"], ...clusterId]);
 }
 
-/** `draw`: a number is to be drawn from ZooKeeper. */
-export type BrokerIdentity = { readonly kind: "known"; readonly brokerId: number } | { readonly kind: "draw" };
+/** `generate`: the id must be generated through ZooKeeper. */
+export type BrokerIdentity = { readonly kind: "known"; readonly brokerId: number } | { readonly kind: "generate" };
 
 /**
- * This broker's number, from its log directories' files, by the directory's path, and its configuration. Throws ERR_BROKER_ID where
- * they disagree among themselves, with `clusterId`, which ZooKeeper holds, or with the configured number.
+ * Determines the broker id from the log directories' owners (keyed by directory path) and the configuration. Throws
+ * ERR_BROKER_ID if the directories disagree with each other, with ZooKeeper's `clusterId` or with broker.id.
  */
 export function settleBrokerId(
   owners: ReadonlyMap<string, DirectoryOwner>,
@@ -57,36 +57,39 @@ export function settleBrokerId(
     if (owner.brokerId !== first?.brokerId || owner.clusterId !== first.clusterId) {
       throw new OperationalError(
         "ERR_BROKER_ID",
-        `the log directories are not one broker's: ${found}. Check log.dirs, and remove what was copied from another broker`,
+        `the log directories belong to different brokers: ${found}. Check log.dirs, and remove any directory ` +
+          "copied from another broker",
       );
     }
   }
   if (first?.clusterId !== undefined && first.clusterId !== clusterId) {
     throw new OperationalError(
       "ERR_BROKER_ID",
-      `${found}, but zookeeper.connect leads to cluster ${clusterId}. Correct zookeeper.connect; or, to start as a new broker without these records, ${fresh}`,
+      `${found}, but zookeeper.connect points to cluster ${clusterId}. Correct zookeeper.connect; or, to ` +
+        `start as a new broker without these records, ${fresh}`,
     );
   }
   if (first !== undefined && config.brokerId >= 0 && config.brokerId !== first.brokerId) {
     throw new OperationalError(
       "ERR_BROKER_ID",
-      `broker.id=${config.brokerId}, but ${found}. Correct broker.id; or, if the directory was copied from that broker and is to be a new one, ${fresh}`,
+      `broker.id=${config.brokerId}, but ${found}. Correct broker.id; or, if the directory was copied from ` +
+        `that broker to create a new one, ${fresh}`,
     );
   }
   if (first !== undefined) return { kind: "known", brokerId: first.brokerId };
   return config.brokerId >= 0 || !config.brokerIdGenerationEnable
     ? { kind: "known", brokerId: config.brokerId }
-    : { kind: "draw" };
+    : { kind: "generate" };
 }
 
-/** What makes a new broker of directories that were another's; where they lie as in the guide (NODE/logs), one command. */
+/** Advice on reusing another broker's directories for a new broker: one command for the standard NODE/logs layout. */
 function freshStart(logDirectories: readonly string[]): string {
   const [only] = logDirectories;
   const node = logDirectories.length === 1 && only !== undefined ? /^(.+)\/logs\/?$/.exec(only)?.[1] : undefined;
   return node === undefined ? "empty its log.dirs" : `run: odradek fresh ${quoted(node)}`;
 }
 
-/** As a shell takes it for one word. */
+/** Quotes a path as a single shell word. */
 function quoted(path: string): string {
   return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", String.raw`'\''`)}'`;
 }

@@ -10,7 +10,7 @@ const { topicDefaults } = readBrokerConfig(
   "f",
 ).config;
 
-test("a topic's own settings lie over the broker's", () => {
+test("a topic's overrides take precedence over the broker's configs", () => {
   const { config, ignored } = withOverrides(
     topicDefaults,
     new Map([
@@ -32,7 +32,7 @@ test("a topic's own settings lie over the broker's", () => {
   expect(config).toMatchObject({ segmentBytes: 5000, minInsyncReplicas: 2 });
 });
 
-test("settings that can't be used leave the default in force and are named", () => {
+test("ignores and reports invalid overrides", () => {
   const { config, ignored } = withOverrides(
     topicDefaults,
     new Map([
@@ -45,19 +45,19 @@ test("settings that can't be used leave the default in force and are named", () 
   expect(config).toEqual(topicDefaults);
   expect(ignored).toEqual([
     "retention.ms=soon: expected a whole number from -1 to 9223372036854775807",
-    "remote.storage.enable is not a topic setting",
+    "remote.storage.enable is not a topic config",
     "message.format.version=2.7 is above inter.broker.protocol.version=2.6-IV0",
   ]);
 });
 
-test("every topic setting has the default of the broker's setting that it falls back to, and the broker's defaults fill every field", () => {
+test("topic defaults equal the broker defaults that they fall back to", () => {
   const { topicDefaults: plain } = readBrokerConfig(parseProperties("zookeeper.connect=z", "f"), "f").config;
   expect(Object.values(plain)).toEqual(Object.values(topicKeys).map((key) => key.default?.value));
   for (const key of Object.values(topicKeys))
     expect(key.brokerKey === undefined || Object.hasOwn(brokerKeys, key.brokerKey)).toBe(true);
 });
 
-test("versions are ordered and know their record format", () => {
+test("orders versions and maps them to record formats", () => {
   expect(parseApiVersion("0.9.0.1")).toBe("0.9.0");
   expect(parseApiVersion("2")).toBeUndefined();
   expect(parseApiVersion("3.0")).toBeUndefined();

@@ -65,7 +65,7 @@ test("infers camel-case names and types from the table", () => {
   expect(camelCase("log.segment.delete.delay.ms")).toBe("logSegmentDeleteDelayMs");
 });
 
-test("gives defaults for what is not set and trims what is", () => {
+test("uses defaults for unset keys and trims values", () => {
   const { values, problems } = read("node.id = 7 \npolicy=delete , compact\nenabled= FALSE\nnames=\nmax.bytes=+5");
   expect(problems).toEqual([]);
   expect(values).toMatchObject({
@@ -95,7 +95,7 @@ test("reports every bad value of a file at once, each with file, line, key, valu
   ]);
 });
 
-test("settle throws one error that lists them all", () => {
+test("throws a single error that lists every problem", () => {
   const reading = read("copies=x");
   expect(() => reading.settle()).toThrow(ConfigError);
   try {
@@ -106,7 +106,7 @@ test("settle throws one error that lists them all", () => {
   }
 });
 
-test("warns about unknown keys by name and guesses what was meant", () => {
+test("warns about unknown keys and suggests the closest name", () => {
   const { warnings } = read("node.id=1\nmaxbytes=3\nsomething.else=4");
   expect(messages(warnings)).toEqual([
     "node.properties:2: unknown key maxbytes: it is ignored; did you mean max.bytes?",
@@ -114,7 +114,7 @@ test("warns about unknown keys by name and guesses what was meant", () => {
   ]);
 });
 
-test("warns about a key without effect and refuses one that can't be honoured, unless each has its default", () => {
+test("warns about a key that has no effect and rejects a refused one, unless they have their defaults", () => {
   const set = read("node.id=1\nreporter=a.B\nguard=on");
   expect(messages(set.warnings)).toEqual(["node.properties:2: reporter=a.B: has no effect: classes can't be loaded"]);
   expect(messages(set.problems)).toEqual(["node.properties:3: guard=on: can't be set: there is no guard"]);
@@ -122,7 +122,7 @@ test("warns about a key without effect and refuses one that can't be honoured, u
   expect([...unset.warnings, ...unset.problems]).toEqual([]);
 });
 
-test("a check of several keys quotes those that are set and stays silent where one of them is already wrong", () => {
+test("a cross-key check quotes the keys that are set, and is skipped if one of them is already invalid", () => {
   const reading = read("node.id=1\ncopies=4\nidle.ms=9");
   reading.expect(false, ["copies", "idle.ms", "rack"], "copies must not exceed idle.ms");
   expect(messages(reading.problems)).toEqual([
@@ -133,7 +133,7 @@ test("a check of several keys quotes those that are set and stays silent where o
   expect(wrong.problems).toHaveLength(1);
 });
 
-test("shows no password, neither in messages nor in JSON, also behind a prefix", () => {
+test("hides passwords in messages and JSON, including under a prefixed key", () => {
   const reading = read("node.id=1\nkey.password=hunter2");
   expect(reading.values.keyPassword?.reveal()).toBe("hunter2");
   expect(`${JSON.stringify(reading.values)} ${String(reading.values.keyPassword)}`).not.toContain("hunter2");
@@ -142,7 +142,7 @@ test("shows no password, neither in messages nor in JSON, also behind a prefix",
   expect(messages(reading.problems)).toEqual(["f:1: listener.name.x.key.password=[hidden]: is wrong"]);
 });
 
-describe("values and how they are shown", () => {
+describe("value formatting", () => {
   test("a long beyond 2^53 becomes the nearest safe integer, its text stays exact", () => {
     const key = long(0, { doc: "" });
     expect(key.parse("9223372036854775807")).toEqual({ value: longMax, text: "9223372036854775807" });
@@ -164,7 +164,7 @@ describe("values and how they are shown", () => {
   });
 });
 
-test("nearest finds a slip but not a stranger", () => {
+test("nearest matches a typo but not an unrelated name", () => {
   const names = ["num.io.threads", "num.network.threads", "log.dirs"];
   expect(nearest("num.io.thread", names)).toBe("num.io.threads");
   expect(nearest("log_dirs", names)).toBe("log.dirs");

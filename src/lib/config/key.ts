@@ -1,7 +1,7 @@
 /**
- * The notation of a configuration table: an object whose keys are the setting's names exactly as files spell them,
- * and whose values say what each may hold. The parsed configuration's type is inferred from the table, with names
- * in camel case: `{ "log.dirs": string(null, …), port: int(9092, …) }` gives `{ logDirs: string | undefined; port: number }`.
+ * A configuration table: its keys are config names exactly as spelled in files, and its values define what each
+ * accepts. The type of the parsed configuration is inferred from the table, with names in camel case: `{ "log.dirs":
+ * string(null, …), port: int(9092, …) }` gives `{ logDirs: string | undefined; port: number }`.
  */
 export type ConfigTable = Readonly<Record<string, ConfigKey<unknown>>>;
 
@@ -18,33 +18,33 @@ export function camelCase(key: string): string {
   return key.replace(/\.(.)/g, (_dot, letter: string) => letter.toUpperCase());
 }
 
-/** The types that Kafka's DescribeConfigs knows; ZooKeeper's settings use the same. */
+/** The config types of Kafka's DescribeConfigs, also used for ZooKeeper's configs. */
 export type ConfigType = "boolean" | "string" | "int" | "short" | "long" | "double" | "list" | "class" | "password";
 export type Importance = "high" | "medium" | "low";
-/** Whether a running broker takes a new value, and for one broker only or for the whole cluster as well. */
+/** Whether a config can be updated at run time, and if so, only per broker or also cluster-wide. */
 export type UpdateMode = "read-only" | "per-broker" | "cluster-wide";
 /**
- * `no effect`: read, checked and described, but nothing acts on it. `refused`: any value but the default stops the
- * start, because to ignore it would leave open what its author meant to close.
+ * `no effect`: parsed, validated and described, but otherwise ignored. `refused`: any value but the default fails
+ * startup, because ignoring it would silently drop a protection that the operator asked for.
  */
 export type Effect = "honoured" | "no effect" | "refused";
 
 export interface ConfigKey<T> {
   readonly type: ConfigType;
-  /** Undefined: unset unless a file sets it, or, where `required`, an error. */
+  /** Undefined if there is no default: the key is then unset or, if `required`, must be set. */
   readonly default: Setting<T> | undefined;
   readonly required: boolean;
-  /** What a value must look like, to follow "expected". */
+  /** Describes the valid values. Follows "expected" in error messages. */
   readonly allowed: string;
-  /** Undefined where `text` is not allowed. */
+  /** Returns undefined if `text` is invalid. */
   parse(text: string): Setting<T> | undefined;
-  /** A value, which must be one of this key's, as Java would print it; null for "unset". */
+  /** Formats a value of this key as Java would print it; null if unset. */
   show(value: unknown): string | null;
   readonly doc: string;
   readonly importance: Importance;
   readonly update: UpdateMode;
   readonly effect: Effect;
-  /** Why a key that is not honoured is not. */
+  /** Why the key has no effect or is refused. */
   readonly reason: string | undefined;
 }
 
@@ -52,7 +52,7 @@ export interface Setting<T> {
   readonly value: T;
   /** The value as Java would print it. */
   readonly text: string;
-  /** What the author should know about a value that is taken all the same. */
+  /** A warning about a value that is nevertheless accepted. */
   readonly warning?: string;
 }
 
@@ -74,7 +74,7 @@ type Required = typeof required;
 /** A default: a value, `null` for "unset", or `required`. */
 type Defaulted<T, D> = ConfigKey<D extends null ? T | undefined : T>;
 
-/** The general form, for notations of one's own. `parse` gets the text without the white space around it. */
+/** The general constructor, for custom value formats. `parse` receives trimmed text. */
 export function configKey<T, D extends T | null | Required>(
   type: ConfigType,
   fallback: D,
@@ -108,16 +108,16 @@ function parseBoolean(text: string): Setting<boolean> | undefined {
   return lower === "true" || lower === "false" ? { value: lower === "true", text: lower } : undefined;
 }
 
-export interface RangeFacts extends KeyFacts {
+export interface RangeOptions extends KeyFacts {
   readonly min?: number;
   readonly max?: number;
 }
 
-export function int<D extends number | null | Required>(fallback: D, facts: RangeFacts): Defaulted<number, D> {
+export function int<D extends number | null | Required>(fallback: D, facts: RangeOptions): Defaulted<number, D> {
   return integer("int", fallback, -(2n ** 31n), 2n ** 31n - 1n, facts);
 }
 
-export function short<D extends number | null | Required>(fallback: D, facts: RangeFacts): Defaulted<number, D> {
+export function short<D extends number | null | Required>(fallback: D, facts: RangeOptions): Defaulted<number, D> {
   return integer("short", fallback, -(2n ** 15n), 2n ** 15n - 1n, facts);
 }
 
@@ -125,7 +125,7 @@ export function short<D extends number | null | Required>(fallback: D, facts: Ra
 export const longMax = Number.MAX_SAFE_INTEGER;
 
 /** A 64-bit whole number. Values outside ±(2^53 - 1) become the nearest safe integer; `text` keeps them exactly. */
-export function long<D extends number | null | Required>(fallback: D, facts: RangeFacts): Defaulted<number, D> {
+export function long<D extends number | null | Required>(fallback: D, facts: RangeOptions): Defaulted<number, D> {
   return integer("long", fallback, -(2n ** 63n), 2n ** 63n - 1n, facts);
 }
 
@@ -134,7 +134,7 @@ function integer<D extends number | null | Required>(
   fallback: D,
   typeMin: bigint,
   typeMax: bigint,
-  facts: RangeFacts,
+  facts: RangeOptions,
 ): Defaulted<number, D> {
   const min = facts.min === undefined ? typeMin : BigInt(facts.min);
   const max = facts.max === undefined ? typeMax : BigInt(facts.max);
@@ -149,7 +149,7 @@ function integer<D extends number | null | Required>(
   return configKey<number, D>(type, fallback, `a whole number from ${min} to ${max}`, parse, show, facts);
 }
 
-export function double<D extends number | null | Required>(fallback: D, facts: RangeFacts): Defaulted<number, D> {
+export function double<D extends number | null | Required>(fallback: D, facts: RangeOptions): Defaulted<number, D> {
   const { min = -Number.MAX_VALUE, max = Number.MAX_VALUE } = facts;
   const bounds = [facts.min === undefined ? "" : ` from ${min}`, facts.max === undefined ? "" : ` up to ${max}`].join(
     "",
@@ -172,24 +172,24 @@ export function javaDouble(value: number): string {
   return Number.isInteger(value) ? `${value}.0` : String(value);
 }
 
-export interface StringFacts extends KeyFacts {
-  /** Whether a value is fine, and how to say what is: "a version such as 2.7". */
+export interface StringOptions extends KeyFacts {
+  /** Validates a value. `allowed` describes the valid ones, e.g. "a version such as 2.7". */
   readonly check?: { readonly allowed: string; test(value: string): boolean };
 }
 
-export function string<D extends string | null | Required>(fallback: D, facts: StringFacts): Defaulted<string, D> {
+export function string<D extends string | null | Required>(fallback: D, facts: StringOptions): Defaulted<string, D> {
   return plainText("string", fallback, facts);
 }
 
-/** A Java class's name. No class can be loaded here, so that such keys are seldom honoured. */
-export function className<D extends string | null | Required>(fallback: D, facts: StringFacts): Defaulted<string, D> {
+/** The name of a Java class. Classes can't be loaded, so such keys usually have no effect or are refused. */
+export function className<D extends string | null | Required>(fallback: D, facts: StringOptions): Defaulted<string, D> {
   return plainText("class", fallback, facts);
 }
 
 function plainText<D extends string | null | Required>(
   type: ConfigType,
   fallback: D,
-  facts: StringFacts,
+  facts: StringOptions,
 ): Defaulted<string, D> {
   const { check } = facts;
   const parse = (value: string): Setting<string> | undefined =>
@@ -198,7 +198,7 @@ function plainText<D extends string | null | Required>(
   return configKey<string, D>(type, fallback, check?.allowed ?? anything, parse, String, facts);
 }
 
-/** One of `options`, spelled exactly so. */
+/** One of `options`; case-sensitive unless `ignoreCase` is set. */
 export function oneOf<const O extends string, D extends NoInfer<O> | null | Required>(
   options: readonly O[],
   fallback: D,
@@ -211,14 +211,14 @@ export function oneOf<const O extends string, D extends NoInfer<O> | null | Requ
   return configKey<O, D>("string", fallback, `one of ${options.join(", ")}`, parse, String, facts);
 }
 
-export interface ListFacts extends KeyFacts {
+export interface ListOptions extends KeyFacts {
   readonly check?: { readonly allowed: string; test(items: readonly string[]): boolean };
 }
 
-/** Comma-separated texts; the white space around a comma is dropped, an empty value is the empty list. */
+/** A comma-separated list. Whitespace around commas is dropped, and an empty value is the empty list. */
 export function list<D extends readonly string[] | null | Required>(
   fallback: D,
-  facts: ListFacts,
+  facts: ListOptions,
 ): Defaulted<readonly string[], D> {
   const { check } = facts;
   const parse = (value: string): Setting<readonly string[]> | undefined => {
@@ -269,7 +269,7 @@ export function password(facts: KeyFacts): ConfigKey<Secret | undefined> {
 
 export const hidden = "[hidden]";
 
-/** A password that no log line, message or JSON shows by accident. */
+/** Wraps a password so that it can't leak into a log line, message or JSON by accident. */
 export class Secret {
   readonly #text: string;
 

@@ -4,13 +4,13 @@ import { placeOf } from "../properties.ts";
 import type { ConfigKey, ConfigTable, ConfigValues } from "./key.ts";
 import { camelCase, hidden } from "./key.ts";
 
-/** What is wrong with, or worth knowing about, one or more keys. The message says where, what, and what is allowed. */
+/** An error or warning about one or more keys. The message gives the location, the problem and the valid values. */
 export interface ConfigNote {
   readonly keys: readonly string[];
   readonly message: string;
 }
 
-/** A configuration that can't be used. The message has one line for each thing to mend. */
+/** An invalid configuration. The message has one line per problem. */
 export class ConfigError extends OperationalError {
   readonly problems: readonly ConfigNote[];
 
@@ -21,20 +21,20 @@ export class ConfigError extends OperationalError {
 }
 
 export interface ReadOptions {
-  /** Names the whole, for keys that are missing. */
+  /** Names the configuration as a whole, for messages about missing keys. */
   readonly origin: string;
-  /** Keys that are not in the table but known all the same, such as `server.1`. */
+  /** Accepts valid keys that are not in the table, such as `server.1`. */
   readonly accepts?: (key: string) => boolean;
-  /** What becomes of keys that nobody knows. Default "it is ignored". */
+  /** Says what happens to an unknown key, for its warning. Default "it is ignored". */
   readonly unknown?: (key: string) => string;
 }
 
 /**
- * A table and one file's (or several merged files') settings, with everything that is wrong with them. Further
- * checks that involve several keys go through `expect`, so that one run reports all there is to mend.
+ * Parses properties (from one file, or several merged) against a table and collects all errors and warnings. Checks
+ * that involve several keys go through `expect`, so that a single run reports every problem.
  */
 export class ConfigReading<T extends ConfigTable> {
-  /** By camel-case name. A key with a problem has its default here, a missing required one `undefined`. */
+  /** By camel-case name. An invalid key has its default here, and a missing required key is `undefined`. */
   readonly values: ConfigValues<T>;
   readonly problems: ConfigNote[] = [];
   readonly warnings: ConfigNote[] = [];
@@ -51,11 +51,11 @@ export class ConfigReading<T extends ConfigTable> {
     for (const property of properties.values()) {
       if (Object.hasOwn(table, property.key) || options.accepts?.(property.key) === true) continue;
       const near = nearest(property.key, Object.keys(table));
-      const fate = options.unknown?.(property.key) ?? "it is ignored";
+      const consequence = options.unknown?.(property.key) ?? "it is ignored";
       const hint = near === undefined ? "" : `; did you mean ${near}?`;
       this.warnings.push({
         keys: [property.key],
-        message: `${placeOf(property)}: unknown key ${property.key}: ${fate}${hint}`,
+        message: `${placeOf(property)}: unknown key ${property.key}: ${consequence}${hint}`,
       });
     }
     this.values = values as ConfigValues<T>;
@@ -67,8 +67,9 @@ export class ConfigReading<T extends ConfigTable> {
   }
 
   /**
-   * Notes a problem of `keys` unless `holds`. The keys that are set are quoted with their places, after `message`.
-   * Keys that already have a problem stay silent: their values here are not the author's.
+   * Records a problem with `keys` unless `holds`. The message is prefixed with the location and value of each key that
+   * is set. Skipped if one of the keys already has a problem, since `values` then has its default, not what was
+   * written.
    */
   expect(holds: boolean, keys: readonly (keyof T & string)[], message: string): void {
     if (holds || keys.some((key) => this.problems.some((problem) => problem.keys.includes(key)))) return;
@@ -78,7 +79,7 @@ export class ConfigReading<T extends ConfigTable> {
     this.problems.push({ keys, message: `${places.join(", ")}: ${message}` });
   }
 
-  /** As `expect` for a key outside the table. */
+  /** Records a problem with one property, which need not be in the table. */
   fault(property: Property, message: string): void {
     this.problems.push({ keys: [property.key], message: `${placeOf(property)}: ${this.#quote(property)}: ${message}` });
   }
@@ -88,7 +89,7 @@ export class ConfigReading<T extends ConfigTable> {
     this.warnings.push({ keys: property === undefined ? [] : [property.key], message: `${place}: ${message}` });
   }
 
-  /** Throws a ConfigError where there is any problem. */
+  /** Throws a ConfigError if any problem was recorded. */
   settle(): void {
     if (this.problems.length > 0) throw new ConfigError(this.#origin, this.problems);
   }
@@ -113,7 +114,7 @@ export class ConfigReading<T extends ConfigTable> {
       const only =
         spec.default === undefined || spec.default.text === ""
           ? "can't be set"
-          : `only ${spec.default.text} is possible`;
+          : `only ${spec.default.text} is supported`;
       if (spec.effect === "refused") this.fault(property, `${only}: ${spec.reason}`);
       if (spec.effect === "no effect") this.warn(property, `has no effect: ${spec.reason}`);
     }
@@ -128,7 +129,7 @@ export class ConfigReading<T extends ConfigTable> {
   }
 }
 
-/** The name that a misspelled key most likely means, if any is near enough. */
+/** The name that a misspelled key most likely means, if any is close enough. */
 export function nearest(key: string, names: readonly string[]): string | undefined {
   const plain = key.toLowerCase().replace(/[._-]/g, "");
   let best: string | undefined;
@@ -143,7 +144,7 @@ export function nearest(key: string, names: readonly string[]): string | undefin
   return best;
 }
 
-/** Insertions, deletions and replacements from `a` to `b`; any number above `limit` where it takes more. */
+/** The Levenshtein distance. If that exceeds `limit`, the result may be any number above `limit`. */
 function editDistance(a: string, b: string, limit: number): number {
   if (Math.abs(a.length - b.length) > limit) return limit + 1;
   let row = Array.from({ length: b.length + 1 }, (_, column) => column);

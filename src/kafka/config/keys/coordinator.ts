@@ -1,72 +1,72 @@
 import { boolean, className, int, long, longMax, oneOf, short } from "../../../lib/config/key.ts";
 
-const noRecompression = "batches are stored as their producers compressed them";
-const noTransactions = "transactions are still to come";
-const noQuotas = "quotas are still to come";
+const noRecompression = "batches are stored with the producer's compression";
+const noTransactions = "transactions are not supported yet";
+const noQuotas = "quotas are not supported yet";
 
 /** Groups and their offsets. */
 export const groupKeys = {
-  "group.min.session.timeout.ms": int(6000, { doc: "The shortest session timeout that a consumer may ask for" }),
-  "group.max.session.timeout.ms": int(1_800_000, { doc: "The longest session timeout that a consumer may ask for" }),
+  "group.min.session.timeout.ms": int(6000, { doc: "Minimum session timeout a consumer may request" }),
+  "group.max.session.timeout.ms": int(1_800_000, { doc: "Maximum session timeout a consumer may request" }),
   "group.initial.rebalance.delay.ms": int(3000, {
-    doc: "How long a new group waits for more members before it starts",
+    doc: "How long an empty group waits for more members before its first rebalance",
   }),
-  "group.max.size": int(2_147_483_647, { min: 1, doc: "How many members a group may have" }),
+  "group.max.size": int(2_147_483_647, { min: 1, doc: "Maximum number of members in a group" }),
   "offset.metadata.max.bytes": int(4096, {
     importance: "high",
-    doc: "The longest text that a consumer may store beside an offset",
+    doc: "Maximum size of the metadata string committed with an offset",
   }),
   "offsets.load.buffer.size": int(5_242_880, {
     importance: "high",
     min: 1,
-    doc: "How many bytes are read at once when offsets are loaded",
+    doc: "Bytes per read when loading the offsets topic",
   }),
   "offsets.topic.replication.factor": short(3, {
     importance: "high",
     min: 1,
-    doc: "The replicas of the offsets topic, which can't be created while fewer brokers live",
+    doc: "Replication factor of the offsets topic, which can't be created until this many brokers are alive",
   }),
   "offsets.topic.num.partitions": int(50, {
     importance: "high",
     min: 1,
-    doc: "The partitions of the offsets topic; never change it once the topic exists",
+    doc: "Number of partitions of the offsets topic; never change it once the topic exists",
   }),
   "offsets.topic.segment.bytes": int(104_857_600, {
     importance: "high",
     min: 1,
-    doc: "The segment size of the offsets topic",
+    doc: "Segment size of the offsets topic",
   }),
   "offsets.topic.compression.codec": int(0, {
     importance: "high",
     min: 0,
     max: 4,
-    doc: "The compression of the offsets topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd",
+    doc: "Compression codec of the offsets topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd",
   }),
   "offsets.retention.minutes": int(10_080, {
     importance: "high",
     min: 1,
-    doc: "How long a group's offsets outlive its last member",
+    doc: "How long a group's offsets are retained after its last member leaves",
   }),
   "offsets.retention.check.interval.ms": long(600_000, {
     importance: "high",
     min: 1,
-    doc: "How often offsets are looked through for expired ones",
+    doc: "Interval between checks for expired offsets",
   }),
   "offsets.commit.timeout.ms": int(5000, {
     importance: "high",
     min: 1,
-    doc: "How long a commit waits for the replicas of the offsets topic",
+    doc: "How long an offset commit waits for the replicas of the offsets topic",
   }),
   "offsets.commit.required.acks": short(-1, {
     importance: "high",
-    doc: "The acks with which commits are written, -1, 0 or 1; -1 means all",
+    doc: "Acks required for offset commits: -1 (all), 0 or 1",
   }),
   "delete.topic.enable": boolean(true, { importance: "high", doc: "Whether topics can be deleted" }),
   "compression.type": oneOf(["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"], "producer", {
     importance: "high",
     update: "cluster-wide",
     ignoreCase: true,
-    doc: "The compression in which records are stored; producer keeps the producer's own",
+    doc: "Compression codec for stored records; producer keeps the producer's codec",
     noEffect: noRecompression,
   }),
 };
@@ -81,49 +81,49 @@ export const transactionKeys = {
   "transaction.max.timeout.ms": int(900_000, {
     importance: "high",
     min: 1,
-    doc: "The longest transaction that a producer may ask for",
+    doc: "Maximum transaction timeout a producer may request",
     noEffect: noTransactions,
   }),
   "transaction.state.log.min.isr": int(2, {
     importance: "high",
     min: 1,
-    doc: "The min.insync.replicas of the transactions topic",
+    doc: "The min.insync.replicas of the transaction state topic",
     noEffect: noTransactions,
   }),
   "transaction.state.log.load.buffer.size": int(5_242_880, {
     importance: "high",
     min: 1,
-    doc: "How many bytes are read at once when transactions are loaded",
+    doc: "Bytes per read when loading the transaction state topic",
     noEffect: noTransactions,
   }),
   "transaction.state.log.replication.factor": short(3, {
     importance: "high",
     min: 1,
-    doc: "The replicas of the transactions topic",
+    doc: "Replication factor of the transaction state topic",
     noEffect: noTransactions,
   }),
   "transaction.state.log.num.partitions": int(50, {
     importance: "high",
     min: 1,
-    doc: "The partitions of the transactions topic",
+    doc: "Number of partitions of the transaction state topic",
     noEffect: noTransactions,
   }),
   "transaction.state.log.segment.bytes": int(104_857_600, {
     importance: "high",
     min: 1,
-    doc: "The segment size of the transactions topic",
+    doc: "Segment size of the transaction state topic",
     noEffect: noTransactions,
   }),
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": int(10_000, {
     importance: "low",
     min: 1,
-    doc: "How often transactions are looked through for overdue ones",
+    doc: "Interval between checks for timed-out transactions",
     noEffect: noTransactions,
   }),
   "transaction.remove.expired.transaction.cleanup.interval.ms": int(3_600_000, {
     importance: "low",
     min: 1,
-    doc: "How often transactional ids are looked through for expired ones",
+    doc: "Interval between checks for expired transactional ids",
     noEffect: noTransactions,
   }),
 };
@@ -133,88 +133,88 @@ export const quotaKeys = {
   "quota.producer.default": long(longMax, {
     importance: "high",
     min: 1,
-    doc: "Old form of a default quota: bytes a second for each producer",
+    doc: "Legacy default quota for each producer, in bytes per second",
     noEffect: noQuotas,
   }),
   "quota.consumer.default": long(longMax, {
     importance: "high",
     min: 1,
-    doc: "Old form of a default quota: bytes a second for each consumer",
+    doc: "Legacy default quota for each consumer, in bytes per second",
     noEffect: noQuotas,
   }),
   "quota.window.num": int(11, {
     importance: "low",
     min: 1,
-    doc: "How many samples client quotas keep",
+    doc: "Number of samples kept for client quotas",
     noEffect: noQuotas,
   }),
   "replication.quota.window.num": int(11, {
     importance: "low",
     min: 1,
-    doc: "How many samples replication quotas keep",
+    doc: "Number of samples kept for replication quotas",
     noEffect: noQuotas,
   }),
   "alter.log.dirs.replication.quota.window.num": int(11, {
     importance: "low",
     min: 1,
-    doc: "How many samples the quota for moves between log directories keeps",
+    doc: "Number of samples kept for the quota on moves between log directories",
     noEffect: noQuotas,
   }),
   "controller.quota.window.num": int(11, {
     importance: "low",
     min: 1,
-    doc: "How many samples quotas for changes of topics keep",
+    doc: "Number of samples kept for controller mutation quotas",
     noEffect: noQuotas,
   }),
   "quota.window.size.seconds": int(1, {
     importance: "low",
     min: 1,
-    doc: "How long a sample of client quotas lasts",
+    doc: "Length of one sample for client quotas",
     noEffect: noQuotas,
   }),
   "replication.quota.window.size.seconds": int(1, {
     importance: "low",
     min: 1,
-    doc: "How long a sample of replication quotas lasts",
+    doc: "Length of one sample for replication quotas",
     noEffect: noQuotas,
   }),
   "alter.log.dirs.replication.quota.window.size.seconds": int(1, {
     importance: "low",
     min: 1,
-    doc: "How long a sample of that quota lasts",
+    doc: "Length of one sample for the quota on moves between log directories",
     noEffect: noQuotas,
   }),
   "controller.quota.window.size.seconds": int(1, {
     importance: "low",
     min: 1,
-    doc: "How long a sample of quotas for changes of topics lasts",
+    doc: "Length of one sample for controller mutation quotas",
     noEffect: noQuotas,
   }),
   "client.quota.callback.class": className(null, {
     importance: "low",
-    doc: "The Java class that computes client quotas",
-    noEffect: "only a JVM can load it",
+    doc: "Java class that computes client quotas",
+    noEffect: "Java classes can't be loaded",
   }),
 };
 
-/** Settings that exist in ZooKeeper only, never in a file (kafka/server/DynamicConfig.scala). */
+/** Configs that can only be set in ZooKeeper, never in a file (kafka/server/DynamicConfig.scala). */
 export const dynamicOnlyKeys = {
   "leader.replication.throttled.rate": long(longMax, {
     update: "cluster-wide",
     min: 0,
-    doc: "Bytes a second that leaders send to the throttled replicas of their topics",
+    doc: "Rate limit for leaders sending to throttled replicas, in bytes per second",
     noEffect: noQuotas,
   }),
   "follower.replication.throttled.rate": long(longMax, {
     update: "cluster-wide",
     min: 0,
-    doc: "Bytes a second that throttled followers fetch",
+    doc: "Rate limit for fetches by throttled followers, in bytes per second",
     noEffect: noQuotas,
   }),
   "replica.alter.log.dirs.io.max.bytes.per.second": long(longMax, {
     update: "cluster-wide",
     min: 0,
-    doc: "Bytes a second for moves between log directories",
+    doc: "Rate limit for moves between log directories, in bytes per second",
     noEffect: noQuotas,
   }),
 };

@@ -12,346 +12,347 @@ import {
 } from "../../../lib/config/key.ts";
 import { apiVersionCheck, latestApiVersion } from "../api-version.ts";
 
-/** Of message.format.version too. */
-export const oneFormat = "records are stored in format 2, and consumers get what their version of Fetch can read";
-const policyClass = "a policy is a Java class, and without it requests would pass that it was meant to stop";
+/** Also the reason for the topic config message.format.version. */
+export const oneFormat =
+  "records are always stored in format 2, and converted for consumers whose Fetch version requires it";
+const policyClass = "Java classes can't be loaded, and ignoring the policy would allow requests that it should reject";
 
-/** Topics' defaults and the log directories. */
+/** Topic defaults and log directories. */
 export const logKeys = {
-  "num.partitions": int(1, { min: 1, doc: "How many partitions a topic gets that is created without a number" }),
-  "log.dir": string("/tmp/kafka-logs", { importance: "high", doc: "The log directory, where log.dirs is not set" }),
-  "log.dirs": string(null, { importance: "high", doc: "The directories for partitions' logs, separated by commas" }),
+  "num.partitions": int(1, { min: 1, doc: "Number of partitions for topics created without an explicit count" }),
+  "log.dir": string("/tmp/kafka-logs", { importance: "high", doc: "Log directory, used if log.dirs is not set" }),
+  "log.dirs": string(null, { importance: "high", doc: "Comma-separated directories that hold partition logs" }),
   "log.segment.bytes": int(1_073_741_824, {
     importance: "high",
     update: "cluster-wide",
     min: 14,
-    doc: "The size at which a log starts a new segment",
+    doc: "Segment size at which a log rolls a new segment",
   }),
   "log.roll.ms": long(null, {
     importance: "high",
     update: "cluster-wide",
-    doc: "The age at which a log starts a new segment; log.roll.hours where unset",
+    doc: "Segment age at which a log rolls a new segment; if unset, log.roll.hours applies",
   }),
   "log.roll.hours": int(168, {
     importance: "high",
     min: 1,
-    doc: "The age, in hours, at which a log starts a new segment, where log.roll.ms is not set",
+    doc: "Segment age in hours at which a log rolls a new segment, used if log.roll.ms is not set",
   }),
   "log.roll.jitter.ms": long(null, {
     importance: "high",
     update: "cluster-wide",
-    doc: "How much earlier, at random, a segment may end; log.roll.jitter.hours where unset",
+    doc: "Upper bound of a random time by which a segment rolls early; if unset, log.roll.jitter.hours applies",
   }),
   "log.roll.jitter.hours": int(0, {
     importance: "high",
     min: 0,
-    doc: "The same in hours, where log.roll.jitter.ms is not set",
+    doc: "Segment roll jitter in hours, used if log.roll.jitter.ms is not set",
   }),
   "log.retention.ms": long(null, {
     importance: "high",
     update: "cluster-wide",
-    doc: "How long records are kept, -1 for ever; log.retention.minutes where unset",
+    doc: "How long records are retained; -1 means forever; if unset, log.retention.minutes applies",
   }),
   "log.retention.minutes": int(null, {
     importance: "high",
-    doc: "The same in minutes, where log.retention.ms is not set; log.retention.hours where neither is",
+    doc: "Retention time in minutes, used if log.retention.ms is not set; if both are unset, log.retention.hours applies",
   }),
   "log.retention.hours": int(168, {
     importance: "high",
-    doc: "The same in hours, where neither log.retention.ms nor log.retention.minutes is set",
+    doc: "Retention time in hours, used if neither log.retention.ms nor log.retention.minutes is set",
   }),
   "log.retention.bytes": long(-1, {
     importance: "high",
     update: "cluster-wide",
-    doc: "How many bytes of a partition are kept; -1 means no limit",
+    doc: "Bytes to retain per partition; -1 means no limit",
   }),
   "log.retention.check.interval.ms": long(300_000, {
     min: 1,
-    doc: "How often the broker looks for segments to delete",
+    doc: "Interval between checks for segments to delete",
   }),
   "log.cleanup.policy": listOf(["compact", "delete"], ["delete"], {
     update: "cluster-wide",
-    doc: "What happens to old segments: delete removes them, compact keeps the last record of each key",
+    doc: "What happens to old segments: delete removes them, compact keeps the latest record for each key",
   }),
   "log.cleaner.threads": int(1, {
     update: "cluster-wide",
     min: 0,
-    doc: "Threads that compact logs",
+    doc: "Number of log compaction threads",
     noEffect: "one log is cleaned at a time",
   }),
   "log.cleaner.io.max.bytes.per.second": double(Number.MAX_VALUE, {
     update: "cluster-wide",
-    doc: "How many bytes a second compaction may read and write",
-    noEffect: "cleaning gives way to all else after every read, and is not throttled",
+    doc: "Rate limit for compaction reads and writes, in bytes per second",
+    noEffect: "the cleaner is not throttled, but yields to other work after every read",
   }),
   "log.cleaner.dedupe.buffer.size": long(134_217_728, {
     update: "cluster-wide",
-    doc: "Memory for the keys seen by compaction",
+    doc: "Memory for compaction's key map, in bytes",
   }),
   "log.cleaner.io.buffer.size": int(524_288, {
     update: "cluster-wide",
     min: 0,
-    doc: "Memory for the records read by compaction",
+    doc: "Memory for the records that compaction reads, in bytes",
   }),
   "log.cleaner.io.buffer.load.factor": double(0.9, {
     update: "cluster-wide",
-    doc: "How full compaction's table of keys may get",
+    doc: "Maximum load factor of compaction's key map",
   }),
   "log.cleaner.backoff.ms": long(15_000, {
     update: "cluster-wide",
     min: 0,
-    doc: "How long compaction rests when there is nothing to do",
+    doc: "How long the cleaner sleeps when no log needs compaction",
   }),
   "log.cleaner.min.cleanable.ratio": double(0.5, {
     update: "cluster-wide",
-    doc: "The share of a log that must be new before compaction takes it up",
+    doc: "Fraction of a log that must be uncompacted before compaction starts",
   }),
-  "log.cleaner.enable": boolean(true, { doc: "Whether compaction runs at all" }),
+  "log.cleaner.enable": boolean(true, { doc: "Whether log compaction is enabled" }),
   "log.cleaner.delete.retention.ms": long(86_400_000, {
     update: "cluster-wide",
-    doc: "How long compaction keeps the mark that a key was deleted",
+    doc: "How long compaction retains tombstones",
   }),
   "log.cleaner.min.compaction.lag.ms": long(0, {
     update: "cluster-wide",
-    doc: "How long a record stays before compaction may remove it",
+    doc: "Minimum age of a record before compaction may remove it",
   }),
   "log.cleaner.max.compaction.lag.ms": long(longMax, {
     update: "cluster-wide",
-    doc: "After how long compaction must have seen a record",
+    doc: "Maximum time a record may wait for compaction",
   }),
   "log.index.size.max.bytes": int(10_485_760, {
     update: "cluster-wide",
     min: 4,
-    doc: "The largest size of an index file",
+    doc: "Maximum size of an index file",
   }),
   "log.index.interval.bytes": int(4096, {
     update: "cluster-wide",
     min: 0,
-    doc: "How many bytes of records lie between two entries of an offset index",
+    doc: "Bytes of records between two offset index entries",
   }),
   "log.flush.interval.messages": long(longMax, {
     importance: "high",
     update: "cluster-wide",
     min: 1,
-    doc: "After how many records a log is forced to the disk",
+    doc: "Number of records after which a log is flushed to disk",
   }),
   "log.segment.delete.delay.ms": long(60_000, {
     importance: "high",
     update: "cluster-wide",
     min: 0,
-    doc: "How long a deleted segment's files stay",
+    doc: "Delay before a deleted segment's files are removed",
   }),
   "log.flush.scheduler.interval.ms": long(longMax, {
     importance: "high",
-    doc: "How often the broker looks for logs to force to the disk",
+    doc: "Interval between checks for logs that need flushing",
   }),
   "log.flush.interval.ms": long(null, {
     importance: "high",
     update: "cluster-wide",
-    doc: "After how long a record is forced to the disk; log.flush.scheduler.interval.ms where unset",
+    doc: "Time after which written records are flushed to disk; if unset, log.flush.scheduler.interval.ms applies",
   }),
   "log.flush.offset.checkpoint.interval.ms": int(60_000, {
     importance: "high",
     min: 0,
-    doc: "How often the offsets up to which logs are on the disk are written down",
+    doc: "Interval between checkpoints of the logs' recovery points",
   }),
   "log.flush.start.offset.checkpoint.interval.ms": int(60_000, {
     importance: "high",
     min: 0,
-    doc: "How often the first offsets of logs are written down",
+    doc: "Interval between checkpoints of the log start offsets",
   }),
   "log.preallocate": boolean(false, {
     update: "cluster-wide",
-    doc: "Whether a new segment's file gets its full size at once",
+    doc: "Whether to allocate a segment file's full size when it is created",
   }),
   "num.recovery.threads.per.data.dir": int(1, {
     importance: "high",
     update: "cluster-wide",
     min: 1,
-    doc: "How many logs of one directory are opened, recovered or flushed at the same time",
+    doc: "Number of logs per directory that are opened, recovered or flushed concurrently",
   }),
   "auto.create.topics.enable": boolean(true, {
     importance: "high",
-    doc: "Whether a topic that a client asks for comes into being",
+    doc: "Whether a missing topic is created when a client requests its metadata",
   }),
   "min.insync.replicas": int(1, {
     importance: "high",
     update: "cluster-wide",
     min: 1,
-    doc: "How many replicas must be in sync before a write with acks=all is taken",
+    doc: "Minimum number of in-sync replicas needed to accept a write with acks=all",
   }),
   "log.message.format.version": string(latestApiVersion, {
-    doc: "The version whose record format topics are written in; never above inter.broker.protocol.version",
+    doc: "Kafka version whose record format topics use; must not be above inter.broker.protocol.version",
     check: apiVersionCheck,
     noEffect: oneFormat,
   }),
   "log.message.timestamp.type": oneOf(["CreateTime", "LogAppendTime"], "CreateTime", {
     update: "cluster-wide",
-    doc: "Whether a record keeps its producer's time or gets the broker's",
+    doc: "Whether records keep the producer's timestamp or get the broker's append time",
   }),
   "log.message.timestamp.difference.max.ms": long(longMax, {
     update: "cluster-wide",
-    doc: "How far a producer's time may be from the broker's",
+    doc: "Maximum difference between a record's timestamp and the broker's clock",
   }),
   "create.topic.policy.class.name": className(null, {
     importance: "low",
-    doc: "The Java class that may refuse new topics",
+    doc: "Java class that can reject new topics",
     refused: policyClass,
   }),
   "alter.config.policy.class.name": className(null, {
     importance: "low",
-    doc: "The Java class that may refuse changes of configuration",
+    doc: "Java class that can reject config changes",
     refused: policyClass,
   }),
   "log.message.downconversion.enable": boolean(true, {
     importance: "low",
     update: "cluster-wide",
-    doc: "Whether records are rewritten for consumers that know an older format only",
+    doc: "Whether to convert records for consumers that only support an older format",
   }),
 };
 
-/** Replication, the controller and the way out. */
+/** Replication, the controller and controlled shutdown. */
 export const replicationKeys = {
-  "controller.socket.timeout.ms": int(30_000, { doc: "How long the controller waits for a broker's answer" }),
+  "controller.socket.timeout.ms": int(30_000, { doc: "How long the controller waits for a broker's response" }),
   "default.replication.factor": int(1, {
-    doc: "How many replicas a topic gets that comes into being without a number",
+    doc: "Replication factor for topics created without an explicit one",
   }),
   "replica.lag.time.max.ms": long(30_000, {
     importance: "high",
-    doc: "After how long behind the leader a follower is no longer in sync",
+    doc: "How long a follower may lag behind the leader before it is removed from the ISR",
   }),
   "replica.socket.timeout.ms": int(30_000, {
     importance: "high",
-    doc: "How long a follower waits for its leader's answer",
+    doc: "How long a follower waits for the leader's response",
   }),
   "replica.socket.receive.buffer.bytes": int(65_536, {
     importance: "high",
-    doc: "The system's receive buffer of a follower's socket",
-    noEffect: "sockets keep the system's own buffer sizes",
+    doc: "Socket receive buffer size for replica fetchers",
+    noEffect: "sockets use the operating system's default buffer sizes",
   }),
   "replica.fetch.max.bytes": int(1_048_576, {
     min: 0,
-    doc: "How many bytes of one partition a follower asks for at once; a larger first batch comes all the same",
+    doc: "Maximum bytes per partition in a follower's fetch; a larger first batch is still returned",
   }),
   "replica.fetch.wait.max.ms": int(500, {
     importance: "high",
-    doc: "How long a leader may wait for new records before it answers a follower",
+    doc: "Maximum time the leader holds a follower's fetch while waiting for records",
   }),
   "replica.fetch.backoff.ms": int(1000, { min: 0, doc: "How long a follower waits after an error" }),
   "replica.fetch.min.bytes": int(1, {
     importance: "high",
-    doc: "How many bytes a leader gathers before it answers a follower",
+    doc: "Bytes the leader waits for before responding to a follower's fetch",
   }),
   "replica.fetch.response.max.bytes": int(10_485_760, {
     min: 0,
-    doc: "How many bytes a leader sends a follower in one answer",
+    doc: "Maximum bytes in one fetch response to a follower",
   }),
   "num.replica.fetchers": int(1, {
     importance: "high",
     update: "cluster-wide",
-    doc: "How many connections a follower fetches over from one leader",
+    doc: "Number of connections a follower uses to fetch from each leader",
   }),
   "replica.high.watermark.checkpoint.interval.ms": long(5000, {
     importance: "high",
-    doc: "How often high watermarks are written down",
+    doc: "Interval between checkpoints of the high watermarks",
   }),
   "fetch.purgatory.purge.interval.requests": int(1000, {
-    doc: "How often waiting fetches are swept",
-    noEffect: "they leave as soon as they are answered",
+    doc: "Number of requests between purges of completed delayed fetches",
+    noEffect: "delayed requests are removed as soon as they complete",
   }),
   "producer.purgatory.purge.interval.requests": int(1000, {
-    doc: "How often waiting produce requests are swept",
-    noEffect: "they leave as soon as they are answered",
+    doc: "Number of requests between purges of completed delayed produce requests",
+    noEffect: "delayed requests are removed as soon as they complete",
   }),
   "delete.records.purgatory.purge.interval.requests": int(1, {
-    doc: "How often waiting deletions are swept",
-    noEffect: "they leave as soon as they are answered",
+    doc: "Number of requests between purges of completed delayed DeleteRecords requests",
+    noEffect: "delayed requests are removed as soon as they complete",
   }),
   "auto.leader.rebalance.enable": boolean(true, {
     importance: "high",
-    doc: "Whether leadership goes back to the preferred replica by itself",
+    doc: "Whether leadership automatically moves back to the preferred replica",
   }),
   "leader.imbalance.per.broker.percentage": int(10, {
     importance: "high",
-    doc: "The share of a broker's partitions led elsewhere, in percent, that sets this off",
+    doc: "Percentage of a broker's preferred partitions led by other brokers above which leaders are rebalanced",
   }),
   "leader.imbalance.check.interval.seconds": long(300, {
     importance: "high",
-    doc: "How often the controller looks at that share",
+    doc: "Interval between the controller's checks for leader imbalance",
   }),
   "unclean.leader.election.enable": boolean(false, {
     importance: "high",
     update: "cluster-wide",
-    doc: "Whether a replica that is not in sync may lead when no other is left, at the price of lost records",
+    doc: "Whether an out-of-sync replica may become leader when no in-sync replica is left, which can lose records",
   }),
   "security.inter.broker.protocol": string("PLAINTEXT", {
-    doc: "The security protocol between brokers, which also names their listener",
+    doc: "Security protocol between brokers, which is also the name of the inter-broker listener",
   }),
   "inter.broker.protocol.version": string(latestApiVersion, {
-    doc: "The version whose protocol brokers speak among themselves: here always 2.7; a lower one only bounds message.format.version",
+    doc: "Protocol version between brokers; 2.7 is always used, and a lower value only limits message.format.version",
     check: apiVersionCheck,
   }),
-  "inter.broker.listener.name": string(null, { doc: "The listener that brokers use among themselves" }),
+  "inter.broker.listener.name": string(null, { doc: "Name of the listener that brokers use to reach each other" }),
   "replica.selector.class": string(null, {
-    doc: "The Java class that chooses the replica from which a consumer reads",
-    noEffect: "reading from followers is still to come",
+    doc: "Java class that selects the replica a consumer reads from",
+    noEffect: "fetching from followers is not supported yet",
   }),
 
   "controlled.shutdown.max.retries": int(3, {
-    doc: "How often a broker that goes down tries to hand its partitions over",
+    doc: "Number of attempts at a controlled shutdown",
   }),
-  "controlled.shutdown.retry.backoff.ms": long(5000, { doc: "How long it waits between two tries" }),
+  "controlled.shutdown.retry.backoff.ms": long(5000, { doc: "Delay between controlled shutdown attempts" }),
   "controlled.shutdown.enable": boolean(true, {
-    doc: "Whether a broker that goes down hands its partitions over first",
+    doc: "Whether a broker hands over leadership of its partitions before it shuts down",
   }),
 };
 
-/** What one fetch may cost, and whether a log may be named by its topic's deletion. */
+/** Fetch sessions and fetch limits. */
 export const fetchKeys = {
   "max.incremental.fetch.session.cache.slots": int(1000, {
     min: 0,
-    doc: "How many incremental fetch sessions the broker remembers",
+    doc: "Maximum number of cached incremental fetch sessions",
   }),
   "fetch.max.bytes": int(57_671_680, {
     min: 1024,
-    doc: "How many bytes one fetch may bring, whatever the client asks for",
+    doc: "Maximum bytes in one fetch response, whatever the client requests",
   }),
 };
 
-/** Metrics; the classes are Java's. */
+/** Metrics. The reporters are Java classes. */
 export const metricKeys = {
   "metrics.num.samples": int(2, {
     importance: "low",
     min: 1,
-    doc: "How many samples a metric keeps",
-    noEffect: "metrics are kept for the last minute or two (docs/design/metrics.md)",
+    doc: "Number of samples kept per metric",
+    noEffect: "metrics always cover the last one to two minutes (docs/design/metrics.md)",
   }),
   "metrics.sample.window.ms": long(30_000, {
     importance: "low",
     min: 1,
-    doc: "How long one sample lasts",
-    noEffect: "metrics are kept for the last minute or two (docs/design/metrics.md)",
+    doc: "Length of one metric sample",
+    noEffect: "metrics always cover the last one to two minutes (docs/design/metrics.md)",
   }),
   "metric.reporters": list([], {
     importance: "low",
     update: "cluster-wide",
     doc: "Java classes that report metrics",
-    noEffect: "only a JVM can load them",
+    noEffect: "Java classes can't be loaded",
   }),
   "metrics.recording.level": string("INFO", {
     importance: "low",
-    doc: "How much is measured: INFO or DEBUG",
-    noEffect: "metrics are kept for the last minute or two (docs/design/metrics.md)",
+    doc: "Level of detail of metrics: INFO or DEBUG",
+    noEffect: "metrics always cover the last one to two minutes (docs/design/metrics.md)",
   }),
   "kafka.metrics.reporters": list([], {
     importance: "low",
-    doc: "Java classes that report metrics of the older kind",
-    noEffect: "only a JVM can load them",
+    doc: "Java classes that report the legacy (Yammer) metrics",
+    noEffect: "Java classes can't be loaded",
   }),
   "kafka.metrics.polling.interval.secs": int(10, {
     importance: "low",
     min: 1,
-    doc: "How often those classes report",
-    noEffect: "only a JVM can load them",
+    doc: "Reporting interval of kafka.metrics.reporters",
+    noEffect: "Java classes can't be loaded",
   }),
 };

@@ -1,11 +1,13 @@
 import { int, string } from "../../../lib/config/key.ts";
 
-/** Settings of this project's own: Apache's broker names them as unknown and goes on. */
+/** Odradek's own configs. Apache's broker does not know them and starts anyway. */
 export const ownKeys = {
   "odradek.metrics.port": int(null, {
     min: 1,
     max: 65_535,
-    doc: "The port for /metrics (in Prometheus' format) and /ready; unset means none",
+    doc: "Port that serves /metrics (Prometheus format) and /ready; disabled if unset",
   }),
-  "odradek.metrics.host": string(null, { doc: "The name or address to open it at; all addresses where unset" }),
+  "odradek.metrics.host": string(null, {
+    doc: "Host name or address to bind odradek.metrics.port to; all interfaces if unset",
+  }),
 };

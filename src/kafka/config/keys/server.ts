@@ -1,11 +1,11 @@
 import { boolean, int, long, password, required, list, string } from "../../../lib/config/key.ts";
 
-const notYet = "still to come";
-const zookeeperTls = "connections to ZooKeeper with TLS are still to come";
-const oneLoop = "one event loop does this work";
-const noSocketBuffers = "sockets keep the system's own buffer sizes";
+const notYet = "not implemented yet";
+const zookeeperTls = "TLS connections to ZooKeeper are not supported yet";
+const oneLoop = "a single event loop does this work";
+const noSocketBuffers = "sockets use the operating system's default buffer sizes";
 
-/** `host:port` of each member, ports and IPv6 brackets where wanted, and a path. */
+/** Accepts comma-separated hosts, each with an optional port and IPv6 in brackets, and an optional chroot path. */
 function isConnectString(text: string): boolean {
   const [servers = ""] = text.split("/", 1);
   const members = servers
@@ -21,216 +21,236 @@ function isConnectString(text: string): boolean {
 export const serverKeys = {
   "zookeeper.connect": string(required, {
     importance: "high",
-    doc: "The ZooKeeper members as host:port, separated by commas, and after the last one the path under which this cluster keeps its data, if not the root",
-    check: { allowed: "host:port,host:port,… and a path such as /kafka if wanted", test: isConnectString },
+    doc: "Comma-separated host:port of the ZooKeeper members, optionally followed by a chroot path for this cluster's data",
+    check: { allowed: "host:port,host:port,… with an optional chroot path such as /kafka", test: isConnectString },
   }),
   "zookeeper.session.timeout.ms": int(18_000, {
     importance: "high",
-    doc: "How long ZooKeeper waits for a silent broker before the cluster takes it for dead",
+    doc: "How long ZooKeeper waits to hear from a broker before the cluster considers it dead",
   }),
   "zookeeper.connection.timeout.ms": int(null, {
     importance: "high",
-    doc: "After how long a broker that can't reach ZooKeeper at its start says so, two seconds at most; it waits on",
+    doc: "How long a starting broker waits for ZooKeeper before logging that it is unreachable (at most 2 s); it keeps trying",
   }),
   "zookeeper.sync.time.ms": int(2000, {
     importance: "low",
-    doc: "How far a ZooKeeper follower may be behind its leader",
-    noEffect: "nothing in Kafka 2.7.1 reads it",
+    doc: "How far a ZooKeeper follower may lag behind its leader",
+    noEffect: "Kafka 2.7.1 does not use it either",
   }),
   "zookeeper.set.acl": boolean(false, {
     importance: "high",
-    doc: "Whether znodes are created so that only brokers may change them",
-    refused: "it needs a ZooKeeper login, which is still to come",
+    doc: "Whether znodes are created with ACLs that let only brokers change them",
+    refused: "it requires ZooKeeper authentication, which is not supported yet",
   }),
   "zookeeper.max.in.flight.requests": int(10, {
     importance: "high",
     min: 1,
-    doc: "How many requests may be on their way to ZooKeeper at once",
+    doc: "Maximum number of outstanding requests to ZooKeeper",
   }),
   "zookeeper.ssl.client.enable": boolean(false, {
     doc: "Whether connections to ZooKeeper use TLS",
     refused: zookeeperTls,
   }),
   "zookeeper.clientCnxnSocket": string(null, {
-    doc: "The Java class that connects to ZooKeeper",
-    noEffect: "only a JVM has it",
+    doc: "Java class that implements the ZooKeeper client's socket",
+    noEffect: "Java classes can't be loaded",
   }),
   "zookeeper.ssl.keystore.location": string(null, {
-    doc: "The file with this broker's certificate for ZooKeeper",
+    doc: "Key store file with this broker's certificate for ZooKeeper",
     noEffect: zookeeperTls,
   }),
-  "zookeeper.ssl.keystore.password": password({ doc: "The password of that file", noEffect: zookeeperTls }),
-  "zookeeper.ssl.keystore.type": string(null, { doc: "The format of that file", noEffect: zookeeperTls }),
+  "zookeeper.ssl.keystore.password": password({
+    doc: "Password of the key store for ZooKeeper",
+    noEffect: zookeeperTls,
+  }),
+  "zookeeper.ssl.keystore.type": string(null, { doc: "Format of the key store for ZooKeeper", noEffect: zookeeperTls }),
   "zookeeper.ssl.truststore.location": string(null, {
-    doc: "The file with the certificates trusted at ZooKeeper",
+    doc: "Trust store file for verifying ZooKeeper's certificates",
     noEffect: zookeeperTls,
   }),
-  "zookeeper.ssl.truststore.password": password({ doc: "The password of that file", noEffect: zookeeperTls }),
-  "zookeeper.ssl.truststore.type": string(null, { doc: "The format of that file", noEffect: zookeeperTls }),
+  "zookeeper.ssl.truststore.password": password({
+    doc: "Password of the trust store for ZooKeeper",
+    noEffect: zookeeperTls,
+  }),
+  "zookeeper.ssl.truststore.type": string(null, {
+    doc: "Format of the trust store for ZooKeeper",
+    noEffect: zookeeperTls,
+  }),
   "zookeeper.ssl.protocol": string("TLSv1.2", {
     importance: "low",
-    doc: "The TLS version to ZooKeeper",
+    doc: "TLS protocol version for ZooKeeper connections",
     noEffect: zookeeperTls,
   }),
   "zookeeper.ssl.enabled.protocols": list(null, {
     importance: "low",
-    doc: "The TLS versions allowed to ZooKeeper",
+    doc: "Allowed TLS protocol versions for ZooKeeper connections",
     noEffect: zookeeperTls,
   }),
   "zookeeper.ssl.cipher.suites": list(null, {
     importance: "low",
-    doc: "The TLS cipher suites allowed to ZooKeeper",
+    doc: "Allowed TLS cipher suites for ZooKeeper connections",
     noEffect: zookeeperTls,
   }),
   "zookeeper.ssl.endpoint.identification.algorithm": string("HTTPS", {
     importance: "low",
-    doc: "Whether ZooKeeper's certificate is compared with its host name: HTTPS for yes, empty for no",
+    doc: "Host name verification of ZooKeeper's certificate: HTTPS enables it, an empty value disables it",
     noEffect: zookeeperTls,
   }),
   "zookeeper.ssl.crl.enable": boolean(false, {
     importance: "low",
-    doc: "Whether revoked ZooKeeper certificates are looked up in lists",
+    doc: "Whether ZooKeeper's certificates are checked against revocation lists",
     noEffect: zookeeperTls,
   }),
   "zookeeper.ssl.ocsp.enable": boolean(false, {
     importance: "low",
-    doc: "Whether revoked ZooKeeper certificates are asked for with OCSP",
+    doc: "Whether ZooKeeper's certificates are checked for revocation with OCSP",
     noEffect: zookeeperTls,
   }),
 
   "broker.id.generation.enable": boolean(true, {
-    doc: "Whether a broker without a broker.id draws one from ZooKeeper",
+    doc: "Whether a broker without a broker.id generates one through ZooKeeper",
   }),
   "reserved.broker.max.id": int(1000, {
     min: 0,
-    doc: "The largest broker.id that may be given by hand; drawn ones lie above",
+    doc: "Largest broker.id that may be configured; generated ids are above it",
   }),
-  "broker.id": int(-1, { importance: "high", doc: "This broker's number in the cluster; -1 draws one" }),
+  "broker.id": int(-1, { importance: "high", doc: "This broker's unique id in the cluster; -1 generates one" }),
   "message.max.bytes": int(1_048_588, {
     importance: "high",
     update: "cluster-wide",
     min: 0,
-    doc: "The largest record batch, in bytes, that a topic takes unless its own max.message.bytes says otherwise",
+    doc: "Maximum size of a record batch, in bytes; a topic's max.message.bytes overrides it",
   }),
   "num.network.threads": int(3, {
     importance: "high",
     update: "cluster-wide",
     min: 1,
-    doc: "Threads that read from and write to sockets",
+    doc: "Number of threads for socket I/O",
     noEffect: oneLoop,
   }),
   "num.io.threads": int(8, {
     importance: "high",
     update: "cluster-wide",
     min: 1,
-    doc: "Threads that handle requests",
+    doc: "Number of request handler threads",
     noEffect: oneLoop,
   }),
   "num.replica.alter.log.dirs.threads": int(null, {
     importance: "high",
-    doc: "Threads that move replicas between log directories",
-    noEffect: "moving replicas between log directories is still to come",
+    doc: "Number of threads that move replicas between log directories",
+    noEffect: "moving replicas between log directories is not supported yet",
   }),
   "background.threads": int(10, {
     importance: "high",
     update: "cluster-wide",
     min: 1,
-    doc: "Threads for work in the background",
+    doc: "Number of threads for background tasks",
     noEffect: oneLoop,
   }),
   "queued.max.requests": int(500, {
     importance: "high",
     min: 1,
-    doc: "How many requests may wait before the broker stops reading from its connections",
+    doc: "Number of queued requests at which the broker stops reading from connections",
     noEffect: notYet,
   }),
   "queued.max.request.bytes": long(-1, {
-    doc: "How many bytes of requests may wait before the broker stops reading; -1 means no limit",
+    doc: "Bytes of queued requests at which the broker stops reading from connections; -1 means no limit",
     noEffect: notYet,
   }),
-  "request.timeout.ms": int(30_000, { importance: "high", doc: "How long a broker waits for another broker's answer" }),
+  "request.timeout.ms": int(30_000, {
+    importance: "high",
+    doc: "How long a broker waits for another broker's response",
+  }),
   "socket.connection.setup.timeout.ms": long(10_000, {
-    doc: "How long a first attempt to connect to another broker may take",
+    doc: "Timeout of the first attempt to connect to another broker",
     noEffect: notYet,
   }),
   "socket.connection.setup.timeout.max.ms": long(127_000, {
-    doc: "How long later attempts may take, as each one waits twice as long as the one before",
+    doc: "Upper limit of the connection timeout, which doubles with each attempt",
     noEffect: notYet,
   }),
   "authorizer.class.name": string("", {
     importance: "low",
-    doc: "The Java class that decides who may do what",
-    refused: "authorization is still to come, and without it every client may do everything",
+    doc: "Java class that authorizes requests",
+    refused: "authorization is not supported yet, so every client would be allowed to do everything",
   }),
 
-  port: int(9092, { importance: "high", doc: "Old form of listeners: the port" }),
-  "host.name": string("", { importance: "high", doc: "Old form of listeners: the address; empty means every address" }),
+  port: int(9092, { importance: "high", doc: "Port to listen on; superseded by listeners" }),
+  "host.name": string("", {
+    importance: "high",
+    doc: "Address to listen on, or empty for all interfaces; superseded by listeners",
+  }),
   listeners: string(null, {
     importance: "high",
     update: "per-broker",
-    doc: "Where the broker listens, as NAME://host:port separated by commas; an empty host or 0.0.0.0 means every address; clients are told advertised.listeners, or else the machine's own name for an empty host",
+    doc:
+      "Comma-separated NAME://host:port to listen on; an empty host or 0.0.0.0 means all interfaces; " +
+      "unless advertised.listeners is set, an empty host is advertised as the machine's host name",
   }),
-  "advertised.host.name": string(null, { importance: "high", doc: "Old form of advertised.listeners: the host" }),
-  "advertised.port": int(null, { importance: "high", doc: "Old form of advertised.listeners: the port" }),
+  "advertised.host.name": string(null, {
+    importance: "high",
+    doc: "Host to advertise; superseded by advertised.listeners",
+  }),
+  "advertised.port": int(null, { importance: "high", doc: "Port to advertise; superseded by advertised.listeners" }),
   "advertised.listeners": string(null, {
     importance: "high",
     update: "per-broker",
-    doc: "What clients and other brokers are told to connect to; listeners where unset",
+    doc: "Addresses that clients and other brokers should connect to; defaults to listeners",
   }),
   "listener.security.protocol.map": string(
     "PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT,SASL_SSL:SASL_SSL",
     {
       importance: "low",
       update: "per-broker",
-      doc: "The security protocol of each listener, as NAME:PROTOCOL separated by commas",
+      doc: "Security protocol of each listener, as comma-separated NAME:PROTOCOL",
     },
   ),
   "control.plane.listener.name": string(null, {
     importance: "high",
-    doc: "The listener on which the controller, and nobody else, talks to brokers",
+    doc: "Listener reserved for requests from the controller to brokers",
     noEffect: notYet,
   }),
   "socket.send.buffer.bytes": int(102_400, {
     importance: "high",
-    doc: "The system's send buffer of a client's socket",
+    doc: "Socket send buffer size for client connections",
     noEffect: noSocketBuffers,
   }),
   "socket.receive.buffer.bytes": int(102_400, {
     importance: "high",
-    doc: "The system's receive buffer of a client's socket",
+    doc: "Socket receive buffer size for client connections",
     noEffect: noSocketBuffers,
   }),
   "socket.request.max.bytes": int(104_857_600, {
     importance: "high",
     min: 1,
-    doc: "The largest request, in bytes; a connection that sends a larger one is closed",
+    doc: "Maximum request size in bytes; a connection that sends a larger request is closed",
   }),
   "max.connections.per.ip": int(2_147_483_647, {
     update: "cluster-wide",
     min: 0,
-    doc: "How many connections one address may have",
+    doc: "Maximum number of connections from one IP address",
   }),
   "max.connections.per.ip.overrides": string("", {
     update: "cluster-wide",
-    doc: "Other limits for certain addresses, as address:number separated by commas",
+    doc: "Connection limits for specific addresses, as comma-separated address:number",
   }),
   "max.connections": int(2_147_483_647, {
     update: "cluster-wide",
     min: 0,
-    doc: "How many connections the broker accepts in all, or one listener where its name is put before",
+    doc: "Maximum number of connections to the broker, or to one listener with the prefix listener.name.NAME",
   }),
   "max.connection.creation.rate": int(2_147_483_647, {
     update: "cluster-wide",
     min: 0,
-    doc: "How many new connections a second the broker accepts",
+    doc: "Maximum number of new connections per second",
     noEffect: notYet,
   }),
-  "connections.max.idle.ms": long(600_000, { doc: "After how long without a request a connection is closed" }),
+  "connections.max.idle.ms": long(600_000, { doc: "Time without a request after which a connection is closed" }),
   "connection.failed.authentication.delay.ms": int(100, {
     importance: "low",
     min: 0,
-    doc: "How long the broker waits before it closes a connection whose login failed",
-    noEffect: "logins are still to come",
+    doc: "Delay before closing a connection that failed authentication",
+    noEffect: "authentication is not supported yet",
   }),
-  "broker.rack": string(null, { doc: "The rack, room or zone of this broker, for spreading replicas" }),
+  "broker.rack": string(null, { doc: "Rack or availability zone of this broker, used to spread replicas" }),
 };
