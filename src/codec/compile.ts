@@ -27,7 +27,7 @@ export function compile(
   const generator = new Generator(record, version);
   const root = generator.struct(record.fields);
   const source = `"use strict";\n${generator.source}return { read: read${root}, write: write${root} };`;
-  // oxlint-disable-next-line no-new-func, typescript/no-implied-eval -- the compiler's purpose; its input is our own schemas
+  // oxlint-disable-next-line no-new-func, typescript/no-implied-eval -- compiles only our own schemas
   const build = new Function("Reader", "Writer", "isDefault", "defaultOf", "fields", "empty", source);
   return build(Reader, Writer, isDefault, defaultOf, generator.fieldTable, EMPTY) as Compiled;
 }
@@ -129,7 +129,10 @@ class Generator {
         // Jute treats a count below -1 as an empty list.
         const count = this.#shape.wire === "jute" ? `r.count(${length} < -1 ? 0 : ${length})` : `r.count(${length})`;
         const element = this.#local("e");
-        const fill = `${target} = [];\nfor (let ${index} = 0, c = ${count}; ${index} < c && !r.bad; ${index}++) {\nlet ${element};\n${this.#readInto(element, elementField(field), type.element)}${target}.push(${element});\n}\n`;
+        const fill =
+          `${target} = [];\nfor (let ${index} = 0, c = ${count}; ${index} < c && !r.bad; ${index}++) {\n` +
+          `let ${element};\n${this.#readInto(element, elementField(field), type.element)}${target}.push(${element});\n` +
+          "}\n";
         const read = `const ${length} = ${readLength(encoding)};\n`;
         return nullable ? `${read}if (${length} === -1) ${target} = null; else {\n${fill}}\n` : `${read}${fill}`;
       }
@@ -163,7 +166,8 @@ class Generator {
         const length = this.#local("n");
         return orNull(
           encoding,
-          `let ${length} = 0;\nfor (const b of ${value}) ${length} += b.length;\n${writeLength(encoding, length)}for (const b of ${value}) w.bytes(b);\n`,
+          `let ${length} = 0;\nfor (const b of ${value}) ${length} += b.length;\n` +
+            `${writeLength(encoding, length)}for (const b of ${value}) w.bytes(b);\n`,
         );
       }
       case "array": {
@@ -171,7 +175,8 @@ class Generator {
         const element = this.#local("e");
         return orNull(
           encoding,
-          `${writeLength(encoding, `${value}.length`)}for (let ${element} of ${value}) {\n${this.#write(element, elementField(field), type.element)}}\n`,
+          `${writeLength(encoding, `${value}.length`)}for (let ${element} of ${value}) {\n` +
+            `${this.#write(element, elementField(field), type.element)}}\n`,
         );
       }
       case "struct":
@@ -184,9 +189,14 @@ class Generator {
   #readTagged(tagged: readonly (readonly [string, Field])[]): string {
     const cases = tagged.map(
       ([name, field]) =>
-        `case ${field.tag}: { const end = r.position + size;\n${this.#readInto(local(name), field, field.type)}if (r.position !== end) r.fail();\nbreak; }\n`,
+        `case ${field.tag}: { const end = r.position + size;\n` +
+        `${this.#readInto(local(name), field, field.type)}if (r.position !== end) r.fail();\nbreak; }\n`,
     );
-    return `for (let i = 0, c = r.count(r.uvarint()); i < c && !r.bad; i++) {\nconst tag = r.uvarint(), size = r.uvarint();\nif (size > r.remaining) r.fail();\nswitch (tag) {\n${cases.join("")}default: r.skip(size);\n}\n}\n`;
+    return (
+      "for (let i = 0, c = r.count(r.uvarint()); i < c && !r.bad; i++) {\n" +
+      "const tag = r.uvarint(), size = r.uvarint();\nif (size > r.remaining) r.fail();\nswitch (tag) {\n" +
+      `${cases.join("")}default: r.skip(size);\n}\n}\n`
+    );
   }
 
   #writeTagged(tagged: readonly (readonly [string, Field])[]): string {
@@ -195,11 +205,16 @@ class Generator {
     let source = "let tags = 0;\n";
     for (const [name, field] of sorted) {
       const set = `s${field.tag}`;
-      source += `const ${set} = o.${name} !== undefined && !isDefault(fields[${this.#fieldIndex(field)}], o.${name});\nif (${set}) tags++;\n`;
+      source +=
+        `const ${set} = o.${name} !== undefined && !isDefault(fields[${this.#fieldIndex(field)}], o.${name});\n` +
+        `if (${set}) tags++;\n`;
     }
     source += "w.uvarint(tags);\n";
     for (const [name, field] of sorted) {
-      source += `if (s${field.tag}) { const v = o.${name};\nconst outer = w;\n{ const w = new Writer();\n${this.#write("v", field, field.type)}outer.uvarint(${field.tag});\nouter.uvarint(w.length);\nfor (const b of w.finish()) outer.bytes(b);\n} }\n`;
+      source +=
+        `if (s${field.tag}) { const v = o.${name};\nconst outer = w;\n{ const w = new Writer();\n` +
+        `${this.#write("v", field, field.type)}outer.uvarint(${field.tag});\nouter.uvarint(w.length);\n` +
+        "for (const b of w.finish()) outer.bytes(b);\n} }\n";
     }
     return source;
   }

@@ -67,8 +67,10 @@ test("sets, describes with their sources, and deletes topic configs", async () =
   await brokers.world.run({ forMs: 500 });
   const expected =
     "Dynamic configs for topic t are:\n" +
-    "  cleanup.policy=delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=delete, DEFAULT_CONFIG:log.cleanup.policy=delete}\n" +
-    "  retention.ms=1000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=1000, STATIC_BROKER_CONFIG:log.retention.ms=7000000, DEFAULT_CONFIG:log.retention.hours=168}\n";
+    "  cleanup.policy=delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=delete, " +
+    "DEFAULT_CONFIG:log.cleanup.policy=delete}\n" +
+    "  retention.ms=1000 sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:retention.ms=1000, " +
+    "STATIC_BROKER_CONFIG:log.retention.ms=7000000, DEFAULT_CONFIG:log.retention.hours=168}\n";
   expect(await run("--describe", "--topic", "t")).toEqual([0, expected]);
   expect(await run("--describe", "--entity-type", "topics")).toEqual([0, expected]);
   const [, all] = await run("--describe", "--topic", "t", "--all");
@@ -123,8 +125,13 @@ test("alters and describes per-broker configs and cluster-wide defaults", async 
   expect(await run("--describe", "--entity-type", "brokers")).toEqual([
     0,
     "Dynamic configs for broker 1 are:\n" +
-      "Dynamic configs for broker 2 are:\n  log.cleaner.backoff.ms=20000 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:log.cleaner.backoff.ms=20000, DYNAMIC_DEFAULT_BROKER_CONFIG:log.cleaner.backoff.ms=16000, DEFAULT_CONFIG:log.cleaner.backoff.ms=15000}\n" +
-      "Default configs for brokers in the cluster are:\n  log.cleaner.backoff.ms=16000 sensitive=false synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:log.cleaner.backoff.ms=16000}\n",
+      "Dynamic configs for broker 2 are:\n" +
+      "  log.cleaner.backoff.ms=20000 sensitive=false " +
+      "synonyms={DYNAMIC_BROKER_CONFIG:log.cleaner.backoff.ms=20000, " +
+      "DYNAMIC_DEFAULT_BROKER_CONFIG:log.cleaner.backoff.ms=16000, DEFAULT_CONFIG:log.cleaner.backoff.ms=15000}\n" +
+      "Default configs for brokers in the cluster are:\n" +
+      "  log.cleaner.backoff.ms=16000 sensitive=false " +
+      "synonyms={DYNAMIC_DEFAULT_BROKER_CONFIG:log.cleaner.backoff.ms=16000}\n",
   ]);
   expect(await run("--alter", "--broker-defaults", "--delete-config", "log.cleaner.backoff.ms")).toEqual([
     0,

@@ -132,8 +132,9 @@ function entityOf(options: GivenOptions): Entity | string {
   if (typeName === undefined)
     return "--entity-type is required, or --topic, --broker, --broker-defaults or --broker-logger";
   const type = TYPES.get(typeName);
-  if (type === undefined)
-    return `--entity-type ${typeName}: ${["users", "clients", "ips", "client-metrics"].includes(typeName) ? NO_QUOTAS : `expected ${[...TYPES.keys()].join(", ")}`}`;
+  if (["users", "clients", "ips", "client-metrics"].includes(typeName))
+    return `--entity-type ${typeName}: ${NO_QUOTAS}`;
+  if (type === undefined) return `--entity-type ${typeName}: expected ${[...TYPES.keys()].join(", ")}`;
   if (others.length > 0) return "only one --entity-type is allowed";
   const names = options.inOrder
     .filter(({ name }) => name === "entity-name" || name === "entity-default")

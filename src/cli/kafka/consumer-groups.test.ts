@@ -136,7 +136,11 @@ test("lists and describes groups with and without members, and reports a missing
   expect(await run("--list", "--state", "Stable")).toEqual({ code: 0, out: "GROUP           STATE\n", err: "" });
   expect(await run("--describe", "--group", "g")).toEqual({
     code: 0,
-    out: "\nGROUP           TOPIC           PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             CONSUMER-ID     HOST            CLIENT-ID\ng               t               0          3               7               4               -               -               -\n",
+    out:
+      "\nGROUP           TOPIC           PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             " +
+      "CONSUMER-ID     HOST            CLIENT-ID\n" +
+      "g               t               0          3               7               4               " +
+      "-               -               -\n",
     err: "\nConsumer group 'g' has no active members.\n",
   });
   expect(await run("--describe", "--group", "g", "--members")).toEqual({
@@ -165,14 +169,21 @@ test("lists and describes groups with and without members, and reports a missing
   const tail = `${id} ${host.padEnd(15)} reader`;
   expect(described).toEqual({
     code: 0,
-    out: `\n${head}\n${"g".padEnd(15)} ${"t".padEnd(15)} 0          3               7               4               ${tail}\n${"g".padEnd(15)} ${"t".padEnd(15)} 1          -               0               -               ${tail}\n`,
+    out:
+      `\n${head}\n` +
+      `${"g".padEnd(15)} ${"t".padEnd(15)} 0          3               7               4               ${tail}\n` +
+      `${"g".padEnd(15)} ${"t".padEnd(15)} 1          -               0               -               ${tail}\n`,
     err: "",
   });
   expect((await run("--describe", "--group", "g", "--members", "--verbose")).out).toBe(
-    `\n${"GROUP".padEnd(15)} ${"CONSUMER-ID".padEnd(id.length)} GROUP-INSTANCE-ID ${"HOST".padEnd(15)} ${"CLIENT-ID".padEnd(15)} #PARTITIONS     ASSIGNMENT\n${"g".padEnd(15)} ${id} ${"static-1".padEnd(17)} ${host.padEnd(15)} ${"reader".padEnd(15)} 2               t(0,1)\n`,
+    `\n${"GROUP".padEnd(15)} ${"CONSUMER-ID".padEnd(id.length)} GROUP-INSTANCE-ID ${"HOST".padEnd(15)} ` +
+      `${"CLIENT-ID".padEnd(15)} #PARTITIONS     ASSIGNMENT\n` +
+      `${"g".padEnd(15)} ${id} ${"static-1".padEnd(17)} ${host.padEnd(15)} ${"reader".padEnd(15)} ` +
+      "2               t(0,1)\n",
   );
   expect((await run("--describe", "--all-groups", "--state")).out).toBe(
-    "\nGROUP                     COORDINATOR (ID)          ASSIGNMENT-STRATEGY  STATE           #MEMBERS\ng                         kafka1:9092 (1)           range                Stable          1\n",
+    "\nGROUP                     COORDINATOR (ID)          ASSIGNMENT-STRATEGY  STATE           #MEMBERS\n" +
+      "g                         kafka1:9092 (1)           range                Stable          1\n",
   );
 });
 
@@ -284,7 +295,9 @@ test("resets and deletes empty groups, but not a group with members", async () =
   await settle(groups.resetOffsets("h", [{ topic: "t", partition: 0, offset: 1 }]));
   expect(await run("--reset-offsets", "--all-groups", "--topic", "t:0", "--to-latest", "--execute")).toEqual({
     code: 0,
-    out: `\nError: Assignments can only be reset if the group 'busy' is inactive, but the current state is Stable.\n${RESET_HEADER}${resetRow("g", "t", 0, 7)}${resetRow("h", "t", 0, 7)}`,
+    out:
+      "\nError: Assignments can only be reset if the group 'busy' is inactive, but the current state is Stable.\n" +
+      `${RESET_HEADER}${resetRow("g", "t", 0, 7)}${resetRow("h", "t", 0, 7)}`,
     err: "",
   });
   expect(await run("--delete-offsets", "--group", "busy", "--topic", "t:0")).toMatchObject({
@@ -295,11 +308,17 @@ test("resets and deletes empty groups, but not a group with members", async () =
   });
   expect(await run("--delete", "--group", "busy", "--group", "h")).toEqual({
     code: 0,
-    out: "\nError: Deletion of some consumer groups failed:\n* Group 'busy' could not be deleted due to: NON_EMPTY_GROUP\n\nThese consumer groups were deleted successfully: 'h'\n",
+    out:
+      "\nError: Deletion of some consumer groups failed:\n" +
+      "* Group 'busy' could not be deleted due to: NON_EMPTY_GROUP\n\n" +
+      "These consumer groups were deleted successfully: 'h'\n",
     err: "",
   });
   expect((await run("--delete-offsets", "--group", "g", "--topic", "t", "--topic", "nosuch")).out).toBe(
-    `Request succeed for deleting offsets with topic t, nosuch group g\n\n${"TOPIC".padEnd(30)} PARTITION       STATUS         \n${"nosuch".padEnd(30)} Not Provided    Error: UNKNOWN_TOPIC_OR_PARTITION\n${"t".padEnd(30)} 0               Successful     \n${"t".padEnd(30)} 1               Successful     \n`,
+    "Request succeed for deleting offsets with topic t, nosuch group g\n\n" +
+      `${"TOPIC".padEnd(30)} PARTITION       STATUS         \n` +
+      `${"nosuch".padEnd(30)} Not Provided    Error: UNKNOWN_TOPIC_OR_PARTITION\n` +
+      `${"t".padEnd(30)} 0               Successful     \n${"t".padEnd(30)} 1               Successful     \n`,
   );
   expect(await committed("g")).toEqual([]);
   expect(await run("--delete", "--all-groups")).toMatchObject({

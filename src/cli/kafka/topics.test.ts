@@ -66,7 +66,8 @@ test("creates, lists, describes, alters and deletes topics", async () => {
   ).toEqual([0, "Created topic b.\n"]);
   expect(await run("--create", "--topic", "a.a", "--replica-assignment", "1:2,2:1")).toEqual([
     0,
-    "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.\nCreated topic a.a.\n",
+    "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could " +
+      "collide. To avoid issues it is best to use either, but not both.\nCreated topic a.a.\n",
   ]);
   expect(await run("--create", "--topic", "b", "--if-not-exists")).toEqual([0, ""]);
   const [code, text] = await run("--create", "--topic", "b");
@@ -79,7 +80,9 @@ test("creates, lists, describes, alters and deletes topics", async () => {
   expect(await run("--list", "--topic", "b|x")).toEqual([0, "b\n"]);
   expect(await run("--describe", "--topic", "a\\.a")).toEqual([
     0,
-    "Topic: a.a\tPartitionCount: 2\tReplicationFactor: 2\tConfigs: segment.bytes=1073741824\n\tTopic: a.a\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\n\tTopic: a.a\tPartition: 1\tLeader: 2\tReplicas: 2,1\tIsr: 2,1\n",
+    "Topic: a.a\tPartitionCount: 2\tReplicationFactor: 2\tConfigs: segment.bytes=1073741824\n" +
+      "\tTopic: a.a\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\n" +
+      "\tTopic: a.a\tPartition: 1\tLeader: 2\tReplicas: 2,1\tIsr: 2,1\n",
   ]);
   expect((await run("--describe", "--topics-with-overrides", "--topic", "b"))[1]).toBe(
     "Topic: b\tPartitionCount: 2\tReplicationFactor: 1\tConfigs: cleanup.policy=delete,segment.bytes=1073741824,retention.ms=1000\n",

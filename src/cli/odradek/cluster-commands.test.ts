@@ -57,7 +57,8 @@ test("creates, lists, describes, alters and deletes topics, and exits with 1 for
   const [code, text, stderr] = await odradek("topics describe t none");
   expect([code, text.replace(replicas, "Leader: 1\tReplicas: 1,2").replace(/Isr: \d,\d/, "Isr: 1,2"), stderr]).toEqual([
     1,
-    "Topic: t\tPartitionCount: 1\tReplicationFactor: 2\tConfigs: retention.ms=1000\n\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\n",
+    "Topic: t\tPartitionCount: 1\tReplicationFactor: 2\tConfigs: retention.ms=1000\n" +
+      "\tTopic: t\tPartition: 0\tLeader: 1\tReplicas: 1,2\tIsr: 1,2\n",
     "topic none does not exist\n",
   ]);
   const [described] = JSON.parse((await odradek("topics describe t.a --json"))[1]) as unknown[];
@@ -101,7 +102,10 @@ test("lists, describes, resets and deletes groups, and exits with 1 for a missin
   expect(await odradek("groups list --json")).toEqual([0, '[{"group":"g","state":"Empty"}]\n', ""]);
   expect(await odradek("groups describe g none")).toEqual([
     1,
-    "\nGROUP           TOPIC           PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             CONSUMER-ID     HOST            CLIENT-ID\ng               t               0          3               0               -3              -               -               -\n",
+    "\nGROUP           TOPIC           PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             " +
+      "CONSUMER-ID     HOST            CLIENT-ID\n" +
+      "g               t               0          3               0               -3              " +
+      "-               -               -\n",
     "group g has no members\ngroup none does not exist\n",
   ]);
   expect(JSON.parse((await odradek("groups describe g --json"))[1])).toEqual([
@@ -114,7 +118,9 @@ test("lists, describes, resets and deletes groups, and exits with 1 for a missin
       offsets: [{ topic: "t", partition: 0, committed: 3, end: 0 }],
     },
   ]);
-  const row = `\n${"GROUP".padEnd(30)} ${"TOPIC".padEnd(30)} PARTITION  NEW-OFFSET     \n${"g".padEnd(30)} ${"t".padEnd(30)} 0          0              \n`;
+  const row =
+    `\n${"GROUP".padEnd(30)} ${"TOPIC".padEnd(30)} PARTITION  NEW-OFFSET     \n` +
+    `${"g".padEnd(30)} ${"t".padEnd(30)} 0          0              \n`;
   expect(await odradek("groups reset g --topic t --to-earliest")).toEqual([
     0,
     row,

@@ -120,9 +120,12 @@ test("offsets: prints the lag if known, a dash for missing values, and sizes col
     { group: "g", topic: "a-topic-of-20-units-", partition: 11, end: 5 },
   ];
   expect(groupOffsets(rows)).toBe(
-    "\nGROUP           TOPIC                PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             CONSUMER-ID           HOST            CLIENT-ID\n" +
-      "g               t                    0          3               5               2               consumer-1-0123456789 /127.0.0.1      c\n" +
-      "g               a-topic-of-20-units- 11         -               5               -               -                     -               -\n",
+    "\nGROUP           TOPIC                PARTITION  CURRENT-OFFSET  LOG-END-OFFSET  LAG             " +
+      "CONSUMER-ID           HOST            CLIENT-ID\n" +
+      "g               t                    0          3               5               2               " +
+      "consumer-1-0123456789 /127.0.0.1      c\n" +
+      "g               a-topic-of-20-units- 11         -               5               -               " +
+      "-                     -               -\n",
   );
 });
 
@@ -167,7 +170,8 @@ test("a state: the first column is as wide as the coordinator", () => {
 
 test("resets and deletions pad the last column too", () => {
   expect(resetRows([{ group: "g", topic: "t", partition: 0, offset: 5 }])).toBe(
-    `\n${"GROUP".padEnd(30)} ${"TOPIC".padEnd(30)} PARTITION  NEW-OFFSET     \n${"g".padEnd(30)} ${"t".padEnd(30)} 0          5              \n`,
+    `\n${"GROUP".padEnd(30)} ${"TOPIC".padEnd(30)} PARTITION  NEW-OFFSET     \n` +
+      `${"g".padEnd(30)} ${"t".padEnd(30)} 0          5              \n`,
   );
   expect(
     deletedOffsetRows([
@@ -176,7 +180,8 @@ test("resets and deletions pad the last column too", () => {
       { topic: "s", partition: undefined, error: "x" },
     ]),
   ).toBe(
-    `\n${"TOPIC".padEnd(30)} PARTITION       STATUS         \n${"s".padEnd(30)} Not Provided    Error: x       \n${"t".padEnd(30)} 10              Successful     \n${"t".padEnd(30)} 2               Error: no      \n`,
+    `\n${"TOPIC".padEnd(30)} PARTITION       STATUS         \n${"s".padEnd(30)} Not Provided    Error: x       \n` +
+      `${"t".padEnd(30)} 10              Successful     \n${"t".padEnd(30)} 2               Error: no      \n`,
   );
   expect(
     deletedGroups([
@@ -190,7 +195,8 @@ test("resets and deletions pad the last column too", () => {
       { group: "b", error: undefined },
     ]),
   ).toBe(
-    "\nError: Deletion of some consumer groups failed:\n* Group 'a' could not be deleted due to: NON_EMPTY\n\nThese consumer groups were deleted successfully: 'b'\n",
+    "\nError: Deletion of some consumer groups failed:\n* Group 'a' could not be deleted due to: NON_EMPTY\n\n" +
+      "These consumer groups were deleted successfully: 'b'\n",
   );
 });
 

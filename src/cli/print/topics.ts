@@ -29,7 +29,10 @@ export function partitionLine(topic: string, partition: PartitionDescription): s
     adding.length + removing.length > 0
       ? `\tAdding Replicas: ${adding.join(",")}\tRemoving Replicas: ${removing.join(",")}`
       : "";
-  return `\tTopic: ${topic}\tPartition: ${index}\tLeader: ${leader < 0 ? "none" : leader}\tReplicas: ${replicas.join(",")}\tIsr: ${isr.join(",")}${moves}\n`;
+  return (
+    `\tTopic: ${topic}\tPartition: ${index}\tLeader: ${leader < 0 ? "none" : leader}\tReplicas: ` +
+    `${replicas.join(",")}\tIsr: ${isr.join(",")}${moves}\n`
+  );
 }
 
 /** Excludes replicas that a reassignment is still adding. */
@@ -39,6 +42,7 @@ export function replicationFactor({ replicas, adding }: PartitionDescription): n
 
 export function collisionWarning(name: string): string {
   return /[._]/.test(name)
-    ? "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To avoid issues it is best to use either, but not both.\n"
+    ? "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could " +
+        "collide. To avoid issues it is best to use either, but not both.\n"
     : "";
 }

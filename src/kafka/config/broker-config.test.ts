@@ -129,7 +129,8 @@ describe("listeners", () => {
 
   test("may have custom names, IPv6 addresses and port 0", () => {
     const text =
-      "listeners=inside://[::1]:0,OUTSIDE://:0\nlistener.security.protocol.map=Inside:PLAINTEXT,outside:PLAINTEXT\ninter.broker.listener.name=inside";
+      "listeners=inside://[::1]:0,OUTSIDE://:0\nlistener.security.protocol.map=Inside:PLAINTEXT,outside:PLAINTEXT\n" +
+      "inter.broker.listener.name=inside";
     expect(endpoint(text)).toEqual(["INSIDE ::1 0 PLAINTEXT", "OUTSIDE  0 PLAINTEXT"]);
     expect(config(text).interBrokerListenerName).toBe("INSIDE");
     expect(config(text).listeners.map(formatEndpoint)).toEqual(["INSIDE://[::1]:0", "OUTSIDE://:0"]);
@@ -137,11 +138,13 @@ describe("listeners", () => {
 
   test("are rejected for duplicate names or ports, an unmapped name or invalid syntax", () => {
     expect(problems("listeners=PLAINTEXT://a:1,PLAINTEXT://b:1")).toEqual([
-      "server.properties:2: listeners=PLAINTEXT://a:1,PLAINTEXT://b:1: more than one listener is named PLAINTEXT; more than one listener uses port 1",
+      "server.properties:2: listeners=PLAINTEXT://a:1,PLAINTEXT://b:1: more than one listener is named " +
+        "PLAINTEXT; more than one listener uses port 1",
     ]);
     expect(problems("listeners=PLAINTEXT://a:1,CLIENT://b:2,c:3,PLAINTEXT://d:70000")).toEqual([
       "server.properties:2: listeners=PLAINTEXT://a:1,CLIENT://b:2,c:3,PLAINTEXT://d:70000: " +
-        "listener.security.protocol.map has no security protocol for CLIENT; c:3 is not NAME://host:port; PLAINTEXT://d:70000 is not NAME://host:port",
+        "listener.security.protocol.map has no security protocol for CLIENT; c:3 is not NAME://host:port; " +
+        "PLAINTEXT://d:70000 is not NAME://host:port",
     ]);
     expect(problems("listeners=")).toEqual([
       "server.properties:2: listeners=: at least one listener is required, such as PLAINTEXT://:9092",
@@ -176,7 +179,8 @@ describe("listeners", () => {
 
   test("for the control plane must be advertised and differ from the inter-broker listener", () => {
     const text =
-      "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\ninter.broker.listener.name=A\nlisteners=A://a:1,B://a:2\ncontrol.plane.listener.name=";
+      "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\ninter.broker.listener.name=A\n" +
+      "listeners=A://a:1,B://a:2\ncontrol.plane.listener.name=";
     expect(config(`${text}b`).controlPlaneListenerName).toBe("B");
     expect(problems(`${text}A`)[0]).toContain("must differ from the inter-broker listener");
     expect(problems(`${text}C`)[0]).toContain("must be one of the advertised listeners: A, B");
@@ -201,7 +205,8 @@ describe("listeners", () => {
 
   test("between brokers are selected by only one of the two keys", () => {
     expect(problems("inter.broker.listener.name=PLAINTEXT\nsecurity.inter.broker.protocol=PLAINTEXT")).toEqual([
-      "server.properties:2: inter.broker.listener.name=PLAINTEXT, server.properties:3: security.inter.broker.protocol=PLAINTEXT: only one of the two may be set",
+      "server.properties:2: inter.broker.listener.name=PLAINTEXT, server.properties:3: " +
+        "security.inter.broker.protocol=PLAINTEXT: only one of the two may be set",
     ]);
   });
 });
@@ -272,8 +277,10 @@ describe("cross-key checks", () => {
 
 test("rejects unsupported security configs, and warns about configs that have no effect", () => {
   expect(problems("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nzookeeper.set.acl=true")).toEqual([
-    "server.properties:3: zookeeper.set.acl=true: only false is supported: it requires ZooKeeper authentication, which is not supported yet",
-    "server.properties:2: authorizer.class.name=kafka.security.authorizer.AclAuthorizer: can't be set: authorization is not supported yet, so every client would be allowed to do everything",
+    "server.properties:3: zookeeper.set.acl=true: only false is supported: it requires ZooKeeper " +
+      "authentication, which is not supported yet",
+    "server.properties:2: authorizer.class.name=kafka.security.authorizer.AclAuthorizer: can't be set: " +
+      "authorization is not supported yet, so every client would be allowed to do everything",
   ]);
   const { warnings } = readBrokerConfig(
     parseProperties("zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x", "f"),
