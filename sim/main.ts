@@ -6,19 +6,19 @@ import { WORLDS } from "./worlds.ts";
 
 const USAGE = `npm run sim -- [--world ${[...WORLDS.keys()].join("|")}] [--seed N[..M]] [--sweep K] [--jobs J] [--minutes M] [--without kind,kind] [--only n,n,…] [--twice] [--shrink] [--stop] [--log] [--verbose]
 
-  --world    nodes: members and brokers on the same machines, with clients of both kinds; cluster, groups: three
-             brokers, members on machines of their own; ensemble: members alone
-  --seed     1 where nothing is said
-  --sweep    so many seeds, from --seed on
-  --jobs     so many processes share the seeds; 1 where nothing is said
-  --minutes  rounds of faults and convergence for so long, in the world's time (nodes)
-  --without  faults of these kinds do not come to pass
-  --only     of the plan, only the faults with these numbers
-  --twice    each seed runs a second time and must take the same steps, none of them outside the world
-  --shrink   leaves out of a failing plan whatever is not needed for it to fail, and prints the rest as a test
-  --stop     once a seed has failed no other is begun
-  --log      prints every node's log
-  --verbose  prints what each run has come by`;
+  --world    nodes: members and brokers on the same machines, with clients of both kinds (default);
+             cluster, groups: three brokers, with members on other machines; ensemble: members only
+  --seed     the seed, or a range of seeds (default: 1)
+  --sweep    the number of seeds to run, starting at --seed
+  --jobs     the number of processes (default: 1)
+  --minutes  repeat rounds of faults and convergence for this much simulated time (nodes only)
+  --without  skip faults of these kinds
+  --only     inject only the planned faults with these numbers
+  --twice    run each seed twice and check that it is deterministic
+  --shrink   reduce a failing plan to the faults that it needs, and print it as a test
+  --stop     stop at the first seed that fails
+  --log      print every node's log
+  --verbose  print what each run covered`;
 
 async function main(): Promise<number> {
   const { values } = parseArgs({
@@ -52,7 +52,7 @@ async function main(): Promise<number> {
     !(jobs >= 1) ||
     !(minutes >= 0)
   ) {
-    console.error(unknown === undefined ? USAGE : `there is no ${unknown}\n\n${USAGE}`);
+    console.error(unknown === undefined ? USAGE : `unknown world or fault kind: ${unknown}\n\n${USAGE}`);
     return 2;
   }
   const { twice, shrink, stop, log, verbose } = values;
@@ -72,7 +72,7 @@ async function main(): Promise<number> {
     jobs,
     stop,
   });
-  // On its own stream: a run that holds ends with the line of its seed.
+  // On stderr, so that stdout holds only the seeds' lines.
   console.error(`${failed.length} failed${failed.length === 0 ? "" : ` (${failed.join()})`}${rateOf(tally)}`);
   return failed.length === 0 ? 0 : 1;
 }

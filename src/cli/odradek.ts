@@ -1,4 +1,3 @@
-import { createRequire } from "node:module";
 import process from "node:process";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { realHost } from "../host/real/host.ts";
@@ -16,13 +15,11 @@ import { addTopics } from "./odradek/topics.ts";
 import { up, upDetached, type UpOptions } from "./odradek/up.ts";
 import type { ToolRun } from "./tool-io.ts";
 import { processIo, withToolIo } from "./tool-process.ts";
+import { VERSION } from "./version.ts";
 
 /** The odradek command: runs a local cluster, and administers any cluster. */
 
 const DEFAULT_DIRECTORY = "./odradek-data";
-
-// Two levels up from both src/cli and dist/bundle.
-const { version } = createRequire(import.meta.url)("../../package.json") as { readonly version: string };
 
 const io = processIo();
 
@@ -34,7 +31,7 @@ function count(text: string): number {
 
 const program = new Command("odradek")
   .description("A Kafka cluster on Node.js: brokers and ZooKeeper members, with no JVM and no container.")
-  .version(version, "-V, --version", "print the version")
+  .version(VERSION, "-V, --version", "print the version")
   .exitOverride()
   .configureOutput({ writeOut: (text) => process.stdout.write(text), writeErr: (text) => process.stderr.write(text) });
 

@@ -18,7 +18,8 @@ import { realDisk } from "../host/real/disk.ts";
 import { loadBrokerConfig } from "../kafka/config/load.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
-import { newListens, openCluster, type ClusterFlags, type Listen } from "./cluster-directory.ts";
+import { newListens, openCluster, type ClusterFlags } from "./cluster-directory.ts";
+import type { Listen } from "./layout.ts";
 
 const root = mkdtempSync(join(tmpdir(), "odradek-cluster-"));
 afterAll(() => rmSync(root, { recursive: true }));

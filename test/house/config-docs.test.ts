@@ -43,46 +43,46 @@ function render(): string {
   const counted = (kind: string): number => brokers.filter((key) => key.effect === kind).length;
   return `# Configuration
 
-Made from the tables in src/kafka/config and src/zookeeper/config by \`npm run docs:config\`; do not edit.
+Generated from the tables in src/kafka/config and src/zookeeper/config by \`npm run docs:config\`; do not edit.
 
 Both files are read as Apache Kafka 2.7.1 and Apache ZooKeeper 3.5.9 read them: names, types, defaults and limits are theirs.
-Everything wrong in a file is reported at once, each with file, line, key, value and what is allowed. A key that nobody knows is
+All errors in a file are reported together, each with file, line, key, value and the allowed values. An unknown key is
 named in a warning and otherwise ignored.
 
 - **no effect**: the key is read, checked and described, but nothing acts on it; a warning says so when it is set to something
   other than its default.
-- **refused**: a value other than the default stops the start, because to ignore it would leave open what it was meant to close.
+- **refused**: the server does not start with a value other than the default, because ignoring it would be unsafe.
   The same goes for listeners with TLS or SASL.
 
 ## Brokers: server.properties
 
-${brokers.length} keys, ${counted("honoured")} of them honoured, ${counted("no effect")} without effect, ${counted("refused")} refused. "Change" says whether a running broker takes a new value,
-for itself or for all brokers as well. \`listener.name.<name>.<key>\` sets a key for one listener; of those,
-\`max.connections\` alone has an effect.
+${brokers.length} keys, ${counted("honoured")} of them honoured, ${counted("no effect")} without effect, ${counted("refused")} refused. "Change" says whether the key can be changed at run time,
+for one broker or for the whole cluster. \`listener.name.<name>.<key>\` sets a key for one listener; of those,
+only \`max.connections\` has an effect.
 
 ${heading("Change")}
 ${rows(brokerKeys, (key) => key.update)}
 
-This project's own, which Apache's broker ignores with a warning:
+Odradek's own keys, which Apache's broker ignores with a warning:
 
 ${heading("Change")}
 ${rows(ownKeys, (key) => key.update)}
 
-Only in ZooKeeper, never in the file:
+Keys that can only be set at run time, not in the file:
 
 ${heading("Change")}
 ${rows(dynamicOnlyKeys, (key) => key.update)}
 
 ## Topics
 
-What a topic does not set, its brokers' key decides.
+A key that a topic does not set takes the value of the broker's key.
 
 ${heading("Broker's key")}
 ${rows(topicKeys, (_key, name) => topicKeys[name as keyof typeof topicKeys].brokerKey ?? "")}
 
 ## ZooKeeper members: zookeeper.properties
 
-Besides these: \`server.N=host:port:port[:participant|observer][;[host:]port]\`, \`group.N=N:N:…\` and \`weight.N=n\`.
+These are also accepted: \`server.N=host:port:port[:participant|observer][;[host:]port]\`, \`group.N=N:N:…\` and \`weight.N=n\`.
 
 ${heading("Allowed")}
 ${rows(memberKeys, (key) => key.allowed)}

@@ -176,7 +176,7 @@ function announceReady(ready: ReadyReport, options: UpOptions, io: CommandIo): v
 
 /** The brokers also reach each other at these addresses. */
 function warnUnreachable(brokers: readonly Endpoint[], error: Error, io: CommandIo): void {
-  const line = `still waiting: no broker responds at ${brokers.map(endpointText).join(", ")} (${plainMessage(error)}). The address in advertised.listeners in each node's server.properties must be reachable from this machine too`;
+  const line = `still waiting: no broker reachable at ${brokers.map(endpointText).join(", ")} (${plainMessage(error)}). The address in advertised.listeners in each node's server.properties must be reachable from this machine too`;
   io.err(line);
   sendToParent(line);
 }
