@@ -1,0 +1,50 @@
+import type { Logger } from "../../../host/log.ts";
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerLayers } from "../../config/dynamic.ts";
+import type { Controller } from "../../controller/controller.ts";
+import type { LogManager } from "../../log/log-manager.ts";
+import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { BrokerSettings } from "../settings/broker-settings.ts";
+import { ConfigWatcher } from "../settings/config-watcher.ts";
+import { settingChanges } from "../settings/setting-changes.ts";
+import { TopicConfigs } from "../settings/topic-configs.ts";
+import type { StartupContext } from "./context.ts";
+
+/** Reads the dynamic broker configs and the topic configs from ZooKeeper. The logs need both before they load. */
+export async function loadConfigs(
+  brokerId: number,
+  fromFile: { readonly config: BrokerConfig; readonly layers: BrokerLayers },
+  zookeeper: ZooKeeperSession,
+  log: Logger,
+): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs">> {
+  const settings = new BrokerSettings(brokerId, fromFile, log);
+  await settings.load(zookeeper);
+  const { config } = settings;
+  const topicConfigs = new TopicConfigs(
+    {
+      topicDefaults: () => settings.config.topicDefaults,
+      interBrokerProtocolVersion: config.interBrokerProtocolVersion,
+    },
+    log,
+  );
+  await topicConfigs.loadAll(zookeeper);
+  return { config, settings, topicConfigs };
+}
+
+/** Creates the watcher that applies later config changes. The caller starts it. */
+export function createConfigWatcher(context: StartupContext, logs: LogManager, controller: Controller): ConfigWatcher {
+  const { host, log, zookeeper, settings, topicConfigs } = context;
+  return new ConfigWatcher({
+    host,
+    log,
+    zookeeper,
+    tasks: context.zookeeperTasks,
+    ...settingChanges({
+      settings,
+      topicConfigs,
+      logs,
+      zookeeper,
+      uncleanElection: (topic) => controller.enqueue({ kind: "uncleanElection", topic }),
+    }),
+  });
+}

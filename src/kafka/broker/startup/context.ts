@@ -1,0 +1,37 @@
+import type { Host } from "../../../host/host.ts";
+import type { Logger } from "../../../host/log.ts";
+import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { Controller } from "../../controller/controller.ts";
+import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { BrokerSettings } from "../settings/broker-settings.ts";
+import type { TopicConfigs } from "../settings/topic-configs.ts";
+
+/** What every startup phase after the identity phase can use. */
+export interface StartupContext {
+  readonly host: Host;
+  readonly log: Logger;
+  readonly brokerId: number;
+  readonly clusterId: string;
+  readonly zookeeper: ZooKeeperSession;
+  /** Background tasks that wait for ZooKeeper. They end when the ZooKeeper client closes. */
+  readonly zookeeperTasks: TaskGroup;
+  /** The config as of startup. Read dynamic keys from `settings.config` instead. */
+  readonly config: BrokerConfig;
+  readonly settings: BrokerSettings;
+  readonly topicConfigs: TopicConfigs;
+  readonly metadata: MetadataCache;
+  readonly membership: Readonly<Membership>;
+}
+
+/**
+ * The only forward reference in startup. Replication and the request handlers need the broker epoch and the controller,
+ * but both exist only after registration, which needs bound listeners, which need the handlers. Only registration.ts
+ * and controller.ts write to it.
+ */
+export interface Membership {
+  /** -1 until the broker has registered. Changes whenever it registers again in a new ZooKeeper session. */
+  brokerEpoch: number;
+  controller: Controller | undefined;
+}

@@ -1,0 +1,60 @@
+import { OperationalError } from "../../../lib/error.ts";
+import { Controller } from "../../controller/controller.ts";
+import type { BrokerLink } from "../../controller/ports.ts";
+import { writeSessionFile } from "../lifecycle/session-file.ts";
+import type { Membership, StartupContext } from "./context.ts";
+import { openControlLink } from "./links.ts";
+import type { Registered } from "./registration.ts";
+
+/** Creates this broker's controller, which also registers the broker again in each new session. The caller starts it. */
+export function createController(
+  context: StartupContext,
+  membership: Membership,
+  { registration, sessionDirectory }: Registered,
+): Controller {
+  const { host, log, brokerId, zookeeper, config, settings } = context;
+  membership.controller = new Controller({
+    host,
+    config: {
+      brokerId,
+      interBrokerListener: config.interBrokerListenerName,
+      deleteTopicEnable: config.deleteTopicEnable,
+      get uncleanLeaderElectionEnable() {
+        return settings.config.uncleanLeaderElectionEnable;
+      },
+      autoLeaderRebalanceEnable: config.autoLeaderRebalanceEnable,
+      leaderImbalancePerBrokerPercentage: config.leaderImbalancePerBrokerPercentage,
+      leaderImbalanceCheckIntervalMs: config.leaderImbalanceCheckIntervalSeconds * 1000,
+      registration,
+    },
+    zookeeper,
+    links: {
+      open: (broker) => {
+        const listenerName = config.interBrokerListenerName;
+        const endpoint = broker.endpoints.find((each) => each.listenerName === listenerName);
+        return endpoint === undefined
+          ? unreachable(
+              `broker ${broker.id} has no listener ${listenerName}, by which this one reaches others: check listeners and inter.broker.listener.name of both`,
+            )
+          : openControlLink(context, endpoint);
+      },
+    },
+    beforeRegistration: (sessions) =>
+      writeSessionFile(host.disk, sessionDirectory, brokerId, sessions).catch((error: unknown) => {
+        log.error(
+          "the ZooKeeper session could not be noted: killed, this broker would have to wait until it has expired",
+          { error },
+        );
+      }),
+    onRegistered: (epoch) => {
+      membership.brokerEpoch = epoch;
+    },
+    onRegistrationFailed: (error) => host.fail(error),
+  });
+  return membership.controller;
+}
+
+/** A link that fails every request. One misconfigured broker must look unreachable, not stop the controller. */
+function unreachable(why: string): BrokerLink {
+  return { send: () => Promise.reject(new OperationalError("ERR_LISTENER", why)), close: () => undefined };
+}

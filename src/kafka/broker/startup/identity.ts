@@ -1,0 +1,51 @@
+import type { Host } from "../../../host/host.ts";
+import { toError } from "../../../lib/error.ts";
+import { randomUuid } from "../../../lib/uuid.ts";
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import { settleBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
+import { readDirectoryOwner } from "../../log/files/log-directory.ts";
+import { createOrGetClusterId, generateBrokerId } from "../../znodes/operations.ts";
+import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+export interface Identity {
+  readonly brokerId: number;
+  readonly clusterId: string;
+  /** The content of meta.properties, for each log directory that has one. */
+  readonly owners: ReadonlyMap<string, DirectoryOwner>;
+  /** Log directories whose meta.properties could not be read. */
+  readonly failedDirectories: ReadonlyMap<string, Error>;
+}
+
+/** Determines the cluster id and the broker id from ZooKeeper, the config and each log directory's meta.properties. */
+export async function resolveIdentity(
+  host: Host,
+  config: BrokerConfig,
+  zookeeper: ZooKeeperSession,
+): Promise<Identity> {
+  const clusterId = await zookeeper.run(createOrGetClusterId(randomUuid(host.random)));
+
+  const { owners, failed } = await readOwners(host, config.logDirs);
+  const identity = settleBrokerId(owners, clusterId, config);
+  const brokerId =
+    identity.kind === "known"
+      ? identity.brokerId
+      : config.reservedBrokerMaxId + (await zookeeper.run(generateBrokerId()));
+  return { brokerId, clusterId, owners, failedDirectories: failed };
+}
+
+async function readOwners(
+  host: Host,
+  directories: readonly string[],
+): Promise<{ owners: Map<string, DirectoryOwner>; failed: Map<string, Error> }> {
+  const owners = new Map<string, DirectoryOwner>();
+  const failed = new Map<string, Error>();
+  for (const directory of directories) {
+    try {
+      const owner = await readDirectoryOwner(host.disk, directory);
+      if (owner !== undefined) owners.set(directory, owner);
+    } catch (error) {
+      failed.set(directory, toError(error));
+    }
+  }
+  return { owners, failed };
+}

@@ -1,0 +1,103 @@
+import { TaskGroup } from "../../../lib/task-group.ts";
+import { BrokerLink } from "../../client/broker-link.ts";
+import { ControllerLink } from "../../client/controller-link.ts";
+import { IsrUpdates } from "../../replication/isr-updates.ts";
+import type { Partition } from "../../replication/partition.ts";
+import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
+import { ReplicaManager } from "../../replication/replica-manager.ts";
+import { endpointOf } from "../metadata/endpoints.ts";
+import type { StartupContext } from "./context.ts";
+import { findController, openControlLink } from "./links.ts";
+import type { Storage } from "./storage.ts";
+
+/** `leaderEpoch` is undefined if this broker does not lead the partition. */
+type LeadershipListener = (partition: number, leaderEpoch: number | undefined) => void;
+
+export interface Replication {
+  readonly replicas: ReplicaManager;
+  /** The effective min.insync.replicas of a partition. */
+  readonly inSyncMin: (partition: Partition) => number;
+  /** Sets the listener for leadership changes in an internal topic. A coordinator follows its topic this way. */
+  onLeadershipChange(topic: string, listener: LeadershipListener): void;
+  close(): Promise<void>;
+}
+
+/** Creates the replica manager with its fetchers and its link to the controller. The caller starts it. */
+export function createReplication(context: StartupContext, storage: Storage): Replication {
+  const { host, brokerId, zookeeper, config, topicConfigs, metadata, membership } = context;
+  const tasks = new TaskGroup((error) => host.fail(error));
+  const toController = new ControllerLink({
+    host,
+    endpoint: () => findController(context),
+    open: (endpoint) => openControlLink(context, endpoint),
+  });
+  const isr = new IsrUpdates({
+    timers: host.timers,
+    log: host.log.child("replication"),
+    tasks,
+    brokerId,
+    brokerEpoch: () => membership.brokerEpoch,
+    controller: toController,
+  });
+  const listeners = new Map<string, LeadershipListener>();
+  const replicas = new ReplicaManager({
+    host,
+    brokerId,
+    logs: storage.logs,
+    lagMsMax: config.replicaLagTimeMaxMs,
+    isr,
+    followers: createFetchers(context, tasks),
+    sessions: { slots: config.maxIncrementalFetchSessionCacheSlots },
+    isKnown: (topic, partition) => metadata.partition(topic, partition) !== undefined,
+    beforeCreate: (created) => topicConfigs.load(zookeeper, created),
+    onRole: (topic, partition, leaderEpoch) => listeners.get(topic)?.(partition, leaderEpoch),
+  });
+  storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));
+  return {
+    replicas,
+    // Capped at the replica count, so that a partition with one replica accepts acks=all.
+    // Source: Partition.effectiveMinIsr (3.7).
+    inSyncMin: ({ topic, partition }) =>
+      Math.min(
+        topicConfigs.of(topic).minInsyncReplicas,
+        metadata.partition(topic, partition)?.replicas.length ?? Infinity,
+      ),
+    onLeadershipChange: (topic, listener) => void listeners.set(topic, listener),
+    close: async () => {
+      // Close the link first: that rejects the requests it would otherwise retry forever.
+      isr.close();
+      toController.close();
+      await replicas.close();
+      await tasks.settled();
+    },
+  };
+}
+
+function createFetchers({ host, brokerId, config, metadata }: StartupContext, tasks: TaskGroup): ReplicaFetchers {
+  return new ReplicaFetchers({
+    host,
+    tasks,
+    fetchersPerLeader: config.numReplicaFetchers,
+    rules: {
+      replicaId: brokerId,
+      maxWaitMs: config.replicaFetchWaitMaxMs,
+      minBytes: config.replicaFetchMinBytes,
+      maxBytes: config.replicaFetchResponseMaxBytes,
+      partitionMaxBytes: config.replicaFetchMaxBytes,
+      backoffMs: config.replicaFetchBackoffMs,
+    },
+    open: (leader, fetcher) => {
+      const at = endpointOf(metadata, config.interBrokerListenerName, leader);
+      if (at === undefined) return undefined;
+      const clientId = `broker-${brokerId}-fetcher-${fetcher}`;
+      return new BrokerLink(host, {
+        host: at.host,
+        port: at.port,
+        clientId,
+        connectTimeoutMs: config.replicaSocketTimeoutMs,
+        requestTimeoutMs: config.requestTimeoutMs,
+        lendsResponses: true,
+      });
+    },
+  });
+}

@@ -1,0 +1,204 @@
+import type { LogManager } from "../../log/log-manager.ts";
+import type { Route } from "../../network/request.ts";
+import { isAnyToldOf } from "../../znodes/operations.ts";
+import { paths } from "../../znodes/paths.ts";
+import { listChildren } from "../../znodes/requests.ts";
+import type { Conversions } from "../fetch/conversions.ts";
+import { FetchSessions } from "../fetch/fetch-sessions.ts";
+import { aclRoutes } from "../handlers/acls.ts";
+import { alterConfigsRoute } from "../handlers/alter-configs.ts";
+import { apiVersionsRoute } from "../handlers/api-versions.ts";
+import { clusterControlRoutes } from "../handlers/cluster-control.ts";
+import { controllerRoutes } from "../handlers/controller-requests.ts";
+import { createPartitionsRoute } from "../handlers/create-partitions.ts";
+import { createTopicsRoute } from "../handlers/create-topics.ts";
+import { deleteGroupsRoute } from "../handlers/delete-groups.ts";
+import { deleteRecordsRoute } from "../handlers/delete-records.ts";
+import { deleteTopicsRoute } from "../handlers/delete-topics.ts";
+import { describeClusterRoute } from "../handlers/describe-cluster.ts";
+import { describeConfigsRoute } from "../handlers/describe-configs.ts";
+import { describeGroupsRoute } from "../handlers/describe-groups.ts";
+import { describeLogDirsRoute } from "../handlers/describe-log-dirs.ts";
+import { electLeadersRoute } from "../handlers/elect-leaders.ts";
+import { fetchRoute } from "../handlers/fetch.ts";
+import { findCoordinatorRoute } from "../handlers/find-coordinator.ts";
+import { heartbeatRoute } from "../handlers/heartbeat.ts";
+import { incrementalAlterConfigsRoute } from "../handlers/incremental-alter-configs.ts";
+import { initProducerIdRoute } from "../handlers/init-producer-id.ts";
+import { joinGroupRoute } from "../handlers/join-group.ts";
+import { leaveGroupRoute } from "../handlers/leave-group.ts";
+import { listGroupsRoute } from "../handlers/list-groups.ts";
+import { listOffsetsRoute } from "../handlers/list-offsets.ts";
+import { metadataRoute } from "../handlers/metadata.ts";
+import { offsetCommitRoute } from "../handlers/offset-commit.ts";
+import { offsetDeleteRoute } from "../handlers/offset-delete.ts";
+import { offsetFetchRoute } from "../handlers/offset-fetch.ts";
+import { offsetForLeaderEpochRoute } from "../handlers/offset-for-leader-epoch.ts";
+import { produceRoute } from "../handlers/produce.ts";
+import { syncGroupRoute } from "../handlers/sync-group.ts";
+import { MissedDeletions } from "../lifecycle/missed-deletions.ts";
+import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
+import { TopicIds } from "../metadata/topic-ids.ts";
+import { ProducerIds } from "../producers/producer-ids.ts";
+import { ConfigAdmin } from "../settings/config-admin.ts";
+import type { TopicAdmin } from "../topics/topic-admin.ts";
+import type { StartupContext } from "./context.ts";
+import type { Coordinators } from "./coordinators.ts";
+import type { Replication } from "./replication.ts";
+
+/** The components that request handlers call. */
+export interface RouteServices {
+  readonly logs: LogManager;
+  readonly replication: Replication;
+  readonly coordinators: Coordinators;
+  readonly topics: TopicAdmin;
+  readonly conversions: Conversions;
+}
+
+export interface Routes {
+  readonly all: readonly Route[];
+  /** False while client requests are held back until the controller has sent metadata. */
+  servesClients(): boolean;
+  close(): void;
+}
+
+/** Creates a route for every API that the broker serves. */
+export async function createRoutes(context: StartupContext, services: RouteServices): Promise<Routes> {
+  const { host, clusterId, zookeeper, zookeeperTasks: tasks, metadata } = context;
+  const topicIds = new TopicIds(zookeeper, clusterId);
+  const missedDeletions = new MissedDeletions({
+    metadata,
+    topicIds,
+    zookeeper,
+    timers: host.timers,
+    tasks,
+    // Topic configs are kept: a replica of a new topic with the same name may just have loaded them.
+    onDeleted: (partitions) => services.coordinators.groups.partitionsDeleted(partitions),
+  });
+  const gate = gateUntilMetadata(
+    [
+      ...dataRoutes(context, services, topicIds),
+      ...adminRoutes(context, services, topicIds),
+      ...groupRoutes(context, services),
+    ],
+    {
+      metadata,
+      timers: host.timers,
+      tasks,
+      topics: await zookeeper.run(listChildren(paths.topics)),
+      isToCome: (missing) => zookeeper.run(isAnyToldOf(missing)),
+      passes: isFromReplica,
+    },
+  );
+  const all: readonly Route[] = [
+    apiVersionsRoute(() => all),
+    ...controlRoutes(context, services, topicIds, missedDeletions),
+    ...gate.routes,
+  ];
+  return {
+    all,
+    servesClients: () => gate.isOpen(),
+    close: () => {
+      gate.close();
+      missedDeletions.close();
+    },
+  };
+}
+
+/** Requests from and to the controller. They bypass the start gate, which they open. */
+function controlRoutes(
+  { metadata, topicConfigs, membership }: StartupContext,
+  { replication: { replicas }, coordinators: { groups } }: RouteServices,
+  topicIds: TopicIds,
+  missedDeletions: MissedDeletions,
+): Route[] {
+  return [
+    ...clusterControlRoutes({
+      metadata,
+      replicas,
+      brokerEpoch: () => membership.brokerEpoch,
+      onRegistrationSeen: () => topicIds.forgetAll(),
+      onUpdatesResumed: () => missedDeletions.suspect(),
+      onTopicGone: (topic) => {
+        topicIds.forget(topic);
+        topicConfigs.forget(topic);
+        replicas.traffic.forget(topic);
+      },
+      onPartitionsGone: (partitions) => groups.partitionsDeleted(partitions),
+    }),
+    ...controllerRoutes(() => membership.controller),
+  ];
+}
+
+function dataRoutes(context: StartupContext, services: RouteServices, topicIds: TopicIds): Route[] {
+  const { host, brokerId, clusterId, zookeeper, config, topicConfigs, metadata } = context;
+  const { topics, conversions } = services;
+  const { replicas, inSyncMin } = services.replication;
+  const { offsetsTopic } = services.coordinators;
+  return [
+    metadataRoute({
+      clusterId,
+      metadata,
+      topicIds,
+      autoCreateTopics: config.autoCreateTopicsEnable,
+      createTopic: (topic) => topics.createWithDefaults(topic),
+      offsetsTopic,
+    }),
+    describeClusterRoute({ clusterId, metadata }),
+    produceRoute({ metadata, replicas, timers: host.timers, inSyncMin, conversions }),
+    fetchRoute({
+      metadata,
+      replicas,
+      topicIds,
+      sessions: new FetchSessions({ slots: config.maxIncrementalFetchSessionCacheSlots, random: host.random }),
+      clock: host.clock,
+      timers: host.timers,
+      conversions,
+      buffers: host.buffers,
+      configOf: (topic) => topicConfigs.of(topic),
+      fetchBytesMax: config.fetchMaxBytes,
+    }),
+    listOffsetsRoute(replicas),
+    offsetForLeaderEpochRoute(replicas),
+    initProducerIdRoute(new ProducerIds(zookeeper, brokerId), metadata),
+  ];
+}
+
+function adminRoutes(context: StartupContext, services: RouteServices, topicIds: TopicIds): Route[] {
+  const { host, brokerId, zookeeper, config, settings, metadata, membership } = context;
+  const { logs, topics } = services;
+  const { replicas } = services.replication;
+  const isController = (): boolean => membership.controller?.active === true;
+  const configAdmin = new ConfigAdmin({ brokerId, metadata, settings, zookeeper });
+  return [
+    createTopicsRoute({ topics, topicIds, settings, isController }),
+    deleteTopicsRoute({ topics, topicIds, metadata, enabled: config.deleteTopicEnable, isController }),
+    deleteRecordsRoute({ metadata, replicas, timers: host.timers }),
+    createPartitionsRoute({ topics, deleting: () => membership.controller?.deleting }),
+    electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => membership.controller }),
+    describeLogDirsRoute({ logs, replicas }),
+    describeConfigsRoute({ brokerId, metadata, settings, zookeeper }),
+    alterConfigsRoute(configAdmin),
+    incrementalAlterConfigsRoute(configAdmin),
+    ...aclRoutes(),
+  ];
+}
+
+function groupRoutes(
+  { brokerId, zookeeper, config, metadata }: StartupContext,
+  { topics, coordinators: { groups, offsetsTopic } }: RouteServices,
+): Route[] {
+  return [
+    findCoordinatorRoute({ brokerId, metadata, topics, offsetsTopic, zookeeper }),
+    joinGroupRoute(groups),
+    syncGroupRoute(groups),
+    heartbeatRoute(groups),
+    leaveGroupRoute(groups),
+    offsetCommitRoute({ groups, metadata, zookeeper, offsetMetadataMax: config.offsetMetadataMaxBytes }),
+    offsetFetchRoute({ groups, metadata, zookeeper }),
+    offsetDeleteRoute({ groups, metadata }),
+    describeGroupsRoute(groups),
+    listGroupsRoute(groups),
+    deleteGroupsRoute(groups),
+  ];
+}

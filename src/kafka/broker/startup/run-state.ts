@@ -1,0 +1,47 @@
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { handOver } from "../lifecycle/controlled-shutdown.ts";
+import type { StartupContext } from "./context.ts";
+import { findController, openControlLink } from "./links.ts";
+
+/** Source: kafka/server/BrokerStates.scala. */
+const BrokerState = { running: 3, pendingControlledShutdown: 6, shuttingDown: 7 } as const;
+
+/** The state of a started broker, and the first step of its shutdown. */
+export class RunState {
+  readonly #context: StartupContext;
+  readonly #replicas: ReplicaManager;
+  #code: number = BrokerState.running;
+
+  constructor(context: StartupContext, replicas: ReplicaManager) {
+    this.#context = context;
+    this.#replicas = replicas;
+  }
+
+  /** The value of the BrokerState metric. */
+  get code(): number {
+    return this.#code;
+  }
+
+  get isRunning(): boolean {
+    return this.#code === BrokerState.running;
+  }
+
+  /** Runs before every other shutdown step: the broker must keep serving while the controller moves its leaderships. */
+  async beginShutdown(wantsControlledShutdown: boolean): Promise<void> {
+    const context = this.#context;
+    const { host, brokerId, config, membership } = context;
+    const isControlled = config.controlledShutdownEnable && wantsControlledShutdown;
+    this.#code = isControlled ? BrokerState.pendingControlledShutdown : BrokerState.shuttingDown;
+    this.#replicas.beginShutdown();
+    if (!isControlled) return;
+    await handOver({
+      host,
+      brokerId,
+      brokerEpoch: () => membership.brokerEpoch,
+      endpoint: () => findController(context),
+      open: (endpoint) => openControlLink(context, endpoint),
+      attempts: config.controlledShutdownMaxRetries,
+      backoffMs: config.controlledShutdownRetryBackoffMs,
+    });
+  }
+}

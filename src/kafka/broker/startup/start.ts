@@ -1,0 +1,140 @@
+import type { Host } from "../../../host/host.ts";
+import type { Family } from "../../../lib/metrics.ts";
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import type { BrokerLayers } from "../../config/dynamic.ts";
+import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { Conversions } from "../fetch/conversions.ts";
+import { MetadataCache } from "../metadata/metadata-cache.ts";
+import { brokerFamilies } from "../metrics.ts";
+import { createConfigWatcher, loadConfigs } from "./configs.ts";
+import type { Membership, StartupContext } from "./context.ts";
+import { createController } from "./controller.ts";
+import { createCoordinators } from "./coordinators.ts";
+import { resolveIdentity } from "./identity.ts";
+import { bindListeners, type BoundListener } from "./listeners.ts";
+import { register } from "./registration.ts";
+import { createReplication } from "./replication.ts";
+import { createRoutes } from "./routes.ts";
+import { RunState } from "./run-state.ts";
+import type { ShutdownSteps } from "./shutdown-steps.ts";
+import { openStorage } from "./storage.ts";
+import { createTopicAdmin } from "./topics.ts";
+import { connectToZooKeeper, openSession } from "./zookeeper.ts";
+
+export interface BrokerOptions {
+  readonly host: Host;
+  readonly config: BrokerConfig;
+  readonly layers: BrokerLayers;
+  /** The memory limit, across all logs, for caching recently appended batches. */
+  readonly tailBytesMax?: number | undefined;
+  /** Aborting it rejects a startup that is waiting for ZooKeeper. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface StartedBroker {
+  readonly brokerId: number;
+  readonly clusterId: string;
+  readonly listeners: readonly BoundListener[];
+  readonly replicas: ReplicaManager;
+  readonly groups: GroupCoordinator;
+  readonly families: readonly Family[];
+  readonly state: RunState;
+  unready(): string | undefined;
+}
+
+/**
+ * Runs the startup phases, and adds to `shutdown` the steps that undo them.
+ * Source: kafka/server/KafkaServer.scala, whose startup order is kept.
+ */
+export async function startBroker(options: BrokerOptions, shutdown: ShutdownSteps): Promise<StartedBroker> {
+  const { host, signal } = options;
+  const log = host.log.child("broker");
+
+  const connection = connectToZooKeeper(host, options.config);
+  shutdown.add(() => connection.close());
+  const abort = (): void => void connection.client.close();
+  signal?.addEventListener("abort", abort);
+  if (signal?.aborted === true) abort();
+  const zookeeper = await openSession(host, options.config, connection.client, log);
+
+  const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
+  const membership: Membership = { brokerEpoch: -1, controller: undefined };
+  const context: StartupContext = {
+    host,
+    log,
+    brokerId,
+    clusterId,
+    zookeeper,
+    zookeeperTasks: connection.tasks,
+    ...(await loadConfigs(brokerId, options, zookeeper, log)),
+    metadata: new MetadataCache(),
+    membership,
+  };
+
+  const storage = await openStorage(context, {
+    directories: options.config.logDirs,
+    failedDirectories,
+    tailBytesMax: options.tailBytesMax,
+  });
+  const { logs } = storage;
+  shutdown.add(() => logs.close());
+  logs.start();
+
+  // These do nothing until they are started or receive a request, so their shutdown steps can be added later.
+  const replication = createReplication(context, storage);
+  const { replicas } = replication;
+  const topics = createTopicAdmin(context);
+  const coordinators = createCoordinators(context, replication, topics);
+  const { groups } = coordinators;
+  const conversions = new Conversions(host.timers);
+
+  const routes = await createRoutes(context, { logs, replication, coordinators, topics, conversions });
+  shutdown.add(() => routes.close());
+  shutdown.add(() => storage.failureReports.settled());
+  shutdown.add(() => replication.close());
+
+  const { listeners, requests } = await bindListeners(context, routes.all, shutdown);
+  const registered = await register(context, { membership, logs, listeners, owners });
+
+  const controller = createController(context, membership, registered);
+  shutdown.add(() => controller.close());
+  controller.start();
+
+  const configWatcher = createConfigWatcher(context, logs, controller);
+  shutdown.add(() => configWatcher.close());
+  configWatcher.start();
+
+  replicas.start();
+  groups.start();
+  // These close before the listeners do, so that waiting requests still get their error responses.
+  shutdown.add(() => groups.close());
+  shutdown.add(() => conversions.close());
+
+  for (const { server } of listeners) server.process();
+  log.info(
+    `broker ${brokerId} serves ${listeners.map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`).join(", ")}`,
+    { clusterId },
+  );
+  signal?.removeEventListener("abort", abort);
+
+  const state = new RunState(context, replicas);
+  const unready = (): string | undefined => {
+    if (!state.isRunning) return "it is stopping";
+    if (connection.client.state !== "connected") return "it has no connection to ZooKeeper";
+    return routes.servesClients() ? undefined : "it has not heard from the controller yet";
+  };
+  const families = brokerFamilies({
+    clock: host.clock,
+    requests,
+    replicas,
+    inSyncMin: replication.inSyncMin,
+    logTimes: logs.times,
+    offlineLogDirectories: () => logs.directories.filter((directory) => directory.failure !== undefined).length,
+    controller,
+    groups,
+    connections: () => listeners.map(({ endpoint, server }) => [endpoint.listenerName, server.connectionCount]),
+    state: () => state.code,
+  });
+  return { brokerId, clusterId, listeners, replicas, groups, families, state, unready };
+}

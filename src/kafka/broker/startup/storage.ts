@@ -1,0 +1,62 @@
+import { TaskGroup } from "../../../lib/task-group.ts";
+import { LogManager, logManagerDefaults } from "../../log/log-manager.ts";
+import { isInternalTopic } from "../../protocol/internal-topics.ts";
+import { announceLogDirFailure } from "../../znodes/operations.ts";
+import type { StartupContext } from "./context.ts";
+
+export interface StorageOptions {
+  /** log.dirs, resolved against the working directory. */
+  readonly directories: readonly string[];
+  readonly failedDirectories: ReadonlyMap<string, Error>;
+  readonly tailBytesMax: number | undefined;
+}
+
+export interface Storage {
+  readonly logs: LogManager;
+  /** Reports of failed log directories that are on their way to ZooKeeper. */
+  readonly failureReports: TaskGroup;
+  /** Registers a listener for the partitions that go offline when a log directory fails. */
+  onPartitionsOffline(listener: (partitions: readonly string[]) => void): void;
+}
+
+/** Loads and recovers the logs. The caller starts their background tasks. */
+export async function openStorage(context: StartupContext, options: StorageOptions): Promise<Storage> {
+  const { host, log, brokerId, zookeeper, config, settings, topicConfigs, membership } = context;
+  const failureReports = new TaskGroup((error) => log.error("ZooKeeper could not be told", { error }));
+  const listeners: ((partitions: readonly string[]) => void)[] = [];
+  const logs = await LogManager.open({
+    ...logManagerDefaults,
+    ...(options.tailBytesMax !== undefined && { tailBytesMax: options.tailBytesMax }),
+    host,
+    directories: options.directories,
+    failed: options.failedDirectories,
+    configOf: (topic) => topicConfigs.of(topic),
+    fileDeleteDelayMs: config.logSegmentDeleteDelayMs,
+    recoveriesPerDirectory: config.numRecoveryThreadsPerDataDir,
+    retentionCheckMs: config.logRetentionCheckIntervalMs,
+    flushCheckMs: config.logFlushSchedulerIntervalMs,
+    recoveryPointCheckpointMs: config.logFlushOffsetCheckpointIntervalMs,
+    startOffsetCheckpointMs: config.logFlushStartOffsetCheckpointIntervalMs,
+    highWatermarkCheckpointMs: config.replicaHighWatermarkCheckpointIntervalMs,
+    producerExpirationMs: config.transactionalIdExpirationMs,
+    cleaner: config.logCleanerEnable
+      ? {
+          get backoffMs() {
+            return settings.config.logCleanerBackoffMs;
+          },
+          dedupeBufferBytes: config.logCleanerDedupeBufferSize,
+          ioBufferLoadFactor: config.logCleanerIoBufferLoadFactor,
+          get ioBufferBytes() {
+            return settings.config.logCleanerIoBufferSize;
+          },
+        }
+      : undefined,
+    isCompacted: isInternalTopic,
+    onDirectoryFailed: (_directory, _error, partitions) => {
+      for (const listener of listeners) listener(partitions);
+      // Before registration no report is needed: the controller sees the failure in the responses to its first requests.
+      if (membership.brokerEpoch >= 0) failureReports.run(() => zookeeper.run(announceLogDirFailure(brokerId)));
+    },
+  });
+  return { logs, failureReports, onPartitionsOffline: (listener) => void listeners.push(listener) };
+}

@@ -1,0 +1,14 @@
+import { TopicAdmin } from "../topics/topic-admin.ts";
+import type { StartupContext } from "./context.ts";
+
+export function createTopicAdmin({ host, zookeeper, metadata, config, membership }: StartupContext): TopicAdmin {
+  return new TopicAdmin({
+    host,
+    zookeeper,
+    metadata,
+    numPartitions: config.numPartitions,
+    replicationFactor: config.defaultReplicationFactor,
+    controllerTopics: () => membership.controller?.topics ?? [],
+    whenTold: async (msMax) => membership.controller?.whenTold(msMax),
+  });
+}

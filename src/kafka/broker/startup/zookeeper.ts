@@ -1,0 +1,77 @@
+import type { Host } from "../../../host/host.ts";
+import type { Logger } from "../../../host/log.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { TaskGroup } from "../../../lib/task-group.ts";
+import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
+import type { BrokerConfig } from "../../config/broker-config.ts";
+import { createPersistentPaths } from "../../znodes/operations.ts";
+import { refuseLostSession, ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+/** Short enough to tell an operator soon why the broker is not serving, longer than a whole cluster takes to start. */
+const SILENT_WAIT_MS = 2000;
+
+export interface ZooKeeperConnection {
+  readonly client: ZooKeeperClient;
+  /** Background tasks that wait for ZooKeeper. Closing the client ends them. */
+  readonly tasks: TaskGroup;
+  close(): Promise<void>;
+}
+
+/** Starts connecting to ZooKeeper, without waiting. */
+export function connectToZooKeeper(host: Host, config: BrokerConfig): ZooKeeperConnection {
+  const client = new ZooKeeperClient(host, {
+    connect: config.zookeeperConnect,
+    sessionTimeoutMs: config.zookeeperSessionTimeoutMs,
+    requestsInFlightMax: config.zookeeperMaxInFlightRequests,
+  });
+  const tasks = new TaskGroup((error) => host.fail(error));
+  client.start();
+  return {
+    client,
+    tasks,
+    close: async () => {
+      await client.close();
+      await tasks.settled();
+    },
+  };
+}
+
+/** Waits for a session, then creates the chroot and Kafka's persistent paths if they are missing. */
+export async function openSession(
+  host: Host,
+  config: BrokerConfig,
+  client: ZooKeeperClient,
+  log: Logger,
+): Promise<ZooKeeperSession> {
+  await waitUntilConnected(host, config, client, log);
+  const chroot = await client.makeChroot();
+  if (!chroot.ok) {
+    refuseLostSession(chroot.code);
+    throw new OperationalError(
+      "ERR_ZOOKEEPER",
+      `the path in zookeeper.connect=${config.zookeeperConnect} can't be made: ZooKeeper answered ${chroot.code}`,
+    );
+  }
+  const zookeeper = new ZooKeeperSession(client);
+  await zookeeper.run(createPersistentPaths());
+  return zookeeper;
+}
+
+/** Logs one warning and keeps waiting, whereas Apache Kafka exits after zookeeper.connection.timeout.ms. */
+async function waitUntilConnected(
+  host: Host,
+  config: BrokerConfig,
+  client: ZooKeeperClient,
+  log: Logger,
+): Promise<void> {
+  const warning = host.timers.after(Math.min(config.zookeeperConnectionTimeoutMs, SILENT_WAIT_MS), () => {
+    log.warn(`waiting for ZooKeeper: no member of zookeeper.connect=${config.zookeeperConnect} serves yet`);
+  });
+  const open = await client.whenConnected();
+  warning.cancel();
+  if (!open)
+    throw new OperationalError(
+      "ERR_ZOOKEEPER",
+      `ZooKeeper at ${config.zookeeperConnect} refused this broker, or the broker was stopped while it waited`,
+    );
+}
