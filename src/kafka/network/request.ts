@@ -1,11 +1,11 @@
 import type { VersionRange } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Api } from "../protocol/api.ts";
+import type { Action, AuthorizationContext } from "./authorizer.ts";
 
 /** Who asks, and how: what a handler may know beside the request itself. */
-export interface RequestContext {
+export interface RequestContext extends AuthorizationContext {
   readonly listenerName: string;
-  readonly clientHost: string;
   readonly clientId: string | null;
   readonly apiVersion: number;
   /** Names the connection in logs: local address, remote address and a number. */
@@ -35,6 +35,13 @@ export type Handler<A extends Api> = (
 /** What a request is for, where its API serves several purposes: the name that it is measured under too. */
 export type Purpose<A extends Api> = (request: Decoded<A["request"]>) => string;
 
+/**
+ * The actions that must all be allowed before the handler runs. They must follow from the request alone, because the
+ * handler may run later, against other state. A handler checks the resources that it looks up itself with
+ * `requireAuthorized`, and filters listings with `isAuthorized`.
+ */
+export type RequiredActions<A extends Api> = (request: Decoded<A["request"]>, apiVersion: number) => readonly Action[];
+
 /** One served API, its types erased: what the network needs to know. */
 export interface Route {
   readonly api: Api;
@@ -42,6 +49,8 @@ export interface Route {
   readonly versions: VersionRange;
   /** From this version on, requests on one connection are begun without waiting for the answers of those before them. */
   readonly pipelinedFrom: number;
+  /** "none" if any client may send the request. */
+  readonly requires: "none" | RequiredActions<Api>;
   readonly handle: Handler<Api>;
   readonly purposeOf: Purpose<Api> | undefined;
   /** Nothing reads the request any more once it is answered, but what holds its part of the frame itself (BufferPool). */
@@ -57,12 +66,18 @@ interface RouteOptions<A extends Api> {
   readonly returns?: Returns<A>;
 }
 
-export function route<A extends Api>(api: A, handle: Handler<A>, options: RouteOptions<A> = {}): Route {
+export function route<A extends Api>(
+  api: A,
+  requires: "none" | RequiredActions<A>,
+  handle: Handler<A>,
+  options: RouteOptions<A> = {},
+): Route {
   const { first, last } = api.request.versions;
   return {
     api,
     versions: { first: options.firstVersion ?? first, last },
     pipelinedFrom: options.pipelinedFrom ?? Infinity,
+    requires,
     handle,
     purposeOf: options.purposeOf,
     returnsFrame: options.returnsFrame ?? false,

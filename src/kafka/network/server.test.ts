@@ -64,7 +64,7 @@ async function raw(
   return { connection, received: () => received, closed };
 }
 
-const versions = route(apiVersions, (_request, context) => ({
+const versions = route(apiVersions, "none", (_request, context) => ({
   errorCode: context.apiVersion > 3 ? 35 : 0,
   apiKeys: [{ apiKey: 18, minVersion: 0, maxVersion: 3 }],
 }));
@@ -76,7 +76,7 @@ describe("order", () => {
     let release = (): void => undefined;
     const server = await serve([
       versions,
-      route(metadata, () => {
+      route(metadata, "none", () => {
         order.push("metadata begun");
         return new Promise((resolve) => {
           release = () => {
@@ -85,7 +85,7 @@ describe("order", () => {
           };
         });
       }),
-      route(produce, () => (order.push("produce begun"), { responses: [] })),
+      route(produce, "none", () => (order.push("produce begun"), { responses: [] })),
     ]);
     const connection = await connect(server);
     const first = connection.send(metadata, 9, noTopics);
@@ -103,6 +103,7 @@ describe("order", () => {
     const server = await serve([
       route(
         produce,
+        "none",
         (request) =>
           new Promise((resolve) => {
             begun.push(request.timeoutMs);
@@ -127,6 +128,7 @@ describe("order", () => {
       versions,
       route(
         produce,
+        "none",
         (request) =>
           new Promise((resolve) => {
             begun.push(request.timeoutMs);
@@ -153,7 +155,7 @@ describe("order", () => {
   });
 
   test("a request without a response leaves the connection to the next one", async () => {
-    const server = await serve([versions, route(produce, () => noResponse)]);
+    const server = await serve([versions, route(produce, "none", () => noResponse)]);
     const connection = await connect(server);
     const unanswered = connection.send(produce, 3, { acks: 0, timeoutMs: 1, topicData: [] }, 60_000);
     unanswered.catch(() => undefined);
@@ -205,7 +207,7 @@ describe("what can't be served", () => {
     ["a frame over the limit", "7fffffff"],
     ["a frame too short for a header", "00000003001200"],
   ])("%s closes the connection without an answer", async (_what, hex) => {
-    const server = await serve([versions, route(metadata, () => ({ brokers: [], topics: [] }))]);
+    const server = await serve([versions, route(metadata, "none", () => ({ brokers: [], topics: [] }))]);
     const { connection, received, closed } = await raw(server);
     connection.write(Buffer.from(hex, "hex"));
     await closed;
@@ -218,7 +220,7 @@ describe("what can't be served", () => {
     let answerFirst = (): void => undefined;
     const server = await serve([
       versions,
-      route(produce, ({ timeoutMs }) => {
+      route(produce, "none", ({ timeoutMs }) => {
         begun.push(timeoutMs);
         return begun.length > 1
           ? { responses: [] }
@@ -244,7 +246,7 @@ describe("what can't be served", () => {
     let answer = (): void => undefined;
     const server = await serve([
       versions,
-      route(metadata, () => new Promise((resolve) => (answer = () => resolve(closeConnection)))),
+      route(metadata, "none", () => new Promise((resolve) => (answer = () => resolve(closeConnection)))),
     ]);
     const connection = await connect(server);
     const lost = connection.send(metadata, 9, noTopics).catch(() => undefined);
@@ -260,10 +262,10 @@ describe("what can't be served", () => {
   test("a handler that throws, or asks for it, closes only its own connection", async () => {
     const server = await serve([
       versions,
-      route(metadata, () => {
+      route(metadata, "none", () => {
         throw new Error("unforeseen");
       }),
-      route(produce, () => Promise.resolve(closeConnection)),
+      route(produce, "none", () => Promise.resolve(closeConnection)),
     ]);
     await expect((await connect(server)).send(metadata, 9, noTopics)).rejects.toMatchObject({ code: "ECONNRESET" });
     await expect(
@@ -275,7 +277,7 @@ describe("what can't be served", () => {
   test("an answer that its version can't tell closes only its own connection, whether it came at once or later", async () => {
     const answer = { clusterId: "x".repeat(40_000), brokers: [], controllerId: 1, topics: [] };
     for (const handle of [() => answer, () => Promise.resolve(answer)]) {
-      const server = await serve([versions, route(metadata, handle)]);
+      const server = await serve([versions, route(metadata, "none", handle)]);
       await expect((await connect(server)).send(metadata, 8, noTopics)).rejects.toMatchObject({ code: "ECONNRESET" });
       expect(await (await connect(server)).send(metadata, 9, noTopics)).toMatchObject({ clusterId: answer.clusterId });
     }
@@ -287,6 +289,7 @@ describe("what can't be served", () => {
     const server = await serve([
       route(
         produce,
+        "none",
         (request) => {
           begun.push(request.timeoutMs);
           return new Promise((resolve) => {
@@ -343,6 +346,7 @@ describe("what can't be served", () => {
     let begun = 0;
     const slow = route(
       produce,
+      "none",
       () => (begun++, new Promise((resolve) => answers.push(() => resolve({ responses: [] })))),
       { pipelinedFrom: 3 },
     );
@@ -428,6 +432,7 @@ describe("memory that is lent", () => {
       const connection = await serveLarge(
         route(
           produce,
+          "none",
           ({ topicData }) => {
             for (const { partitionData } of topicData)
               for (const part of partitionData) if (part.records?.[0] !== undefined) seen.add(part.records[0].buffer);
@@ -446,7 +451,7 @@ describe("memory that is lent", () => {
     let answer = (): void => undefined;
     const server = await serve([
       versions,
-      route(fetch, () => new Promise((resolve) => (answer = () => resolve({ responses: [] }))), {
+      route(fetch, "none", () => new Promise((resolve) => (answer = () => resolve({ responses: [] }))), {
         returns: (_answer, _version, hasLeft) => told.push(hasLeft),
       }),
     ]);
@@ -469,6 +474,7 @@ describe("memory that is lent", () => {
     const connection = await serveLarge(
       route(
         fetch,
+        "none",
         () => {
           lent = buffers.copyOf(records);
           return {

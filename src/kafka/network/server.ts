@@ -11,6 +11,14 @@ import { FrameDecoder } from "../../lib/frames.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../protocol/header.ts";
 import { closeConnection, noResponse, type Reply, type RequestContext, type Route } from "./request.ts";
+import {
+  allowAll,
+  ANONYMOUS,
+  AuthorizationError,
+  requireAuthorized,
+  type Authorizer,
+  type Principal,
+} from "./authorizer.ts";
 import type { ConnectionQuotas } from "./connection-quotas.ts";
 import { RequestMetrics, type ApiMetrics } from "./request-metrics.ts";
 import type { Api } from "../protocol/api.ts";
@@ -21,6 +29,8 @@ const PENDING_FRAMES_MAX = 100;
 const PENDING_BYTES_MAX = 16 * 1024 * 1024;
 /** Unsent bytes of responses at which a connection takes no further request. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
+/** A request can name any number of resources, so its log line shows only the first denials. */
+const LOGGED_DENIALS_MAX = 10;
 
 export interface ServerOptions {
   readonly listenerName: string;
@@ -34,6 +44,8 @@ export interface ServerOptions {
   readonly quotas?: ConnectionQuotas;
   /** max.connections */
   readonly connectionsMax: number;
+  /** Without one, every request is allowed. */
+  readonly authorizer?: Authorizer | undefined;
 }
 
 /**
@@ -113,6 +125,8 @@ export class Server {
       number,
       listenerName: this.#options.listenerName,
       requestBytesMax: this.#options.requestBytesMax,
+      principal: ANONYMOUS,
+      authorizer: this.#options.authorizer ?? allowAll,
       routes: this.#routes,
       metrics: this.#metrics,
       onClose: () => quotas?.giveBack(remoteHost),
@@ -142,6 +156,8 @@ interface ConnectionOptions {
   readonly number: number;
   readonly listenerName: string;
   readonly requestBytesMax: number;
+  readonly principal: Principal;
+  readonly authorizer: Authorizer;
   readonly routes: ReadonlyMap<number, Route>;
   readonly metrics: RequestMetrics;
   readonly onClose: () => void;
@@ -299,7 +315,7 @@ class ServerConnection {
     reader.position = 0;
     const route = this.#options.routes.get(apiKey);
     if (route === undefined) return this.#refuse(`API key ${apiKey}, which this broker does not serve`);
-    const { api, versions } = route;
+    const { api, versions, requires } = route;
     const supported = version >= versions.first && version <= versions.last;
     if (!supported && api.key !== API_VERSIONS)
       return this.#refuse(`${api.name} version ${version}, where ${versions.first} to ${versions.last} are served`);
@@ -311,6 +327,8 @@ class ServerConnection {
     const context: RequestContext = {
       listenerName: this.#options.listenerName,
       clientHost: this.#options.connection.remoteHost,
+      principal: this.#options.principal,
+      authorizer: this.#options.authorizer,
       clientId: header.clientId,
       apiVersion: version,
       connectionId: this.#options.id,
@@ -320,22 +338,27 @@ class ServerConnection {
     const slot = new Slot(route, version, metrics, receivedMs, begunMs);
     const answered = (reply: Reply<Api>, completedMs: number): void =>
       this.#complete(slot, frame, header.correlationId, supported ? version : 0, reply, completedMs);
+    const failed = (error: unknown): void => {
+      if (error instanceof AuthorizationError) {
+        this.#deny(api, error);
+        answered(closeConnection, clock.monotonicMs());
+      } else this.#fail(api, toError(error));
+    };
     this.#slots.push(slot);
     this.#begunBytes += frame.length;
     if (this.#isClosed && !slot.pipelined) this.#dropPending();
     try {
+      if (requires !== "none") requireAuthorized(context, () => requires(body ?? {}, version));
       // ApiVersions in a version of the future is answered, body unread, in version 0 (KIP-511).
       const reply = route.handle(body ?? {}, context);
       slot.handledMs = clock.monotonicMs();
       if (reply instanceof Promise) {
-        reply
-          .then((value) => answered(value, clock.monotonicMs()))
-          .catch((error: unknown) => this.#fail(api, toError(error)));
+        reply.then((value) => answered(value, clock.monotonicMs())).catch(failed);
       } else {
         answered(reply, slot.handledMs);
       }
     } catch (error) {
-      this.#fail(api, toError(error));
+      failed(error);
     }
     return !this.#ended;
   }
@@ -405,6 +428,21 @@ class ServerConnection {
     this.#ended = true;
     this.#options.connection.destroy();
     if (this.#isClosed) this.#finish();
+  }
+
+  /** Takes no further requests. The responses to earlier ones are still sent before the connection closes. */
+  #deny(api: Api, { denied }: AuthorizationError): void {
+    const { log, id, principal } = this.#options;
+    log.warn("Closing connection after an unauthorized request", {
+      api: api.name,
+      connection: id,
+      principal: `${principal.type}:${principal.name}`,
+      denied: denied
+        .slice(0, LOGGED_DENIALS_MAX)
+        .map(({ operation, resource }) => `${operation} ${resource.type}:${resource.name}`),
+    });
+    this.#ended = true;
+    this.#dropPending();
   }
 
   #refuse(what: string): false {

@@ -1,3 +1,4 @@
+import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createAcls } from "../../protocol/messages/create-acls.ts";
@@ -11,11 +12,23 @@ export function aclRoutes(): Route[] {
     errorMessage: "this broker has no authorizer: whoever reaches it may do everything",
   };
   return [
-    route(describeAcls, () => ({ throttleTimeMs: 0, ...disabled, resources: [] })),
-    route(createAcls, ({ creations }) => ({ throttleTimeMs: 0, results: creations.map(() => disabled) })),
-    route(deleteAcls, ({ filters }) => ({
-      throttleTimeMs: 0,
-      filterResults: filters.map(() => ({ ...disabled, matchingAcls: [] })),
-    })),
+    route(
+      describeAcls,
+      () => [onCluster("Describe")],
+      () => ({ throttleTimeMs: 0, ...disabled, resources: [] }),
+    ),
+    route(
+      createAcls,
+      () => [onCluster("Alter")],
+      ({ creations }) => ({ throttleTimeMs: 0, results: creations.map(() => disabled) }),
+    ),
+    route(
+      deleteAcls,
+      () => [onCluster("Alter")],
+      ({ filters }) => ({
+        throttleTimeMs: 0,
+        filterResults: filters.map(() => ({ ...disabled, matchingAcls: [] })),
+      }),
+    ),
   ];
 }

@@ -8,7 +8,7 @@ import { route, type Route } from "../../network/request.ts";
  * Source: KafkaApis.handleApiVersionsRequest, ApiVersionsRequest.getErrorResponse, KIP-511.
  */
 export function apiVersionsRoute(served: () => readonly Route[]): Route {
-  return route(apiVersions, (request, context) => {
+  return route(apiVersions, "none", (request, context) => {
     const { versions } = apiVersions.request;
     if (context.apiVersion > versions.last) {
       return {

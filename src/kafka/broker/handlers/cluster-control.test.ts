@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
 import { closeConnection, type RequestContext, type Route } from "../../network/request.ts";
 import { leaderAndIsr } from "../../protocol/messages/leader-and-isr.ts";
 import { stopReplica } from "../../protocol/messages/stop-replica.ts";
@@ -62,6 +63,8 @@ function stage(
     const context: RequestContext = {
       listenerName,
       clientHost: "",
+      principal: ANONYMOUS,
+      authorizer: allowAll,
       clientId: null,
       apiVersion: 4,
       connectionId: "",

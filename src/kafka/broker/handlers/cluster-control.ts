@@ -1,3 +1,4 @@
+import { onCluster } from "../../network/authorizer.ts";
 import { closeConnection, route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { leaderAndIsr } from "../../protocol/messages/leader-and-isr.ts";
@@ -55,6 +56,7 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
   return [
     route(
       leaderAndIsr,
+      () => [onCluster("ClusterAction")],
       async (request, context) => {
         if (connections.isLate(request.controllerId, context)) return closeConnection;
         if (isStale(request.brokerEpoch)) return { errorCode: ErrorCode.STALE_BROKER_EPOCH, partitionErrors: [] };
@@ -66,6 +68,7 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
     ),
     route(
       stopReplica,
+      () => [onCluster("ClusterAction")],
       async (request, context) => {
         if (connections.isLate(request.controllerId, context)) return closeConnection;
         if (isStale(request.brokerEpoch)) return { errorCode: ErrorCode.STALE_BROKER_EPOCH, partitionErrors: [] };
@@ -77,6 +80,7 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
     ),
     route(
       updateMetadata,
+      () => [onCluster("ClusterAction")],
       (request, context) => {
         if (connections.isLate(request.controllerId, context)) return closeConnection;
         if (isStale(request.brokerEpoch)) return { errorCode: ErrorCode.STALE_BROKER_EPOCH };

@@ -1,3 +1,4 @@
+import { onCluster, onTopic, type Action } from "../../network/authorizer.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 
 /** What a request about settings names. Source: clients/…/common/config/ConfigResource.java. */
@@ -39,4 +40,14 @@ export function uniqueResources<R extends ResourceName>(resources: readonly R[])
   return [
     ...new Map(resources.map((resource) => [`${resource.resourceType} ${resource.resourceName}`, resource])).values(),
   ];
+}
+
+/** Topic configs are authorized on the topic, broker and logger configs on the cluster. */
+export function configActions(
+  operation: "DescribeConfigs" | "AlterConfigs",
+  resources: readonly ResourceName[],
+): Action[] {
+  return resources.map(({ resourceType, resourceName }) =>
+    resourceType === ResourceType.topic ? onTopic(operation, resourceName) : onCluster(operation),
+  );
 }

@@ -1,4 +1,5 @@
 import type { Controller } from "../../controller/controller.ts";
+import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { alterIsr } from "../../protocol/messages/alter-isr.ts";
@@ -16,10 +17,12 @@ export function controllerRoutes(
   return [
     route(
       alterIsr,
+      () => [onCluster("ClusterAction")],
       (request) => controller()?.alterIsr(request) ?? { errorCode: ErrorCode.NOT_CONTROLLER, topics: [] },
     ),
     route(
       controlledShutdown,
+      () => [onCluster("ClusterAction")],
       (request) =>
         controller()?.controlledShutdown(request) ?? {
           errorCode: ErrorCode.STALE_CONTROLLER_EPOCH,

@@ -1,4 +1,5 @@
-import type { Input } from "../../../codec/schema.ts";
+import type { Decoded, Input } from "../../../codec/schema.ts";
+import { isAuthorized, onCluster, onTopic, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createTopics, type createTopicsResponse } from "../../protocol/messages/create-topics.ts";
@@ -25,7 +26,7 @@ const TOPIC_IDS_FROM = 7;
  * Source: KafkaApis.handleCreateTopicsRequest, AdminManager.createTopics.
  */
 export function createTopicsRoute(services: CreateTopicsServices): Route {
-  return route(createTopics, async (request, context) => {
+  return route(createTopics, requiredActions, async (request, context) => {
     if (!services.isController())
       return {
         topics: request.topics.map(({ name }) => ({ name, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null })),
@@ -46,11 +47,16 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
         context.apiVersion >= TOPIC_IDS_FROM && !request.validateOnly
           ? await services.topicIds.idOf(plan.name)
           : undefined;
-      return {
+      const created = {
         name: plan.name,
         ...(id === undefined ? {} : { topicId: id }),
         errorCode: ErrorCode.NONE,
         errorMessage: null,
+      };
+      if (context.apiVersion >= CONFIGS_FROM && !isAuthorized(context, onTopic("DescribeConfigs", plan.name)))
+        return { ...created, topicConfigErrorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED, configs: [] };
+      return {
+        ...created,
         numPartitions: plan.replicas.length,
         replicationFactor: replicationFactorOf(plan),
         configs:
@@ -70,4 +76,13 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
     );
     return { topics: await Promise.all([...byName.values()].map(describe)) };
   });
+}
+
+function requiredActions(request: Decoded<typeof createTopics.request>): Action[] {
+  return request.topics.map(({ name }) => createTopicAction(name));
+}
+
+/** Create on the cluster allows creating any topic. */
+export function createTopicAction(topic: string): Action {
+  return { ...onTopic("Create", topic), impliedBy: onCluster("Create") };
 }

@@ -1,5 +1,6 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
-import type { Input } from "../../../codec/schema.ts";
+import type { Decoded, Input } from "../../../codec/schema.ts";
+import { onTopic, requireAuthorized, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { deleteTopics, type deleteTopicsResponse } from "../../protocol/messages/delete-topics.ts";
@@ -27,7 +28,7 @@ const DISABLED_ERROR_FROM = 3;
  * Source: KafkaApis.handleDeleteTopicsRequest (2.7.1 and 3.8.0), AdminManager.deleteTopics.
  */
 export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
-  return route(deleteTopics, async (request, context) => {
+  return route(deleteTopics, requiredActions, async (request, context) => {
     const asked =
       context.apiVersion >= NAMED_TOPICS_FROM
         ? request.topics
@@ -49,6 +50,12 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
     };
 
     if (refusal === undefined) await services.topicIds.learn(asked, services.metadata);
+    requireAuthorized(context, () =>
+      asked.flatMap(({ topicId }) => {
+        const name = services.topicIds.nameOf(topicId);
+        return name === undefined ? [] : [onTopic("Describe", name), onTopic("Delete", name)];
+      }),
+    );
     return { responses: await Promise.all(asked.map(one)) };
   });
 }
@@ -57,4 +64,10 @@ function refusalOfAll(services: DeleteTopicsServices, apiVersion: number): numbe
   if (!services.isController()) return ErrorCode.NOT_CONTROLLER;
   if (services.enabled) return undefined;
   return apiVersion >= DISABLED_ERROR_FROM ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST;
+}
+
+/** Topics given by id are checked by the handler, once it knows their names. */
+function requiredActions(request: Decoded<typeof deleteTopics.request>, apiVersion: number): Action[] {
+  const names = apiVersion >= NAMED_TOPICS_FROM ? request.topics.map(({ name }) => name) : request.topicNames;
+  return names.flatMap((name) => (name === null ? [] : [onTopic("Delete", name)]));
 }

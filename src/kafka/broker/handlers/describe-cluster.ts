@@ -1,7 +1,7 @@
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeCluster } from "../../protocol/messages/describe-cluster.ts";
-import { clusterOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
+import { authorizedClusterOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 const BROKERS = 1;
@@ -14,7 +14,7 @@ export function describeClusterRoute(services: {
   readonly clusterId: string;
   readonly metadata: MetadataCache;
 }): Route {
-  return route(describeCluster, (request, context) => {
+  return route(describeCluster, "none", (request, context) => {
     if (request.endpointType !== BROKERS) {
       return {
         throttleTimeMs: 0,
@@ -34,7 +34,9 @@ export function describeClusterRoute(services: {
         const endpoint = broker.endpoints.get(context.listenerName);
         return endpoint === undefined ? [] : [{ brokerId: broker.id, ...endpoint, rack: broker.rack }];
       }),
-      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? clusterOperations : NOT_REQUESTED,
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+        ? authorizedClusterOperations(context)
+        : NOT_REQUESTED,
     };
   });
 }

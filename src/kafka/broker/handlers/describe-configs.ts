@@ -10,6 +10,7 @@ import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import {
+  configActions,
   badResource,
   notThisBroker,
   ResourceType,
@@ -33,40 +34,44 @@ type Result = Input<typeof describeConfigsResponse>["results"][number];
  * Source: KafkaApis.handleDescribeConfigsRequest, AdminManager.describeConfigs.
  */
 export function describeConfigsRoute(services: DescribeConfigsServices): Route {
-  return route(describeConfigs, async (request) => {
-    const refusal = strangeResource(request.resources, [
-      ResourceType.topic,
-      ResourceType.broker,
-      ResourceType.brokerLogger,
-    ]);
-    const failed = ({ resourceType, resourceName }: ResourceName, problem: ResourceProblem): Result => ({
-      ...problem,
-      resourceType,
-      resourceName,
-      configs: [],
-    });
+  return route(
+    describeConfigs,
+    ({ resources }) => configActions("DescribeConfigs", resources),
+    async (request) => {
+      const refusal = strangeResource(request.resources, [
+        ResourceType.topic,
+        ResourceType.broker,
+        ResourceType.brokerLogger,
+      ]);
+      const failed = ({ resourceType, resourceName }: ResourceName, problem: ResourceProblem): Result => ({
+        ...problem,
+        resourceType,
+        resourceName,
+        configs: [],
+      });
 
-    const one = async (resource: (typeof request.resources)[number]): Promise<Result> => {
-      if (refusal !== undefined) return failed(resource, refusal);
-      const options = {
-        keys: resource.configurationKeys,
-        synonyms: request.includeSynonyms,
-        documentation: request.includeDocumentation,
+      const one = async (resource: (typeof request.resources)[number]): Promise<Result> => {
+        if (refusal !== undefined) return failed(resource, refusal);
+        const options = {
+          keys: resource.configurationKeys,
+          synonyms: request.includeSynonyms,
+          documentation: request.includeDocumentation,
+        };
+        const configs = await entriesOf(services, resource, options);
+        return "errorCode" in configs
+          ? failed(resource, configs)
+          : {
+              errorCode: ErrorCode.NONE,
+              errorMessage: null,
+              resourceType: resource.resourceType,
+              resourceName: resource.resourceName,
+              configs,
+            };
       };
-      const configs = await entriesOf(services, resource, options);
-      return "errorCode" in configs
-        ? failed(resource, configs)
-        : {
-            errorCode: ErrorCode.NONE,
-            errorMessage: null,
-            resourceType: resource.resourceType,
-            resourceName: resource.resourceName,
-            configs,
-          };
-    };
 
-    return { throttleTimeMs: 0, results: await Promise.all(request.resources.map(one)) };
-  });
+      return { throttleTimeMs: 0, results: await Promise.all(request.resources.map(one)) };
+    },
+  );
 }
 
 async function entriesOf(

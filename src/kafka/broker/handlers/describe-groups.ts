@@ -1,9 +1,10 @@
 import type { Input } from "../../../codec/schema.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import { onGroup } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeGroups, type describeGroupsResponse } from "../../protocol/messages/describe-groups.ts";
-import { groupOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
+import { authorizedOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
 
 type Described = Input<typeof describeGroupsResponse>["groups"][number];
 
@@ -12,39 +13,45 @@ type Described = Input<typeof describeGroupsResponse>["groups"][number];
  * of a stable group only. Source: KafkaApis.handleDescribeGroupRequest, GroupMetadata.summary.
  */
 export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">): Route {
-  return route(describeGroups, (request) => {
-    const describe = (groupId: string): Described => {
-      const { error, state, protocolType, protocolName, members } = groups.describe(groupId);
-      if (error !== ErrorCode.NONE)
+  return route(
+    describeGroups,
+    (request) => request.groups.map((name) => onGroup("Describe", name)),
+    (request, context) => {
+      const describe = (groupId: string): Described => {
+        const { error, state, protocolType, protocolName, members } = groups.describe(groupId);
+        if (error !== ErrorCode.NONE)
+          return {
+            errorCode: error,
+            groupId,
+            groupState: "",
+            protocolType: "",
+            protocolData: "",
+            members: [],
+            authorizedOperations: NOT_REQUESTED,
+          };
+        const stable = state === "Stable";
         return {
-          errorCode: error,
+          errorCode: ErrorCode.NONE,
           groupId,
-          groupState: "",
-          protocolType: "",
-          protocolData: "",
-          members: [],
-          authorizedOperations: NOT_REQUESTED,
+          groupState: state,
+          protocolType,
+          protocolData: stable ? protocolName : "",
+          members: members.map((member) => ({
+            memberId: member.memberId,
+            groupInstanceId: member.instanceId,
+            clientId: member.clientId,
+            clientHost: member.clientHost,
+            memberMetadata: stable ? member.subscription : NOTHING,
+            memberAssignment: stable ? member.assignment : NOTHING,
+          })),
+          authorizedOperations: request.includeAuthorizedOperations
+            ? authorizedOperations(context, { type: "Group", name: groupId })
+            : NOT_REQUESTED,
         };
-      const stable = state === "Stable";
-      return {
-        errorCode: ErrorCode.NONE,
-        groupId,
-        groupState: state,
-        protocolType,
-        protocolData: stable ? protocolName : "",
-        members: members.map((member) => ({
-          memberId: member.memberId,
-          groupInstanceId: member.instanceId,
-          clientId: member.clientId,
-          clientHost: member.clientHost,
-          memberMetadata: stable ? member.subscription : NOTHING,
-          memberAssignment: stable ? member.assignment : NOTHING,
-        })),
-        authorizedOperations: request.includeAuthorizedOperations ? groupOperations : NOT_REQUESTED,
       };
-    };
-    return { groups: request.groups.map(describe) };
-  });
+      return { groups: request.groups.map(describe) };
+    },
+  );
 }
 
 const NOTHING = Buffer.alloc(0);

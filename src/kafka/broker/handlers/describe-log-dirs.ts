@@ -1,6 +1,7 @@
 import type { Input } from "../../../codec/schema.ts";
 import type { LogManager } from "../../log/log-manager.ts";
 import type { PartitionLog } from "../../log/log.ts";
+import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeLogDirs, type describeLogDirsResponse } from "../../protocol/messages/describe-log-dirs.ts";
@@ -19,34 +20,38 @@ type Result = Input<typeof describeLogDirsResponse>["results"][number];
  * for topics without partitions, which are left out, 3.8.0).
  */
 export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices): Route {
-  return route(describeLogDirs, ({ topics }) => {
-    const asked =
-      topics === null ? undefined : new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
-    const found = [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)].filter(
-      ({ log }) => asked === undefined || asked.get(log.topic)?.has(log.partition) === true,
-    );
-    const results = logs.directories.map(({ path, failure }): Result => {
-      if (failure !== undefined) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: path, topics: [] };
-      const byTopic = new Map<string, Result["topics"][number]["partitions"][number][]>();
-      for (const { log, isFuture } of found) {
-        if (log.logDirectory !== path) continue;
-        const partitions = byTopic.get(log.topic) ?? [];
-        byTopic.set(log.topic, partitions);
-        partitions.push({
-          partitionIndex: log.partition,
-          partitionSize: log.sizeBytes,
-          offsetLag: lagOf(replicas, log, isFuture),
-          isFutureKey: isFuture,
-        });
-      }
-      return {
-        errorCode: ErrorCode.NONE,
-        logDir: path,
-        topics: Array.from(byTopic, ([name, partitions]) => ({ name, partitions })),
-      };
-    });
-    return { throttleTimeMs: 0, results };
-  });
+  return route(
+    describeLogDirs,
+    () => [onCluster("Describe")],
+    ({ topics }) => {
+      const asked =
+        topics === null ? undefined : new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
+      const found = [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)].filter(
+        ({ log }) => asked === undefined || asked.get(log.topic)?.has(log.partition) === true,
+      );
+      const results = logs.directories.map(({ path, failure }): Result => {
+        if (failure !== undefined) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: path, topics: [] };
+        const byTopic = new Map<string, Result["topics"][number]["partitions"][number][]>();
+        for (const { log, isFuture } of found) {
+          if (log.logDirectory !== path) continue;
+          const partitions = byTopic.get(log.topic) ?? [];
+          byTopic.set(log.topic, partitions);
+          partitions.push({
+            partitionIndex: log.partition,
+            partitionSize: log.sizeBytes,
+            offsetLag: lagOf(replicas, log, isFuture),
+            isFutureKey: isFuture,
+          });
+        }
+        return {
+          errorCode: ErrorCode.NONE,
+          logDir: path,
+          topics: Array.from(byTopic, ([name, partitions]) => ({ name, partitions })),
+        };
+      });
+      return { throttleTimeMs: 0, results };
+    },
+  );
 }
 
 function describedBy(

@@ -2,6 +2,7 @@ import type { Clock, Timers } from "../../../host/clock.ts";
 import type { Input } from "../../../codec/schema.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Elected, NamedPartition } from "../../controller/elect-leaders.ts";
+import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { electLeaders, type electLeadersResponse } from "../../protocol/messages/elect-leaders.ts";
@@ -29,35 +30,39 @@ const STRATEGIES = ["preferred", "unclean"] as const;
  */
 export function electLeadersRoute(services: ElectLeadersServices): Route {
   const { metadata, clock } = services;
-  return route(electLeaders, async ({ electionType, topicPartitions, timeoutMs }) => {
-    const strategy = STRATEGIES[electionType];
-    if (strategy === undefined)
-      return { throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, replicaElectionResults: [] };
-    const named = topicPartitions?.flatMap(({ topic, partitions }) =>
-      partitions.map((partition) => ({ topic, partition })),
-    );
-    const all =
-      named ??
-      metadata.topics.flatMap((topic) => metadata.partitions(topic).map(({ partition }) => ({ topic, partition })));
-    const deadlineMs = clock.monotonicMs() + timeoutMs;
-    const asked = [...new Map(all.map((one) => [`${one.topic}-${one.partition}`, one])).values()];
-    const elected = await services.controller()?.electLeaders(asked, strategy);
-    if (elected === undefined)
-      return answer(
-        asked.map(({ topic, partition }) => ({
-          topic,
-          partition,
-          errorCode: ErrorCode.NOT_CONTROLLER,
-          errorMessage: null,
-        })),
+  return route(
+    electLeaders,
+    () => [onCluster("Alter")],
+    async ({ electionType, topicPartitions, timeoutMs }) => {
+      const strategy = STRATEGIES[electionType];
+      if (strategy === undefined)
+        return { throttleTimeMs: 0, errorCode: ErrorCode.INVALID_REQUEST, replicaElectionResults: [] };
+      const named = topicPartitions?.flatMap(({ topic, partitions }) =>
+        partitions.map((partition) => ({ topic, partition })),
       );
-    const waiting = elected.filter(({ outcome }) => outcome.kind === "leader");
-    await whenKnown(services, waiting, deadlineMs - clock.monotonicMs());
-    const told = elected.map((one) => toldOf(one, isKnown(metadata, one)));
-    return answer(
-      named === undefined ? told.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED) : told,
-    );
-  });
+      const all =
+        named ??
+        metadata.topics.flatMap((topic) => metadata.partitions(topic).map(({ partition }) => ({ topic, partition })));
+      const deadlineMs = clock.monotonicMs() + timeoutMs;
+      const asked = [...new Map(all.map((one) => [`${one.topic}-${one.partition}`, one])).values()];
+      const elected = await services.controller()?.electLeaders(asked, strategy);
+      if (elected === undefined)
+        return answer(
+          asked.map(({ topic, partition }) => ({
+            topic,
+            partition,
+            errorCode: ErrorCode.NOT_CONTROLLER,
+            errorMessage: null,
+          })),
+        );
+      const waiting = elected.filter(({ outcome }) => outcome.kind === "leader");
+      await whenKnown(services, waiting, deadlineMs - clock.monotonicMs());
+      const told = elected.map((one) => toldOf(one, isKnown(metadata, one)));
+      return answer(
+        named === undefined ? told.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED) : told,
+      );
+    },
+  );
 }
 
 function toldOf({ topic, partition, outcome }: Elected, known: boolean): Told {

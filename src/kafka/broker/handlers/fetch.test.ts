@@ -3,6 +3,7 @@ import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { Writer } from "../../../codec/writer.ts";
 import { World } from "../../../host/sim/world.ts";
+import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
 import type { RequestContext } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetchResponse, type fetchRequest } from "../../protocol/messages/fetch.ts";
@@ -77,6 +78,8 @@ async function ask(asked: Asked, apiVersion: number, told: FollowerFetched) {
   const context: RequestContext = {
     listenerName: "PLAINTEXT",
     clientHost: "",
+    principal: ANONYMOUS,
+    authorizer: allowAll,
     clientId: "broker-2-fetcher-0",
     apiVersion,
     connectionId: "",

@@ -3,6 +3,7 @@ import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { BufferPool } from "../../../lib/buffer-pool.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
+import { onCluster, onTopic, requireAuthorized, type Action } from "../../network/authorizer.ts";
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
@@ -84,10 +85,8 @@ export function fetchRoute(services: FetchServices): Route {
       throw error;
     }
   };
-  const fetchAsConsumer = async (
-    request: Request,
-    { apiVersion }: RequestContext,
-  ): Promise<Input<typeof fetchResponse>> => {
+  const fetchAsConsumer = async (request: Request, context: RequestContext): Promise<Input<typeof fetchResponse>> => {
+    const { apiVersion } = context;
     const byTopicId = apiVersion >= TOPIC_IDS_FROM;
     const begun = services.sessions.begin(
       {
@@ -104,6 +103,7 @@ export function fetchRoute(services: FetchServices): Route {
     if (typeof begun === "number") return { errorCode: begun, responses: [] };
     // Anew with each request of a session: a topic may be heard of, or deleted and made again, in between.
     if (byTopicId) await services.topicIds.learn(begun.partitions, services.metadata);
+    requireAuthorized(context, () => readActions(services, begun.partitions));
     const options: FetchOptions = {
       bound: request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark",
       leaderOnly: apiVersion < ANY_REPLICA_FROM,
@@ -129,7 +129,7 @@ export function fetchRoute(services: FetchServices): Route {
     });
     return { sessionId, responses: grouped(results, apiVersion) };
   };
-  return route(fetch, answer, {
+  return route(fetch, requiredActions, answer, {
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
     returns: ({ responses }, apiVersion, hasLeft) => {
       requestsUnderWay -= 1;
@@ -212,7 +212,7 @@ function targetOf(services: FetchServices, asked: FetchPartition, apiVersion: nu
     maxBytes,
     convertible,
   });
-  const topic = asked.topicId === ZERO_UUID ? asked.topic : services.topicIds.nameOf(asked.topicId);
+  const topic = topicNameOf(services.topicIds, asked);
   if (topic === undefined) return target(ErrorCode.UNKNOWN_TOPIC_ID);
   if (services.metadata.partition(topic, asked.partition) === undefined)
     return target(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
@@ -268,4 +268,19 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
   return diverging === undefined
     ? answer
     : { ...answer, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };
+}
+
+/** The handler also checks the topics that are given by id or only by the fetch session. */
+function requiredActions(request: Request, apiVersion: number): Action[] {
+  if (replicaIdOf(request) >= 0) return [onCluster("ClusterAction")];
+  return apiVersion >= TOPIC_IDS_FROM ? [] : request.topics.map(({ topic }) => onTopic("Read", topic));
+}
+
+function readActions({ topicIds }: FetchServices, partitions: readonly FetchPartition[]): Action[] {
+  const topics = new Set(partitions.map((partition) => topicNameOf(topicIds, partition)));
+  return [...topics].flatMap((topic) => (topic === undefined ? [] : [onTopic("Read", topic)]));
+}
+
+function topicNameOf(topicIds: TopicIds, { topic, topicId }: FetchPartition): string | undefined {
+  return topicId === ZERO_UUID ? topic : topicIds.nameOf(topicId);
 }

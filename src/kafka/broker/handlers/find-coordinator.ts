@@ -1,6 +1,7 @@
-import type { Input } from "../../../codec/schema.ts";
+import type { Decoded, Input } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { groupPartition } from "../../coordinators/group/group-core.ts";
+import { onGroup, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
@@ -46,7 +47,7 @@ const TRANSACTION = 1;
 export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
   const { metadata } = services;
 
-  return route(findCoordinator, async (request, context) => {
+  return route(findCoordinator, requiredActions, async (request, context) => {
     const place = await placeOf(request.keyType);
     const locate = (key: string): Coordinator => {
       if ("errorCode" in place) return nobody(key, place.errorCode, place.message);
@@ -115,4 +116,10 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
 
 function nobody(key: string, errorCode: ErrorCode, errorMessage: string | null): Coordinator {
   return { key, nodeId: -1, host: "", port: -1, errorCode, errorMessage };
+}
+
+function requiredActions(request: Decoded<typeof findCoordinator.request>, apiVersion: number): Action[] {
+  const keys = apiVersion < KEYS_FROM ? [request.key] : request.coordinatorKeys;
+  if (request.keyType === GROUP) return keys.map((key) => onGroup("Describe", key));
+  return request.keyType === TRANSACTION ? keys.map((key) => onTransactionalId("Describe", key)) : [];
 }

@@ -9,6 +9,7 @@ import {
 } from "../../protocol/messages/incremental-alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
 import {
+  configActions,
   badResource,
   notThisBroker,
   ResourceType,
@@ -26,20 +27,24 @@ type Result = Input<typeof incrementalAlterConfigsResponse>["responses"][number]
  * Source: KafkaApis.handleIncrementalAlterConfigsRequest, AdminManager.incrementalAlterConfigs.
  */
 export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
-  return route(incrementalAlterConfigs, async ({ resources, validateOnly }) => {
-    const refusal = strangeResource(resources, [ResourceType.topic, ResourceType.broker, ResourceType.brokerLogger]);
-    const responses: Result[] = [];
-    for (const resource of uniqueResources(resources)) {
-      const { resourceType, resourceName } = resource;
-      const outcome =
-        refusal ??
-        (resourceType === ResourceType.brokerLogger
-          ? changeLoggers(resource, admin.brokerId)
-          : await change(admin, resource, validateOnly));
-      responses.push({ ...outcome, resourceType, resourceName });
-    }
-    return { throttleTimeMs: 0, responses };
-  });
+  return route(
+    incrementalAlterConfigs,
+    ({ resources }) => configActions("AlterConfigs", resources),
+    async ({ resources, validateOnly }) => {
+      const refusal = strangeResource(resources, [ResourceType.topic, ResourceType.broker, ResourceType.brokerLogger]);
+      const responses: Result[] = [];
+      for (const resource of uniqueResources(resources)) {
+        const { resourceType, resourceName } = resource;
+        const outcome =
+          refusal ??
+          (resourceType === ResourceType.brokerLogger
+            ? changeLoggers(resource, admin.brokerId)
+            : await change(admin, resource, validateOnly));
+        responses.push({ ...outcome, resourceType, resourceName });
+      }
+      return { throttleTimeMs: 0, responses };
+    },
+  );
 }
 
 function change(

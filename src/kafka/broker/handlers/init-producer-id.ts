@@ -1,4 +1,6 @@
+import type { Decoded } from "../../../codec/schema.ts";
 import { errorCode as codeOf } from "../../../lib/error.ts";
+import { onCluster, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
@@ -14,7 +16,7 @@ import type { ProducerIds } from "../producers/producer-ids.ts";
  */
 export function initProducerIdRoute(producerIds: ProducerIds, metadata: Pick<MetadataCache, "hasTopic">): Route {
   const failed = (errorCode: number) => ({ errorCode, producerId: -1, producerEpoch: -1 });
-  return route(initProducerId, async (request) => {
+  return route(initProducerId, requiredActions, async (request) => {
     if (request.transactionalId === "") return failed(ErrorCode.INVALID_REQUEST);
     if ((request.producerId === -1) !== (request.producerEpoch === -1)) return failed(ErrorCode.INVALID_REQUEST);
     if (request.transactionalId !== null)
@@ -31,4 +33,9 @@ export function initProducerIdRoute(producerIds: ProducerIds, metadata: Pick<Met
       throw error;
     }
   });
+}
+
+function requiredActions(request: Decoded<typeof initProducerId.request>): Action[] {
+  const { transactionalId } = request;
+  return [transactionalId === null ? onCluster("IdempotentWrite") : onTransactionalId("Write", transactionalId)];
 }

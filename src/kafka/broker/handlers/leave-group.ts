@@ -1,4 +1,5 @@
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import { onGroup } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { leaveGroup } from "../../protocol/messages/leave-group.ts";
@@ -11,21 +12,25 @@ const MEMBERS_FROM = 3;
  * version 5 are not kept. Source: KafkaApis.handleLeaveGroupRequest, LeaveGroupResponse.
  */
 export function leaveGroupRoute(groups: Pick<GroupCoordinator, "leave">): Route {
-  return route(leaveGroup, (request, { apiVersion }) => {
-    const leaving =
-      apiVersion < MEMBERS_FROM
-        ? [{ memberId: request.memberId, instanceId: null }]
-        : request.members.map(({ memberId, groupInstanceId }) => ({ memberId, instanceId: groupInstanceId }));
-    const { error, members } = groups.leave(request.groupId, leaving);
-    if (error !== ErrorCode.NONE) return { errorCode: error, members: [] };
-    if (apiVersion < MEMBERS_FROM) return { errorCode: members[0] ?? ErrorCode.NONE, members: [] };
-    return {
-      errorCode: ErrorCode.NONE,
-      members: leaving.map(({ memberId, instanceId }, index) => ({
-        memberId,
-        groupInstanceId: instanceId,
-        errorCode: members[index] ?? ErrorCode.NONE,
-      })),
-    };
-  });
+  return route(
+    leaveGroup,
+    ({ groupId }) => [onGroup("Read", groupId)],
+    (request, { apiVersion }) => {
+      const leaving =
+        apiVersion < MEMBERS_FROM
+          ? [{ memberId: request.memberId, instanceId: null }]
+          : request.members.map(({ memberId, groupInstanceId }) => ({ memberId, instanceId: groupInstanceId }));
+      const { error, members } = groups.leave(request.groupId, leaving);
+      if (error !== ErrorCode.NONE) return { errorCode: error, members: [] };
+      if (apiVersion < MEMBERS_FROM) return { errorCode: members[0] ?? ErrorCode.NONE, members: [] };
+      return {
+        errorCode: ErrorCode.NONE,
+        members: leaving.map(({ memberId, instanceId }, index) => ({
+          memberId,
+          groupInstanceId: instanceId,
+          errorCode: members[index] ?? ErrorCode.NONE,
+        })),
+      };
+    },
+  );
 }

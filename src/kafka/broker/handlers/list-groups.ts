@@ -1,4 +1,5 @@
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import { isAuthorized, onCluster, onGroup } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { listGroups } from "../../protocol/messages/list-groups.ts";
 
@@ -8,11 +9,15 @@ import { listGroups } from "../../protocol/messages/list-groups.ts";
  * COORDINATOR_LOAD_IN_PROGRESS. Source: KafkaApis.handleListGroupsRequest (3.8.0).
  */
 export function listGroupsRoute(groups: Pick<GroupCoordinator, "list">): Route {
-  return route(listGroups, (request) => {
+  return route(listGroups, "none", (request, context) => {
     const listed = groups.list(request.statesFilter, request.typesFilter);
+    const describeCluster = onCluster("Describe");
+    const visible = listed.groups.filter(({ groupId }) =>
+      isAuthorized(context, { ...onGroup("Describe", groupId), impliedBy: describeCluster }),
+    );
     return {
       errorCode: listed.error,
-      groups: listed.groups.map(({ groupId, protocolType, state }) => ({
+      groups: visible.map(({ groupId, protocolType, state }) => ({
         groupId,
         protocolType,
         groupState: state,

@@ -1,5 +1,6 @@
 import type { Input } from "../../../codec/schema.ts";
 import { repeated } from "../../../lib/repeated.ts";
+import { onTopic } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { listOffsets, type listOffsetsResponse } from "../../protocol/messages/list-offsets.ts";
@@ -25,61 +26,65 @@ type Answer = Input<typeof listOffsetsResponse>["topics"][number]["partitions"][
  * Source: KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp.
  */
 export function listOffsetsRoute(replicas: ReplicaManager): Route {
-  return route(listOffsets, async (request, context) => {
-    const fromConsumer = request.replicaId === CONSUMER;
-    const bound: ReadBound = !fromConsumer
-      ? "end"
-      : request.isolationLevel === READ_COMMITTED
-        ? "lastStableOffset"
-        : "highWatermark";
-    const leaderOnly = request.replicaId !== DEBUGGING;
-    const twice = repeated(
-      request.topics.flatMap((topic) =>
-        topic.partitions.map((partition) => `${topic.name}-${partition.partitionIndex}`),
-      ),
-    );
+  return route(
+    listOffsets,
+    ({ topics }) => topics.map(({ name }) => onTopic("Describe", name)),
+    async (request, context) => {
+      const fromConsumer = request.replicaId === CONSUMER;
+      const bound: ReadBound = !fromConsumer
+        ? "end"
+        : request.isolationLevel === READ_COMMITTED
+          ? "lastStableOffset"
+          : "highWatermark";
+      const leaderOnly = request.replicaId !== DEBUGGING;
+      const twice = repeated(
+        request.topics.flatMap((topic) =>
+          topic.partitions.map((partition) => `${topic.name}-${partition.partitionIndex}`),
+        ),
+      );
 
-    const answer = async (
-      topic: string,
-      asked: (typeof request.topics)[number]["partitions"][number],
-    ): Promise<Answer> => {
-      const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = asked;
-      const failed = (errorCode: number): Answer => ({
-        partitionIndex,
-        errorCode,
-        oldStyleOffsets: [],
-        timestamp: -1,
-        offset: -1,
-        leaderEpoch: -1,
-      });
-      if (twice.has(`${topic}-${partitionIndex}`) && context.apiVersion > 0) return failed(ErrorCode.INVALID_REQUEST);
-      const partition = replicas.find(topic, partitionIndex);
-      if (typeof partition === "number") return failed(partition);
-      const error = partition.check({ currentLeaderEpoch, leaderOnly });
-      if (error !== ErrorCode.NONE) return failed(error);
-      if (context.apiVersion === 0) {
-        const offsets = await segmentStarts(partition, timestamp, maxNumOffsets, fromConsumer);
-        return { ...failed(ErrorCode.NONE), oldStyleOffsets: offsets };
-      }
-      const found = await lookUp(partition, timestamp, bound, fromConsumer);
-      if (partition.log.failure !== undefined) return failed(ErrorCode.KAFKA_STORAGE_ERROR);
-      if (found === "not available")
-        return failed(
-          context.apiVersion >= OFFSET_NOT_AVAILABLE_FROM
-            ? ErrorCode.OFFSET_NOT_AVAILABLE
-            : ErrorCode.LEADER_NOT_AVAILABLE,
-        );
-      return { ...failed(ErrorCode.NONE), ...found };
-    };
+      const answer = async (
+        topic: string,
+        asked: (typeof request.topics)[number]["partitions"][number],
+      ): Promise<Answer> => {
+        const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = asked;
+        const failed = (errorCode: number): Answer => ({
+          partitionIndex,
+          errorCode,
+          oldStyleOffsets: [],
+          timestamp: -1,
+          offset: -1,
+          leaderEpoch: -1,
+        });
+        if (twice.has(`${topic}-${partitionIndex}`) && context.apiVersion > 0) return failed(ErrorCode.INVALID_REQUEST);
+        const partition = replicas.find(topic, partitionIndex);
+        if (typeof partition === "number") return failed(partition);
+        const error = partition.check({ currentLeaderEpoch, leaderOnly });
+        if (error !== ErrorCode.NONE) return failed(error);
+        if (context.apiVersion === 0) {
+          const offsets = await segmentStarts(partition, timestamp, maxNumOffsets, fromConsumer);
+          return { ...failed(ErrorCode.NONE), oldStyleOffsets: offsets };
+        }
+        const found = await lookUp(partition, timestamp, bound, fromConsumer);
+        if (partition.log.failure !== undefined) return failed(ErrorCode.KAFKA_STORAGE_ERROR);
+        if (found === "not available")
+          return failed(
+            context.apiVersion >= OFFSET_NOT_AVAILABLE_FROM
+              ? ErrorCode.OFFSET_NOT_AVAILABLE
+              : ErrorCode.LEADER_NOT_AVAILABLE,
+          );
+        return { ...failed(ErrorCode.NONE), ...found };
+      };
 
-    const topics = await Promise.all(
-      request.topics.map(async (topic) => ({
-        name: topic.name,
-        partitions: await Promise.all(topic.partitions.map((asked) => answer(topic.name, asked))),
-      })),
-    );
-    return { topics };
-  });
+      const topics = await Promise.all(
+        request.topics.map(async (topic) => ({
+          name: topic.name,
+          partitions: await Promise.all(topic.partitions.map((asked) => answer(topic.name, asked))),
+        })),
+      );
+      return { topics };
+    },
+  );
 }
 
 type Found = Pick<Answer, "timestamp" | "offset" | "leaderEpoch">;

@@ -2,6 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Input } from "../../../codec/schema.ts";
 import { Writer } from "../../../codec/writer.ts";
 import { must } from "../../../lib/assert.ts";
+import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
 import type { RequestContext } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { metadata } from "../../protocol/messages/metadata.ts";
@@ -118,6 +119,8 @@ describe("all topics", () => {
   const context: RequestContext = {
     listenerName: LISTENER,
     clientHost: "",
+    principal: ANONYMOUS,
+    authorizer: allowAll,
     clientId: null,
     apiVersion: 12,
     connectionId: "",

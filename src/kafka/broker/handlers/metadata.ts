@@ -1,13 +1,15 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
+import { isAuthorized, onTopic, requireAuthorized, type Action } from "../../network/authorizer.ts";
 import { route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../protocol/internal-topics.ts";
 import { metadata, metadataResponse } from "../../protocol/messages/metadata.ts";
-import { clusterOperations, NOT_REQUESTED, topicOperations } from "../security/authorized-operations.ts";
+import { authorizedClusterOperations, authorizedOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
 import type { MetadataCache, PartitionMetadata } from "../metadata/metadata-cache.ts";
 import type { OffsetsTopic } from "../topics/offsets-topic.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
+import { createTopicAction } from "./create-topics.ts";
 
 export interface MetadataServices {
   readonly clusterId: string;
@@ -35,7 +37,7 @@ const KEPT_ANSWERS_MAX = 8;
  * Metadata, 0 to 12: live brokers by the listener that was asked, topics with their partitions, topic ids from
  * version 10 on. A topic that is just being created is LEADER_NOT_AVAILABLE without partitions.
  * The topic of groups is made whenever it is named, whatever the settings and the request say of creation; that of
- * transactions is not until there are coordinators for it. Nothing is hidden, for want of an authorizer.
+ * transactions is not until there are coordinators for it.
  * Source: KafkaApis.handleTopicMetadataRequest (2.7.1 and 3.8.0), MetadataCache.getPartitionMetadata.
  */
 export function metadataRoute(services: MetadataServices): Route {
@@ -48,12 +50,14 @@ export function metadataRoute(services: MetadataServices): Route {
     return false;
   });
 
-  return route(metadata, async (request, context) => {
+  return route(metadata, requiredActions, async (request, context) => {
     const all = request.topics === null || (context.apiVersion === 0 && request.topics.length === 0);
     return all ? allTopics(request, context) : answerWith(await namedTopics(request, context), request, context);
   });
 
   function allTopics(request: Request, context: RequestContext): Promise<Answer> {
+    // Only clients that may see everything can share a response.
+    if (!context.authorizer.isSuperUser(context.principal)) return describeAll(request, context);
     const key = [
       context.apiVersion,
       request.includeTopicAuthorizedOperations,
@@ -70,7 +74,8 @@ export function metadataRoute(services: MetadataServices): Route {
   }
 
   async function describeAll(request: Request, context: RequestContext): Promise<Answer> {
-    const topics = await Promise.all(cache.topics.map((name) => knownTopic(name, context)));
+    const visible = cache.topics.filter((name) => isAuthorized(context, onTopic("Describe", name)));
+    const topics = await Promise.all(visible.map((name) => knownTopic(name, context)));
     const answer = answerWith(topics, request, context);
     metadataResponse.encodeAhead(answer, context.apiVersion);
     return answer;
@@ -85,9 +90,14 @@ export function metadataRoute(services: MetadataServices): Route {
       clusterId: services.clusterId,
       controllerId: cache.controllerId ?? -1,
       topics: request.includeTopicAuthorizedOperations
-        ? topics.map((topic) => ({ ...topic, topicAuthorizedOperations: topicOperations }))
+        ? topics.map((topic) => ({
+            ...topic,
+            topicAuthorizedOperations: authorizedOperations(context, { type: "Topic", name: topic.name ?? "" }),
+          }))
         : topics,
-      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations ? clusterOperations : NOT_REQUESTED,
+      clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
+        ? authorizedClusterOperations(context)
+        : NOT_REQUESTED,
     };
   }
 
@@ -111,12 +121,13 @@ export function metadataRoute(services: MetadataServices): Route {
 
   async function topicByName(name: string, mayCreate: boolean, context: RequestContext): Promise<Topic> {
     if (cache.hasTopic(name)) return knownTopic(name, context);
+    const autoCreates = mayCreate && services.autoCreateTopics;
+    if (autoCreates) requireAuthorized(context, () => [createTopicAction(name)]);
     if (name === GROUP_METADATA_TOPIC) {
       const outcome = await services.offsetsTopic.ensure();
       return outcome === ErrorCode.NONE ? knownTopic(name, context) : failedTopic(name, outcome);
     }
-    if (!mayCreate || !services.autoCreateTopics || isInternalTopic(name))
-      return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    if (!autoCreates || isInternalTopic(name)) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     const error = await services.createTopic(name);
     return failedTopic(
       name,
@@ -126,9 +137,9 @@ export function metadataRoute(services: MetadataServices): Route {
 
   async function topicById(id: string, context: RequestContext): Promise<Topic> {
     const name = services.topicIds.nameOf(id);
-    return name === undefined || !cache.hasTopic(name)
-      ? failedTopic(null, ErrorCode.UNKNOWN_TOPIC_ID, id)
-      : knownTopic(name, context);
+    if (name === undefined || !cache.hasTopic(name)) return failedTopic(null, ErrorCode.UNKNOWN_TOPIC_ID, id);
+    requireAuthorized(context, () => [onTopic("Describe", name)]);
+    return knownTopic(name, context);
   }
 
   async function knownTopic(name: string, context: RequestContext): Promise<Topic> {
@@ -169,4 +180,11 @@ export function metadataRoute(services: MetadataServices): Route {
 
 function failedTopic(name: string | null, errorCode: number, topicId: string = ZERO_UUID): Topic {
   return { errorCode, name, topicId, isInternal: name !== null && isInternalTopic(name), partitions: [] };
+}
+
+/** The handler checks topics that are given by id, and the automatic creation of missing ones. */
+function requiredActions(request: Request): Action[] {
+  return (request.topics ?? []).flatMap(({ name, topicId }) =>
+    name === null || topicId !== ZERO_UUID ? [] : [onTopic("Describe", name)],
+  );
 }

@@ -1,6 +1,8 @@
+import type { Decoded } from "../../../codec/schema.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
 import { OperationalError } from "../../../lib/error.ts";
+import { onGroup, onTopic, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetCommit } from "../../protocol/messages/offset-commit.ts";
@@ -25,7 +27,7 @@ const UNSET = -1;
  * offset counts. Source: KafkaApis.handleOffsetCommitRequest, KafkaZkClient.setOrCreateConsumerOffset.
  */
 export function offsetCommitRoute(services: OffsetCommitServices): Route {
-  return route(offsetCommit, async (request, { apiVersion }) => {
+  return route(offsetCommit, requiredActions, async (request, { apiVersion }) => {
     const errors = new Map<string, ErrorCode>();
     const known = new Map<string, CommitPartition>();
     for (const { name, partitions } of request.topics) {
@@ -96,4 +98,8 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
 
 function keyOf(topic: string, partition: number): string {
   return `${partition}/${topic}`;
+}
+
+function requiredActions(request: Decoded<typeof offsetCommit.request>): Action[] {
+  return [onGroup("Read", request.groupId), ...request.topics.map(({ name }) => onTopic("Read", name))];
 }

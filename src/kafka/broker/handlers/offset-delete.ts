@@ -1,5 +1,7 @@
+import type { Decoded } from "../../../codec/schema.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { TopicPartition } from "../../coordinators/group/types.ts";
+import { onGroup, onTopic, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetDelete } from "../../protocol/messages/offset-delete.ts";
@@ -15,7 +17,7 @@ export interface OffsetDeleteServices {
  * UNKNOWN_TOPIC_OR_PARTITION, and the others go on. Source: KafkaApis.handleOffsetDeleteRequest.
  */
 export function offsetDeleteRoute(services: OffsetDeleteServices): Route {
-  return route(offsetDelete, (request) => {
+  return route(offsetDelete, requiredActions, (request) => {
     const known = new Map<string, TopicPartition>();
     for (const { name, partitions } of request.topics) {
       for (const { partitionIndex } of partitions) {
@@ -37,4 +39,8 @@ export function offsetDeleteRoute(services: OffsetDeleteServices): Route {
       })),
     };
   });
+}
+
+function requiredActions(request: Decoded<typeof offsetDelete.request>): Action[] {
+  return [onGroup("Delete", request.groupId), ...request.topics.map(({ name }) => onTopic("Read", name))];
 }

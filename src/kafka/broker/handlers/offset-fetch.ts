@@ -1,7 +1,8 @@
-import type { Input } from "../../../codec/schema.ts";
+import type { Decoded, Input } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { FetchedOffset } from "../../coordinators/group/types.ts";
+import { isAuthorized, onGroup, onTopic, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetFetch, type offsetFetchResponse } from "../../protocol/messages/offset-fetch.ts";
@@ -29,17 +30,27 @@ const GROUPS_FROM = 8;
  * Source: KafkaApis.handleOffsetFetchRequest (2.7.1 and 3.8.0), KafkaZkClient.getConsumerOffset.
  */
 export function offsetFetchRoute(services: OffsetFetchServices): Route {
-  return route(offsetFetch, async (request, { apiVersion }) => {
+  return route(offsetFetch, requiredActions, async (request, context) => {
+    const { apiVersion } = context;
+    const fetchOffsets = (groupId: string, wanted: Wanted | null): ReturnType<GroupCoordinator["fetchOffsets"]> => {
+      const fetched = services.groups.fetchOffsets(groupId, wanted, request.requireStable);
+      if (wanted !== null) return fetched;
+      // A request for all offsets omits the topics that the client may not describe.
+      return {
+        ...fetched,
+        offsets: fetched.offsets.filter(({ topic }) => isAuthorized(context, onTopic("Describe", topic))),
+      };
+    };
     if (apiVersion >= GROUPS_FROM) {
       const groups = request.groups.map(({ groupId, topics }) => {
-        const { error, offsets } = services.groups.fetchOffsets(groupId, wantedOf(topics), request.requireStable);
+        const { error, offsets } = fetchOffsets(groupId, wantedOf(topics));
         return { groupId, topics: error === ErrorCode.NONE ? byTopic(offsets) : [], errorCode: error };
       });
       return { topics: [], groups };
     }
     const wanted = wantedOf(request.topics);
     if (apiVersion === 0) return { topics: byTopic(await stored(request.groupId, wanted ?? [])), groups: [] };
-    const { error, offsets } = services.groups.fetchOffsets(request.groupId, wanted, request.requireStable);
+    const { error, offsets } = fetchOffsets(request.groupId, wanted);
     if (error === ErrorCode.NONE) return { topics: byTopic(offsets), groups: [] };
     if (apiVersion >= GROUP_ERROR_FROM) return { topics: [], errorCode: error, groups: [] };
     return {
@@ -98,4 +109,11 @@ function byTopic(offsets: readonly FetchedOffset[]): Topic[] {
     else partitions.push(described);
   }
   return Array.from(topics, ([name, partitions]) => ({ name, partitions }));
+}
+
+function requiredActions(request: Decoded<typeof offsetFetch.request>, apiVersion: number): Action[] {
+  return (apiVersion >= GROUPS_FROM ? request.groups : [request]).flatMap(({ groupId, topics }) => [
+    onGroup("Describe", groupId),
+    ...(topics ?? []).map(({ name }) => onTopic("Describe", name)),
+  ]);
 }

@@ -1,3 +1,5 @@
+import type { Decoded } from "../../../codec/schema.ts";
+import { onCluster, onTopic, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.ts";
@@ -8,7 +10,7 @@ import type { ReplicaManager } from "../../replication/replica-manager.ts";
  * known. Source: KafkaApis.handleOffsetForLeaderEpochRequest, ReplicaManager.lastOffsetForLeaderEpoch.
  */
 export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
-  return route(offsetForLeaderEpoch, (request) => ({
+  return route(offsetForLeaderEpoch, requiredActions, (request) => ({
     topics: request.topics.map((topic) => ({
       topic: topic.topic,
       partitions: topic.partitions.map(({ partition: index, currentLeaderEpoch, leaderEpoch }) => {
@@ -24,4 +26,9 @@ export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
       }),
     })),
   }));
+}
+
+/** Followers have ClusterAction; consumers need Describe on each topic. */
+function requiredActions(request: Decoded<typeof offsetForLeaderEpoch.request>): Action[] {
+  return request.topics.map(({ topic }) => ({ ...onTopic("Describe", topic), impliedBy: onCluster("ClusterAction") }));
 }

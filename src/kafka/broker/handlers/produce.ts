@@ -1,10 +1,18 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Timers } from "../../../host/clock.ts";
+import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { closeConnection, noResponse, route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { produce, type produceResponse } from "../../protocol/messages/produce.ts";
-import { batchMagic, wholeBatchSize } from "../../records/batch.ts";
+import {
+  BATCH_HEADER_BYTES,
+  batchIsTransactional,
+  batchMagic,
+  batchProducerId,
+  NO_PRODUCER_ID,
+  wholeBatchSize,
+} from "../../records/batch.ts";
 import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
 import { upConvert } from "../../records/conversion.ts";
 import { checkProduceFormat } from "../../records/validate.ts";
@@ -46,6 +54,7 @@ const BATCHES_FROM = 3;
 export function produceRoute(services: ProduceServices): Route {
   return route(
     produce,
+    requiredActions,
     async (request, context) => {
       const pending = begin(services, request, context);
       const responses = await Promise.all(
@@ -183,4 +192,17 @@ function describe(index: number, produced: Produced): PartitionResponse {
     })),
     errorMessage: produced.message,
   };
+}
+
+/** As in Kafka, the first batch of each partition decides whether the request is transactional or idempotent. */
+function requiredActions(request: Decoded<typeof produce.request>): Action[] {
+  const writes = request.topicData.map(({ name }) => onTopic("Write", name));
+  const batches = request.topicData
+    .flatMap(({ partitionData }) => partitionData.map(({ records }) => records?.[0] ?? NO_BATCH))
+    .filter((batch) => batch.length >= BATCH_HEADER_BYTES);
+  if (batches.some((batch) => batchIsTransactional(batch, 0)))
+    return [onTransactionalId("Write", request.transactionalId ?? ""), ...writes];
+  if (batches.some((batch) => batchProducerId(batch, 0) !== NO_PRODUCER_ID))
+    return [onCluster("IdempotentWrite"), ...writes];
+  return writes;
 }

@@ -1,4 +1,5 @@
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import { onGroup } from "../../network/authorizer.ts";
 import { closeConnection, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { syncGroup } from "../../protocol/messages/sync-group.ts";
@@ -11,24 +12,28 @@ const PROTOCOL_FROM = 5;
  * sent again over another connection is not answered: its connection closes. Source: KafkaApis.handleSyncGroupRequest.
  */
 export function syncGroupRoute(groups: Pick<GroupCoordinator, "sync">): Route {
-  return route(syncGroup, async (request, { apiVersion }) => {
-    if (apiVersion >= PROTOCOL_FROM && (request.protocolType === null || request.protocolName === null))
-      return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: Buffer.alloc(0) };
-    const result = await groups.sync({
-      groupId: request.groupId,
-      memberId: request.memberId,
-      instanceId: request.groupInstanceId,
-      generation: request.generationId,
-      protocolType: request.protocolType,
-      protocolName: request.protocolName,
-      assignments: request.assignments,
-    });
-    if (result === "superseded") return closeConnection;
-    return {
-      errorCode: result.error,
-      protocolType: result.protocolType,
-      protocolName: result.protocolName,
-      assignment: result.assignment,
-    };
-  });
+  return route(
+    syncGroup,
+    ({ groupId }) => [onGroup("Read", groupId)],
+    async (request, { apiVersion }) => {
+      if (apiVersion >= PROTOCOL_FROM && (request.protocolType === null || request.protocolName === null))
+        return { errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL, assignment: Buffer.alloc(0) };
+      const result = await groups.sync({
+        groupId: request.groupId,
+        memberId: request.memberId,
+        instanceId: request.groupInstanceId,
+        generation: request.generationId,
+        protocolType: request.protocolType,
+        protocolName: request.protocolName,
+        assignments: request.assignments,
+      });
+      if (result === "superseded") return closeConnection;
+      return {
+        errorCode: result.error,
+        protocolType: result.protocolType,
+        protocolName: result.protocolName,
+        assignment: result.assignment,
+      };
+    },
+  );
 }

@@ -3,6 +3,7 @@ import { World } from "../../../host/sim/world.ts";
 import type { Decoded } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
+import { allowAll, ANONYMOUS } from "../../network/authorizer.ts";
 import { route, type RequestContext } from "../../network/request.ts";
 import { fetch } from "../../protocol/messages/fetch.ts";
 import { listOffsets } from "../../protocol/messages/list-offsets.ts";
@@ -15,6 +16,8 @@ import { gateUntilMetadata, isFromReplica } from "./start-gate.ts";
 const context: RequestContext = {
   listenerName: "PLAINTEXT",
   clientHost: "",
+  principal: ANONYMOUS,
+  authorizer: allowAll,
   clientId: null,
   apiVersion: 11,
   connectionId: "",
@@ -37,7 +40,7 @@ function stage(topics: readonly string[]) {
   };
   const answered: string[] = [];
   const routes = [metadataApi, fetch, listOffsets, offsetForLeaderEpoch].map((api) =>
-    route(api, () => {
+    route(api, "none", () => {
       answered.push(api.name);
       return {} as never;
     }),

@@ -1,45 +1,32 @@
-/**
- * Bit fields of what the caller may do, bit i standing for operation i of AclOperation. Without an authorizer
- * everybody may do everything. Source: AclEntry.supportedOperations.
- */
-const Operation = {
-  read: 3,
-  write: 4,
-  create: 5,
-  delete: 6,
-  alter: 7,
-  describe: 8,
-  clusterAction: 9,
-  describeConfigs: 10,
-  alterConfigs: 11,
-  idempotentWrite: 12,
-} as const;
+import {
+  CLUSTER,
+  isAuthorized,
+  onCluster,
+  OPERATION_CODES,
+  type AuthorizationContext,
+  type Operation,
+  type Resource,
+} from "../../network/authorizer.ts";
 
-function bits(...operations: readonly number[]): number {
-  return operations.reduce((field, operation) => field | (1 << operation), 0);
-}
-
+/** The value of an authorized-operations field that the request did not ask for. */
 export const NOT_REQUESTED = -2147483648;
 
-export const topicOperations = bits(
-  Operation.read,
-  Operation.write,
-  Operation.create,
-  Operation.describe,
-  Operation.delete,
-  Operation.alter,
-  Operation.describeConfigs,
-  Operation.alterConfigs,
-);
+/** Source: AclEntry.supportedOperations. */
+const SUPPORTED: Readonly<Record<Resource["type"], readonly Operation[]>> = {
+  Topic: ["Read", "Write", "Create", "Describe", "Delete", "Alter", "DescribeConfigs", "AlterConfigs"],
+  Group: ["Read", "Describe", "Delete"],
+  Cluster: ["Create", "ClusterAction", "DescribeConfigs", "AlterConfigs", "IdempotentWrite", "Alter", "Describe"],
+  TransactionalId: ["Describe", "Write"],
+};
 
-export const groupOperations = bits(Operation.read, Operation.describe, Operation.delete);
+/** A bit field of what the client may do to the resource: bit i stands for the operation with code i (KIP-430). */
+export function authorizedOperations(context: AuthorizationContext, resource: Resource): number {
+  return SUPPORTED[resource.type]
+    .filter((operation) => isAuthorized(context, { operation, resource }))
+    .reduce((field, operation) => field | (1 << OPERATION_CODES[operation]), 0);
+}
 
-export const clusterOperations = bits(
-  Operation.create,
-  Operation.clusterAction,
-  Operation.describeConfigs,
-  Operation.alterConfigs,
-  Operation.idempotentWrite,
-  Operation.alter,
-  Operation.describe,
-);
+/** Empty for a client that may not describe the cluster. Source: KafkaApis.handleTopicMetadataRequest. */
+export function authorizedClusterOperations(context: AuthorizationContext): number {
+  return isAuthorized(context, onCluster("Describe")) ? authorizedOperations(context, CLUSTER) : 0;
+}

@@ -3,6 +3,7 @@ import type { Logger } from "../../../host/log.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { Controller } from "../../controller/controller.ts";
+import type { Authorizer } from "../../network/authorizer.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
@@ -22,6 +23,7 @@ export interface StartupContext {
   readonly settings: BrokerSettings;
   readonly topicConfigs: TopicConfigs;
   readonly metadata: MetadataCache;
+  readonly authorizer: Authorizer;
   readonly membership: Readonly<Membership>;
 }
 

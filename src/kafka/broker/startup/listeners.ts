@@ -41,7 +41,11 @@ export async function bindListeners(
   return { listeners, requests };
 }
 
-function serverOptions({ settings }: StartupContext, endpoint: Endpoint, quotas: ConnectionQuotas): ServerOptions {
+function serverOptions(
+  { settings, authorizer }: StartupContext,
+  endpoint: Endpoint,
+  quotas: ConnectionQuotas,
+): ServerOptions {
   const { config } = settings;
   return {
     listenerName: endpoint.listenerName,
@@ -50,6 +54,7 @@ function serverOptions({ settings }: StartupContext, endpoint: Endpoint, quotas:
     requestBytesMax: config.socketRequestMaxBytes,
     idleMsMax: config.connectionsMaxIdleMs,
     quotas,
+    authorizer,
     get connectionsMax() {
       const { maxConnections, listenerConnectionsMax } = settings.config;
       return Math.min(maxConnections, listenerConnectionsMax.get(endpoint.listenerName) ?? Infinity);

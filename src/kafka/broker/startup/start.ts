@@ -3,6 +3,7 @@ import type { Family } from "../../../lib/metrics.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import { allowAll, type Authorizer } from "../../network/authorizer.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { Conversions } from "../fetch/conversions.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -28,6 +29,8 @@ export interface BrokerOptions {
   readonly layers: BrokerLayers;
   /** The memory limit, across all logs, for caching recently appended batches. */
   readonly tailBytesMax?: number | undefined;
+  /** Without one, every request is allowed. */
+  readonly authorizer?: Authorizer | undefined;
   /** Aborting it rejects a startup that is waiting for ZooKeeper. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -69,6 +72,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     zookeeperTasks: connection.tasks,
     ...(await loadConfigs(brokerId, options, zookeeper, log)),
     metadata: new MetadataCache(),
+    authorizer: options.authorizer ?? allowAll,
     membership,
   };
 
