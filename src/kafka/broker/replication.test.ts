@@ -1,15 +1,11 @@
 import { expect, test } from "vitest";
+import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
 import type { Host } from "../../host/host.ts";
 import { withTripwires } from "../../host/sim/tripwires.ts";
-import type { SimNode } from "../../host/sim/node.ts";
-import { World } from "../../host/sim/world.ts";
+import type { World } from "../../host/sim/world.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
-import { parseProperties } from "../../lib/properties.ts";
-import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
-import { StandaloneMember } from "../../zookeeper/server/standalone-member.ts";
-import { BrokerConnection } from "../client/broker-connection.ts";
-import { readBrokerConfig } from "../config/broker-config.ts";
+import type { BrokerConnection } from "../client/broker-connection.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
@@ -19,7 +15,6 @@ import { produce } from "../protocol/messages/produce.ts";
 import { batchBaseOffset, batchLastOffset, wholeBatchSize } from "../records/batch.ts";
 import { buildBatch } from "../records/build.ts";
 import { RecordCursor } from "../records/record-cursor.ts";
-import { Broker } from "./broker.ts";
 
 /** Three brokers and one ZooKeeper member, whole, on simulated machines: what they are to each other. */
 
@@ -28,6 +23,17 @@ const BROKERS = [1, 2, 3] as const;
 /** A follower hears of the high watermark a fetch later. */
 const FOLLOWERS_LAG_MS = 2000;
 const LINGER_MS = 2500;
+const REQUEST_TIMEOUT_MS = 5000;
+const SETTINGS = [
+  "log.dirs=/kafka/a,/kafka/b",
+  "zookeeper.connect=zookeeper:2181/kafka",
+  "replica.lag.time.max.ms=3000",
+  "replica.fetch.backoff.ms=200",
+  "controlled.shutdown.retry.backoff.ms=500",
+  "controller.socket.timeout.ms=3000",
+  "leader.imbalance.check.interval.seconds=5",
+  "log.segment.bytes=4096",
+];
 
 interface Layout {
   readonly leader: number;
@@ -39,187 +45,92 @@ interface Layout {
 /** By partition, where replicas are not left to the broker. */
 type Assignment = readonly (readonly number[])[];
 
-class Cluster {
-  readonly world: World;
-  readonly zookeeper: SimNode;
-  readonly client: SimNode;
-  readonly brokers = new Map<number, Broker>();
-  readonly #nodes = new Map<number, SimNode>();
-
-  constructor(seed: number) {
-    this.world = new World({
-      seed,
-      eventsMax: 5_000_000,
-      expected: () => false,
-      logLinesMax: 5000,
-      ...(process.env["PRINT"] === undefined
-        ? {}
-        : { print: (line: string) => void process.stdout.write(`${line}\n`) }),
-    });
-    this.zookeeper = this.world.addNode("zookeeper");
-    for (const id of BROKERS) this.#nodes.set(id, this.world.addNode(`kafka${id}`));
-    this.client = this.world.addNode("client");
-    starting(this.zookeeper.host, startMember);
-  }
-
-  node(id: number): SimNode {
-    return must(this.#nodes.get(id), `node of broker ${id}`);
-  }
-
-  /** In a new process where the last one has ended. */
-  start(id: number, settings?: readonly string[]): void {
-    const node = this.node(id);
-    starting(node.up ? node.host : node.start(), async (host) => {
-      this.brokers.set(id, await startBroker(host, id, settings));
-    });
-  }
-
-  kill(id: number): void {
-    this.node(id).kill();
-    this.brokers.delete(id);
-  }
-
-  /** As on SIGTERM. */
-  async stop(id: number): Promise<void> {
-    await this.world.settle(must(this.brokers.get(id), `broker ${id}`).stop());
-    this.brokers.delete(id);
-  }
-
-  connect(id: number): Promise<BrokerConnection> {
-    return BrokerConnection.connect(this.client.host, {
-      host: `kafka${id}`,
-      port: 9092,
-      clientId: "client",
-      connectTimeoutMs: 1000,
-      requestTimeoutMs: 5000,
-    });
-  }
-
-  async layout(id: number, topic = TOPIC): Promise<Layout[]> {
-    const connection = await this.connect(id);
-    const known = await connection.send(metadata, 9, {
-      topics: [{ name: topic }],
-      allowAutoTopicCreation: false,
-      includeClusterAuthorizedOperations: false,
-      includeTopicAuthorizedOperations: false,
-    });
-    connection.close();
-    const partitions = known.topics[0]?.partitions ?? [];
-    return partitions
-      .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
-      .map(({ leaderId, leaderEpoch, isrNodes, offlineReplicas }) => ({
-        leader: leaderId,
-        epoch: leaderEpoch,
-        isr: isrNodes.toSorted((a, b) => a - b),
-        offline: offlineReplicas,
-      }));
-  }
-
-  async controller(id: number): Promise<number> {
-    const connection = await this.connect(id);
-    const { controllerId } = await connection.send(metadata, 9, {
-      topics: [],
-      allowAutoTopicCreation: false,
-      includeClusterAuthorizedOperations: false,
-      includeTopicAuthorizedOperations: false,
-    });
-    connection.close();
-    return controllerId;
-  }
-
-  /** Until it holds in the Metadata of all these brokers. */
-  async until(
-    holds: (layout: readonly Layout[]) => boolean,
-    asked: readonly number[],
-    topic = TOPIC,
-    withinMs = 60_000,
-  ): Promise<void> {
-    const deadline = this.world.nowMs + withinMs;
-    let last = "";
-    while (this.world.nowMs < deadline) {
-      const layouts = await this.world.settle(
-        Promise.all(asked.map((id) => this.layout(id, topic).catch((error: unknown) => String(error)))),
-      );
-      if (layouts.every((layout) => typeof layout !== "string" && layout.length > 0 && holds(layout))) return;
-      last = JSON.stringify(layouts);
-      await this.world.run({ forMs: 100 });
-    }
-    throw new Error(`not within ${withinMs} ms: ${last}`);
-  }
-
-  async createTopic(name: string, assignment: Assignment, inSyncMin = 1): Promise<void> {
-    const assignments = assignment.map((replicas, partitionIndex) => ({
-      partitionIndex,
-      brokerIds: replicas.map(toBrokerId),
-    }));
-    const topics = [
-      {
-        name,
-        numPartitions: -1,
-        replicationFactor: -1,
-        assignments,
-        configs: [{ name: "min.insync.replicas", value: String(inSyncMin) }],
-      },
-    ];
-    const attempt = async (): Promise<boolean> => {
-      for (const id of this.brokers.keys()) {
-        const connection = await this.connect(id);
-        const answer = await connection.send(createTopics, 5, { topics, timeoutMs: 10_000, validateOnly: false });
-        connection.close();
-        if (
-          answer.topics[0]?.errorCode === ErrorCode.NONE ||
-          answer.topics[0]?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS
-        )
-          return true;
-      }
-      return false;
-    };
-    while (!(await this.world.settle(attempt()))) await this.world.run({ forMs: 200 });
-  }
-
-  async settleAll(): Promise<void> {
-    await this.world.run({ until: () => this.brokers.size === BROKERS.length, withinMs: 60_000 });
-  }
-}
-
-function starting(host: Host, start: (host: Host) => Promise<unknown>): void {
-  start(host).catch((error: unknown) => host.fail(error instanceof Error ? error : new Error(String(error))));
-}
-
-function startMember(host: Host): Promise<StandaloneMember> {
-  const text = "dataDir=/zookeeper\nclientPort=2181\ntickTime=500\n";
-  return StandaloneMember.start(
-    host,
-    readMemberConfig({ main: parseProperties(text, "zoo.cfg"), origin: "zoo.cfg", myId: undefined, dynamic: undefined })
-      .config,
-  );
-}
-
-function startBroker(
-  host: Host,
-  id: number,
-  settings: readonly string[] = [`listeners=PLAINTEXT://kafka${id}:9092`],
-): Promise<Broker> {
-  const text = [
-    `broker.id=${id}`,
-    ...settings,
-    "log.dirs=/kafka/a,/kafka/b",
-    "zookeeper.connect=zookeeper:2181/kafka",
-    "zookeeper.session.timeout.ms=6000",
-    "replica.lag.time.max.ms=3000",
-    "replica.fetch.backoff.ms=200",
-    "controlled.shutdown.retry.backoff.ms=500",
-    "controller.socket.timeout.ms=3000",
-    "leader.imbalance.check.interval.seconds=5",
-    "log.segment.bytes=4096",
-  ].join("\n");
-  const properties = parseProperties(text, "server.properties");
-  const { config } = readBrokerConfig(properties, "server.properties");
-  return Broker.start({
-    host,
-    config,
-    layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
+async function layoutOf(cluster: SimulatedBrokers, id: number, topic = TOPIC): Promise<Layout[]> {
+  const connection = await cluster.connect(id, REQUEST_TIMEOUT_MS);
+  const known = await connection.send(metadata, 9, {
+    topics: [{ name: topic }],
+    allowAutoTopicCreation: false,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
   });
+  connection.close();
+  const partitions = known.topics[0]?.partitions ?? [];
+  return partitions
+    .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+    .map(({ leaderId, leaderEpoch, isrNodes, offlineReplicas }) => ({
+      leader: leaderId,
+      epoch: leaderEpoch,
+      isr: isrNodes.toSorted((a, b) => a - b),
+      offline: offlineReplicas,
+    }));
+}
+
+async function controllerOf(cluster: SimulatedBrokers, id: number): Promise<number> {
+  const connection = await cluster.connect(id, REQUEST_TIMEOUT_MS);
+  const { controllerId } = await connection.send(metadata, 9, {
+    topics: [],
+    allowAutoTopicCreation: false,
+    includeClusterAuthorizedOperations: false,
+    includeTopicAuthorizedOperations: false,
+  });
+  connection.close();
+  return controllerId;
+}
+
+/** Until it holds in the Metadata of all these brokers. */
+async function untilLayout(
+  cluster: SimulatedBrokers,
+  holds: (layout: readonly Layout[]) => boolean,
+  asked: readonly number[],
+  topic = TOPIC,
+  withinMs = 60_000,
+): Promise<void> {
+  const deadline = cluster.world.nowMs + withinMs;
+  let last = "";
+  while (cluster.world.nowMs < deadline) {
+    const layouts = await cluster.world.settle(
+      Promise.all(asked.map((id) => layoutOf(cluster, id, topic).catch((error: unknown) => String(error)))),
+    );
+    if (layouts.every((layout) => typeof layout !== "string" && layout.length > 0 && holds(layout))) return;
+    last = JSON.stringify(layouts);
+    await cluster.world.run({ forMs: 100 });
+  }
+  throw new Error(`not within ${withinMs} ms: ${last}`);
+}
+
+async function createTopic(
+  cluster: SimulatedBrokers,
+  name: string,
+  assignment: Assignment,
+  inSyncMin = 1,
+): Promise<void> {
+  const assignments = assignment.map((replicas, partitionIndex) => ({
+    partitionIndex,
+    brokerIds: replicas.map(toBrokerId),
+  }));
+  const topics = [
+    {
+      name,
+      numPartitions: -1,
+      replicationFactor: -1,
+      assignments,
+      configs: [{ name: "min.insync.replicas", value: String(inSyncMin) }],
+    },
+  ];
+  const attempt = async (): Promise<boolean> => {
+    for (const id of cluster.runningIds) {
+      const connection = await cluster.connect(id, REQUEST_TIMEOUT_MS);
+      const answer = await connection.send(createTopics, 5, { topics, timeoutMs: 10_000, validateOnly: false });
+      connection.close();
+      if (
+        answer.topics[0]?.errorCode === ErrorCode.NONE ||
+        answer.topics[0]?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS
+      )
+        return true;
+    }
+    return false;
+  };
+  while (!(await cluster.world.settle(attempt()))) await cluster.world.run({ forMs: 200 });
 }
 
 /** Writes 0, 1, 2, … to one partition with acks=all, each until it is acknowledged; it may stand there more than once. */
@@ -229,17 +140,17 @@ class Producer {
   waitedMsMax = 0;
   /** Answers other than NONE and NOT_LEADER_OR_FOLLOWER, and requests that timed out. */
   readonly failures: string[] = [];
-  readonly #cluster: Cluster;
+  readonly #cluster: SimulatedBrokers;
   readonly #partition: number;
 
-  constructor(cluster: Cluster, partition: number) {
+  constructor(cluster: SimulatedBrokers, partition: number) {
     this.#cluster = cluster;
     this.#partition = partition;
   }
 
   async run(isOver: () => boolean): Promise<void> {
     let connection: { readonly broker: number; readonly way: BrokerConnection } | undefined;
-    const { host } = this.#cluster.client;
+    const { host } = this.#cluster.clientNode;
     let lastMs = host.clock.monotonicMs();
     while (!isOver()) {
       try {
@@ -248,7 +159,7 @@ class Producer {
           await pause(host, 50);
           continue;
         }
-        connection ??= { broker, way: await this.#cluster.connect(broker) };
+        connection ??= { broker, way: await this.#cluster.connect(broker, REQUEST_TIMEOUT_MS) };
         const value = Buffer.from(String(this.acknowledged).padEnd(20 + (this.acknowledged % 100)));
         const batch = buildBatch([{ key: null, value, timestamp: host.clock.wallMs() }]);
         const topicData = [{ name: TOPIC, partitionData: [{ index: this.#partition, records: [batch] }] }];
@@ -281,9 +192,9 @@ class Producer {
   }
 
   async #leader(): Promise<number> {
-    for (const id of this.#cluster.brokers.keys()) {
+    for (const id of this.#cluster.runningIds) {
       try {
-        return (await this.#cluster.layout(id))[this.#partition]?.leader ?? -1;
+        return (await layoutOf(this.#cluster, id))[this.#partition]?.leader ?? -1;
       } catch (thrown) {
         if (errorCode(thrown) === undefined) throw thrown;
       }
@@ -298,8 +209,8 @@ function pause(host: Host, ms: number): Promise<void> {
   });
 }
 
-async function readAll(cluster: Cluster, broker: number, partition: number): Promise<number[]> {
-  const connection = await cluster.connect(broker);
+async function readAll(cluster: SimulatedBrokers, broker: number, partition: number): Promise<number[]> {
+  const connection = await cluster.connect(broker, REQUEST_TIMEOUT_MS);
   const values: number[] = [];
   const cursor = new RecordCursor();
   for (let offset = 0; ;) {
@@ -339,18 +250,23 @@ function expectAll(values: readonly number[], acknowledged: number): void {
   expect(firsts.length - acknowledged).toBeLessThanOrEqual(1);
 }
 
-async function started(seed: number, partitions: number): Promise<{ cluster: Cluster; world: World }> {
-  const cluster = new Cluster(seed);
-  for (const id of BROKERS) cluster.start(id);
-  await cluster.settleAll();
-  await cluster.createTopic(
+async function started(seed: number, partitions: number): Promise<{ cluster: SimulatedBrokers; world: World }> {
+  const cluster = new SimulatedBrokers(BROKERS.length, { seed, settings: SETTINGS, logLinesMax: 5000 });
+  for (const id of BROKERS) cluster.launch(id);
+  await cluster.whenAllRunning();
+  await createTopic(
+    cluster,
     TOPIC,
     Array.from({ length: partitions }, (_, index) =>
       BROKERS.map((_id, at) => must(BROKERS[(index + at) % BROKERS.length], "broker")),
     ),
     2,
   );
-  await cluster.until((layout) => layout.length === partitions && layout.every(({ isr }) => isr.length === 3), BROKERS);
+  await untilLayout(
+    cluster,
+    (layout) => layout.length === partitions && layout.every(({ isr }) => isr.length === 3),
+    BROKERS,
+  );
   return { cluster, world: cluster.world };
 }
 
@@ -362,10 +278,11 @@ test("a partition outlives its leader: what was acknowledged stays, the leader c
     const produced = producer.run(() => over);
     await world.run({ until: () => producer.acknowledged >= 30, withinMs: 20_000 });
 
-    const before = must((await world.settle(cluster.layout(1)))[0], "partition 0");
+    const before = must((await world.settle(layoutOf(cluster, 1)))[0], "partition 0");
     cluster.kill(before.leader);
     const others = BROKERS.filter((id) => id !== before.leader);
-    await cluster.until(
+    await untilLayout(
+      cluster,
       ([now]) =>
         now !== undefined && now.leader >= 0 && now.leader !== before.leader && now.isr.join() === others.join(),
       others,
@@ -373,11 +290,11 @@ test("a partition outlives its leader: what was acknowledged stays, the leader c
     const then = producer.acknowledged;
     await world.run({ until: () => producer.acknowledged >= then + 30, withinMs: 20_000 });
 
-    cluster.start(before.leader);
-    await cluster.settleAll();
-    await cluster.until(([now]) => now?.isr.length === 3, BROKERS);
+    cluster.launch(before.leader);
+    await cluster.whenAllRunning();
+    await untilLayout(cluster, ([now]) => now?.isr.length === 3, BROKERS);
     // The preferred replica leads again by itself.
-    await cluster.until(([now]) => now?.leader === before.leader, BROKERS);
+    await untilLayout(cluster, ([now]) => now?.leader === before.leader, BROKERS);
     const later = producer.acknowledged;
     await world.run({ until: () => producer.acknowledged >= later + 30, withinMs: 20_000 });
     over = true;
@@ -394,13 +311,12 @@ test("a server that is lost with its disk is replaced at once: the new one waits
     const produced = producer.run(() => over);
     await world.run({ until: () => producer.acknowledged >= 30, withinMs: 20_000 });
 
-    const { leader } = must((await world.settle(cluster.layout(1)))[0], "partition 0");
-    cluster.brokers.delete(leader);
-    cluster.node(leader).replace();
-    cluster.start(leader);
-    await cluster.settleAll();
-    await cluster.until((layout) => layout.every(({ isr }) => isr.length === 3), BROKERS);
-    await cluster.until(([now]) => now?.leader === leader, BROKERS);
+    const { leader } = must((await world.settle(layoutOf(cluster, 1)))[0], "partition 0");
+    cluster.replace(leader);
+    cluster.launch(leader);
+    await cluster.whenAllRunning();
+    await untilLayout(cluster, (layout) => layout.every(({ isr }) => isr.length === 3), BROKERS);
+    await untilLayout(cluster, ([now]) => now?.leader === leader, BROKERS);
     const then = producer.acknowledged;
     await world.run({ until: () => producer.acknowledged >= then + 30, withinMs: 20_000 });
     over = true;
@@ -413,12 +329,12 @@ test("a broker without the listener that the others use among themselves harms n
   withTripwires(async () => {
     const { cluster, world } = await started(28, 1);
     cluster.kill(3);
-    cluster.start(3, [
+    cluster.launch(3, [
       "listeners=CLIENTS://kafka3:9092",
       "listener.security.protocol.map=CLIENTS:PLAINTEXT",
       "inter.broker.listener.name=CLIENTS",
     ]);
-    await cluster.settleAll();
+    await cluster.whenAllRunning();
     const says = (): boolean =>
       [1, 2].some((id) =>
         cluster
@@ -438,7 +354,7 @@ test("a broker without the listener that the others use among themselves harms n
 test("a second broker of the same number ends, once it is sure that the first one lives", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(27, 1);
-    const second = startBroker(cluster.client.host, 2, ["listeners=PLAINTEXT://client:9092"]).then(
+    const second = cluster.startOn(cluster.clientNode.host, 2, ["listeners=PLAINTEXT://client:9092"]).then(
       () => undefined,
       (error: unknown) => ({ code: errorCode(error), atMs: world.nowMs }),
     );
@@ -446,7 +362,7 @@ test("a second broker of the same number ends, once it is sure that the first on
     const refused = await world.settle(second);
     expect(refused?.code).toBe("ERR_BROKER_ID_IN_USE");
     expect((refused?.atMs ?? 0) - beganMs).toBeGreaterThan(6000);
-    expect(await world.settle(cluster.layout(2))).toHaveLength(1);
+    expect(await world.settle(layoutOf(cluster, 2))).toHaveLength(1);
   }));
 
 test("a broker that stops hands its partitions over first: nobody waits, nothing fails, nothing is left of it", () =>
@@ -466,7 +382,7 @@ test("a broker that stops hands its partitions over first: nobody waits, nothing
       node.kill();
       const others = BROKERS.filter((other) => other !== id);
       for (const other of others) {
-        const now = await world.settle(cluster.layout(other));
+        const now = await world.settle(layoutOf(cluster, other));
         expect(now.map(({ leader, isr }) => [leader === id || leader < 0, isr.includes(id)])).toEqual([
           [false, false],
           [false, false],
@@ -478,9 +394,9 @@ test("a broker that stops hands its partitions over first: nobody waits, nothing
         until: () => producers.every(({ acknowledged }, index) => acknowledged >= (then[index] ?? 0) + 10),
         withinMs: 20_000,
       });
-      cluster.start(id);
-      await cluster.settleAll();
-      await cluster.until((layout) => layout.every(({ isr }) => isr.length === 3), BROKERS);
+      cluster.launch(id);
+      await cluster.whenAllRunning();
+      await untilLayout(cluster, (layout) => layout.every(({ isr }) => isr.length === 3), BROKERS);
     }
     over = true;
     await world.settle(produced);
@@ -495,11 +411,11 @@ test("a broker that stops hands its partitions over first: nobody waits, nothing
 test("what can't be handed over is said, and what could be does not come back into sync with the broker that stops", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(23, 1);
-    await cluster.createTopic("solo", [[1, 2]]);
-    await cluster.until(([solo]) => solo?.isr.length === 2, BROKERS, "solo");
+    await createTopic(cluster, "solo", [[1, 2]]);
+    await untilLayout(cluster, ([solo]) => solo?.isr.length === 2, BROKERS, "solo");
     cluster.kill(2);
-    await cluster.until(([solo]) => solo?.isr.join() === "1", [1, 3], "solo");
-    await cluster.until(([now]) => now?.isr.join() === "1,3", [1, 3]);
+    await untilLayout(cluster, ([solo]) => solo?.isr.join() === "1", [1, 3], "solo");
+    await untilLayout(cluster, ([now]) => now?.isr.join() === "1,3", [1, 3]);
     await cluster.stop(1);
     const said = cluster
       .node(1)
@@ -513,11 +429,11 @@ test("what can't be handed over is said, and what could be does not come back in
         .filter((line) => /ISR expands.*to: \[ 3, 1 \]/.test(line)),
     ).toEqual([]);
     cluster.node(1).kill();
-    await cluster.until(([now]) => now?.leader === 3 && now.isr.join() === "3", [3]);
-    await cluster.until(([solo]) => solo?.leader === -1, [3], "solo");
-    cluster.start(1);
-    await cluster.until(([solo]) => solo?.leader === 1, [3], "solo");
-    await cluster.until(([now]) => now?.isr.join() === "1,3", [3]);
+    await untilLayout(cluster, ([now]) => now?.leader === 3 && now.isr.join() === "3", [3]);
+    await untilLayout(cluster, ([solo]) => solo?.leader === -1, [3], "solo");
+    cluster.launch(1);
+    await untilLayout(cluster, ([solo]) => solo?.leader === 1, [3], "solo");
+    await untilLayout(cluster, ([now]) => now?.isr.join() === "1,3", [3]);
     await world.run({ forMs: FOLLOWERS_LAG_MS });
   }));
 
@@ -529,17 +445,19 @@ test("a log directory that fails is announced: others lead what was in it, the r
     const producers = [0, 1, 2, 3, 4, 5].map((partition) => new Producer(cluster, partition));
     let over = false;
     const produced = Promise.all(producers.map((producer) => producer.run(() => over)));
-    await cluster.until(
+    await untilLayout(
+      cluster,
       (layout) =>
         layout.some(({ offline }) => offline.includes(1)) &&
         layout.every(({ offline, isr }) => offline.includes(1) !== isr.includes(1)),
       BROKERS,
     );
-    await cluster.until(
+    await untilLayout(
+      cluster,
       (layout) => layout.every(({ leader, offline }) => leader > 0 && !offline.includes(leader)),
       BROKERS,
     );
-    const layout = await world.settle(cluster.layout(1));
+    const layout = await world.settle(layoutOf(cluster, 1));
     expect(layout.some(({ offline }) => offline.length === 0)).toBe(true);
     expect(layout.some(({ leader }) => leader === 1)).toBe(true);
     const then = producers.map(({ acknowledged }) => acknowledged);
@@ -551,9 +469,13 @@ test("a log directory that fails is announced: others lead what was in it, the r
     await world.settle(produced);
     cluster.kill(1);
     disk.inject = undefined;
-    cluster.start(1);
-    await cluster.settleAll();
-    await cluster.until((now) => now.every(({ isr, offline }) => isr.length === 3 && offline.length === 0), BROKERS);
+    cluster.launch(1);
+    await cluster.whenAllRunning();
+    await untilLayout(
+      cluster,
+      (now) => now.every(({ isr, offline }) => isr.length === 3 && offline.length === 0),
+      BROKERS,
+    );
     await world.run({ forMs: FOLLOWERS_LAG_MS });
     for (const [partition, { acknowledged }] of producers.entries()) {
       for (const id of BROKERS) expectAll(await world.settle(readAll(cluster, id, partition)), acknowledged);
@@ -564,8 +486,8 @@ test("a follower that is cut off from its leader alone falls out of the ISR and 
   withTripwires(async () => {
     const { cluster, world } = await started(25, 3);
     // The leader that is the controller too: it can ask itself.
-    const controller = await world.settle(cluster.controller(1));
-    const layout = await world.settle(cluster.layout(controller));
+    const controller = await world.settle(controllerOf(cluster, 1));
+    const layout = await world.settle(layoutOf(cluster, controller));
     const partition = layout.findIndex(({ leader }) => leader === controller);
     const [first, second] = BROKERS.filter((id) => id !== controller);
     const producer = new Producer(cluster, partition);
@@ -573,7 +495,8 @@ test("a follower that is cut off from its leader alone falls out of the ISR and 
     const produced = producer.run(() => over);
 
     world.net.partition([cluster.node(controller)], [cluster.node(must(first, "a follower"))]);
-    await cluster.until(
+    await untilLayout(
+      cluster,
       (now) => now[partition]?.isr.length === 2 && !now[partition].isr.includes(must(first, "a follower")),
       [controller],
     );
@@ -582,13 +505,13 @@ test("a follower that is cut off from its leader alone falls out of the ISR and 
     expect(producer.failures.filter((failure) => failure !== String(ErrorCode.REQUEST_TIMED_OUT))).toEqual([]);
 
     world.net.partition([cluster.node(controller)], [cluster.node(must(second, "a follower"))]);
-    await cluster.until((now) => now[partition]?.isr.join() === String(controller), [controller]);
+    await untilLayout(cluster, (now) => now[partition]?.isr.join() === String(controller), [controller]);
     await world.run({ forMs: 1000 });
     const refused = producer.acknowledged;
     expect(producer.failures.at(-1)).toBe(String(ErrorCode.NOT_ENOUGH_REPLICAS));
 
     world.net.heal();
-    await cluster.until((now) => now.every(({ isr }) => isr.length === 3), BROKERS);
+    await untilLayout(cluster, (now) => now.every(({ isr }) => isr.length === 3), BROKERS);
     await world.run({ until: () => producer.acknowledged >= refused + 10, withinMs: 20_000 });
     over = true;
     await world.settle(produced);
@@ -599,9 +522,9 @@ test("a follower that is cut off from its leader alone falls out of the ISR and 
 test("a broker stops in bounded time though nobody is left: no ZooKeeper, no controller, an ISR change that nobody hears", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(26, 3);
-    const controller = await world.settle(cluster.controller(1));
+    const controller = await world.settle(controllerOf(cluster, 1));
     for (const survivor of BROKERS.filter((id) => id !== controller).slice(0, 1)) {
-      cluster.zookeeper.kill();
+      cluster.zookeeperNode.kill();
       for (const id of BROKERS) if (id !== survivor) cluster.kill(id);
       await world.run({ forMs: 5000 });
       const before = world.nowMs;
