@@ -23,34 +23,34 @@ export class Broker {
     this.#shutdown = shutdown;
   }
 
-  /** The ports that clients reach, by listener name. */
+  /** The bound port of each listener, by listener name. */
   get ports(): ReadonlyMap<string, number> {
     return new Map(this.#parts.listeners.map(({ endpoint, server }) => [endpoint.listenerName, server.port]));
   }
 
-  /** Those that can be used. */
+  /** The online partitions that have a replica on this broker. */
   get partitions(): readonly Partition[] {
     return this.#parts.replicas.partitions;
   }
 
-  /** What it measures; to be read until it has stopped. */
+  /** The broker's metric families. They can be read until the broker has stopped. */
   get families(): readonly Family[] {
     return this.#parts.families;
   }
 
-  /** Why clients should not come here, in words; undefined: it is registered and serves. */
+  /** Why the broker is not ready for clients, or undefined if it is registered and serving. */
   get unready(): string | undefined {
     return this.#parts.unready();
   }
 
-  /** To look at. */
+  /** For inspection only. */
   get groups(): GroupCoordinator {
     return this.#parts.groups;
   }
 
   /**
-   * Resolves when the broker serves. Waits for ZooKeeper as long as it takes. Rejects with an OperationalError where a
-   * directory, a port, the broker's number or its registration can't be had; nothing is left running then.
+   * Resolves when the broker is serving. Waits for ZooKeeper indefinitely. Rejects with an OperationalError if a log
+   * directory, a port, the broker id or the registration is unavailable; nothing is left running in that case.
    */
   static async start(options: BrokerOptions): Promise<Broker> {
     const shutdown = new ShutdownSteps();
@@ -64,8 +64,8 @@ export class Broker {
   }
 
   /**
-   * Hands its partitions over, stops serving, writes what is in memory, and ends the ZooKeeper session, so that the
-   * cluster knows at once. Without `handOver` nobody is asked to take the partitions: the whole cluster stops.
+   * Performs a controlled shutdown, stops serving, flushes the logs, and closes the ZooKeeper session so that the
+   * cluster notices at once. `handOver: false` skips the controlled shutdown, for when the whole cluster is stopping.
    */
   async stop({ handOver: handsOver = true } = {}): Promise<void> {
     this.#log.info("stopping");

@@ -28,7 +28,7 @@ import { legacyMessage } from "../records/legacy.ts";
 import { RecordReader } from "../records/record-reader.ts";
 import { checkProduceFormat, checkReplicated, RecordsValidator, type ProduceRules } from "../records/validate.ts";
 
-/** What Kafka's side reads from others: any bytes are a value, or what the decoder says of bytes that it can't read. */
+/** Fuzzes the Kafka decoders: any input must decode to a value or fail with the decoder's own error. */
 
 const schemas: readonly Schema<Fields>[] = [
   requestHeader,
@@ -40,7 +40,7 @@ const versionsOf = ({ versions }: Schema<Fields>): number[] =>
   Array.from({ length: versions.last - versions.first + 1 }, (_, index) => versions.first + index);
 
 describe.each(messages)("%s", (_name, schema) => {
-  test("in every version: what is written is read back as the plain interpreter reads it, and any bytes are a value or bad", () => {
+  test("round-trips in every version, and agrees with the interpreter on arbitrary bytes", () => {
     for (const version of versionsOf(schema)) {
       const value = arbitraryStruct(schema.fields, version);
       fc.assert(
@@ -103,7 +103,7 @@ function last<T>(steps: Generator<undefined, T>): T {
 }
 
 describe("records", () => {
-  test("any bytes are batches, a refusal or a problem: for the validator, the follower, the reader and both conversions", () => {
+  test("the validator, the follower check, the reader and both conversions handle arbitrary bytes", () => {
     const validator = new RecordsValidator();
     const reader = new RecordReader();
     const rules: ProduceRules = {
@@ -137,8 +137,8 @@ describe("records", () => {
   });
 });
 
-describe("what lies in the log directories and in __consumer_offsets", () => {
-  test("any bytes are records of a group, producers, offsets or epochs, or said to be none", () => {
+describe("log directory files and __consumer_offsets records", () => {
+  test("arbitrary bytes decode as group records, producer snapshots and checkpoints, or are rejected", () => {
     const any = hostileBytes(
       fc.constantFrom(
         Buffer.from("0001000567726f757000057468656d6500000000", "hex"),
@@ -166,8 +166,8 @@ describe("what lies in the log directories and in __consumer_offsets", () => {
   });
 });
 
-describe("what members of a group tell each other", () => {
-  test("any bytes are a subscription or an assignment, or undefined", () => {
+describe("the consumer protocol", () => {
+  test("arbitrary bytes decode as a subscription, an assignment or undefined", () => {
     const subscription = encodeSubscription(
       { topics: ["a", "b"], userData: null, ownedPartitions: [{ topic: "a", partitions: [1] }] },
       1,

@@ -14,7 +14,7 @@ import { offsetCommit } from "../protocol/messages/offset-commit.ts";
 import { offsetFetch } from "../protocol/messages/offset-fetch.ts";
 import { syncGroup } from "../protocol/messages/sync-group.ts";
 
-/** Whole brokers and one ZooKeeper member on simulated machines: what a group sees of its coordinators. */
+/** Tests group coordination with complete brokers and one ZooKeeper server on simulated machines. */
 
 const GROUP = "g";
 const LINGER_MS = 2500;
@@ -27,7 +27,7 @@ function startCluster(seed: number, count: number, settings: readonly string[] =
   );
 }
 
-/** Who coordinates the group, as `asked` says. */
+/** Finds the group's coordinator through broker `asked`. */
 async function coordinatorOf(cluster: SimulatedBrokers, asked: number): Promise<number> {
   const deadline = cluster.world.nowMs + 30_000;
   for (;;) {
@@ -40,7 +40,7 @@ async function coordinatorOf(cluster: SimulatedBrokers, asked: number): Promise<
   }
 }
 
-/** Makes topic t by asking for it. */
+/** Creates topic t automatically, with a Metadata request. */
 async function createTopic(cluster: SimulatedBrokers, asked: number): Promise<void> {
   for (let errorCode = -1; errorCode !== 0;) {
     const answer = await cluster.send(asked, metadata, 9, {
@@ -56,7 +56,7 @@ async function createTopic(cluster: SimulatedBrokers, asked: number): Promise<vo
   }
 }
 
-/** One member that leads the group by itself: its id and generation. */
+/** Joins the group as its only member and leader. Returns the member id and generation. */
 async function joinAsOnlyMember(
   cluster: SimulatedBrokers,
   coordinator: number,
@@ -91,7 +91,7 @@ function joining(memberId: string): Input<typeof joinGroup.request> {
   };
 }
 
-test("a group outlives its coordinator: its generation, its members and its offsets are the next one's", () =>
+test("a group keeps its generation, members and offsets when its coordinator fails over", () =>
   withTripwires(async () => {
     const cluster = await startCluster(41, 3, ["default.replication.factor=3", "offsets.topic.replication.factor=3"]);
     await createTopic(cluster, 1);
@@ -134,12 +134,12 @@ test("a group outlives its coordinator: its generation, its members and its offs
     });
   }));
 
-test("a broker that stops tells those who wait to look elsewhere, keeps what they have stored, and leaves nothing open", () =>
+test("shutdown fails waiting joins with NOT_COORDINATOR, keeps the stored group and leaves nothing open", () =>
   withTripwires(async () => {
     const cluster = await startCluster(42, 1);
     await coordinatorOf(cluster, 1);
     const { memberId, generationId } = await joinAsOnlyMember(cluster, 1);
-    // The second one waits for the first, which says nothing.
+    // The second member waits for the first, which does not rejoin.
     const { memberId: second } = await cluster.send(1, joinGroup, 9, joining(""));
     const connection = await cluster.world.settle(cluster.connect(1));
     const waiting = connection.send(joinGroup, 9, joining(second));
@@ -154,7 +154,7 @@ test("a broker that stops tells those who wait to look elsewhere, keeps what the
 
     cluster.node(1).kill();
     await cluster.start(1);
-    // The first question of all waits until the broker knows of the topic, and makes no other.
+    // The first request waits until the broker knows the offsets topic, and does not create it again.
     expect(await cluster.send(1, findCoordinator, 3, { key: GROUP, coordinatorKeys: [] })).toMatchObject({
       errorCode: 0,
       nodeId: 1,
@@ -168,7 +168,7 @@ test("a broker that stops tells those who wait to look elsewhere, keeps what the
     ).toMatchObject({ errorCode: 0, members: [{ errorCode: 0 }] });
   }));
 
-test("a join that is sent again over another connection ends the first, and the second is answered", () =>
+test("a join resent over another connection closes the first connection and gets the response", () =>
   withTripwires(async () => {
     const cluster = await startCluster(43, 1);
     await coordinatorOf(cluster, 1);
@@ -179,6 +179,6 @@ test("a join that is sent again over another connection ends the first, and the 
     await cluster.world.run({ forMs: 500 });
     const second = two.send(joinGroup, 9, joining(memberId));
     expect(await cluster.world.settle(first)).toMatchObject({ code: "ECONNRESET" });
-    // The silent first member's session ends.
+    // The first member's session expires.
     expect(await cluster.world.settle(second)).toMatchObject({ errorCode: 0, memberId, leader: memberId });
   }));

@@ -20,12 +20,12 @@ async function kept(settings: readonly string[]): Promise<number> {
   return open;
 }
 
-test("a listener's own max.connections closes what comes beyond it", async () => {
+test("a listener's max.connections closes the excess connections", async () => {
   expect(await kept([])).toBe(10);
   expect(await kept(["listener.name.plaintext.max.connections=4"])).toBe(4);
 });
 
-test("the more consumers are being answered, the less each gets at a time: a large group with a backlog does not take all memory", async () => {
+test("concurrent fetches share a memory budget, so a large group with a backlog cannot exhaust memory", async () => {
   const { world, clientNode } = await SimulatedBrokers.start(1);
   const connect = (): Promise<BrokerConnection> =>
     BrokerConnection.connect(clientNode.host, {
@@ -84,7 +84,7 @@ test("the more consumers are being answered, the less each gets at a time: a lar
   expect(await world.settle(ask(first, 0))).toBe(4 * records.length);
 });
 
-test("a topic of one replica takes what is written with acks=all, though min.insync.replicas is 2", async () => {
+test("a topic with one replica accepts acks=all although min.insync.replicas is 2", async () => {
   const { world, clientNode } = await SimulatedBrokers.start(1, ["min.insync.replicas=2"]);
   const connection = await world.settle(
     BrokerConnection.connect(clientNode.host, {

@@ -14,7 +14,7 @@ const BROKERS = [1, 2, 3];
 const BATCHES = 5;
 const RECORDS = 3;
 
-/** One topic of one partition, led by broker 1, written to and read once through. */
+/** A topic with one partition, led by broker 1, that was produced to and consumed once. */
 async function scene() {
   const cluster = await SimulatedBrokers.start(BROKERS.length, ["min.insync.replicas=2"]);
   const { world, clientNode } = cluster;
@@ -85,7 +85,7 @@ async function scene() {
   return { cluster, written, scrapes, of };
 }
 
-test("what was written and read through a cluster adds up in its brokers' metrics", async () => {
+test("the brokers' metrics add up to what was produced and consumed", async () => {
   const { cluster, written, scrapes, of } = await scene();
   for (const label of ["", '{topic="t"}']) {
     const counted = (name: string): unknown => of(1, `kafka_server_brokertopicmetrics_${name}_total${label}`);
@@ -122,7 +122,7 @@ test("what was written and read through a cluster adds up in its brokers' metric
   expect(scrapes.get(1)?.get("kafka_server_brokertopicmetrics_messagesin_total")?.type).toBe("counter");
 });
 
-test("requests are counted by API and version, and the parts of their time add up to the whole", async () => {
+test("counts requests by API and version, and their time phases add up to the total", async () => {
   const { of } = await scene();
   expect(of(1, 'kafka_network_requestmetrics_requests_total{request="Produce",version="8"}')).toBe(BATCHES);
   expect(of(1, 'kafka_network_requestmetrics_requests_total{request="FetchConsumer",version="11"}')).toBe(1);
@@ -145,7 +145,7 @@ test("requests are counted by API and version, and the parts of their time add u
   expect(counted("remotetimems_sum", "Produce")).toBeGreaterThan(0.9 * counted("totaltimems_sum", "Produce"));
 });
 
-test("a broker that loses ZooKeeper is not ready, and is again when it is back", async () => {
+test("a broker is not ready while it is disconnected from ZooKeeper", async () => {
   const { cluster } = await scene();
   const zookeeper = cluster.world.nodes.find(({ name }) => name === "zookeeper");
   if (zookeeper === undefined) throw new Error("no ZooKeeper");

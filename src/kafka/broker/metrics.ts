@@ -10,7 +10,7 @@ import type { ReplicaManager } from "../replication/replica-manager.ts";
 import type { InSyncMin } from "../replication/produce.ts";
 import type { TopicTraffic } from "../replication/traffic.ts";
 
-/** What the metrics of a broker are read from. */
+/** The components that a broker's metrics are read from. */
 export interface BrokerSources {
   readonly clock: Clock;
   readonly requests: RequestMetrics;
@@ -22,7 +22,7 @@ export interface BrokerSources {
   readonly groups: Pick<GroupCoordinator, "list">;
   /** By listener. */
   readonly connections: () => Iterable<readonly [listener: string, count: number]>;
-  /** KafkaServer's BrokerState: 3 running, 6 handing over, 7 stopping. */
+  /** KafkaServer's BrokerState: 3 running, 6 in controlled shutdown, 7 shutting down. */
   readonly state: () => number;
 }
 
@@ -66,12 +66,13 @@ const GROUP_STATES = [
 ] as const;
 
 /**
- * A broker's metrics under the names that Kafka's MBeans have behind Prometheus' JMX exporter, which Kafka's common
- * dashboards ask for. Sources: the MBeans, KafkaMetricsGroup and its users at 2.7.1 (BrokerTopicStats, RequestMetrics,
- * ReplicaManager, KafkaController, Partition, Log, LogFlushStats, GroupMetadataManager); the rules,
+ * A broker's metrics, under the names that Prometheus' JMX exporter gives to Kafka's MBeans and that common Kafka
+ * dashboards query. Metrics that Kafka does not have start with `odradek_`. Quantiles cover the last one to two
+ * minutes; Kafka's are weighted towards the last five.
+ * Sources: for the MBeans, KafkaMetricsGroup and its users in 2.7.1 (BrokerTopicStats, RequestMetrics, ReplicaManager,
+ * KafkaController, Partition, Log, LogFlushStats, GroupMetadataManager); for the naming rules,
  * example_configs/kafka-2_0_0.yml of prometheus/jmx_exporter and examples/metrics/kafka-metrics.yaml of
- * strimzi/strimzi-kafka-operator; which of them are shown, that project's strimzi-kafka.json. What Kafka has no name for
- * begins with `odradek_`. Quantiles are of the last minute or two; Kafka's are weighted towards the last five.
+ * strimzi/strimzi-kafka-operator; for the selection, that project's strimzi-kafka.json.
  */
 export function brokerFamilies(sources: BrokerSources): readonly Family[] {
   return [
@@ -85,7 +86,7 @@ export function brokerFamilies(sources: BrokerSources): readonly Family[] {
   ];
 }
 
-/** Each first of all topics, without a label, then of each topic. */
+/** Each family has the total over all topics, without a label, and then one sample per topic. */
 function topicFamilies({ replicas: { traffic } }: BrokerSources): Family[] {
   const perTopic = TOPIC_COUNTERS.map(([name, field, help]) =>
     family("counter", `kafka_server_brokertopicmetrics_${name}_total`, help, function* () {
@@ -219,7 +220,7 @@ function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
   ];
 }
 
-/** Seconds would be Prometheus' own unit; the buckets are in ms because the histograms are. */
+/** In ms like the underlying histograms, although Prometheus prefers seconds. */
 function logFamilies({ logTimes, clock, offlineLogDirectories }: BrokerSources): Family[] {
   const flushes: readonly (readonly [string, Histogram])[] = [["", logTimes.flushed]];
   const options = { nowMs: () => clock.monotonicMs(), quantiles: QUANTILES };
@@ -293,12 +294,12 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
   ];
 }
 
-/** Of topics that are not being deleted. */
+/** Counts the matching partitions of topics that are not being deleted. */
 function countStaying(context: ControllerContext, test: (partition: ControlledPartition) => boolean): number {
   return context.partitionsWhere((partition) => !context.deletionQueued.has(partition.topic) && test(partition)).length;
 }
 
-/** The event loop's idle share under the names of Kafka's thread pools stands with the process's own metrics. */
+/** The idle ratios of Kafka's thread pools are not here: the process metrics derive them from the event loop. */
 function serverFamilies({ groups, connections, state }: BrokerSources): Family[] {
   const listed = (): readonly { readonly state: string }[] => groups.list([], []).groups;
   return [

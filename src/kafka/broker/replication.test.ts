@@ -16,11 +16,11 @@ import { batchBaseOffset, batchLastOffset, wholeBatchSize } from "../records/bat
 import { buildBatch } from "../records/build.ts";
 import { RecordCursor } from "../records/record-cursor.ts";
 
-/** Three brokers and one ZooKeeper member, whole, on simulated machines: what they are to each other. */
+/** Tests replication with three complete brokers and one ZooKeeper server on simulated machines. */
 
 const TOPIC = "t";
 const BROKERS = [1, 2, 3] as const;
-/** A follower hears of the high watermark a fetch later. */
+/** A follower learns the high watermark one fetch later. */
 const FOLLOWERS_LAG_MS = 2000;
 const LINGER_MS = 2500;
 const REQUEST_TIMEOUT_MS = 5000;
@@ -42,7 +42,7 @@ interface Layout {
   readonly offline: readonly number[];
 }
 
-/** By partition, where replicas are not left to the broker. */
+/** The replicas of each partition. */
 type Assignment = readonly (readonly number[])[];
 
 async function layoutOf(cluster: SimulatedBrokers, id: number, topic = TOPIC): Promise<Layout[]> {
@@ -77,7 +77,7 @@ async function controllerOf(cluster: SimulatedBrokers, id: number): Promise<numb
   return controllerId;
 }
 
-/** Until it holds in the Metadata of all these brokers. */
+/** Runs the world until `holds` is true of the metadata on all of these brokers. */
 async function untilLayout(
   cluster: SimulatedBrokers,
   holds: (layout: readonly Layout[]) => boolean,
@@ -133,12 +133,12 @@ async function createTopic(
   while (!(await cluster.world.settle(attempt()))) await cluster.world.run({ forMs: 200 });
 }
 
-/** Writes 0, 1, 2, … to one partition with acks=all, each until it is acknowledged; it may stand there more than once. */
+/** Produces 0, 1, 2, … to one partition with acks=all. Retries each until acknowledged, so duplicates can occur. */
 class Producer {
   acknowledged = 0;
   /** The longest time without an acknowledgement. */
   waitedMsMax = 0;
-  /** Answers other than NONE and NOT_LEADER_OR_FOLLOWER, and requests that timed out. */
+  /** Error codes other than NOT_LEADER_OR_FOLLOWER, and timeouts. */
   readonly failures: string[] = [];
   readonly #cluster: SimulatedBrokers;
   readonly #partition: number;
@@ -180,7 +180,7 @@ class Producer {
         if (error !== ErrorCode.NOT_LEADER_OR_FOLLOWER) this.failures.push(String(error));
       } catch (thrown) {
         if (errorCode(thrown) === undefined) throw thrown;
-        // A broker that has stopped answers nobody.
+        // Connection errors are expected from a stopped broker.
         if (errorCode(thrown) !== "ECONNRESET" && errorCode(thrown) !== "ECONNREFUSED")
           this.failures.push(String(errorCode(thrown)));
       }
@@ -243,7 +243,7 @@ async function readAll(cluster: SimulatedBrokers, broker: number, partition: num
   }
 }
 
-/** Every acknowledged value is there, in order; a value may stand there again, where an answer was lost. */
+/** Expects every acknowledged value, in order. A lost response may have caused duplicates. */
 function expectAll(values: readonly number[], acknowledged: number): void {
   const firsts = values.filter((value, index) => values.indexOf(value) === index);
   expect(firsts.slice(0, acknowledged)).toEqual(Array.from({ length: acknowledged }, (_, index) => index));
@@ -270,7 +270,7 @@ async function started(seed: number, partitions: number): Promise<{ cluster: Sim
   return { cluster, world: cluster.world };
 }
 
-test("a partition outlives its leader: what was acknowledged stays, the leader comes back and into the ISR", () =>
+test("a leader failure loses no acknowledged record, and the old leader rejoins the ISR", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(21, 1);
     const producer = new Producer(cluster, 0);
@@ -293,7 +293,7 @@ test("a partition outlives its leader: what was acknowledged stays, the leader c
     cluster.launch(before.leader);
     await cluster.whenAllRunning();
     await untilLayout(cluster, ([now]) => now?.isr.length === 3, BROKERS);
-    // The preferred replica leads again by itself.
+    // Leadership returns to the preferred replica automatically.
     await untilLayout(cluster, ([now]) => now?.leader === before.leader, BROKERS);
     const later = producer.acknowledged;
     await world.run({ until: () => producer.acknowledged >= later + 30, withinMs: 20_000 });
@@ -303,7 +303,7 @@ test("a partition outlives its leader: what was acknowledged stays, the leader c
     for (const id of BROKERS) expectAll(await world.settle(readAll(cluster, id, 0)), producer.acknowledged);
   }));
 
-test("a server that is lost with its disk is replaced at once: the new one waits for the old one's session, and leads nothing before it has what was acknowledged", () =>
+test("a replacement with an empty disk waits for the old session, and leads only after catching up", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(26, 3);
     const producer = new Producer(cluster, 0);
@@ -325,7 +325,7 @@ test("a server that is lost with its disk is replaced at once: the new one waits
     for (const id of BROKERS) expectAll(await world.settle(readAll(cluster, id, 0)), producer.acknowledged);
   }));
 
-test("a broker without the listener that the others use among themselves harms nobody: the controller says so, and goes on", () =>
+test("the controller logs a broker that lacks the inter-broker listener, and keeps working", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(28, 1);
     cluster.kill(3);
@@ -351,7 +351,7 @@ test("a broker without the listener that the others use among themselves harms n
     await world.settle(produced);
   }));
 
-test("a second broker of the same number ends, once it is sure that the first one lives", () =>
+test("a second broker with the same id fails once the first has outlived a session timeout", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(27, 1);
     const second = cluster.startOn(cluster.clientNode.host, 2, ["listeners=PLAINTEXT://client:9092"]).then(
@@ -365,7 +365,7 @@ test("a second broker of the same number ends, once it is sure that the first on
     expect(await world.settle(layoutOf(cluster, 2))).toHaveLength(1);
   }));
 
-test("a broker that stops hands its partitions over first: nobody waits, nothing fails, nothing is left of it", () =>
+test("controlled shutdown moves leaderships first: producers see no delay or error, and nothing stays open", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(22, 3);
     const producers = [0, 1, 2].map((partition) => new Producer(cluster, partition));
@@ -376,7 +376,7 @@ test("a broker that stops hands its partitions over first: nobody waits, nothing
       await cluster.stop(id);
       const node = cluster.node(id);
       expect(node.log.lines().join("\n")).toContain("controlled shutdown succeeded");
-      // What it has closed takes its leave for a while yet.
+      // Closed connections linger for a while.
       await world.run({ forMs: LINGER_MS });
       expect(node.resources).toEqual({ files: [], connections: 0, listeners: 0 });
       node.kill();
@@ -408,7 +408,7 @@ test("a broker that stops hands its partitions over first: nobody waits, nothing
     }
   }));
 
-test("what can't be handed over is said, and what could be does not come back into sync with the broker that stops", () =>
+test("controlled shutdown logs the partitions it cannot move, and the broker does not rejoin the ISR of the others", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(23, 1);
     await createTopic(cluster, "solo", [[1, 2]]);
@@ -437,7 +437,7 @@ test("what can't be handed over is said, and what could be does not come back in
     await world.run({ forMs: FOLLOWERS_LAG_MS });
   }));
 
-test("a log directory that fails is announced: others lead what was in it, the rest stays where it is", () =>
+test("a failed log directory moves the leadership of its partitions only", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(24, 6);
     const disk = cluster.node(1).disk;
@@ -482,10 +482,10 @@ test("a log directory that fails is announced: others lead what was in it, the r
     }
   }));
 
-test("a follower that is cut off from its leader alone falls out of the ISR and comes back; too few in sync are refused", () =>
+test("a follower partitioned from its leader leaves and rejoins the ISR; produces fail below the minimum ISR", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(25, 3);
-    // The leader that is the controller too: it can ask itself.
+    // Use the leader that is also the controller, so that its ISR changes do not cross the network partition.
     const controller = await world.settle(controllerOf(cluster, 1));
     const layout = await world.settle(layoutOf(cluster, controller));
     const partition = layout.findIndex(({ leader }) => leader === controller);
@@ -519,7 +519,7 @@ test("a follower that is cut off from its leader alone falls out of the ISR and 
     for (const id of BROKERS) expectAll(await world.settle(readAll(cluster, id, partition)), producer.acknowledged);
   }));
 
-test("a broker stops in bounded time though nobody is left: no ZooKeeper, no controller, an ISR change that nobody hears", () =>
+test("shutdown takes bounded time without ZooKeeper or a controller, with an ISR change pending", () =>
   withTripwires(async () => {
     const { cluster, world } = await started(26, 3);
     const controller = await world.settle(controllerOf(cluster, 1));

@@ -4,9 +4,9 @@ import { ClusterAdmin } from "../client/cluster-admin.ts";
 import { metadata } from "../protocol/messages/metadata.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
 
-/** Whole brokers, of which one is away for a while: what it knows of topics, and leads, when it is back. */
+/** Tests what a broker knows and leads when it returns after being away. */
 
-/** The topics' ids by name, as this broker tells them. */
+/** The topic ids by name, as this broker reports them. */
 async function idsAt(brokers: SimulatedBrokers, id: number): Promise<Record<string, string>> {
   const ask = async (): Promise<Record<string, string>> => {
     const connection = await BrokerConnection.connect(brokers.clientNode.host, {
@@ -28,7 +28,7 @@ async function idsAt(brokers: SimulatedBrokers, id: number): Promise<Record<stri
   return brokers.world.settle(ask());
 }
 
-test("a broker that was cut off forgets a topic that was deleted meanwhile, and knows the new id of one that was made again", async () => {
+test("a broker that was partitioned drops a deleted topic and learns the new id of a recreated one", async () => {
   const brokers = await SimulatedBrokers.start(2);
   const admin = new ClusterAdmin(brokers.client());
   const make = (name: string) => brokers.world.settle(admin.createTopic({ name, assignment: [[1]] }));
@@ -36,7 +36,7 @@ test("a broker that was cut off forgets a topic that was deleted meanwhile, and 
   const before = await idsAt(brokers, 2);
   expect(Object.keys(before).toSorted()).toEqual(["again", "gone", "kept"]);
   brokers.world.net.isolate("kafka2");
-  // Until its session has ended.
+  // Wait for its session to expire.
   await brokers.world.run({ forMs: 10_000 });
   await brokers.world.settle(admin.deleteTopics(["gone", "again"]));
   await brokers.world.run({ forMs: 1000 });
@@ -52,10 +52,10 @@ test("a broker that was cut off forgets a topic that was deleted meanwhile, and 
   ]);
 });
 
-test("of two replicas that died together the one that is back at once leads, though the other one stays registered, and away", async () => {
+test("of two replicas killed together, the one that restarts leads although the other is still registered", async () => {
   const brokers = await SimulatedBrokers.start(3);
   const admin = new ClusterAdmin(brokers.client());
-  // Broker 1 is the controller too, which has to change while broker 3 seems to live.
+  // Broker 1 is also the controller, which must fail over while broker 3 still looks alive.
   await brokers.world.settle(admin.createTopic({ name: "t", assignment: [[1, 3]] }));
   await brokers.world.run({ forMs: 1000 });
   for (const id of [1, 3]) brokers.kill(id);
@@ -65,7 +65,7 @@ test("of two replicas that died together the one that is back at once leads, tho
   expect(topic?.partitions).toMatchObject([{ leader: 1, isr: [1] }]);
 });
 
-test("a topic that has never had a leader does not make the clients of a broker that starts wait", async () => {
+test("a topic that never had a leader does not delay the clients of a starting broker", async () => {
   const brokers = await SimulatedBrokers.start(2);
   const admin = new ClusterAdmin(brokers.client());
   await brokers.world.settle(admin.createTopic({ name: "t", assignment: [[1, 2]] }));
@@ -77,7 +77,7 @@ test("a topic that has never had a leader does not make the clients of a broker 
   expect(brokers.world.nowMs - started).toBeLessThan(2000);
 });
 
-test("a relative log directory is the same one after a start that finds settings of brokers in ZooKeeper", async () => {
+test("a relative log directory resolves to the same path after a restart with dynamic broker configs", async () => {
   const brokers = await SimulatedBrokers.start(1, ["log.dirs=kafka-logs"]);
   const admin = new ClusterAdmin(brokers.client());
   expect(await brokers.world.settle(admin.createTopic({ name: "t", assignment: [[1]] }))).toMatchObject({ code: 0 });

@@ -1,6 +1,6 @@
 /**
- * How many connections each address has, to all listeners of a broker together. `limitOf` is asked anew for each
- * connection: its settings may change meanwhile. Source: ConnectionQuotas in SocketServer.scala.
+ * Counts the connections from each address, across all listeners of a broker. `limitOf` is called for every new
+ * connection, because the limits are dynamic configs. Source: ConnectionQuotas in SocketServer.scala.
  */
 export class ConnectionQuotas {
   readonly #limitOf: (address: string) => number;
@@ -14,7 +14,7 @@ export class ConnectionQuotas {
     return this.#counts.get(address) ?? 0;
   }
 
-  /** One more; false, and none, where that were too many. */
+  /** Counts a new connection. Returns false, without counting it, if the address is at its limit. */
   take(address: string): boolean {
     const count = this.countOf(address);
     if (count >= this.#limitOf(address)) return false;

@@ -1,7 +1,7 @@
 import { fineBounds, Histogram } from "../../lib/metrics.ts";
 import type { Api } from "../protocol/api.ts";
 
-/** When what happened to a request, in ms of the monotonic clock. */
+/** The timestamps of a request, in ms of the monotonic clock. */
 export interface RequestTimes {
   readonly version: number;
   readonly receivedMs: number;
@@ -10,15 +10,17 @@ export interface RequestTimes {
   readonly completedMs: number;
 }
 
-/** From a microsecond to a minute and more. */
+/** From a microsecond to just over a minute. */
 const BOUNDS_MS = { least: 0.001, most: 65_000 };
 
 /**
- * Requests of one API, and where their time goes, in ms. Source of the parts: RequestChannel.scala, updateRequestMetrics.
- * What they are on one event loop: `queue` is from a frame's arrival to its decoding, while it waits for requests before
- * it; `local` is decoding and the handler up to its first wait; `remote` is what the handler waits for, other brokers,
- * records to come, or this broker's disk; `responseQueue` is the wait for answers before it; `responseSend` is encoding and
- * handing the answer to the socket, not the network's time.
+ * The request counts of one API, and where the time goes, in ms. On a single event loop Kafka's phases mean:
+ * `queue`: from the frame's arrival to its decoding, while it waits behind earlier requests.
+ * `local`: decoding, and the handler up to its first await.
+ * `remote`: the handler's waits for other brokers, new records or the local disk.
+ * `responseQueue`: the wait behind earlier responses.
+ * `responseSend`: encoding the response and passing it to the socket, without network time.
+ * Source: RequestChannel.scala, updateRequestMetrics.
  */
 export class ApiMetrics {
   /** By version. */
@@ -29,7 +31,7 @@ export class ApiMetrics {
   readonly remote: Histogram;
   readonly responseQueue: Histogram;
   readonly responseSend: Histogram;
-  /** Counts the same requests under a wider name. */
+  /** Records the same requests under the API's general name. */
   readonly #also: ApiMetrics | undefined;
 
   constructor(versionLast: number, bounds: Float64Array, also: ApiMetrics | undefined) {
@@ -43,7 +45,7 @@ export class ApiMetrics {
     this.#also = also;
   }
 
-  /** The answer begins to be sent, and has been handed over. */
+  /** Records a request whose response started to be sent at `sendingMs` and was passed to the socket at `sentMs`. */
   answered(times: RequestTimes, sendingMs: number, sentMs: number): void {
     const { version, receivedMs, begunMs, handledMs, completedMs } = times;
     const at = Math.min(version, this.requests.length - 1);
@@ -58,12 +60,12 @@ export class ApiMetrics {
   }
 }
 
-/** All requests of a broker, whatever their listener. */
+/** The request metrics of a broker, across all listeners. */
 export class RequestMetrics {
   readonly #bounds = fineBounds(BOUNDS_MS.least, BOUNDS_MS.most);
   readonly #byName = new Map<string, ApiMetrics>();
 
-  /** `purpose` is a narrower name that the request is counted under too. */
+  /** `purpose` is a more specific name, such as FetchFollower. The request is recorded under both names. */
   of(api: Api, purpose: string | undefined): ApiMetrics {
     const name = purpose ?? api.name;
     const known = this.#byName.get(name);

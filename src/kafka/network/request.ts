@@ -3,27 +3,27 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Api } from "../protocol/api.ts";
 import type { Action, AuthorizationContext } from "./authorizer.ts";
 
-/** Who asks, and how: what a handler may know beside the request itself. */
+/** What a handler knows about a request's sender and connection. */
 export interface RequestContext extends AuthorizationContext {
   readonly listenerName: string;
   readonly clientId: string | null;
   readonly apiVersion: number;
-  /** Names the connection in logs: local address, remote address and a number. */
+  /** Identifies the connection in logs: local address, remote address and connection number. */
   readonly connectionId: string;
-  /** Of two connections to one listener, the later has the higher. */
+  /** Increases with each connection that the listener accepts. */
   readonly connectionNumber: number;
 }
 
-/** A request that is not answered: Produce with acks=0. */
+/** Returned by a handler to send no response, as for Produce with acks=0. */
 export const noResponse = Symbol("no response");
-/** A request that can only be answered by closing the connection. */
+/** Returned by a handler to close the connection instead of responding. */
 export const closeConnection = Symbol("close the connection");
 
 export type Reply<A extends Api> = Input<A["response"]> | typeof noResponse | typeof closeConnection;
 
 /**
- * What of an answer was lent for it is given back. Called once for each: when the answer has left, or when its
- * connection is closed, where nobody says whether the system still reads it.
+ * Releases a response's pooled buffers. Called exactly once for each response: after it was sent, or with `wasSent`
+ * false when its connection closes first. In that case the operating system may still be reading the buffers.
  */
 export type Returns<A extends Api> = (answer: Input<A["response"]>, apiVersion: number, hasLeft: boolean) => void;
 
@@ -32,7 +32,7 @@ export type Handler<A extends Api> = (
   context: RequestContext,
 ) => Reply<A> | Promise<Reply<A>>;
 
-/** What a request is for, where its API serves several purposes: the name that it is measured under too. */
+/** For an API with several purposes, returns a second name to record the request's metrics under. */
 export type Purpose<A extends Api> = (request: Decoded<A["request"]>) => string;
 
 /**
@@ -42,18 +42,21 @@ export type Purpose<A extends Api> = (request: Decoded<A["request"]>) => string;
  */
 export type RequiredActions<A extends Api> = (request: Decoded<A["request"]>, apiVersion: number) => readonly Action[];
 
-/** One served API, its types erased: what the network needs to know. */
+/** One served API, with its message types erased. */
 export interface Route {
   readonly api: Api;
-  /** Those of the API that are served. */
+  /** The versions that are served. */
   readonly versions: VersionRange;
-  /** From this version on, requests on one connection are begun without waiting for the answers of those before them. */
+  /** From this version on, a request is handled without waiting for earlier responses on its connection. */
   readonly pipelinedFrom: number;
   /** "none" if any client may send the request. */
   readonly requires: "none" | RequiredActions<Api>;
   readonly handle: Handler<Api>;
   readonly purposeOf: Purpose<Api> | undefined;
-  /** Nothing reads the request any more once it is answered, but what holds its part of the frame itself (BufferPool). */
+  /**
+   * Whether the request's frame returns to the BufferPool once the handler has finished. Whatever still reads the frame
+   * after that must retain it.
+   */
   readonly returnsFrame: boolean;
   readonly returns: Returns<Api> | undefined;
 }

@@ -71,7 +71,7 @@ const versions = route(apiVersions, "none", (_request, context) => ({
 const noTopics = { topics: [], includeClusterAuthorizedOperations: false, includeTopicAuthorizedOperations: false };
 
 describe("order", () => {
-  test("a request waits for the answer of the one before it", async () => {
+  test("a request waits for the response to the previous one", async () => {
     const order: string[] = [];
     let release = (): void => undefined;
     const server = await serve([
@@ -97,7 +97,7 @@ describe("order", () => {
     expect(order).toEqual(["metadata begun", "metadata answered", "produce begun"]);
   });
 
-  test("pipelined requests are begun at once and answered in order", async () => {
+  test("pipelined requests start at once and their responses stay in order", async () => {
     const begun: number[] = [];
     const releases: (() => void)[] = [];
     const server = await serve([
@@ -121,7 +121,7 @@ describe("order", () => {
     expect(answers.map((answer) => answer.throttleTimeMs)).toEqual([1, 2, 3]);
   });
 
-  test("requests of versions before pipelinedFrom wait for their turn, and so does what follows them", async () => {
+  test("does not pipeline versions before pipelinedFrom, nor the requests that follow them", async () => {
     const begun: number[] = [];
     const releases: (() => void)[] = [];
     const server = await serve([
@@ -154,17 +154,17 @@ describe("order", () => {
     await Promise.all(asked);
   });
 
-  test("a request without a response leaves the connection to the next one", async () => {
+  test("continues with the next request after one without a response", async () => {
     const server = await serve([versions, route(produce, "none", () => noResponse)]);
     const connection = await connect(server);
     const unanswered = connection.send(produce, 3, { acks: 0, timeoutMs: 1, topicData: [] }, 60_000);
     unanswered.catch(() => undefined);
-    // The next answer carries the next correlation id, which this client takes for a stream out of step.
+    // The next response has the next correlation id, which this client treats as a mismatch.
     await expect(connection.send(apiVersions, 0, {})).rejects.toMatchObject({ code: "EPROTO" });
   });
 });
 
-test("a listener whose name or address comes late, as on a machine that is starting, is bound once it is there", async () => {
+test("binds once the listener's name or address appears, as on a machine that is booting", async () => {
   const world = new World({ seed: 1 });
   const { host: late } = world.addNode("broker");
   const codes = ["ENOTFOUND", "EADDRNOTAVAIL"];
@@ -187,8 +187,8 @@ test("a listener whose name or address comes late, as on a machine that is start
   await world.settle(late.net.connect({ host: "broker", port: 9092, timeoutMs: 1000 }));
 });
 
-describe("what can't be served", () => {
-  test("ApiVersions of a version to come is answered in version 0 with UNSUPPORTED_VERSION", async () => {
+describe("invalid requests and failures", () => {
+  test("responds to an unknown ApiVersions version in version 0 with UNSUPPORTED_VERSION", async () => {
     const server = await serve([versions]);
     const { connection, received, closed } = await raw(server);
     connection.write(Buffer.from("0000000f0012007f0000000700046162636400", "hex"));
@@ -206,7 +206,7 @@ describe("what can't be served", () => {
     ["a negative frame length", "ffffffff"],
     ["a frame over the limit", "7fffffff"],
     ["a frame too short for a header", "00000003001200"],
-  ])("%s closes the connection without an answer", async (_what, hex) => {
+  ])("%s closes the connection without a response", async (_what, hex) => {
     const server = await serve([versions, route(metadata, "none", () => ({ brokers: [], topics: [] }))]);
     const { connection, received, closed } = await raw(server);
     connection.write(Buffer.from(hex, "hex"));
@@ -215,7 +215,7 @@ describe("what can't be served", () => {
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
   });
 
-  test("what a client asked for before it closed its end is done, though nobody hears the answer; but not what it may have asked for again since", async () => {
+  test("handles requests received before the client closed, except those it may have resent since", async () => {
     const begun: number[] = [];
     let answerFirst = (): void => undefined;
     const server = await serve([
@@ -234,7 +234,7 @@ describe("what can't be served", () => {
     await vi.waitFor(() => expect(begun).toEqual([1]));
     connection.close();
     await Promise.all(answers);
-    // Whoever comes now is served after the other one's end was heard of.
+    // A new client is served only after the server has seen the first one close.
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
     answerFirst();
     await vi.waitFor(() => expect(begun).toEqual([1, 2]));
@@ -242,7 +242,7 @@ describe("what can't be served", () => {
     expect(begun).toEqual([1, 2]);
   });
 
-  test("a connection is forgotten though all that its last request gets is that it be closed, and it is closed", async () => {
+  test("forgets a closed connection whose last handler returns closeConnection", async () => {
     let answer = (): void => undefined;
     const server = await serve([
       versions,
@@ -259,7 +259,7 @@ describe("what can't be served", () => {
     await vi.waitFor(() => expect(server.connectionCount).toBe(2));
   });
 
-  test("a handler that throws, or asks for it, closes only its own connection", async () => {
+  test("a handler that throws or returns closeConnection closes only its own connection", async () => {
     const server = await serve([
       versions,
       route(metadata, "none", () => {
@@ -274,7 +274,7 @@ describe("what can't be served", () => {
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
   });
 
-  test("an answer that its version can't tell closes only its own connection, whether it came at once or later", async () => {
+  test("a response that cannot be encoded closes only its own connection, whether synchronous or not", async () => {
     const answer = { clusterId: "x".repeat(40_000), brokers: [], controllerId: 1, topics: [] };
     for (const handle of [() => answer, () => Promise.resolve(answer)]) {
       const server = await serve([versions, route(metadata, "none", handle)]);
@@ -283,7 +283,7 @@ describe("what can't be served", () => {
     }
   });
 
-  test("what follows a request that is refused is not carried out; what came before is answered", async () => {
+  test("responds to the requests before a rejected one, and handles none after it", async () => {
     const begun: number[] = [];
     let release = (): void => undefined;
     const server = await serve([
@@ -309,7 +309,7 @@ describe("what can't be served", () => {
     expect(received()).toBe("0000000c000000090000000000000000");
   });
 
-  test("before it processes requests a server takes in no more than a connection may hold", async () => {
+  test("limits what a connection buffers before request processing starts", async () => {
     const server = new Server(
       host,
       {
@@ -328,7 +328,7 @@ describe("what can't be served", () => {
     const frame = Buffer.alloc(4 + (1 << 20));
     frame.writeInt32BE(1 << 20);
     for (let i = 0; i < 64; i++) connection.write(frame);
-    // What neither the server nor the system's own buffers take stays with the sender.
+    // What the server and the socket buffers do not take stays with the sender.
     let before = -1;
     const settled = (): boolean => {
       const unchanged = connection.bufferedBytes === before;
@@ -339,7 +339,7 @@ describe("what can't be served", () => {
     expect(connection.bufferedBytes).toBeGreaterThan(20 << 20);
   });
 
-  test("of requests that stay unanswered a connection holds no more than 32 MiB, begun or not; the rest waits with the sender", async () => {
+  test("holds at most 32 MiB of pending and in-flight requests per connection", async () => {
     const world = new World({ seed: 1 });
     const [broker, client] = [world.addNode("broker").host, world.addNode("client").host];
     const answers: (() => void)[] = [];
@@ -383,7 +383,7 @@ describe("what can't be served", () => {
     expect(begun).toBe(40);
   });
 
-  test("a connection over what its address may have is closed without a byte, whichever listener it goes to", async () => {
+  test("closes a connection over the per-address limit at once, on any listener", async () => {
     const quotas = new ConnectionQuotas((address) => (address === "127.0.0.1" ? 1 : 0));
     const servers = [await serve([versions], { quotas }), await serve([versions], { quotas })] as const;
     const first = await connect(servers[0]);
@@ -399,7 +399,7 @@ describe("what can't be served", () => {
   });
 });
 
-describe("memory that is lent", () => {
+describe("pooled buffers", () => {
   const records = Buffer.alloc(50_000, 7);
   const producing = {
     transactionalId: null,
@@ -426,7 +426,7 @@ describe("memory that is lent", () => {
     return connect(server);
   };
 
-  test("a request's frame is used again for the next one once it is answered, if nothing of it is kept; never otherwise", async () => {
+  test("reuses a request's frame after the response only if the route releases it", async () => {
     for (const returnsFrame of [true, false]) {
       const seen = new Set<ArrayBufferLike>();
       const connection = await serveLarge(
@@ -446,7 +446,7 @@ describe("memory that is lent", () => {
     }
   });
 
-  test("what an answer was lent is told of once, too, where its connection is closed before it could leave", async () => {
+  test("releases a response once if its connection closes before it is sent", async () => {
     const told: boolean[] = [];
     let answer = (): void => undefined;
     const server = await serve([
@@ -467,7 +467,7 @@ describe("memory that is lent", () => {
     await vi.waitFor(() => expect(told).toEqual([false]));
   });
 
-  test("what an answer was lent is given back when it has left, not before", async () => {
+  test("releases a response after it is sent, not before", async () => {
     const { buffers } = host;
     const freeBytes = (): number => buffers.freeBytes;
     let lent: Buffer = Buffer.alloc(0);

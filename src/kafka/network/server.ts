@@ -23,11 +23,11 @@ import type { ConnectionQuotas } from "./connection-quotas.ts";
 import { RequestMetrics, type ApiMetrics } from "./request-metrics.ts";
 import type { Api } from "../protocol/api.ts";
 
-/** Frames that a connection may hold undone before its socket is paused. */
+/** A connection's socket is paused when this many frames are waiting to be handled. */
 const PENDING_FRAMES_MAX = 100;
-/** Bytes of such frames, likewise; and of those of begun requests, at which no further one is begun. */
+/** The same limit in bytes. It also limits the bytes of requests in flight, separately. */
 const PENDING_BYTES_MAX = 16 * 1024 * 1024;
-/** Unsent bytes of responses at which a connection takes no further request. */
+/** A connection handles no further request while more response bytes than this are unsent. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
 /** A request can name any number of resources, so its log line shows only the first denials. */
 const LOGGED_DENIALS_MAX = 10;
@@ -38,9 +38,9 @@ export interface ServerOptions {
   readonly port: number;
   /** socket.request.max.bytes */
   readonly requestBytesMax: number;
-  /** connections.max.idle.ms; 0 or less: never. */
+  /** connections.max.idle.ms; 0 or less disables the timeout. */
   readonly idleMsMax: number;
-  /** Of all listeners together; undefined: no address has a limit of its own. */
+  /** Per-address limits, shared by all listeners. Without them no address is limited. */
   readonly quotas?: ConnectionQuotas;
   /** max.connections */
   readonly connectionsMax: number;
@@ -49,9 +49,9 @@ export interface ServerOptions {
 }
 
 /**
- * One listener: frames to requests, replies to frames. Requests of a connection are handled one at a time and
- * answered in order, as Kafka does by muting the channel (SocketServer.scala, KafkaChannel.java), but for a run of
- * pipelined ones, which are begun at once and still answered in order.
+ * One listener: decodes requests and encodes responses. A connection's requests are handled one at a time and in order,
+ * which Kafka achieves by muting the channel (SocketServer.scala, KafkaChannel.java). Consecutive pipelined requests
+ * are the exception: they are handled at once, and their responses are still sent in order.
  */
 export class Server {
   readonly #host: Host;
@@ -81,7 +81,7 @@ export class Server {
     return this.#listener?.port ?? this.#options.port;
   }
 
-  /** Binds the port, for whose address it waits a minute at most; connections wait until `process`. */
+  /** Binds the port, waiting up to a minute for its address to exist. Requests are not handled until `process`. */
   async bind(): Promise<void> {
     this.#listener = await listenPatiently(
       this.#host,
@@ -91,7 +91,7 @@ export class Server {
     this.#scheduleIdleCheck();
   }
 
-  /** Begins to read requests. */
+  /** Starts handling requests. */
   process(): void {
     this.#processing = true;
     for (const connection of this.#connections) connection.begin();
@@ -161,24 +161,24 @@ interface ConnectionOptions {
   readonly routes: ReadonlyMap<number, Route>;
   readonly metrics: RequestMetrics;
   readonly onClose: () => void;
-  /** It is closed, and nothing that came over it is left to do. */
+  /** Called when the connection is closed and none of its requests is left to handle. */
   readonly onDone: () => void;
 }
 
-/** A request that has been begun; `chunks` is set once its reply may be sent. Times in ms of the monotonic clock. */
+/** A request in flight. `chunks` is set once its response is ready. Times are in ms of the monotonic clock. */
 class Slot {
   readonly route: Route;
   readonly version: number;
   readonly pipelined: boolean;
   readonly metrics: ApiMetrics;
   chunks: readonly Buffer[] | typeof closeConnection | undefined = undefined;
-  /** Called when the last of them has left. */
+  /** Called when the last chunk has been sent. */
   left: (() => void) | undefined;
   readonly receivedMs: number;
   readonly begunMs: number;
-  /** The handler has returned: an answer, or a promise of one. */
+  /** When the handler returned a response or a promise of one. */
   handledMs: number;
-  /** The answer is there. */
+  /** When the response was ready. */
   completedMs = 0;
 
   constructor(route: Route, version: number, metrics: ApiMetrics, receivedMs: number, begunMs: number) {
@@ -195,25 +195,29 @@ class Slot {
 class ServerConnection {
   readonly #options: ConnectionOptions;
   readonly #decoder: FrameDecoder;
-  /** Received and not begun, oldest first. */
+  /** Frames received but not yet handled, oldest first. */
   readonly #pending: Buffer[] = [];
-  /** When each of them came. */
+  /** When each pending frame arrived. */
   readonly #pendingSince: number[] = [];
   #pendingBytes = 0;
-  /** Begun and not answered, oldest first. */
+  /** Requests in flight, oldest first. */
   readonly #slots: Slot[] = [];
-  /** Of frames that handlers hold. */
+  /** The total size of the frames that handlers hold. */
   #begunBytes = 0;
   #begun = false;
-  /** Lent for answers that have not left yet. */
+  /** The release callbacks of responses that have not been sent yet. */
   readonly #lent = new Set<(hasLeft: boolean) => void>();
-  /** Takes no further request; closes when those that were begun are answered. */
+  /** No further request is handled. The connection closes once those in flight have their responses. */
   #ended = false;
-  /** Nobody hears answers any more. What came before is done all the same, up to the first request that would have kept others waiting: the client may be back, and go on from there, over a new connection. Source: Selector.close (closingChannels). */
+  /**
+   * The socket is closed, so responses are lost. Requests already received are still handled, up to the first one that
+   * is not pipelined: the client may have reconnected and resumed from there.
+   * Source: Selector.close (closingChannels).
+   */
   #isClosed = false;
   #paused = false;
   #advancing = false;
-  /** When something came in, was answered or went out last. */
+  /** When data last arrived, a response was last completed, or the socket last drained. */
   idleSince: number;
 
   constructor(options: ConnectionOptions) {
@@ -264,7 +268,7 @@ class ServerConnection {
       );
   }
 
-  /** Begins what may be begun, sends what may be sent, and pauses the socket while too much is undone. */
+  /** Handles the pending requests that may start, and pauses the socket while the backlog is too large. */
   #advance(): void {
     if (this.#advancing) return;
     this.#advancing = true;
@@ -305,7 +309,7 @@ class ServerConnection {
     );
   }
 
-  /** False: the connection is being closed. */
+  /** Returns false if the connection is closing. */
   #handle(frame: Buffer, receivedMs: number): boolean {
     const { clock } = this.#options.host;
     const begunMs = clock.monotonicMs();
@@ -349,7 +353,7 @@ class ServerConnection {
     if (this.#isClosed && !slot.pipelined) this.#dropPending();
     try {
       if (requires !== "none") requireAuthorized(context, () => requires(body ?? {}, version));
-      // ApiVersions in a version of the future is answered, body unread, in version 0 (KIP-511).
+      // An ApiVersions request of an unknown version gets a version 0 response; its body is not read (KIP-511).
       const reply = route.handle(body ?? {}, context);
       slot.handledMs = clock.monotonicMs();
       if (reply instanceof Promise) {
@@ -385,7 +389,7 @@ class ServerConnection {
           ? reply
           : encodeResponse(route.api, version, correlationId, reply);
     const { host, connection } = this.#options;
-    // What waits behind another has been encoded before.
+    // A response that waited behind another was encoded earlier, so its send time is only the write.
     let sendingMs = completedMs;
     for (let first = this.#slots[0]; first?.chunks !== undefined; first = this.#slots[0]) {
       this.#slots.shift();
@@ -403,7 +407,7 @@ class ServerConnection {
     this.#advance();
   }
 
-  /** What to call when the answer has left; where it never does, `giveBack` hears of it when the connection is closed. */
+  /** Returns the callback for when the response has been sent. If the connection closes first, that calls `release`. */
   #lend(giveBack: (hasLeft: boolean) => void): () => void {
     const once = (hasLeft: boolean): void => {
       if (this.#lent.delete(once)) giveBack(hasLeft);
@@ -417,7 +421,7 @@ class ServerConnection {
     if (this.#ended || (this.#pending.length === 0 && this.#slots.length === 0)) this.#options.onDone();
   }
 
-  /** What a handler did not foresee. A broken invariant stops the node, anything else only this connection. */
+  /** Handles an unexpected error. A failed assertion stops the node; anything else closes only this connection. */
   #fail(api: Api, error: Error): void {
     if (error instanceof AssertionFailure) this.#options.host.fail(error);
     this.#options.log.error("a request failed, closing its connection", {

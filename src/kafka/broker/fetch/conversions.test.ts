@@ -2,7 +2,7 @@ import { describe, expect, test } from "vitest";
 import type { Timers } from "../../../host/clock.ts";
 import { Conversions } from "./conversions.ts";
 
-/** Turns of an event loop, one at a time. */
+/** Runs event loop turns one at a time. */
 class Turns implements Timers {
   readonly #callbacks: (() => void)[] = [];
 
@@ -34,7 +34,7 @@ function* job(name: string, steps: number, log: string[]): Generator<undefined, 
 const settledNow = (promise: Promise<unknown>): Promise<unknown> => Promise.race([promise, Promise.resolve("waiting")]);
 
 describe("conversions", () => {
-  test("take turns, one step a turn, so that a short one does not wait for a long one", async () => {
+  test("run round-robin, one step per turn, so a short job does not wait for a long one", async () => {
     const [turns, log] = [new Turns(), [] as string[]];
     const conversions = new Conversions(turns);
     const long = conversions.run(job("long", 4, log));
@@ -51,7 +51,7 @@ describe("conversions", () => {
     expect([await long, turns.waiting]).toEqual(["long", 0]);
   });
 
-  test("one that comes later waits for one round at most", () => {
+  test("start a later job within one round", () => {
     const [turns, log] = [new Turns(), [] as string[]];
     const conversions = new Conversions(turns);
     void conversions.run(job("a", 9, log));
@@ -62,7 +62,7 @@ describe("conversions", () => {
     expect(log).toEqual(["a1", "b1", "c1", "a2"]);
   });
 
-  test("only so many are begun at a time, and the next when one of them is over", () => {
+  test("limit the active jobs, and start the next when one finishes", () => {
     const [turns, log] = [new Turns(), [] as string[]];
     const conversions = new Conversions(turns);
     for (const name of "abcdefghijk") void conversions.run(job(name, name === "c" ? 2 : 9, log));
@@ -72,7 +72,7 @@ describe("conversions", () => {
     expect(log.slice(16).join(" ")).toBe("i1 a3 b3 d3 e3 f3 g3 h3");
   });
 
-  test("one that throws is rejected, and the others go on", async () => {
+  test("reject a job that throws and continue the others", async () => {
     const [turns, log] = [new Turns(), [] as string[]];
     const conversions = new Conversions(turns);
     const broken = conversions.run(
@@ -89,7 +89,7 @@ describe("conversions", () => {
     expect(await sound).toBe("sound");
   });
 
-  test("end when it is closed: who waits is rejected, who comes is too, and nothing is left", async () => {
+  test("reject queued and new jobs after close, and leave nothing scheduled", async () => {
     const [turns, log] = [new Turns(), [] as string[]];
     const conversions = new Conversions(turns);
     const waiting = conversions.run(job("a", 5, log));

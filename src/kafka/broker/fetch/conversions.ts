@@ -1,22 +1,22 @@
 import type { Timers } from "../../../host/clock.ts";
 import { OperationalError, toError } from "../../../lib/error.ts";
 
-/** A step of a job; true when it was the last. */
+/** `step` runs one step and returns true if it was the last. */
 interface Job {
   step(): boolean;
   reject(error: Error): void;
 }
 
-/** Jobs that take turns; further ones wait. Each may hold a batch unpacked. */
+/** How many jobs run at a time; the rest wait. Each active job may hold a decompressed batch. */
 const ACTIVE_MAX = 8;
 
 /**
- * Runs the slow path's generators in turn, one step of one of them in each turn of the event loop, so that nobody waits
- * for longer than a step. How many wait is bounded by the callers: a connection has one job at a time.
+ * Runs message format conversions round-robin, one step per event loop turn, so that other work waits for one step at
+ * most. The callers bound the queue: a connection has one job at a time.
  */
 export class Conversions {
   readonly #timers: Timers;
-  /** The first of them have begun. */
+  /** The first ACTIVE_MAX jobs are active. */
   readonly #jobs: Job[] = [];
   #next = 0;
   #scheduled = false;
@@ -26,7 +26,7 @@ export class Conversions {
     this.#timers = timers;
   }
 
-  /** What the job returns. Rejects with ERR_STOPPING once this is closed: what it was for has no answer. */
+  /** Resolves with the job's result. Rejects with ERR_STOPPING after `close`, and the request then gets no response. */
   run<T>(job: Generator<undefined, T>): Promise<T> {
     if (this.#closed) return Promise.reject(stopping());
     return new Promise((resolve, reject) => {

@@ -20,7 +20,7 @@ export interface MessageTarget extends FetchTarget {
 }
 
 export interface MessageOptions extends FetchOptions {
-  /** The latest format that the consumer can read. */
+  /** The newest message format that the consumer can read. */
   readonly magic: LegacyMagic;
 }
 
@@ -30,13 +30,13 @@ export interface MessageServices {
   readonly conversions: Conversions;
 }
 
-/** How often one partition is read on, where what was read holds nothing for this consumer. */
+/** How many reads of one partition may in a row convert to no messages. */
 const READS_MAX = 16;
 
 /**
- * As fetchFrom, for consumers that can't read v2 batches. Partitions are converted one after the other, each to at least
- * one message where there is one. Such consumers ask again for what they asked, so that what converts to nothing (control
- * batches, compacted ones) is passed over here, and where nothing lies behind it, they wait.
+ * Like fetchFrom, for consumers that cannot read v2 batches. Partitions are down-converted one after the other, each to
+ * at least one message if it has any. Such a consumer repeats its fetch offset after an empty response, so batches that
+ * convert to nothing (control batches, compacted ones) are skipped here. If nothing follows them, the fetch waits.
  * Source: KafkaApis.maybeConvertFetchedData; KIP-283.
  */
 export async function fetchMessages(
@@ -46,13 +46,13 @@ export async function fetchMessages(
 ): Promise<readonly Fetched[]> {
   const { clock, timers } = services;
   const deadlineMs = clock.monotonicMs() + options.maxWaitMs;
-  /** Behind what converts to nothing. */
+  /** The targets, advanced past the batches that convert to nothing. */
   let ahead: readonly MessageTarget[] = targets;
   let results: readonly Fetched[] = [];
   for (;;) {
     const fetched = await fetchFrom(ahead, { ...options, maxWaitMs: deadlineMs - clock.monotonicMs() }, timers);
     const converted = await convertAll(targets, ahead, fetched, options, services);
-    // What went wrong behind the offset that was asked for is no answer to the question.
+    // An error at an offset past the requested one is not reported: the previous result stands.
     results = converted.map(({ result }, index) =>
       result.error !== ErrorCode.NONE && ahead[index]?.fetchOffset !== targets[index]?.fetchOffset
         ? (results[index] ?? result)
@@ -70,7 +70,7 @@ export async function fetchMessages(
 
 interface Converted {
   readonly result: Fetched;
-  /** Behind what converted to nothing; else the offset that was read from. */
+  /** The offset after the batches that converted to nothing, or else the offset that was read. */
   readonly nextOffset: number;
 }
 

@@ -65,7 +65,7 @@ function establish(
   ).finish(topics.map(() => result())).sessionId;
 }
 
-test("a session reads what it was told once, and answers only with what is new", () => {
+test("a session remembers its partitions and returns only what changed", () => {
   const all = sessions();
   const id = establish(all, ["a", "b", "c"]);
   const second = begin(all, request(id, 1, []));
@@ -83,7 +83,7 @@ test("a session reads what it was told once, and answers only with what is new",
   expect(third.finish([result(), result(), result()]).included).toEqual([false, false, true]);
 });
 
-test("an error is told again until it is gone, and then the offsets once more", () => {
+test("repeats an error until it clears, then sends the offsets once more", () => {
   const all = sessions();
   const id = establish(all, ["a"]);
   expect(begin(all, request(id, 1, [])).finish([result({ errorCode: 6, highWatermark: -1 })]).included).toEqual([true]);
@@ -92,7 +92,7 @@ test("an error is told again until it is gone, and then the offsets once more", 
   expect(begin(all, request(id, 4, [])).finish([result()]).included).toEqual([false]);
 });
 
-test("a session by topic ids tells a topic from its namesake that came after", () => {
+test("a session with topic ids distinguishes a recreated topic of the same name", () => {
   const all = sessions();
   const byId = (topicId: string): FetchPartition => ({ ...partition(""), topicId });
   const id = begin(all, request(0, 0, [byId("one"), byId("two")], { byTopicId: true })).finish([
@@ -103,7 +103,7 @@ test("a session by topic ids tells a topic from its namesake that came after", (
   expect(next.partitions.map((asked) => asked.topicId)).toEqual(["two", "three"]);
 });
 
-test("an unknown session, a wrong epoch and a change from names to ids are refused", () => {
+test("rejects an unknown session, a wrong epoch and a switch from names to ids", () => {
   const all = sessions();
   const id = establish(all, ["a"]);
   expect(all.begin(request(77, 1, []), 0)).toBe(ErrorCode.FETCH_SESSION_ID_NOT_FOUND);
@@ -111,7 +111,7 @@ test("an unknown session, a wrong epoch and a change from names to ids are refus
   expect(all.begin(request(id, 1, [], { byTopicId: true }), 0)).toBe(ErrorCode.FETCH_SESSION_TOPIC_ID_ERROR);
 });
 
-test("epoch -1 reads without a session and ends the one it names; epoch 0 replaces it", () => {
+test("epoch -1 closes the session and fetches without one; epoch 0 replaces it", () => {
   const all = sessions();
   const first = establish(all, ["a"]);
   expect(begin(all, request(first, -1, [partition("a")])).finish([result()])).toEqual({
@@ -125,14 +125,14 @@ test("epoch -1 reads without a session and ends the one it names; epoch 0 replac
   expect(all.size).toBe(1);
 });
 
-test("a session that has nothing left is closed", () => {
+test("closes a session that has no partitions left", () => {
   const all = sessions();
   const id = establish(all, ["a"]);
   expect(begin(all, request(id, 1, [], { forgotten: [partition("a")] })).finish([]).sessionId).toBe(0);
   expect(all.size).toBe(0);
 });
 
-test("with every slot taken: no session, unless one is idle, or smaller and old", () => {
+test("a full cache creates no session unless it can evict an idle one, or a smaller old one", () => {
   const all = sessions(1);
   establish(all, ["a", "b"]);
   expect(establish(all, ["c"], {}, 1)).toBe(0);

@@ -1,7 +1,7 @@
 import type { Random } from "../../../host/random.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 
-/** One partition that is asked for: by name, or from version 13 on by id, with an empty name. */
+/** A requested partition. From version 13 on the topic is given by id and its name is empty. */
 export interface FetchPartition {
   readonly topic: string;
   readonly topicId: string;
@@ -13,7 +13,7 @@ export interface FetchPartition {
   readonly maxBytes: number;
 }
 
-/** What decides whether a partition stands in an incremental response. */
+/** The fields that decide whether a partition is included in an incremental response. */
 export interface FetchedPartition {
   readonly errorCode: number;
   readonly highWatermark: number;
@@ -30,18 +30,18 @@ export interface SessionRequest {
   readonly forgotten: readonly Pick<FetchPartition, "topic" | "topicId" | "partition">[];
 }
 
-/** A request within a session, or without one. */
+/** One fetch request, with or without a session. */
 export interface FetchContext {
-  /** In the order in which they are to be read. */
+  /** In read order. */
   readonly partitions: readonly FetchPartition[];
-  /** Which of the results (in the order of `partitions`) the response holds, and under which session. */
+  /** Takes the results in the order of `partitions`. Returns the session id, and which results to include. */
   finish(results: readonly FetchedPartition[]): { readonly sessionId: number; readonly included: readonly boolean[] };
 }
 
 const INITIAL_EPOCH = 0;
 const FINAL_EPOCH = -1;
 const NO_SESSION = 0;
-/** A session that lived, or lay idle, for so long may make room for another. */
+/** A session that is this old, or has been idle this long, can be evicted. */
 const EVICTION_MS = 120_000;
 
 interface CachedPartition {
@@ -57,14 +57,14 @@ interface Session {
   lastUsedMs: number;
   /** The epoch that the next request must have. */
   epoch: number;
-  /** In the order in which they are read: those that had data move to the end. */
+  /** In read order. Partitions that returned data move to the end. */
   readonly partitions: Map<string, CachedPartition>;
 }
 
 /**
- * Consumers' incremental fetch sessions (KIP-227): a client names its partitions once and then only what changes, and
- * a response holds only what is new. Source: kafka/server/FetchSession.scala; followers have a table of their own
- * (replication/follower-sessions.ts), so that nobody needs privileges in this one.
+ * Consumers' incremental fetch sessions (KIP-227): a client lists its partitions once and then sends only changes, and
+ * a response holds only what is new. Followers have a separate cache (replication/follower-sessions.ts), so this one
+ * has no privileged sessions. Source: kafka/server/FetchSession.scala.
  */
 export class FetchSessions {
   readonly #slots: number;
@@ -81,7 +81,7 @@ export class FetchSessions {
     return this.#sessions.size;
   }
 
-  /** The context of a request, or the error code of its whole response. */
+  /** Returns the request's context, or the top-level error code of its response. */
   begin(request: SessionRequest, nowMs: number): FetchContext | number {
     if (request.sessionEpoch === INITIAL_EPOCH || request.sessionEpoch === FINAL_EPOCH) {
       this.#sessions.delete(request.sessionId);
@@ -156,7 +156,7 @@ export class FetchSessions {
     return victim !== undefined && this.#sessions.delete(victim.id);
   }
 
-  /** An idle session; else a smaller one that has had its time. */
+  /** Picks an idle session, or else the smallest old session with fewer partitions than the request. */
   #victim(request: SessionRequest, nowMs: number): Session | undefined {
     let smallest: Session | undefined;
     for (const session of this.#sessions.values()) {
@@ -184,7 +184,7 @@ function keyOf(partition: Pick<FetchPartition, "topic" | "topicId" | "partition"
   return `${partition.topic}${partition.topicId}-${partition.partition}`;
 }
 
-/** An error is told again with the next response: so nothing is remembered with it. */
+/** Nothing is cached after an error, so that the next response includes the partition again. */
 function remembered(result: FetchedPartition | undefined): { highWatermark: number; logStartOffset: number } {
   return result === undefined || result.errorCode !== ErrorCode.NONE
     ? { highWatermark: -1, logStartOffset: -1 }

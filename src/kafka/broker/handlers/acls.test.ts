@@ -7,7 +7,7 @@ import { Served } from "../testing/served.ts";
 import { aclRoutes } from "./acls.ts";
 
 test.each([0, 1, 2, 3])(
-  "version %i: who asks for ACLs is told that there is no authorizer, once for each that was asked for",
+  "version %i: returns SECURITY_DISABLED for each ACL or filter",
   async (version) => {
     const served = await Served.start(aclRoutes());
     const told = { errorCode: ErrorCode.SECURITY_DISABLED };

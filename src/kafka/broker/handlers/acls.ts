@@ -5,7 +5,10 @@ import { createAcls } from "../../protocol/messages/create-acls.ts";
 import { deleteAcls } from "../../protocol/messages/delete-acls.ts";
 import { describeAcls } from "../../protocol/messages/describe-acls.ts";
 
-/** DescribeAcls, CreateAcls and DeleteAcls, 0 to 3: there is no authorizer, and who asks is told so. Source: KafkaApis.handleDescribeAcls, handleCreateAcls, handleDeleteAcls. */
+/**
+ * DescribeAcls, CreateAcls and DeleteAcls, versions 0 to 3. ACLs are not stored, so all return SECURITY_DISABLED.
+ * Source: KafkaApis.handleDescribeAcls, handleCreateAcls, handleDeleteAcls.
+ */
 export function aclRoutes(): Route[] {
   const disabled = {
     errorCode: ErrorCode.SECURITY_DISABLED,

@@ -8,8 +8,8 @@ import { configActions, ResourceType, strangeResource, uniqueResources } from ".
 type Result = Input<typeof alterConfigsResponse>["responses"][number];
 
 /**
- * AlterConfigs, 0 to 2: replaces all settings of topics, of this broker or of all brokers; what is not named goes back
- * to its default. Of a resource that is named twice the last one counts. Answered by any broker.
+ * AlterConfigs, versions 0 to 2, on any broker. Replaces the whole config of a topic, of this broker or of the cluster
+ * default; keys that are not given revert to their defaults. If a resource appears twice, the last entry wins.
  * Source: KafkaApis.handleAlterConfigsRequest, AdminManager.alterConfigs.
  */
 export function alterConfigsRoute(admin: ConfigAdmin): Route {

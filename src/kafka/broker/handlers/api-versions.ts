@@ -3,8 +3,9 @@ import { apiVersions } from "../../protocol/messages/api-versions.ts";
 import { route, type Route } from "../../network/request.ts";
 
 /**
- * ApiVersions, 0 to 3: what is served, and nothing else. A version that is not known is answered in version 0 with the
- * one entry that lets the client try again. No features exist (2.7.1 has none either), so none are listed.
+ * ApiVersions, versions 0 to 3. Lists exactly the served APIs. A request of an unknown version gets a version 0
+ * response with only the ApiVersions entry, so that the client can retry. No features are listed; 2.7.1 has none
+ * either.
  * Source: KafkaApis.handleApiVersionsRequest, ApiVersionsRequest.getErrorResponse, KIP-511.
  */
 export function apiVersionsRoute(served: () => readonly Route[]): Route {

@@ -76,7 +76,7 @@ function stage(
   };
 }
 
-test("what a controller sent over a connection before its newest one comes late, and is not carried out", async () => {
+test("ignores a controller request that arrives on a connection older than the newest", async () => {
   for (const api of [leaderAndIsr, stopReplica, updateMetadata]) {
     const ask = stage();
     expect(await ask(updateMetadata, 1, 5)).toMatchObject({ errorCode: 0 });
@@ -88,14 +88,14 @@ test("what a controller sent over a connection before its newest one comes late,
   }
 });
 
-test("each controller's connections, and each listener's, are counted on their own", async () => {
+test("tracks connections separately for each controller and listener", async () => {
   const ask = stage();
   expect(await ask(updateMetadata, 1, 7)).toMatchObject({ errorCode: 0 });
   expect(await ask(updateMetadata, 2, 5)).toMatchObject({ errorCode: 0 });
   expect(await ask(updateMetadata, 1, 3, "OTHER")).toMatchObject({ errorCode: 0 });
 });
 
-test("partitions that are gone are told of together, and a topic once its last one is", async () => {
+test("reports deleted partitions together, and a topic when its last partition is deleted", async () => {
   const gone: unknown[] = [];
   const ask = stage((what) => gone.push(what));
   await ask(updateMetadata, 1, 5, "INTERNAL", led("t", 1, 0, 1, 2));
@@ -110,7 +110,7 @@ test("partitions that are gone are told of together, and a topic once its last o
   expect(gone.slice(1)).toEqual(["t", [{ topic: "t", partition: 2 }]]);
 });
 
-test("after a registration, the controller's first word replaces what is known of topics, without the end of anybody's offsets", async () => {
+test("the first update after a registration replaces the cached topics without deleting committed offsets", async () => {
   const seen: unknown[] = [];
   const metadata = new MetadataCache();
   const ask = stage(
@@ -129,12 +129,12 @@ test("after a registration, the controller's first word replaces what is known o
     [2],
   ]);
   expect(seen).toEqual(["registration", "registration"]);
-  // The deletion of a topic that waits for this broker is told anew.
+  // The controller resends a deletion that is waiting for this broker.
   await tell(led("gone", DURING_DELETE, 0), 12);
   expect(seen.slice(2)).toEqual(["gone", [{ topic: "gone", partition: 0 }]]);
 });
 
-test("a new controller begins with the brokers and tells of partitions in parts, which replace nothing", async () => {
+test("a new controller's partial updates do not replace the cached topics", async () => {
   const metadata = new MetadataCache();
   const ask = stage(undefined, metadata);
   await ask(updateMetadata, 1, 5, "INTERNAL", [...led("offline", 1, 0), ...led("t", 1, 0)], 10);

@@ -10,27 +10,27 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 export interface ClusterControlServices {
   readonly metadata: MetadataCache;
   readonly replicas: ReplicaManager;
-  /** This broker has registered since a controller last told it of the cluster. */
+  /** Called on the first UpdateMetadata after each registration of this broker. */
   onRegistrationSeen(): void;
-  /** The controller or the registration is new: updates may have been lost. Called before the first one is applied. */
+  /** Called before the first update from a new controller or after a new registration: updates may have been lost. */
   onUpdatesResumed(): void;
-  /** No partition of the topic is left in the metadata. */
+  /** Called when the last partition of a topic has left the metadata. */
   onTopicGone(topic: string): void;
-  /** Deleted, whether others of their topic are left or not. */
+  /** Called with deleted partitions, whether or not their topic has others left. */
   onPartitionsGone(partitions: readonly { readonly topic: string; readonly partition: number }[]): void;
-  /** The czxid of this broker's registration; a request meant for an earlier one of its lives is refused. */
+  /** The czxid of this broker's registration. Requests for an earlier epoch are rejected. */
   brokerEpoch(): number;
 }
 
 const UNKNOWN_BROKER_EPOCH = -1;
 
 /**
- * A request that its sender has given up, and sent again over a new connection, may arrive after that one: it must not
- * undo what came in between (metadata that is old for good, a replica deleted that has been made anew). Nobody waits
- * for its answer. In 2.7.1 it is carried out.
+ * Detects late requests. A controller that times out resends its request over a new connection, and the original may
+ * arrive afterwards. Applying it would undo what came in between, leaving stale metadata for good or deleting a replica
+ * that was recreated. The controller no longer waits for its response. Kafka 2.7.1 applies such requests.
  */
 class ControllerConnections {
-  /** By listener and controller: the newest connection that was used. */
+  /** The newest connection used, by listener and controller. */
   readonly #newest = new Map<string, number>();
 
   isLate(controllerId: number, { listenerName, connectionNumber }: RequestContext): boolean {
@@ -42,8 +42,8 @@ class ControllerConnections {
 }
 
 /**
- * What the controller tells brokers, in Kafka 2.7.1's versions: LeaderAndIsr 0 to 4, StopReplica 0 to 3,
- * UpdateMetadata 0 to 6. Served from the version that inter.broker.protocol.version 2.7 uses: 4, 3 and 6.
+ * Requests from the controller. Kafka 2.7.1 has LeaderAndIsr 0 to 4, StopReplica 0 to 3 and UpdateMetadata 0 to 6; only
+ * the versions that inter.broker.protocol.version 2.7 uses are served: 4, 3 and 6.
  * Source: KafkaApis.handleLeaderAndIsrRequest, handleStopReplicaRequest, handleUpdateMetadataRequest.
  */
 export function clusterControlRoutes(services: ClusterControlServices): Route[] {
@@ -92,7 +92,8 @@ export function clusterControlRoutes(services: ClusterControlServices): Route[] 
         if (request.brokerEpoch > seenEpoch) {
           seenEpoch = request.brokerEpoch;
           services.onRegistrationSeen();
-          // A controller that sees a broker register tells it of all partitions at once. One that is new itself tells of none at first, and then in parts.
+          // A controller that sees a broker register sends it all partitions at once. A newly elected controller sends
+          // none at first, and then sends them in batches.
           if (request.topicStates.length > 0) metadata.forgetTopics();
         }
         const gone = metadata.update(request);

@@ -93,7 +93,7 @@ async function stage(file = "") {
 const set = (name: string, value: string) => ({ name, configOperation: 0, value });
 
 for (let version = 0; version <= 4; version++) {
-  test(`DescribeConfigs ${version}: a topic's setting and where it comes from, as ZooKeeper holds it`, async () => {
+  test(`DescribeConfigs ${version}: returns a topic config from ZooKeeper with its source`, async () => {
     const { store, describe } = await stage("log.retention.ms=7\n");
     store("topics", "t", { "retention.ms": "5" });
     const result = await describe(version, TOPIC, "t", ["retention.ms"], {
@@ -116,7 +116,7 @@ for (let version = 0; version <= 4; version++) {
   });
 }
 
-test("DescribeConfigs: without keys, all settings of a topic and of this broker; of all brokers only what was set for them", async () => {
+test("DescribeConfigs without keys returns all topic and broker configs, but only the cluster defaults that are set", async () => {
   const { store, settings, describe } = await stage();
   expect((await describe(4, TOPIC, "t", null))?.configs.length).toBeGreaterThan(20);
   expect((await describe(4, BROKER, "1", []))?.configs.length).toBeGreaterThan(200);
@@ -131,7 +131,7 @@ test("DescribeConfigs: without keys, all settings of a topic and of this broker;
   ]);
 });
 
-test("DescribeConfigs: another broker's settings, strangers and unknown topics are refused, each as Kafka does; there are no loggers", async () => {
+test("DescribeConfigs rejects other brokers, unknown resource types and unknown topics, and lists no loggers", async () => {
   const { describe } = await stage();
   expect(await describe(4, BROKER, "2", null)).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
@@ -147,7 +147,7 @@ test("DescribeConfigs: another broker's settings, strangers and unknown topics a
 });
 
 for (let version = 0; version <= 2; version++) {
-  test(`AlterConfigs ${version}: what is named replaces all that was there, and brokers are told`, async () => {
+  test(`AlterConfigs ${version}: replaces the whole config and notifies the brokers`, async () => {
     const { served, stored, store, announced } = await stage();
     store("topics", "t", { "retention.ms": "5", "segment.bytes": "1000" });
     const configs = [{ name: "retention.ms", value: "6" }];
@@ -170,7 +170,7 @@ for (let version = 0; version <= 2; version++) {
   });
 }
 
-test("AlterConfigs: nothing is written where it is only to be checked, or can't be", async () => {
+test("AlterConfigs writes nothing for a validate-only or invalid request", async () => {
   const { served, stored, announced } = await stage();
   const ask = async (
     resourceType: number,
@@ -197,7 +197,7 @@ test("AlterConfigs: nothing is written where it is only to be checked, or can't 
   expect(announced()).toEqual([]);
 });
 
-test("settings that can't be read are replaced by AlterConfigs; IncrementalAlterConfigs, which would lose them, says what to do", async () => {
+test("AlterConfigs replaces an unreadable config; IncrementalAlterConfigs fails with the remedy", async () => {
   const { served, store, stored, write, change } = await stage();
   for (const [type, name, resourceType, resourceName] of [
     ["topics", "t", TOPIC, "t"],
@@ -218,7 +218,7 @@ test("settings that can't be read are replaced by AlterConfigs; IncrementalAlter
   }
 });
 
-test("IncrementalAlterConfigs: sets, deletes, appends and subtracts; the other settings stay", async () => {
+test("IncrementalAlterConfigs sets, deletes, appends and subtracts, and keeps the other keys", async () => {
   const { change, stored, store } = await stage();
   store("topics", "t", {
     "retention.ms": "5",
@@ -244,7 +244,7 @@ test("IncrementalAlterConfigs: sets, deletes, appends and subtracts; the other s
   });
 });
 
-test("IncrementalAlterConfigs of brokers rests on what is in ZooKeeper, not on what this broker has heard of", async () => {
+test("IncrementalAlterConfigs bases a broker change on ZooKeeper, not on the cached config", async () => {
   const { change, stored } = await stage();
   expect(await change(BROKER, "", [set("log.retention.ms", "9")])).toMatchObject({ errorCode: 0 });
   expect(await change(BROKER, "", [set("log.segment.bytes", "1000")])).toMatchObject({ errorCode: 0 });
@@ -256,7 +256,7 @@ test("IncrementalAlterConfigs of brokers rests on what is in ZooKeeper, not on w
   expect(stored("brokers", "1")).toEqual({});
 });
 
-test("IncrementalAlterConfigs: one setting twice, a list operation on what is none, and loggers are refused", async () => {
+test("IncrementalAlterConfigs rejects duplicate keys, list operations on non-lists, and loggers", async () => {
   const { change, stored } = await stage();
   expect(await change(TOPIC, "t", [set("retention.ms", "1"), set("retention.ms", "2")])).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,

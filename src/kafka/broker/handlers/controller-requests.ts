@@ -6,9 +6,9 @@ import { alterIsr } from "../../protocol/messages/alter-isr.ts";
 import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.ts";
 
 /**
- * What brokers ask of the controller, in Kafka 2.7.1's versions: AlterIsr 0, and ControlledShutdown 0 to 3, served
- * from the version that inter.broker.protocol.version 2.7 uses: 3. A broker whose controller has not been started yet
- * answers as one that is not the controller.
+ * Requests from brokers to the controller: AlterIsr 0 and ControlledShutdown 3. Kafka 2.7.1 also has ControlledShutdown
+ * 0 to 2, which inter.broker.protocol.version 2.7 does not use. Until its controller has started, a broker responds as
+ * one that is not the controller.
  * Source: KafkaApis.handleAlterIsrRequest, handleControlledShutdownRequest.
  */
 export function controllerRoutes(

@@ -47,7 +47,7 @@ async function stage({ isController = true } = {}) {
 const asked = (name: string, count = 3) => ({ name, count, assignments: null });
 
 for (let version = 0; version <= 3; version++) {
-  test(`CreatePartitions ${version}: answers once every partition has a leader in this broker's metadata`, async () => {
+  test(`CreatePartitions ${version}: responds once every partition has a leader in this broker's metadata`, async () => {
     const { served, metadata, count } = await stage();
     const { world } = served;
     world.after(500, () => tell(metadata, BROKERS, { t: [1, 2, 1] }));
@@ -64,7 +64,7 @@ for (let version = 0; version <= 3; version++) {
   });
 }
 
-test("CreatePartitions: what takes too long is REQUEST_TIMED_OUT, and done all the same", async () => {
+test("CreatePartitions returns REQUEST_TIMED_OUT after the timeout but still creates the partitions", async () => {
   const { served, count } = await stage();
   expect(
     await served.ask(createPartitions, 3, { topics: [asked("t", 2)], timeoutMs: 100, validateOnly: false }),
@@ -75,7 +75,7 @@ test("CreatePartitions: what takes too long is REQUEST_TIMED_OUT, and done all t
   expect(count()).toBe(3);
 });
 
-test("CreatePartitions: topics that are named twice, being deleted or unknown fail one by one; a check writes nothing", async () => {
+test("CreatePartitions fails duplicate, deleting and unknown topics individually; validate-only writes nothing", async () => {
   const { served, count } = await stage();
   const answer = await served.ask(createPartitions, 3, {
     topics: [asked("t"), asked("twice"), asked("twice", 4), asked("gone"), asked("unknown")],
@@ -91,7 +91,7 @@ test("CreatePartitions: topics that are named twice, being deleted or unknown fa
   expect(count()).toBe(1);
 });
 
-test("CreatePartitions: NOT_CONTROLLER where this broker is not", async () => {
+test("CreatePartitions returns NOT_CONTROLLER on other brokers", async () => {
   const { served, count } = await stage({ isController: false });
   expect(
     await served.ask(createPartitions, 3, { topics: [asked("t"), asked("gone")], timeoutMs: 100, validateOnly: false }),

@@ -8,15 +8,16 @@ import type { TopicAdmin } from "../topics/topic-admin.ts";
 
 export interface CreatePartitionsServices {
   readonly topics: Pick<TopicAdmin, "addPartitions" | "whenCreated">;
-  /** Undefined where this broker is not the controller: else topics that are being deleted. */
+  /** The topics being deleted, or undefined if this broker is not the controller. */
   deleting(): ReadonlySet<string> | undefined;
 }
 
 type Result = Input<typeof createPartitionsResponse>["results"][number];
 
 /**
- * CreatePartitions, 0 to 3, on the controller: answers once every partition has a leader here, or after timeout_ms with
- * REQUEST_TIMED_OUT, though they are there then. Left out: the mutation quota.
+ * CreatePartitions, versions 0 to 3, on the controller. Responds once every partition has a leader in this broker's
+ * metadata, or with REQUEST_TIMED_OUT after timeout_ms; the partitions exist either way.
+ * Not implemented: the mutation quota.
  * Source: KafkaApis.handleCreatePartitionsRequest, AdminManager.createPartitions.
  */
 export function createPartitionsRoute(services: CreatePartitionsServices): Route {

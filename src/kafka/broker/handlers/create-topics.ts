@@ -21,8 +21,9 @@ const CONFIGS_FROM = 5;
 const TOPIC_IDS_FROM = 7;
 
 /**
- * CreateTopics, 0 to 7, on the controller: answers once every partition has a leader here, or after timeout_ms with
- * REQUEST_TIMED_OUT, though the creation goes on. Left out: the mutation quota.
+ * CreateTopics, versions 0 to 7, on the controller. Responds once every partition has a leader in this broker's
+ * metadata, or with REQUEST_TIMED_OUT after timeout_ms, while the creation continues.
+ * Not implemented: the mutation quota.
  * Source: KafkaApis.handleCreateTopicsRequest, AdminManager.createTopics.
  */
 export function createTopicsRoute(services: CreateTopicsServices): Route {
@@ -70,7 +71,7 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
       };
     };
 
-    // A topic that is named twice is answered once.
+    // A topic that appears twice gets one result.
     const byName = new Map(
       outcomes.map((outcome) => [outcome.kind === "failed" ? outcome.name : outcome.plan.name, outcome]),
     );

@@ -4,7 +4,10 @@ import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { deleteGroups } from "../../protocol/messages/delete-groups.ts";
 
-/** DeleteGroups, 0 to 2; a group that is named twice is answered once. Source: KafkaApis.handleDeleteGroupsRequest. */
+/**
+ * DeleteGroups, versions 0 to 2. A group that appears twice gets one result.
+ * Source: KafkaApis.handleDeleteGroupsRequest.
+ */
 export function deleteGroupsRoute(groups: Pick<GroupCoordinator, "deleteGroups">): Route {
   return route(
     deleteGroups,

@@ -20,7 +20,7 @@ async function stage() {
 }
 
 for (let version = 0; version <= 2; version++) {
-  test(`DeleteRecords ${version}: each partition is answered on its own`, async () => {
+  test(`DeleteRecords ${version}: returns a result for each partition`, async () => {
     const { served, partition } = await stage();
     const partitions = [
       { partitionIndex: 0, offset: 2 },

@@ -15,8 +15,8 @@ export interface DeleteRecordsServices {
 }
 
 /**
- * DeleteRecords, 0 to 2, on the leaders (KIP-107): answers once the records below the offset (-1: the high watermark)
- * are gone from all live replicas, or after timeout_ms with REQUEST_TIMED_OUT.
+ * DeleteRecords, versions 0 to 2, on the leader (KIP-107). Responds once all live replicas have deleted the records
+ * below the offset (-1 means the high watermark), or with REQUEST_TIMED_OUT after timeout_ms.
  * Source: KafkaApis.handleDeleteRecordsRequest, ReplicaManager.deleteRecords.
  */
 export function deleteRecordsRoute({ metadata, replicas, timers }: DeleteRecordsServices): Route {

@@ -23,8 +23,8 @@ const NAMED_TOPICS_FROM = 6;
 const DISABLED_ERROR_FROM = 3;
 
 /**
- * DeleteTopics, 0 to 6, on the controller: answers once the topic has left this broker's metadata, or after
- * timeout_ms with REQUEST_TIMED_OUT, though the deletion goes on.
+ * DeleteTopics, versions 0 to 6, on the controller. Responds once the topic has left this broker's metadata, or with
+ * REQUEST_TIMED_OUT after timeout_ms, while the deletion continues.
  * Source: KafkaApis.handleDeleteTopicsRequest (2.7.1 and 3.8.0), AdminManager.deleteTopics.
  */
 export function deleteTopicsRoute(services: DeleteTopicsServices): Route {

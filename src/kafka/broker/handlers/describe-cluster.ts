@@ -7,8 +7,8 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 const BROKERS = 1;
 
 /**
- * DescribeCluster, 0 to 1: brokers by the listener that was asked. Only brokers can be asked for: there are no KRaft
- * controllers. Source: KafkaApis.handleDescribeCluster (3.8.0).
+ * DescribeCluster, versions 0 to 1. Lists the brokers' endpoints for the request's listener. Only the broker endpoint
+ * type is supported, since there are no KRaft controllers. Source: KafkaApis.handleDescribeCluster (3.8.0).
  */
 export function describeClusterRoute(services: {
   readonly clusterId: string;

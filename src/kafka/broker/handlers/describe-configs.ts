@@ -29,8 +29,8 @@ export interface DescribeConfigsServices {
 type Result = Input<typeof describeConfigsResponse>["results"][number];
 
 /**
- * DescribeConfigs, 0 to 4: a topic's settings as ZooKeeper holds them at this moment, on any broker; a broker's own
- * only there, those of all brokers everywhere. There are no loggers to describe: a broker's list of them is empty.
+ * DescribeConfigs, versions 0 to 4. Any broker describes the cluster default and a topic's config, which it reads from
+ * ZooKeeper for each request. A broker's own config is described only by that broker. The list of loggers is empty.
  * Source: KafkaApis.handleDescribeConfigsRequest, AdminManager.describeConfigs.
  */
 export function describeConfigsRoute(services: DescribeConfigsServices): Route {

@@ -9,8 +9,8 @@ import { authorizedOperations, NOT_REQUESTED } from "../security/authorized-oper
 type Described = Input<typeof describeGroupsResponse>["groups"][number];
 
 /**
- * DescribeGroups, 0 to 5. A group that does not exist is Dead, without an error. What members want and have got is told
- * of a stable group only. Source: KafkaApis.handleDescribeGroupRequest, GroupMetadata.summary.
+ * DescribeGroups, versions 0 to 5. An unknown group is Dead, without an error. Subscriptions and assignments are
+ * returned only for a stable group. Source: KafkaApis.handleDescribeGroupRequest, GroupMetadata.summary.
  */
 export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">): Route {
   return route(

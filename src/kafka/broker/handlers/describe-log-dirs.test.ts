@@ -5,7 +5,7 @@ import { append, PartitionBench } from "../../replication/testing/partition-benc
 import { Served } from "../testing/served.ts";
 import { describeLogDirsRoute } from "./describe-log-dirs.ts";
 
-/** t-0 and t-1 of two records each in /data; u-0, a log without a replica, there too; another directory has failed. */
+/** /data holds t-0 and t-1 with two records each, and u-0, a log without a replica. A second directory has failed. */
 async function stage() {
   const bench = new PartitionBench();
   const partitions = [bench.led({}, "t", 0), bench.led({}, "t", 1)];
@@ -30,7 +30,7 @@ async function stage() {
 }
 
 for (let version = 0; version <= 4; version++) {
-  test(`DescribeLogDirs ${version}: the size and lag of each log, by directory; a failed one says so`, async () => {
+  test(`DescribeLogDirs ${version}: returns each log's size and lag by directory, and an error for a failed one`, async () => {
     const { served, size } = await stage();
     expect(size).toBeGreaterThan(0);
     const answer = await served.ask(describeLogDirs, version, { topics: null });
@@ -57,7 +57,7 @@ for (let version = 0; version <= 4; version++) {
   });
 }
 
-test("DescribeLogDirs tells of the partitions that are asked for alone", async () => {
+test("DescribeLogDirs returns only the requested partitions", async () => {
   const { served } = await stage();
   const { results } = await served.ask(describeLogDirs, 4, { topics: [{ topic: "t", partitions: [1, 7] }] });
   expect(results[0]?.topics).toMatchObject([{ name: "t", partitions: [{ partitionIndex: 1 }] }]);

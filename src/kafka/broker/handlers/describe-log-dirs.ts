@@ -15,9 +15,9 @@ export interface DescribeLogDirsServices {
 type Result = Input<typeof describeLogDirsResponse>["results"][number];
 
 /**
- * DescribeLogDirs, 0 to 4: what each log directory of this broker holds. The size of the volume, which version 4 may
- * tell, is not known: -1. Source: KafkaApis.handleDescribeLogDirsRequest, ReplicaManager.describeLogDirs (2.7.1 and,
- * for topics without partitions, which are left out, 3.8.0).
+ * DescribeLogDirs, versions 0 to 4. The volume size of version 4 is reported as unknown (-1). Topics without matching
+ * partitions are omitted, as in 3.8.0.
+ * Source: KafkaApis.handleDescribeLogDirsRequest, ReplicaManager.describeLogDirs (2.7.1 and 3.8.0).
  */
 export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices): Route {
   return route(
@@ -61,7 +61,10 @@ function describedBy(
   return Array.from(logs, (log) => ({ log, isFuture }));
 }
 
-/** How far a copy is behind the log that it is to replace, or a log behind what it knows to be committed; -1 where this broker has no such replica. */
+/**
+ * How far a future log is behind the current log, or a current log behind its high watermark. -1 if this broker has no
+ * such replica.
+ */
 function lagOf(replicas: Pick<ReplicaManager, "find">, log: PartitionLog, isFuture: boolean): number {
   const replica = replicas.find(log.topic, log.partition);
   if (typeof replica === "number") return -1;

@@ -8,7 +8,7 @@ import { electLeadersRoute } from "./elect-leaders.ts";
 
 const BROKERS = [{ id: 1 }, { id: 2 }];
 
-/** Broker 1 leads all; the controller elects broker 2 for partition 0 of t and no other. */
+/** Broker 1 leads every partition. The controller elects broker 2 for t-0 only. */
 async function stage({ isController = true } = {}) {
   const world = new World({ seed: 5 });
   const { host } = world.addNode("controller");
@@ -35,7 +35,7 @@ async function stage({ isController = true } = {}) {
 }
 
 for (let version = 0; version <= 2; version++) {
-  test(`ElectLeaders ${version}: answers once this broker has heard of the new leaders`, async () => {
+  test(`ElectLeaders ${version}: responds once the new leaders are in this broker's metadata`, async () => {
     const { served, metadata, strategies, world } = await stage();
     world.after(500, () => tell(metadata, BROKERS, { t: [2, 1], u: [1] }));
     const beganMs = world.nowMs;
@@ -60,7 +60,7 @@ for (let version = 0; version <= 2; version++) {
   });
 }
 
-test("ElectLeaders for all partitions tells of those with an election; one that nobody hears of in time is REQUEST_TIMED_OUT", async () => {
+test("ElectLeaders for all partitions returns only those with an election, and REQUEST_TIMED_OUT for a late one", async () => {
   const { served } = await stage();
   const answer = await served.ask(electLeaders, 2, { electionType: 0, topicPartitions: null, timeoutMs: 100 });
   expect(answer.replicaElectionResults).toEqual([
@@ -68,7 +68,7 @@ test("ElectLeaders for all partitions tells of those with an election; one that 
   ]);
 });
 
-test("ElectLeaders: NOT_CONTROLLER for each partition elsewhere; an election of no known kind is refused", async () => {
+test("ElectLeaders returns NOT_CONTROLLER on other brokers, and rejects an unknown election type", async () => {
   const { served } = await stage({ isController: false });
   const answer = await served.ask(electLeaders, 2, {
     electionType: 0,

@@ -24,8 +24,8 @@ interface Told extends NamedPartition {
 const STRATEGIES = ["preferred", "unclean"] as const;
 
 /**
- * ElectLeaders, 0 to 2, on the controller: answers once this broker has heard of the new leaders, or after timeout_ms
- * with REQUEST_TIMED_OUT for the others. Where no partitions are named, those that need no election are left out.
+ * ElectLeaders, versions 0 to 2, on the controller. Responds once the new leaders are in this broker's metadata; those
+ * missing after timeout_ms get REQUEST_TIMED_OUT. A request for all partitions omits those that need no election.
  * Source: KafkaApis.handleElectReplicaLeader, ReplicaManager.electLeaders, DelayedElectLeader.
  */
 export function electLeadersRoute(services: ElectLeadersServices): Route {

@@ -53,7 +53,7 @@ function request({ replicaId = -1, stateReplicaId = -1, maxBytes = 9000 }: Asked
   return asked as unknown as Decoded<typeof fetchRequest>;
 }
 
-/** A handler whose followers' sessions answer with what is given. */
+/** A fetch route whose follower sessions return the given result. */
 async function ask(asked: Asked, apiVersion: number, told: FollowerFetched) {
   const { host } = new World({ seed: 5 }).addNode("one");
   const fetches: FollowerFetch[] = [];
@@ -99,7 +99,7 @@ function answer(fetched: Fetched): FollowerFetched {
   return { errorCode: ErrorCode.NONE, sessionId: 12, partitions: [{ topic: "t", partition: 1, fetched }] };
 }
 
-test("a follower's fetch goes to the followers' sessions with all that it says, within fetch.max.bytes", async () => {
+test("passes a follower's fetch to the follower sessions, capped at fetch.max.bytes", async () => {
   const { fetches, response } = await ask({ replicaId: 2 }, 12, answer(nothing));
   expect(fetches).toEqual([
     {
@@ -131,7 +131,7 @@ test("a follower's fetch goes to the followers' sessions with all that it says, 
   expect(response).toMatchObject({ errorCode: ErrorCode.NONE, sessionId: 12 });
 });
 
-test("the response's own error comes with what the sessions say", async () => {
+test("returns the top-level error from the follower sessions", async () => {
   const { response } = await ask({ replicaId: 2 }, 12, {
     errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH,
     sessionId: 12,
@@ -140,18 +140,18 @@ test("the response's own error comes with what the sessions say", async () => {
   expect(response).toMatchObject({ errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, responses: [] });
 });
 
-test("before version 7 there is no session", async () => {
+test("uses no session before version 7", async () => {
   const { fetches } = await ask({ replicaId: 2 }, 6, answer(nothing));
   expect(fetches[0]).toMatchObject({ sessionId: 0, sessionEpoch: -1 });
 });
 
-test("a consumer's fetch does not reach the followers' sessions", async () => {
+test("does not pass a consumer's fetch to the follower sessions", async () => {
   const { fetches, response } = await ask({}, 12, answer(nothing));
   expect(fetches).toEqual([]);
   expect(response.responses[0]?.partitions[0]?.errorCode).toBe(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
 });
 
-test("a follower that asks by topic id is refused, wherever its version puts its own id", async () => {
+test("rejects a follower's fetch by topic id, in either position of the replica id", async () => {
   for (const [version, asked] of [
     [13, { replicaId: 2 }],
     [15, { stateReplicaId: 2 }],
@@ -161,18 +161,18 @@ test("a follower that asks by topic id is refused, wherever its version puts its
   }
 });
 
-/** As FetchResponse.json of 2.7.1 lays out version 12, for one partition. */
+/** The version 12 layout of FetchResponse.json in 2.7.1, for one partition. */
 function version12(records: string, tags: string): string {
   const offset = (value: number): string => value.toString(16).padStart(16, "0");
   const partition = ["00000001", "0000", offset(7), offset(7), offset(3), "00", "ffffffff", records, tags].join("");
   return ["00000000", "0000", "0000000c", "02", "0274", "02", partition, "00", "00"].join("");
 }
 
-test("no records are an empty batch list on the wire, never null", async () => {
+test("encodes no records as empty, never as null", async () => {
   expect((await ask({ replicaId: 2 }, 12, answer(nothing))).bytes).toBe(version12("01", "00"));
 });
 
-test("a diverging epoch stands in its tag, and only where there is one", async () => {
+test("encodes the diverging epoch tag only when there is one", async () => {
   const { bytes } = await ask({ replicaId: 2 }, 12, answer({ ...nothing, diverging: { epoch: 3, endOffset: 5 } }));
   expect(bytes).toBe(version12("01", ["01", "00", "0d", "00000003", "0000000000000005", "00"].join("")));
 });

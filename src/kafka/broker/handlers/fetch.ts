@@ -23,16 +23,16 @@ export interface FetchServices {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly conversions: Conversions;
-  /** Of which the records of an answer are. */
+  /** The pool that a response's record buffers come from. */
   readonly buffers: BufferPool;
   configOf(topic: string): Pick<TopicConfig, "compressionType" | "messageDownconversionEnable">;
   /** fetch.max.bytes */
   readonly fetchBytesMax: number;
 }
 
-/** Before, consumers know messages of format 0 only, or (from here on) of format 1. */
+/** Consumers read only message format 0 before this version, and format 1 from it on. */
 const FORMAT_1_FROM = 2;
-/** Before, the limits of a partition say how much of it is sent, and there is none for all. */
+/** Earlier versions have only per-partition size limits, and none for the whole response. */
 const RESPONSE_LIMIT_FROM = 3;
 const BATCHES_FROM = 4;
 const STORAGE_ERROR_FROM = 6;
@@ -43,12 +43,13 @@ const SESSIONS_FROM = 7;
 const ANY_REPLICA_FROM = 11;
 const READ_COMMITTED = 1;
 /**
- * Answers lie in memory until the socket has taken them, where a JVM sends from the page cache: all consumers together
- * get about so much at a time, each at least SHARE_BYTES_MIN (max.partition.fetch.bytes by default).
+ * A response stays in memory until the socket takes it, whereas a JVM broker sends from the page cache. Concurrent
+ * fetches therefore share about this many bytes, and each gets at least SHARE_BYTES_MIN (the default of
+ * max.partition.fetch.bytes).
  */
 const ANSWERS_BYTES = 128 * 1024 * 1024;
 const SHARE_BYTES_MIN = 1024 * 1024;
-/** Errors that Kafka does not count as failures of its own. Source: ReplicaManager.readFromLocalLog. */
+/** Errors that Kafka does not count as failed fetches. Source: ReplicaManager.readFromLocalLog. */
 const EXPECTED = new Set<ErrorCode>([
   ErrorCode.NONE,
   ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
@@ -65,14 +66,14 @@ type Request = Decoded<typeof fetch.request>;
 type TopicResponse = Input<typeof fetchResponse>["responses"][number];
 
 /**
- * Fetch, 0 to 16: with messages in place of batches up to version 3, sessions from version 7, topic ids from version 13
- * on, and waiting for min_bytes at most max_wait_ms. From followers up to 12, the version of
+ * Fetch, versions 0 to 16. Waits up to max_wait_ms for min_bytes. Versions up to 3 return legacy messages instead of
+ * batches, sessions start with version 7 and topic ids with 13. Followers may use versions up to 12, the one of
  * inter.broker.protocol.version 2.7.
- * Left out: preferred read replicas.
+ * Not implemented: preferred read replicas.
  * Source: KafkaApis.handleFetchRequest, ReplicaManager.fetchMessages.
  */
 export function fetchRoute(services: FetchServices): Route {
-  /** Of consumers, and the few of followers, until their answers have left. */
+  /** Fetches from consumers and followers whose responses have not been sent yet. */
   let requestsUnderWay = 0;
   const answer: Handler<typeof fetch> = async (request, context) => {
     requestsUnderWay += 1;
@@ -101,7 +102,7 @@ export function fetchRoute(services: FetchServices): Route {
       services.clock.monotonicMs(),
     );
     if (typeof begun === "number") return { errorCode: begun, responses: [] };
-    // Anew with each request of a session: a topic may be heard of, or deleted and made again, in between.
+    // Resolved for every request of a session, because a topic may have been created or recreated since the last one.
     if (byTopicId) await services.topicIds.learn(begun.partitions, services.metadata);
     requireAuthorized(context, () => readActions(services, begun.partitions));
     const options: FetchOptions = {
@@ -133,7 +134,7 @@ export function fetchRoute(services: FetchServices): Route {
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
     returns: ({ responses }, apiVersion, hasLeft) => {
       requestsUnderWay -= 1;
-      // Of what was converted one piece may stand for several, or several for one.
+      // Down-converted chunks do not map one to one to pooled buffers, so they are not released.
       if (apiVersion < BATCHES_FROM || !hasLeft) return;
       for (const { partitions } of responses)
         for (const { records } of partitions) for (const chunk of records ?? []) services.buffers.release(chunk);
@@ -149,12 +150,15 @@ function count(targets: readonly MessageTarget[], fetched: readonly Fetched[]): 
   }
 }
 
-/** Who asks: a follower's id, or -1 (a consumer) or -2 (a debugging one). Version 15 moved it. */
+/** A follower's broker id, -1 for a consumer or -2 for a debugging consumer. Version 15 moved the field. */
 export function replicaIdOf(request: Request): number {
   return request.replicaId === CONSUMER ? request.replicaState.replicaId : request.replicaId;
 }
 
-/** What makes it an acknowledgement happens in this turn. No broker of inter.broker.protocol.version 2.7 asks by topic id. */
+/**
+ * The fetch takes effect as an acknowledgement before the first await. Brokers with inter.broker.protocol.version 2.7
+ * never fetch by topic id.
+ */
 async function fetchAsReplica(
   { replicas, fetchBytesMax }: FetchServices,
   request: Request,
@@ -234,7 +238,7 @@ function asNews(fetched: Fetched): FetchedPartition {
   };
 }
 
-/** Neighbouring partitions of one topic stand under one heading. */
+/** Groups consecutive partitions of the same topic under one entry. */
 function grouped(
   results: readonly (Pick<FetchPartition, "topic" | "topicId" | "partition"> & { readonly fetched: Fetched })[],
   apiVersion: number,
@@ -249,7 +253,10 @@ function grouped(
   return topics;
 }
 
-/** `records` is never null: followers of 2.7.1 break on it. Consumers before STORAGE_ERROR_FROM take an error that they don't know for fatal. */
+/**
+ * `records` is never null, because that breaks 2.7.1 followers. Consumers before STORAGE_ERROR_FROM treat an unknown
+ * error code as fatal.
+ */
 function describe(partitionIndex: number, fetched: Fetched, apiVersion: number): TopicResponse["partitions"][number] {
   const error =
     fetched.error === ErrorCode.KAFKA_STORAGE_ERROR && apiVersion < STORAGE_ERROR_FROM

@@ -9,7 +9,7 @@ import { create, type Step } from "../../znodes/requests.ts";
 import { metadataOf, Served, tell } from "../testing/served.ts";
 import { findCoordinatorRoute } from "./find-coordinator.ts";
 
-/** Java's hash of a one-letter name is the letter: "a" is 97, and lies in partition 1 of 3. */
+/** Java's hash of a one-letter string is its character code: "a" is 97, which maps to partition 1 of 3. */
 const OFFSETS = "__consumer_offsets";
 const TRANSACTIONS = "__transaction_state";
 const BROKERS = [{ id: 1 }, { id: 2 }, { id: 3, listener: "EXTERNAL" }];
@@ -51,7 +51,7 @@ async function stage(topics: Readonly<Record<string, readonly number[]>>, partit
 
 const nobody = { nodeId: -1, host: "", port: -1 };
 
-test.each([0, 1, 2, 3])("version %i: one group, its coordinator on top", async (version) => {
+test.each([0, 1, 2, 3])("version %i: returns one group's coordinator at the top level", async (version) => {
   const { ask } = await stage({ [OFFSETS]: [1, 2, 1] });
   expect(await ask(version, "a")).toEqual({
     throttleTimeMs: 0,
@@ -64,7 +64,7 @@ test.each([0, 1, 2, 3])("version %i: one group, its coordinator on top", async (
   });
 });
 
-test.each([4, 5])("version %i: many groups, the topic asked for once", async (version) => {
+test.each([4, 5])("version %i: looks up several groups and checks the topic once", async (version) => {
   const { topic, served } = await stage({ [OFFSETS]: [1, 2, -1] });
   const answer = await served.ask(findCoordinator, version, { key: "", coordinatorKeys: ["a", "b", "c"] });
   expect(answer.coordinators).toEqual([
@@ -83,13 +83,13 @@ test.each([4, 5])("version %i: many groups, the topic asked for once", async (ve
   });
 });
 
-test("the topic's number of partitions decides, not how many of them the metadata holds by now", async () => {
+test("hashes over the topic's partition count, not over the partitions in the metadata so far", async () => {
   const { ask } = await stage({ [OFFSETS]: [1, 1, 1, 1, 1, 1, 1, 2] }, 9);
-  // 97 is 7 among 9, and 1 among the 8 that are known.
+  // 97 mod 9 is 7, whereas 97 mod 8, the number of known partitions, is 1.
   expect(await ask(3, "a")).toMatchObject({ nodeId: 2 });
 });
 
-test("a leader that is gone, or that the listener does not reach, is no coordinator", async () => {
+test("returns no coordinator if the leader is dead or lacks the listener", async () => {
   const { ask, metadata } = await stage({ [OFFSETS]: [1, 3, 1] });
   expect(await ask(3, "a")).toMatchObject({ ...nobody, errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE });
   tell(metadata, [{ id: 1 }], { [OFFSETS]: [1, 2, 1] });
@@ -97,7 +97,7 @@ test("a leader that is gone, or that the listener does not reach, is no coordina
 });
 
 test.each([ErrorCode.LEADER_NOT_AVAILABLE, ErrorCode.INVALID_REPLICATION_FACTOR])(
-  "where the topic is not there (%i), clients are to ask again",
+  "returns a retriable error while the topic is missing (%i)",
   async (code) => {
     const { ask, topic } = await stage({});
     topic.answer = () => Promise.resolve(code);
@@ -116,7 +116,7 @@ test.each([ErrorCode.LEADER_NOT_AVAILABLE, ErrorCode.INVALID_REPLICATION_FACTOR]
   },
 );
 
-test("the group that the topic is made for is answered when it has been made; where too few brokers live nobody waits", async () => {
+test("waits for the topic to be created, but not when too few brokers are alive", async () => {
   const { ask, topic, made, metadata } = await stage({});
   topic.answer = () => Promise.resolve(ErrorCode.INVALID_REPLICATION_FACTOR);
   await ask(3, "a");
@@ -129,7 +129,7 @@ test("the group that the topic is made for is answered when it has been made; wh
   expect(await ask(3, "a")).toMatchObject({ nodeId: 2, errorCode: ErrorCode.NONE });
 });
 
-test("where ZooKeeper is out of reach, clients are to ask again; what nobody foresaw ends the connection", async () => {
+test("returns a retriable error without ZooKeeper, and closes the connection on an unexpected error", async () => {
   const { ask, topic } = await stage({});
   topic.answer = () => Promise.reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "the session has ended"));
   expect(await ask(1, "a")).toMatchObject({
@@ -141,7 +141,7 @@ test("where ZooKeeper is out of reach, clients are to ask again; what nobody for
   await expect(ask(1, "a")).rejects.toMatchObject({ code: "ECONNRESET" });
 });
 
-test("a transactional id's coordinator is named where another broker has made the topic, which is never made here; before, it is this broker, which refuses it", async () => {
+test("returns the transaction topic's leader if that topic exists, and otherwise this broker", async () => {
   const { ask, zk, topic, metadata } = await stage({});
   expect(await ask(2, "a", 1)).toMatchObject({ errorCode: 0, nodeId: 1, host: "host1" });
   expect(zk.children(paths.topics)).toEqual([]);
@@ -162,7 +162,7 @@ test("a transactional id's coordinator is named where another broker has made th
   expect(topic.asked).toBe(0);
 });
 
-test("another kind of key is an invalid request, for each key from version 4 on", async () => {
+test("rejects an unknown key type, for each key from version 4 on", async () => {
   const { ask } = await stage({ [OFFSETS]: [1, 2, 1] });
   expect(await ask(1, "a", 2)).toMatchObject({ ...nobody, errorCode: ErrorCode.INVALID_REQUEST });
   expect(await ask(5, "a", 2)).toMatchObject({

@@ -23,26 +23,31 @@ export interface FindCoordinatorServices {
 
 type Coordinator = Input<typeof findCoordinatorResponse>["coordinators"][number];
 
-/** The topic whose partitions are spread over the coordinators. */
+/** The internal topic whose partition leaders are the coordinators. */
 interface Partitioned {
   readonly topic: string;
   readonly partitions: number;
 }
 
-/** Or one broker for all, or why nobody can be named. */
+/** Where to find a coordinator: by partition, at one fixed broker, or nowhere, with the error. */
 type Place = Partitioned | { readonly nodeId: number } | { readonly errorCode: ErrorCode; readonly message: string };
 
 const KEYS_FROM = 4;
-/** How long the first group waits for its topic to be made, before it is told to ask again: many clients do so only after a second. */
+/**
+ * How long a request waits for the offsets topic to be created before the client has to retry. Many clients wait a
+ * second before they do.
+ */
 const MADE_MS_MAX = 1000;
 const GROUP = 0;
 const TRANSACTION = 1;
 
 /**
- * FindCoordinator, 0 to 5: the leader of the partition that keeps a group, on the listener that was asked; the topic
- * is made where it is missing, and waited for. From version 4 on many groups at once (KIP-699). A transactional id's is named where
- * the topic exists (another broker has made it), and this broker where it does not, which refuses it (InitProducerId): the
- * topic is not made before there are coordinators for it. Source: KafkaApis.handleFindCoordinatorRequest (2.7.1 and 3.8.0).
+ * FindCoordinator, versions 0 to 5; from version 4 on for several keys at once (KIP-699).
+ * A group's coordinator is the leader of its partition of the offsets topic. If that topic is missing, the request
+ * creates it and waits for it.
+ * The transaction state topic is never created here, since there is no transaction coordinator. If another broker has
+ * created it, the partition's leader is returned. Otherwise this broker is, and it rejects the InitProducerId.
+ * Source: KafkaApis.handleFindCoordinatorRequest (2.7.1 and 3.8.0).
  */
 export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
   const { metadata } = services;
@@ -78,7 +83,7 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
       if (keyType === GROUP) return await groupsPlace();
       if (keyType === TRANSACTION) return await transactionsPlace();
     } catch (error) {
-      // ZooKeeper is out of reach: clients ask again.
+      // ZooKeeper is unreachable; clients retry on this error.
       if (error instanceof OperationalError)
         return { errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE, message: error.message };
       throw error;

@@ -21,7 +21,7 @@ import { leaveGroupRoute } from "./leave-group.ts";
 import { listGroupsRoute } from "./list-groups.ts";
 import { syncGroupRoute } from "./sync-group.ts";
 
-/** A coordinator that notes what it is asked and answers as it is told. */
+/** A coordinator that records its calls and returns preset results. */
 class FakeGroups implements Pick<
   GroupCoordinator,
   "join" | "sync" | "heartbeat" | "leave" | "describe" | "list" | "deleteGroups"
@@ -126,7 +126,7 @@ describe("JoinGroup", () => {
   };
 
   test.each(versionsOf(joinGroup))(
-    "version %i: what the member says comes to the coordinator, its answer comes back",
+    "version %i: passes the request to the coordinator and returns its result",
     async (version) => {
       const { groups, served } = await stage();
       assert(groups.joined !== "superseded", "an answer");
@@ -139,7 +139,7 @@ describe("JoinGroup", () => {
           instanceId: null,
           clientId: "client-7",
           clientHost: expect.stringMatching(/^\/[\w.]+$/),
-          // Members of before 0.10.1 have no time of their own for a rebalance.
+          // Clients before 0.10.1 send no rebalance timeout.
           rebalanceTimeoutMs: version === 0 ? 6000 : 9000,
           sessionTimeoutMs: 6000,
           protocolType: "consumer",
@@ -163,13 +163,13 @@ describe("JoinGroup", () => {
     },
   );
 
-  test.each([5, 9])("version %i: a static member needs no id to join with", async (version) => {
+  test.each([5, 9])("version %i: a static member joins without a member id", async (version) => {
     const { groups, served } = await stage();
     await served.ask(joinGroup, version, { ...request, groupInstanceId: "i" });
     expect(groups.asked).toMatchObject([{ instanceId: "i", requireKnownMemberId: false }]);
   });
 
-  test("where there is no protocol its name is empty up to version 6, and null from 7 on", async () => {
+  test("a missing protocol name is empty up to version 6, and null from 7 on", async () => {
     const { groups, served } = await stage();
     groups.joined = {
       error: ErrorCode.MEMBER_ID_REQUIRED,
@@ -193,7 +193,7 @@ describe("JoinGroup", () => {
     }
   });
 
-  test("one that its member has sent again elsewhere loses its connection, unanswered", async () => {
+  test("closes the connection of a superseded request without a response", async () => {
     const { groups, served } = await stage();
     groups.joined = "superseded";
     await expect(served.ask(joinGroup, 9, request)).rejects.toMatchObject({ code: "ECONNRESET" });
@@ -212,7 +212,7 @@ describe("SyncGroup", () => {
   };
 
   test.each(versionsOf(syncGroup))(
-    "version %i: the assignment goes to the coordinator, the member's own comes back",
+    "version %i: passes the assignments to the coordinator and returns the member's own",
     async (version) => {
       const { groups, served } = await stage();
       const answer = await served.ask(syncGroup, version, request);
@@ -232,7 +232,7 @@ describe("SyncGroup", () => {
     },
   );
 
-  test("from version 5 on a member that does not say what it takes the group for is refused", async () => {
+  test("rejects a request without protocol type or name from version 5 on", async () => {
     const { groups, served } = await stage();
     for (const lacking of [{ protocolType: null }, { protocolName: null }]) {
       expect(await served.ask(syncGroup, 5, { ...request, ...lacking })).toMatchObject({
@@ -243,7 +243,7 @@ describe("SyncGroup", () => {
     expect(groups.asked).toEqual([]);
   });
 
-  test("one that its member has sent again elsewhere loses its connection, unanswered", async () => {
+  test("closes the connection of a superseded request without a response", async () => {
     const { groups, served } = await stage();
     groups.synced = "superseded";
     await expect(served.ask(syncGroup, 5, request)).rejects.toMatchObject({ code: "ECONNRESET" });
@@ -270,7 +270,7 @@ describe("LeaveGroup", () => {
     { memberId: "", groupInstanceId: "i" },
   ];
 
-  test.each([0, 1, 2])("version %i: one member, whose error stands on top", async (version) => {
+  test.each([0, 1, 2])("version %i: returns the single member's error at the top level", async (version) => {
     const { groups, served } = await stage();
     groups.left = { error: ErrorCode.NONE, members: [ErrorCode.UNKNOWN_MEMBER_ID] };
     expect(await served.ask(leaveGroup, version, { groupId: "g", memberId: "m-1", members: [] })).toMatchObject({
@@ -305,7 +305,7 @@ describe("LeaveGroup", () => {
     ]);
   });
 
-  test("the group's own error stands on top in every version, with no members", async () => {
+  test("returns a group error at the top level in every version, without members", async () => {
     const { groups, served } = await stage();
     groups.left = { error: ErrorCode.NOT_COORDINATOR, members: [] };
     for (const version of versionsOf(leaveGroup)) {
@@ -331,7 +331,7 @@ describe("DescribeGroups", () => {
   };
 
   test.each(versionsOf(describeGroups))(
-    "version %i: a stable group with all that its members have",
+    "version %i: describes a stable group with subscriptions and assignments",
     async (version) => {
       const { groups, served } = await stage();
       groups.described = {
@@ -378,7 +378,7 @@ describe("DescribeGroups", () => {
   );
 
   test.each(["PreparingRebalance", "CompletingRebalance", "Empty"])(
-    "a group in %s shows its members, but not what they want and have",
+    "a group in %s lists its members without subscriptions and assignments",
     async (state) => {
       const { groups, served } = await stage();
       groups.described = {
@@ -401,7 +401,7 @@ describe("DescribeGroups", () => {
     },
   );
 
-  test("a group that does not exist is Dead without an error; one that can't be asked for is its error and nothing else", async () => {
+  test("an unknown group is Dead without an error; a group with an error has no other fields", async () => {
     const { groups, served } = await stage();
     expect(await served.ask(describeGroups, 5, { groups: ["g"], includeAuthorizedOperations: true })).toMatchObject({
       groups: [{ errorCode: 0, groupState: "Dead", members: [], authorizedOperations: 0b1_0100_1000 }],
@@ -430,7 +430,7 @@ describe("DescribeGroups", () => {
   });
 });
 
-test.each(versionsOf(listGroups))("ListGroups, version %i: what is there comes beside the error", async (version) => {
+test.each(versionsOf(listGroups))("ListGroups, version %i: returns the loaded groups along with the error", async (version) => {
   const { groups, served } = await stage();
   const answer = await served.ask(listGroups, version, { statesFilter: ["Stable"], typesFilter: ["classic"] });
   expect(groups.asked).toEqual([[version >= 4 ? ["Stable"] : [], version >= 5 ? ["classic"] : []]]);
@@ -449,7 +449,7 @@ test.each(versionsOf(listGroups))("ListGroups, version %i: what is there comes b
 });
 
 test.each(versionsOf(deleteGroups))(
-  "DeleteGroups, version %i: a group that is named twice is answered once",
+  "DeleteGroups, version %i: a group that appears twice gets one result",
   async (version) => {
     const { groups, served } = await stage();
     expect(await served.ask(deleteGroups, version, { groupsNames: ["h", "g", "h"] })).toEqual({

@@ -15,7 +15,7 @@ class FakeGroups implements Pick<GroupCoordinator, "commit" | "fetchOffsets" | "
   error: ErrorCode = ErrorCode.NONE;
   offsets: FetchedOffset[] = [];
 
-  /** Each odd partition is refused. */
+  /** Rejects every odd partition. */
   commit(request: CommitRequest): Promise<readonly ErrorCode[]> {
     this.asked.push(request);
     return Promise.resolve(
@@ -77,7 +77,7 @@ describe("OffsetCommit", () => {
   };
 
   test.each(versions(1, 9))(
-    "version %i: what is committed goes to the coordinator, each partition's error comes back",
+    "version %i: passes the offsets to the coordinator and returns each partition's error",
     async (version) => {
       const { groups, served } = await stage();
       const answer = await served.ask(offsetCommit, version, request);
@@ -116,7 +116,7 @@ describe("OffsetCommit", () => {
     },
   );
 
-  test("no note is an empty one; a time and a retention of -1 are none", async () => {
+  test("treats null metadata as empty, and a timestamp or retention of -1 as unset", async () => {
     const { groups, served } = await stage();
     const plain = { partitionIndex: 0, committedOffset: 40, committedMetadata: null };
     await served.ask(offsetCommit, 1, { groupId: "g", topics: [{ name: "t", partitions: [plain] }] });
@@ -127,7 +127,7 @@ describe("OffsetCommit", () => {
     ]);
   });
 
-  test("the longest retention there is does not harm the connection", async () => {
+  test("accepts the largest retention time without closing the connection", async () => {
     const { groups, served } = await stage();
     const topics = [{ name: "t", partitions: [{ ...partition, commitTimestamp: 2 ** 63 }] }];
     await served.ask(offsetCommit, 1, { groupId: "g", topics });
@@ -135,7 +135,7 @@ describe("OffsetCommit", () => {
     expect(groups.asked).toMatchObject([{ partitions: [{ commitWallMs: 2 ** 63 }] }, { retentionMs: 2 ** 63 }]);
   });
 
-  test("a partition that does not exist is its own affair; where none is left the coordinator is not asked", async () => {
+  test("fails unknown partitions individually, and skips the coordinator if none is left", async () => {
     const { groups, served } = await stage();
     const missing = [
       { ...partition, partitionIndex: 2 },
@@ -175,7 +175,7 @@ describe("OffsetCommit", () => {
     expect(groups.asked.length).toBe(1);
   });
 
-  test("of a partition that is named twice the last offset goes to the coordinator, once", async () => {
+  test("commits only the last offset of a partition that appears twice", async () => {
     const { groups, served } = await stage();
     const twice = {
       ...request,
@@ -233,7 +233,7 @@ describe("OffsetFetch", () => {
     },
   ];
 
-  test.each(versions(1, 7))("version %i: one group, its topics on top", async (version) => {
+  test.each(versions(1, 7))("version %i: returns one group's topics at the top level", async (version) => {
     const { groups, served } = await stage();
     groups.offsets = offsets;
     const answer = await served.ask(offsetFetch, version, { groupId: "g", topics, groups: [], requireStable: true });
@@ -242,7 +242,7 @@ describe("OffsetFetch", () => {
   });
 
   test.each(versions(2, 7))(
-    "version %i: without topics all offsets are meant, with an empty list none",
+    "version %i: null topics mean all offsets, and an empty list none",
     async (version) => {
       const { groups, served } = await stage();
       await served.ask(offsetFetch, version, { groupId: "g", topics: null, groups: [] });
@@ -254,7 +254,7 @@ describe("OffsetFetch", () => {
     },
   );
 
-  test.each([8, 9])("version %i: many groups, each with its own topics", async (version) => {
+  test.each([8, 9])("version %i: returns several groups, each with its own topics", async (version) => {
     const { groups, served } = await stage();
     groups.offsets = offsets;
     const answer = await served.ask(offsetFetch, version, {
@@ -281,7 +281,7 @@ describe("OffsetFetch", () => {
     });
   });
 
-  test("a group's error: with each partition in version 1, on top from 2, with its group from 8", async () => {
+  test("returns a group error per partition in version 1, at the top level from 2, and per group from 8", async () => {
     const { groups, served } = await stage();
     groups.error = ErrorCode.NOT_COORDINATOR;
     const failed = (partitionIndex: number) => ({
@@ -325,7 +325,7 @@ describe("OffsetDelete", () => {
     { name: "no", partitions: [{ partitionIndex: 0 }] },
   ];
 
-  test("each partition has its own error, one that does not exist too", async () => {
+  test("returns an error for each partition, including unknown ones", async () => {
     const { groups, served } = await stage();
     expect(await served.ask(offsetDelete, 0, { groupId: "g", topics })).toEqual({
       errorCode: 0,
@@ -354,7 +354,7 @@ describe("OffsetDelete", () => {
     ]);
   });
 
-  test("the group's error stands alone, though no partition exists", async () => {
+  test("returns only the group error, even if no partition exists", async () => {
     const { groups, served } = await stage();
     groups.error = ErrorCode.GROUP_ID_NOT_FOUND;
     expect(await served.ask(offsetDelete, 0, { groupId: "g", topics: topics.slice(1) })).toEqual({

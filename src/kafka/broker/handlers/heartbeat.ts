@@ -3,7 +3,7 @@ import { onGroup } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { heartbeat } from "../../protocol/messages/heartbeat.ts";
 
-/** Heartbeat, 0 to 4. Source: KafkaApis.handleHeartbeatRequest. */
+/** Heartbeat, versions 0 to 4. Source: KafkaApis.handleHeartbeatRequest. */
 export function heartbeatRoute(groups: Pick<GroupCoordinator, "heartbeat">): Route {
   return route(
     heartbeat,

@@ -22,8 +22,8 @@ type Asked = Decoded<typeof incrementalAlterConfigsRequest>["resources"][number]
 type Result = Input<typeof incrementalAlterConfigsResponse>["responses"][number];
 
 /**
- * IncrementalAlterConfigs, 0 to 1 (KIP-339): sets, deletes, appends to and subtracts from single settings of topics, of
- * this broker or of all brokers, and keeps the others. There are no loggers whose level could be set.
+ * IncrementalAlterConfigs, versions 0 to 1 (KIP-339). Sets, deletes, appends to or subtracts from individual keys of a
+ * topic, this broker or the cluster default, and keeps the other keys. There are no loggers to configure.
  * Source: KafkaApis.handleIncrementalAlterConfigsRequest, AdminManager.incrementalAlterConfigs.
  */
 export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {

@@ -9,9 +9,9 @@ import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { ProducerIds } from "../producers/producer-ids.ts";
 
 /**
- * InitProducerId, 0 to 5, for idempotent producers: a new id with epoch 0, nothing kept.
- * Left out until there is a transaction coordinator: a transactional id is refused, for good where no other broker has
- * made `__transaction_state` either, since clients would ask again for ever.
+ * InitProducerId, versions 0 to 5, for idempotent producers: returns a new id with epoch 0 and stores nothing.
+ * Not implemented: transactional ids. They are rejected, with a fatal error unless another broker has created
+ * `__transaction_state`, because clients would otherwise retry forever.
  * Source: TransactionCoordinator.handleInitProducerId.
  */
 export function initProducerIdRoute(producerIds: ProducerIds, metadata: Pick<MetadataCache, "hasTopic">): Route {
@@ -28,7 +28,8 @@ export function initProducerIdRoute(producerIds: ProducerIds, metadata: Pick<Met
     try {
       return { errorCode: ErrorCode.NONE, producerId: await producerIds.next(), producerEpoch: 0 };
     } catch (error) {
-      // Without ZooKeeper there are no new ids; the client tries again. After COORDINATOR_NOT_AVAILABLE Java's would first look for a coordinator, which it has none of.
+      // New ids need ZooKeeper, so the client must retry. On COORDINATOR_NOT_AVAILABLE the Java client would first look
+      // for a coordinator, which an idempotent producer does not have.
       if (codeOf(error)?.startsWith("ERR_ZOOKEEPER") === true) return failed(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
       throw error;
     }

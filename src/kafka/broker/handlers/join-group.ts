@@ -11,8 +11,8 @@ const NULL_PROTOCOL_FROM = 7;
 const SKIPPING_FROM = 9;
 
 /**
- * JoinGroup, 0 to 9: answered when the rebalance has gathered the group, which may take as long as the members' rebalance
- * timeout. A join that its member has sent again over another connection is not answered: its connection closes.
+ * JoinGroup, versions 0 to 9. Responds when the join phase completes, which can take up to the rebalance timeout. If
+ * the member resends the request over another connection, the first connection is closed without a response.
  * Source: KafkaApis.handleJoinGroupRequest.
  */
 export function joinGroupRoute(groups: Pick<GroupCoordinator, "join">): Route {
@@ -25,7 +25,7 @@ export function joinGroupRoute(groups: Pick<GroupCoordinator, "join">): Route {
         memberId: request.memberId,
         instanceId: request.groupInstanceId,
         clientId: clientId ?? "",
-        // As Java writes an address without a name.
+        // Java's format for an address without a host name.
         clientHost: `/${clientHost}`,
         rebalanceTimeoutMs: apiVersion < REBALANCE_TIMEOUT_FROM ? request.sessionTimeoutMs : request.rebalanceTimeoutMs,
         sessionTimeoutMs: request.sessionTimeoutMs,

@@ -4,12 +4,13 @@ import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { leaveGroup } from "../../protocol/messages/leave-group.ts";
 
-/** KIP-345: several members at once, static ones by their instance. */
+/** KIP-345: several members at once, static ones by instance id. */
 const MEMBERS_FROM = 3;
 
 /**
- * LeaveGroup, 0 to 5. Up to version 2 one member, whose error stands on top; from 3 on each has its own. The reasons of
- * version 5 are not kept. Source: KafkaApis.handleLeaveGroupRequest, LeaveGroupResponse.
+ * LeaveGroup, versions 0 to 5. Up to version 2 the single member's error is the top-level error; from version 3 on each
+ * member has its own. The reasons of version 5 are ignored.
+ * Source: KafkaApis.handleLeaveGroupRequest, LeaveGroupResponse.
  */
 export function leaveGroupRoute(groups: Pick<GroupCoordinator, "leave">): Route {
   return route(

@@ -4,9 +4,9 @@ import { route, type Route } from "../../network/request.ts";
 import { listGroups } from "../../protocol/messages/list-groups.ts";
 
 /**
- * ListGroups, 0 to 5: the groups that this broker coordinates, those in certain states (4 on), and of certain types
- * (5 on), of which there is one: classic. While a part of them is being loaded, the others come beside
- * COORDINATOR_LOAD_IN_PROGRESS. Source: KafkaApis.handleListGroupsRequest (3.8.0).
+ * ListGroups, versions 0 to 5. Lists the groups that this broker coordinates and the client may describe, filtered by
+ * state (from version 4) and type (from version 5; always classic). While some are still loading, the rest are returned
+ * along with COORDINATOR_LOAD_IN_PROGRESS. Source: KafkaApis.handleListGroupsRequest (3.8.0).
  */
 export function listGroupsRoute(groups: Pick<GroupCoordinator, "list">): Route {
   return route(listGroups, "none", (request, context) => {

@@ -15,14 +15,14 @@ const EARLIEST_LOCAL = -4;
 const CONSUMER = -1;
 const DEBUGGING = -2;
 const READ_COMMITTED = 1;
-/** Older clients know OFFSET_NOT_AVAILABLE by another name. */
+/** Older clients get LEADER_NOT_AVAILABLE instead of OFFSET_NOT_AVAILABLE. */
 const OFFSET_NOT_AVAILABLE_FROM = 5;
 
 type Answer = Input<typeof listOffsetsResponse>["topics"][number]["partitions"][number];
 
 /**
- * ListOffsets, 0 to 8: by timestamp, the first, the last, and (7 on) the one with the greatest timestamp; the first
- * local one (8) is the first, for want of remote storage.
+ * ListOffsets, versions 0 to 8. Finds the earliest or latest offset, the offset for a timestamp, or (from version 7)
+ * that of the largest timestamp. Without remote storage, the earliest local offset of version 8 is the earliest offset.
  * Source: KafkaApis.handleListOffsetRequest, Partition.fetchOffsetForTimestamp.
  */
 export function listOffsetsRoute(replicas: ReplicaManager): Route {
@@ -89,7 +89,10 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
 
 type Found = Pick<Answer, "timestamp" | "offset" | "leaderEpoch">;
 
-/** Nothing found is an empty answer. `not available`: a new leader's high watermark has not reached its own epoch yet. */
+/**
+ * Returns offset -1 if nothing matches, and "not available" while a new leader's high watermark is below the start of
+ * its epoch.
+ */
 async function lookUp(
   partition: Partition,
   timestamp: number,

@@ -63,13 +63,13 @@ async function stage(autoCreateTopics: boolean) {
   return { cache, made, ids, idsAsked, offsetsTopic, ask, route: must(routes[0], "the route") };
 }
 
-describe("the topic of groups", () => {
+describe("the offsets topic", () => {
   test.each([
     [true, true],
     [true, false],
     [false, true],
     [false, false],
-  ])("is made when it is named, with auto.create.topics.enable=%s and %s from the client", async (enabled, allowed) => {
+  ])("is created when named, with auto.create.topics.enable=%s and %s from the client", async (enabled, allowed) => {
     const { ask, offsetsTopic, made } = await stage(enabled);
     for (const version of [0, 1, 4, 9, 12]) {
       expect(await ask(version, [OFFSETS], allowed)).toEqual([
@@ -87,7 +87,7 @@ describe("the topic of groups", () => {
     ]);
   });
 
-  test("is not made for those who ask for all topics, and is shown with them once it is there", async () => {
+  test("is not created by a request for all topics, but is listed once it exists", async () => {
     const { ask, cache, offsetsTopic } = await stage(true);
     expect(await ask(9, null)).toEqual([]);
     expect(await ask(0, [])).toEqual([]);
@@ -98,7 +98,7 @@ describe("the topic of groups", () => {
   });
 });
 
-test("the topic of transactions is not made, and others only where both sides want it", async () => {
+test("never creates the transaction topic, and creates others only if broker and client both allow it", async () => {
   const { ask, made } = await stage(true);
   expect(await ask(9, [TRANSACTIONS])).toEqual([
     { name: TRANSACTIONS, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: true, partitions: 0 },
@@ -133,7 +133,7 @@ describe("all topics", () => {
     includeTopicAuthorizedOperations: false,
   };
 
-  test("are described and encoded once for all who ask in the same way, until the controller tells of something", async () => {
+  test("are encoded once for identical requests, until the metadata changes", async () => {
     const { cache, idsAsked, ask, route } = await stage(true);
     tell(cache, BROKERS, { a: [1, 1], b: Array.from({ length: 100 }, () => 1) });
     const answers = await Promise.all(
@@ -156,7 +156,7 @@ describe("all topics", () => {
     expect(idsAsked).toHaveLength(5);
   });
 
-  test("are told to each as its version, its listener and its request have it", async () => {
+  test("are cached separately by version, listener and request flags", async () => {
     const { cache, route } = await stage(true);
     tell(cache, [{ id: 1 }, { id: 2, listener: "OTHER" }], { t: [1, 2] });
     const leaders = async (changed: Partial<RequestContext>) => {
@@ -184,7 +184,7 @@ describe("all topics", () => {
     expect(operations.topics[0]?.topicAuthorizedOperations).toBeGreaterThan(0);
   });
 
-  test("are asked for again where ZooKeeper could not tell their ids", async () => {
+  test("are not cached if the topic id lookup failed", async () => {
     const { cache, route, ids } = await stage(true);
     tell(cache, BROKERS, { t: [1] });
     ids.fail = true;

@@ -16,7 +16,7 @@ export interface MetadataServices {
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
   readonly autoCreateTopics: boolean;
-  /** Makes a topic with the broker's defaults. Resolves with NONE, or why it can't be. */
+  /** Creates a topic with the broker's defaults. Resolves with the error code. */
   createTopic(topic: string): Promise<number>;
   readonly offsetsTopic: Pick<OffsetsTopic, "ensure">;
 }
@@ -26,24 +26,24 @@ type Answer = Input<typeof metadataResponse>;
 type Topic = Answer["topics"][number];
 type Partition = Topic["partitions"][number];
 
-/** From this version on a missing listener is told apart from a missing leader. */
+/** From this version on, a missing listener has a different error than a missing leader. */
 const LISTENER_ERRORS_FROM = 6;
 const TOPIC_IDS_FROM = 10;
 const LOOK_UP_BY_ID_FROM = 12;
-/** Each may take megabytes; those who ask are of few versions. */
+/** A cached response can take megabytes, and clients use few distinct versions. */
 const KEPT_ANSWERS_MAX = 8;
 
 /**
- * Metadata, 0 to 12: live brokers by the listener that was asked, topics with their partitions, topic ids from
- * version 10 on. A topic that is just being created is LEADER_NOT_AVAILABLE without partitions.
- * The topic of groups is made whenever it is named, whatever the settings and the request say of creation; that of
- * transactions is not until there are coordinators for it.
+ * Metadata, versions 0 to 12. Returns the live brokers' endpoints for the request's listener, and topics with their
+ * partitions and, from version 10, their ids. A topic being created is LEADER_NOT_AVAILABLE without partitions.
+ * The offsets topic is created whenever it is named, even if automatic creation is off. The transaction state topic is
+ * never created, since there is no transaction coordinator.
  * Source: KafkaApis.handleTopicMetadataRequest (2.7.1 and 3.8.0), MetadataCache.getPartitionMetadata.
  */
 export function metadataRoute(services: MetadataServices): Route {
   const cache = services.metadata;
 
-  /** To those who ask for all topics: after a broker's start that may be every client at once. */
+  /** Responses to requests for all topics, which every client may send at once after a broker starts. */
   const kept = new Map<string, Promise<Answer>>();
   cache.watch(() => {
     kept.clear();
@@ -150,7 +150,7 @@ export function metadataRoute(services: MetadataServices): Route {
 
   function describePartition(partition: PartitionMetadata, context: RequestContext): Partition {
     const reachable = (id: number): boolean => cache.broker(id)?.endpoints.has(context.listenerName) === true;
-    // Version 0 has no way to say that a replica's broker is gone, other than to leave it out with an error.
+    // Version 0 can report a replica on a dead broker only by omitting it and setting an error.
     const shown = (ids: PartitionMetadata["isr"]): PartitionMetadata["isr"] =>
       context.apiVersion === 0 ? ids.filter(reachable) : ids;
     const { leader, leaderEpoch, replicas, isr, offlineReplicas } = partition;

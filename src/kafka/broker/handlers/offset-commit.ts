@@ -18,13 +18,14 @@ export interface OffsetCommitServices {
   readonly offsetMetadataMax: number;
 }
 
-/** -1 where a commit says nothing of its time or retention. */
+/** Stands for a missing commit timestamp or retention time. */
 const UNSET = -1;
 
 /**
- * OffsetCommit, 0 to 9. A partition that does not exist is UNKNOWN_TOPIC_OR_PARTITION, and the others go on. Version 0
- * goes to ZooKeeper, at whichever broker it arrives, without a coordinator. Of a partition that is named twice the last
- * offset counts. Source: KafkaApis.handleOffsetCommitRequest, KafkaZkClient.setOrCreateConsumerOffset.
+ * OffsetCommit, versions 0 to 9. An unknown partition gets UNKNOWN_TOPIC_OR_PARTITION without affecting the others. If
+ * a partition appears twice, the last offset wins. Version 0 writes to ZooKeeper from any broker, without a
+ * coordinator.
+ * Source: KafkaApis.handleOffsetCommitRequest, KafkaZkClient.setOrCreateConsumerOffset.
  */
 export function offsetCommitRoute(services: OffsetCommitServices): Route {
   return route(offsetCommit, requiredActions, async (request, { apiVersion }) => {

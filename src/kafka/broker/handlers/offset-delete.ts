@@ -13,8 +13,8 @@ export interface OffsetDeleteServices {
 }
 
 /**
- * OffsetDelete, 0: the group's own error stands alone on top; a partition that does not exist is
- * UNKNOWN_TOPIC_OR_PARTITION, and the others go on. Source: KafkaApis.handleOffsetDeleteRequest.
+ * OffsetDelete, version 0. A group error is returned at the top level, without topics. An unknown partition gets
+ * UNKNOWN_TOPIC_OR_PARTITION without affecting the others. Source: KafkaApis.handleOffsetDeleteRequest.
  */
 export function offsetDeleteRoute(services: OffsetDeleteServices): Route {
   return route(offsetDelete, requiredActions, (request) => {

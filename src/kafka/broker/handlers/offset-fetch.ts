@@ -19,14 +19,14 @@ export interface OffsetFetchServices {
 type Topic = Input<typeof offsetFetchResponse>["topics"][number];
 type Wanted = readonly { readonly topic: string; readonly partitions: readonly number[] }[];
 
-/** Where a group's own error has a place of its own; before, each partition bears it. */
+/** From this version on a group error has a top-level field. Earlier versions repeat it in each partition. */
 const GROUP_ERROR_FROM = 2;
 /** KIP-709 */
 const GROUPS_FROM = 8;
 
 /**
- * OffsetFetch, 0 to 9. From version 2 on without topics: all that the group has; from 8 on many groups at once. Version 0
- * reads from ZooKeeper, at whichever broker it arrives, without a coordinator.
+ * OffsetFetch, versions 0 to 9. From version 2, null topics mean all offsets of the group; from version 8, a request
+ * can name several groups. Version 0 reads from ZooKeeper on any broker, without a coordinator.
  * Source: KafkaApis.handleOffsetFetchRequest (2.7.1 and 3.8.0), KafkaZkClient.getConsumerOffset.
  */
 export function offsetFetchRoute(services: OffsetFetchServices): Route {

@@ -6,8 +6,9 @@ import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 
 /**
- * OffsetForLeaderEpoch, 0 to 4: where a leader epoch ends in the leader's log; epoch and offset -1 where that is not
- * known. Source: KafkaApis.handleOffsetForLeaderEpochRequest, ReplicaManager.lastOffsetForLeaderEpoch.
+ * OffsetForLeaderEpoch, versions 0 to 4. Returns the end offset of a leader epoch in the leader's log, or epoch and
+ * offset -1 if it is unknown.
+ * Source: KafkaApis.handleOffsetForLeaderEpochRequest, ReplicaManager.lastOffsetForLeaderEpoch.
  */
 export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
   return route(offsetForLeaderEpoch, requiredActions, (request) => ({

@@ -25,7 +25,7 @@ import { produceRoute } from "./produce.ts";
 
 const FETCH_BYTES_MAX = 10_000;
 
-/** A broker that leads partition 0 of each topic, behind a listener of the simulated world, and a client of it. */
+/** A broker on a simulated listener that leads partition 0 of each topic, and a client connected to it. */
 class Stage {
   readonly bench = new PartitionBench();
   readonly conversions = new Conversions(this.bench.node.host.timers);
@@ -97,7 +97,7 @@ class Stage {
     return partition;
   }
 
-  /** What the replica manager knows of the topic. */
+  /** The topic's partition in the replica manager. */
   host(name: string, found: Partition | ErrorCode): void {
     this.#partitions.set(name, found);
   }
@@ -122,7 +122,7 @@ class Stage {
     return answersOf(await this.bench.settle(this.client.send(fetch, version, fetched(from, options))));
   }
 
-  /** Every batch that the log holds: format and codec, and the records. */
+  /** Every batch in the log, with its format, codec and records. */
   async stored(partition: Partition): Promise<{ batches: [number, number][]; values: (string | null)[] }> {
     const read = await this.bench.settle(
       partition.log.read({ offset: 0, maxBytes: 1e7, maxOffset: partition.log.endOffset, minOneMessage: true }),
@@ -281,7 +281,7 @@ describe("Produce 0 to 2", () => {
     }
   }
 
-  test("the time of the append comes with version 2", async () => {
+  test("returns the log append time from version 2 on", async () => {
     const stage = await Stage.start();
     stage.topic("t", { messageTimestampType: "LogAppendTime" });
     for (const version of [1, 2]) {
@@ -292,7 +292,7 @@ describe("Produce 0 to 2", () => {
     }
   });
 
-  test("each partition has an outcome of its own", async () => {
+  test("returns a result for each partition", async () => {
     const stage = await Stage.start();
     for (const name of ["good", "large", "old"]) stage.topic(name, name === "large" ? { maxMessageBytes: 100 } : {});
     stage.host("elsewhere", ErrorCode.NOT_LEADER_OR_FOLLOWER);
@@ -316,7 +316,7 @@ describe("Produce 0 to 2", () => {
     ]);
   });
 
-  test("not one whole message is nothing, and no error", async () => {
+  test("appends nothing, without an error, if no message is complete", async () => {
     const stage = await Stage.start();
     const partition = stage.topic("t");
     expect(await stage.produce(2, { t: message(1, "a").subarray(0, 30) })).toEqual([[0, -1]]);
@@ -324,7 +324,7 @@ describe("Produce 0 to 2", () => {
     expect(partition.log.endOffset).toBe(0);
   });
 
-  test("a later version still takes nothing but one batch", async () => {
+  test("later versions still accept only a single batch", async () => {
     const stage = await Stage.start();
     stage.topic("t");
     expect(await stage.produce(3, { t: message(1, "a") })).toEqual([[ErrorCode.INVALID_RECORD, -1]]);
@@ -332,7 +332,7 @@ describe("Produce 0 to 2", () => {
     expect(await stage.produce(3, { t: batch(1) })).toEqual([[0, 0]]);
   });
 
-  test("requests of one connection are appended in their order, whatever must be converted", async () => {
+  test("appends a connection's requests in order, whether or not they need conversion", async () => {
     const stage = await Stage.start();
     const partition = stage.topic("t");
     const slow = wrapped(1, Codec.gzip, ...Array.from({ length: 20 }, () => "s".repeat(50_000)));
@@ -351,7 +351,7 @@ describe("Produce 0 to 2", () => {
     expect(partition.log.endOffset).toBe(44);
   });
 
-  test("without acks nothing is answered, and what fails closes the connection", async () => {
+  test("sends no response with acks=0, and closes the connection on an error", async () => {
     const stage = await Stage.start();
     const partition = stage.topic("t");
     const unanswered = Outcome.of(stage.send(1, { t: message(0, "a") }, 0).catch(() => "closed"));
@@ -362,7 +362,7 @@ describe("Produce 0 to 2", () => {
     expect([unanswered.value, partition.log.endOffset]).toEqual(["closed", 1]);
   });
 
-  test("a stop closes the connections of those whose records are being converted", async () => {
+  test("shutdown closes the connections whose records are being converted", async () => {
     const stage = await Stage.start();
     stage.topic("t");
     stage.conversions.close();
@@ -371,7 +371,7 @@ describe("Produce 0 to 2", () => {
 });
 
 describe("Fetch 0 to 3", () => {
-  test("gives format 0 below version 2 and format 1 below 4, from the offset on where the batch is plain, whole wrappers where it is packed", async () => {
+  test("returns format 0 below version 2 and format 1 below 4: from the fetch offset, or whole wrappers if compressed", async () => {
     const stage = await Stage.start();
     write(stage.topic("plain"), batch(5), batch(5, Codec.none, 5));
     write(stage.topic("packed"), batch(5, Codec.gzip), batch(5, Codec.lz4, 5));
@@ -402,7 +402,7 @@ describe("Fetch 0 to 3", () => {
     ]);
   });
 
-  test("gives each partition a message, however small the limits; in version 3 only the first", async () => {
+  test("returns a message for each partition however small the limits, but in version 3 only for the first", async () => {
     const stage = await Stage.start();
     for (const name of ["t", "u", "v"])
       write(stage.topic(name), batch(5, name === "u" ? Codec.gzip : Codec.none, 0, 100), batch(5, Codec.none, 5, 100));
@@ -419,7 +419,7 @@ describe("Fetch 0 to 3", () => {
     ]);
   });
 
-  test("no response is larger than fetch.max.bytes and a batch, of however many partitions", async () => {
+  test("limits a response to fetch.max.bytes plus one batch, for any number of partitions", async () => {
     const stage = await Stage.start();
     const names = Array.from({ length: 10 }, (_, index) => `t${index}`);
     for (const name of names) write(stage.topic(name), batch(3, Codec.none, 0, 1000));
@@ -427,7 +427,7 @@ describe("Fetch 0 to 3", () => {
     expect(answers.map(({ offsets }) => offsets.length)).toEqual([3, 3, 3, 1, 0, 0, 0, 0, 0, 0]);
   });
 
-  test("messages of old formats in the log are given as they are, but for format 1 where only 0 is known", async () => {
+  test("returns stored legacy messages unchanged, except format 1 to a consumer of format 0", async () => {
     const stage = await Stage.start();
     const partition = stage.bench.create("old");
     partition.become({ leader: 2, leaderEpoch: 0, isr: [1, 2], replicas: [1, 2], zkVersion: 0 });
@@ -456,7 +456,7 @@ describe("Fetch 0 to 3", () => {
     expect(await stage.fetch(4, { t: 0 })).toMatchObject([{ error: 0, offsets: [0, 1] }]);
   });
 
-  test("zstd among what is stored ends the messages, and is refused where it comes first", async () => {
+  test("stops before a zstd batch, and fails if it comes first", async () => {
     const stage = await Stage.start();
     write(stage.topic("t"), batch(2), batch(2, Codec.zstd, 2), batch(1, Codec.none, 4));
     expect(await stage.fetch(2, { t: 0 })).toMatchObject([{ error: 0, offsets: [0, 1] }]);
@@ -466,7 +466,7 @@ describe("Fetch 0 to 3", () => {
     expect(await stage.fetch(4, { t: 2 })).toMatchObject([{ error: 0, offsets: [2, 3, 4] }]);
   });
 
-  test("what converts to nothing is read on from, partition by partition", async () => {
+  test("skips batches that convert to nothing, for each partition", async () => {
     const stage = await Stage.start();
     const control10 = Array.from({ length: 10 }, control);
     write(stage.topic("t"), ...control10, batch(1, Codec.none, 10));
@@ -477,7 +477,7 @@ describe("Fetch 0 to 3", () => {
     ]);
   });
 
-  test("where nothing lies behind what converts to nothing, the consumer waits for it", async () => {
+  test("waits if nothing follows the batches that convert to nothing", async () => {
     const stage = await Stage.start();
     const partition = stage.topic("t");
     write(partition, batch(1), control());
@@ -497,7 +497,7 @@ describe("Fetch 0 to 3", () => {
     expect(stage.bench.nowMs - began).toBeGreaterThanOrEqual(3000);
   });
 
-  test("what goes wrong behind the offset that was asked for is not the answer", async () => {
+  test("does not report an error at an offset past the requested one", async () => {
     const stage = await Stage.start();
     const partition = stage.topic("t");
     write(partition, control(), control());
@@ -512,8 +512,8 @@ describe("Fetch 0 to 3", () => {
   });
 });
 
-describe("what older consumers can't know", () => {
-  test("topics with compression.type=zstd are refused below version 10, before anything is read", async () => {
+describe("features that older consumers lack", () => {
+  test("rejects topics with compression.type=zstd below version 10, before reading", async () => {
     const stage = await Stage.start();
     write(stage.topic("t"), batch(1));
     stage.settings.set("t", { compressionType: "zstd" });
@@ -524,7 +524,7 @@ describe("what older consumers can't know", () => {
     expect(await stage.fetch(10, { t: 0 })).toMatchObject([{ error: 0, offsets: [0] }]);
   });
 
-  test("a storage error is told as NOT_LEADER_OR_FOLLOWER up to version 5", async () => {
+  test("reports a storage error as NOT_LEADER_OR_FOLLOWER up to version 5", async () => {
     const stage = await Stage.start();
     stage.host("t", ErrorCode.KAFKA_STORAGE_ERROR);
     for (const version of [0, 3, 4, 5])

@@ -38,17 +38,20 @@ export interface ProduceServices {
 
 type PartitionResponse = Input<typeof produceResponse>["responses"][number]["partitionResponses"][number];
 
-/** Tools of Apache's use this client id, and alone may write to internal topics. Source: AdminUtils.AdminClientId. */
+/**
+ * The client id of Apache's tools, the only one that may write to internal topics.
+ * Source: AdminUtils.AdminClientId.
+ */
 const ADMIN_CLIENT = "__admin_client";
 
-/** From here on a request holds one v2 batch for each partition; before, any number of messages of any format. */
+/** From this version on a request holds one v2 batch per partition; before, any number of messages in any format. */
 const BATCHES_FROM = 3;
 
 /**
- * Produce, 0 to 11. From version 3 on every partition is appended to in the turn of the call, so that requests of one
- * connection may follow each other without waiting (docs/design/pipelined-produce.md). Messages of old
- * formats are converted first, so that the next request of their connection waits.
- * Left out: transactional batches, for want of a coordinator.
+ * Produce, versions 0 to 11. From version 3 on every append happens before the first await, so a connection's requests
+ * can be pipelined (docs/design/pipelined-produce.md). Earlier versions may need up-conversion first, so the
+ * connection's next request waits.
+ * Not implemented: transactional batches, since there is no transaction coordinator.
  * Source: KafkaApis.handleProduceRequest, ReplicaManager.appendRecords.
  */
 export function produceRoute(services: ProduceServices): Route {
@@ -66,19 +69,19 @@ export function produceRoute(services: ProduceServices): Route {
         })),
       );
       if (request.acks !== 0) return { responses };
-      // Nobody reads an answer: closing is the only way to say that something went wrong.
+      // With acks=0 there is no response, so closing the connection is the only way to report an error.
       return responses.some((topic) =>
         topic.partitionResponses.some((partition) => partition.errorCode !== ErrorCode.NONE),
       )
         ? closeConnection
         : noResponse;
     },
-    // What is appended is held by its log's tail until it is written.
+    // The log's tail retains the appended bytes until they are written, so the frame can be released.
     { pipelinedFrom: BATCHES_FROM, returnsFrame: true },
   );
 }
 
-/** The conversions of one request wait for each other: what they unpack is bounded one by one. */
+/** Runs one request's conversions one after the other, because the limit on decompressed bytes is per conversion. */
 interface Turn {
   converted: Promise<unknown>;
 }

@@ -4,12 +4,12 @@ import { closeConnection, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { syncGroup } from "../../protocol/messages/sync-group.ts";
 
-/** KIP-559: from here on a member says what it takes the group for. */
+/** KIP-559: from this version on a member sends the protocol type and name that it expects. */
 const PROTOCOL_FROM = 5;
 
 /**
- * SyncGroup, 0 to 5: answered when the leader has brought the assignment and it is stored. One that its member has
- * sent again over another connection is not answered: its connection closes. Source: KafkaApis.handleSyncGroupRequest.
+ * SyncGroup, versions 0 to 5. Responds once the leader's assignment is stored. If the member resends the request over
+ * another connection, the first connection is closed without a response. Source: KafkaApis.handleSyncGroupRequest.
  */
 export function syncGroupRoute(groups: Pick<GroupCoordinator, "sync">): Route {
   return route(

@@ -11,7 +11,7 @@ import { metadataOf, Served } from "../testing/served.ts";
 import { offsetCommitRoute } from "./offset-commit.ts";
 import { offsetFetchRoute } from "./offset-fetch.ts";
 
-/** Version 0 of the two: offsets in ZooKeeper, without a coordinator. */
+/** Version 0 of OffsetCommit and OffsetFetch keeps offsets in ZooKeeper, without a coordinator. */
 async function stage() {
   const zk = new ZooKeeperModel();
   const state = { lost: false };
@@ -65,7 +65,7 @@ async function stage() {
   return { zk, state, commit, fetch };
 }
 
-test("what is committed lies in ZooKeeper as decimal text, and is read from there", async () => {
+test("stores a committed offset in ZooKeeper as decimal text and reads it back", async () => {
   const { zk, commit, fetch } = await stage();
   expect(await commit("g", { t: [12, 13], u: [0] }, "note")).toEqual([0, 0, 0]);
   expect(["t/0", "t/1", "u/0"].map((name) => String(zk.data(`/consumers/g/offsets/${name}`)))).toEqual([
@@ -81,7 +81,7 @@ test("what is committed lies in ZooKeeper as decimal text, and is read from ther
   ]);
 });
 
-test("an offset that was never committed, and a partition that does not exist, are error 3, which old clients take for none", async () => {
+test("returns error 3, which old clients read as no offset, for a missing offset or an unknown partition", async () => {
   const { fetch, commit } = await stage();
   await commit("g", { t: [12] });
   const unknown = [-1, "", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION];
@@ -93,14 +93,14 @@ test("an offset that was never committed, and a partition that does not exist, a
   ]);
 });
 
-test("the note is measured, and not kept", async () => {
+test("checks the size of the metadata but does not store it", async () => {
   const { zk, commit } = await stage();
   expect(await commit("g", { t: [1] }, "12345")).toEqual([ErrorCode.OFFSET_METADATA_TOO_LARGE]);
   expect(zk.children("/consumers")).toEqual([]);
   expect(await commit("g", { t: [1] }, "1234")).toEqual([0]);
 });
 
-test("a group that no znode can be named after fails by itself, and so does a znode that holds no offset", async () => {
+test("fails only the request for a group name that is invalid as a znode, or a znode without an offset", async () => {
   const { zk, commit, fetch } = await stage();
   for (const group of ["", "..", "a//b"]) {
     expect(await commit(group, { t: [1, 2] })).toEqual([
@@ -117,7 +117,7 @@ test("a group that no znode can be named after fails by itself, and so does a zn
   ]);
 });
 
-test("without ZooKeeper each partition fails, and the connection stays", async () => {
+test("fails each partition without ZooKeeper, and keeps the connection open", async () => {
   const { state, commit, fetch } = await stage();
   state.lost = true;
   expect(await commit("g", { t: [1, 2] })).toEqual([ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.UNKNOWN_SERVER_ERROR]);

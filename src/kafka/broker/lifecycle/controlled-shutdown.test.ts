@@ -12,7 +12,7 @@ type Answer = { readonly errorCode: number; readonly remaining?: readonly string
 
 const DONE: Answer = { errorCode: ErrorCode.NONE };
 
-/** Asks as the answers say, one an attempt; the last one stands for all that follow. */
+/** Runs a controlled shutdown against scripted responses, one per attempt. The last one repeats. */
 async function run(answers: readonly Answer[], attempts = 3) {
   const world = new World({ seed: 5, timerLateMsMax: 0, clockDriftPpmMax: 0 });
   const node = world.addNode("one");
@@ -60,13 +60,13 @@ async function run(answers: readonly Answer[], attempts = 3) {
   return { outcome, asked, tookMs: world.nowMs, log: node.log.lines().join("\n") };
 }
 
-test("the first answer with nothing left ends it", async () => {
+test("succeeds on the first response without remaining partitions", async () => {
   const { outcome, asked, tookMs, log } = await run([DONE]);
   expect([outcome, asked, tookMs]).toEqual([true, ['ControlledShutdown 3 to 1: {"brokerId":3,"brokerEpoch":40}'], 0]);
   expect(log).toContain("controlled shutdown succeeded");
 });
 
-test("partitions that remain, a stale epoch and a broker that is not the controller are asked about again, with the epoch and the controller of then", async () => {
+test("retries with the current epoch and controller after remaining partitions, a stale epoch or NOT_CONTROLLER", async () => {
   for (const answer of [
     { errorCode: ErrorCode.NONE, remaining: ["a"] },
     { errorCode: ErrorCode.STALE_BROKER_EPOCH },
@@ -78,7 +78,7 @@ test("partitions that remain, a stale epoch and a broker that is not the control
   }
 });
 
-test("what remains after the last attempt is said, and there is no pause after it", async () => {
+test("logs the remaining partitions after the last attempt, without a further backoff", async () => {
   const { outcome, asked, tookMs, log } = await run([{ errorCode: ErrorCode.NONE, remaining: ["a", "b"] }]);
   expect([outcome, asked.length, tookMs]).toEqual([false, 3, 2 * BACKOFF_MS]);
   expect(log).toContain("controlled shutdown failed");
@@ -86,7 +86,7 @@ test("what remains after the last attempt is said, and there is no pause after i
   expect(log).toContain("b-0");
 });
 
-test("nobody there costs no more than the attempts' timeouts and pauses", async () => {
+test("takes no longer than the timeouts and backoffs if no controller responds", async () => {
   expect(await run(["silence"])).toMatchObject({ outcome: false, tookMs: 3 * TIMEOUT_MS + 2 * BACKOFF_MS });
   expect(await run(["no controller"])).toMatchObject({ outcome: false, asked: [], tookMs: 2 * BACKOFF_MS });
   expect(await run(["silence", "no controller", DONE])).toMatchObject({

@@ -5,7 +5,7 @@ import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.ts";
 
-/** What inter.broker.protocol.version 2.7 uses. */
+/** The version that inter.broker.protocol.version 2.7 uses. */
 const VERSION = 3;
 
 type Way = Pick<BrokerLink, "send" | "close">;
@@ -24,9 +24,9 @@ export interface HandOverOptions {
 }
 
 /**
- * Asks the controller to give this broker's partitions to others, while it still serves. True: none is left here.
- * False: the attempts are used up, and why has been logged. Bounded by `attempts` times an answer's timeout and the
- * pause. Source: kafka/server/KafkaServer.scala, controlledShutdown; no pause after the last attempt.
+ * Asks the controller to move this broker's leaderships while the broker still serves. Returns true if none remain, and
+ * false, after logging why, if the attempts run out. Takes at most `attempts` times the request timeout plus the
+ * backoff. Source: kafka/server/KafkaServer.scala, controlledShutdown, but without a backoff after the last attempt.
  */
 export async function handOver(options: HandOverOptions): Promise<boolean> {
   const { host, attempts, backoffMs } = options;

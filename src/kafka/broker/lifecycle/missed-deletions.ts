@@ -6,7 +6,7 @@ import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache, PartitionMetadata } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 
-/** By then a controller has told of most partitions anew, and ZooKeeper need not be asked about those. */
+/** By then the controller has resent most partitions, and those need no lookup in ZooKeeper. */
 const DELAY_MS = 2000;
 
 export interface MissedDeletionsOptions {
@@ -15,14 +15,14 @@ export interface MissedDeletionsOptions {
   readonly zookeeper: ZooKeeperSession;
   readonly timers: Timers;
   readonly tasks: TaskGroup;
-  /** They have left the metadata. */
+  /** Called after the partitions were removed from the metadata. */
   onDeleted(partitions: readonly PartitionMetadata[]): void;
 }
 
 /**
- * A deletion waits only for brokers that have a replica. What a controller had yet to tell the others ends with it, or
- * with their registration, and nobody speaks of that topic again: so ZooKeeper is asked. Apache's broker keeps such a
- * topic until it starts again (MetadataCache.scala); docs/compat.md.
+ * Finds topic deletions that this broker missed. A deletion waits only for brokers with a replica. Updates queued for
+ * the other brokers are lost when the controller or their registration changes, and are never resent, so this checks
+ * ZooKeeper. Apache Kafka keeps such a topic until the broker restarts (MetadataCache.scala); see docs/compat.md.
  */
 export class MissedDeletions {
   readonly #options: MissedDeletionsOptions;
@@ -32,7 +32,7 @@ export class MissedDeletions {
     this.#options = options;
   }
 
-  /** Anything that is in the metadata now may have been deleted. */
+  /** Schedules a check of every partition that is in the metadata now. */
   suspect(): void {
     const { metadata, timers, tasks } = this.#options;
     const known = metadata.topics.flatMap((topic) => metadata.partitions(topic));
@@ -49,13 +49,13 @@ export class MissedDeletions {
     const isUntold = (one: PartitionMetadata): boolean => metadata.partition(one.topic, one.partition) === one;
     try {
       const missing = await zookeeper.run(withoutState(known.filter(isUntold)));
-      // What was told of meanwhile has been made anew.
+      // A partition that was updated in the meantime has been recreated.
       const deleted = missing.filter(isUntold);
       for (const { topic, partition } of deleted) metadata.remove(topic, partition);
       if (deleted.length > 0) this.#options.onDeleted(deleted);
       await topicIds.verify();
     } catch (error) {
-      // After a lost session the next registration brings another check.
+      // If the session was lost, the next registration triggers another check.
       if (errorCode(error) === undefined) throw error;
     }
   }

@@ -4,7 +4,7 @@ import { paths } from "../../znodes/paths.ts";
 import { ask, getData, listChildren, ZkCode, type Step } from "../../znodes/requests.ts";
 
 /**
- * Throws ERR_ENDPOINT_IN_USE where another broker has registered one of these endpoints.
+ * Throws ERR_ENDPOINT_IN_USE if another broker has registered one of these endpoints.
  * Source: KafkaServer.checkBrokerEndPoints (2.7.1: createBrokerInfo).
  */
 export function* refuseSharedEndpoints(registration: BrokerRegistration): Step<void> {

@@ -5,16 +5,16 @@ import { parseProperties } from "../../../lib/properties.ts";
 import { paths } from "../../znodes/paths.ts";
 import { askOne, expectCode, getData, remove, ZkCode, type Step } from "../../znodes/requests.ts";
 
-/** Beside meta.properties; Apache Kafka overlooks it. */
+/** Stored next to meta.properties. Apache Kafka ignores it. */
 const SESSION_FILE = ".zookeeper-session";
 
-/** Sessions that a broker may have held and not yet lost: each start that was cut short leaves one more. */
+/** How many possibly live sessions are remembered. Each interrupted startup adds one. */
 const SESSIONS_MAX = 8;
 
 /**
- * The ZooKeeper sessions in which this broker has registered, or was about to: so that a broker that was killed and
- * starts again at once knows which ephemeral nodes a dead life of its own has left. Without the file it can't start
- * until that session has expired.
+ * Reads the ZooKeeper sessions in which this broker registered or was about to. A broker that restarts right after
+ * being killed uses them to recognize its own stale ephemeral nodes. Without the file it has to wait until the old
+ * session expires.
  */
 export async function readSessionFile(disk: Disk, directory: string, brokerId: number): Promise<bigint[]> {
   const path = `${directory}/${SESSION_FILE}`;
@@ -31,7 +31,10 @@ export async function readSessionFile(disk: Disk, directory: string, brokerId: n
   return ids.filter((id) => /^0x[0-9a-f]{1,16}$/.test(id)).map((id) => BigInt.asIntN(64, BigInt(id)));
 }
 
-/** Newest first. Synced: nodes that all lost power, and forgot, would end again and again before their ensemble could expire a session. */
+/**
+ * `sessions` are newest first. The file is synced: otherwise nodes that all lost power would forget their sessions, and
+ * exit repeatedly before their ensemble could expire one.
+ */
 export async function writeSessionFile(
   disk: Disk,
   directory: string,
@@ -42,7 +45,10 @@ export async function writeSessionFile(
   await replaceTextFile(disk, directory, SESSION_FILE, `broker.id=${brokerId}\nsession.ids=${ids.join(",")}\n`);
 }
 
-/** Removes what dead sessions of this broker's own hold: its registration, and /controller, so that the cluster elects at once. */
+/**
+ * Deletes the ephemeral nodes of this broker's dead sessions: its registration, and /controller, so that the cluster
+ * elects a new controller at once.
+ */
 export function* removeOwnNodes(brokerId: number, deadSessions: readonly bigint[]): Step<void> {
   for (const path of [paths.controller, paths.broker(brokerId)]) {
     const request = getData(path);

@@ -29,7 +29,7 @@ function stage(topics: readonly string[]) {
   const { host } = world.addNode("one");
   const metadata = new MetadataCache();
   const tasks = new TaskGroup((error) => host.fail(error));
-  /** Of which the controller will not tell. */
+  /** Topics that the controller will never send. */
   const silent = new Set<string>();
   const questions: (readonly string[])[] = [];
   const isToCome = (missing: readonly string[]): Promise<boolean> => {
@@ -71,7 +71,7 @@ function told(brokers: readonly number[], topics: readonly string[]): Decoded<ty
   return request as unknown as Decoded<typeof updateMetadataRequest>;
 }
 
-test("a client waits until the controller has told of a broker and of every topic there was", async () => {
+test("holds a client until the controller has sent a broker and every existing topic", async () => {
   const { world, metadata, answered, ask } = stage(["a", "b"]);
   ask(metadataApi, {});
   ask(fetch, { replicaId: -1, replicaState: { replicaId: -1 } });
@@ -88,7 +88,7 @@ test("a client waits until the controller has told of a broker and of every topi
   expect(answered.length).toBe(5);
 });
 
-test("a topic of which the controller will not tell, since it is deleted by now or has never had a leader, keeps nobody waiting", async () => {
+test("does not wait for a topic that was deleted or never had a leader", async () => {
   const { world, metadata, gate, silent, questions } = stage(["deleted", "a", "leaderless"]);
   silent.add("leaderless");
   metadata.update(told([1], []));
@@ -108,7 +108,7 @@ test("a topic of which the controller will not tell, since it is deleted by now 
   ]);
 });
 
-test("where ZooKeeper does not say what is to come, the next word of the controller decides", async () => {
+test("decides on the next update if the ZooKeeper check fails", async () => {
   const { world, metadata, gate, silent } = stage(["a"]);
   silent.add("ZooKeeper");
   metadata.update(told([1], []));
@@ -118,7 +118,7 @@ test("where ZooKeeper does not say what is to come, the next word of the control
   expect(gate.isOpen()).toBe(true);
 });
 
-test("a replica's three requests do not wait", () => {
+test("lets the three follower requests through", () => {
   const { answered, ask } = stage([]);
   ask(fetch, { replicaId: 2, replicaState: { replicaId: -1 } });
   ask(fetch, { replicaId: -1, replicaState: { replicaId: 2 } });
@@ -127,7 +127,7 @@ test("a replica's three requests do not wait", () => {
   expect(answered).toEqual(["Fetch", "Fetch", "ListOffsets", "OffsetForLeaderEpoch"]);
 });
 
-test("without a controller the wait ends after ten seconds, and when the broker stops", async () => {
+test("opens after ten seconds without a controller, and on shutdown", async () => {
   const first = stage([]);
   first.ask(metadataApi, {});
   await first.world.run({ forMs: 9999 });

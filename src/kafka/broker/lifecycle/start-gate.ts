@@ -10,10 +10,10 @@ import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-
 import { replicaIdOf } from "../handlers/fetch.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
-/** Where no controller speaks up for so long, clients are told what is known: nothing. */
+/** If no controller sends metadata for this long, clients are served from the empty cache. */
 const WAIT_MS_MAX = 10_000;
 
-/** A follower must reach its leader at once: its fetches are what the leader's clients wait for. */
+/** Followers' requests are never held back, because the leader's producers wait for their fetches. */
 export function isFromReplica(api: Api, request: unknown): boolean {
   switch (api.key) {
     case fetch.key:
@@ -31,19 +31,19 @@ export interface GateOptions {
   readonly metadata: MetadataCache;
   readonly timers: Timers;
   readonly tasks: TaskGroup;
-  /** Those of ZooKeeper. */
+  /** The topics in ZooKeeper at startup. */
   readonly topics: readonly string[];
-  /** Whether the controller has yet to tell of one of these, as ZooKeeper has it now. */
+  /** Whether, according to ZooKeeper now, the controller will still send one of these topics. */
   isToCome(topics: readonly string[]): Promise<boolean>;
-  /** Requests that do not wait. */
+  /** True for requests that bypass the gate. */
   passes(api: Api, request: unknown): boolean;
 }
 
 /**
- * Makes clients wait, at a broker's start, until the controller has told it of the cluster: of a broker, and of every
- * topic in `topics`, those that ZooKeeper held then, but for those that it never tells of: deleted meanwhile, or still
- * without a first leader. Apache's broker would answer them before, that there are no brokers and no topics: the first
- * request of many a client to a broker that has just come back. Deliberate; docs/compat.md.
+ * Holds client requests at startup until the controller has sent at least one broker and every topic in `topics`,
+ * except topics that it never will send: those deleted since, and those that never had a leader. Apache Kafka responds
+ * at once with no brokers and no topics, which is the first response many clients get from a restarted broker. This
+ * difference is deliberate; see docs/compat.md.
  */
 export function gateUntilMetadata(
   routes: readonly Route[],
@@ -63,11 +63,11 @@ export function gateUntilMetadata(
       try {
         if (!(await options.isToCome(missing))) openUp();
       } catch (error) {
-        // Without an answer the next update decides, or the time.
+        // If ZooKeeper fails, the next update or the timeout decides.
         if (errorCode(error) === undefined) throw error;
       }
     };
-    // A new controller first tells of brokers, and of topics only when it has settled their leaders.
+    // A new controller sends the brokers first, and topics only after it has elected their leaders.
     const stop = metadata.watch(() => {
       if (metadata.brokers.length === 0) return false;
       const missing = topics.filter((topic) => !metadata.hasTopic(topic));

@@ -18,13 +18,13 @@ function cache(controllerId: number, brokers: readonly number[]): MetadataCache 
   return metadata;
 }
 
-test("a broker is reached by the listener between brokers, and only while it lives", () => {
+test("returns a broker's inter-broker endpoint only while it is alive", () => {
   const metadata = cache(1, [1, 2]);
   expect(endpointOf(metadata, "INTERNAL", 2)).toEqual({ id: 2, host: "kafka2", port: 9092 });
   expect([endpointOf(metadata, "OTHER", 2), endpointOf(metadata, "INTERNAL", 3)]).toEqual([undefined, undefined]);
 });
 
-test("ZooKeeper's word on who the controller is goes before the last controller's own, where that broker is known", () => {
+test("prefers the controller id from ZooKeeper to the one in the metadata, if that broker is known", () => {
   const metadata = cache(1, [1, 2]);
   expect(controllerEndpoint(metadata, "INTERNAL", 2)?.id).toBe(2);
   expect(controllerEndpoint(metadata, "INTERNAL", 3)?.id).toBe(1);

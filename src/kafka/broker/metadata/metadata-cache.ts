@@ -23,12 +23,12 @@ export interface PartitionMetadata {
   readonly offlineReplicas: readonly BrokerId[];
 }
 
-/** In place of a leader: the partition is being deleted. Source: LeaderAndIsr.LeaderDuringDelete. */
+/** The leader id that marks a partition as being deleted. Source: LeaderAndIsr.LeaderDuringDelete. */
 const LEADER_DURING_DELETE = -2;
 
 /**
- * What the controller has told this broker of the cluster: live brokers with their endpoints, and the leader, ISR and
- * replicas of every partition. Source: MetadataCache.scala.
+ * The cluster state that the controller has sent to this broker: the live brokers with their endpoints, and the leader,
+ * ISR and replicas of every partition. Source: MetadataCache.scala.
  */
 export class MetadataCache {
   #brokers = new Map<number, LiveBroker>();
@@ -36,12 +36,12 @@ export class MetadataCache {
   #controllerId: number | undefined;
   #waiters: (() => boolean)[] = [];
 
-  /** The next update tells of all topics. */
+  /** Call before an update that holds all topics. */
   forgetTopics(): void {
     this.#topics.clear();
   }
 
-  /** Applies an UpdateMetadata request. Returns the partitions that are deleted, whether they were known here or not. */
+  /** Applies an UpdateMetadata request. Returns the deleted partitions, including those that were not cached. */
   update(request: Decoded<typeof updateMetadataRequest>): { readonly topic: string; readonly partition: number }[] {
     this.#controllerId = request.controllerId < 0 ? undefined : request.controllerId;
     this.#brokers = new Map(
@@ -81,7 +81,7 @@ export class MetadataCache {
     return deleted;
   }
 
-  /** Calls `done` after each update until it returns true. The caller gives up with the function returned. */
+  /** Calls `done` after each update until it returns true. Returns a function that cancels the watch. */
   watch(done: () => boolean): () => void {
     this.#waiters.push(done);
     return () => {
@@ -109,7 +109,7 @@ export class MetadataCache {
     return this.#topics.has(topic);
   }
 
-  /** Ascending by partition; empty where the topic is not known. */
+  /** Sorted by partition number; empty for an unknown topic. */
   partitions(topic: string): readonly PartitionMetadata[] {
     return [...(this.#topics.get(topic)?.values() ?? [])].toSorted((a, b) => a.partition - b.partition);
   }

@@ -26,7 +26,7 @@ function stage() {
   return { zk, asked, ids, make, remake: (topic: string): void => (zk.apply(remove(paths.topic(topic))), make(topic)) };
 }
 
-test("a topic that was made again has its new id though ZooKeeper's member lags behind the controller", async () => {
+test("a recreated topic gets its new id although the ZooKeeper server lags behind the controller", async () => {
   const { zk, ids, make, remake } = stage();
   make("t");
   const first = await ids.idOf("t");
@@ -38,7 +38,7 @@ test("a topic that was made again has its new id though ZooKeeper's member lags 
   expect([ids.nameOf(second ?? ""), ids.nameOf(first ?? "")]).toEqual(["t", undefined]);
 });
 
-test("one sync serves all topics that are asked for at once, and none is needed for ids that are known", async () => {
+test("concurrent lookups share one sync, and cached ids need none", async () => {
   const { asked, ids, make } = stage();
   for (const topic of ["a", "b", "c"]) make(topic);
   expect(new Set(await Promise.all(["a", "b", "c"].map((topic) => ids.idOf(topic)))).size).toBe(3);
@@ -48,7 +48,7 @@ test("one sync serves all topics that are asked for at once, and none is needed 
   expect(asked.slice(4)).toEqual(["sync", "getData"]);
 });
 
-test("many who ask for the same topics at once make ZooKeeper tell of each topic once", async () => {
+test("concurrent lookups of the same topic read its znode once", async () => {
   const { asked, ids, make } = stage();
   const topics = ["a", "b", "c"];
   for (const topic of topics) make(topic);
@@ -59,7 +59,7 @@ test("many who ask for the same topics at once make ZooKeeper tell of each topic
   expect(asked).toEqual(["sync", "getData", "getData", "getData"]);
 });
 
-test("ids that no topic has are looked for in the metadata once a request, and not at all where all ids are known", async () => {
+test("scans the metadata for unknown ids once per request, and not at all if every id is known", async () => {
   const { asked, ids, make } = stage();
   const topics = ["a", "b"];
   for (const topic of topics) make(topic);
@@ -79,7 +79,7 @@ test("ids that no topic has are looked for in the metadata once a request, and n
   expect([walks, asked.length]).toEqual([1, 3]);
 });
 
-test("an id that could not be had is asked for again", async () => {
+test("retries a failed lookup", async () => {
   let fails = true;
   const run = (): Promise<unknown> =>
     fails
@@ -94,7 +94,7 @@ test("an id that could not be had is asked for again", async () => {
   expect(await ids.idOf("t")).toBeDefined();
 });
 
-test("after forgetAll an id is asked for again, also one that was being asked for", async () => {
+test("forgetAll drops cached ids and lookups in flight", async () => {
   const { ids, make, remake } = stage();
   make("t");
   const first = await ids.idOf("t");

@@ -6,15 +6,15 @@ import { askOne, getData, ZkCode } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
- * Topic ids, which exist towards clients only: each broker derives them from the topic's znode, at first use, and
- * keeps them while the topic is in its metadata.
+ * Topic ids exist only for clients. Each broker derives a topic's id from its znode on first use, and caches it while
+ * the topic is in the metadata.
  */
 export class TopicIds {
   readonly #zookeeper: ZooKeeperSession;
   readonly #clusterId: string;
   readonly #ids = new Map<string, string>();
   readonly #names = new Map<string, string>();
-  /** By topic: what ZooKeeper is being asked for, once for all who want it. */
+  /** ZooKeeper lookups in flight, by topic. Concurrent callers share one. */
   readonly #asked = new Map<string, Promise<string | undefined>>();
   #synced: Promise<void> | undefined;
 
@@ -23,7 +23,7 @@ export class TopicIds {
     this.#clusterId = clusterId;
   }
 
-  /** Undefined where the topic has no znode (any more). */
+  /** Resolves with undefined if the topic has no znode. */
   idOf(topic: string): Promise<string | undefined> {
     const known = this.#ids.get(topic);
     if (known !== undefined) return Promise.resolve(known);
@@ -32,7 +32,7 @@ export class TopicIds {
     const answer = this.#ask(topic);
     this.#asked.set(topic, answer);
     const keep = (id?: string): void => {
-      // A topic that went while ZooKeeper was asked may have come again, with another id.
+      // A topic that was deleted during the lookup may have been recreated with another id.
       if (this.#asked.get(topic) !== answer) return;
       this.#asked.delete(topic);
       if (id === undefined) return;
@@ -43,12 +43,12 @@ export class TopicIds {
     return answer;
   }
 
-  /** Of the ids learned so far. */
+  /** Knows only the ids that have been looked up. */
   nameOf(id: string): string | undefined {
     return this.#names.get(id);
   }
 
-  /** Makes `nameOf` know every id that is asked for, as far as a topic in the metadata has it. */
+  /** Looks up ids so that `nameOf` knows each requested id that belongs to a topic in the metadata. */
   async learn(
     asked: readonly { readonly topicId: string }[],
     metadata: { readonly topics: readonly string[] },
@@ -65,14 +65,17 @@ export class TopicIds {
     return topicId(this.#clusterId, topic, node.stat.czxid, decodeTopic(topic, node.data).rest);
   }
 
-  /** ZooKeeper's member may lag behind the controller, and an id is kept. One sync serves all who ask in the same turn. */
+  /**
+   * The ZooKeeper server may lag behind the controller, and a stale id would stay cached. Lookups in the same turn
+   * share one sync.
+   */
   async #sync(): Promise<void> {
     await Promise.resolve();
     this.#synced = undefined;
     await this.#zookeeper.run(askOne({ op: "sync", path: "/" }));
   }
 
-  /** Forgets the ids that ZooKeeper does not bear out any more. All are served meanwhile. */
+  /** Drops the cached ids that no longer match ZooKeeper. All stay available during the check. */
   async verify(): Promise<void> {
     await Promise.all(
       [...this.#ids].map(async ([topic, id]) => {
@@ -81,7 +84,7 @@ export class TopicIds {
     );
   }
 
-  /** Topics may have been deleted, and made again, without a word to this broker. */
+  /** For when topics may have been deleted and recreated without this broker being notified. */
   forgetAll(): void {
     this.#asked.clear();
     this.#ids.clear();

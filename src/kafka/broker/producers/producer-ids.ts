@@ -3,8 +3,8 @@ import { takeProducerIdBlock } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
- * Producer ids, unique in the cluster: a broker takes a block of them from ZooKeeper at a time and hands them out one
- * by one. Source: kafka/coordinator/transaction/ProducerIdManager.scala.
+ * Allocates producer ids that are unique in the cluster, from blocks that the broker claims in ZooKeeper.
+ * Source: kafka/coordinator/transaction/ProducerIdManager.scala.
  */
 export class ProducerIds {
   readonly #zookeeper: ZooKeeperSession;
@@ -18,10 +18,10 @@ export class ProducerIds {
     this.#brokerId = brokerId;
   }
 
-  /** Rejects where ZooKeeper can't be asked for a new block. */
+  /** Rejects if a new block is needed and ZooKeeper is unavailable. */
   async next(): Promise<number> {
     while (this.#block === undefined || this.#next > this.#block.last) {
-      // Whoever comes while a block is being claimed waits for that one.
+      // Concurrent callers wait for the same claim.
       this.#claiming ??= this.#zookeeper.run(takeProducerIdBlock(this.#brokerId)).finally(() => {
         this.#claiming = undefined;
       });

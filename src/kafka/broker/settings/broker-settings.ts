@@ -9,8 +9,8 @@ import { ask, expectCode, getData, ZkCode, type Step } from "../../znodes/reques
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
- * This broker's settings as they are now: those of its file, and over them those that ZooKeeper holds for all brokers
- * and for this one. What runs reads `config` anew where it can. Source: kafka/server/DynamicBrokerConfig.scala.
+ * This broker's current config: server.properties, overridden by the cluster default and then the per-broker config in
+ * ZooKeeper. Components read `config` on each use where they can. Source: kafka/server/DynamicBrokerConfig.scala.
  */
 export class BrokerSettings {
   readonly #brokerId: number;
@@ -37,20 +37,23 @@ export class BrokerSettings {
     return this.#config;
   }
 
-  /** What both znodes hold. */
+  /** Reads and applies the cluster default and the per-broker config. */
   async load(zookeeper: ZooKeeperSession): Promise<void> {
     const names = [defaultEntity, String(this.#brokerId)];
     const found = await zookeeper.run(readEntities(names));
     for (const [index, name] of names.entries()) this.apply(name, found[index] ?? new Map());
   }
 
-  /** Which of the two znodes under /config/brokers; undefined: another broker's. */
+  /** The scope of a znode under /config/brokers, or undefined if it belongs to another broker. */
   scopeOf(name: string): DynamicScope | undefined {
     if (name === defaultEntity) return "cluster default";
     return name === String(this.#brokerId) ? "broker" : undefined;
   }
 
-  /** The content of a znode under /config/brokers. Settings that can't be used are logged and left out, and all of them where they contradict each other. */
+  /**
+   * Applies the content of a znode under /config/brokers. Invalid keys are logged and skipped. If the keys conflict
+   * with each other, none is applied.
+   */
   apply(name: string, settings: EntityConfig): void {
     const scope = this.scopeOf(name);
     if (scope === undefined) return;
@@ -62,7 +65,7 @@ export class BrokerSettings {
     const layers =
       scope === "broker" ? { ...this.#layers, perBroker: accepted } : { ...this.#layers, clusterDefault: accepted };
     try {
-      // What another broker has let in holds: deleting by age what was to be compacted would lose it.
+      // Accept a compaction policy that another broker has allowed: deleting that data by age instead would lose it.
       this.#config = readBrokerConfig(effectiveProperties(layers), "the broker's configuration", {
         compactsAll: true,
       }).config;

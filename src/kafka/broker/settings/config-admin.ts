@@ -17,9 +17,9 @@ export interface ConfigAdminOptions {
   readonly zookeeper: ZooKeeperSession;
 }
 
-/** What becomes of the settings of a topic or of brokers. */
+/** How a request turns the current config of a topic or broker into the new one. */
 export interface ConfigRules {
-  /** Nothing is kept of what is there, which need not be readable then. */
+  /** True if the current config is discarded, in which case it need not be readable. */
   readonly replaces: boolean;
   topic(current: EntityConfig, topic: string): AlterOutcome;
   broker(target: BrokerTarget): AlterOutcome;
@@ -28,9 +28,9 @@ export interface ConfigRules {
 const DONE: ResourceProblem = { errorCode: ErrorCode.NONE, errorMessage: null };
 
 /**
- * Changes settings in ZooKeeper and announces it; brokers, this one too, act when they hear of it. Unlike Apache's, a
- * change rests on what is in the znode at that moment: of two at the same time none is lost. Source:
- * kafka/server/AdminManager.scala.
+ * Writes config changes to ZooKeeper with a change notification. Every broker, including this one, applies them when it
+ * is notified. Unlike in Apache Kafka, a change is based on the znode's current content, so neither of two concurrent
+ * changes is lost. Source: kafka/server/AdminManager.scala.
  */
 export class ConfigAdmin {
   readonly #options: ConfigAdminOptions;
@@ -43,7 +43,7 @@ export class ConfigAdmin {
     return this.#options.brokerId;
   }
 
-  /** Of a topic, a broker (this one) or all brokers, which have no name. */
+  /** Changes the config of a topic, of this broker, or (for an empty name) the cluster default. */
   async change(
     { resourceType, resourceName }: ResourceName,
     rules: ConfigRules,

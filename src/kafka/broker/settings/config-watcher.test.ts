@@ -16,7 +16,7 @@ import { TopicConfigs } from "./topic-configs.ts";
 
 type Listener = Parameters<ZooKeeperSession["listen"]>[0];
 
-/** Broker 1, whose watches fire when a test says so. */
+/** Broker 1, with watches that the test fires explicitly. */
 function stage() {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
@@ -84,7 +84,7 @@ function stage() {
   };
 }
 
-test("a topic's changed settings are in force when the announcement has been read, at the start and later", async () => {
+test("applies a topic config change once its notification is read, at startup and later", async () => {
   const s = stage();
   s.set("topics", "t", { "retention.ms": "5" });
   s.watcher.start();
@@ -98,7 +98,7 @@ test("a topic's changed settings are in force when the announcement has been rea
   expect([s.reconfigured, s.unclean]).toEqual([["t", "t"], ["t"]]);
 });
 
-test("settings of all brokers and of this one reach topics that do not say otherwise; another broker's do not", async () => {
+test("applies the cluster default and this broker's config to topics without overrides, but not another broker's", async () => {
   const s = stage();
   s.set("topics", "own", { "retention.ms": "5" });
   s.set("brokers", "<default>", { "log.retention.ms": "8", "unclean.leader.election.enable": "true" });
@@ -120,7 +120,7 @@ test("settings of all brokers and of this one reach topics that do not say other
   expect(s.unclean).toEqual([undefined]);
 });
 
-test("settings that can't be used are left out with a sentence, and all of a znode's where they contradict each other", async () => {
+test("logs and skips invalid keys, and a whole znode whose keys conflict", async () => {
   const s = stage();
   s.set("brokers", "1", { "broker.id": "5", "log.retention.ms": "8" });
   s.watcher.start();
@@ -134,7 +134,7 @@ test("settings that can't be used are left out with a sentence, and all of a zno
   expect(s.lines().filter((line) => line.includes("is not applied"))).toHaveLength(1);
 });
 
-test("in a new session everything is read again: what was announced meanwhile may be gone", async () => {
+test("reloads everything in a new session, since notifications may have expired", async () => {
   const s = stage();
   s.watcher.start();
   await s.world.run({ forMs: 10 });
@@ -146,7 +146,7 @@ test("in a new session everything is read again: what was announced meanwhile ma
   expect(s.reconfigured.at(-1)).toBeUndefined();
 });
 
-test("where ZooKeeper refuses, everything is read again a second later; an announcement that can't be read is skipped", async () => {
+test("reloads everything a second after a ZooKeeper error, and skips an unreadable notification", async () => {
   const s = stage();
   s.watcher.start();
   await s.world.run({ forMs: 10 });
@@ -164,7 +164,7 @@ test("where ZooKeeper refuses, everything is read again a second later; an annou
   expect(s.topicConfigs.of("t").retentionMs).toBe(6);
 });
 
-test("a watcher that is closed listens no more and does not try again", async () => {
+test("stops watching and retrying after close", async () => {
   const s = stage();
   s.watcher.start();
   await s.world.run({ forMs: 10 });

@@ -8,7 +8,7 @@ import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
-/** How long it rests after ZooKeeper has refused to tell. */
+/** The backoff after a failed read from ZooKeeper. */
 const RETRY_MS = 1000;
 
 export interface ConfigWatcherOptions {
@@ -16,16 +16,16 @@ export interface ConfigWatcherOptions {
   readonly log: Logger;
   readonly zookeeper: ZooKeeperSession;
   readonly tasks: TaskGroup;
-  /** The entity's configuration as it is now. */
+  /** Called with the entity's current config. */
   onChange(entity: ConfigEntity, config: EntityConfig): void;
-  /** Announcements may have been missed: everything is to be read again. */
+  /** Called when notifications may have been missed. Must read all configs again. */
   reload(): Promise<void>;
 }
 
 /**
- * Hears of settings that change in ZooKeeper, by /config/changes. A broker whose session has ended may have been away
- * for longer than announcements are kept, and reads all settings anew; Apache's would miss them. Source:
- * ZkNodeChangeNotificationListener.scala, DynamicConfigManager.scala.
+ * Watches /config/changes for config change notifications. A broker whose session expired may have been away for longer
+ * than notifications are kept, so it reloads all configs; Apache Kafka would miss those changes.
+ * Source: ZkNodeChangeNotificationListener.scala, DynamicConfigManager.scala.
  */
 export class ConfigWatcher {
   readonly #options: ConfigWatcherOptions;
@@ -40,7 +40,7 @@ export class ConfigWatcher {
     this.#options = options;
   }
 
-  /** All settings have been read within the last minutes. */
+  /** All configs must have been loaded within the last few minutes, while notifications are still kept. */
   start(): void {
     this.#unlisten = this.#options.zookeeper.listen({
       watch: ({ kind, path }) => {

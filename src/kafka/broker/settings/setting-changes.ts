@@ -10,13 +10,14 @@ export interface SettingChangesOptions {
   readonly topicConfigs: TopicConfigs;
   readonly logs: Pick<LogManager, "reconfigure">;
   readonly zookeeper: ZooKeeperSession;
-  /** Replicas out of sync may lead from now on: of one topic, or of all that do not say otherwise. */
+  /** Called when unclean leader election is enabled for one topic, or by default if `topic` is undefined. */
   uncleanElection(topic: string | undefined): void;
 }
 
 /**
- * Makes changed settings reach what runs. Everything else reads them anew at each use. Settings of users and clients
- * are quotas, which are still to come. Source: kafka/server/ConfigHandler.scala, DynamicBrokerConfig.scala (DynamicLogConfig).
+ * Applies config changes to the components that cache configs; all others read them on each use. User and client
+ * configs are quotas, which are not implemented.
+ * Source: kafka/server/ConfigHandler.scala, DynamicBrokerConfig.scala (DynamicLogConfig).
  */
 export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatcherOptions, "onChange" | "reload"> {
   const { settings, topicConfigs, logs, zookeeper } = options;

@@ -30,7 +30,7 @@ function stage() {
   return { zk, zookeeper, configs, set, write, lines: () => node.log.lines() };
 }
 
-test("a topic that is to be compacted, of another broker's making, is hosted with one warning", async () => {
+test("warns once about a compacted topic that another broker created", async () => {
   const { zookeeper, configs, set, lines } = stage();
   set("t", { "cleanup.policy": "compact" });
   set("u", { "cleanup.policy": "compact,delete" });
@@ -45,7 +45,7 @@ test("a topic that is to be compacted, of another broker's making, is hosted wit
   ]);
 });
 
-test("a topic with an old message.format.version is told, once, that its records are stored in format 2", async () => {
+test("warns once that a topic with an old message.format.version is stored in format 2", async () => {
   const { zookeeper, configs, set, lines } = stage();
   set("t", { "message.format.version": "0.10.0" });
   set("u", { "message.format.version": "0.11.0" });
@@ -57,7 +57,7 @@ test("a topic with an old message.format.version is told, once, that its records
   ]);
 });
 
-test("a new topic has its settings though ZooKeeper's member lags behind the controller", async () => {
+test("loads a new topic's config although the ZooKeeper server lags behind the controller", async () => {
   const { zk, zookeeper, configs, set } = stage();
   zk.lag();
   set("t", { "retention.ms": "1" });
@@ -65,7 +65,7 @@ test("a new topic has its settings though ZooKeeper's member lags behind the con
   expect(configs.of("t").retentionMs).toBe(1);
 });
 
-test("settings that a script has written wrongly are told of, and are the defaults", async () => {
+test("logs a malformed config and uses the defaults", async () => {
   const { zookeeper, configs, set, write, lines } = stage();
   for (const topic of ["t", "u"]) set(topic, { "retention.ms": "1" });
   write("t", '{"version":1,"config":{"retention.ms":86400000}}');

@@ -10,11 +10,11 @@ import { askCurrent, expectCode, getData, listChildren, ZkCode, type Step } from
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 export interface TopicConfigsOptions extends Pick<BrokerConfig, "interBrokerProtocolVersion"> {
-  /** What topics inherit now. */
+  /** The current defaults that topics inherit. */
   topicDefaults(): TopicConfig;
 }
 
-/** The settings of topics, as ZooKeeper holds them. */
+/** A cache of the topic configs in ZooKeeper. */
 export class TopicConfigs {
   readonly #config: TopicConfigsOptions;
   readonly #log: Logger;
@@ -26,7 +26,7 @@ export class TopicConfigs {
     this.#log = log;
   }
 
-  /** Of every topic that has settings: what the logs need before they are loaded. */
+  /** Loads every topic config. The logs need them before they are loaded. */
   loadAll(zookeeper: ZooKeeperSession): Promise<void> {
     const load = this.#read.bind(this);
     return zookeeper.run(
@@ -36,7 +36,7 @@ export class TopicConfigs {
     );
   }
 
-  /** Again, or for the first time; all in one batch. */
+  /** Loads or reloads the configs of these topics in one batch. */
   load(zookeeper: ZooKeeperSession, topics: readonly string[]): Promise<void> {
     return zookeeper.run(this.#read(topics));
   }
@@ -51,7 +51,7 @@ export class TopicConfigs {
     }
   }
 
-  /** What somebody's script has written wrongly must not hold up all that the controller has to say to this broker. */
+  /** A malformed config znode must not block the controller's requests to this broker, so it counts as empty. */
   #decode(topic: string, data: Buffer | null): EntityConfig {
     try {
       return decodeConfig(paths.config("topics", topic), data);
@@ -64,7 +64,7 @@ export class TopicConfigs {
     }
   }
 
-  /** Its settings are these now. */
+  /** Replaces the topic's overrides. */
   set(topic: string, overrides: EntityConfig): void {
     const { config, ignored } = withOverrides(
       this.#config.topicDefaults(),
@@ -95,7 +95,7 @@ export class TopicConfigs {
     this.#effective.set(topic, config);
   }
 
-  /** What topics inherit has changed. */
+  /** Recomputes every topic's config after the defaults have changed. */
   refresh(): void {
     for (const [topic, overrides] of this.#overrides) this.set(topic, overrides);
   }

@@ -9,7 +9,7 @@ import { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export const LISTENER = "INTERNAL";
 
-/** Routes behind a listener of the simulated world, and a client that asks them over the wire. */
+/** Serves routes on a simulated listener, with a client that sends requests to them over the wire. */
 export class Served {
   readonly world: World;
   readonly #client: BrokerConnection;
@@ -49,7 +49,7 @@ export interface TestBroker {
   readonly rack?: string;
 }
 
-/** A cluster of these brokers with these topics, each partition led by the broker named. */
+/** Metadata with these brokers and topics. Each topic is given as the leaders of its partitions. */
 export function metadataOf(
   brokers: readonly TestBroker[],
   topics: Readonly<Record<string, readonly number[]>>,
@@ -59,7 +59,7 @@ export function metadataOf(
   return metadata;
 }
 
-/** As a controller's UpdateMetadata would. */
+/** Updates the cache as an UpdateMetadata request from the controller would. */
 export function tell(
   metadata: MetadataCache,
   brokers: readonly TestBroker[],

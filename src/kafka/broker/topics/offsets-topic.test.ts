@@ -56,7 +56,7 @@ async function stage(
 
 const THREE: readonly TestBroker[] = [{ id: 1 }, { id: 2 }, { id: 3 }];
 
-test("it is made with the broker's own settings, to be compacted, and is there once this broker has heard of it", async () => {
+test("creates the topic compacted and with the broker's config, and reports it once it is in the metadata", async () => {
   const { zk, offsetsTopic, metadata, lines } = await stage(THREE);
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
   expect(zk.json(paths.config("topics", OFFSETS))).toEqual({
@@ -66,14 +66,14 @@ test("it is made with the broker's own settings, to be compacted, and is there o
   const { partitions } = zk.json(paths.topic(OFFSETS)) as { partitions: Record<string, number[]> };
   expect(Object.values(partitions).map((replicas) => new Set(replicas).size)).toEqual([2, 2, 2, 2, 2]);
   expect(lines().length).toBe(1);
-  // Made, and not heard of yet.
+  // Created, but not in the metadata yet.
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
   tell(metadata, THREE, { [OFFSETS]: [1, 2, 3, 1, 2] });
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.NONE);
   expect(lines().length).toBe(1);
 });
 
-test("many who need it at once make it once", async () => {
+test("concurrent callers create it once", async () => {
   const { offsetsTopic, state, lines } = await stage(THREE);
   const before = state.requests;
   const one = await stage(THREE);
@@ -85,7 +85,7 @@ test("many who need it at once make it once", async () => {
   expect(lines().length).toBe(1);
 });
 
-test("another broker's is taken as it is, and its settings are not touched", async () => {
+test("leaves the config of a topic that another broker created unchanged", async () => {
   const { zk, offsetsTopic } = await stage(THREE);
   zk.apply(create(paths.config("topics", OFFSETS), Buffer.from("theirs")));
   zk.apply(create(paths.topic(OFFSETS), Buffer.from('{"version":1,"partitions":{"0":[9]}}')));
@@ -93,7 +93,7 @@ test("another broker's is taken as it is, and its settings are not touched", asy
   expect(String(zk.data(paths.config("topics", OFFSETS)))).toBe("theirs");
 });
 
-test("with too few brokers nothing is made, and it is said once until it was made", async () => {
+test("creates nothing with too few brokers, and warns only once", async () => {
   const { zk, offsetsTopic, metadata, lines } = await stage([{ id: 1 }]);
   for (let time = 0; time < 3; time++) expect(await offsetsTopic.ensure()).toBe(ErrorCode.INVALID_REPLICATION_FACTOR);
   expect(zk.children(paths.topics)).toEqual([]);
@@ -103,7 +103,7 @@ test("with too few brokers nothing is made, and it is said once until it was mad
   expect(zk.children(paths.topics)).toEqual([OFFSETS]);
 });
 
-test("racks count where every broker has one, and are no obstacle where some have none", async () => {
+test("uses racks if every broker has one, and ignores them otherwise", async () => {
   const all = await stage([
     { id: 1, rack: "a" },
     { id: 2, rack: "a" },
@@ -116,7 +116,7 @@ test("racks count where every broker has one, and are no obstacle where some hav
   expect(await some.offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
 });
 
-test("a creation that fails is tried again by the next who needs it", async () => {
+test("the next caller retries a failed creation", async () => {
   const { zk, offsetsTopic, state } = await stage(THREE);
   state.lost = true;
   await expect(offsetsTopic.ensure()).rejects.toThrow("no session");
@@ -125,7 +125,7 @@ test("a creation that fails is tried again by the next who needs it", async () =
   expect(zk.has(paths.topic(OFFSETS))).toBe(true);
 });
 
-test("its number of partitions is the znode's from the first time that it has one, whatever is configured and comes later", async () => {
+test("keeps the first partition count read from the znode, whatever is configured or changed later", async () => {
   const { zk, offsetsTopic, state } = await stage(THREE, { partitions: 5 });
   expect(await offsetsTopic.partitionCount()).toBe(5);
   zk.apply(create(paths.topic(OFFSETS), Buffer.from('{"version":1,"partitions":{"0":[1],"1":[1],"2":[1]}}')));
@@ -136,7 +136,7 @@ test("its number of partitions is the znode's from the first time that it has on
   expect(state.requests).toBe(asked);
 });
 
-test("the topic is made with as many partitions as are configured", async () => {
+test("creates the configured number of partitions", async () => {
   const { zk, offsetsTopic } = await stage(THREE, { partitions: 7, replicas: 1 });
   await offsetsTopic.ensure();
   expect(

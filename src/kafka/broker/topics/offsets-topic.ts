@@ -21,7 +21,7 @@ export interface OffsetsTopicOptions {
 }
 
 /**
- * The topic of groups and their offsets: made when it is first needed, by whichever broker needs it.
+ * The `__consumer_offsets` topic, which the first broker that needs it creates.
  * Source: KafkaApis.createInternalTopic, GroupMetadataManager.getGroupMetadataTopicPartitionCount.
  */
 export class OffsetsTopic {
@@ -35,8 +35,8 @@ export class OffsetsTopic {
   }
 
   /**
-   * By which groups are spread. The topic's znode says it, once for as long as this broker runs, since a group's
-   * place must not change; the configured number where there is no topic yet.
+   * The number of partitions that groups are hashed over. It is read from the topic's znode once per broker run,
+   * because a group's partition must not change. Until the topic exists, it is the configured number.
    */
   async partitionCount(): Promise<number> {
     if (this.#count !== undefined) return this.#count;
@@ -46,8 +46,8 @@ export class OffsetsTopic {
   }
 
   /**
-   * Makes the topic where it is missing. NONE: this broker knows it. LEADER_NOT_AVAILABLE: it is being made.
-   * INVALID_REPLICATION_FACTOR: too few brokers live.
+   * Creates the topic if it is missing. Resolves with NONE if it is in this broker's metadata, LEADER_NOT_AVAILABLE
+   * while it is being created, and INVALID_REPLICATION_FACTOR if too few brokers are alive.
    */
   ensure(): Promise<ErrorCode> {
     if (this.#options.metadata.hasTopic(GROUP_METADATA_TOPIC)) return Promise.resolve(ErrorCode.NONE);

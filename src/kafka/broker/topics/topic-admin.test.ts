@@ -12,7 +12,7 @@ import { metadataOf, tell } from "../testing/served.ts";
 
 type Asked = { readonly op: string; readonly path: string; readonly data?: Buffer; readonly ops?: readonly Asked[] };
 
-/** Where ZooKeeper holds no topic and every write succeeds. */
+/** A TopicAdmin whose ZooKeeper holds no topics and accepts every write. */
 function stage(racks: readonly (string | null)[]) {
   const { host } = new World({ seed: 5 }).addNode("one");
   const metadata = new MetadataCache();
@@ -53,7 +53,7 @@ function replicasOf(written: string | undefined): number[][] {
   return Object.values((JSON.parse(written ?? "{}") as { partitions: Record<string, number[]> }).partitions);
 }
 
-test("auto-creation leaves racks aside where a broker has none; CreateTopics refuses", async () => {
+test("if a broker has no rack, auto-creation ignores racks and CreateTopics fails", async () => {
   const { admin, written } = stage(["a", "a", "b", null]);
   expect(await admin.createWithDefaults("t")).toBe(ErrorCode.NONE);
   expect(replicasOf(written[0]).map((replicas) => replicas.length)).toEqual(Array.from({ length: 16 }, () => 2));
@@ -63,14 +63,14 @@ test("auto-creation leaves racks aside where a broker has none; CreateTopics ref
   expect(written.length).toBe(1);
 });
 
-test("where every broker has a rack, auto-creation spreads over them", async () => {
+test("auto-creation spreads replicas over racks if every broker has one", async () => {
   const { admin, written } = stage(["a", "a", "b", "b"]);
   expect(await admin.createWithDefaults("t")).toBe(ErrorCode.NONE);
   for (const replicas of replicasOf(written[0]))
     expect(new Set(replicas.map((broker) => (broker <= 2 ? "a" : "b"))).size).toBe(2);
 });
 
-test("a topic is created once every broker has heard of it too, but no more than half a second after this one", async () => {
+test("a creation waits for the other brokers' metadata, for half a second at most", async () => {
   for (const [answers, expected] of [
     ["late", 120],
     ["never", 600],

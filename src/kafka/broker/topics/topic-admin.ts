@@ -19,13 +19,13 @@ export interface TopicAdminOptions {
   readonly numPartitions: number;
   /** default.replication.factor */
   readonly replicationFactor: number;
-  /** Topics that only the controller knows of: those that are being deleted. Empty elsewhere. */
+  /** The topics that the controller knows, including those being deleted. Empty on other brokers. */
   controllerTopics(): Iterable<string>;
-  /** On the controller, every broker has heard what it is to be told by now, or `msMax` are over. At once elsewhere. */
+  /** On the controller, waits up to `msMax` for all brokers to receive its queued requests. No wait elsewhere. */
   whenTold(msMax: number): Promise<void>;
 }
 
-/** How long a broker that does not answer the controller may hold up what was created. */
+/** How long an unresponsive broker may delay the response to a creation. */
 const TOLD_MS_MAX = 500;
 
 /** The outcome for one topic. */
@@ -34,8 +34,8 @@ export type TopicOutcome =
   | { readonly kind: "done"; readonly plan: TopicPlan & { readonly kind: "create" } };
 
 /**
- * Creates and deletes topics: writes what the controller acts upon, and waits until this broker has heard of the
- * result. Source: kafka/server/AdminManager.scala, DelayedCreatePartitions, DelayedDeleteTopics.
+ * Creates and deletes topics: writes the znodes that the controller acts on, and waits for the result to reach this
+ * broker's metadata. Source: kafka/server/AdminManager.scala, DelayedCreatePartitions, DelayedDeleteTopics.
  */
 export class TopicAdmin {
   readonly #options: TopicAdminOptions;
@@ -44,14 +44,14 @@ export class TopicAdmin {
     this.#options = options;
   }
 
-  /** A topic with the broker's defaults, which nobody waits for. */
+  /** Creates a topic with the broker's defaults, without waiting for its leaders. */
   createWithDefaults(name: string): Promise<ErrorCode> {
     return this.createUnasked({ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] });
   }
 
   /**
-   * A topic that comes into being because somebody needs it. Racks count only where every broker has one: nobody is
-   * there to be told that they can't be kept to. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
+   * Creates a topic automatically. Racks are used only if every broker has one, because there is no client to report a
+   * rack error to. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
    */
   async createUnasked(topic: CreatableTopic): Promise<ErrorCode> {
     const candidates = this.#candidates();
@@ -116,15 +116,15 @@ export class TopicAdmin {
     return this.#options.zookeeper.run(addPartitions(asked, { brokers: this.#candidates(), validateOnly }));
   }
 
-  /** False where there is no such topic. */
+  /** Resolves with false if the topic does not exist. */
   delete(name: string): Promise<boolean> {
     return this.#options.zookeeper.run(queueTopicDeletion(name));
   }
 
   /**
-   * True once so many partitions of the topic are known and each has a leader in this broker's metadata; false after
-   * `timeoutMs`. Where this is the controller, other brokers know them too, unless one does not answer: a client that asks
-   * any of them next finds the topic, which Apache's leaves to luck.
+   * Resolves with true once this broker's metadata has `count` partitions of the topic, each with a leader, and with
+   * false after `timeoutMs`. On the controller it also waits for the other responsive brokers, so that a client finds
+   * the topic on whichever broker it asks next. Apache Kafka does not guarantee that.
    */
   async whenCreated(name: string, count: number, timeoutMs: number): Promise<boolean> {
     const { metadata } = this.#options;
@@ -136,7 +136,7 @@ export class TopicAdmin {
     return created;
   }
 
-  /** True once this broker's metadata knows nothing of the topic; false after `timeoutMs`. */
+  /** Resolves with true once the topic has left this broker's metadata, and with false after `timeoutMs`. */
   whenDeleted(name: string, timeoutMs: number): Promise<boolean> {
     return this.#within(timeoutMs, () => !this.#options.metadata.hasTopic(name));
   }
