@@ -67,14 +67,14 @@ export class Broker {
    * Performs a controlled shutdown, stops serving, flushes the logs, and closes the ZooKeeper session so that the
    * cluster notices at once. `handOver: false` skips the controlled shutdown, for when the whole cluster is stopping.
    */
-  async stop({ handOver: handsOver = true } = {}): Promise<void> {
-    this.#log.info("stopping");
-    const failures = await this.#shutdown.run(() => this.#parts.state.beginShutdown(handsOver));
+  async stop({ handOver: isControlled = true } = {}): Promise<void> {
+    this.#log.info("Shutting down broker");
+    const failures = await this.#shutdown.run(() => this.#parts.state.beginShutdown(isControlled));
     if (failures.length > 0)
       throw new AggregateError(
         failures,
-        `the broker did not stop cleanly: ${failures.map((failure) => failure.message).join("; ")}`,
+        `the broker did not shut down cleanly: ${failures.map((failure) => failure.message).join("; ")}`,
       );
-    this.#log.info("stopped");
+    this.#log.info("Broker shut down");
   }
 }

@@ -27,11 +27,11 @@ function startCluster(seed: number, count: number, settings: readonly string[] =
   );
 }
 
-/** Finds the group's coordinator through broker `asked`. */
-async function coordinatorOf(cluster: SimulatedBrokers, asked: number): Promise<number> {
+/** Finds the group's coordinator through broker `requested`. */
+async function coordinatorOf(cluster: SimulatedBrokers, requested: number): Promise<number> {
   const deadline = cluster.world.nowMs + 30_000;
   for (;;) {
-    const { coordinators } = await cluster.send(asked, findCoordinator, 4, { key: "", coordinatorKeys: [GROUP] });
+    const { coordinators } = await cluster.send(requested, findCoordinator, 4, { key: "", coordinatorKeys: [GROUP] });
     const [found] = coordinators;
     if (found?.errorCode === ErrorCode.NONE && cluster.runningIds.includes(found.nodeId)) return found.nodeId;
     expect([ErrorCode.NONE, ErrorCode.COORDINATOR_NOT_AVAILABLE]).toContain(found?.errorCode);
@@ -41,16 +41,16 @@ async function coordinatorOf(cluster: SimulatedBrokers, asked: number): Promise<
 }
 
 /** Creates topic t automatically, with a Metadata request. */
-async function createTopic(cluster: SimulatedBrokers, asked: number): Promise<void> {
+async function createTopic(cluster: SimulatedBrokers, requested: number): Promise<void> {
   for (let errorCode = -1; errorCode !== 0;) {
-    const answer = await cluster.send(asked, metadata, 9, {
+    const response = await cluster.send(requested, metadata, 9, {
       topics: [{ name: "t" }],
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
     });
     errorCode = Math.max(
-      ...answer.topics.map((topic) => topic.errorCode),
-      ...answer.topics.flatMap(({ partitions }) => partitions.map((partition) => partition.errorCode)),
+      ...response.topics.map((topic) => topic.errorCode),
+      ...response.topics.flatMap(({ partitions }) => partitions.map((partition) => partition.errorCode)),
     );
     await cluster.world.run({ forMs: 100 });
   }

@@ -58,7 +58,7 @@ async function scene() {
       })),
     );
     written += batch.length;
-    const answer = await world.settle(
+    const response = await world.settle(
       first.send(produce, 8, {
         transactionalId: null,
         acks: -1,
@@ -66,7 +66,7 @@ async function scene() {
         topicData: [{ name: "t", partitionData: [{ index: 0, records: [batch] }] }],
       }),
     );
-    expect(answer.responses[0]?.partitionResponses[0]?.errorCode).toBe(0);
+    expect(response.responses[0]?.partitionResponses[0]?.errorCode).toBe(0);
   }
   const read = await world.settle(
     first.send(fetch, 11, {
@@ -151,7 +151,7 @@ test("a broker is not ready while it is disconnected from ZooKeeper", async () =
   if (zookeeper === undefined) throw new Error("no ZooKeeper");
   cluster.world.net.partition([cluster.node(2)], [zookeeper]);
   await cluster.world.run({ until: () => cluster.broker(2).unready !== undefined, withinMs: 20_000 });
-  expect(cluster.broker(2).unready).toBe("it has no connection to ZooKeeper");
+  expect(cluster.broker(2).unready).toBe("not connected to ZooKeeper");
   cluster.world.net.heal();
   await cluster.world.run({ until: () => cluster.broker(2).unready === undefined, withinMs: 60_000 });
 });

@@ -30,31 +30,27 @@ export interface BrokerSources {
 const QUANTILES = ["0.50", "0.75", "0.95", "0.98", "0.99", "0.999"];
 
 const TOPIC_COUNTERS: readonly (readonly [name: string, field: keyof TopicTraffic, help: string])[] = [
-  ["messagesin", "messagesIn", "Records appended for producers"],
-  ["bytesin", "bytesIn", "Bytes of batches appended for producers"],
-  ["bytesout", "bytesOut", "Bytes of batches sent to consumers"],
-  ["bytesrejected", "bytesRejected", "Bytes of batches refused for their size"],
-  ["totalproducerequests", "produceRequests", "Partitions that produce requests wrote to"],
-  ["failedproducerequests", "produceFailures", "Of those, refused for a reason that Kafka counts as a failure"],
-  ["totalfetchrequests", "fetchRequests", "Partitions that consumers' fetch requests read"],
-  ["failedfetchrequests", "fetchFailures", "Of those, refused for a reason that Kafka counts as a failure"],
+  ["messagesin", "messagesIn", "Records appended by producers"],
+  ["bytesin", "bytesIn", "Bytes appended by producers"],
+  ["bytesout", "bytesOut", "Bytes sent to consumers"],
+  ["bytesrejected", "bytesRejected", "Bytes of batches rejected as too large"],
+  ["totalproducerequests", "produceRequests", "Produce requests, counted per partition"],
+  ["failedproducerequests", "produceFailures", "Failed produce requests, counted per partition"],
+  ["totalfetchrequests", "fetchRequests", "Consumer fetch requests, counted per partition"],
+  ["failedfetchrequests", "fetchFailures", "Failed consumer fetch requests, counted per partition"],
 ];
 
 const REQUEST_TIMES: readonly (readonly [
   name: string,
-  part: Exclude<keyof ApiMetrics, "requests" | "answered">,
+  part: Exclude<keyof ApiMetrics, "requests" | "record">,
   help: string,
 ])[] = [
-  ["totaltimems", "total", "From a request's arrival until its answer is handed to the socket, in ms"],
-  [
-    "requestqueuetimems",
-    "queue",
-    "From a request's arrival until it is decoded, behind others of its connection, in ms",
-  ],
-  ["localtimems", "local", "Decoding a request, and its handler up to its first wait, in ms"],
-  ["remotetimems", "remote", "What a handler waits for: other brokers, records to come, the disk, in ms"],
-  ["responsequeuetimems", "responseQueue", "How long an answer waits for those before it, in ms"],
-  ["responsesendtimems", "responseSend", "Encoding an answer and handing it to the socket, in ms"],
+  ["totaltimems", "total", "Time from a request's arrival until its response is passed to the socket, in ms"],
+  ["requestqueuetimems", "queue", "Time a request waits behind earlier requests on its connection, in ms"],
+  ["localtimems", "local", "Time to decode a request and run its handler up to the first wait, in ms"],
+  ["remotetimems", "remote", "Time a handler waits for other brokers, new records or the disk, in ms"],
+  ["responsequeuetimems", "responseQueue", "Time a response waits behind earlier responses, in ms"],
+  ["responsesendtimems", "responseSend", "Time to encode a response and pass it to the socket, in ms"],
 ];
 
 const GROUP_STATES = [
@@ -99,13 +95,13 @@ function topicFamilies({ replicas: { traffic } }: BrokerSources): Family[] {
     single(
       "counter",
       "kafka_server_brokertopicmetrics_replicationbytesin_total",
-      "Bytes of batches that this broker has fetched from leaders",
+      "Bytes fetched from leaders",
       () => traffic.replicationBytesIn,
     ),
     single(
       "counter",
       "kafka_server_brokertopicmetrics_replicationbytesout_total",
-      "Bytes of batches sent to followers",
+      "Bytes sent to followers",
       () => traffic.replicationBytesOut,
     ),
   ];
@@ -118,7 +114,7 @@ function requestFamilies({ requests, clock }: BrokerSources): Family[] {
       for (const [request, metrics] of requests.byName) yield [labels({ request }), metrics[part]];
     }),
   );
-  const count = family("counter", "kafka_network_requestmetrics_requests_total", "Requests answered", function* () {
+  const count = family("counter", "kafka_network_requestmetrics_requests_total", "Requests completed", function* () {
     for (const [request, metrics] of requests.byName) {
       for (const [version, value] of metrics.requests.entries())
         if (value > 0) yield [labels({ request, version: String(version) }), value];
@@ -132,41 +128,31 @@ function replicaFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
   const gauge = (name: string, help: string, test: (partition: Partition) => boolean): Family =>
     single("gauge", `kafka_server_replicamanager_${name}`, help, () => replicas.partitions.filter(test).length);
   return [
-    gauge("partitioncount", "Partitions with a replica here", () => true),
+    gauge("partitioncount", "Partitions with a replica on this broker", () => true),
     gauge("leadercount", "Partitions that this broker leads", (partition) => partition.isLeader),
-    gauge("underreplicatedpartitions", "Partitions led here with a replica that is not in sync", isUnderReplicated),
+    gauge("underreplicatedpartitions", "Leader partitions with an out-of-sync replica", isUnderReplicated),
     gauge(
       "underminisrpartitioncount",
-      "Partitions led here with fewer in-sync replicas than min.insync.replicas",
+      "Leader partitions with fewer in-sync replicas than min.insync.replicas",
       (partition) => partition.isLeader && partition.inSyncCount < inSyncMin(partition),
     ),
     gauge(
       "atminisrpartitioncount",
-      "Partitions led here with just as many in-sync replicas as min.insync.replicas",
+      "Leader partitions with exactly min.insync.replicas in-sync replicas",
       (partition) => partition.isLeader && partition.inSyncCount === inSyncMin(partition),
     ),
     single(
       "gauge",
       "kafka_server_replicamanager_offlinereplicacount",
-      "Replicas here whose disk failed",
+      "Replicas that are offline after a disk failure",
       () => replicas.offlineCount,
     ),
-    single(
-      "counter",
-      "kafka_server_replicamanager_isrexpands_total",
-      "In-sync replica sets that grew",
-      () => traffic.isrExpands,
-    ),
-    single(
-      "counter",
-      "kafka_server_replicamanager_isrshrinks_total",
-      "In-sync replica sets that shrank",
-      () => traffic.isrShrinks,
-    ),
+    single("counter", "kafka_server_replicamanager_isrexpands_total", "ISR expansions", () => traffic.isrExpands),
+    single("counter", "kafka_server_replicamanager_isrshrinks_total", "ISR shrinks", () => traffic.isrShrinks),
     single(
       "counter",
       "kafka_server_replicamanager_failedisrupdates_total",
-      "Changes of in-sync replica sets that the controller refused",
+      "ISR changes that the controller rejected",
       () => traffic.isrFailures,
     ),
   ];
@@ -185,38 +171,38 @@ function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
   return [
     perPartition(
       "kafka_cluster_partition_replicascount",
-      "Replicas of a partition led here; 0 of others",
+      "Replicas of the partition; 0 unless this broker leads it",
       ({ replicaCount }) => replicaCount,
     ),
     perPartition(
       "kafka_cluster_partition_insyncreplicascount",
-      "In-sync replicas of a partition led here; 0 of others",
+      "In-sync replicas of the partition; 0 unless this broker leads it",
       ({ inSyncCount }) => inSyncCount,
     ),
     perPartition(
       "kafka_cluster_partition_underreplicated",
-      "1 where a replica of a partition led here is not in sync",
+      "1 if this broker leads the partition and a replica is out of sync",
       (partition) => Number(isUnderReplicated(partition)),
     ),
     perPartition(
       "kafka_cluster_partition_underminisr",
-      "1 where a partition led here has fewer in-sync replicas than min.insync.replicas",
+      "1 if this broker leads the partition and its ISR is smaller than min.insync.replicas",
       (partition) => Number(partition.isLeader && partition.inSyncCount < inSyncMin(partition)),
     ),
     perPartition(
       "kafka_cluster_partition_atminisr",
-      "1 where a partition led here has just as many in-sync replicas as min.insync.replicas",
+      "1 if this broker leads the partition and its ISR size equals min.insync.replicas",
       (partition) => Number(partition.isLeader && partition.inSyncCount === inSyncMin(partition)),
     ),
     perPartition(
       "kafka_cluster_partition_laststableoffsetlag",
-      "Offsets between the last stable one and the high watermark",
+      "High watermark minus last stable offset",
       ({ log }) => log.highWatermark - log.lastStableOffset,
     ),
     perPartition("kafka_log_log_size", "Bytes of a partition's segments", ({ log }) => log.sizeBytes),
     perPartition("kafka_log_log_numlogsegments", "Segments of a partition", ({ log }) => log.segments.length),
-    perPartition("kafka_log_log_logstartoffset", "The first offset of a partition", ({ log }) => log.startOffset),
-    perPartition("kafka_log_log_logendoffset", "The next offset of a partition", ({ log }) => log.endOffset),
+    perPartition("kafka_log_log_logstartoffset", "Log start offset of a partition", ({ log }) => log.startOffset),
+    perPartition("kafka_log_log_logendoffset", "Log end offset of a partition", ({ log }) => log.endOffset),
   ];
 }
 
@@ -227,13 +213,13 @@ function logFamilies({ logTimes, clock, offlineLogDirectories }: BrokerSources):
   return [
     summary(
       "kafka_log_logflushstats_logflushrateandtimems",
-      "Flushes of one log to the disk, in ms",
+      "Time to flush one log to disk, in ms",
       options,
       () => flushes,
     ),
     summary(
       "odradek_log_write_ms",
-      "Writes of batches into the page cache, in ms: those that the event loop waits for, and those gathered and written beside it",
+      "Time to write batches to the page cache, in ms: blocking the event loop (now) or in the background (gathered)",
       options,
       () => [
         [labels({ kind: "now" }), logTimes.written],
@@ -256,46 +242,46 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
     single(
       "gauge",
       "kafka_controller_kafkacontroller_activecontrollercount",
-      "1 where this broker is the controller",
+      "1 if this broker is the controller",
       () => Number(controller.active),
     ),
-    gauge("offlinepartitionscount", "Partitions without a leader, as the controller knows; 0 elsewhere", (context) =>
-      countStaying(context, (partition) => partition.state === "offline"),
+    gauge("offlinepartitionscount", "Partitions without a leader; 0 unless this broker is the controller", (context) =>
+      countUndeleted(context, (partition) => partition.state === "offline"),
     ),
     gauge(
       "preferredreplicaimbalancecount",
-      "Partitions that another than their first replica leads, as the controller knows; 0 elsewhere",
+      "Partitions not led by their preferred replica; 0 unless this broker is the controller",
       (context) =>
-        countStaying(
+        countUndeleted(
           context,
           ({ leadership, assignment }) => leadership !== undefined && leadership.leader !== assignment.replicas[0],
         ),
     ),
     gauge(
       "globaltopiccount",
-      "Topics of the cluster, as the controller knows; 0 elsewhere",
+      "Topics of the cluster; 0 unless this broker is the controller",
       ({ topics }) => topics.size,
     ),
     gauge(
       "globalpartitioncount",
-      "Partitions of the cluster, as the controller knows; 0 elsewhere",
+      "Partitions of the cluster; 0 unless this broker is the controller",
       (context) => context.partitionsWhere(() => true).length,
     ),
     gauge(
       "topicstodeletecount",
-      "Topics that are being deleted, as the controller knows; 0 elsewhere",
+      "Topics that are being deleted; 0 unless this broker is the controller",
       ({ deletionQueued }) => deletionQueued.size,
     ),
     gauge(
       "topicsineligibletodeletecount",
-      "Of those, topics whose deletion has to wait",
+      "Topics whose deletion is blocked",
       ({ deletionIneligible }) => deletionIneligible.size,
     ),
   ];
 }
 
 /** Counts the matching partitions of topics that are not being deleted. */
-function countStaying(context: ControllerContext, test: (partition: ControlledPartition) => boolean): number {
+function countUndeleted(context: ControllerContext, test: (partition: ControlledPartition) => boolean): number {
   return context.partitionsWhere((partition) => !context.deletionQueued.has(partition.topic) && test(partition)).length;
 }
 
@@ -306,7 +292,7 @@ function serverFamilies({ groups, connections, state }: BrokerSources): Family[]
     single(
       "gauge",
       "kafka_server_kafkaserver_brokerstate",
-      "3 running, 6 handing over its partitions, 7 stopping",
+      "Broker state: 3 running, 6 in controlled shutdown, 7 shutting down",
       state,
     ),
     family(
@@ -327,7 +313,7 @@ function serverFamilies({ groups, connections, state }: BrokerSources): Family[]
       single(
         "gauge",
         `kafka_coordinator_group_groupmetadatamanager_${name}`,
-        `Of those, in the state ${of}`,
+        `Groups in the state ${of}`,
         () => listed().filter((group) => group.state === of).length,
       ),
     ),

@@ -81,7 +81,7 @@ async function controllerOf(cluster: SimulatedBrokers, id: number): Promise<numb
 async function untilLayout(
   cluster: SimulatedBrokers,
   holds: (layout: readonly Layout[]) => boolean,
-  asked: readonly number[],
+  requested: readonly number[],
   topic = TOPIC,
   withinMs = 60_000,
 ): Promise<void> {
@@ -89,7 +89,7 @@ async function untilLayout(
   let last = "";
   while (cluster.world.nowMs < deadline) {
     const layouts = await cluster.world.settle(
-      Promise.all(asked.map((id) => layoutOf(cluster, id, topic).catch((error: unknown) => String(error)))),
+      Promise.all(requested.map((id) => layoutOf(cluster, id, topic).catch((error: unknown) => String(error)))),
     );
     if (layouts.every((layout) => typeof layout !== "string" && layout.length > 0 && holds(layout))) return;
     last = JSON.stringify(layouts);
@@ -120,11 +120,11 @@ async function createTopic(
   const attempt = async (): Promise<boolean> => {
     for (const id of cluster.runningIds) {
       const connection = await cluster.connect(id, REQUEST_TIMEOUT_MS);
-      const answer = await connection.send(createTopics, 5, { topics, timeoutMs: 10_000, validateOnly: false });
+      const response = await connection.send(createTopics, 5, { topics, timeoutMs: 10_000, validateOnly: false });
       connection.close();
       if (
-        answer.topics[0]?.errorCode === ErrorCode.NONE ||
-        answer.topics[0]?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS
+        response.topics[0]?.errorCode === ErrorCode.NONE ||
+        response.topics[0]?.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS
       )
         return true;
     }
@@ -149,7 +149,7 @@ class Producer {
   }
 
   async run(isOver: () => boolean): Promise<void> {
-    let connection: { readonly broker: number; readonly way: BrokerConnection } | undefined;
+    let connection: { readonly broker: number; readonly link: BrokerConnection } | undefined;
     const { host } = this.#cluster.clientNode;
     let lastMs = host.clock.monotonicMs();
     while (!isOver()) {
@@ -159,17 +159,17 @@ class Producer {
           await pause(host, 50);
           continue;
         }
-        connection ??= { broker, way: await this.#cluster.connect(broker, REQUEST_TIMEOUT_MS) };
+        connection ??= { broker, link: await this.#cluster.connect(broker, REQUEST_TIMEOUT_MS) };
         const value = Buffer.from(String(this.acknowledged).padEnd(20 + (this.acknowledged % 100)));
         const batch = buildBatch([{ key: null, value, timestamp: host.clock.wallMs() }]);
         const topicData = [{ name: TOPIC, partitionData: [{ index: this.#partition, records: [batch] }] }];
-        const answer = await connection.way.send(produce, 8, {
+        const response = await connection.link.send(produce, 8, {
           transactionalId: null,
           acks: -1,
           timeoutMs: 3000,
           topicData,
         });
-        const error = answer.responses[0]?.partitionResponses[0]?.errorCode;
+        const error = response.responses[0]?.partitionResponses[0]?.errorCode;
         if (error === ErrorCode.NONE) {
           this.acknowledged += 1;
           this.waitedMsMax = Math.max(this.waitedMsMax, host.clock.monotonicMs() - lastMs);
@@ -184,11 +184,11 @@ class Producer {
         if (errorCode(thrown) !== "ECONNRESET" && errorCode(thrown) !== "ECONNREFUSED")
           this.failures.push(String(errorCode(thrown)));
       }
-      connection?.way.close();
+      connection?.link.close();
       connection = undefined;
       await pause(host, 50);
     }
-    connection?.way.close();
+    connection?.link.close();
   }
 
   async #leader(): Promise<number> {
@@ -214,15 +214,15 @@ async function readAll(cluster: SimulatedBrokers, broker: number, partition: num
   const values: number[] = [];
   const cursor = new RecordCursor();
   for (let offset = 0; ;) {
-    const answer = await connection.send(fetch, 11, {
+    const response = await connection.send(fetch, 11, {
       maxWaitMs: 0,
       minBytes: 0,
       topics: [{ topic: TOPIC, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: 100_000 }] }],
       forgottenTopicsData: [],
     });
-    const result = answer.responses[0]?.partitions[0];
+    const result = response.responses[0]?.partitions[0];
     if (result === undefined || result.errorCode !== ErrorCode.NONE)
-      throw new Error(`reading at ${offset} answers ${result?.errorCode ?? answer.errorCode}`);
+      throw new Error(`fetch at ${offset} returned error ${result?.errorCode ?? response.errorCode}`);
     const records = result.records?.[0] ?? Buffer.alloc(0);
     const from = offset;
     for (
@@ -335,14 +335,14 @@ test("the controller logs a broker that lacks the inter-broker listener, and kee
       "inter.broker.listener.name=CLIENTS",
     ]);
     await cluster.whenAllRunning();
-    const says = (): boolean =>
+    const isLogged = (): boolean =>
       [1, 2].some((id) =>
         cluster
           .node(id)
           .log.lines()
           .some((line) => line.includes("broker 3 has no listener PLAINTEXT")),
       );
-    await world.run({ until: says, withinMs: 20_000 });
+    await world.run({ until: isLogged, withinMs: 20_000 });
     const producer = new Producer(cluster, 0);
     let over = false;
     const produced = producer.run(() => over);
@@ -375,7 +375,7 @@ test("controlled shutdown moves leaderships first: producers see no delay or err
     for (const id of BROKERS) {
       await cluster.stop(id);
       const node = cluster.node(id);
-      expect(node.log.lines().join("\n")).toContain("controlled shutdown succeeded");
+      expect(node.log.lines().join("\n")).toContain("Controlled shutdown succeeded");
       // Closed connections linger for a while.
       await world.run({ forMs: LINGER_MS });
       expect(node.resources).toEqual({ files: [], connections: 0, listeners: 0 });
@@ -417,11 +417,11 @@ test("controlled shutdown logs the partitions it cannot move, and the broker doe
     await untilLayout(cluster, ([solo]) => solo?.isr.join() === "1", [1, 3], "solo");
     await untilLayout(cluster, ([now]) => now?.isr.join() === "1,3", [1, 3]);
     await cluster.stop(1);
-    const said = cluster
+    const logged = cluster
       .node(1)
       .log.lines()
-      .filter((line) => line.includes("controlled shutdown"));
-    expect(said.join()).toMatch(/controlled shutdown failed.*remaining: \[ 'solo-0' \]/);
+      .filter((line) => line.includes("Controlled shutdown"));
+    expect(logged.join()).toMatch(/Controlled shutdown failed.*remaining: \[ 'solo-0' \]/);
     expect(
       cluster
         .node(3)
@@ -530,7 +530,7 @@ test("shutdown takes bounded time without ZooKeeper or a controller, with an ISR
       const before = world.nowMs;
       await cluster.stop(survivor);
       expect(world.nowMs - before).toBeLessThan(15_000);
-      expect(cluster.node(survivor).log.lines().join("\n")).toContain("controlled shutdown failed");
+      expect(cluster.node(survivor).log.lines().join("\n")).toContain("Controlled shutdown failed");
       await world.run({ forMs: LINGER_MS });
       expect(cluster.node(survivor).resources).toEqual({ files: [], connections: 0, listeners: 0 });
     }

@@ -22,7 +22,7 @@ export class ConnectionQuotas {
     return true;
   }
 
-  giveBack(address: string): void {
+  release(address: string): void {
     const left = this.countOf(address) - 1;
     if (left > 0) this.#counts.set(address, left);
     else this.#counts.delete(address);

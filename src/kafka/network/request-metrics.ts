@@ -32,9 +32,9 @@ export class ApiMetrics {
   readonly responseQueue: Histogram;
   readonly responseSend: Histogram;
   /** Records the same requests under the API's general name. */
-  readonly #also: ApiMetrics | undefined;
+  readonly #general: ApiMetrics | undefined;
 
-  constructor(versionLast: number, bounds: Float64Array, also: ApiMetrics | undefined) {
+  constructor(versionLast: number, bounds: Float64Array, general: ApiMetrics | undefined) {
     this.requests = new Float64Array(versionLast + 1);
     this.total = new Histogram(bounds);
     this.queue = new Histogram(bounds);
@@ -42,11 +42,11 @@ export class ApiMetrics {
     this.remote = new Histogram(bounds);
     this.responseQueue = new Histogram(bounds);
     this.responseSend = new Histogram(bounds);
-    this.#also = also;
+    this.#general = general;
   }
 
   /** Records a request whose response started to be sent at `sendingMs` and was passed to the socket at `sentMs`. */
-  answered(times: RequestTimes, sendingMs: number, sentMs: number): void {
+  record(times: RequestTimes, sendingMs: number, sentMs: number): void {
     const { version, receivedMs, begunMs, handledMs, completedMs } = times;
     const at = Math.min(version, this.requests.length - 1);
     this.requests[at] = (this.requests[at] as number) + 1;
@@ -56,7 +56,7 @@ export class ApiMetrics {
     this.responseQueue.observe(sendingMs - completedMs);
     this.responseSend.observe(sentMs - sendingMs);
     this.total.observe(sentMs - receivedMs);
-    this.#also?.answered(times, sendingMs, sentMs);
+    this.#general?.record(times, sendingMs, sentMs);
   }
 }
 
@@ -70,13 +70,13 @@ export class RequestMetrics {
     const name = purpose ?? api.name;
     const known = this.#byName.get(name);
     if (known !== undefined) return known;
-    const made = new ApiMetrics(
+    const created = new ApiMetrics(
       api.request.versions.last,
       this.#bounds,
       purpose === undefined ? undefined : this.of(api, undefined),
     );
-    this.#byName.set(name, made);
-    return made;
+    this.#byName.set(name, created);
+    return created;
   }
 
   get byName(): ReadonlyMap<string, ApiMetrics> {

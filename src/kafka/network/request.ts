@@ -25,7 +25,11 @@ export type Reply<A extends Api> = Input<A["response"]> | typeof noResponse | ty
  * Releases a response's pooled buffers. Called exactly once for each response: after it was sent, or with `wasSent`
  * false when its connection closes first. In that case the operating system may still be reading the buffers.
  */
-export type Returns<A extends Api> = (answer: Input<A["response"]>, apiVersion: number, hasLeft: boolean) => void;
+export type ReleaseResponse<A extends Api> = (
+  response: Input<A["response"]>,
+  apiVersion: number,
+  wasSent: boolean,
+) => void;
 
 export type Handler<A extends Api> = (
   request: Decoded<A["request"]>,
@@ -57,16 +61,16 @@ export interface Route {
    * Whether the request's frame returns to the BufferPool once the handler has finished. Whatever still reads the frame
    * after that must retain it.
    */
-  readonly returnsFrame: boolean;
-  readonly returns: Returns<Api> | undefined;
+  readonly releasesFrame: boolean;
+  readonly releaseResponse: ReleaseResponse<Api> | undefined;
 }
 
 interface RouteOptions<A extends Api> {
   readonly pipelinedFrom?: number;
   readonly firstVersion?: number;
   readonly purposeOf?: Purpose<A>;
-  readonly returnsFrame?: boolean;
-  readonly returns?: Returns<A>;
+  readonly releasesFrame?: boolean;
+  readonly releaseResponse?: ReleaseResponse<A>;
 }
 
 export function route<A extends Api>(
@@ -83,7 +87,7 @@ export function route<A extends Api>(
     requires,
     handle,
     purposeOf: options.purposeOf,
-    returnsFrame: options.returnsFrame ?? false,
-    returns: options.returns,
+    releasesFrame: options.releasesFrame ?? false,
+    releaseResponse: options.releaseResponse,
   };
 }

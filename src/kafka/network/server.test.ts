@@ -118,7 +118,7 @@ describe("order", () => {
       [1, 2, 3].map((timeoutMs) => connection.send(produce, 3, { acks: 1, timeoutMs, topicData: [] })),
     );
     expect(begun).toEqual([1, 2, 3]);
-    expect(answers.map((answer) => answer.throttleTimeMs)).toEqual([1, 2, 3]);
+    expect(answers.map((response) => response.throttleTimeMs)).toEqual([1, 2, 3]);
   });
 
   test("does not pipeline versions before pipelinedFrom, nor the requests that follow them", async () => {
@@ -138,7 +138,7 @@ describe("order", () => {
       ),
     ]);
     const connection = await connect(server);
-    const asked = [3, 2, 2, 3, 4].map((version, index) =>
+    const requested = [3, 2, 2, 3, 4].map((version, index) =>
       connection.send(produce, version, { acks: 1, timeoutMs: index + 1, topicData: [] }),
     );
     const beginsWith = async (...expected: readonly number[]): Promise<void> => {
@@ -151,7 +151,7 @@ describe("order", () => {
     await beginsWith(1, 2);
     await beginsWith(1, 2, 3);
     await beginsWith(1, 2, 3, 4, 5);
-    await Promise.all(asked);
+    await Promise.all(requested);
   });
 
   test("continues with the next request after one without a response", async () => {
@@ -217,14 +217,14 @@ describe("invalid requests and failures", () => {
 
   test("handles requests received before the client closed, except those it may have resent since", async () => {
     const begun: number[] = [];
-    let answerFirst = (): void => undefined;
+    let respondFirst = (): void => undefined;
     const server = await serve([
       versions,
       route(produce, "none", ({ timeoutMs }) => {
         begun.push(timeoutMs);
         return begun.length > 1
           ? { responses: [] }
-          : new Promise((resolve) => (answerFirst = () => resolve({ responses: [] })));
+          : new Promise((resolve) => (respondFirst = () => resolve({ responses: [] })));
       }),
     ]);
     const connection = await connect(server);
@@ -236,17 +236,17 @@ describe("invalid requests and failures", () => {
     await Promise.all(answers);
     // A new client is served only after the server has seen the first one close.
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
-    answerFirst();
+    respondFirst();
     await vi.waitFor(() => expect(begun).toEqual([1, 2]));
     await vi.waitFor(() => expect(server.connectionCount).toBe(1));
     expect(begun).toEqual([1, 2]);
   });
 
   test("forgets a closed connection whose last handler returns closeConnection", async () => {
-    let answer = (): void => undefined;
+    let response = (): void => undefined;
     const server = await serve([
       versions,
-      route(metadata, "none", () => new Promise((resolve) => (answer = () => resolve(closeConnection)))),
+      route(metadata, "none", () => new Promise((resolve) => (response = () => resolve(closeConnection)))),
     ]);
     const connection = await connect(server);
     const lost = connection.send(metadata, 9, noTopics).catch(() => undefined);
@@ -255,7 +255,7 @@ describe("invalid requests and failures", () => {
     await lost;
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
     expect(server.connectionCount).toBe(3);
-    answer();
+    response();
     await vi.waitFor(() => expect(server.connectionCount).toBe(2));
   });
 
@@ -275,11 +275,13 @@ describe("invalid requests and failures", () => {
   });
 
   test("a response that cannot be encoded closes only its own connection, whether synchronous or not", async () => {
-    const answer = { clusterId: "x".repeat(40_000), brokers: [], controllerId: 1, topics: [] };
-    for (const handle of [() => answer, () => Promise.resolve(answer)]) {
+    const response = { clusterId: "x".repeat(40_000), brokers: [], controllerId: 1, topics: [] };
+    for (const handle of [() => response, () => Promise.resolve(response)]) {
       const server = await serve([versions, route(metadata, "none", handle)]);
       await expect((await connect(server)).send(metadata, 8, noTopics)).rejects.toMatchObject({ code: "ECONNRESET" });
-      expect(await (await connect(server)).send(metadata, 9, noTopics)).toMatchObject({ clusterId: answer.clusterId });
+      expect(await (await connect(server)).send(metadata, 9, noTopics)).toMatchObject({
+        clusterId: response.clusterId,
+      });
     }
   });
 
@@ -377,7 +379,7 @@ describe("invalid requests and failures", () => {
     expect(begun).toBe(16);
     expect(connection.bufferedBytes).toBeGreaterThan(6 << 20);
     while (answers.length > 0) {
-      for (const answer of answers.splice(0)) answer();
+      for (const response of answers.splice(0)) response();
       await world.run({ forMs: 10_000 });
     }
     expect(begun).toBe(40);
@@ -427,7 +429,7 @@ describe("pooled buffers", () => {
   };
 
   test("reuses a request's frame after the response only if the route releases it", async () => {
-    for (const returnsFrame of [true, false]) {
+    for (const releasesFrame of [true, false]) {
       const seen = new Set<ArrayBufferLike>();
       const connection = await serveLarge(
         route(
@@ -438,21 +440,21 @@ describe("pooled buffers", () => {
               for (const part of partitionData) if (part.records?.[0] !== undefined) seen.add(part.records[0].buffer);
             return { responses: [] };
           },
-          { returnsFrame },
+          { releasesFrame },
         ),
       );
       for (let times = 0; times < 5; times++) await connection.send(produce, 3, producing);
-      expect(seen.size).toBe(returnsFrame ? 1 : 5);
+      expect(seen.size).toBe(releasesFrame ? 1 : 5);
     }
   });
 
   test("releases a response once if its connection closes before it is sent", async () => {
     const told: boolean[] = [];
-    let answer = (): void => undefined;
+    let response = (): void => undefined;
     const server = await serve([
       versions,
-      route(fetch, "none", () => new Promise((resolve) => (answer = () => resolve({ responses: [] }))), {
-        returns: (_answer, _version, hasLeft) => told.push(hasLeft),
+      route(fetch, "none", () => new Promise((resolve) => (response = () => resolve({ responses: [] }))), {
+        releaseResponse: (_answer, _version, wasSent) => told.push(wasSent),
       }),
     ]);
     const connection = await connect(server);
@@ -463,7 +465,7 @@ describe("pooled buffers", () => {
     connection.close();
     await lost;
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
-    answer();
+    response();
     await vi.waitFor(() => expect(told).toEqual([false]));
   });
 
@@ -484,7 +486,7 @@ describe("pooled buffers", () => {
           };
         },
         {
-          returns: ({ responses }) => {
+          releaseResponse: ({ responses }) => {
             expect(responses).toHaveLength(1);
             buffers.release(lent);
           },

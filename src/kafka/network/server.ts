@@ -107,7 +107,7 @@ export class Server {
     const { quotas, connectionsMax } = this.#options;
     const { remoteHost } = connection;
     if (this.#connections.size >= connectionsMax || quotas?.take(remoteHost) === false) {
-      this.#log.info("too many connections, closing the newest", {
+      this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
         open: this.#connections.size,
         openFromThere: quotas?.countOf(remoteHost),
@@ -129,7 +129,7 @@ export class Server {
       authorizer: this.#options.authorizer ?? allowAll,
       routes: this.#routes,
       metrics: this.#metrics,
-      onClose: () => quotas?.giveBack(remoteHost),
+      onClose: () => quotas?.release(remoteHost),
       onDone: () => this.#connections.delete(served),
     });
     this.#connections.add(served);
@@ -173,7 +173,7 @@ class Slot {
   readonly metrics: ApiMetrics;
   chunks: readonly Buffer[] | typeof closeConnection | undefined = undefined;
   /** Called when the last chunk has been sent. */
-  left: (() => void) | undefined;
+  onSent: (() => void) | undefined;
   readonly receivedMs: number;
   readonly begunMs: number;
   /** When the handler returned a response or a promise of one. */
@@ -203,10 +203,10 @@ class ServerConnection {
   /** Requests in flight, oldest first. */
   readonly #slots: Slot[] = [];
   /** The total size of the frames that handlers hold. */
-  #begunBytes = 0;
+  #inFlightBytes = 0;
   #begun = false;
   /** The release callbacks of responses that have not been sent yet. */
-  readonly #lent = new Set<(hasLeft: boolean) => void>();
+  readonly #unreleased = new Set<(wasSent: boolean) => void>();
   /** No further request is handled. The connection closes once those in flight have their responses. */
   #ended = false;
   /**
@@ -237,7 +237,7 @@ class ServerConnection {
       close: () => {
         this.#isClosed = true;
         if (this.#ended) this.#dropPending();
-        for (const giveBack of this.#lent) giveBack(false);
+        for (const release of this.#unreleased) release(false);
         this.#options.onClose();
         this.#advance();
       },
@@ -263,8 +263,8 @@ class ServerConnection {
     });
     this.#advance();
     if (!readable)
-      this.#refuse(
-        `a request of ${this.#decoder.refusedLength} bytes, where socket.request.max.bytes is ${this.#options.requestBytesMax}`,
+      this.#reject(
+        `invalid request size ${this.#decoder.refusedLength}; socket.request.max.bytes is ${this.#options.requestBytesMax}`,
       );
   }
 
@@ -275,7 +275,7 @@ class ServerConnection {
     while (this.#begun && this.#pending.length > 0 && !this.#ended && this.#mayBegin()) {
       const frame = must(this.#pending.shift(), "a pending frame");
       this.#pendingBytes -= frame.length;
-      if (!this.#handle(frame, must(this.#pendingSince.shift(), "its time"))) break;
+      if (!this.#handle(frame, must(this.#pendingSince.shift(), "the arrival time of a pending frame"))) break;
     }
     this.#advancing = false;
     if (this.#isClosed) {
@@ -300,7 +300,7 @@ class ServerConnection {
       frame === undefined ||
       frame.length < 4 ||
       this.#slots.length >= PENDING_FRAMES_MAX ||
-      this.#begunBytes >= PENDING_BYTES_MAX
+      this.#inFlightBytes >= PENDING_BYTES_MAX
     )
       return false;
     const route = this.#options.routes.get(frame.readInt16BE(0));
@@ -318,15 +318,17 @@ class ServerConnection {
     const version = reader.int16();
     reader.position = 0;
     const route = this.#options.routes.get(apiKey);
-    if (route === undefined) return this.#refuse(`API key ${apiKey}, which this broker does not serve`);
+    if (route === undefined) return this.#reject(`unsupported API key ${apiKey}`);
     const { api, versions, requires } = route;
     const supported = version >= versions.first && version <= versions.last;
     if (!supported && api.key !== API_VERSIONS)
-      return this.#refuse(`${api.name} version ${version}, where ${versions.first} to ${versions.last} are served`);
+      return this.#reject(
+        `unsupported ${api.name} version ${version}; supported: ${versions.first} to ${versions.last}`,
+      );
     const header = requestHeader.read(reader, supported ? requestHeaderVersion(api, version) : 2);
-    if (reader.bad) return this.#refuse(`a header that can't be read (${api.name} version ${version})`);
+    if (reader.bad) return this.#reject(`malformed request header (${api.name} version ${version})`);
     const body = supported ? api.request.read(reader, version) : undefined;
-    if (reader.bad) return this.#refuse(`a body that can't be read (${api.name} version ${version})`);
+    if (reader.bad) return this.#reject(`malformed request body (${api.name} version ${version})`);
 
     const context: RequestContext = {
       listenerName: this.#options.listenerName,
@@ -340,16 +342,16 @@ class ServerConnection {
     };
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
     const slot = new Slot(route, version, metrics, receivedMs, begunMs);
-    const answered = (reply: Reply<Api>, completedMs: number): void =>
+    const complete = (reply: Reply<Api>, completedMs: number): void =>
       this.#complete(slot, frame, header.correlationId, supported ? version : 0, reply, completedMs);
     const failed = (error: unknown): void => {
       if (error instanceof AuthorizationError) {
         this.#deny(api, error);
-        answered(closeConnection, clock.monotonicMs());
+        complete(closeConnection, clock.monotonicMs());
       } else this.#fail(api, toError(error));
     };
     this.#slots.push(slot);
-    this.#begunBytes += frame.length;
+    this.#inFlightBytes += frame.length;
     if (this.#isClosed && !slot.pipelined) this.#dropPending();
     try {
       if (requires !== "none") requireAuthorized(context, () => requires(body ?? {}, version));
@@ -357,9 +359,9 @@ class ServerConnection {
       const reply = route.handle(body ?? {}, context);
       slot.handledMs = clock.monotonicMs();
       if (reply instanceof Promise) {
-        reply.then((value) => answered(value, clock.monotonicMs())).catch(failed);
+        reply.then((value) => complete(value, clock.monotonicMs())).catch(failed);
       } else {
-        answered(reply, slot.handledMs);
+        complete(reply, slot.handledMs);
       }
     } catch (error) {
       failed(error);
@@ -377,11 +379,11 @@ class ServerConnection {
   ): void {
     slot.completedMs = completedMs;
     this.idleSince = completedMs;
-    this.#begunBytes -= frame.length;
+    this.#inFlightBytes -= frame.length;
     const { route } = slot;
-    if (route.returnsFrame) this.#options.host.buffers.release(frame);
-    if (route.returns !== undefined && typeof reply !== "symbol")
-      slot.left = this.#lend((hasLeft) => route.returns?.(reply, version, hasLeft));
+    if (route.releasesFrame) this.#options.host.buffers.release(frame);
+    if (route.releaseResponse !== undefined && typeof reply !== "symbol")
+      slot.onSent = this.#trackRelease((wasSent) => route.releaseResponse?.(reply, version, wasSent));
     slot.chunks =
       reply === noResponse
         ? []
@@ -398,9 +400,9 @@ class ServerConnection {
         return;
       }
       for (const [index, chunk] of first.chunks.entries())
-        connection.write(chunk, index === first.chunks.length - 1 ? first.left : undefined);
+        connection.write(chunk, index === first.chunks.length - 1 ? first.onSent : undefined);
       const sentMs = host.clock.monotonicMs();
-      first.metrics.answered(first, sendingMs, sentMs);
+      first.metrics.record(first, sendingMs, sentMs);
       sendingMs = sentMs;
     }
     if (this.#ended && this.#slots.length === 0) this.#options.connection.end();
@@ -408,11 +410,11 @@ class ServerConnection {
   }
 
   /** Returns the callback for when the response has been sent. If the connection closes first, that calls `release`. */
-  #lend(giveBack: (hasLeft: boolean) => void): () => void {
-    const once = (hasLeft: boolean): void => {
-      if (this.#lent.delete(once)) giveBack(hasLeft);
+  #trackRelease(release: (wasSent: boolean) => void): () => void {
+    const once = (wasSent: boolean): void => {
+      if (this.#unreleased.delete(once)) release(wasSent);
     };
-    this.#lent.add(once);
+    this.#unreleased.add(once);
     if (this.#isClosed) once(false);
     return () => once(true);
   }
@@ -424,7 +426,7 @@ class ServerConnection {
   /** Handles an unexpected error. A failed assertion stops the node; anything else closes only this connection. */
   #fail(api: Api, error: Error): void {
     if (error instanceof AssertionFailure) this.#options.host.fail(error);
-    this.#options.log.error("a request failed, closing its connection", {
+    this.#options.log.error("Closing connection after a request failed", {
       api: api.name,
       connection: this.#options.id,
       error,
@@ -449,9 +451,9 @@ class ServerConnection {
     this.#dropPending();
   }
 
-  #refuse(what: string): false {
+  #reject(reason: string): false {
     if (!this.#ended)
-      this.#options.log.warn(`closing a connection that sent ${what}`, { connection: this.#options.id });
+      this.#options.log.warn("Closing connection after an invalid request", { connection: this.#options.id, reason });
     this.#ended = true;
     this.#dropPending();
     if (this.#slots.length === 0) this.#options.connection.end();

@@ -7,7 +7,7 @@ class Turns implements Timers {
   readonly #callbacks: (() => void)[] = [];
 
   after(): never {
-    throw new Error("nothing here waits for time");
+    throw new Error("unexpected timer");
   }
 
   soon(callback: () => void): void {

@@ -76,6 +76,6 @@ export class Conversions {
 function stopping(): OperationalError {
   return new OperationalError(
     "ERR_STOPPING",
-    "This broker stops, and converts no more records. Ask another broker, or this one when it is back",
+    "This broker is shutting down and no longer converts records. Retry on another broker, or after the restart",
   );
 }

@@ -84,10 +84,10 @@ async function convertAll(
   const all: Converted[] = [];
   let room = options.maxBytes;
   for (const [index, result] of fetched.entries()) {
-    const [asked, from] = [targets[index], ahead[index]];
-    if (asked === undefined || from === undefined) continue;
+    const [requested, from] = [targets[index], ahead[index]];
+    if (requested === undefined || from === undefined) continue;
     const converted = await convert(
-      { asked, from, result, bytesMax: Math.min(asked.maxBytes, room) },
+      { requested, from, result, bytesMax: Math.min(requested.maxBytes, room) },
       options,
       services,
     );
@@ -98,14 +98,14 @@ async function convertAll(
 }
 
 interface ToConvert {
-  readonly asked: MessageTarget;
+  readonly requested: MessageTarget;
   readonly from: MessageTarget;
   readonly result: Fetched;
   readonly bytesMax: number;
 }
 
 async function convert(
-  { asked, from, result, bytesMax }: ToConvert,
+  { requested, from, result, bytesMax }: ToConvert,
   options: MessageOptions,
   { conversions }: MessageServices,
 ): Promise<Converted> {
@@ -116,7 +116,12 @@ async function convert(
   if (!from.convertible) return { result: failedFetch(ErrorCode.UNSUPPORTED_VERSION), nextOffset };
   for (let reads = 1; ; reads++) {
     const converted = await conversions.run(
-      downConvert(chunks, { magic, fetchOffset: asked.fetchOffset, bytesMax, unpackedBytesMax: UNPACKED_BYTES_MAX }),
+      downConvert(chunks, {
+        magic,
+        fetchOffset: requested.fetchOffset,
+        bytesMax,
+        unpackedBytesMax: UNPACKED_BYTES_MAX,
+      }),
     );
     if (converted.kind === "refused") return { result: failedFetch(converted.error), nextOffset };
     if (converted.bytes > 0)

@@ -41,8 +41,8 @@ function result(extra: Partial<FetchedPartition> = {}): FetchedPartition {
   return { errorCode: 0, highWatermark: 5, logStartOffset: 0, recordBytes: 0, diverging: false, ...extra };
 }
 
-function begin(all: FetchSessions, asked: SessionRequest, nowMs = 0): FetchContext {
-  const context = all.begin(asked, nowMs);
+function begin(all: FetchSessions, requested: SessionRequest, nowMs = 0): FetchContext {
+  const context = all.begin(requested, nowMs);
   if (typeof context === "number") throw new Error(`refused with ${context}`);
   return context;
 }
@@ -69,13 +69,13 @@ test("a session remembers its partitions and returns only what changed", () => {
   const all = sessions();
   const id = establish(all, ["a", "b", "c"]);
   const second = begin(all, request(id, 1, []));
-  expect(second.partitions.map((asked) => asked.topic)).toEqual(["a", "b", "c"]);
+  expect(second.partitions.map((requested) => requested.topic)).toEqual(["a", "b", "c"]);
   expect(second.finish([result({ recordBytes: 9 }), result(), result({ highWatermark: 6 })])).toEqual({
     sessionId: id,
     included: [true, false, true],
   });
   const third = begin(all, request(id, 2, [partition("b", 7), partition("d")], { forgotten: [partition("c")] }));
-  expect(third.partitions.map((asked) => [asked.topic, asked.fetchOffset])).toEqual([
+  expect(third.partitions.map((requested) => [requested.topic, requested.fetchOffset])).toEqual([
     ["b", 7],
     ["a", 0],
     ["d", 0],
@@ -100,7 +100,7 @@ test("a session with topic ids distinguishes a recreated topic of the same name"
     result(),
   ]).sessionId;
   const next = begin(all, request(id, 1, [byId("three")], { byTopicId: true, forgotten: [byId("one")] }));
-  expect(next.partitions.map((asked) => asked.topicId)).toEqual(["two", "three"]);
+  expect(next.partitions.map((requested) => requested.topicId)).toEqual(["two", "three"]);
 });
 
 test("rejects an unknown session, a wrong epoch and a switch from names to ids", () => {

@@ -140,7 +140,7 @@ export class FetchSessions {
       finish: (results) => {
         const included = entries.map(([key, cached], index) => {
           const result = results[index];
-          if (result === undefined || !isNews(cached, result)) return false;
+          if (result === undefined || !hasChanged(cached, result)) return false;
           Object.assign(cached, remembered(result));
           if (result.recordBytes > 0 && session.partitions.delete(key)) session.partitions.set(key, cached);
           return true;
@@ -191,7 +191,7 @@ function remembered(result: FetchedPartition | undefined): { highWatermark: numb
     : { highWatermark: result.highWatermark, logStartOffset: result.logStartOffset };
 }
 
-function isNews(cached: CachedPartition, result: FetchedPartition): boolean {
+function hasChanged(cached: CachedPartition, result: FetchedPartition): boolean {
   return (
     result.recordBytes > 0 ||
     result.errorCode !== ErrorCode.NONE ||

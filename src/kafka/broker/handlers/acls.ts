@@ -12,7 +12,7 @@ import { describeAcls } from "../../protocol/messages/describe-acls.ts";
 export function aclRoutes(): Route[] {
   const disabled = {
     errorCode: ErrorCode.SECURITY_DISABLED,
-    errorMessage: "this broker has no authorizer: whoever reaches it may do everything",
+    errorMessage: "this broker has no authorizer: every client may perform every operation",
   };
   return [
     route(

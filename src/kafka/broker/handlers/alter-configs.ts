@@ -3,7 +3,7 @@ import { alterBrokerSettings, alterTopicSettings } from "../../config/alter.ts";
 import { route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
-import { configActions, ResourceType, strangeResource, uniqueResources } from "./config-resources.ts";
+import { configActions, ResourceType, unsupportedResource, uniqueResources } from "./config-resources.ts";
 
 type Result = Input<typeof alterConfigsResponse>["responses"][number];
 
@@ -17,7 +17,7 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
     alterConfigs,
     ({ resources }) => configActions("AlterConfigs", resources),
     async ({ resources, validateOnly }) => {
-      const refusal = strangeResource(resources, [ResourceType.topic, ResourceType.broker]);
+      const rejection = unsupportedResource(resources, [ResourceType.topic, ResourceType.broker]);
       const responses: Result[] = [];
       for (const { resourceType, resourceName, configs } of uniqueResources(resources)) {
         const rules = {
@@ -25,7 +25,7 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
           topic: (_: unknown, topic: string) => alterTopicSettings(configs, topic),
           broker: (target: Parameters<typeof alterBrokerSettings>[1]) => alterBrokerSettings(configs, target),
         };
-        const outcome = refusal ?? (await admin.change({ resourceType, resourceName }, rules, validateOnly));
+        const outcome = rejection ?? (await admin.change({ resourceType, resourceName }, rules, validateOnly));
         responses.push({ ...outcome, resourceType, resourceName });
       }
       return { throttleTimeMs: 0, responses };

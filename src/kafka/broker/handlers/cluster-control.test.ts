@@ -28,7 +28,7 @@ function led(topicName: string, leader: number, ...indexes: readonly number[]) {
   ];
 }
 
-function stage(
+function setUp(
   onGone: (what: unknown) => void = () => undefined,
   metadata = new MetadataCache(),
   onRegistrationSeen: () => void = () => undefined,
@@ -78,7 +78,7 @@ function stage(
 
 test("ignores a controller request that arrives on a connection older than the newest", async () => {
   for (const api of [leaderAndIsr, stopReplica, updateMetadata]) {
-    const ask = stage();
+    const ask = setUp();
     expect(await ask(updateMetadata, 1, 5)).toMatchObject({ errorCode: 0 });
     expect(await ask(api, 1, 5)).toMatchObject({ errorCode: 0 });
     expect(await ask(api, 1, 7)).toMatchObject({ errorCode: 0 });
@@ -89,7 +89,7 @@ test("ignores a controller request that arrives on a connection older than the n
 });
 
 test("tracks connections separately for each controller and listener", async () => {
-  const ask = stage();
+  const ask = setUp();
   expect(await ask(updateMetadata, 1, 7)).toMatchObject({ errorCode: 0 });
   expect(await ask(updateMetadata, 2, 5)).toMatchObject({ errorCode: 0 });
   expect(await ask(updateMetadata, 1, 3, "OTHER")).toMatchObject({ errorCode: 0 });
@@ -97,7 +97,7 @@ test("tracks connections separately for each controller and listener", async () 
 
 test("reports deleted partitions together, and a topic when its last partition is deleted", async () => {
   const gone: unknown[] = [];
-  const ask = stage((what) => gone.push(what));
+  const ask = setUp((what) => gone.push(what));
   await ask(updateMetadata, 1, 5, "INTERNAL", led("t", 1, 0, 1, 2));
   await ask(updateMetadata, 1, 5, "INTERNAL", led("t", DURING_DELETE, 0, 1));
   expect(gone).toEqual([
@@ -113,7 +113,7 @@ test("reports deleted partitions together, and a topic when its last partition i
 test("the first update after a registration replaces the cached topics without deleting committed offsets", async () => {
   const seen: unknown[] = [];
   const metadata = new MetadataCache();
-  const ask = stage(
+  const ask = setUp(
     (what) => seen.push(what),
     metadata,
     () => seen.push("registration"),
@@ -136,7 +136,7 @@ test("the first update after a registration replaces the cached topics without d
 
 test("a new controller's partial updates do not replace the cached topics", async () => {
   const metadata = new MetadataCache();
-  const ask = stage(undefined, metadata);
+  const ask = setUp(undefined, metadata);
   await ask(updateMetadata, 1, 5, "INTERNAL", [...led("offline", 1, 0), ...led("t", 1, 0)], 10);
   await ask(updateMetadata, 2, 6, "INTERNAL", [], 12);
   await ask(updateMetadata, 2, 6, "INTERNAL", led("t", 2, 0), 12);

@@ -19,20 +19,22 @@ export function badResource(errorMessage: string): ResourceProblem {
 }
 
 /** The error for the whole request if it names a resource whose type is not in `allowed`. */
-export function strangeResource(
+export function unsupportedResource(
   resources: readonly ResourceName[],
   allowed: readonly number[],
 ): ResourceProblem | undefined {
-  const stranger = resources.find(({ resourceType }) => !allowed.includes(resourceType));
-  return stranger === undefined
+  const unsupported = resources.find(({ resourceType }) => !allowed.includes(resourceType));
+  return unsupported === undefined
     ? undefined
-    : badResource(`resources of type ${stranger.resourceType} have no settings here`);
+    : badResource(`resource type ${unsupported.resourceType} is not supported by this request`);
 }
 
 /** Only a broker itself can describe or alter its config. Source: AdminManager.getBrokerId, resourceNameToBrokerId. */
 export function notThisBroker(name: string, brokerId: number): ResourceProblem | undefined {
-  if (!/^[+-]?\d+$/.test(name)) return badResource(`"${name}" is no broker id`);
-  return Number(name) === brokerId ? undefined : badResource(`this is broker ${brokerId}: ask broker ${name} itself`);
+  if (!/^[+-]?\d+$/.test(name)) return badResource(`"${name}" is not a broker id`);
+  return Number(name) === brokerId
+    ? undefined
+    : badResource(`this is broker ${brokerId}: send the request to broker ${name}`);
 }
 
 /** Keeps the last entry for each resource. */

@@ -25,7 +25,7 @@ const BROKER = 4;
 const BROKER_LOGGER = 8;
 const ME = 1;
 
-async function stage(file = "") {
+async function setUp(file = "") {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
     for (let result = step.next(); ;) {
@@ -68,7 +68,7 @@ async function stage(file = "") {
     configurationKeys: readonly string[] | null,
     more: Partial<Input<typeof describeConfigs.request>> = {},
   ) => {
-    const { results } = await served.ask(describeConfigs, version, {
+    const { results } = await served.send(describeConfigs, version, {
       resources: [{ resourceType, resourceName, configurationKeys }],
       ...more,
     });
@@ -80,7 +80,7 @@ async function stage(file = "") {
     configs: readonly { name: string; configOperation: number; value: string | null }[],
     validateOnly = false,
   ) => {
-    const { responses } = await served.ask(incrementalAlterConfigs, 1, {
+    const { responses } = await served.send(incrementalAlterConfigs, 1, {
       resources: [{ resourceType, resourceName, configs }],
       validateOnly,
     });
@@ -94,7 +94,7 @@ const set = (name: string, value: string) => ({ name, configOperation: 0, value 
 
 for (let version = 0; version <= 4; version++) {
   test(`DescribeConfigs ${version}: returns a topic config from ZooKeeper with its source`, async () => {
-    const { store, describe } = await stage("log.retention.ms=7\n");
+    const { store, describe } = await setUp("log.retention.ms=7\n");
     store("topics", "t", { "retention.ms": "5" });
     const result = await describe(version, TOPIC, "t", ["retention.ms"], {
       ...(version >= 1 && { includeSynonyms: true }),
@@ -117,7 +117,7 @@ for (let version = 0; version <= 4; version++) {
 }
 
 test("DescribeConfigs without keys returns all topic and broker configs, but only the cluster defaults that are set", async () => {
-  const { store, settings, describe } = await stage();
+  const { store, settings, describe } = await setUp();
   expect((await describe(4, TOPIC, "t", null))?.configs.length).toBeGreaterThan(20);
   expect((await describe(4, BROKER, "1", []))?.configs.length).toBeGreaterThan(200);
   expect((await describe(4, BROKER, "", null))?.configs).toEqual([]);
@@ -132,10 +132,10 @@ test("DescribeConfigs without keys returns all topic and broker configs, but onl
 });
 
 test("DescribeConfigs rejects other brokers, unknown resource types and unknown topics, and lists no loggers", async () => {
-  const { describe } = await stage();
+  const { describe } = await setUp();
   expect(await describe(4, BROKER, "2", null)).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
-    errorMessage: "this is broker 1: ask broker 2 itself",
+    errorMessage: "this is broker 1: send the request to broker 2",
     configs: [],
   });
   expect(await describe(4, BROKER, "x", null)).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
@@ -148,20 +148,20 @@ test("DescribeConfigs rejects other brokers, unknown resource types and unknown 
 
 for (let version = 0; version <= 2; version++) {
   test(`AlterConfigs ${version}: replaces the whole config and notifies the brokers`, async () => {
-    const { served, stored, store, announced } = await stage();
+    const { served, stored, store, announced } = await setUp();
     store("topics", "t", { "retention.ms": "5", "segment.bytes": "1000" });
     const configs = [{ name: "retention.ms", value: "6" }];
-    const asked = { resources: [{ resourceType: TOPIC, resourceName: "t", configs }], validateOnly: false };
-    const { responses } = await served.ask(alterConfigs, version, asked);
+    const requested = { resources: [{ resourceType: TOPIC, resourceName: "t", configs }], validateOnly: false };
+    const { responses } = await served.send(alterConfigs, version, requested);
     expect(responses).toEqual([{ errorCode: 0, errorMessage: null, resourceType: TOPIC, resourceName: "t" }]);
     expect(stored("topics", "t")).toEqual({ "retention.ms": "6" });
     expect(announced()).toEqual(["topics/t"]);
-    await served.ask(alterConfigs, version, {
-      ...asked,
+    await served.send(alterConfigs, version, {
+      ...requested,
       resources: [{ resourceType: BROKER, resourceName: "1", configs: [{ name: "log.retention.ms", value: "8" }] }],
     });
-    await served.ask(alterConfigs, version, {
-      ...asked,
+    await served.send(alterConfigs, version, {
+      ...requested,
       resources: [{ resourceType: BROKER, resourceName: "", configs: [{ name: "log.retention.ms", value: "9" }] }],
     });
     expect(stored("brokers", "1")).toEqual({ "log.retention.ms": "8" });
@@ -171,7 +171,7 @@ for (let version = 0; version <= 2; version++) {
 }
 
 test("AlterConfigs writes nothing for a validate-only or invalid request", async () => {
-  const { served, stored, announced } = await stage();
+  const { served, stored, announced } = await setUp();
   const ask = async (
     resourceType: number,
     resourceName: string,
@@ -179,7 +179,7 @@ test("AlterConfigs writes nothing for a validate-only or invalid request", async
     value: string | null,
     validateOnly = false,
   ) => {
-    const { responses } = await served.ask(alterConfigs, 2, {
+    const { responses } = await served.send(alterConfigs, 2, {
       resources: [{ resourceType, resourceName, configs: [{ name, value }] }],
       validateOnly,
     });
@@ -198,7 +198,7 @@ test("AlterConfigs writes nothing for a validate-only or invalid request", async
 });
 
 test("AlterConfigs replaces an unreadable config; IncrementalAlterConfigs fails with the remedy", async () => {
-  const { served, store, stored, write, change } = await stage();
+  const { served, store, stored, write, change } = await setUp();
   for (const [type, name, resourceType, resourceName] of [
     ["topics", "t", TOPIC, "t"],
     ["brokers", "1", BROKER, "1"],
@@ -209,7 +209,7 @@ test("AlterConfigs replaces an unreadable config; IncrementalAlterConfigs fails 
     const refused = await change(resourceType, resourceName, [set(setting, "6")]);
     expect(refused).toMatchObject({ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
     expect(refused?.errorMessage).toContain(`znode ${paths.config(type, name)}: `);
-    const { responses } = await served.ask(alterConfigs, 2, {
+    const { responses } = await served.send(alterConfigs, 2, {
       resources: [{ resourceType, resourceName, configs: [{ name: setting, value: "7" }] }],
       validateOnly: false,
     });
@@ -219,7 +219,7 @@ test("AlterConfigs replaces an unreadable config; IncrementalAlterConfigs fails 
 });
 
 test("IncrementalAlterConfigs sets, deletes, appends and subtracts, and keeps the other keys", async () => {
-  const { change, stored, store } = await stage();
+  const { change, stored, store } = await setUp();
   store("topics", "t", {
     "retention.ms": "5",
     "segment.bytes": "1000",
@@ -245,7 +245,7 @@ test("IncrementalAlterConfigs sets, deletes, appends and subtracts, and keeps th
 });
 
 test("IncrementalAlterConfigs bases a broker change on ZooKeeper, not on the cached config", async () => {
-  const { change, stored } = await stage();
+  const { change, stored } = await setUp();
   expect(await change(BROKER, "", [set("log.retention.ms", "9")])).toMatchObject({ errorCode: 0 });
   expect(await change(BROKER, "", [set("log.segment.bytes", "1000")])).toMatchObject({ errorCode: 0 });
   expect(stored("brokers", "<default>")).toEqual({ "log.retention.ms": "9", "log.segment.bytes": "1000" });
@@ -257,7 +257,7 @@ test("IncrementalAlterConfigs bases a broker change on ZooKeeper, not on the cac
 });
 
 test("IncrementalAlterConfigs rejects duplicate keys, list operations on non-lists, and loggers", async () => {
-  const { change, stored } = await stage();
+  const { change, stored } = await setUp();
   expect(await change(TOPIC, "t", [set("retention.ms", "1"), set("retention.ms", "2")])).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
   });
@@ -266,7 +266,7 @@ test("IncrementalAlterConfigs rejects duplicate keys, list operations on non-lis
   });
   expect(await change(BROKER_LOGGER, "1", [set("kafka", "DEBUG")])).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
-    errorMessage: "there is no logger kafka",
+    errorMessage: "logger kafka does not exist",
   });
   expect(await change(16, "c", [])).toMatchObject({ errorCode: ErrorCode.INVALID_REQUEST });
   expect(stored("topics", "t")).toEqual({});

@@ -8,13 +8,13 @@ import { paths } from "../../znodes/paths.ts";
 import type { Step } from "../../znodes/requests.ts";
 import { assign, decodeTopic, encodeTopic } from "../../znodes/topic.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import { metadataOf, Served, tell } from "../testing/served.ts";
+import { metadataOf, Served, updateCache } from "../testing/served.ts";
 import { TopicAdmin } from "../topics/topic-admin.ts";
 import { createPartitionsRoute } from "./create-partitions.ts";
 
 const BROKERS = [{ id: 1 }, { id: 2 }];
 
-async function stage({ isController = true } = {}) {
+async function setUp({ isController = true } = {}) {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
     for (let result = step.next(); ;) {
@@ -44,20 +44,20 @@ async function stage({ isController = true } = {}) {
   return { served, metadata, count };
 }
 
-const asked = (name: string, count = 3) => ({ name, count, assignments: null });
+const requested = (name: string, count = 3) => ({ name, count, assignments: null });
 
 for (let version = 0; version <= 3; version++) {
   test(`CreatePartitions ${version}: responds once every partition has a leader in this broker's metadata`, async () => {
-    const { served, metadata, count } = await stage();
+    const { served, metadata, count } = await setUp();
     const { world } = served;
-    world.after(500, () => tell(metadata, BROKERS, { t: [1, 2, 1] }));
+    world.after(500, () => updateCache(metadata, BROKERS, { t: [1, 2, 1] }));
     const before = world.nowMs;
-    const answer = await served.ask(createPartitions, version, {
-      topics: [asked("t")],
+    const response = await served.send(createPartitions, version, {
+      topics: [requested("t")],
       timeoutMs: 10_000,
       validateOnly: false,
     });
-    expect(answer.results).toEqual([{ name: "t", errorCode: 0, errorMessage: null }]);
+    expect(response.results).toEqual([{ name: "t", errorCode: 0, errorMessage: null }]);
     expect(world.nowMs - before).toBeGreaterThanOrEqual(500);
     expect(world.nowMs - before).toBeLessThan(2000);
     expect(count()).toBe(3);
@@ -65,24 +65,24 @@ for (let version = 0; version <= 3; version++) {
 }
 
 test("CreatePartitions returns REQUEST_TIMED_OUT after the timeout but still creates the partitions", async () => {
-  const { served, count } = await stage();
+  const { served, count } = await setUp();
   expect(
-    await served.ask(createPartitions, 3, { topics: [asked("t", 2)], timeoutMs: 100, validateOnly: false }),
+    await served.send(createPartitions, 3, { topics: [requested("t", 2)], timeoutMs: 100, validateOnly: false }),
   ).toMatchObject({ results: [{ errorCode: ErrorCode.REQUEST_TIMED_OUT }] });
   expect(
-    await served.ask(createPartitions, 3, { topics: [asked("t", 3)], timeoutMs: 0, validateOnly: false }),
+    await served.send(createPartitions, 3, { topics: [requested("t", 3)], timeoutMs: 0, validateOnly: false }),
   ).toMatchObject({ results: [{ errorCode: ErrorCode.REQUEST_TIMED_OUT }] });
   expect(count()).toBe(3);
 });
 
 test("CreatePartitions fails duplicate, deleting and unknown topics individually; validate-only writes nothing", async () => {
-  const { served, count } = await stage();
-  const answer = await served.ask(createPartitions, 3, {
-    topics: [asked("t"), asked("twice"), asked("twice", 4), asked("gone"), asked("unknown")],
+  const { served, count } = await setUp();
+  const response = await served.send(createPartitions, 3, {
+    topics: [requested("t"), requested("twice"), requested("twice", 4), requested("gone"), requested("unknown")],
     timeoutMs: 100,
     validateOnly: true,
   });
-  expect(answer.results.map(({ name, errorCode }) => [name, errorCode])).toEqual([
+  expect(response.results.map(({ name, errorCode }) => [name, errorCode])).toEqual([
     ["t", 0],
     ["twice", ErrorCode.INVALID_REQUEST],
     ["gone", ErrorCode.INVALID_TOPIC_EXCEPTION],
@@ -92,9 +92,13 @@ test("CreatePartitions fails duplicate, deleting and unknown topics individually
 });
 
 test("CreatePartitions returns NOT_CONTROLLER on other brokers", async () => {
-  const { served, count } = await stage({ isController: false });
+  const { served, count } = await setUp({ isController: false });
   expect(
-    await served.ask(createPartitions, 3, { topics: [asked("t"), asked("gone")], timeoutMs: 100, validateOnly: false }),
+    await served.send(createPartitions, 3, {
+      topics: [requested("t"), requested("gone")],
+      timeoutMs: 100,
+      validateOnly: false,
+    }),
   ).toMatchObject({ results: [{ errorCode: ErrorCode.NOT_CONTROLLER }, { errorCode: ErrorCode.NOT_CONTROLLER }] });
   expect(count()).toBe(1);
 });

@@ -37,7 +37,8 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
           errorMessage,
         });
         if (deleting === undefined) return failed(ErrorCode.NOT_CONTROLLER);
-        if (twice.has(name)) return failed(ErrorCode.INVALID_REQUEST, `topic ${name} is named more than once`);
+        if (twice.has(name))
+          return failed(ErrorCode.INVALID_REQUEST, `topic ${name} appears more than once in the request`);
         if (deleting.has(name)) return failed(ErrorCode.INVALID_TOPIC_EXCEPTION, `topic ${name} is being deleted`);
         const growth = await services.topics.addPartitions(topic, validateOnly);
         if (growth.kind === "refused") return failed(growth.errorCode, growth.message);

@@ -6,7 +6,7 @@ import { append, PartitionBench } from "../../replication/testing/partition-benc
 import { metadataOf, Served } from "../testing/served.ts";
 import { deleteRecordsRoute } from "./delete-records.ts";
 
-async function stage() {
+async function setUp() {
   const bench = new PartitionBench();
   const partition = bench.led({ isr: [1], replicas: [1] });
   for (let record = 0; record < 3; record++) append(partition);
@@ -21,20 +21,20 @@ async function stage() {
 
 for (let version = 0; version <= 2; version++) {
   test(`DeleteRecords ${version}: returns a result for each partition`, async () => {
-    const { served, partition } = await stage();
+    const { served, partition } = await setUp();
     const partitions = [
       { partitionIndex: 0, offset: 2 },
       { partitionIndex: 1, offset: 2 },
       { partitionIndex: 2, offset: 2 },
     ];
-    const answer = await served.ask(deleteRecords, version, {
+    const response = await served.send(deleteRecords, version, {
       topics: [
         { name: "t", partitions },
         { name: GROUP_METADATA_TOPIC, partitions: [{ partitionIndex: 0, offset: 0 }] },
       ],
       timeoutMs: 1000,
     });
-    expect(answer.topics).toEqual([
+    expect(response.topics).toEqual([
       {
         name: "t",
         partitions: [

@@ -29,15 +29,15 @@ const DISABLED_ERROR_FROM = 3;
  */
 export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
   return route(deleteTopics, requiredActions, async (request, context) => {
-    const asked =
+    const requested =
       context.apiVersion >= NAMED_TOPICS_FROM
         ? request.topics
         : request.topicNames.map((name) => ({ name, topicId: ZERO_UUID }));
-    const refusal = refusalOfAll(services, context.apiVersion);
+    const rejection = requestError(services, context.apiVersion);
 
-    const one = async ({ name, topicId }: (typeof asked)[number]): Promise<Result> => {
+    const one = async ({ name, topicId }: (typeof requested)[number]): Promise<Result> => {
       const failed = (errorCode: number): Result => ({ name, topicId, errorCode });
-      if (refusal !== undefined) return failed(refusal);
+      if (rejection !== undefined) return failed(rejection);
       if (name !== null && topicId !== ZERO_UUID) return failed(ErrorCode.INVALID_REQUEST);
       const topic = name ?? services.topicIds.nameOf(topicId);
       if (topic === undefined) return failed(ErrorCode.UNKNOWN_TOPIC_ID);
@@ -49,18 +49,18 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
       return { name: topic, topicId: id, errorCode: done ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT };
     };
 
-    if (refusal === undefined) await services.topicIds.learn(asked, services.metadata);
+    if (rejection === undefined) await services.topicIds.learn(requested, services.metadata);
     requireAuthorized(context, () =>
-      asked.flatMap(({ topicId }) => {
+      requested.flatMap(({ topicId }) => {
         const name = services.topicIds.nameOf(topicId);
         return name === undefined ? [] : [onTopic("Describe", name), onTopic("Delete", name)];
       }),
     );
-    return { responses: await Promise.all(asked.map(one)) };
+    return { responses: await Promise.all(requested.map(one)) };
   });
 }
 
-function refusalOfAll(services: DeleteTopicsServices, apiVersion: number): number | undefined {
+function requestError(services: DeleteTopicsServices, apiVersion: number): number | undefined {
   if (!services.isController()) return ErrorCode.NOT_CONTROLLER;
   if (services.enabled) return undefined;
   return apiVersion >= DISABLED_ERROR_FROM ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST;

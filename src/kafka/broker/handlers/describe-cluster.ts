@@ -19,7 +19,7 @@ export function describeClusterRoute(services: {
       return {
         throttleTimeMs: 0,
         errorCode: ErrorCode.UNSUPPORTED_ENDPOINT_TYPE,
-        errorMessage: "This cluster has no controllers to describe: ask for its brokers.",
+        errorMessage: "This cluster has no KRaft controllers. Request the broker endpoint type instead.",
         clusterId: "",
         brokers: [],
         clusterAuthorizedOperations: NOT_REQUESTED,

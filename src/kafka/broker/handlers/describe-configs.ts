@@ -14,7 +14,7 @@ import {
   badResource,
   notThisBroker,
   ResourceType,
-  strangeResource,
+  unsupportedResource,
   type ResourceName,
   type ResourceProblem,
 } from "./config-resources.ts";
@@ -38,7 +38,7 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
     describeConfigs,
     ({ resources }) => configActions("DescribeConfigs", resources),
     async (request) => {
-      const refusal = strangeResource(request.resources, [
+      const rejection = unsupportedResource(request.resources, [
         ResourceType.topic,
         ResourceType.broker,
         ResourceType.brokerLogger,
@@ -51,7 +51,7 @@ export function describeConfigsRoute(services: DescribeConfigsServices): Route {
       });
 
       const one = async (resource: (typeof request.resources)[number]): Promise<Result> => {
-        if (refusal !== undefined) return failed(resource, refusal);
+        if (rejection !== undefined) return failed(resource, rejection);
         const options = {
           keys: resource.configurationKeys,
           synonyms: request.includeSynonyms,
@@ -99,7 +99,7 @@ async function entriesOf(
   }
   if (resourceType === ResourceType.broker && resourceName === "")
     return describeClusterDefaults(settings.layers, options);
-  if (resourceName === "") return badResource("the id of a broker is missing");
+  if (resourceName === "") return badResource("the broker id is missing");
   const problem = notThisBroker(resourceName, brokerId);
   if (problem !== undefined) return problem;
   return resourceType === ResourceType.broker ? describeBroker(settings.layers, options) : [];

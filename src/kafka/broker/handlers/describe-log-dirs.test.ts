@@ -6,7 +6,7 @@ import { Served } from "../testing/served.ts";
 import { describeLogDirsRoute } from "./describe-log-dirs.ts";
 
 /** /data holds t-0 and t-1 with two records each, and u-0, a log without a replica. A second directory has failed. */
-async function stage() {
+async function setUp() {
   const bench = new PartitionBench();
   const partitions = [bench.led({}, "t", 0), bench.led({}, "t", 1)];
   for (const partition of partitions) for (let record = 0; record < 2; record++) append(partition);
@@ -31,10 +31,10 @@ async function stage() {
 
 for (let version = 0; version <= 4; version++) {
   test(`DescribeLogDirs ${version}: returns each log's size and lag by directory, and an error for a failed one`, async () => {
-    const { served, size } = await stage();
+    const { served, size } = await setUp();
     expect(size).toBeGreaterThan(0);
-    const answer = await served.ask(describeLogDirs, version, { topics: null });
-    expect(answer.results).toMatchObject([
+    const response = await served.send(describeLogDirs, version, { topics: null });
+    expect(response.results).toMatchObject([
       {
         errorCode: 0,
         logDir: "/data",
@@ -53,12 +53,12 @@ for (let version = 0; version <= 4; version++) {
       { errorCode: 0, logDir: "/empty", topics: [] },
       { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: "/broken", topics: [] },
     ]);
-    if (version >= 4) expect(answer.results[0]).toMatchObject({ totalBytes: -1, usableBytes: -1 });
+    if (version >= 4) expect(response.results[0]).toMatchObject({ totalBytes: -1, usableBytes: -1 });
   });
 }
 
 test("DescribeLogDirs returns only the requested partitions", async () => {
-  const { served } = await stage();
-  const { results } = await served.ask(describeLogDirs, 4, { topics: [{ topic: "t", partitions: [1, 7] }] });
+  const { served } = await setUp();
+  const { results } = await served.send(describeLogDirs, 4, { topics: [{ topic: "t", partitions: [1, 7] }] });
   expect(results[0]?.topics).toMatchObject([{ name: "t", partitions: [{ partitionIndex: 1 }] }]);
 });

@@ -24,10 +24,10 @@ export function describeLogDirsRoute({ logs, replicas }: DescribeLogDirsServices
     describeLogDirs,
     () => [onCluster("Describe")],
     ({ topics }) => {
-      const asked =
+      const requested =
         topics === null ? undefined : new Map(topics.map(({ topic, partitions }) => [topic, new Set(partitions)]));
       const found = [...describedBy(logs.logs, false), ...describedBy(logs.futureLogs, true)].filter(
-        ({ log }) => asked === undefined || asked.get(log.topic)?.has(log.partition) === true,
+        ({ log }) => requested === undefined || requested.get(log.topic)?.has(log.partition) === true,
       );
       const results = logs.directories.map(({ path, failure }): Result => {
         if (failure !== undefined) return { errorCode: ErrorCode.KAFKA_STORAGE_ERROR, logDir: path, topics: [] };

@@ -3,13 +3,13 @@ import { World } from "../../../host/sim/world.ts";
 import type { Elected, NamedPartition } from "../../controller/elect-leaders.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { electLeaders } from "../../protocol/messages/elect-leaders.ts";
-import { metadataOf, Served, tell } from "../testing/served.ts";
+import { metadataOf, Served, updateCache } from "../testing/served.ts";
 import { electLeadersRoute } from "./elect-leaders.ts";
 
 const BROKERS = [{ id: 1 }, { id: 2 }];
 
 /** Broker 1 leads every partition. The controller elects broker 2 for t-0 only. */
-async function stage({ isController = true } = {}) {
+async function setUp({ isController = true } = {}) {
   const world = new World({ seed: 5 });
   const { host } = world.addNode("controller");
   const metadata = metadataOf(BROKERS, { t: [1, 1], u: [1] });
@@ -36,15 +36,15 @@ async function stage({ isController = true } = {}) {
 
 for (let version = 0; version <= 2; version++) {
   test(`ElectLeaders ${version}: responds once the new leaders are in this broker's metadata`, async () => {
-    const { served, metadata, strategies, world } = await stage();
-    world.after(500, () => tell(metadata, BROKERS, { t: [2, 1], u: [1] }));
+    const { served, metadata, strategies, world } = await setUp();
+    world.after(500, () => updateCache(metadata, BROKERS, { t: [2, 1], u: [1] }));
     const beganMs = world.nowMs;
-    const answer = await served.ask(electLeaders, version, {
+    const response = await served.send(electLeaders, version, {
       electionType: version === 0 ? 0 : 1,
       topicPartitions: [{ topic: "t", partitions: [0, 1] }],
       timeoutMs: 10_000,
     });
-    expect(answer.replicaElectionResults).toEqual([
+    expect(response.replicaElectionResults).toEqual([
       {
         topic: "t",
         partitionResult: [
@@ -53,7 +53,7 @@ for (let version = 0; version <= 2; version++) {
         ],
       },
     ]);
-    if (version >= 1) expect(answer.errorCode).toBe(0);
+    if (version >= 1) expect(response.errorCode).toBe(0);
     expect(world.nowMs - beganMs).toBeGreaterThanOrEqual(500);
     expect(world.nowMs - beganMs).toBeLessThan(2000);
     expect(strategies).toEqual([version === 0 ? "preferred" : "unclean"]);
@@ -61,25 +61,25 @@ for (let version = 0; version <= 2; version++) {
 }
 
 test("ElectLeaders for all partitions returns only those with an election, and REQUEST_TIMED_OUT for a late one", async () => {
-  const { served } = await stage();
-  const answer = await served.ask(electLeaders, 2, { electionType: 0, topicPartitions: null, timeoutMs: 100 });
-  expect(answer.replicaElectionResults).toEqual([
+  const { served } = await setUp();
+  const response = await served.send(electLeaders, 2, { electionType: 0, topicPartitions: null, timeoutMs: 100 });
+  expect(response.replicaElectionResults).toEqual([
     { topic: "t", partitionResult: [{ partitionId: 0, errorCode: ErrorCode.REQUEST_TIMED_OUT, errorMessage: null }] },
   ]);
 });
 
 test("ElectLeaders returns NOT_CONTROLLER on other brokers, and rejects an unknown election type", async () => {
-  const { served } = await stage({ isController: false });
-  const answer = await served.ask(electLeaders, 2, {
+  const { served } = await setUp({ isController: false });
+  const response = await served.send(electLeaders, 2, {
     electionType: 0,
     topicPartitions: [{ topic: "t", partitions: [0] }],
     timeoutMs: 100,
   });
-  expect(answer).toMatchObject({
+  expect(response).toMatchObject({
     errorCode: 0,
     replicaElectionResults: [{ partitionResult: [{ errorCode: ErrorCode.NOT_CONTROLLER }] }],
   });
-  expect(await served.ask(electLeaders, 2, { electionType: 2, topicPartitions: null, timeoutMs: 100 })).toMatchObject({
+  expect(await served.send(electLeaders, 2, { electionType: 2, topicPartitions: null, timeoutMs: 100 })).toMatchObject({
     errorCode: ErrorCode.INVALID_REQUEST,
     replicaElectionResults: [],
   });

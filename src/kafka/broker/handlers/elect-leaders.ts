@@ -15,7 +15,7 @@ export interface ElectLeadersServices {
   controller(): Pick<Controller, "electLeaders"> | undefined;
 }
 
-interface Told extends NamedPartition {
+interface PartitionResult extends NamedPartition {
   readonly errorCode: ErrorCode;
   readonly errorMessage: string | null;
 }
@@ -44,11 +44,11 @@ export function electLeadersRoute(services: ElectLeadersServices): Route {
         named ??
         metadata.topics.flatMap((topic) => metadata.partitions(topic).map(({ partition }) => ({ topic, partition })));
       const deadlineMs = clock.monotonicMs() + timeoutMs;
-      const asked = [...new Map(all.map((one) => [`${one.topic}-${one.partition}`, one])).values()];
-      const elected = await services.controller()?.electLeaders(asked, strategy);
+      const requested = [...new Map(all.map((one) => [`${one.topic}-${one.partition}`, one])).values()];
+      const elected = await services.controller()?.electLeaders(requested, strategy);
       if (elected === undefined)
-        return answer(
-          asked.map(({ topic, partition }) => ({
+        return toResponse(
+          requested.map(({ topic, partition }) => ({
             topic,
             partition,
             errorCode: ErrorCode.NOT_CONTROLLER,
@@ -57,15 +57,15 @@ export function electLeadersRoute(services: ElectLeadersServices): Route {
         );
       const waiting = elected.filter(({ outcome }) => outcome.kind === "leader");
       await whenKnown(services, waiting, deadlineMs - clock.monotonicMs());
-      const told = elected.map((one) => toldOf(one, isKnown(metadata, one)));
-      return answer(
-        named === undefined ? told.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED) : told,
+      const results = elected.map((one) => resultOf(one, isKnown(metadata, one)));
+      return toResponse(
+        named === undefined ? results.filter(({ errorCode }) => errorCode !== ErrorCode.ELECTION_NOT_NEEDED) : results,
       );
     },
   );
 }
 
-function toldOf({ topic, partition, outcome }: Elected, known: boolean): Told {
+function resultOf({ topic, partition, outcome }: Elected, known: boolean): PartitionResult {
   if (outcome.kind === "failed")
     return { topic, partition, errorCode: outcome.errorCode, errorMessage: outcome.message };
   return { topic, partition, errorCode: known ? ErrorCode.NONE : ErrorCode.REQUEST_TIMED_OUT, errorMessage: null };
@@ -85,10 +85,10 @@ function whenKnown(
   if (done() || timeoutMs <= 0) return Promise.resolve();
   return new Promise((resolve) => {
     const timer = timers.after(timeoutMs, () => {
-      giveUp();
+      stopWatching();
       resolve();
     });
-    const giveUp = metadata.watch(() => {
+    const stopWatching = metadata.watch(() => {
       if (!done()) return false;
       timer.cancel();
       resolve();
@@ -97,9 +97,9 @@ function whenKnown(
   });
 }
 
-function answer(told: readonly Told[]): Input<typeof electLeadersResponse> {
-  const byTopic = new Map<string, Told[]>();
-  for (const one of told) {
+function toResponse(results: readonly PartitionResult[]): Input<typeof electLeadersResponse> {
+  const byTopic = new Map<string, PartitionResult[]>();
+  for (const one of results) {
     const partitions = byTopic.get(one.topic) ?? [];
     byTopic.set(one.topic, partitions);
     partitions.push(one);

@@ -21,13 +21,13 @@ const FETCH_BYTES_MAX = 5000;
 
 const nothing: Fetched = { ...failedFetch(ErrorCode.NONE), highWatermark: 7, lastStableOffset: 7, logStartOffset: 3 };
 
-interface Asked {
+interface Requested {
   readonly replicaId?: number;
   readonly stateReplicaId?: number;
   readonly maxBytes?: number;
 }
 
-function request({ replicaId = -1, stateReplicaId = -1, maxBytes = 9000 }: Asked): Decoded<typeof fetchRequest> {
+function request({ replicaId = -1, stateReplicaId = -1, maxBytes = 9000 }: Requested): Decoded<typeof fetchRequest> {
   const partition = {
     partition: 1,
     currentLeaderEpoch: 4,
@@ -36,7 +36,7 @@ function request({ replicaId = -1, stateReplicaId = -1, maxBytes = 9000 }: Asked
     logStartOffset: 2,
     partitionMaxBytes: 100,
   };
-  const asked = {
+  const requested = {
     clusterId: null,
     replicaId,
     replicaState: { replicaId: stateReplicaId, replicaEpoch: -1 },
@@ -50,11 +50,11 @@ function request({ replicaId = -1, stateReplicaId = -1, maxBytes = 9000 }: Asked
     forgottenTopicsData: [{ topic: "u", topicId: ZERO_UUID, partitions: [5, 6] }],
     rackId: "",
   };
-  return asked as unknown as Decoded<typeof fetchRequest>;
+  return requested as unknown as Decoded<typeof fetchRequest>;
 }
 
 /** A fetch route whose follower sessions return the given result. */
-async function ask(asked: Asked, apiVersion: number, told: FollowerFetched) {
+async function ask(requested: Requested, apiVersion: number, told: FollowerFetched) {
   const { host } = new World({ seed: 5 }).addNode("one");
   const fetches: FollowerFetch[] = [];
   const sessions = {
@@ -85,7 +85,7 @@ async function ask(asked: Asked, apiVersion: number, told: FollowerFetched) {
     connectionId: "",
     connectionNumber: 0,
   };
-  const response = (await handler.handle(request(asked), context)) as Input<typeof fetchResponse>;
+  const response = (await handler.handle(request(requested), context)) as Input<typeof fetchResponse>;
   return { fetches, response, bytes: encoded(response, Math.min(apiVersion, 12)) };
 }
 
@@ -152,11 +152,11 @@ test("does not pass a consumer's fetch to the follower sessions", async () => {
 });
 
 test("rejects a follower's fetch by topic id, in either position of the replica id", async () => {
-  for (const [version, asked] of [
+  for (const [version, requested] of [
     [13, { replicaId: 2 }],
     [15, { stateReplicaId: 2 }],
   ] as const) {
-    const { fetches, response } = await ask(asked, version, answer(nothing));
+    const { fetches, response } = await ask(requested, version, answer(nothing));
     expect([fetches.length, response.errorCode]).toEqual([0, ErrorCode.INVALID_REQUEST]);
   }
 });

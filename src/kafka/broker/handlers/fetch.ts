@@ -47,7 +47,7 @@ const READ_COMMITTED = 1;
  * fetches therefore share about this many bytes, and each gets at least SHARE_BYTES_MIN (the default of
  * max.partition.fetch.bytes).
  */
-const ANSWERS_BYTES = 128 * 1024 * 1024;
+const RESPONSES_BYTES = 128 * 1024 * 1024;
 const SHARE_BYTES_MIN = 1024 * 1024;
 /** Errors that Kafka does not count as failed fetches. Source: ReplicaManager.readFromLocalLog. */
 const EXPECTED = new Set<ErrorCode>([
@@ -74,15 +74,15 @@ type TopicResponse = Input<typeof fetchResponse>["responses"][number];
  */
 export function fetchRoute(services: FetchServices): Route {
   /** Fetches from consumers and followers whose responses have not been sent yet. */
-  let requestsUnderWay = 0;
-  const answer: Handler<typeof fetch> = async (request, context) => {
-    requestsUnderWay += 1;
+  let requestsInFlight = 0;
+  const handle: Handler<typeof fetch> = async (request, context) => {
+    requestsInFlight += 1;
     try {
       return replicaIdOf(request) >= 0
         ? await fetchAsReplica(services, request, context)
         : await fetchAsConsumer(request, context);
     } catch (error) {
-      requestsUnderWay -= 1;
+      requestsInFlight -= 1;
       throw error;
     }
   };
@@ -112,7 +112,7 @@ export function fetchRoute(services: FetchServices): Route {
       maxBytes: Math.min(
         request.maxBytes,
         services.fetchBytesMax,
-        Math.max(SHARE_BYTES_MIN, Math.floor(ANSWERS_BYTES / requestsUnderWay)),
+        Math.max(SHARE_BYTES_MIN, Math.floor(RESPONSES_BYTES / requestsInFlight)),
       ),
       maxWaitMs: request.maxWaitMs,
       firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
@@ -123,19 +123,19 @@ export function fetchRoute(services: FetchServices): Route {
         ? await fetchMessages(targets, { ...options, magic: apiVersion < FORMAT_1_FROM ? 0 : 1 }, services)
         : await fetchFrom(targets, options, services.timers);
     count(targets, fetched);
-    const { sessionId, included } = begun.finish(fetched.map(asNews));
+    const { sessionId, included } = begun.finish(fetched.map(toSessionResult));
     const results = begun.partitions.flatMap(({ topic, topicId, partition }, index) => {
       const one = fetched[index];
       return one !== undefined && included[index] === true ? [{ topic, topicId, partition, fetched: one }] : [];
     });
     return { sessionId, responses: grouped(results, apiVersion) };
   };
-  return route(fetch, requiredActions, answer, {
+  return route(fetch, requiredActions, handle, {
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
-    returns: ({ responses }, apiVersion, hasLeft) => {
-      requestsUnderWay -= 1;
+    releaseResponse: ({ responses }, apiVersion, wasSent) => {
+      requestsInFlight -= 1;
       // Down-converted chunks do not map one to one to pooled buffers, so they are not released.
-      if (apiVersion < BATCHES_FROM || !hasLeft) return;
+      if (apiVersion < BATCHES_FROM || !wasSent) return;
       for (const { partitions } of responses)
         for (const { records } of partitions) for (const chunk of records ?? []) services.buffers.release(chunk);
     },
@@ -206,8 +206,8 @@ function partitionsOf(request: Request): FetchPartition[] {
   );
 }
 
-function targetOf(services: FetchServices, asked: FetchPartition, apiVersion: number): MessageTarget {
-  const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = asked;
+function targetOf(services: FetchServices, requested: FetchPartition, apiVersion: number): MessageTarget {
+  const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = requested;
   const target = (partition: MessageTarget["partition"], convertible = true): MessageTarget => ({
     partition,
     fetchOffset,
@@ -216,11 +216,11 @@ function targetOf(services: FetchServices, asked: FetchPartition, apiVersion: nu
     maxBytes,
     convertible,
   });
-  const topic = topicNameOf(services.topicIds, asked);
+  const topic = topicNameOf(services.topicIds, requested);
   if (topic === undefined) return target(ErrorCode.UNKNOWN_TOPIC_ID);
-  if (services.metadata.partition(topic, asked.partition) === undefined)
+  if (services.metadata.partition(topic, requested.partition) === undefined)
     return target(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  const partition = services.replicas.find(topic, asked.partition);
+  const partition = services.replicas.find(topic, requested.partition);
   if (apiVersion >= ZSTD_FROM || typeof partition === "number") return target(partition);
   const { compressionType, messageDownconversionEnable } = services.configOf(topic);
   return compressionType === "zstd"
@@ -228,7 +228,7 @@ function targetOf(services: FetchServices, asked: FetchPartition, apiVersion: nu
     : target(partition, messageDownconversionEnable);
 }
 
-function asNews(fetched: Fetched): FetchedPartition {
+function toSessionResult(fetched: Fetched): FetchedPartition {
   return {
     errorCode: fetched.error,
     highWatermark: fetched.highWatermark,
@@ -263,7 +263,7 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER
       : fetched.error;
   const { highWatermark, lastStableOffset, logStartOffset, abortedTransactions, chunks, diverging } = fetched;
-  const answer = {
+  const response = {
     partitionIndex,
     errorCode: error,
     highWatermark,
@@ -273,8 +273,8 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
     records: chunks,
   };
   return diverging === undefined
-    ? answer
-    : { ...answer, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };
+    ? response
+    : { ...response, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };
 }
 
 /** The handler also checks the topics that are given by id or only by the fetch session. */

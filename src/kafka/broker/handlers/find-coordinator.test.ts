@@ -6,7 +6,7 @@ import { findCoordinator } from "../../protocol/messages/find-coordinator.ts";
 import { createPersistentPaths } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { create, type Step } from "../../znodes/requests.ts";
-import { metadataOf, Served, tell } from "../testing/served.ts";
+import { metadataOf, Served, updateCache } from "../testing/served.ts";
 import { findCoordinatorRoute } from "./find-coordinator.ts";
 
 /** Java's hash of a one-letter string is its character code: "a" is 97, which maps to partition 1 of 3. */
@@ -14,7 +14,7 @@ const OFFSETS = "__consumer_offsets";
 const TRANSACTIONS = "__transaction_state";
 const BROKERS = [{ id: 1 }, { id: 2 }, { id: 3, listener: "EXTERNAL" }];
 
-async function stage(topics: Readonly<Record<string, readonly number[]>>, partitions = 3) {
+async function setUp(topics: Readonly<Record<string, readonly number[]>>, partitions = 3) {
   const zk = new ZooKeeperModel();
   const zookeeper = {
     run: <T>(step: Step<T>): Promise<T> => {
@@ -26,33 +26,33 @@ async function stage(topics: Readonly<Record<string, readonly number[]>>, partit
   };
   await zookeeper.run(createPersistentPaths());
   const metadata = metadataOf(BROKERS, topics);
-  const topic = { asked: 0, answer: (): Promise<ErrorCode> => Promise.resolve(ErrorCode.NONE) };
+  const topic = { requested: 0, response: (): Promise<ErrorCode> => Promise.resolve(ErrorCode.NONE) };
   const offsetsTopic = {
     ensure: () => {
-      topic.asked++;
-      return topic.answer();
+      topic.requested++;
+      return topic.response();
     },
     partitionCount: () => Promise.resolve(partitions),
   };
-  const made = { waits: 0, answer: (): boolean => false };
-  const topicsMade = {
+  const created = { waits: 0, response: (): boolean => false };
+  const topicsCreated = {
     whenCreated: () => {
-      made.waits++;
-      return Promise.resolve(made.answer());
+      created.waits++;
+      return Promise.resolve(created.response());
     },
   };
   const served = await Served.start([
-    findCoordinatorRoute({ brokerId: 1, metadata, topics: topicsMade, offsetsTopic, zookeeper }),
+    findCoordinatorRoute({ brokerId: 1, metadata, topics: topicsCreated, offsetsTopic, zookeeper }),
   ]);
   const ask = (version: number, key: string, keyType = 0) =>
-    served.ask(findCoordinator, version, { key, keyType, coordinatorKeys: [key] });
-  return { zk, metadata, topic, made, served, ask };
+    served.send(findCoordinator, version, { key, keyType, coordinatorKeys: [key] });
+  return { zk, metadata, topic, created, served, ask };
 }
 
 const nobody = { nodeId: -1, host: "", port: -1 };
 
 test.each([0, 1, 2, 3])("version %i: returns one group's coordinator at the top level", async (version) => {
-  const { ask } = await stage({ [OFFSETS]: [1, 2, 1] });
+  const { ask } = await setUp({ [OFFSETS]: [1, 2, 1] });
   expect(await ask(version, "a")).toEqual({
     throttleTimeMs: 0,
     errorCode: 0,
@@ -65,9 +65,9 @@ test.each([0, 1, 2, 3])("version %i: returns one group's coordinator at the top 
 });
 
 test.each([4, 5])("version %i: looks up several groups and checks the topic once", async (version) => {
-  const { topic, served } = await stage({ [OFFSETS]: [1, 2, -1] });
-  const answer = await served.ask(findCoordinator, version, { key: "", coordinatorKeys: ["a", "b", "c"] });
-  expect(answer.coordinators).toEqual([
+  const { topic, served } = await setUp({ [OFFSETS]: [1, 2, -1] });
+  const response = await served.send(findCoordinator, version, { key: "", coordinatorKeys: ["a", "b", "c"] });
+  expect(response.coordinators).toEqual([
     { key: "a", nodeId: 2, host: "host2", port: 9002, errorCode: 0, errorMessage: null },
     {
       key: "b",
@@ -77,30 +77,30 @@ test.each([4, 5])("version %i: looks up several groups and checks the topic once
     },
     { key: "c", nodeId: 1, host: "host1", port: 9001, errorCode: 0, errorMessage: null },
   ]);
-  expect(topic.asked).toBe(1);
-  expect(await served.ask(findCoordinator, version, { key: "", coordinatorKeys: [] })).toMatchObject({
+  expect(topic.requested).toBe(1);
+  expect(await served.send(findCoordinator, version, { key: "", coordinatorKeys: [] })).toMatchObject({
     coordinators: [],
   });
 });
 
 test("hashes over the topic's partition count, not over the partitions in the metadata so far", async () => {
-  const { ask } = await stage({ [OFFSETS]: [1, 1, 1, 1, 1, 1, 1, 2] }, 9);
+  const { ask } = await setUp({ [OFFSETS]: [1, 1, 1, 1, 1, 1, 1, 2] }, 9);
   // 97 mod 9 is 7, whereas 97 mod 8, the number of known partitions, is 1.
   expect(await ask(3, "a")).toMatchObject({ nodeId: 2 });
 });
 
 test("returns no coordinator if the leader is dead or lacks the listener", async () => {
-  const { ask, metadata } = await stage({ [OFFSETS]: [1, 3, 1] });
+  const { ask, metadata } = await setUp({ [OFFSETS]: [1, 3, 1] });
   expect(await ask(3, "a")).toMatchObject({ ...nobody, errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE });
-  tell(metadata, [{ id: 1 }], { [OFFSETS]: [1, 2, 1] });
+  updateCache(metadata, [{ id: 1 }], { [OFFSETS]: [1, 2, 1] });
   expect(await ask(3, "a")).toMatchObject({ ...nobody, errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE });
 });
 
 test.each([ErrorCode.LEADER_NOT_AVAILABLE, ErrorCode.INVALID_REPLICATION_FACTOR])(
   "returns a retriable error while the topic is missing (%i)",
   async (code) => {
-    const { ask, topic } = await stage({});
-    topic.answer = () => Promise.resolve(code);
+    const { ask, topic } = await setUp({});
+    topic.response = () => Promise.resolve(code);
     for (const version of [0, 1, 3])
       expect(await ask(version, "a")).toMatchObject({ ...nobody, errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE });
     expect(await ask(4, "a")).toMatchObject({
@@ -117,35 +117,35 @@ test.each([ErrorCode.LEADER_NOT_AVAILABLE, ErrorCode.INVALID_REPLICATION_FACTOR]
 );
 
 test("waits for the topic to be created, but not when too few brokers are alive", async () => {
-  const { ask, topic, made, metadata } = await stage({});
-  topic.answer = () => Promise.resolve(ErrorCode.INVALID_REPLICATION_FACTOR);
+  const { ask, topic, created, metadata } = await setUp({});
+  topic.response = () => Promise.resolve(ErrorCode.INVALID_REPLICATION_FACTOR);
   await ask(3, "a");
-  expect(made.waits).toBe(0);
-  topic.answer = () => Promise.resolve(ErrorCode.LEADER_NOT_AVAILABLE);
-  made.answer = () => {
-    tell(metadata, BROKERS, { [OFFSETS]: [1, 2, 1] });
+  expect(created.waits).toBe(0);
+  topic.response = () => Promise.resolve(ErrorCode.LEADER_NOT_AVAILABLE);
+  created.response = () => {
+    updateCache(metadata, BROKERS, { [OFFSETS]: [1, 2, 1] });
     return true;
   };
   expect(await ask(3, "a")).toMatchObject({ nodeId: 2, errorCode: ErrorCode.NONE });
 });
 
 test("returns a retriable error without ZooKeeper, and closes the connection on an unexpected error", async () => {
-  const { ask, topic } = await stage({});
-  topic.answer = () => Promise.reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "the session has ended"));
+  const { ask, topic } = await setUp({});
+  topic.response = () => Promise.reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "the session has ended"));
   expect(await ask(1, "a")).toMatchObject({
     ...nobody,
     errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
     errorMessage: "the session has ended",
   });
-  topic.answer = () => Promise.reject(new Error("a fault"));
+  topic.response = () => Promise.reject(new Error("a fault"));
   await expect(ask(1, "a")).rejects.toMatchObject({ code: "ECONNRESET" });
 });
 
 test("returns the transaction topic's leader if that topic exists, and otherwise this broker", async () => {
-  const { ask, zk, topic, metadata } = await stage({});
+  const { ask, zk, topic, metadata } = await setUp({});
   expect(await ask(2, "a", 1)).toMatchObject({ errorCode: 0, nodeId: 1, host: "host1" });
   expect(zk.children(paths.topics)).toEqual([]);
-  tell(metadata, BROKERS, { [TRANSACTIONS]: [1, 1, 1, 1, 1, 1, 1, 2] });
+  updateCache(metadata, BROKERS, { [TRANSACTIONS]: [1, 1, 1, 1, 1, 1, 1, 2] });
   zk.apply(
     create(
       paths.topic(TRANSACTIONS),
@@ -159,11 +159,11 @@ test("returns the transaction topic's leader if that topic exists, and otherwise
   );
   expect(await ask(2, "a", 1)).toMatchObject({ errorCode: 0, nodeId: 2 });
   expect(await ask(4, "a", 1)).toMatchObject({ coordinators: [{ errorCode: 0, nodeId: 2 }] });
-  expect(topic.asked).toBe(0);
+  expect(topic.requested).toBe(0);
 });
 
 test("rejects an unknown key type, for each key from version 4 on", async () => {
-  const { ask } = await stage({ [OFFSETS]: [1, 2, 1] });
+  const { ask } = await setUp({ [OFFSETS]: [1, 2, 1] });
   expect(await ask(1, "a", 2)).toMatchObject({ ...nobody, errorCode: ErrorCode.INVALID_REQUEST });
   expect(await ask(5, "a", 2)).toMatchObject({
     coordinators: [{ key: "a", ...nobody, errorCode: ErrorCode.INVALID_REQUEST }],

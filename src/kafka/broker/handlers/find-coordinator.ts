@@ -30,14 +30,14 @@ interface Partitioned {
 }
 
 /** Where to find a coordinator: by partition, at one fixed broker, or nowhere, with the error. */
-type Place = Partitioned | { readonly nodeId: number } | { readonly errorCode: ErrorCode; readonly message: string };
+type Location = Partitioned | { readonly nodeId: number } | { readonly errorCode: ErrorCode; readonly message: string };
 
 const KEYS_FROM = 4;
 /**
  * How long a request waits for the offsets topic to be created before the client has to retry. Many clients wait a
  * second before they do.
  */
-const MADE_MS_MAX = 1000;
+const CREATION_WAIT_MS_MAX = 1000;
 const GROUP = 0;
 const TRANSACTION = 1;
 
@@ -53,18 +53,20 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
   const { metadata } = services;
 
   return route(findCoordinator, requiredActions, async (request, context) => {
-    const place = await placeOf(request.keyType);
+    const location = await locationOf(request.keyType);
     const locate = (key: string): Coordinator => {
-      if ("errorCode" in place) return nobody(key, place.errorCode, place.message);
+      if ("errorCode" in location) return noCoordinator(key, location.errorCode, location.message);
       const { nodeId, what } =
-        "nodeId" in place ? { ...place, what: `broker ${place.nodeId} is not known` } : leaderFor(key, place);
+        "nodeId" in location
+          ? { ...location, what: `broker ${location.nodeId} is not known` }
+          : leaderFor(key, location);
       const at = endpointOf(metadata, context.listenerName, nodeId);
       if (at === undefined)
-        return nobody(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, `${what} on listener ${context.listenerName}`);
+        return noCoordinator(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, `${what} on listener ${context.listenerName}`);
       return { key, nodeId: at.id, host: at.host, port: at.port, errorCode: ErrorCode.NONE, errorMessage: null };
     };
     if (context.apiVersion < KEYS_FROM) return { ...locate(request.key), coordinators: [] };
-    return { ...nobody("", ErrorCode.NONE, null), coordinators: request.coordinatorKeys.map(locate) };
+    return { ...noCoordinator("", ErrorCode.NONE, null), coordinators: request.coordinatorKeys.map(locate) };
   });
 
   function leaderFor(
@@ -78,10 +80,10 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     };
   }
 
-  async function placeOf(keyType: number): Promise<Place> {
+  async function locationOf(keyType: number): Promise<Location> {
     try {
-      if (keyType === GROUP) return await groupsPlace();
-      if (keyType === TRANSACTION) return await transactionsPlace();
+      if (keyType === GROUP) return await groupLocation();
+      if (keyType === TRANSACTION) return await transactionLocation();
     } catch (error) {
       // ZooKeeper is unreachable; clients retry on this error.
       if (error instanceof OperationalError)
@@ -90,27 +92,27 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     }
     return {
       errorCode: ErrorCode.INVALID_REQUEST,
-      message: `key type ${keyType} is neither a group's (0) nor a transactional id's (1)`,
+      message: `key type ${keyType} is neither group (0) nor transaction (1)`,
     };
   }
 
-  async function groupsPlace(): Promise<Place> {
+  async function groupLocation(): Promise<Location> {
     const error = await services.offsetsTopic.ensure();
-    const made =
+    const created =
       error === ErrorCode.NONE ||
       (error === ErrorCode.LEADER_NOT_AVAILABLE &&
-        (await services.topics.whenCreated(GROUP_METADATA_TOPIC, 1, MADE_MS_MAX)));
-    if (made) return { topic: GROUP_METADATA_TOPIC, partitions: await services.offsetsTopic.partitionCount() };
+        (await services.topics.whenCreated(GROUP_METADATA_TOPIC, 1, CREATION_WAIT_MS_MAX)));
+    if (created) return { topic: GROUP_METADATA_TOPIC, partitions: await services.offsetsTopic.partitionCount() };
     return {
       errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
       message:
         error === ErrorCode.LEADER_NOT_AVAILABLE
-          ? `${GROUP_METADATA_TOPIC} is being made`
-          : `${GROUP_METADATA_TOPIC} can't be made yet`,
+          ? `${GROUP_METADATA_TOPIC} is being created`
+          : `${GROUP_METADATA_TOPIC} cannot be created yet`,
     };
   }
 
-  async function transactionsPlace(): Promise<Place> {
+  async function transactionLocation(): Promise<Location> {
     const partitions = metadata.hasTopic(TRANSACTION_STATE_TOPIC)
       ? await services.zookeeper.run(countPartitions(TRANSACTION_STATE_TOPIC))
       : undefined;
@@ -119,7 +121,7 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
   }
 }
 
-function nobody(key: string, errorCode: ErrorCode, errorMessage: string | null): Coordinator {
+function noCoordinator(key: string, errorCode: ErrorCode, errorMessage: string | null): Coordinator {
   return { key, nodeId: -1, host: "", port: -1, errorCode, errorMessage };
 }
 

@@ -26,7 +26,7 @@ class FakeGroups implements Pick<
   GroupCoordinator,
   "join" | "sync" | "heartbeat" | "leave" | "describe" | "list" | "deleteGroups"
 > {
-  readonly asked: unknown[] = [];
+  readonly requested: unknown[] = [];
   joined: JoinResult | "superseded" = {
     error: ErrorCode.NONE,
     memberId: "m-1",
@@ -53,32 +53,32 @@ class FakeGroups implements Pick<
   };
 
   join(...request: Parameters<GroupCoordinator["join"]>): ReturnType<GroupCoordinator["join"]> {
-    this.asked.push(...request);
+    this.requested.push(...request);
     return Promise.resolve(this.joined);
   }
 
   sync(...request: Parameters<GroupCoordinator["sync"]>): ReturnType<GroupCoordinator["sync"]> {
-    this.asked.push(...request);
+    this.requested.push(...request);
     return Promise.resolve(this.synced);
   }
 
   heartbeat(...request: Parameters<GroupCoordinator["heartbeat"]>): ErrorCode {
-    this.asked.push(...request);
+    this.requested.push(...request);
     return ErrorCode.REBALANCE_IN_PROGRESS;
   }
 
   leave(...request: Parameters<GroupCoordinator["leave"]>): ReturnType<GroupCoordinator["leave"]> {
-    this.asked.push(request);
+    this.requested.push(request);
     return this.left;
   }
 
   describe(groupId: string): ReturnType<GroupCoordinator["describe"]> {
-    this.asked.push(groupId);
+    this.requested.push(groupId);
     return this.described;
   }
 
   list(...request: Parameters<GroupCoordinator["list"]>): ReturnType<GroupCoordinator["list"]> {
-    this.asked.push(request);
+    this.requested.push(request);
     return {
       error: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
       groups: [{ groupId: "g", protocolType: "consumer", state: "Stable" }],
@@ -86,12 +86,12 @@ class FakeGroups implements Pick<
   }
 
   deleteGroups(ids: readonly string[]): readonly ErrorCode[] {
-    this.asked.push(ids);
+    this.requested.push(ids);
     return ids.map((id) => (id === "g" ? ErrorCode.NONE : ErrorCode.GROUP_ID_NOT_FOUND));
   }
 }
 
-async function stage(): Promise<{ groups: FakeGroups; served: Served }> {
+async function setUp(): Promise<{ groups: FakeGroups; served: Served }> {
   const groups = new FakeGroups();
   const routes = [
     joinGroupRoute(groups),
@@ -128,11 +128,11 @@ describe("JoinGroup", () => {
   test.each(versionsOf(joinGroup))(
     "version %i: passes the request to the coordinator and returns its result",
     async (version) => {
-      const { groups, served } = await stage();
+      const { groups, served } = await setUp();
       assert(groups.joined !== "superseded", "an answer");
       groups.joined = { ...groups.joined, members: [{ memberId: "m-0", instanceId: "i", metadata: Buffer.from("x") }] };
-      const answer = await served.ask(joinGroup, version, request);
-      expect(groups.asked).toEqual([
+      const response = await served.send(joinGroup, version, request);
+      expect(groups.requested).toEqual([
         {
           groupId: "g",
           memberId: "m-1",
@@ -149,7 +149,7 @@ describe("JoinGroup", () => {
           reason: version >= 8 ? "why not" : null,
         },
       ]);
-      expect(answer).toEqual({
+      expect(response).toEqual({
         throttleTimeMs: 0,
         errorCode: 0,
         generationId: 4,
@@ -164,13 +164,13 @@ describe("JoinGroup", () => {
   );
 
   test.each([5, 9])("version %i: a static member joins without a member id", async (version) => {
-    const { groups, served } = await stage();
-    await served.ask(joinGroup, version, { ...request, groupInstanceId: "i" });
-    expect(groups.asked).toMatchObject([{ instanceId: "i", requireKnownMemberId: false }]);
+    const { groups, served } = await setUp();
+    await served.send(joinGroup, version, { ...request, groupInstanceId: "i" });
+    expect(groups.requested).toMatchObject([{ instanceId: "i", requireKnownMemberId: false }]);
   });
 
   test("a missing protocol name is empty up to version 6, and null from 7 on", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.joined = {
       error: ErrorCode.MEMBER_ID_REQUIRED,
       memberId: "m-2",
@@ -182,7 +182,7 @@ describe("JoinGroup", () => {
       members: [],
     };
     for (const version of versionsOf(joinGroup)) {
-      expect(await served.ask(joinGroup, version, request)).toMatchObject({
+      expect(await served.send(joinGroup, version, request)).toMatchObject({
         errorCode: 79,
         memberId: "m-2",
         generationId: -1,
@@ -194,9 +194,9 @@ describe("JoinGroup", () => {
   });
 
   test("closes the connection of a superseded request without a response", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.joined = "superseded";
-    await expect(served.ask(joinGroup, 9, request)).rejects.toMatchObject({ code: "ECONNRESET" });
+    await expect(served.send(joinGroup, 9, request)).rejects.toMatchObject({ code: "ECONNRESET" });
   });
 });
 
@@ -214,11 +214,11 @@ describe("SyncGroup", () => {
   test.each(versionsOf(syncGroup))(
     "version %i: passes the assignments to the coordinator and returns the member's own",
     async (version) => {
-      const { groups, served } = await stage();
-      const answer = await served.ask(syncGroup, version, request);
+      const { groups, served } = await setUp();
+      const response = await served.send(syncGroup, version, request);
       const protocol =
         version >= 5 ? { protocolType: "consumer", protocolName: "range" } : { protocolType: null, protocolName: null };
-      expect(groups.asked).toEqual([
+      expect(groups.requested).toEqual([
         {
           groupId: "g",
           memberId: "m-1",
@@ -228,40 +228,40 @@ describe("SyncGroup", () => {
           assignments: request.assignments,
         },
       ]);
-      expect(answer).toEqual({ throttleTimeMs: 0, errorCode: 0, ...protocol, assignment: Buffer.from("mine") });
+      expect(response).toEqual({ throttleTimeMs: 0, errorCode: 0, ...protocol, assignment: Buffer.from("mine") });
     },
   );
 
   test("rejects a request without protocol type or name from version 5 on", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     for (const lacking of [{ protocolType: null }, { protocolName: null }]) {
-      expect(await served.ask(syncGroup, 5, { ...request, ...lacking })).toMatchObject({
+      expect(await served.send(syncGroup, 5, { ...request, ...lacking })).toMatchObject({
         errorCode: ErrorCode.INCONSISTENT_GROUP_PROTOCOL,
         assignment: Buffer.alloc(0),
       });
     }
-    expect(groups.asked).toEqual([]);
+    expect(groups.requested).toEqual([]);
   });
 
   test("closes the connection of a superseded request without a response", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.synced = "superseded";
-    await expect(served.ask(syncGroup, 5, request)).rejects.toMatchObject({ code: "ECONNRESET" });
+    await expect(served.send(syncGroup, 5, request)).rejects.toMatchObject({ code: "ECONNRESET" });
   });
 });
 
 test.each(versionsOf(heartbeat))("Heartbeat, version %i", async (version) => {
-  const { groups, served } = await stage();
-  const answer = await served.ask(heartbeat, version, {
+  const { groups, served } = await setUp();
+  const response = await served.send(heartbeat, version, {
     groupId: "g",
     generationId: 4,
     memberId: "m-1",
     groupInstanceId: "i",
   });
-  expect(groups.asked).toEqual([
+  expect(groups.requested).toEqual([
     { groupId: "g", memberId: "m-1", instanceId: version >= 3 ? "i" : null, generation: 4 },
   ]);
-  expect(answer).toEqual({ throttleTimeMs: 0, errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
+  expect(response).toEqual({ throttleTimeMs: 0, errorCode: ErrorCode.REBALANCE_IN_PROGRESS });
 });
 
 describe("LeaveGroup", () => {
@@ -271,22 +271,22 @@ describe("LeaveGroup", () => {
   ];
 
   test.each([0, 1, 2])("version %i: returns the single member's error at the top level", async (version) => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.left = { error: ErrorCode.NONE, members: [ErrorCode.UNKNOWN_MEMBER_ID] };
-    expect(await served.ask(leaveGroup, version, { groupId: "g", memberId: "m-1", members: [] })).toMatchObject({
+    expect(await served.send(leaveGroup, version, { groupId: "g", memberId: "m-1", members: [] })).toMatchObject({
       errorCode: ErrorCode.UNKNOWN_MEMBER_ID,
     });
     groups.left = { error: ErrorCode.NONE, members: [ErrorCode.NONE] };
-    expect(await served.ask(leaveGroup, version, { groupId: "g", memberId: "m-1", members: [] })).toMatchObject({
+    expect(await served.send(leaveGroup, version, { groupId: "g", memberId: "m-1", members: [] })).toMatchObject({
       errorCode: ErrorCode.NONE,
     });
-    expect(groups.asked[0]).toEqual(["g", [{ memberId: "m-1", instanceId: null }]]);
+    expect(groups.requested[0]).toEqual(["g", [{ memberId: "m-1", instanceId: null }]]);
   });
 
   test.each([3, 4, 5])("version %i: several members, each with its own error", async (version) => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.left = { error: ErrorCode.NONE, members: [ErrorCode.NONE, ErrorCode.FENCED_INSTANCE_ID] };
-    expect(await served.ask(leaveGroup, version, { groupId: "g", memberId: "", members })).toEqual({
+    expect(await served.send(leaveGroup, version, { groupId: "g", memberId: "", members })).toEqual({
       throttleTimeMs: 0,
       errorCode: 0,
       members: [
@@ -294,7 +294,7 @@ describe("LeaveGroup", () => {
         { memberId: "", groupInstanceId: "i", errorCode: ErrorCode.FENCED_INSTANCE_ID },
       ],
     });
-    expect(groups.asked).toEqual([
+    expect(groups.requested).toEqual([
       [
         "g",
         [
@@ -306,10 +306,10 @@ describe("LeaveGroup", () => {
   });
 
   test("returns a group error at the top level in every version, without members", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.left = { error: ErrorCode.NOT_COORDINATOR, members: [] };
     for (const version of versionsOf(leaveGroup)) {
-      expect(await served.ask(leaveGroup, version, { groupId: "g", memberId: "m-1", members })).toEqual({
+      expect(await served.send(leaveGroup, version, { groupId: "g", memberId: "m-1", members })).toEqual({
         throttleTimeMs: 0,
         errorCode: ErrorCode.NOT_COORDINATOR,
         members: [],
@@ -333,7 +333,7 @@ describe("DescribeGroups", () => {
   test.each(versionsOf(describeGroups))(
     "version %i: describes a stable group with subscriptions and assignments",
     async (version) => {
-      const { groups, served } = await stage();
+      const { groups, served } = await setUp();
       groups.described = {
         error: ErrorCode.NONE,
         state: "Stable",
@@ -341,7 +341,7 @@ describe("DescribeGroups", () => {
         protocolName: "range",
         members: [member],
       };
-      const answer = await served.ask(describeGroups, version, {
+      const response = await served.send(describeGroups, version, {
         groups: ["g", "h"],
         includeAuthorizedOperations: true,
       });
@@ -363,16 +363,16 @@ describe("DescribeGroups", () => {
         // Read, delete and describe are operations 3, 6 and 8.
         authorizedOperations: version >= 3 ? 0b1_0100_1000 : NOT_REQUESTED,
       };
-      expect(answer).toEqual({
+      expect(response).toEqual({
         throttleTimeMs: 0,
         groups: [
           { ...described, groupId: "g" },
           { ...described, groupId: "h" },
         ],
       });
-      expect(groups.asked).toEqual(["g", "h"]);
+      expect(groups.requested).toEqual(["g", "h"]);
       expect(
-        await served.ask(describeGroups, version, { groups: ["g"], includeAuthorizedOperations: false }),
+        await served.send(describeGroups, version, { groups: ["g"], includeAuthorizedOperations: false }),
       ).toMatchObject({ groups: [{ authorizedOperations: NOT_REQUESTED }] });
     },
   );
@@ -380,7 +380,7 @@ describe("DescribeGroups", () => {
   test.each(["PreparingRebalance", "CompletingRebalance", "Empty"])(
     "a group in %s lists its members without subscriptions and assignments",
     async (state) => {
-      const { groups, served } = await stage();
+      const { groups, served } = await setUp();
       groups.described = {
         error: ErrorCode.NONE,
         state,
@@ -388,22 +388,24 @@ describe("DescribeGroups", () => {
         protocolName: "range",
         members: [member],
       };
-      expect(await served.ask(describeGroups, 5, { groups: ["g"], includeAuthorizedOperations: false })).toMatchObject({
-        groups: [
-          {
-            groupState: state,
-            protocolType: "consumer",
-            protocolData: "",
-            members: [{ memberId: "m-1", memberMetadata: Buffer.alloc(0), memberAssignment: Buffer.alloc(0) }],
-          },
-        ],
-      });
+      expect(await served.send(describeGroups, 5, { groups: ["g"], includeAuthorizedOperations: false })).toMatchObject(
+        {
+          groups: [
+            {
+              groupState: state,
+              protocolType: "consumer",
+              protocolData: "",
+              members: [{ memberId: "m-1", memberMetadata: Buffer.alloc(0), memberAssignment: Buffer.alloc(0) }],
+            },
+          ],
+        },
+      );
     },
   );
 
   test("an unknown group is Dead without an error; a group with an error has no other fields", async () => {
-    const { groups, served } = await stage();
-    expect(await served.ask(describeGroups, 5, { groups: ["g"], includeAuthorizedOperations: true })).toMatchObject({
+    const { groups, served } = await setUp();
+    expect(await served.send(describeGroups, 5, { groups: ["g"], includeAuthorizedOperations: true })).toMatchObject({
       groups: [{ errorCode: 0, groupState: "Dead", members: [], authorizedOperations: 0b1_0100_1000 }],
     });
     groups.described = {
@@ -413,7 +415,7 @@ describe("DescribeGroups", () => {
       protocolName: "",
       members: [],
     };
-    expect(await served.ask(describeGroups, 5, { groups: ["g"], includeAuthorizedOperations: true })).toEqual({
+    expect(await served.send(describeGroups, 5, { groups: ["g"], includeAuthorizedOperations: true })).toEqual({
       throttleTimeMs: 0,
       groups: [
         {
@@ -430,35 +432,38 @@ describe("DescribeGroups", () => {
   });
 });
 
-test.each(versionsOf(listGroups))("ListGroups, version %i: returns the loaded groups along with the error", async (version) => {
-  const { groups, served } = await stage();
-  const answer = await served.ask(listGroups, version, { statesFilter: ["Stable"], typesFilter: ["classic"] });
-  expect(groups.asked).toEqual([[version >= 4 ? ["Stable"] : [], version >= 5 ? ["classic"] : []]]);
-  expect(answer).toEqual({
-    throttleTimeMs: 0,
-    errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
-    groups: [
-      {
-        groupId: "g",
-        protocolType: "consumer",
-        groupState: version >= 4 ? "Stable" : "",
-        groupType: version >= 5 ? "classic" : "",
-      },
-    ],
-  });
-});
+test.each(versionsOf(listGroups))(
+  "ListGroups, version %i: returns the loaded groups along with the error",
+  async (version) => {
+    const { groups, served } = await setUp();
+    const response = await served.send(listGroups, version, { statesFilter: ["Stable"], typesFilter: ["classic"] });
+    expect(groups.requested).toEqual([[version >= 4 ? ["Stable"] : [], version >= 5 ? ["classic"] : []]]);
+    expect(response).toEqual({
+      throttleTimeMs: 0,
+      errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS,
+      groups: [
+        {
+          groupId: "g",
+          protocolType: "consumer",
+          groupState: version >= 4 ? "Stable" : "",
+          groupType: version >= 5 ? "classic" : "",
+        },
+      ],
+    });
+  },
+);
 
 test.each(versionsOf(deleteGroups))(
   "DeleteGroups, version %i: a group that appears twice gets one result",
   async (version) => {
-    const { groups, served } = await stage();
-    expect(await served.ask(deleteGroups, version, { groupsNames: ["h", "g", "h"] })).toEqual({
+    const { groups, served } = await setUp();
+    expect(await served.send(deleteGroups, version, { groupsNames: ["h", "g", "h"] })).toEqual({
       throttleTimeMs: 0,
       results: [
         { groupId: "h", errorCode: ErrorCode.GROUP_ID_NOT_FOUND },
         { groupId: "g", errorCode: 0 },
       ],
     });
-    expect(groups.asked).toEqual([["h", "g"]]);
+    expect(groups.requested).toEqual([["h", "g"]]);
   },
 );

@@ -11,13 +11,13 @@ import { offsetDeleteRoute } from "./offset-delete.ts";
 import { offsetFetchRoute } from "./offset-fetch.ts";
 
 class FakeGroups implements Pick<GroupCoordinator, "commit" | "fetchOffsets" | "deleteOffsets"> {
-  readonly asked: unknown[] = [];
+  readonly requested: unknown[] = [];
   error: ErrorCode = ErrorCode.NONE;
   offsets: FetchedOffset[] = [];
 
   /** Rejects every odd partition. */
   commit(request: CommitRequest): Promise<readonly ErrorCode[]> {
-    this.asked.push(request);
+    this.requested.push(request);
     return Promise.resolve(
       request.partitions.map(({ partition }) =>
         partition % 2 === 0 ? ErrorCode.NONE : ErrorCode.OFFSET_METADATA_TOO_LARGE,
@@ -26,7 +26,7 @@ class FakeGroups implements Pick<GroupCoordinator, "commit" | "fetchOffsets" | "
   }
 
   fetchOffsets(...request: Parameters<GroupCoordinator["fetchOffsets"]>): ReturnType<GroupCoordinator["fetchOffsets"]> {
-    this.asked.push(request);
+    this.requested.push(request);
     return { error: this.error, offsets: this.offsets };
   }
 
@@ -34,7 +34,7 @@ class FakeGroups implements Pick<GroupCoordinator, "commit" | "fetchOffsets" | "
     groupId: string,
     partitions: Parameters<GroupCoordinator["deleteOffsets"]>[1],
   ): ReturnType<GroupCoordinator["deleteOffsets"]> {
-    this.asked.push([groupId, partitions]);
+    this.requested.push([groupId, partitions]);
     return {
       error: this.error,
       partitions: partitions.map(({ partition }) =>
@@ -44,10 +44,10 @@ class FakeGroups implements Pick<GroupCoordinator, "commit" | "fetchOffsets" | "
   }
 }
 
-async function stage(): Promise<{ groups: FakeGroups; served: Served }> {
+async function setUp(): Promise<{ groups: FakeGroups; served: Served }> {
   const groups = new FakeGroups();
   const metadata = metadataOf([{ id: 1 }], { t: [1, 1], u: [1] });
-  const zookeeper = { run: () => Promise.reject(new Error("ZooKeeper has no part in this")) };
+  const zookeeper = { run: () => Promise.reject(new Error("unexpected ZooKeeper call")) };
   const routes = [
     offsetCommitRoute({ groups, metadata, zookeeper, offsetMetadataMax: 10 }),
     offsetFetchRoute({ groups, metadata, zookeeper }),
@@ -79,8 +79,8 @@ describe("OffsetCommit", () => {
   test.each(versions(1, 9))(
     "version %i: passes the offsets to the coordinator and returns each partition's error",
     async (version) => {
-      const { groups, served } = await stage();
-      const answer = await served.ask(offsetCommit, version, request);
+      const { groups, served } = await setUp();
+      const response = await served.send(offsetCommit, version, request);
       const committed = {
         topic: "t",
         offset: 40,
@@ -88,7 +88,7 @@ describe("OffsetCommit", () => {
         metadata: "note",
         commitWallMs: version === 1 ? 77 : undefined,
       };
-      expect(groups.asked).toEqual([
+      expect(groups.requested).toEqual([
         {
           groupId: "g",
           memberId: "m-1",
@@ -101,7 +101,7 @@ describe("OffsetCommit", () => {
           ],
         },
       ]);
-      expect(answer).toEqual({
+      expect(response).toEqual({
         throttleTimeMs: 0,
         topics: [
           {
@@ -117,26 +117,26 @@ describe("OffsetCommit", () => {
   );
 
   test("treats null metadata as empty, and a timestamp or retention of -1 as unset", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     const plain = { partitionIndex: 0, committedOffset: 40, committedMetadata: null };
-    await served.ask(offsetCommit, 1, { groupId: "g", topics: [{ name: "t", partitions: [plain] }] });
-    await served.ask(offsetCommit, 2, { groupId: "g", topics: [{ name: "t", partitions: [plain] }] });
-    expect(groups.asked).toMatchObject([
+    await served.send(offsetCommit, 1, { groupId: "g", topics: [{ name: "t", partitions: [plain] }] });
+    await served.send(offsetCommit, 2, { groupId: "g", topics: [{ name: "t", partitions: [plain] }] });
+    expect(groups.requested).toMatchObject([
       { generation: -1, memberId: "", retentionMs: undefined, partitions: [{ metadata: "", commitWallMs: undefined }] },
       { retentionMs: undefined, partitions: [{ metadata: "", commitWallMs: undefined }] },
     ]);
   });
 
   test("accepts the largest retention time without closing the connection", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     const topics = [{ name: "t", partitions: [{ ...partition, commitTimestamp: 2 ** 63 }] }];
-    await served.ask(offsetCommit, 1, { groupId: "g", topics });
-    await served.ask(offsetCommit, 2, { ...request, retentionTimeMs: 2 ** 63 });
-    expect(groups.asked).toMatchObject([{ partitions: [{ commitWallMs: 2 ** 63 }] }, { retentionMs: 2 ** 63 }]);
+    await served.send(offsetCommit, 1, { groupId: "g", topics });
+    await served.send(offsetCommit, 2, { ...request, retentionTimeMs: 2 ** 63 });
+    expect(groups.requested).toMatchObject([{ partitions: [{ commitWallMs: 2 ** 63 }] }, { retentionMs: 2 ** 63 }]);
   });
 
   test("fails unknown partitions individually, and skips the coordinator if none is left", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     const missing = [
       { ...partition, partitionIndex: 2 },
       { ...partition, partitionIndex: -1 },
@@ -149,7 +149,7 @@ describe("OffsetCommit", () => {
         { name: "t", partitions: missing },
       ],
     };
-    expect(await served.ask(offsetCommit, 9, mixed)).toMatchObject({
+    expect(await served.send(offsetCommit, 9, mixed)).toMatchObject({
       topics: [
         { name: "no", partitions: [{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }] },
         { name: "u", partitions: [{ errorCode: 0 }] },
@@ -162,21 +162,21 @@ describe("OffsetCommit", () => {
         },
       ],
     });
-    expect(groups.asked).toMatchObject([{ partitions: [{ topic: "u", partition: 0 }] }]);
+    expect(groups.requested).toMatchObject([{ partitions: [{ topic: "u", partition: 0 }] }]);
     for (const version of [0, 1, 9]) {
       expect(
-        await served.ask(offsetCommit, version, {
+        await served.send(offsetCommit, version, {
           ...request,
           topics: [{ name: "t", partitions: missing.slice(0, 1) }],
         }),
       ).toMatchObject({ topics: [{ partitions: [{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }] }] });
-      expect(await served.ask(offsetCommit, version, { ...request, topics: [] })).toMatchObject({ topics: [] });
+      expect(await served.send(offsetCommit, version, { ...request, topics: [] })).toMatchObject({ topics: [] });
     }
-    expect(groups.asked.length).toBe(1);
+    expect(groups.requested.length).toBe(1);
   });
 
   test("commits only the last offset of a partition that appears twice", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     const twice = {
       ...request,
       topics: [
@@ -185,8 +185,8 @@ describe("OffsetCommit", () => {
         { name: "t", partitions: [{ ...partition, committedOffset: 41 }] },
       ],
     };
-    await served.ask(offsetCommit, 9, twice);
-    expect(groups.asked).toMatchObject([
+    await served.send(offsetCommit, 9, twice);
+    expect(groups.requested).toMatchObject([
       {
         partitions: [
           { topic: "t", offset: 41 },
@@ -234,30 +234,27 @@ describe("OffsetFetch", () => {
   ];
 
   test.each(versions(1, 7))("version %i: returns one group's topics at the top level", async (version) => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.offsets = offsets;
-    const answer = await served.ask(offsetFetch, version, { groupId: "g", topics, groups: [], requireStable: true });
-    expect(groups.asked).toEqual([["g", wanted, version >= 7]]);
-    expect(answer).toEqual({ throttleTimeMs: 0, topics: told(version >= 5 ? 3 : -1), errorCode: 0, groups: [] });
+    const response = await served.send(offsetFetch, version, { groupId: "g", topics, groups: [], requireStable: true });
+    expect(groups.requested).toEqual([["g", wanted, version >= 7]]);
+    expect(response).toEqual({ throttleTimeMs: 0, topics: told(version >= 5 ? 3 : -1), errorCode: 0, groups: [] });
   });
 
-  test.each(versions(2, 7))(
-    "version %i: null topics mean all offsets, and an empty list none",
-    async (version) => {
-      const { groups, served } = await stage();
-      await served.ask(offsetFetch, version, { groupId: "g", topics: null, groups: [] });
-      await served.ask(offsetFetch, version, { groupId: "g", topics: [], groups: [] });
-      expect(groups.asked).toEqual([
-        ["g", null, false],
-        ["g", [], false],
-      ]);
-    },
-  );
+  test.each(versions(2, 7))("version %i: null topics mean all offsets, and an empty list none", async (version) => {
+    const { groups, served } = await setUp();
+    await served.send(offsetFetch, version, { groupId: "g", topics: null, groups: [] });
+    await served.send(offsetFetch, version, { groupId: "g", topics: [], groups: [] });
+    expect(groups.requested).toEqual([
+      ["g", null, false],
+      ["g", [], false],
+    ]);
+  });
 
   test.each([8, 9])("version %i: returns several groups, each with its own topics", async (version) => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.offsets = offsets;
-    const answer = await served.ask(offsetFetch, version, {
+    const response = await served.send(offsetFetch, version, {
       groupId: "",
       topics: null,
       groups: [
@@ -266,11 +263,11 @@ describe("OffsetFetch", () => {
       ],
       requireStable: true,
     });
-    expect(groups.asked).toEqual([
+    expect(groups.requested).toEqual([
       ["g", wanted, true],
       ["h", null, true],
     ]);
-    expect(answer).toEqual({
+    expect(response).toEqual({
       throttleTimeMs: 0,
       topics: [],
       errorCode: 0,
@@ -282,7 +279,7 @@ describe("OffsetFetch", () => {
   });
 
   test("returns a group error per partition in version 1, at the top level from 2, and per group from 8", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.error = ErrorCode.NOT_COORDINATOR;
     const failed = (partitionIndex: number) => ({
       partitionIndex,
@@ -291,7 +288,7 @@ describe("OffsetFetch", () => {
       metadata: "",
       errorCode: ErrorCode.NOT_COORDINATOR,
     });
-    expect(await served.ask(offsetFetch, 1, { groupId: "g", topics, groups: [] })).toEqual({
+    expect(await served.send(offsetFetch, 1, { groupId: "g", topics, groups: [] })).toEqual({
       throttleTimeMs: 0,
       topics: [
         { name: "t", partitions: [failed(0), failed(1)] },
@@ -301,7 +298,7 @@ describe("OffsetFetch", () => {
       groups: [],
     });
     for (const version of versions(2, 7)) {
-      expect(await served.ask(offsetFetch, version, { groupId: "g", topics, groups: [] })).toEqual({
+      expect(await served.send(offsetFetch, version, { groupId: "g", topics, groups: [] })).toEqual({
         throttleTimeMs: 0,
         topics: [],
         errorCode: ErrorCode.NOT_COORDINATOR,
@@ -310,7 +307,7 @@ describe("OffsetFetch", () => {
     }
     for (const version of [8, 9]) {
       expect(
-        await served.ask(offsetFetch, version, { groupId: "", topics: null, groups: [{ groupId: "g", topics }] }),
+        await served.send(offsetFetch, version, { groupId: "", topics: null, groups: [{ groupId: "g", topics }] }),
       ).toMatchObject({ errorCode: 0, groups: [{ groupId: "g", topics: [], errorCode: ErrorCode.NOT_COORDINATOR }] });
     }
   });
@@ -326,8 +323,8 @@ describe("OffsetDelete", () => {
   ];
 
   test("returns an error for each partition, including unknown ones", async () => {
-    const { groups, served } = await stage();
-    expect(await served.ask(offsetDelete, 0, { groupId: "g", topics })).toEqual({
+    const { groups, served } = await setUp();
+    expect(await served.send(offsetDelete, 0, { groupId: "g", topics })).toEqual({
       errorCode: 0,
       throttleTimeMs: 0,
       topics: [
@@ -343,7 +340,7 @@ describe("OffsetDelete", () => {
         { name: "no", partitions: [{ partitionIndex: 0, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }] },
       ],
     });
-    expect(groups.asked).toEqual([
+    expect(groups.requested).toEqual([
       [
         "g",
         [
@@ -355,9 +352,9 @@ describe("OffsetDelete", () => {
   });
 
   test("returns only the group error, even if no partition exists", async () => {
-    const { groups, served } = await stage();
+    const { groups, served } = await setUp();
     groups.error = ErrorCode.GROUP_ID_NOT_FOUND;
-    expect(await served.ask(offsetDelete, 0, { groupId: "g", topics: topics.slice(1) })).toEqual({
+    expect(await served.send(offsetDelete, 0, { groupId: "g", topics: topics.slice(1) })).toEqual({
       errorCode: ErrorCode.GROUP_ID_NOT_FOUND,
       throttleTimeMs: 0,
       topics: [],

@@ -13,12 +13,12 @@ import {
   badResource,
   notThisBroker,
   ResourceType,
-  strangeResource,
+  unsupportedResource,
   uniqueResources,
   type ResourceProblem,
 } from "./config-resources.ts";
 
-type Asked = Decoded<typeof incrementalAlterConfigsRequest>["resources"][number];
+type Requested = Decoded<typeof incrementalAlterConfigsRequest>["resources"][number];
 type Result = Input<typeof incrementalAlterConfigsResponse>["responses"][number];
 
 /**
@@ -31,12 +31,16 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
     incrementalAlterConfigs,
     ({ resources }) => configActions("AlterConfigs", resources),
     async ({ resources, validateOnly }) => {
-      const refusal = strangeResource(resources, [ResourceType.topic, ResourceType.broker, ResourceType.brokerLogger]);
+      const rejection = unsupportedResource(resources, [
+        ResourceType.topic,
+        ResourceType.broker,
+        ResourceType.brokerLogger,
+      ]);
       const responses: Result[] = [];
       for (const resource of uniqueResources(resources)) {
         const { resourceType, resourceName } = resource;
         const outcome =
-          refusal ??
+          rejection ??
           (resourceType === ResourceType.brokerLogger
             ? changeLoggers(resource, admin.brokerId)
             : await change(admin, resource, validateOnly));
@@ -49,7 +53,7 @@ export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
 
 function change(
   admin: ConfigAdmin,
-  { resourceType, resourceName, configs }: Asked,
+  { resourceType, resourceName, configs }: Requested,
   validateOnly: boolean,
 ): Promise<ResourceProblem> {
   const rules = {
@@ -60,11 +64,11 @@ function change(
   return admin.change({ resourceType, resourceName }, rules, validateOnly);
 }
 
-function changeLoggers({ resourceName, configs }: Asked, brokerId: number): ResourceProblem {
+function changeLoggers({ resourceName, configs }: Requested, brokerId: number): ResourceProblem {
   const problem = notThisBroker(resourceName, brokerId);
   if (problem !== undefined) return problem;
   const [first] = configs;
   return first === undefined
     ? { errorCode: ErrorCode.NONE, errorMessage: null }
-    : badResource(`there is no logger ${first.name}`);
+    : badResource(`logger ${first.name} does not exist`);
 }

@@ -18,7 +18,7 @@ const READ_COMMITTED = 1;
 /** Older clients get LEADER_NOT_AVAILABLE instead of OFFSET_NOT_AVAILABLE. */
 const OFFSET_NOT_AVAILABLE_FROM = 5;
 
-type Answer = Input<typeof listOffsetsResponse>["topics"][number]["partitions"][number];
+type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["partitions"][number];
 
 /**
  * ListOffsets, versions 0 to 8. Finds the earliest or latest offset, the offset for a timestamp, or (from version 7)
@@ -43,12 +43,12 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
         ),
       );
 
-      const answer = async (
+      const resultOf = async (
         topic: string,
-        asked: (typeof request.topics)[number]["partitions"][number],
-      ): Promise<Answer> => {
-        const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = asked;
-        const failed = (errorCode: number): Answer => ({
+        requested: (typeof request.topics)[number]["partitions"][number],
+      ): Promise<PartitionResult> => {
+        const { partitionIndex, currentLeaderEpoch, timestamp, maxNumOffsets } = requested;
+        const failed = (errorCode: number): PartitionResult => ({
           partitionIndex,
           errorCode,
           oldStyleOffsets: [],
@@ -79,7 +79,7 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
       const topics = await Promise.all(
         request.topics.map(async (topic) => ({
           name: topic.name,
-          partitions: await Promise.all(topic.partitions.map((asked) => answer(topic.name, asked))),
+          partitions: await Promise.all(topic.partitions.map((requested) => resultOf(topic.name, requested))),
         })),
       );
       return { topics };
@@ -87,7 +87,7 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
   );
 }
 
-type Found = Pick<Answer, "timestamp" | "offset" | "leaderEpoch">;
+type Found = Pick<PartitionResult, "timestamp" | "offset" | "leaderEpoch">;
 
 /**
  * Returns offset -1 if nothing matches, and "not available" while a new leader's high watermark is below the start of

@@ -7,26 +7,26 @@ import type { RequestContext } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { metadata } from "../../protocol/messages/metadata.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
-import { LISTENER, metadataOf, Served, tell } from "../testing/served.ts";
+import { LISTENER, metadataOf, Served, updateCache } from "../testing/served.ts";
 import { metadataRoute } from "./metadata.ts";
 
 const OFFSETS = "__consumer_offsets";
 const TRANSACTIONS = "__transaction_state";
 const BROKERS = [{ id: 1 }];
 
-async function stage(autoCreateTopics: boolean) {
+async function setUp(autoCreateTopics: boolean) {
   const cache = metadataOf(BROKERS, {});
-  const made: string[] = [];
-  const idsAsked: string[] = [];
+  const created: string[] = [];
+  const idLookups: string[] = [];
   const ids = { fail: false };
-  const offsetsTopic = { answer: ErrorCode.LEADER_NOT_AVAILABLE as ErrorCode, asked: 0 };
+  const offsetsTopic = { response: ErrorCode.LEADER_NOT_AVAILABLE as ErrorCode, requested: 0 };
   const routes = [
     metadataRoute({
       clusterId: "c",
       metadata: cache,
       topicIds: {
         idOf: (topic: string) => {
-          idsAsked.push(topic);
+          idLookups.push(topic);
           return ids.fail ? Promise.reject(new Error("no session")) : Promise.resolve(undefined);
         },
         nameOf: () => undefined,
@@ -34,33 +34,33 @@ async function stage(autoCreateTopics: boolean) {
       } as unknown as TopicIds,
       autoCreateTopics,
       createTopic: (topic) => {
-        made.push(topic);
+        created.push(topic);
         return Promise.resolve(ErrorCode.NONE);
       },
       offsetsTopic: {
         ensure: () => {
-          offsetsTopic.asked++;
-          return Promise.resolve(offsetsTopic.answer);
+          offsetsTopic.requested++;
+          return Promise.resolve(offsetsTopic.response);
         },
       },
     }),
   ];
   const served = await Served.start(routes);
   const ask = async (version: number, topics: readonly string[] | null, allowAutoTopicCreation = true) => {
-    const answer = await served.ask(metadata, version, {
+    const response = await served.send(metadata, version, {
       topics: topics?.map((name) => ({ name })) ?? null,
       allowAutoTopicCreation,
       includeClusterAuthorizedOperations: false,
       includeTopicAuthorizedOperations: false,
     });
-    return answer.topics.map(({ name, errorCode, isInternal, partitions }) => ({
+    return response.topics.map(({ name, errorCode, isInternal, partitions }) => ({
       name,
       errorCode,
       isInternal,
       partitions: partitions.length,
     }));
   };
-  return { cache, made, ids, idsAsked, offsetsTopic, ask, route: must(routes[0], "the route") };
+  return { cache, created, ids, idLookups, offsetsTopic, ask, route: must(routes[0], "the route") };
 }
 
 describe("the offsets topic", () => {
@@ -70,48 +70,48 @@ describe("the offsets topic", () => {
     [false, true],
     [false, false],
   ])("is created when named, with auto.create.topics.enable=%s and %s from the client", async (enabled, allowed) => {
-    const { ask, offsetsTopic, made } = await stage(enabled);
+    const { ask, offsetsTopic, created } = await setUp(enabled);
     for (const version of [0, 1, 4, 9, 12]) {
       expect(await ask(version, [OFFSETS], allowed)).toEqual([
         { name: OFFSETS, errorCode: ErrorCode.LEADER_NOT_AVAILABLE, isInternal: version > 0, partitions: 0 },
       ]);
     }
-    expect([offsetsTopic.asked, made]).toEqual([5, []]);
+    expect([offsetsTopic.requested, created]).toEqual([5, []]);
   });
 
   test("is INVALID_REPLICATION_FACTOR with too few brokers", async () => {
-    const { ask, offsetsTopic } = await stage(true);
-    offsetsTopic.answer = ErrorCode.INVALID_REPLICATION_FACTOR;
+    const { ask, offsetsTopic } = await setUp(true);
+    offsetsTopic.response = ErrorCode.INVALID_REPLICATION_FACTOR;
     expect(await ask(9, [OFFSETS])).toEqual([
       { name: OFFSETS, errorCode: ErrorCode.INVALID_REPLICATION_FACTOR, isInternal: true, partitions: 0 },
     ]);
   });
 
   test("is not created by a request for all topics, but is listed once it exists", async () => {
-    const { ask, cache, offsetsTopic } = await stage(true);
+    const { ask, cache, offsetsTopic } = await setUp(true);
     expect(await ask(9, null)).toEqual([]);
     expect(await ask(0, [])).toEqual([]);
-    tell(cache, BROKERS, { [OFFSETS]: [1, 1] });
+    updateCache(cache, BROKERS, { [OFFSETS]: [1, 1] });
     const there = [{ name: OFFSETS, errorCode: 0, isInternal: true, partitions: 2 }];
     expect([await ask(9, null), await ask(9, [OFFSETS])]).toEqual([there, there]);
-    expect(offsetsTopic.asked).toBe(0);
+    expect(offsetsTopic.requested).toBe(0);
   });
 });
 
 test("never creates the transaction topic, and creates others only if broker and client both allow it", async () => {
-  const { ask, made } = await stage(true);
+  const { ask, created } = await setUp(true);
   expect(await ask(9, [TRANSACTIONS])).toEqual([
     { name: TRANSACTIONS, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: true, partitions: 0 },
   ]);
   expect(await ask(9, ["t"], false)).toEqual([
     { name: "t", errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: false, partitions: 0 },
   ]);
-  expect(made).toEqual([]);
+  expect(created).toEqual([]);
   expect(await ask(9, ["t"])).toEqual([
     { name: "t", errorCode: ErrorCode.LEADER_NOT_AVAILABLE, isInternal: false, partitions: 0 },
   ]);
-  expect(made).toEqual(["t"]);
-  const disabled = await stage(false);
+  expect(created).toEqual(["t"]);
+  const disabled = await setUp(false);
   expect(await disabled.ask(9, ["t"])).toMatchObject([{ errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION }]);
 });
 
@@ -134,34 +134,34 @@ describe("all topics", () => {
   };
 
   test("are encoded once for identical requests, until the metadata changes", async () => {
-    const { cache, idsAsked, ask, route } = await stage(true);
-    tell(cache, BROKERS, { a: [1, 1], b: Array.from({ length: 100 }, () => 1) });
-    const answers = await Promise.all(
+    const { cache, idLookups, ask, route } = await setUp(true);
+    updateCache(cache, BROKERS, { a: [1, 1], b: Array.from({ length: 100 }, () => 1) });
+    const responses = await Promise.all(
       Array.from({ length: 10 }, () => Promise.resolve(route.handle(request, context))),
     );
-    answers.push(await route.handle(request, { ...context, clientId: "another" }));
-    expect([new Set(answers).size, idsAsked]).toEqual([1, ["a", "b"]]);
-    const bodies = answers.map((answer) => {
+    responses.push(await route.handle(request, { ...context, clientId: "another" }));
+    expect([new Set(responses).size, idLookups]).toEqual([1, ["a", "b"]]);
+    const bodies = responses.map((response) => {
       const writer = new Writer();
-      metadata.response.write(writer, answer as Input<typeof metadata.response>, 12);
+      metadata.response.write(writer, response as Input<typeof metadata.response>, 12);
       return writer.finish()[0];
     });
     expect(new Set(bodies).size).toBe(1);
-    tell(cache, BROKERS, { c: [1] });
+    updateCache(cache, BROKERS, { c: [1] });
     expect((await ask(12, null)).map(({ name, partitions }) => [name, partitions])).toEqual([
       ["a", 2],
       ["b", 100],
       ["c", 1],
     ]);
-    expect(idsAsked).toHaveLength(5);
+    expect(idLookups).toHaveLength(5);
   });
 
   test("are cached separately by version, listener and request flags", async () => {
-    const { cache, route } = await stage(true);
-    tell(cache, [{ id: 1 }, { id: 2, listener: "OTHER" }], { t: [1, 2] });
+    const { cache, route } = await setUp(true);
+    updateCache(cache, [{ id: 1 }, { id: 2, listener: "OTHER" }], { t: [1, 2] });
     const leaders = async (changed: Partial<RequestContext>) => {
-      const answer = (await route.handle(request, { ...context, ...changed })) as Input<typeof metadata.response>;
-      return answer.topics.flatMap(({ partitions }) =>
+      const response = (await route.handle(request, { ...context, ...changed })) as Input<typeof metadata.response>;
+      return response.topics.flatMap(({ partitions }) =>
         partitions.map(({ leaderId, errorCode }) => [leaderId, errorCode]),
       );
     };
@@ -185,8 +185,8 @@ describe("all topics", () => {
   });
 
   test("are not cached if the topic id lookup failed", async () => {
-    const { cache, route, ids } = await stage(true);
-    tell(cache, BROKERS, { t: [1] });
+    const { cache, route, ids } = await setUp(true);
+    updateCache(cache, BROKERS, { t: [1] });
     ids.fail = true;
     await expect(Promise.resolve(route.handle(request, context))).rejects.toThrow("no session");
     ids.fail = false;

@@ -22,8 +22,8 @@ export interface MetadataServices {
 }
 
 type Request = Decoded<typeof metadata.request>;
-type Answer = Input<typeof metadataResponse>;
-type Topic = Answer["topics"][number];
+type Response = Input<typeof metadataResponse>;
+type Topic = Response["topics"][number];
 type Partition = Topic["partitions"][number];
 
 /** From this version on, a missing listener has a different error than a missing leader. */
@@ -31,7 +31,7 @@ const LISTENER_ERRORS_FROM = 6;
 const TOPIC_IDS_FROM = 10;
 const LOOK_UP_BY_ID_FROM = 12;
 /** A cached response can take megabytes, and clients use few distinct versions. */
-const KEPT_ANSWERS_MAX = 8;
+const CACHED_RESPONSES_MAX = 8;
 
 /**
  * Metadata, versions 0 to 12. Returns the live brokers' endpoints for the request's listener, and topics with their
@@ -44,18 +44,18 @@ export function metadataRoute(services: MetadataServices): Route {
   const cache = services.metadata;
 
   /** Responses to requests for all topics, which every client may send at once after a broker starts. */
-  const kept = new Map<string, Promise<Answer>>();
+  const cachedResponses = new Map<string, Promise<Response>>();
   cache.watch(() => {
-    kept.clear();
+    cachedResponses.clear();
     return false;
   });
 
   return route(metadata, requiredActions, async (request, context) => {
     const all = request.topics === null || (context.apiVersion === 0 && request.topics.length === 0);
-    return all ? allTopics(request, context) : answerWith(await namedTopics(request, context), request, context);
+    return all ? allTopics(request, context) : responseWith(await namedTopics(request, context), request, context);
   });
 
-  function allTopics(request: Request, context: RequestContext): Promise<Answer> {
+  function allTopics(request: Request, context: RequestContext): Promise<Response> {
     // Only clients that may see everything can share a response.
     if (!context.authorizer.isSuperUser(context.principal)) return describeAll(request, context);
     const key = [
@@ -64,24 +64,24 @@ export function metadataRoute(services: MetadataServices): Route {
       request.includeClusterAuthorizedOperations,
       context.listenerName,
     ].join(" ");
-    const known = kept.get(key);
+    const known = cachedResponses.get(key);
     if (known !== undefined) return known;
-    const answer = describeAll(request, context);
-    if (kept.size >= KEPT_ANSWERS_MAX) kept.clear();
-    kept.set(key, answer);
-    answer.catch(() => kept.delete(key));
-    return answer;
+    const response = describeAll(request, context);
+    if (cachedResponses.size >= CACHED_RESPONSES_MAX) cachedResponses.clear();
+    cachedResponses.set(key, response);
+    response.catch(() => cachedResponses.delete(key));
+    return response;
   }
 
-  async function describeAll(request: Request, context: RequestContext): Promise<Answer> {
+  async function describeAll(request: Request, context: RequestContext): Promise<Response> {
     const visible = cache.topics.filter((name) => isAuthorized(context, onTopic("Describe", name)));
     const topics = await Promise.all(visible.map((name) => knownTopic(name, context)));
-    const answer = answerWith(topics, request, context);
-    metadataResponse.encodeAhead(answer, context.apiVersion);
-    return answer;
+    const response = responseWith(topics, request, context);
+    metadataResponse.encodeAhead(response, context.apiVersion);
+    return response;
   }
 
-  function answerWith(topics: readonly Topic[], request: Request, context: RequestContext): Answer {
+  function responseWith(topics: readonly Topic[], request: Request, context: RequestContext): Response {
     return {
       brokers: cache.brokers.flatMap((broker) => {
         const endpoint = broker.endpoints.get(context.listenerName);

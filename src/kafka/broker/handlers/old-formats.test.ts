@@ -26,23 +26,23 @@ import { produceRoute } from "./produce.ts";
 const FETCH_BYTES_MAX = 10_000;
 
 /** A broker on a simulated listener that leads partition 0 of each topic, and a client connected to it. */
-class Stage {
+class Fixture {
   readonly bench = new PartitionBench();
   readonly conversions = new Conversions(this.bench.node.host.timers);
   readonly settings = new Map<string, Partial<TopicConfig>>();
   readonly #partitions = new Map<string, Partition | ErrorCode>();
   #client: BrokerConnection | undefined;
 
-  static async start(): Promise<Stage> {
-    const stage = new Stage();
-    const { host } = stage.bench.node;
+  static async start(): Promise<Fixture> {
+    const setUp = new Fixture();
+    const { host } = setUp.bench.node;
     const shared = {
       metadata: {
-        partition: (topic: string) => (stage.#partitions.has(topic) ? {} : undefined),
+        partition: (topic: string) => (setUp.#partitions.has(topic) ? {} : undefined),
       } as unknown as MetadataCache,
-      replicas: { find: (topic: string) => stage.#partitions.get(topic) } as unknown as ReplicaManager,
+      replicas: { find: (topic: string) => setUp.#partitions.get(topic) } as unknown as ReplicaManager,
       timers: host.timers,
-      conversions: stage.conversions,
+      conversions: setUp.conversions,
       buffers: host.buffers,
     };
     const routes = [
@@ -55,18 +55,18 @@ class Stage {
         configOf: (topic) => ({
           compressionType: "producer",
           messageDownconversionEnable: true,
-          ...stage.settings.get(topic),
+          ...setUp.settings.get(topic),
         }),
         fetchBytesMax: FETCH_BYTES_MAX,
       }),
     ];
     const limits = { requestBytesMax: 10_000_000, idleMsMax: 0, connectionsMax: 10 };
     const server = new Server(host, { listenerName: "L", host: undefined, port: 9092, ...limits }, routes);
-    await stage.bench.settle(server.bind());
+    await setUp.bench.settle(server.bind());
     server.process();
-    stage.bench.world.addNode("client");
-    stage.#client = await stage.connect();
-    return stage;
+    setUp.bench.world.addNode("client");
+    setUp.#client = await setUp.connect();
+    return setUp;
   }
 
   connect(): Promise<BrokerConnection> {
@@ -118,8 +118,8 @@ class Stage {
     );
   }
 
-  async fetch(version: number, from: Readonly<Record<string, number>>, options: Asked = {}): Promise<Answer[]> {
-    return answersOf(await this.bench.settle(this.client.send(fetch, version, fetched(from, options))));
+  async fetch(version: number, from: Readonly<Record<string, number>>, options: Requested = {}): Promise<Response[]> {
+    return responsesOf(await this.bench.settle(this.client.send(fetch, version, fetched(from, options))));
   }
 
   /** Every batch in the log, with its format, codec and records. */
@@ -147,7 +147,7 @@ function produced(records: Readonly<Record<string, Buffer>>, acks: -1 | 0 | 1 = 
   };
 }
 
-interface Asked {
+interface Requested {
   readonly partitionMaxBytes?: number;
   readonly maxWaitMs?: number;
   readonly maxBytes?: number;
@@ -155,7 +155,7 @@ interface Asked {
 
 function fetched(
   from: Readonly<Record<string, number>>,
-  { partitionMaxBytes = 1e6, maxWaitMs = 0, maxBytes = 1e6 }: Asked,
+  { partitionMaxBytes = 1e6, maxWaitMs = 0, maxBytes = 1e6 }: Requested,
 ): Input<typeof fetch.request> {
   const topics = Object.entries(from).map(([topic, fetchOffset]) => ({
     topic,
@@ -164,7 +164,7 @@ function fetched(
   return { maxWaitMs, minBytes: 1, maxBytes, topics, forgottenTopicsData: [] };
 }
 
-interface Answer {
+interface Response {
   readonly error: number;
   readonly highWatermark: number;
   readonly magics: readonly number[];
@@ -172,7 +172,7 @@ interface Answer {
   readonly values: readonly (string | null)[];
 }
 
-function answersOf({ responses }: Decoded<typeof fetch.response>): Answer[] {
+function responsesOf({ responses }: Decoded<typeof fetch.response>): Response[] {
   return responses.flatMap((topic) =>
     topic.partitions.map(({ errorCode, highWatermark, records }) => {
       const bytes = Buffer.concat(records ?? []);
@@ -196,7 +196,7 @@ function recordsIn(bytes: Buffer): { offset: number; value: string | null }[] {
   const seen: { offset: number; value: string | null }[] = [];
   for (let at = 0; at < bytes.length;) {
     const size = wholeBatchSize(bytes, at, bytes.length);
-    if (size <= 0) throw new Error("a cut or impossible batch");
+    if (size <= 0) throw new Error("truncated or invalid batch");
     reader.open(bytes, at, size, 1e7);
     while (reader.next())
       if (!batchIsControl(bytes, at)) seen.push({ offset: reader.offset, value: reader.value()?.toString() ?? null });
@@ -257,17 +257,17 @@ describe("Produce 0 to 2", () => {
   for (const version of [0, 1, 2]) {
     for (const magic of [0, 1] as const) {
       test(`version ${version}: messages and wrappers of format ${magic} are stored in format 2, with their codec`, async () => {
-        const stage = await Stage.start();
-        const partition = stage.topic("t");
-        expect(await stage.produce(version, { t: Buffer.concat([message(magic, "a"), message(magic, "b")]) })).toEqual([
+        const setUp = await Fixture.start();
+        const partition = setUp.topic("t");
+        expect(await setUp.produce(version, { t: Buffer.concat([message(magic, "a"), message(magic, "b")]) })).toEqual([
           [0, 0],
         ]);
         for (const [index, codec] of [Codec.gzip, Codec.snappy, Codec.lz4].entries())
-          expect(await stage.produce(version, { t: wrapped(magic, codec, "c", "d", "e") })).toEqual([
+          expect(await setUp.produce(version, { t: wrapped(magic, codec, "c", "d", "e") })).toEqual([
             [0, 2 + 3 * index],
           ]);
-        expect(await stage.produce(version, { t: batch(1, Codec.zstd) })).toEqual([[0, 11]]);
-        expect(await stage.stored(partition)).toEqual({
+        expect(await setUp.produce(version, { t: batch(1, Codec.zstd) })).toEqual([[0, 11]]);
+        expect(await setUp.stored(partition)).toEqual({
           batches: [
             [2, 0],
             [2, Codec.gzip],
@@ -282,10 +282,10 @@ describe("Produce 0 to 2", () => {
   }
 
   test("returns the log append time from version 2 on", async () => {
-    const stage = await Stage.start();
-    stage.topic("t", { messageTimestampType: "LogAppendTime" });
+    const setUp = await Fixture.start();
+    setUp.topic("t", { messageTimestampType: "LogAppendTime" });
     for (const version of [1, 2]) {
-      const { responses } = await stage.bench.settle(stage.send(version, { t: message(0, "a") }));
+      const { responses } = await setUp.bench.settle(setUp.send(version, { t: message(0, "a") }));
       const time = responses[0]?.partitionResponses[0]?.logAppendTimeMs;
       if (version === 1) expect(time).toBe(-1);
       else expect(time).toBeGreaterThan(1e12);
@@ -293,12 +293,12 @@ describe("Produce 0 to 2", () => {
   });
 
   test("returns a result for each partition", async () => {
-    const stage = await Stage.start();
-    for (const name of ["good", "large", "old"]) stage.topic(name, name === "large" ? { maxMessageBytes: 100 } : {});
-    stage.host("elsewhere", ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    const setUp = await Fixture.start();
+    for (const name of ["good", "large", "old"]) setUp.topic(name, name === "large" ? { maxMessageBytes: 100 } : {});
+    setUp.host("elsewhere", ErrorCode.NOT_LEADER_OR_FOLLOWER);
     const damaged = message(1, "x");
     damaged.writeUInt8(0, damaged.length - 1);
-    const outcomes = await stage.produce(2, {
+    const outcomes = await setUp.produce(2, {
       good: message(1, "a"),
       large: message(1, "x".repeat(50)),
       old: damaged,
@@ -317,34 +317,34 @@ describe("Produce 0 to 2", () => {
   });
 
   test("appends nothing, without an error, if no message is complete", async () => {
-    const stage = await Stage.start();
-    const partition = stage.topic("t");
-    expect(await stage.produce(2, { t: message(1, "a").subarray(0, 30) })).toEqual([[0, -1]]);
-    expect(await stage.produce(0, { t: Buffer.alloc(0) })).toEqual([[0, -1]]);
+    const setUp = await Fixture.start();
+    const partition = setUp.topic("t");
+    expect(await setUp.produce(2, { t: message(1, "a").subarray(0, 30) })).toEqual([[0, -1]]);
+    expect(await setUp.produce(0, { t: Buffer.alloc(0) })).toEqual([[0, -1]]);
     expect(partition.log.endOffset).toBe(0);
   });
 
   test("later versions still accept only a single batch", async () => {
-    const stage = await Stage.start();
-    stage.topic("t");
-    expect(await stage.produce(3, { t: message(1, "a") })).toEqual([[ErrorCode.INVALID_RECORD, -1]]);
-    expect(await stage.produce(3, { t: Buffer.alloc(0) })).toEqual([[ErrorCode.INVALID_RECORD, -1]]);
-    expect(await stage.produce(3, { t: batch(1) })).toEqual([[0, 0]]);
+    const setUp = await Fixture.start();
+    setUp.topic("t");
+    expect(await setUp.produce(3, { t: message(1, "a") })).toEqual([[ErrorCode.INVALID_RECORD, -1]]);
+    expect(await setUp.produce(3, { t: Buffer.alloc(0) })).toEqual([[ErrorCode.INVALID_RECORD, -1]]);
+    expect(await setUp.produce(3, { t: batch(1) })).toEqual([[0, 0]]);
   });
 
   test("appends a connection's requests in order, whether or not they need conversion", async () => {
-    const stage = await Stage.start();
-    const partition = stage.topic("t");
+    const setUp = await Fixture.start();
+    const partition = setUp.topic("t");
     const slow = wrapped(1, Codec.gzip, ...Array.from({ length: 20 }, () => "s".repeat(50_000)));
     const sent = [
-      stage.send(2, { t: slow }),
-      stage.send(2, { t: message(0, "a") }),
-      stage.send(9, { t: batch(1) }),
-      stage.send(9, { t: batch(1) }),
-      stage.send(1, { t: slow }),
-      stage.send(3, { t: batch(1) }),
+      setUp.send(2, { t: slow }),
+      setUp.send(2, { t: message(0, "a") }),
+      setUp.send(9, { t: batch(1) }),
+      setUp.send(9, { t: batch(1) }),
+      setUp.send(1, { t: slow }),
+      setUp.send(3, { t: batch(1) }),
     ];
-    const answers = await stage.bench.settle(Promise.all(sent));
+    const answers = await setUp.bench.settle(Promise.all(sent));
     expect(answers.map(({ responses }) => responses[0]?.partitionResponses[0]?.baseOffset)).toEqual([
       0, 20, 21, 22, 23, 43,
     ]);
@@ -352,36 +352,36 @@ describe("Produce 0 to 2", () => {
   });
 
   test("sends no response with acks=0, and closes the connection on an error", async () => {
-    const stage = await Stage.start();
-    const partition = stage.topic("t");
-    const unanswered = Outcome.of(stage.send(1, { t: message(0, "a") }, 0).catch(() => "closed"));
-    await stage.bench.run(100);
+    const setUp = await Fixture.start();
+    const partition = setUp.topic("t");
+    const unanswered = Outcome.of(setUp.send(1, { t: message(0, "a") }, 0).catch(() => "closed"));
+    await setUp.bench.run(100);
     expect([unanswered.value, partition.log.endOffset]).toEqual(["waiting", 1]);
-    void stage.send(1, { t: Buffer.concat([message(0, "a"), message(1, "b")]) }, 0).catch(() => undefined);
-    await stage.bench.run(100);
+    void setUp.send(1, { t: Buffer.concat([message(0, "a"), message(1, "b")]) }, 0).catch(() => undefined);
+    await setUp.bench.run(100);
     expect([unanswered.value, partition.log.endOffset]).toEqual(["closed", 1]);
   });
 
   test("shutdown closes the connections whose records are being converted", async () => {
-    const stage = await Stage.start();
-    stage.topic("t");
-    stage.conversions.close();
-    await expect(stage.produce(2, { t: message(1, "a") })).rejects.toMatchObject({ code: "ECONNRESET" });
+    const setUp = await Fixture.start();
+    setUp.topic("t");
+    setUp.conversions.close();
+    await expect(setUp.produce(2, { t: message(1, "a") })).rejects.toMatchObject({ code: "ECONNRESET" });
   });
 });
 
 describe("Fetch 0 to 3", () => {
   test("returns format 0 below version 2 and format 1 below 4: from the fetch offset, or whole wrappers if compressed", async () => {
-    const stage = await Stage.start();
-    write(stage.topic("plain"), batch(5), batch(5, Codec.none, 5));
-    write(stage.topic("packed"), batch(5, Codec.gzip), batch(5, Codec.lz4, 5));
+    const setUp = await Fixture.start();
+    write(setUp.topic("plain"), batch(5), batch(5, Codec.none, 5));
+    write(setUp.topic("packed"), batch(5, Codec.gzip), batch(5, Codec.lz4, 5));
     for (const [version, magic] of [
       [0, 0],
       [1, 0],
       [2, 1],
       [3, 1],
     ] as const) {
-      const [plain, packed] = await stage.fetch(version, { plain: 3, packed: 3 });
+      const [plain, packed] = await setUp.fetch(version, { plain: 3, packed: 3 });
       expect(plain).toEqual({
         error: 0,
         highWatermark: 10,
@@ -396,139 +396,139 @@ describe("Fetch 0 to 3", () => {
         offsets: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9],
       });
     }
-    expect(await stage.fetch(4, { plain: 3, packed: 3 })).toMatchObject([
+    expect(await setUp.fetch(4, { plain: 3, packed: 3 })).toMatchObject([
       { magics: [2], offsets: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9] },
       { magics: [2] },
     ]);
   });
 
   test("returns a message for each partition however small the limits, but in version 3 only for the first", async () => {
-    const stage = await Stage.start();
+    const setUp = await Fixture.start();
     for (const name of ["t", "u", "v"])
-      write(stage.topic(name), batch(5, name === "u" ? Codec.gzip : Codec.none, 0, 100), batch(5, Codec.none, 5, 100));
+      write(setUp.topic(name), batch(5, name === "u" ? Codec.gzip : Codec.none, 0, 100), batch(5, Codec.none, 5, 100));
     for (const version of [0, 1, 2])
       expect(
-        (await stage.fetch(version, { t: 2, u: 0, v: 9 }, { partitionMaxBytes: 1 })).map(({ offsets }) => offsets),
+        (await setUp.fetch(version, { t: 2, u: 0, v: 9 }, { partitionMaxBytes: 1 })).map(({ offsets }) => offsets),
       ).toEqual([[2], [0, 1, 2, 3, 4], [9]]);
     expect(
-      (await stage.fetch(3, { t: 2, u: 0, v: 9 }, { partitionMaxBytes: 1 })).map(({ offsets }) => offsets),
+      (await setUp.fetch(3, { t: 2, u: 0, v: 9 }, { partitionMaxBytes: 1 })).map(({ offsets }) => offsets),
     ).toEqual([[2], [], []]);
     // A message of 100 bytes takes 134.
-    expect((await stage.fetch(2, { t: 0 }, { partitionMaxBytes: 200 })).map(({ offsets }) => offsets)).toEqual([
+    expect((await setUp.fetch(2, { t: 0 }, { partitionMaxBytes: 200 })).map(({ offsets }) => offsets)).toEqual([
       [0, 1],
     ]);
   });
 
   test("limits a response to fetch.max.bytes plus one batch, for any number of partitions", async () => {
-    const stage = await Stage.start();
+    const setUp = await Fixture.start();
     const names = Array.from({ length: 10 }, (_, index) => `t${index}`);
-    for (const name of names) write(stage.topic(name), batch(3, Codec.none, 0, 1000));
-    const answers = await stage.fetch(2, Object.fromEntries(names.map((name) => [name, 0])));
+    for (const name of names) write(setUp.topic(name), batch(3, Codec.none, 0, 1000));
+    const answers = await setUp.fetch(2, Object.fromEntries(names.map((name) => [name, 0])));
     expect(answers.map(({ offsets }) => offsets.length)).toEqual([3, 3, 3, 1, 0, 0, 0, 0, 0, 0]);
   });
 
   test("returns stored legacy messages unchanged, except format 1 to a consumer of format 0", async () => {
-    const stage = await Stage.start();
-    const partition = stage.bench.create("old");
+    const setUp = await Fixture.start();
+    const partition = setUp.bench.create("old");
     partition.become({ leader: 2, leaderEpoch: 0, isr: [1, 2], replicas: [1, 2], zkVersion: 0 });
     const records = Buffer.concat([message(0, "a"), message(1, "b", { offset: 1 }), message(1, "c", { offset: 2 })]);
     partition.appendAsFollower(0, { records, highWatermark: 3, logStartOffset: 0 }, () => undefined);
     partition.become({ leader: 1, leaderEpoch: 1, isr: [1], replicas: [1, 2], zkVersion: 0 });
-    await stage.bench.run(10);
-    stage.host("old", partition);
-    expect(await stage.fetch(0, { old: 0 })).toMatchObject([
+    await setUp.bench.run(10);
+    setUp.host("old", partition);
+    expect(await setUp.fetch(0, { old: 0 })).toMatchObject([
       { magics: [0], offsets: [0, 1, 2], values: ["a", "b", "c"] },
     ]);
-    expect(await stage.fetch(2, { old: 1 })).toMatchObject([{ magics: [1], offsets: [1, 2] }]);
-    stage.settings.set("old", { messageDownconversionEnable: false });
-    expect(await stage.fetch(2, { old: 0 })).toMatchObject([{ magics: [0, 1], offsets: [0, 1, 2] }]);
-    expect(await stage.fetch(0, { old: 0 })).toMatchObject([{ error: ErrorCode.UNSUPPORTED_VERSION, offsets: [] }]);
+    expect(await setUp.fetch(2, { old: 1 })).toMatchObject([{ magics: [1], offsets: [1, 2] }]);
+    setUp.settings.set("old", { messageDownconversionEnable: false });
+    expect(await setUp.fetch(2, { old: 0 })).toMatchObject([{ magics: [0, 1], offsets: [0, 1, 2] }]);
+    expect(await setUp.fetch(0, { old: 0 })).toMatchObject([{ error: ErrorCode.UNSUPPORTED_VERSION, offsets: [] }]);
   });
 
   test("with message.downconversion.enable=false batches are not converted", async () => {
-    const stage = await Stage.start();
-    write(stage.topic("t"), batch(2));
-    stage.settings.set("t", { messageDownconversionEnable: false });
-    expect(await stage.fetch(3, { t: 0 })).toMatchObject([
+    const setUp = await Fixture.start();
+    write(setUp.topic("t"), batch(2));
+    setUp.settings.set("t", { messageDownconversionEnable: false });
+    expect(await setUp.fetch(3, { t: 0 })).toMatchObject([
       { error: ErrorCode.UNSUPPORTED_VERSION, highWatermark: -1, offsets: [] },
     ]);
-    expect(await stage.fetch(3, { t: 2 })).toMatchObject([{ error: 0, offsets: [] }]);
-    expect(await stage.fetch(4, { t: 0 })).toMatchObject([{ error: 0, offsets: [0, 1] }]);
+    expect(await setUp.fetch(3, { t: 2 })).toMatchObject([{ error: 0, offsets: [] }]);
+    expect(await setUp.fetch(4, { t: 0 })).toMatchObject([{ error: 0, offsets: [0, 1] }]);
   });
 
   test("stops before a zstd batch, and fails if it comes first", async () => {
-    const stage = await Stage.start();
-    write(stage.topic("t"), batch(2), batch(2, Codec.zstd, 2), batch(1, Codec.none, 4));
-    expect(await stage.fetch(2, { t: 0 })).toMatchObject([{ error: 0, offsets: [0, 1] }]);
-    expect(await stage.fetch(2, { t: 2 })).toMatchObject([
+    const setUp = await Fixture.start();
+    write(setUp.topic("t"), batch(2), batch(2, Codec.zstd, 2), batch(1, Codec.none, 4));
+    expect(await setUp.fetch(2, { t: 0 })).toMatchObject([{ error: 0, offsets: [0, 1] }]);
+    expect(await setUp.fetch(2, { t: 2 })).toMatchObject([
       { error: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, offsets: [] },
     ]);
-    expect(await stage.fetch(4, { t: 2 })).toMatchObject([{ error: 0, offsets: [2, 3, 4] }]);
+    expect(await setUp.fetch(4, { t: 2 })).toMatchObject([{ error: 0, offsets: [2, 3, 4] }]);
   });
 
   test("skips batches that convert to nothing, for each partition", async () => {
-    const stage = await Stage.start();
+    const setUp = await Fixture.start();
     const control10 = Array.from({ length: 10 }, control);
-    write(stage.topic("t"), ...control10, batch(1, Codec.none, 10));
-    write(stage.topic("u"), batch(1));
-    expect((await stage.fetch(2, { t: 0, u: 0 }, { partitionMaxBytes: 100 })).map(({ offsets }) => offsets)).toEqual([
+    write(setUp.topic("t"), ...control10, batch(1, Codec.none, 10));
+    write(setUp.topic("u"), batch(1));
+    expect((await setUp.fetch(2, { t: 0, u: 0 }, { partitionMaxBytes: 100 })).map(({ offsets }) => offsets)).toEqual([
       [10],
       [0],
     ]);
   });
 
   test("waits if nothing follows the batches that convert to nothing", async () => {
-    const stage = await Stage.start();
-    const partition = stage.topic("t");
+    const setUp = await Fixture.start();
+    const partition = setUp.topic("t");
     write(partition, batch(1), control());
-    const waiting = Outcome.of(stage.client.send(fetch, 2, fetched({ t: 1 }, { maxWaitMs: 5000 })));
-    await stage.bench.run(1000);
+    const waiting = Outcome.of(setUp.client.send(fetch, 2, fetched({ t: 1 }, { maxWaitMs: 5000 })));
+    await setUp.bench.run(1000);
     expect(waiting.value).toBe("waiting");
     write(partition, control());
-    await stage.bench.run(1000);
+    await setUp.bench.run(1000);
     expect(waiting.value).toBe("waiting");
     write(partition, batch(1, Codec.none, 3));
-    await stage.bench.run(100);
-    expect(waiting.value === "waiting" ? [] : answersOf(waiting.value)).toMatchObject([
+    await setUp.bench.run(100);
+    expect(waiting.value === "waiting" ? [] : responsesOf(waiting.value)).toMatchObject([
       { error: 0, offsets: [3], highWatermark: 4 },
     ]);
-    const began = stage.bench.nowMs;
-    expect(await stage.fetch(2, { t: 4 }, { maxWaitMs: 3000 })).toMatchObject([{ error: 0, offsets: [] }]);
-    expect(stage.bench.nowMs - began).toBeGreaterThanOrEqual(3000);
+    const began = setUp.bench.nowMs;
+    expect(await setUp.fetch(2, { t: 4 }, { maxWaitMs: 3000 })).toMatchObject([{ error: 0, offsets: [] }]);
+    expect(setUp.bench.nowMs - began).toBeGreaterThanOrEqual(3000);
   });
 
   test("does not report an error at an offset past the requested one", async () => {
-    const stage = await Stage.start();
-    const partition = stage.topic("t");
+    const setUp = await Fixture.start();
+    const partition = setUp.topic("t");
     write(partition, control(), control());
-    const waiting = Outcome.of(stage.client.send(fetch, 2, fetched({ t: 0 }, { maxWaitMs: 5000 })));
-    await stage.bench.run(1000);
+    const waiting = Outcome.of(setUp.client.send(fetch, 2, fetched({ t: 0 }, { maxWaitMs: 5000 })));
+    await setUp.bench.run(1000);
     partition.become({ leader: 2, leaderEpoch: 1, isr: [2], replicas: [1, 2], zkVersion: 1 });
-    await stage.bench.run(1000);
-    expect(waiting.value === "waiting" ? [] : answersOf(waiting.value)).toMatchObject([
+    await setUp.bench.run(1000);
+    expect(waiting.value === "waiting" ? [] : responsesOf(waiting.value)).toMatchObject([
       { error: 0, offsets: [], highWatermark: 2 },
     ]);
-    expect(await stage.fetch(2, { t: 0 })).toMatchObject([{ error: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
+    expect(await setUp.fetch(2, { t: 0 })).toMatchObject([{ error: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
   });
 });
 
 describe("features that older consumers lack", () => {
   test("rejects topics with compression.type=zstd below version 10, before reading", async () => {
-    const stage = await Stage.start();
-    write(stage.topic("t"), batch(1));
-    stage.settings.set("t", { compressionType: "zstd" });
+    const setUp = await Fixture.start();
+    write(setUp.topic("t"), batch(1));
+    setUp.settings.set("t", { compressionType: "zstd" });
     for (const version of [0, 3, 4, 9])
-      expect(await stage.fetch(version, { t: 0 })).toMatchObject([
+      expect(await setUp.fetch(version, { t: 0 })).toMatchObject([
         { error: ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, offsets: [] },
       ]);
-    expect(await stage.fetch(10, { t: 0 })).toMatchObject([{ error: 0, offsets: [0] }]);
+    expect(await setUp.fetch(10, { t: 0 })).toMatchObject([{ error: 0, offsets: [0] }]);
   });
 
   test("reports a storage error as NOT_LEADER_OR_FOLLOWER up to version 5", async () => {
-    const stage = await Stage.start();
-    stage.host("t", ErrorCode.KAFKA_STORAGE_ERROR);
+    const setUp = await Fixture.start();
+    setUp.host("t", ErrorCode.KAFKA_STORAGE_ERROR);
     for (const version of [0, 3, 4, 5])
-      expect(await stage.fetch(version, { t: 0 })).toMatchObject([{ error: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
-    expect(await stage.fetch(6, { t: 0 })).toMatchObject([{ error: ErrorCode.KAFKA_STORAGE_ERROR }]);
+      expect(await setUp.fetch(version, { t: 0 })).toMatchObject([{ error: ErrorCode.NOT_LEADER_OR_FOLLOWER }]);
+    expect(await setUp.fetch(6, { t: 0 })).toMatchObject([{ error: ErrorCode.KAFKA_STORAGE_ERROR }]);
   });
 });

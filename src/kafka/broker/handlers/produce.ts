@@ -77,12 +77,12 @@ export function produceRoute(services: ProduceServices): Route {
         : noResponse;
     },
     // The log's tail retains the appended bytes until they are written, so the frame can be released.
-    { pipelinedFrom: BATCHES_FROM, returnsFrame: true },
+    { pipelinedFrom: BATCHES_FROM, releasesFrame: true },
   );
 }
 
 /** Runs one request's conversions one after the other, because the limit on decompressed bytes is per conversion. */
-interface Turn {
+interface ConversionQueue {
   converted: Promise<unknown>;
 }
 
@@ -101,7 +101,7 @@ function begin(
     acks === 0 || acks === 1 || acks === -1
       ? ({ acks, timeoutMs, origin: "client" } satisfies ProduceOptions)
       : undefined;
-  const turn: Turn = { converted: Promise.resolve() };
+  const queue: ConversionQueue = { converted: Promise.resolve() };
   return request.topicData.map((topic) => ({
     name: topic.name,
     partitions: topic.partitionData.map(({ index, records }) => ({
@@ -116,7 +116,7 @@ function begin(
         },
         options,
         context,
-        turn,
+        queue,
       ),
     })),
   }));
@@ -134,7 +134,7 @@ function produceOne(
   target: Target,
   options: ProduceOptions | undefined,
   context: RequestContext,
-  turn: Turn,
+  queue: ConversionQueue,
 ): Produced | Promise<Produced> {
   const { topic, partition, records } = target;
   if (services.metadata.partition(topic, partition) === undefined)
@@ -154,7 +154,7 @@ function produceOne(
     wholeBatchSize(records, 0, records.length) !== 0 &&
     batchMagic(records, 0) < 2
   ) {
-    return produceMessages(services, found, records, options, turn);
+    return produceMessages(services, found, records, options, queue);
   }
   return produceTo(found, records, options, services.inSyncMin, services.timers);
 }
@@ -164,11 +164,11 @@ async function produceMessages(
   partition: Partition,
   records: Buffer,
   options: ProduceOptions,
-  turn: Turn,
+  queue: ConversionQueue,
 ): Promise<Produced> {
   const limits = { bytesMax: partition.log.config.maxMessageBytes, unpackedBytesMax: UNPACKED_BYTES_MAX };
-  const converting = turn.converted.then(() => services.conversions.run(upConvert(records, limits)));
-  turn.converted = converting;
+  const converting = queue.converted.then(() => services.conversions.run(upConvert(records, limits)));
+  queue.converted = converting;
   const converted = await converting;
   if (converted.kind === "refused") return failedProduce(converted.error, converted.message);
   return produceTo(

@@ -12,7 +12,7 @@ import { offsetCommitRoute } from "./offset-commit.ts";
 import { offsetFetchRoute } from "./offset-fetch.ts";
 
 /** Version 0 of OffsetCommit and OffsetFetch keeps offsets in ZooKeeper, without a coordinator. */
-async function stage() {
+async function setUp() {
   const zk = new ZooKeeperModel();
   const state = { lost: false };
   const zookeeper = {
@@ -49,16 +49,16 @@ async function stage() {
         committedMetadata,
       })),
     }));
-    const answer = await served.ask(offsetCommit, 0, { groupId, topics });
-    return answer.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode));
+    const response = await served.send(offsetCommit, 0, { groupId, topics });
+    return response.topics.flatMap(({ partitions }) => partitions.map(({ errorCode }) => errorCode));
   };
   const fetch = async (groupId: string, topics: Readonly<Record<string, readonly number[]>>): Promise<unknown[]> => {
-    const asked = Object.entries(topics).map(([name, partitionIndexes]) => ({
+    const requested = Object.entries(topics).map(([name, partitionIndexes]) => ({
       name,
       partitionIndexes: [...partitionIndexes],
     }));
-    const answer = await served.ask(offsetFetch, 0, { groupId, topics: asked, groups: [] });
-    return answer.topics.flatMap(({ name, partitions }) =>
+    const response = await served.send(offsetFetch, 0, { groupId, topics: requested, groups: [] });
+    return response.topics.flatMap(({ name, partitions }) =>
       partitions.map((one) => [name, one.partitionIndex, one.committedOffset, one.metadata, one.errorCode]),
     );
   };
@@ -66,7 +66,7 @@ async function stage() {
 }
 
 test("stores a committed offset in ZooKeeper as decimal text and reads it back", async () => {
-  const { zk, commit, fetch } = await stage();
+  const { zk, commit, fetch } = await setUp();
   expect(await commit("g", { t: [12, 13], u: [0] }, "note")).toEqual([0, 0, 0]);
   expect(["t/0", "t/1", "u/0"].map((name) => String(zk.data(`/consumers/g/offsets/${name}`)))).toEqual([
     "12",
@@ -82,7 +82,7 @@ test("stores a committed offset in ZooKeeper as decimal text and reads it back",
 });
 
 test("returns error 3, which old clients read as no offset, for a missing offset or an unknown partition", async () => {
-  const { fetch, commit } = await stage();
+  const { fetch, commit } = await setUp();
   await commit("g", { t: [12] });
   const unknown = [-1, "", ErrorCode.UNKNOWN_TOPIC_OR_PARTITION];
   expect(await fetch("g", { t: [0, 1, 2], no: [0] })).toEqual([
@@ -94,14 +94,14 @@ test("returns error 3, which old clients read as no offset, for a missing offset
 });
 
 test("checks the size of the metadata but does not store it", async () => {
-  const { zk, commit } = await stage();
+  const { zk, commit } = await setUp();
   expect(await commit("g", { t: [1] }, "12345")).toEqual([ErrorCode.OFFSET_METADATA_TOO_LARGE]);
   expect(zk.children("/consumers")).toEqual([]);
   expect(await commit("g", { t: [1] }, "1234")).toEqual([0]);
 });
 
 test("fails only the request for a group name that is invalid as a znode, or a znode without an offset", async () => {
-  const { zk, commit, fetch } = await stage();
+  const { zk, commit, fetch } = await setUp();
   for (const group of ["", "..", "a//b"]) {
     expect(await commit(group, { t: [1, 2] })).toEqual([
       ErrorCode.UNKNOWN_SERVER_ERROR,
@@ -118,7 +118,7 @@ test("fails only the request for a group name that is invalid as a znode, or a z
 });
 
 test("fails each partition without ZooKeeper, and keeps the connection open", async () => {
-  const { state, commit, fetch } = await stage();
+  const { state, commit, fetch } = await setUp();
   state.lost = true;
   expect(await commit("g", { t: [1, 2] })).toEqual([ErrorCode.UNKNOWN_SERVER_ERROR, ErrorCode.UNKNOWN_SERVER_ERROR]);
   expect(await fetch("g", { t: [0] })).toEqual([["t", 0, -1, "", ErrorCode.UNKNOWN_SERVER_ERROR]]);

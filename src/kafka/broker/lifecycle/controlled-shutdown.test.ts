@@ -3,27 +3,27 @@ import { World } from "../../../host/sim/world.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { handOver } from "./controlled-shutdown.ts";
+import { requestControlledShutdown } from "./controlled-shutdown.ts";
 
 const BACKOFF_MS = 500;
 const TIMEOUT_MS = 1000;
 
-type Answer = { readonly errorCode: number; readonly remaining?: readonly string[] } | "silence" | "no controller";
+type Response = { readonly errorCode: number; readonly remaining?: readonly string[] } | "silence" | "no controller";
 
-const DONE: Answer = { errorCode: ErrorCode.NONE };
+const DONE: Response = { errorCode: ErrorCode.NONE };
 
 /** Runs a controlled shutdown against scripted responses, one per attempt. The last one repeats. */
-async function run(answers: readonly Answer[], attempts = 3) {
+async function run(responses: readonly Response[], attempts = 3) {
   const world = new World({ seed: 5, timerLateMsMax: 0, clockDriftPpmMax: 0 });
   const node = world.addNode("one");
   const { host } = node;
-  const asked: string[] = [];
+  const requested: string[] = [];
   let looked = 0;
   let epoch = 40;
   let open = 0;
-  const next = (): Answer => answers[Math.min(looked - 1, answers.length - 1)] ?? DONE;
+  const next = (): Response => responses[Math.min(looked - 1, responses.length - 1)] ?? DONE;
   const outcome = await world.settle(
-    handOver({
+    requestControlledShutdown({
       host,
       brokerId: 3,
       brokerEpoch: () => epoch++,
@@ -35,15 +35,18 @@ async function run(answers: readonly Answer[], attempts = 3) {
         open += 1;
         return {
           send: (api, version, request) => {
-            asked.push(`${api.name} ${version} to ${endpoint.id}: ${JSON.stringify(request)}`);
-            const answer = next();
+            requested.push(`${api.name} ${version} to ${endpoint.id}: ${JSON.stringify(request)}`);
+            const response = next();
             return new Promise((resolve, reject) => {
-              if (answer === "silence" || answer === "no controller")
+              if (response === "silence" || response === "no controller")
                 host.timers.after(TIMEOUT_MS, () => reject(new OperationalError("REQUEST_TIMED_OUT", "no answer")));
               else
                 resolve({
-                  errorCode: answer.errorCode,
-                  remainingPartitions: (answer.remaining ?? []).map((topicName) => ({ topicName, partitionIndex: 0 })),
+                  errorCode: response.errorCode,
+                  remainingPartitions: (response.remaining ?? []).map((topicName) => ({
+                    topicName,
+                    partitionIndex: 0,
+                  })),
                 } as never);
             });
           },
@@ -57,38 +60,42 @@ async function run(answers: readonly Answer[], attempts = 3) {
     }),
   );
   expect(open).toBe(0);
-  return { outcome, asked, tookMs: world.nowMs, log: node.log.lines().join("\n") };
+  return { outcome, requested, tookMs: world.nowMs, log: node.log.lines().join("\n") };
 }
 
 test("succeeds on the first response without remaining partitions", async () => {
-  const { outcome, asked, tookMs, log } = await run([DONE]);
-  expect([outcome, asked, tookMs]).toEqual([true, ['ControlledShutdown 3 to 1: {"brokerId":3,"brokerEpoch":40}'], 0]);
-  expect(log).toContain("controlled shutdown succeeded");
+  const { outcome, requested, tookMs, log } = await run([DONE]);
+  expect([outcome, requested, tookMs]).toEqual([
+    true,
+    ['ControlledShutdown 3 to 1: {"brokerId":3,"brokerEpoch":40}'],
+    0,
+  ]);
+  expect(log).toContain("Controlled shutdown succeeded");
 });
 
 test("retries with the current epoch and controller after remaining partitions, a stale epoch or NOT_CONTROLLER", async () => {
-  for (const answer of [
+  for (const response of [
     { errorCode: ErrorCode.NONE, remaining: ["a"] },
     { errorCode: ErrorCode.STALE_BROKER_EPOCH },
     { errorCode: ErrorCode.STALE_CONTROLLER_EPOCH },
   ] as const) {
-    const { outcome, asked, tookMs } = await run([answer, DONE]);
+    const { outcome, requested, tookMs } = await run([response, DONE]);
     expect([outcome, tookMs]).toEqual([true, BACKOFF_MS]);
-    expect(asked[1]).toBe('ControlledShutdown 3 to 2: {"brokerId":3,"brokerEpoch":41}');
+    expect(requested[1]).toBe('ControlledShutdown 3 to 2: {"brokerId":3,"brokerEpoch":41}');
   }
 });
 
 test("logs the remaining partitions after the last attempt, without a further backoff", async () => {
-  const { outcome, asked, tookMs, log } = await run([{ errorCode: ErrorCode.NONE, remaining: ["a", "b"] }]);
-  expect([outcome, asked.length, tookMs]).toEqual([false, 3, 2 * BACKOFF_MS]);
-  expect(log).toContain("controlled shutdown failed");
+  const { outcome, requested, tookMs, log } = await run([{ errorCode: ErrorCode.NONE, remaining: ["a", "b"] }]);
+  expect([outcome, requested.length, tookMs]).toEqual([false, 3, 2 * BACKOFF_MS]);
+  expect(log).toContain("Controlled shutdown failed");
   expect(log).toContain("a-0");
   expect(log).toContain("b-0");
 });
 
 test("takes no longer than the timeouts and backoffs if no controller responds", async () => {
   expect(await run(["silence"])).toMatchObject({ outcome: false, tookMs: 3 * TIMEOUT_MS + 2 * BACKOFF_MS });
-  expect(await run(["no controller"])).toMatchObject({ outcome: false, asked: [], tookMs: 2 * BACKOFF_MS });
+  expect(await run(["no controller"])).toMatchObject({ outcome: false, requested: [], tookMs: 2 * BACKOFF_MS });
   expect(await run(["silence", "no controller", DONE])).toMatchObject({
     outcome: true,
     tookMs: TIMEOUT_MS + 2 * BACKOFF_MS,

@@ -8,15 +8,15 @@ import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.
 /** The version that inter.broker.protocol.version 2.7 uses. */
 const VERSION = 3;
 
-type Way = Pick<BrokerLink, "send" | "close">;
+type Link = Pick<BrokerLink, "send" | "close">;
 
-export interface HandOverOptions {
+export interface ControlledShutdownOptions {
   readonly host: Pick<Host, "timers" | "log">;
   readonly brokerId: number;
   brokerEpoch(): number;
   /** The controller, as far as this broker knows. */
   endpoint(): BrokerEndpoint | undefined;
-  open(endpoint: BrokerEndpoint): Way;
+  open(endpoint: BrokerEndpoint): Link;
   /** controlled.shutdown.max.retries */
   readonly attempts: number;
   /** controlled.shutdown.retry.backoff.ms */
@@ -28,29 +28,29 @@ export interface HandOverOptions {
  * false, after logging why, if the attempts run out. Takes at most `attempts` times the request timeout plus the
  * backoff. Source: kafka/server/KafkaServer.scala, controlledShutdown, but without a backoff after the last attempt.
  */
-export async function handOver(options: HandOverOptions): Promise<boolean> {
+export async function requestControlledShutdown(options: ControlledShutdownOptions): Promise<boolean> {
   const { host, attempts, backoffMs } = options;
   const log = host.log.child("broker");
   let fields: Record<string, unknown> = {};
   for (let attempt = 1; attempt <= attempts; attempt++) {
     const outcome = await attemptOnce(options);
     if (outcome === "done") {
-      log.info("controlled shutdown succeeded");
+      log.info("Controlled shutdown succeeded");
       return true;
     }
     fields = outcome;
     if (attempt < attempts) await new Promise<void>((resolve) => host.timers.after(backoffMs, resolve));
   }
-  log.warn("controlled shutdown failed: stopping all the same", fields);
+  log.warn("Controlled shutdown failed; shutting down anyway", fields);
   return false;
 }
 
-async function attemptOnce(options: HandOverOptions): Promise<"done" | Record<string, unknown>> {
+async function attemptOnce(options: ControlledShutdownOptions): Promise<"done" | Record<string, unknown>> {
   const at = options.endpoint();
   if (at === undefined) return { reason: "no controller is known" };
-  const way = options.open(at);
+  const link = options.open(at);
   try {
-    const { errorCode: error, remainingPartitions } = await way.send(controlledShutdown, VERSION, {
+    const { errorCode: error, remainingPartitions } = await link.send(controlledShutdown, VERSION, {
       brokerId: options.brokerId,
       brokerEpoch: options.brokerEpoch(),
     });
@@ -64,6 +64,6 @@ async function attemptOnce(options: HandOverOptions): Promise<"done" | Record<st
     if (errorCode(thrown) === undefined) throw thrown;
     return { controller: at.id, error: toError(thrown) };
   } finally {
-    way.close();
+    link.close();
   }
 }

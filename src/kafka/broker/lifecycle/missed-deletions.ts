@@ -46,11 +46,11 @@ export class MissedDeletions {
 
   async #check(known: readonly PartitionMetadata[]): Promise<void> {
     const { metadata, topicIds, zookeeper } = this.#options;
-    const isUntold = (one: PartitionMetadata): boolean => metadata.partition(one.topic, one.partition) === one;
+    const isUnchanged = (one: PartitionMetadata): boolean => metadata.partition(one.topic, one.partition) === one;
     try {
-      const missing = await zookeeper.run(withoutState(known.filter(isUntold)));
+      const missing = await zookeeper.run(withoutState(known.filter(isUnchanged)));
       // A partition that was updated in the meantime has been recreated.
-      const deleted = missing.filter(isUntold);
+      const deleted = missing.filter(isUnchanged);
       for (const { topic, partition } of deleted) metadata.remove(topic, partition);
       if (deleted.length > 0) this.#options.onDeleted(deleted);
       await topicIds.verify();

@@ -7,7 +7,7 @@ import { ask, getData, listChildren, ZkCode, type Step } from "../../znodes/requ
  * Throws ERR_ENDPOINT_IN_USE if another broker has registered one of these endpoints.
  * Source: KafkaServer.checkBrokerEndPoints (2.7.1: createBrokerInfo).
  */
-export function* refuseSharedEndpoints(registration: BrokerRegistration): Step<void> {
+export function* checkEndpointsUnused(registration: BrokerRegistration): Step<void> {
   const mine = new Set(registration.endpoints.map((endpoint) => `${endpoint.host}:${endpoint.port}`));
   const others = (yield* listChildren(paths.brokerIds)).map(Number).filter((id) => id !== registration.id);
   const replies = yield* ask(others.map((id) => getData(paths.broker(id))));
@@ -18,7 +18,8 @@ export function* refuseSharedEndpoints(registration: BrokerRegistration): Step<v
     if (taken === undefined) continue;
     throw new OperationalError(
       "ERR_ENDPOINT_IN_USE",
-      `broker ${other.id} has registered ${taken.host}:${taken.port} already: give broker ${registration.id} other listeners, or other advertised.listeners`,
+      `broker ${other.id} has already registered ${taken.host}:${taken.port}: ` +
+        `change listeners or advertised.listeners of broker ${registration.id}`,
     );
   }
 }

@@ -24,7 +24,7 @@ const context: RequestContext = {
   connectionNumber: 0,
 };
 
-function stage(topics: readonly string[]) {
+function setUp(topics: readonly string[]) {
   const world = new World({ seed: 5, timerLateMsMax: 0, clockDriftPpmMax: 0 });
   const { host } = world.addNode("one");
   const metadata = new MetadataCache();
@@ -32,7 +32,7 @@ function stage(topics: readonly string[]) {
   /** Topics that the controller will never send. */
   const silent = new Set<string>();
   const questions: (readonly string[])[] = [];
-  const isToCome = (missing: readonly string[]): Promise<boolean> => {
+  const isAnyPending = (missing: readonly string[]): Promise<boolean> => {
     questions.push(missing);
     return silent.has("ZooKeeper")
       ? Promise.reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "gone"))
@@ -50,7 +50,7 @@ function stage(topics: readonly string[]) {
     timers: host.timers,
     tasks,
     topics,
-    isToCome,
+    isAnyPending,
     passes: isFromReplica,
   });
   const ask = (api: { readonly key: number }, request: unknown): void => {
@@ -72,7 +72,7 @@ function told(brokers: readonly number[], topics: readonly string[]): Decoded<ty
 }
 
 test("holds a client until the controller has sent a broker and every existing topic", async () => {
-  const { world, metadata, answered, ask } = stage(["a", "b"]);
+  const { world, metadata, answered, ask } = setUp(["a", "b"]);
   ask(metadataApi, {});
   ask(fetch, { replicaId: -1, replicaState: { replicaId: -1 } });
   ask(listOffsets, { replicaId: -1 });
@@ -89,7 +89,7 @@ test("holds a client until the controller has sent a broker and every existing t
 });
 
 test("does not wait for a topic that was deleted or never had a leader", async () => {
-  const { world, metadata, gate, silent, questions } = stage(["deleted", "a", "leaderless"]);
+  const { world, metadata, gate, silent, questions } = setUp(["deleted", "a", "leaderless"]);
   silent.add("leaderless");
   metadata.update(told([1], []));
   await world.run({ forMs: 1 });
@@ -109,7 +109,7 @@ test("does not wait for a topic that was deleted or never had a leader", async (
 });
 
 test("decides on the next update if the ZooKeeper check fails", async () => {
-  const { world, metadata, gate, silent } = stage(["a"]);
+  const { world, metadata, gate, silent } = setUp(["a"]);
   silent.add("ZooKeeper");
   metadata.update(told([1], []));
   await world.run({ forMs: 1 });
@@ -119,7 +119,7 @@ test("decides on the next update if the ZooKeeper check fails", async () => {
 });
 
 test("lets the three follower requests through", () => {
-  const { answered, ask } = stage([]);
+  const { answered, ask } = setUp([]);
   ask(fetch, { replicaId: 2, replicaState: { replicaId: -1 } });
   ask(fetch, { replicaId: -1, replicaState: { replicaId: 2 } });
   ask(listOffsets, { replicaId: 2 });
@@ -128,13 +128,13 @@ test("lets the three follower requests through", () => {
 });
 
 test("opens after ten seconds without a controller, and on shutdown", async () => {
-  const first = stage([]);
+  const first = setUp([]);
   first.ask(metadataApi, {});
   await first.world.run({ forMs: 9999 });
   expect(first.answered).toEqual([]);
   await first.world.run({ forMs: 1 });
   expect(first.answered).toEqual(["Metadata"]);
-  const second = stage([]);
+  const second = setUp([]);
   second.ask(metadataApi, {});
   second.gate.close();
   await second.world.run({ forMs: 1 });

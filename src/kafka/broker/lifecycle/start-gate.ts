@@ -34,7 +34,7 @@ export interface GateOptions {
   /** The topics in ZooKeeper at startup. */
   readonly topics: readonly string[];
   /** Whether, according to ZooKeeper now, the controller will still send one of these topics. */
-  isToCome(topics: readonly string[]): Promise<boolean>;
+  isAnyPending(topics: readonly string[]): Promise<boolean>;
   /** True for requests that bypass the gate. */
   passes(api: Api, request: unknown): boolean;
 }
@@ -53,15 +53,15 @@ export function gateUntilMetadata(
   let open = false;
   let close: () => void = () => undefined;
   const opened = new Promise<void>((resolve) => {
-    const openUp = (): void => {
+    const openGate = (): void => {
       open = true;
       stop();
       timer.cancel();
       resolve();
     };
-    const look = async (missing: readonly string[]): Promise<void> => {
+    const check = async (missing: readonly string[]): Promise<void> => {
       try {
-        if (!(await options.isToCome(missing))) openUp();
+        if (!(await options.isAnyPending(missing))) openGate();
       } catch (error) {
         // If ZooKeeper fails, the next update or the timeout decides.
         if (errorCode(error) === undefined) throw error;
@@ -71,12 +71,12 @@ export function gateUntilMetadata(
     const stop = metadata.watch(() => {
       if (metadata.brokers.length === 0) return false;
       const missing = topics.filter((topic) => !metadata.hasTopic(topic));
-      if (missing.length === 0) openUp();
-      else tasks.run(() => look(missing));
+      if (missing.length === 0) openGate();
+      else tasks.run(() => check(missing));
       return open;
     });
-    const timer = timers.after(WAIT_MS_MAX, openUp);
-    close = openUp;
+    const timer = timers.after(WAIT_MS_MAX, openGate);
+    close = openGate;
   });
   const gated = routes.map((route): Route => ({
     ...route,

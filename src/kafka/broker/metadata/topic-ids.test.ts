@@ -6,28 +6,34 @@ import { create, remove, ZkCode, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { TopicIds } from "./topic-ids.ts";
 
-function stage() {
+function setUp() {
   const zk = new ZooKeeperModel();
-  const asked: string[] = [];
+  const requested: string[] = [];
   const run = <T>(step: Step<T>): T => {
     for (let result = step.next(); ;) {
       if (result.done === true) return result.value;
-      asked.push(...result.value.map(({ op }) => op));
+      requested.push(...result.value.map(({ op }) => op));
       result = step.next(result.value.map((request) => zk.apply(request)));
     }
   };
   run(createPersistentPaths());
-  asked.length = 0;
+  requested.length = 0;
   const make = (topic: string): void => void zk.apply(create(paths.topic(topic), Buffer.from("{}")));
   const ids = new TopicIds(
     { run: <T>(step: Step<T>) => Promise.resolve(run(step)) } as unknown as ZooKeeperSession,
     "cluster",
   );
-  return { zk, asked, ids, make, remake: (topic: string): void => (zk.apply(remove(paths.topic(topic))), make(topic)) };
+  return {
+    zk,
+    requested,
+    ids,
+    make,
+    remake: (topic: string): void => (zk.apply(remove(paths.topic(topic))), make(topic)),
+  };
 }
 
 test("a recreated topic gets its new id although the ZooKeeper server lags behind the controller", async () => {
-  const { zk, ids, make, remake } = stage();
+  const { zk, ids, make, remake } = setUp();
   make("t");
   const first = await ids.idOf("t");
   zk.lag();
@@ -39,28 +45,28 @@ test("a recreated topic gets its new id although the ZooKeeper server lags behin
 });
 
 test("concurrent lookups share one sync, and cached ids need none", async () => {
-  const { asked, ids, make } = stage();
+  const { requested, ids, make } = setUp();
   for (const topic of ["a", "b", "c"]) make(topic);
   expect(new Set(await Promise.all(["a", "b", "c"].map((topic) => ids.idOf(topic)))).size).toBe(3);
-  expect(asked).toEqual(["sync", "getData", "getData", "getData"]);
+  expect(requested).toEqual(["sync", "getData", "getData", "getData"]);
   await ids.idOf("a");
   expect(await ids.idOf("d")).toBeUndefined();
-  expect(asked.slice(4)).toEqual(["sync", "getData"]);
+  expect(requested.slice(4)).toEqual(["sync", "getData"]);
 });
 
 test("concurrent lookups of the same topic read its znode once", async () => {
-  const { asked, ids, make } = stage();
+  const { requested, ids, make } = setUp();
   const topics = ["a", "b", "c"];
   for (const topic of topics) make(topic);
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: 50 }, () => Promise.all(topics.map((topic) => ids.idOf(topic)))),
   );
-  expect(new Set(answers.flat()).size).toBe(3);
-  expect(asked).toEqual(["sync", "getData", "getData", "getData"]);
+  expect(new Set(responses.flat()).size).toBe(3);
+  expect(requested).toEqual(["sync", "getData", "getData", "getData"]);
 });
 
 test("scans the metadata for unknown ids once per request, and not at all if every id is known", async () => {
-  const { asked, ids, make } = stage();
+  const { requested, ids, make } = setUp();
   const topics = ["a", "b"];
   for (const topic of topics) make(topic);
   let walks = 0;
@@ -72,11 +78,11 @@ test("scans the metadata for unknown ids once per request, and not at all if eve
   };
   const gone = Array.from({ length: 100 }, (_, index) => ({ topicId: `gone${index}` }));
   await ids.learn(gone, metadata);
-  expect([walks, asked]).toEqual([1, ["sync", "getData", "getData"]]);
+  expect([walks, requested]).toEqual([1, ["sync", "getData", "getData"]]);
   const known = await Promise.all(topics.map(async (topic) => ({ topicId: (await ids.idOf(topic)) ?? "" })));
   expect(known.map(({ topicId }) => ids.nameOf(topicId))).toEqual(topics);
   await ids.learn(known, metadata);
-  expect([walks, asked.length]).toEqual([1, 3]);
+  expect([walks, requested.length]).toEqual([1, 3]);
 });
 
 test("retries a failed lookup", async () => {
@@ -95,7 +101,7 @@ test("retries a failed lookup", async () => {
 });
 
 test("forgetAll drops cached ids and lookups in flight", async () => {
-  const { ids, make, remake } = stage();
+  const { ids, make, remake } = setUp();
   make("t");
   const first = await ids.idOf("t");
   remake("t");

@@ -15,7 +15,7 @@ export class TopicIds {
   readonly #ids = new Map<string, string>();
   readonly #names = new Map<string, string>();
   /** ZooKeeper lookups in flight, by topic. Concurrent callers share one. */
-  readonly #asked = new Map<string, Promise<string | undefined>>();
+  readonly #lookups = new Map<string, Promise<string | undefined>>();
   #synced: Promise<void> | undefined;
 
   constructor(zookeeper: ZooKeeperSession, clusterId: string) {
@@ -27,20 +27,20 @@ export class TopicIds {
   idOf(topic: string): Promise<string | undefined> {
     const known = this.#ids.get(topic);
     if (known !== undefined) return Promise.resolve(known);
-    const underWay = this.#asked.get(topic);
-    if (underWay !== undefined) return underWay;
-    const answer = this.#ask(topic);
-    this.#asked.set(topic, answer);
+    const inFlight = this.#lookups.get(topic);
+    if (inFlight !== undefined) return inFlight;
+    const lookup = this.#lookUp(topic);
+    this.#lookups.set(topic, lookup);
     const keep = (id?: string): void => {
       // A topic that was deleted during the lookup may have been recreated with another id.
-      if (this.#asked.get(topic) !== answer) return;
-      this.#asked.delete(topic);
+      if (this.#lookups.get(topic) !== lookup) return;
+      this.#lookups.delete(topic);
       if (id === undefined) return;
       this.#ids.set(topic, id);
       this.#names.set(id, topic);
     };
-    answer.then(keep, () => keep());
-    return answer;
+    lookup.then(keep, () => keep());
+    return lookup;
   }
 
   /** Knows only the ids that have been looked up. */
@@ -50,14 +50,14 @@ export class TopicIds {
 
   /** Looks up ids so that `nameOf` knows each requested id that belongs to a topic in the metadata. */
   async learn(
-    asked: readonly { readonly topicId: string }[],
+    requested: readonly { readonly topicId: string }[],
     metadata: { readonly topics: readonly string[] },
   ): Promise<void> {
-    if (asked.every(({ topicId: id }) => id === ZERO_UUID || this.#names.has(id))) return;
+    if (requested.every(({ topicId: id }) => id === ZERO_UUID || this.#names.has(id))) return;
     await Promise.all(metadata.topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
   }
 
-  async #ask(topic: string): Promise<string | undefined> {
+  async #lookUp(topic: string): Promise<string | undefined> {
     this.#synced ??= this.#sync();
     await this.#synced;
     const node = await this.#zookeeper.run(askOne(getData(paths.topic(topic))));
@@ -79,20 +79,20 @@ export class TopicIds {
   async verify(): Promise<void> {
     await Promise.all(
       [...this.#ids].map(async ([topic, id]) => {
-        if ((await this.#ask(topic)) !== id) this.forget(topic);
+        if ((await this.#lookUp(topic)) !== id) this.forget(topic);
       }),
     );
   }
 
   /** For when topics may have been deleted and recreated without this broker being notified. */
   forgetAll(): void {
-    this.#asked.clear();
+    this.#lookups.clear();
     this.#ids.clear();
     this.#names.clear();
   }
 
   forget(topic: string): void {
-    this.#asked.delete(topic);
+    this.#lookups.delete(topic);
     const id = this.#ids.get(topic);
     if (id === undefined) return;
     this.#ids.delete(topic);

@@ -59,7 +59,7 @@ export class BrokerSettings {
     if (scope === undefined) return;
     const { accepted, ignored } = acceptDynamic(settings, scope);
     for (const problem of ignored)
-      this.#log.warn(`a setting in ${paths.config("brokers", name)} is ignored: ${problem}`);
+      this.#log.warn("Ignoring invalid dynamic broker config", { path: paths.config("brokers", name), problem });
     const before = scope === "broker" ? this.#layers.perBroker : this.#layers.clusterDefault;
     if (accepted.size === 0 && before.size === 0) return;
     const layers =
@@ -71,7 +71,10 @@ export class BrokerSettings {
       }).config;
       this.#layers = layers;
     } catch (error) {
-      this.#log.error(`what ${paths.config("brokers", name)} holds is not applied`, { error: toError(error) });
+      this.#log.error("Failed to apply dynamic broker config", {
+        path: paths.config("brokers", name),
+        error: toError(error),
+      });
     }
   }
 }

@@ -54,7 +54,10 @@ export class ConfigAdmin {
       this.#write(entity, validateOnly, (current) => decide(rules.replaces ? new Map() : current()));
     if (resourceType === ResourceType.topic) {
       if (!metadata.hasTopic(resourceName))
-        return { errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, errorMessage: `there is no topic ${resourceName}` };
+        return {
+          errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+          errorMessage: `topic ${resourceName} does not exist`,
+        };
       return write({ type: "topics", name: resourceName }, (current) => rules.topic(current, resourceName));
     }
     if (resourceName === "")

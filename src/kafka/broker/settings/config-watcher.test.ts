@@ -17,7 +17,7 @@ import { TopicConfigs } from "./topic-configs.ts";
 type Listener = Parameters<ZooKeeperSession["listen"]>[0];
 
 /** Broker 1, with watches that the test fires explicitly. */
-function stage() {
+function setUp() {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
     for (let result = step.next(); ;) {
@@ -85,7 +85,7 @@ function stage() {
 }
 
 test("applies a topic config change once its notification is read, at startup and later", async () => {
-  const s = stage();
+  const s = setUp();
   s.set("topics", "t", { "retention.ms": "5" });
   s.watcher.start();
   await s.world.run({ forMs: 10 });
@@ -99,7 +99,7 @@ test("applies a topic config change once its notification is read, at startup an
 });
 
 test("applies the cluster default and this broker's config to topics without overrides, but not another broker's", async () => {
-  const s = stage();
+  const s = setUp();
   s.set("topics", "own", { "retention.ms": "5" });
   s.set("brokers", "<default>", { "log.retention.ms": "8", "unclean.leader.election.enable": "true" });
   s.set("brokers", "2", { "log.retention.ms": "99" });
@@ -121,7 +121,7 @@ test("applies the cluster default and this broker's config to topics without ove
 });
 
 test("logs and skips invalid keys, and a whole znode whose keys conflict", async () => {
-  const s = stage();
+  const s = setUp();
   s.set("brokers", "1", { "broker.id": "5", "log.retention.ms": "8" });
   s.watcher.start();
   await s.world.run({ forMs: 10 });
@@ -131,11 +131,11 @@ test("logs and skips invalid keys, and a whole znode whose keys conflict", async
   s.fire();
   await s.world.run({ forMs: 10 });
   expect(s.settings.config.topicDefaults.retentionMs).toBe(8);
-  expect(s.lines().filter((line) => line.includes("is not applied"))).toHaveLength(1);
+  expect(s.lines().filter((line) => line.includes("Failed to apply dynamic broker config"))).toHaveLength(1);
 });
 
 test("reloads everything in a new session, since notifications may have expired", async () => {
-  const s = stage();
+  const s = setUp();
   s.watcher.start();
   await s.world.run({ forMs: 10 });
   s.set("topics", "t", { "retention.ms": "5" });
@@ -147,7 +147,7 @@ test("reloads everything in a new session, since notifications may have expired"
 });
 
 test("reloads everything a second after a ZooKeeper error, and skips an unreadable notification", async () => {
-  const s = stage();
+  const s = setUp();
   s.watcher.start();
   await s.world.run({ forMs: 10 });
   s.set("topics", "t", { "retention.ms": "5" });
@@ -165,7 +165,7 @@ test("reloads everything a second after a ZooKeeper error, and skips an unreadab
 });
 
 test("stops watching and retrying after close", async () => {
-  const s = stage();
+  const s = setUp();
   s.watcher.start();
   await s.world.run({ forMs: 10 });
   s.fail(1);

@@ -44,12 +44,12 @@ export class ConfigWatcher {
   start(): void {
     this.#unlisten = this.#options.zookeeper.listen({
       watch: ({ kind, path }) => {
-        if (path === paths.configChanges && kind === "childrenChanged") this.#look("changes");
+        if (path === paths.configChanges && kind === "childrenChanged") this.#scheduleRead("changes");
       },
       sessionExpired: () => undefined,
-      sessionStarted: () => this.#look("everything"),
+      sessionStarted: () => this.#scheduleRead("everything"),
     });
-    this.#look("changes");
+    this.#scheduleRead("changes");
   }
 
   close(): void {
@@ -58,7 +58,7 @@ export class ConfigWatcher {
     this.#retry?.cancel();
   }
 
-  #look(what: "changes" | "everything"): void {
+  #scheduleRead(what: "changes" | "everything"): void {
     if (this.#wanted !== "everything") this.#wanted = what;
     if (this.#busy) return;
     this.#busy = true;
@@ -81,15 +81,15 @@ export class ConfigWatcher {
     const { host, log, zookeeper } = this.#options;
     try {
       const { changes, errors } = await zookeeper.run(this.#reader.read(host.clock.wallMs()));
-      for (const error of errors) log.error("a change of settings can't be read", { error });
+      for (const error of errors) log.error("Failed to read a config change notification", { error });
       if (wanted === "everything") await this.#options.reload();
       else for (const { entity, config } of changes) this.#options.onChange(entity, config);
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
       if (this.#closed) return;
-      log.warn("changed settings could not be read, and are read again", { error: toError(thrown) });
+      log.warn("Failed to read config changes; retrying", { error: toError(thrown) });
       this.#retry?.cancel();
-      this.#retry = host.timers.after(RETRY_MS, () => this.#look("everything"));
+      this.#retry = host.timers.after(RETRY_MS, () => this.#scheduleRead("everything"));
     }
   }
 }

@@ -9,7 +9,7 @@ import { ask, setData, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { TopicConfigs } from "./topic-configs.ts";
 
-function stage() {
+function setUp() {
   const zk = new ZooKeeperModel();
   const run = <T>(step: Step<T>): T => {
     for (let result = step.next(); ;) {
@@ -31,7 +31,7 @@ function stage() {
 }
 
 test("warns once about a compacted topic that another broker created", async () => {
-  const { zookeeper, configs, set, lines } = stage();
+  const { zookeeper, configs, set, lines } = setUp();
   set("t", { "cleanup.policy": "compact" });
   set("u", { "cleanup.policy": "compact,delete" });
   set("__consumer_offsets", { "cleanup.policy": "compact" });
@@ -39,26 +39,26 @@ test("warns once about a compacted topic that another broker created", async () 
   await configs.loadAll(zookeeper);
   await configs.load(zookeeper, ["t", "u", "v", "__consumer_offsets", "w"]);
   expect(configs.of("t").cleanupPolicy).toEqual(["compact"]);
-  expect(lines().map((line) => /topic (\S+) has cleanup\.policy=(\S+):/.exec(line)?.slice(1))).toEqual([
+  expect(lines().map((line) => /not compacted.*topic: '(\S+)', cleanupPolicy: '(\S+)'/.exec(line)?.slice(1))).toEqual([
     ["t", "compact"],
     ["u", "compact,delete"],
   ]);
 });
 
 test("warns once that a topic with an old message.format.version is stored in format 2", async () => {
-  const { zookeeper, configs, set, lines } = stage();
+  const { zookeeper, configs, set, lines } = setUp();
   set("t", { "message.format.version": "0.10.0" });
   set("u", { "message.format.version": "0.11.0" });
   set("v", { "retention.ms": "1" });
   await configs.loadAll(zookeeper);
   await configs.load(zookeeper, ["t", "u", "v"]);
-  expect(lines().map((line) => /topic (\S+) has message\.format\.version=(\S+):/.exec(line)?.slice(1))).toEqual([
-    ["t", "0.10.0-IV1"],
-  ]);
+  expect(
+    lines().map((line) => /stored in format 2.*topic: '(\S+)', messageFormatVersion: '(\S+)'/.exec(line)?.slice(1)),
+  ).toEqual([["t", "0.10.0-IV1"]]);
 });
 
 test("loads a new topic's config although the ZooKeeper server lags behind the controller", async () => {
-  const { zk, zookeeper, configs, set } = stage();
+  const { zk, zookeeper, configs, set } = setUp();
   zk.lag();
   set("t", { "retention.ms": "1" });
   await configs.load(zookeeper, ["t"]);
@@ -66,10 +66,10 @@ test("loads a new topic's config although the ZooKeeper server lags behind the c
 });
 
 test("logs a malformed config and uses the defaults", async () => {
-  const { zookeeper, configs, set, write, lines } = stage();
+  const { zookeeper, configs, set, write, lines } = setUp();
   for (const topic of ["t", "u"]) set(topic, { "retention.ms": "1" });
   write("t", '{"version":1,"config":{"retention.ms":86400000}}');
   await configs.load(zookeeper, ["t", "u"]);
   expect([configs.of("t").retentionMs, configs.of("u").retentionMs]).toEqual([604_800_000, 1]);
-  expect(lines().join()).toContain("the settings of topic t can't be read");
+  expect(lines().join()).toMatch(/Failed to read topic config.*topic: 't'/s);
 });

@@ -57,9 +57,7 @@ export class TopicConfigs {
       return decodeConfig(paths.config("topics", topic), data);
     } catch (error) {
       if (errorCode(error) !== "ERR_ZNODE") throw error;
-      this.#log.error(`the settings of topic ${topic} can't be read, and it has the defaults`, {
-        error: toError(error),
-      });
+      this.#log.error("Failed to read topic config; using the defaults", { topic, error: toError(error) });
       return new Map();
     }
   }
@@ -71,7 +69,7 @@ export class TopicConfigs {
       overrides,
       this.#config.interBrokerProtocolVersion,
     );
-    for (const problem of ignored) this.#log.warn(`a setting of topic ${topic} is ignored: ${problem}`);
+    for (const problem of ignored) this.#log.warn("Ignoring invalid topic config", { topic, problem });
     const known = this.#effective.get(topic);
     if (
       !isInternalTopic(topic) &&
@@ -79,7 +77,8 @@ export class TopicConfigs {
       known?.cleanupPolicy.includes("compact") !== true
     ) {
       this.#log.warn(
-        `topic ${topic} has cleanup.policy=${config.cleanupPolicy.join(",")}: its log is not compacted, and with compact alone it grows without bound`,
+        "Topic is not compacted despite its cleanup.policy; with compact alone its log grows without bound",
+        { topic, cleanupPolicy: config.cleanupPolicy.join(",") },
       );
     }
     if (
@@ -88,7 +87,9 @@ export class TopicConfigs {
       known?.messageFormatVersion !== config.messageFormatVersion
     ) {
       this.#log.warn(
-        `topic ${topic} has message.format.version=${config.messageFormatVersion}: what producers send is stored in format 2 all the same. Set it to 0.11 or later before an Apache broker leads again: it would not convert for consumers before 0.11`,
+        "Topic is stored in format 2 despite its message.format.version. Set that to 0.11 or later before " +
+          "an Apache Kafka broker leads it again, which would not down-convert for consumers older than 0.11",
+        { topic, messageFormatVersion: config.messageFormatVersion },
       );
     }
     this.#overrides.set(topic, overrides);

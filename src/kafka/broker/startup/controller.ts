@@ -6,7 +6,7 @@ import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 import type { Registered } from "./registration.ts";
 
-/** Creates this broker's controller, which also registers the broker again in each new session. The caller starts it. */
+/** Creates this broker's controller, which also re-registers the broker in each new session. The caller starts it. */
 export function createController(
   context: StartupContext,
   membership: Membership,
@@ -34,7 +34,8 @@ export function createController(
         const endpoint = broker.endpoints.find((each) => each.listenerName === listenerName);
         return endpoint === undefined
           ? unreachable(
-              `broker ${broker.id} has no listener ${listenerName}, by which this one reaches others: check listeners and inter.broker.listener.name of both`,
+              `broker ${broker.id} has no listener ${listenerName}, which is this broker's inter-broker listener: ` +
+                "check listeners and inter.broker.listener.name on both brokers",
             )
           : openControlLink(context, endpoint);
       },
@@ -42,7 +43,7 @@ export function createController(
     beforeRegistration: (sessions) =>
       writeSessionFile(host.disk, sessionDirectory, brokerId, sessions).catch((error: unknown) => {
         log.error(
-          "the ZooKeeper session could not be noted: killed, this broker would have to wait until it has expired",
+          "Failed to write the ZooKeeper session file; a restart after a crash will wait for the session to expire",
           { error },
         );
       }),

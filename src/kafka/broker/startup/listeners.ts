@@ -69,7 +69,8 @@ async function bind(server: Server, endpoint: Endpoint): Promise<void> {
     const cause = toError(error);
     throw new OperationalError(
       "ERR_LISTENER",
-      `listener ${endpoint.listenerName} can't listen on ${endpoint.host}:${endpoint.port}: ${cause.message}. Check listeners, and what else uses the port`,
+      `listener ${endpoint.listenerName} failed to bind ${endpoint.host}:${endpoint.port}: ${cause.message}. ` +
+        "Check listeners, and whether another process uses the port",
       { cause },
     );
   }

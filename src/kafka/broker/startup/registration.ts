@@ -4,7 +4,7 @@ import { writeDirectoryOwner } from "../../log/files/log-directory.ts";
 import type { LogManager } from "../../log/log-manager.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";
 import { registerBroker } from "../../znodes/operations.ts";
-import { refuseSharedEndpoints } from "../lifecycle/registration.ts";
+import { checkEndpointsUnused } from "../lifecycle/registration.ts";
 import { readSessionFile, removeOwnNodes, writeSessionFile } from "../lifecycle/session-file.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import type { Identity } from "./identity.ts";
@@ -30,7 +30,7 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
   const { host, brokerId, clusterId, zookeeper } = context;
   const { membership, logs, listeners, owners } = inputs;
   const registration = registrationOf(context, listeners);
-  await zookeeper.run(refuseSharedEndpoints(registration));
+  await zookeeper.run(checkEndpointsUnused(registration));
   const sessionDirectory = must(
     logs.directories.find((directory) => directory.failure === undefined),
     "a log directory",
@@ -68,9 +68,10 @@ async function registerWhenFree(
     } catch (error) {
       if (errorCode(error) !== "ERR_BROKER_ID_IN_USE" || host.clock.monotonicMs() >= until) throw error;
       if (isFirst)
-        log.warn(
-          `broker ${registration.id} is registered already: waiting up to ${Math.ceil(waitMs / 1000)} s for that session to end`,
-        );
+        log.warn("Broker id is already registered; waiting for the other session to expire", {
+          brokerId: registration.id,
+          waitMs,
+        });
       await new Promise<void>((resolve) => host.timers.after(REGISTRATION_RETRY_MS, resolve));
     }
   }

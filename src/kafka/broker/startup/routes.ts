@@ -86,7 +86,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
       timers: host.timers,
       tasks,
       topics: await zookeeper.run(listChildren(paths.topics)),
-      isToCome: (missing) => zookeeper.run(isAnyToldOf(missing)),
+      isAnyPending: (missing) => zookeeper.run(isAnyToldOf(missing)),
       passes: isFromReplica,
     },
   );

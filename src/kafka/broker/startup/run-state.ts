@@ -1,5 +1,5 @@
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { handOver } from "../lifecycle/controlled-shutdown.ts";
+import { requestControlledShutdown } from "../lifecycle/controlled-shutdown.ts";
 import type { StartupContext } from "./context.ts";
 import { findController, openControlLink } from "./links.ts";
 
@@ -34,7 +34,7 @@ export class RunState {
     this.#code = isControlled ? BrokerState.pendingControlledShutdown : BrokerState.shuttingDown;
     this.#replicas.beginShutdown();
     if (!isControlled) return;
-    await handOver({
+    await requestControlledShutdown({
       host,
       brokerId,
       brokerEpoch: () => membership.brokerEpoch,

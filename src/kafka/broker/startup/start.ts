@@ -116,17 +116,20 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => conversions.close());
 
   for (const { server } of listeners) server.process();
-  log.info(
-    `broker ${brokerId} serves ${listeners.map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`).join(", ")}`,
-    { clusterId },
-  );
+  log.info("Broker started", {
+    brokerId,
+    listeners: listeners
+      .map(({ endpoint, server }) => `${endpoint.listenerName}://${endpoint.host}:${server.port}`)
+      .join(", "),
+    clusterId,
+  });
   signal?.removeEventListener("abort", abort);
 
   const state = new RunState(context, replicas);
   const unready = (): string | undefined => {
-    if (!state.isRunning) return "it is stopping";
-    if (connection.client.state !== "connected") return "it has no connection to ZooKeeper";
-    return routes.servesClients() ? undefined : "it has not heard from the controller yet";
+    if (!state.isRunning) return "shutting down";
+    if (connection.client.state !== "connected") return "not connected to ZooKeeper";
+    return routes.servesClients() ? undefined : "waiting for metadata from the controller";
   };
   const families = brokerFamilies({
     clock: host.clock,

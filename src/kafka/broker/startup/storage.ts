@@ -22,7 +22,9 @@ export interface Storage {
 /** Loads and recovers the logs. The caller starts their background tasks. */
 export async function openStorage(context: StartupContext, options: StorageOptions): Promise<Storage> {
   const { host, log, brokerId, zookeeper, config, settings, topicConfigs, membership } = context;
-  const failureReports = new TaskGroup((error) => log.error("ZooKeeper could not be told", { error }));
+  const failureReports = new TaskGroup((error) =>
+    log.error("Failed to report a log directory failure to ZooKeeper", { error }),
+  );
   const listeners: ((partitions: readonly string[]) => void)[] = [];
   const logs = await LogManager.open({
     ...logManagerDefaults,

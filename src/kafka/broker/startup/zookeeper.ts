@@ -49,7 +49,7 @@ export async function openSession(
     refuseLostSession(chroot.code);
     throw new OperationalError(
       "ERR_ZOOKEEPER",
-      `the path in zookeeper.connect=${config.zookeeperConnect} can't be made: ZooKeeper answered ${chroot.code}`,
+      `failed to create the chroot path in zookeeper.connect=${config.zookeeperConnect}: ZooKeeper returned ${chroot.code}`,
     );
   }
   const zookeeper = new ZooKeeperSession(client);
@@ -65,13 +65,15 @@ async function waitUntilConnected(
   log: Logger,
 ): Promise<void> {
   const warning = host.timers.after(Math.min(config.zookeeperConnectionTimeoutMs, SILENT_WAIT_MS), () => {
-    log.warn(`waiting for ZooKeeper: no member of zookeeper.connect=${config.zookeeperConnect} serves yet`);
+    log.warn("Waiting for ZooKeeper: no server in zookeeper.connect is serving yet", {
+      connect: config.zookeeperConnect,
+    });
   });
   const open = await client.whenConnected();
   warning.cancel();
   if (!open)
     throw new OperationalError(
       "ERR_ZOOKEEPER",
-      `ZooKeeper at ${config.zookeeperConnect} refused this broker, or the broker was stopped while it waited`,
+      `ZooKeeper at ${config.zookeeperConnect} refused the connection, or the broker was stopped while waiting for it`,
     );
 }

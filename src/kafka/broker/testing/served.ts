@@ -38,7 +38,7 @@ export class Served {
     return new Served(world, await world.settle(client));
   }
 
-  ask<A extends Api>(api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]>> {
+  send<A extends Api>(api: A, version: number, request: Input<A["request"]>): Promise<Decoded<A["response"]>> {
     return this.world.settle(this.#client.send(api, version, request));
   }
 }
@@ -55,12 +55,12 @@ export function metadataOf(
   topics: Readonly<Record<string, readonly number[]>>,
 ): MetadataCache {
   const metadata = new MetadataCache();
-  tell(metadata, brokers, topics);
+  updateCache(metadata, brokers, topics);
   return metadata;
 }
 
 /** Updates the cache as an UpdateMetadata request from the controller would. */
-export function tell(
+export function updateCache(
   metadata: MetadataCache,
   brokers: readonly TestBroker[],
   topics: Readonly<Record<string, readonly number[]>>,

@@ -8,12 +8,12 @@ import { paths } from "../../znodes/paths.ts";
 import { create, setData, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { OffsetsTopic } from "./offsets-topic.ts";
-import { metadataOf, tell, type TestBroker } from "../testing/served.ts";
+import { metadataOf, updateCache, type TestBroker } from "../testing/served.ts";
 import { TopicAdmin } from "./topic-admin.ts";
 
 const OFFSETS = "__consumer_offsets";
 
-async function stage(
+async function setUp(
   brokers: readonly TestBroker[],
   config: { readonly partitions?: number; readonly replicas?: number } = {},
 ) {
@@ -57,7 +57,7 @@ async function stage(
 const THREE: readonly TestBroker[] = [{ id: 1 }, { id: 2 }, { id: 3 }];
 
 test("creates the topic compacted and with the broker's config, and reports it once it is in the metadata", async () => {
-  const { zk, offsetsTopic, metadata, lines } = await stage(THREE);
+  const { zk, offsetsTopic, metadata, lines } = await setUp(THREE);
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
   expect(zk.json(paths.config("topics", OFFSETS))).toEqual({
     version: 1,
@@ -68,15 +68,15 @@ test("creates the topic compacted and with the broker's config, and reports it o
   expect(lines().length).toBe(1);
   // Created, but not in the metadata yet.
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
-  tell(metadata, THREE, { [OFFSETS]: [1, 2, 3, 1, 2] });
+  updateCache(metadata, THREE, { [OFFSETS]: [1, 2, 3, 1, 2] });
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.NONE);
   expect(lines().length).toBe(1);
 });
 
 test("concurrent callers create it once", async () => {
-  const { offsetsTopic, state, lines } = await stage(THREE);
+  const { offsetsTopic, state, lines } = await setUp(THREE);
   const before = state.requests;
-  const one = await stage(THREE);
+  const one = await setUp(THREE);
   const oneBefore = one.state.requests;
   await one.offsetsTopic.ensure();
   const codes = await Promise.all(Array.from({ length: 10 }, () => offsetsTopic.ensure()));
@@ -86,7 +86,7 @@ test("concurrent callers create it once", async () => {
 });
 
 test("leaves the config of a topic that another broker created unchanged", async () => {
-  const { zk, offsetsTopic } = await stage(THREE);
+  const { zk, offsetsTopic } = await setUp(THREE);
   zk.apply(create(paths.config("topics", OFFSETS), Buffer.from("theirs")));
   zk.apply(create(paths.topic(OFFSETS), Buffer.from('{"version":1,"partitions":{"0":[9]}}')));
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
@@ -94,17 +94,17 @@ test("leaves the config of a topic that another broker created unchanged", async
 });
 
 test("creates nothing with too few brokers, and warns only once", async () => {
-  const { zk, offsetsTopic, metadata, lines } = await stage([{ id: 1 }]);
+  const { zk, offsetsTopic, metadata, lines } = await setUp([{ id: 1 }]);
   for (let time = 0; time < 3; time++) expect(await offsetsTopic.ensure()).toBe(ErrorCode.INVALID_REPLICATION_FACTOR);
   expect(zk.children(paths.topics)).toEqual([]);
-  expect(lines().filter((line) => line.includes("1 of the 2 brokers")).length).toBe(1);
-  tell(metadata, THREE, {});
+  expect(lines().filter((line) => /Cannot create.*liveBrokers: 1, replicationFactor: 2/.test(line)).length).toBe(1);
+  updateCache(metadata, THREE, {});
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
   expect(zk.children(paths.topics)).toEqual([OFFSETS]);
 });
 
 test("uses racks if every broker has one, and ignores them otherwise", async () => {
-  const all = await stage([
+  const all = await setUp([
     { id: 1, rack: "a" },
     { id: 2, rack: "a" },
     { id: 3, rack: "b" },
@@ -112,12 +112,12 @@ test("uses racks if every broker has one, and ignores them otherwise", async () 
   await all.offsetsTopic.ensure();
   const { partitions } = all.zk.json(paths.topic(OFFSETS)) as { partitions: Record<string, number[]> };
   for (const replicas of Object.values(partitions)) expect(replicas).toContain(3);
-  const some = await stage([{ id: 1, rack: "a" }, { id: 2 }]);
+  const some = await setUp([{ id: 1, rack: "a" }, { id: 2 }]);
   expect(await some.offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
 });
 
 test("the next caller retries a failed creation", async () => {
-  const { zk, offsetsTopic, state } = await stage(THREE);
+  const { zk, offsetsTopic, state } = await setUp(THREE);
   state.lost = true;
   await expect(offsetsTopic.ensure()).rejects.toThrow("no session");
   state.lost = false;
@@ -126,18 +126,18 @@ test("the next caller retries a failed creation", async () => {
 });
 
 test("keeps the first partition count read from the znode, whatever is configured or changed later", async () => {
-  const { zk, offsetsTopic, state } = await stage(THREE, { partitions: 5 });
+  const { zk, offsetsTopic, state } = await setUp(THREE, { partitions: 5 });
   expect(await offsetsTopic.partitionCount()).toBe(5);
   zk.apply(create(paths.topic(OFFSETS), Buffer.from('{"version":1,"partitions":{"0":[1],"1":[1],"2":[1]}}')));
   expect(await offsetsTopic.partitionCount()).toBe(3);
   zk.apply(setData(paths.topic(OFFSETS), Buffer.from('{"version":1,"partitions":{"0":[1],"1":[1],"2":[1],"3":[1]}}')));
-  const asked = state.requests;
+  const requested = state.requests;
   expect(await offsetsTopic.partitionCount()).toBe(3);
-  expect(state.requests).toBe(asked);
+  expect(state.requests).toBe(requested);
 });
 
 test("creates the configured number of partitions", async () => {
-  const { zk, offsetsTopic } = await stage(THREE, { partitions: 7, replicas: 1 });
+  const { zk, offsetsTopic } = await setUp(THREE, { partitions: 7, replicas: 1 });
   await offsetsTopic.ensure();
   expect(
     Object.keys(must((zk.json(paths.topic(OFFSETS)) as { partitions?: object }).partitions, "partitions")).length,

@@ -15,7 +15,7 @@ export interface OffsetsTopicConfig {
 export interface OffsetsTopicOptions {
   readonly zookeeper: Pick<ZooKeeperSession, "run">;
   readonly metadata: MetadataCache;
-  readonly topics: Pick<TopicAdmin, "createUnasked">;
+  readonly topics: Pick<TopicAdmin, "autoCreate">;
   readonly config: OffsetsTopicConfig;
   readonly log: Logger;
 }
@@ -62,7 +62,9 @@ export class OffsetsTopic {
     if (live < replicationFactor) {
       if (!this.#warned)
         log.warn(
-          `${GROUP_METADATA_TOPIC} can't be made: ${live} of the ${replicationFactor} brokers that offsets.topic.replication.factor asks for live. Groups wait until the others are there`,
+          "Cannot create __consumer_offsets: fewer live brokers than offsets.topic.replication.factor; " +
+            "groups are unavailable until more brokers start",
+          { liveBrokers: live, replicationFactor },
         );
       this.#warned = true;
       return ErrorCode.INVALID_REPLICATION_FACTOR;
@@ -72,7 +74,7 @@ export class OffsetsTopic {
       { name: "compression.type", value: "producer" },
       { name: "cleanup.policy", value: "compact" },
     ];
-    const outcome = await topics.createUnasked({
+    const outcome = await topics.autoCreate({
       name: GROUP_METADATA_TOPIC,
       numPartitions,
       replicationFactor,
@@ -80,7 +82,7 @@ export class OffsetsTopic {
       configs,
     });
     if (outcome === ErrorCode.NONE)
-      log.info(`${GROUP_METADATA_TOPIC} is being made`, { partitions: numPartitions, replicas: replicationFactor });
+      log.info("Creating the __consumer_offsets topic", { partitions: numPartitions, replicas: replicationFactor });
     return outcome === ErrorCode.NONE || outcome === ErrorCode.TOPIC_ALREADY_EXISTS
       ? ErrorCode.LEADER_NOT_AVAILABLE
       : outcome;

@@ -8,12 +8,17 @@ import { ZkCode } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicAdmin } from "./topic-admin.ts";
-import { metadataOf, tell } from "../testing/served.ts";
+import { metadataOf, updateCache } from "../testing/served.ts";
 
-type Asked = { readonly op: string; readonly path: string; readonly data?: Buffer; readonly ops?: readonly Asked[] };
+type Requested = {
+  readonly op: string;
+  readonly path: string;
+  readonly data?: Buffer;
+  readonly ops?: readonly Requested[];
+};
 
 /** A TopicAdmin whose ZooKeeper holds no topics and accepts every write. */
-function stage(racks: readonly (string | null)[]) {
+function setUp(racks: readonly (string | null)[]) {
   const { host } = new World({ seed: 5 }).addNode("one");
   const metadata = new MetadataCache();
   const liveBrokers = racks.map((rack, index) => ({ id: index + 1, rack, endpoints: [] }));
@@ -22,7 +27,7 @@ function stage(racks: readonly (string | null)[]) {
   >);
   const written: string[] = [];
   const zookeeper = {
-    run: <T>(step: Generator<readonly Asked[], T, unknown>): Promise<T> => {
+    run: <T>(step: Generator<readonly Requested[], T, unknown>): Promise<T> => {
       for (let result = step.next(); ;) {
         if (result.done === true) return Promise.resolve(result.value);
         result = step.next(
@@ -54,7 +59,7 @@ function replicasOf(written: string | undefined): number[][] {
 }
 
 test("if a broker has no rack, auto-creation ignores racks and CreateTopics fails", async () => {
-  const { admin, written } = stage(["a", "a", "b", null]);
+  const { admin, written } = setUp(["a", "a", "b", null]);
   expect(await admin.createWithDefaults("t")).toBe(ErrorCode.NONE);
   expect(replicasOf(written[0]).map((replicas) => replicas.length)).toEqual(Array.from({ length: 16 }, () => 2));
   expect(await admin.create([requested], { validateOnly: false })).toMatchObject([
@@ -64,14 +69,14 @@ test("if a broker has no rack, auto-creation ignores racks and CreateTopics fail
 });
 
 test("auto-creation spreads replicas over racks if every broker has one", async () => {
-  const { admin, written } = stage(["a", "a", "b", "b"]);
+  const { admin, written } = setUp(["a", "a", "b", "b"]);
   expect(await admin.createWithDefaults("t")).toBe(ErrorCode.NONE);
   for (const replicas of replicasOf(written[0]))
     expect(new Set(replicas.map((broker) => (broker <= 2 ? "a" : "b"))).size).toBe(2);
 });
 
 test("a creation waits for the other brokers' metadata, for half a second at most", async () => {
-  for (const [answers, expected] of [
+  for (const [responses, expected] of [
     ["late", 120],
     ["never", 600],
   ] as const) {
@@ -79,7 +84,7 @@ test("a creation waits for the other brokers' metadata, for half a second at mos
     const { host } = world.addNode("controller");
     const metadata = metadataOf([{ id: 1 }], {});
     const whenTold = (msMax: number): Promise<void> =>
-      new Promise((resolve) => void host.timers.after(answers === "late" ? 20 : msMax, resolve));
+      new Promise((resolve) => void host.timers.after(responses === "late" ? 20 : msMax, resolve));
     const admin = new TopicAdmin({
       host,
       zookeeper: {} as ZooKeeperSession,
@@ -89,7 +94,7 @@ test("a creation waits for the other brokers' metadata, for half a second at mos
       controllerTopics: () => [],
       whenTold,
     });
-    world.after(100, () => tell(metadata, [{ id: 1 }], { t: [1] }));
+    world.after(100, () => updateCache(metadata, [{ id: 1 }], { t: [1] }));
     expect([await world.settle(admin.whenCreated("t", 1, 5000)), Math.round(world.nowMs)]).toEqual([true, expected]);
     expect(await world.settle(admin.whenCreated("u", 1, 50))).toBe(false);
   }

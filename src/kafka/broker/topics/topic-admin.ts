@@ -26,7 +26,7 @@ export interface TopicAdminOptions {
 }
 
 /** How long an unresponsive broker may delay the response to a creation. */
-const TOLD_MS_MAX = 500;
+const PROPAGATION_WAIT_MS_MAX = 500;
 
 /** The outcome for one topic. */
 export type TopicOutcome =
@@ -46,14 +46,14 @@ export class TopicAdmin {
 
   /** Creates a topic with the broker's defaults, without waiting for its leaders. */
   createWithDefaults(name: string): Promise<ErrorCode> {
-    return this.createUnasked({ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] });
+    return this.autoCreate({ name, numPartitions: -1, replicationFactor: -1, assignments: [], configs: [] });
   }
 
   /**
    * Creates a topic automatically. Racks are used only if every broker has one, because there is no client to report a
    * rack error to. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
    */
-  async createUnasked(topic: CreatableTopic): Promise<ErrorCode> {
+  async autoCreate(topic: CreatableTopic): Promise<ErrorCode> {
     const candidates = this.#candidates();
     const brokers = candidates.some(({ rack }) => rack === null)
       ? candidates.map(({ id }) => ({ id, rack: null }))
@@ -108,12 +108,12 @@ export class TopicAdmin {
       ? (await zookeeper.run(askOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
       : (await zookeeper.run(createTopic(plan))) !== ErrorCode.NONE;
     return isTaken
-      ? failed(plan.name, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${plan.name} exists`)
+      ? failed(plan.name, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${plan.name} already exists`)
       : { kind: "done", plan };
   }
 
-  addPartitions(asked: PartitionsToAdd, validateOnly: boolean): Promise<Growth> {
-    return this.#options.zookeeper.run(addPartitions(asked, { brokers: this.#candidates(), validateOnly }));
+  addPartitions(requested: PartitionsToAdd, validateOnly: boolean): Promise<Growth> {
+    return this.#options.zookeeper.run(addPartitions(requested, { brokers: this.#candidates(), validateOnly }));
   }
 
   /** Resolves with false if the topic does not exist. */
@@ -132,7 +132,7 @@ export class TopicAdmin {
       const partitions = metadata.partitions(name);
       return partitions.length >= count && partitions.every((partition) => partition.leader >= 0);
     });
-    if (created) await this.#options.whenTold(Math.min(timeoutMs, TOLD_MS_MAX));
+    if (created) await this.#options.whenTold(Math.min(timeoutMs, PROPAGATION_WAIT_MS_MAX));
     return created;
   }
 
@@ -146,10 +146,10 @@ export class TopicAdmin {
     const { host, metadata } = this.#options;
     return new Promise((resolve) => {
       const timer = host.timers.after(timeoutMs, () => {
-        giveUp();
+        stopWatching();
         resolve(false);
       });
-      const giveUp = metadata.watch(() => {
+      const stopWatching = metadata.watch(() => {
         if (!done()) return false;
         timer.cancel();
         resolve(true);
