@@ -46,14 +46,14 @@ const work = fs.mkdtempSync(join(tmpdir(), "odradek-bench-"));
 
 /** What a node prints on its way, and what it has reached by then. The last one stands on one node only. */
 const PHASES: readonly (readonly [string, RegExp])[] = [
-  ["member's files read", /^(wrote a snapshot|loaded the database)/],
-  ["member listens", /^looking for a leader/],
-  ["leader of the ensemble elected", /^a leader is elected/],
-  ["members serve", /^serving clients/],
-  ["broker's ZooKeeper session", /^connected to ZooKeeper/],
-  ["broker's logs opened", /^(loading logs|recovering logs)/],
-  ["broker registered, serves", /^broker \d+ serves/],
-  ["controller ready", /^ready as the controller/],
+  ["member's files read", /^(Wrote snapshot|Loaded database)/],
+  ["member listens", /^Starting leader election/],
+  ["leader of the ensemble elected", /^Leader elected/],
+  ["members serve", /^Serving clients/],
+  ["broker's ZooKeeper session", /^Connected to ZooKeeper/],
+  ["broker's logs opened", /^(Loading logs|Recovering logs)/],
+  ["broker registered, serves", /^Broker started/],
+  ["controller ready", /^Controller is ready/],
 ];
 
 /** Whoever has one of the ports, as other runs may: others the next time. */

@@ -226,7 +226,7 @@ test("a broker that a controller had yet to tell of deletions when it died forge
     const before = await toldBy(deaf);
     s.world.net.partition([s.cluster.node(controller)], [s.cluster.node(deaf)]);
     for (const topic of ["gone", "remade"]) await s.world.settle(removeTopic(s.client, topic));
-    await s.until("both are deleted", () => s.heard("topic deleted").length === 2);
+    await s.until("both are deleted", () => s.heard("Deleted topic").length === 2);
     await s.topic("remade", { assignments: [[holder]] });
     expect(await toldBy(deaf)).toEqual(before);
     s.kill(controller);

@@ -27,7 +27,7 @@ test("a leader that is cut off acknowledges nothing to all; what it alone has is
     await s.until("the old leader follows", () => s.replica(1, "t")?.isLeader === false);
     expect(await s.write(1, "t", ["refused"])).toBe(NOT_LEADER_OR_FOLLOWER);
     expect((await s.finish()).get("t-0")).toEqual(["both1", "both2", "new1", "new2"]);
-    expect(s.heard("truncated", 1)).not.toEqual([]);
+    expect(s.heard("Truncated follower log", 1)).not.toEqual([]);
   });
 });
 
@@ -75,7 +75,7 @@ test("logs that went apart in several epochs are cut where they were equal last,
     s.start(third);
     s.start(first);
     expect((await s.finish()).get("t-0")).toEqual(["all", "second", "second-again"]);
-    expect(s.heard("asks for an older leader epoch", third)).not.toEqual([]);
+    expect(s.heard("Requesting the end offset of an older leader epoch", third)).not.toEqual([]);
   });
 });
 
@@ -153,7 +153,7 @@ test("a follower that was away while the leader's log start passed its end start
     await s.until("old segments are gone", () => (s.replica(1, "t")?.log.startOffset ?? 0) > 10);
     s.start(3);
     await s.until("all are in sync", () => s.isr("t").join() === "1,2,3");
-    expect(s.heard("fetch offset out of range", 3)).not.toEqual([]);
+    expect(s.heard("Fetch offset out of range", 3)).not.toEqual([]);
     await s.finish();
   });
 });
@@ -173,7 +173,7 @@ test("a follower that drops the end of what one answer gave it hides nothing of 
     s.cluster.node(late).resume();
     await s.until("the late one has all", () => s.replica(late, "t")?.log.endOffset === 4);
     s.kill(first);
-    await s.until("it has cut its log", () => s.heard("truncated", late).length > 0);
+    await s.until("it has cut its log", () => s.heard("Truncated follower log", late).length > 0);
     expect(await s.write(next, "t", ["new"])).toBe(NONE);
     s.kill(next);
     await s.until("the late one leads", () => s.leader("t") === late);
@@ -206,13 +206,13 @@ test("an ISR change whose answer is lost with its controller is asked again of t
     await s.until("the follower is out", () => s.isr("t").length === 2);
     s.world.net.heal();
     await s.until("the follower is back", () => s.isr("t").length === 3);
-    const written = s.heard("ISRs altered", controller).length;
+    const written = s.heard("Altered ISRs", controller).length;
     await loseFollower("second");
     s.world.net.clog(s.cluster.node(controller), s.cluster.node(leader), 60_000);
-    await s.until("the controller has written the ISR", () => s.heard("ISRs altered", controller).length > written);
+    await s.until("the controller has written the ISR", () => s.heard("Altered ISRs", controller).length > written);
     expect(s.isr("t").length).toBe(3);
     s.kill(controller);
-    await s.until("the next controller", () => s.heard("ready as the controller").length > 1);
+    await s.until("the next controller", () => s.heard("Controller is ready").length > 1);
     // It may be the follower that the leader can't reach.
     s.world.net.heal();
     await s.until("the leader has its answer", () => !s.isr("t").includes(controller));
@@ -276,7 +276,7 @@ test("brokers that are stopped and started one after the other hand over: produc
       ).toEqual([]);
       expect(producer.longestGapMs).toBeLessThan(1000);
     }
-    expect(s.heard("controlled shutdown succeeded").length).toBe(3);
+    expect(s.heard("Controlled shutdown succeeded").length).toBe(3);
     const logs = await s.finish();
     for (const [partition, { created }] of producers.entries())
       expect(logs.get(`t-${partition}`)).toEqual(
@@ -406,7 +406,7 @@ test("a controller that is back before anybody has seen it go does not lead on, 
     node.disk.options.latencyMs = [0.02, 0.2];
     s.start(leader);
     await world.settle(written);
-    await s.until("it is the controller again", () => s.heard("ready as the controller", leader).length > 1);
+    await s.until("it is the controller again", () => s.heard("Controller is ready", leader).length > 1);
     world.net.heal();
     await s.until("somebody leads", () => s.leader("t") !== undefined);
     expect(s.leader("t")).not.toBe(leader);
@@ -455,7 +455,7 @@ test("of three brokers that all died two come back: they lead and take records, 
     expect(await s.write(first, "t", ["before"])).toBe(NONE);
     for (const broker of [first, second, away]) s.kill(broker);
     s.start(first);
-    await s.until("one is the controller", () => s.heard("ready as the controller", first).length > 1);
+    await s.until("one is the controller", () => s.heard("Controller is ready", first).length > 1);
     s.start(second);
     await s.until(
       "a leader that lives",
@@ -481,9 +481,9 @@ test("a bit that has rotted in the leader's closed segment goes to no other repl
     await s.until("two are in sync", () => s.isr("t").length === 2);
     emptyReplica(s, late);
     // In its first record.
-    s.cluster.node(rotten).disk.rot(`${LOG_DIRECTORY}/t-0/00000000000000000000.log`, 70);
+    s.cluster.node(rotten).disk.corrupt(`${LOG_DIRECTORY}/t-0/00000000000000000000.log`, 70);
     s.start(late);
-    await s.until("it is refused", () => s.heard("the leader sent damaged records", late).length > 0);
+    await s.until("it is refused", () => s.heard("Received corrupt records from the leader", late).length > 0);
     await s.run(2000);
     expect(s.replica(late, "t")?.log.endOffset).toBe(0);
     expect(s.isr("t")).toEqual([whole, rotten]);

@@ -6,13 +6,13 @@ const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
 
 /** Left to the scenarios, as are unclean elections, and to unit tests: they need a history that no short run can be relied on to have. */
 const RARE: readonly string[] = [
-  "asks for an older leader epoch",
-  "fetch offset out of range",
-  "the log ends before its leader's starts, and starts anew there",
-  "partition failed",
-  "the leader sent damaged records",
-  "ISR change refused",
-  "ISR change sent again",
+  "Requesting the end offset of an older leader epoch",
+  "Fetch offset out of range",
+  "Resetting follower log to the leader's log start offset",
+  "Partition replication failed",
+  "Received corrupt records from the leader",
+  "Controller rejected ISR change",
+  "Retrying ISR change",
 ];
 
 const outcomes: Outcome[] = [];

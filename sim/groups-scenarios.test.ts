@@ -322,7 +322,7 @@ test("a coordinator is killed while a group is being shared out anew: all join a
     const before = g.coordinator;
     consumers.push(g.consumer(ledger));
     await s.until("the group rebalances", () =>
-      s.heard("group rebalances", before).some(({ fields }) => fields["state"] === "Stable"),
+      s.heard("Rebalancing group", before).some(({ fields }) => fields["state"] === "Stable"),
     );
     s.kill(before);
     await g.nextAfter(before);
@@ -342,7 +342,7 @@ test("a static member that came back while its coordinator could store nothing: 
     s.cutOff(before);
     const young = g.member({ instanceId: "i" });
     const joining = young.join();
-    await s.until("it is replaced", () => s.heard("static member replaced", before).length > 0);
+    await s.until("it is replaced", () => s.heard("Replaced static member", before).length > 0);
     await g.nextAfter(before);
     s.world.net.heal();
     // Nothing of the replacement was stored, so that the old one is the member until the young one comes here.
@@ -371,7 +371,7 @@ test("a static member that stood still while the group was shared out anew commi
     expect(await g.committed()).toBe(1);
     expect(await g.settle(new GroupAdmin(g.client).removeMembers("g", ["still", "other"]))).toEqual([NONE, NONE]);
     await g.finish();
-    expect(s.heard("member fenced")).toEqual([]);
+    expect(s.heard("Fenced static member")).toEqual([]);
   });
 });
 
@@ -409,7 +409,7 @@ test("a group that is larger than a new group.max.size shares itself out anew wh
     for (const id of s.cluster.brokerIds) s.start(id);
     await s.until(
       "a group is loaded",
-      () => s.heard("groups loaded").some(({ fields }) => fields["members"] === 3),
+      () => s.heard("Loaded groups").some(({ fields }) => fields["members"] === 3),
       60_000,
     );
     await s.until(
@@ -446,7 +446,7 @@ test("offsets of a topic that is deleted go with it, and the next topic of that 
     expect(await g.commit(7)).toEqual([NONE]);
     expect(await g.commit(8, "other")).toEqual([NONE]);
     await g.settle(removeTopic(s.client, "t"));
-    await s.until("offsets go", () => s.heard("offsets of deleted partitions removed").length > 0);
+    await s.until("offsets go", () => s.heard("Removed offsets of deleted partitions").length > 0);
     await s.until("no replica is left", () => s.cluster.brokerIds.every((id) => s.replica(id, "t") === undefined));
     await s.topic("t", { assignments });
     expect([await g.committed(), await g.committed("other")]).toEqual([-1, -1]);
@@ -468,7 +468,7 @@ test("all brokers are killed at once: what was committed is there, and the group
     for (const id of s.cluster.brokerIds) s.start(id);
     await s.until(
       "the group is loaded",
-      () => s.heard("groups loaded").some(({ fields }) => fields["members"] === 1),
+      () => s.heard("Loaded groups").some(({ fields }) => fields["members"] === 1),
       60_000,
     );
     expect(await g.settle(member.heartbeat())).toBe("ok");
@@ -504,7 +504,7 @@ test("replicas of the offsets topic are compacted while their leader changes to 
         await s.until("all are in sync", () => s.isr(GROUP_METADATA_TOPIC).length === 3, 60_000);
       }
       await s.until("every replica is compacted", () =>
-        s.cluster.brokerIds.every((id) => s.heard("log cleaned", id).some(({ fields }) => fields["shrunk"] === true)),
+        s.cluster.brokerIds.every((id) => s.heard("Compacted log", id).some(({ fields }) => fields["shrunk"] === true)),
       );
       expect(await g.committed("g0")).toBe(offset);
       await g.finish();
@@ -535,7 +535,7 @@ test("a broker that is killed while it puts a cleaned segment in its place compl
         const found = disk.files.find(directory);
         return found?.kind === "directory" && [...found.entries.keys()].some((name) => name.endsWith(".log.swap"));
       };
-      for (let offset = 1; s.heard("compaction completed at start", victim).length === 0;) {
+      for (let offset = 1; s.heard("Completing interrupted segment swap", victim).length === 0;) {
         expect(offset).toBeLessThan(2000);
         const committing = (async () => {
           for (let times = 0; times < 40; times++)

@@ -7,11 +7,11 @@ const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
 
 /** Left to the scenarios: they need a history that no short run can be relied on to have. */
 const RARE: readonly string[] = [
-  "load given up",
-  "group record could not be stored",
-  "pending sync overdue",
-  "cleaning aborted",
-  "compaction completed at start",
+  "Aborted loading groups",
+  "Failed to store group metadata",
+  "Removing group members that did not send SyncGroup in time",
+  "Aborted log compaction",
+  "Completing interrupted segment swap",
 ];
 
 const outcomes: Outcome[] = [];

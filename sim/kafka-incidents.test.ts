@@ -99,7 +99,7 @@ test("a follower that still fetches in an epoch that is over is fenced, and does
     expect(await s.write(first, "t", ["new"], { acks: 1 })).toBe(NONE);
     await s.run(3000);
     expect(end(s, late)).toBe(2);
-    expect(s.heard("fenced by its leader", late)).not.toEqual([]);
+    expect(s.heard("Follower fenced by a newer leader epoch", late)).not.toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["all", "kept", "new"]);
   });
 });
@@ -119,23 +119,23 @@ test("a follower comes into the ISR only with all that an earlier leader committ
     const nodes = [s.cluster.node(leader), s.cluster.node(lagging)];
     net.partition(nodes, [member(s)]);
     await s.world.settle(zooKeeper(s).delete("/controller"));
-    await s.until("it is the controller", () => s.heard("ready as the controller", next).length > 0);
+    await s.until("it is the controller", () => s.heard("Controller is ready", next).length > 0);
     net.heal();
     await s.run(1000);
     net.partition([s.cluster.node(leader)], [s.cluster.node(lagging)]);
     expect(await s.write(leader, "t", ["second"], { acks: 1 })).toBe(NONE);
-    const altered = s.heard("ISRs altered", next).length;
-    await moment(s, () => s.heard("ISRs altered", next).length > altered);
+    const altered = s.heard("Altered ISRs", next).length;
+    await moment(s, () => s.heard("Altered ISRs", next).length > altered);
     net.partition([s.cluster.node(leader)], [s.cluster.node(next)], { oneWay: true });
     await s.until("the second record is committed", () => highWatermark(s, leader) === 2);
     expect([end(s, next), highWatermark(s, next), end(s, lagging)]).toEqual([2, 1, 1]);
-    const expanded = s.heard("ISR expands", next).length;
+    const expanded = s.heard("Expanding ISR", next).length;
     const elected = s.client.send(next, electLeaders, 2, {
       electionType: PREFERRED,
       topicPartitions: [{ topic: "t", partitions: [0] }],
       timeoutMs: 3000,
     });
-    await moment(s, () => s.heard("ISR expands", next).length > expanded);
+    await moment(s, () => s.heard("Expanding ISR", next).length > expanded);
     expect(s.isr("t")).toEqual([next, leader]);
     expect(end(s, lagging)).toBe(2);
     await s.world.settle(elected);
@@ -161,12 +161,12 @@ async function remade(
     "replicas are told to delete, and the one that can hear has",
     () => s.replica(leader, "t") === undefined,
   );
-  expect(s.heard("topic deleted")).toEqual([]);
+  expect(s.heard("Deleted topic")).toEqual([]);
   strike();
   await s.until("another controller has deleted the topic", () =>
-    s.heard("topic deleted").some(({ broker }) => broker !== controller),
+    s.heard("Deleted topic").some(({ broker }) => broker !== controller),
   );
-  const next = must(s.heard("ready as the controller").at(-1), "controller").broker;
+  const next = must(s.heard("Controller is ready").at(-1), "controller").broker;
   expect(next).not.toBe(controller);
   const assignments = [{ partitionIndex: 0, brokerIds: [leader, follower].map(toBrokerId) }];
   const made = await s.world.settle(
@@ -202,9 +202,12 @@ test("what a replaced controller had to say to a broker is refused when it comes
     // It reaches the follower again, and does not know yet that it is replaced.
     net.heal();
     cutOff();
-    await s.until("the broker answers it", () => s.heard("the broker answers the controller again", zombie).length > 0);
+    await s.until(
+      "the broker answers it",
+      () => s.heard("Broker is responding to the controller again", zombie).length > 0,
+    );
     await s.run(3000);
-    expect(s.heard("no longer the controller", zombie)).toEqual([]);
+    expect(s.heard("Resigned as controller", zombie)).toEqual([]);
     await isUntouched(s, follower, next);
   });
 });
@@ -216,7 +219,7 @@ test("a controller that was paused beyond its session undoes nothing of its succ
     const next = await remade(s, zombie, [leader, follower], () => s.cluster.node(zombie).pause());
     s.world.net.heal();
     s.cluster.node(zombie).resume();
-    await s.until("it has heard", () => s.heard("no longer the controller", zombie).length > 0);
+    await s.until("it has heard", () => s.heard("Resigned as controller", zombie).length > 0);
     await s.run(3000);
     await isUntouched(s, follower, next);
   });
@@ -240,14 +243,14 @@ test("a controller that was replaced without noticing changes nothing in ZooKeep
     await s.world.settle(zooKeeper(s).delete("/controller"));
     // The leader knows of the old controller alone, and asks it to take the new one out.
     expect(await s.write(leader, "t", ["second"], { acks: 1 })).toBe(NONE);
-    await s.until("the next controller", () => s.heard("ready as the controller", next).length > 0);
-    await s.until("the ISR is to shrink", () => s.heard("ISR shrinks", leader).length > 0);
+    await s.until("the next controller", () => s.heard("Controller is ready", next).length > 0);
+    await s.until("the ISR is to shrink", () => s.heard("Shrinking ISR", leader).length > 0);
     await s.run(200);
     expect(await state()).toEqual(before);
-    expect(s.heard("no longer the controller", zombie)).toEqual([]);
+    expect(s.heard("Resigned as controller", zombie)).toEqual([]);
     net.heal();
-    await s.until("it has heard", () => s.heard("no longer the controller", zombie).length > 0);
-    expect(s.heard("the controller has moved", zombie)).not.toEqual([]);
+    await s.until("it has heard", () => s.heard("Resigned as controller", zombie).length > 0);
+    expect(s.heard("Controller moved", zombie)).not.toEqual([]);
     expect((await s.finish()).get("t-0")).toEqual(["first", "second"]);
   });
 });
@@ -277,7 +280,7 @@ test("a leader that was replaced without hearing of it shrinks no ISR and acknow
     expect(s.replica(stale, "t")?.isLeader).toBe(true);
     const late = s.writing(stale, "t", ["late"], { timeoutMs: 6000 });
     expect(await s.write(preferred, "t", ["kept"], { acks: 1 })).toBe(NONE);
-    await s.until("it wants to shrink the ISR", () => s.heard("ISR shrinks", stale).length > 0);
+    await s.until("it wants to shrink the ISR", () => s.heard("Shrinking ISR", stale).length > 0);
     expect(await s.world.settle(late)).not.toBe(NONE);
     expect(s.replica(stale, "t")?.inSync).toHaveLength(3);
     s.world.net.heal();

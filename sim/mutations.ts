@@ -67,7 +67,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "the high watermark waits for the committed ISR alone",
     file: LEADER_STATE,
-    find: "this.#counted.has(id) || nowMs - caughtUpOf(follower) <= lagMsMax",
+    find: "this.#maximalIsr.has(id) || nowMs - caughtUpOf(follower) <= lagMsMax",
     replace: "this.#isr.includes(id)",
     by: "nodes",
   },
@@ -126,8 +126,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a follower copies what has rotted on its leader",
     file: "kafka/records/validate.ts",
-    find: "if (!batchChecksumHolds(records, at, size))\n",
-    replace: "if (false)\n",
+    find: "if (!isBatchChecksumValid(records, at, size)) return",
+    replace: "if (false) return",
     by: { file: "cluster-scenarios", title: "a bit that has rotted" },
   },
   {
@@ -149,9 +149,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a batch that is sent again is appended again",
     file: "kafka/log/producers/producer-state.ts",
-    find: 'if (origin === "client") {\n            const duplicate = findDuplicate(entry, batch, at);',
-    replace:
-      'if (origin === "client") {\n            return undefined;\n            const duplicate = findDuplicate(entry, batch, at);',
+    find: 'if (origin === "client") { const duplicate = findDuplicate(entry, batch, at);',
+    replace: 'if (origin === "client") { return undefined; const duplicate = findDuplicate(entry, batch, at);',
     by: "nodes",
   },
   {
@@ -164,7 +163,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a broker trusts its logs after a crash",
     file: "kafka/log/recovery/open-log.ts",
-    find: "if (recoverFrom !== undefined)\n            await this.#recover(recoverFrom, rebuild);",
+    find: "if (recoverFrom !== undefined) await this.#recover(recoverFrom, rebuild);",
     replace: "",
     by: "nodes",
   },
@@ -235,8 +234,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "brokers delete for a controller that was replaced",
     file: "kafka/replication/replica-manager.ts",
-    find: "stopReplicas(request) {",
-    replace: "stopReplicas(request) { request = { ...request, controllerEpoch: this.#controllerEpoch };",
+    find: "Promise<StopError[] | ErrorCode> {",
+    replace: "Promise<StopError[] | ErrorCode> { request = { ...request, controllerEpoch: this.#controllerEpoch };",
     by: { file: "kafka-incidents", title: "what a replaced controller had to say to a broker is refused" },
   },
   {
@@ -336,14 +335,14 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a member believes its page cache after a failed sync",
     file: "zookeeper/store/maintenance.ts",
-    find: "await replaceFile(disk, directory, renewed, [logHeader(), entries]);",
+    find: "await replaceFile(disk, directory, tailFile, [logHeader(), entries]);",
     replace: "return await file.sync();",
     by: "ensemble",
   },
   {
     name: "a client is answered with what its session has asked another member for",
     file: "zookeeper/server/pipeline.ts",
-    find: "&& header.zxid > head.connection.cameAfter",
+    find: "&& header.zxid > head.connection.attachedAtZxid",
     replace: "",
     by: { file: "ensemble-scenarios", title: "a client that has changed members, and counts anew there" },
   },
@@ -384,8 +383,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a follower answers a sync by itself",
     file: "zookeeper/server/learner-term.ts",
-    find: "sync(request) {\n        this.#learner.request(request);",
-    replace: "sync(request) {\n        this.#commits?.synced();",
+    find: "sync(request: WriteRequest): void { this.#learner.request(request);",
+    replace: "sync(request: WriteRequest): void { this.#commits?.synced();",
     by: "ensemble",
   },
   {
@@ -398,7 +397,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a member forgets its current epoch",
     file: "zookeeper/store/epochs.ts",
-    find: "await replaceTextFile(this.#disk, this.#directory, CURRENT, String(epoch));\n        this.#current",
+    find: "await replaceTextFile(this.#disk, this.#directory, CURRENT, String(epoch)); this.#current",
     replace: "this.#current",
     by: "ensemble",
   },
@@ -420,8 +419,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a deletion does not tell those who watch",
     file: "zookeeper/tree/watches.ts",
-    find: "const told = this.data.fire(path);",
-    replace: "const told = undefined;",
+    find: "const notified = this.data.fire(path);",
+    replace: "const notified = undefined;",
     by: "ensemble",
   },
   {
@@ -441,8 +440,8 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     name: "a session that was declared dead goes on",
     file: "zookeeper/server/session-tracker.ts",
-    find: "if (session === undefined || session.closing)\n            return ErrorCode.sessionExpired;",
-    replace: "if (session === undefined)\n            return ErrorCode.sessionExpired;",
+    find: "if (session === undefined || session.closing) return ErrorCode.sessionExpired;",
+    replace: "if (session === undefined) return ErrorCode.sessionExpired;",
     by: { file: "zookeeper-incidents", title: "what a session asks for after it was declared dead" },
   },
   {

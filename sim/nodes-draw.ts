@@ -51,7 +51,7 @@ export function drawNodes(seed: string): NodesDraw {
   const world = {
     ...records.world,
     eventsMax: Infinity,
-    lentBytesMin: draws.pick([64, 4096, 4096, 4096]),
+    pooledBytesMin: draws.pick([64, 4096, 4096, 4096]),
     disk: { ...records.world.disk, ...members.world.disk },
   };
   const crews = busy === "groups" ? groups.crews.slice(0, 2) : [draws.pick(groups.crews)];

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { Bench } from "tinybench";
 import { realHost } from "../../src/host/real/host.ts";
-import { LogTimes } from "../../src/kafka/log/log-times.ts";
+import { LogLatencies } from "../../src/kafka/log/log-latencies.ts";
 import { defaultLogConfig } from "../../src/kafka/log/log-config.ts";
 import { OffsetIndex } from "../../src/kafka/log/indexes/offset-index.ts";
 import { createLog } from "../../src/kafka/log/recovery/open-log.ts";
@@ -136,7 +136,7 @@ function addAppends(bench: Bench): { end(): void } {
     tails: new TailBudget(16 * KB * KB, host.buffers),
     cache: new SegmentCache(KB * KB, tasks),
     validator: new RecordsValidator(),
-    times: new LogTimes(),
+    times: new LogLatencies(),
     producerExpirationMs: Infinity,
     saveRecoveryPoints: () => Promise.resolve(),
     onIoError: (_logDirectory: string, error: Error) => host.fail(error),

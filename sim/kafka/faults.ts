@@ -70,18 +70,18 @@ export const LENGTHS: Readonly<Record<FaultKind, readonly [number, number]>> = {
 
 /** Log messages at which a broker may be killed. */
 export const AMBUSHES = [
-  "truncated",
-  "ISR shrinks",
-  "ISR expands",
-  "ISRs altered",
-  "broker shuts down",
-  "elected as the controller",
-  "ready as the controller",
-  "topic deletion starts",
-  "new partitions",
-  "segments deleted",
+  "Truncated follower log",
+  "Shrinking ISR",
+  "Expanding ISR",
+  "Altered ISRs",
+  "Handled controlled shutdown request",
+  "Elected as controller",
+  "Controller is ready",
+  "Starting topic deletion",
+  "Creating partitions",
+  "Deleted log segments",
   "stopping",
-  "fenced by its leader",
+  "Follower fenced by a newer leader epoch",
 ] as const;
 
 export const TARGETS: readonly Target[] = [

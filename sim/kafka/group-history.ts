@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../src/codec/schema.ts";
-import type { Answer } from "../../src/kafka/client/api-negotiation.ts";
+import type { VersionedResponse } from "../../src/kafka/client/api-negotiation.ts";
 import { KafkaClient, type KafkaClientOptions, type SendOptions } from "../../src/kafka/client/kafka-client.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
@@ -345,7 +345,7 @@ export class TappedClient extends KafkaClient {
     api: A,
     request: (version: number) => Input<A["request"]>,
     options?: SendOptions,
-  ): Promise<Answer<A>> {
+  ): Promise<VersionedResponse<A>> {
     if (typeof to !== "number") return super.send(to, api, request, options);
     let answered: ((response: unknown) => void) | undefined;
     const tapped = (version: number): Input<A["request"]> => {

@@ -2,25 +2,25 @@ import type { HeardLine } from "./cluster-world.ts";
 
 /** Log messages of branches in coordinators, which a set of seeds must reach between them. */
 export const GROUP_MESSAGES = [
-  "group rebalances",
-  "group has a new generation",
-  "group is empty",
-  "member failed",
-  "member left",
-  "member fenced",
-  "static member replaced",
-  "pending sync overdue",
-  "groups loaded",
-  "load given up",
-  "groups unloaded",
-  "group record could not be stored",
-  "commit failed",
-  "offsets expired",
-  "offsets of deleted partitions removed",
-  "group deleted",
-  "log cleaned",
-  "cleaning aborted",
-  "compaction completed at start",
+  "Rebalancing group",
+  "Group started a new generation",
+  "Group is empty",
+  "Removed failed group member",
+  "Member left group",
+  "Fenced static member",
+  "Replaced static member",
+  "Removing group members that did not send SyncGroup in time",
+  "Loaded groups",
+  "Aborted loading groups",
+  "Unloaded groups",
+  "Failed to store group metadata",
+  "Failed to commit offsets",
+  "Removed expired offsets",
+  "Removed offsets of deleted partitions",
+  "Deleted group",
+  "Compacted log",
+  "Aborted log compaction",
+  "Completing interrupted segment swap",
 ] as const;
 
 /** The messages, and the marks that depend on a message's fields. */
@@ -36,9 +36,9 @@ export class GroupMarks {
 
   hear({ message, fields }: HeardLine): void {
     this.#count(message);
-    if (message === "groups loaded" && Number(fields["members"]) > 0) this.#count("load with members");
-    if (message === "log cleaned" && fields["shrunk"] === true) this.#count("cleaning that shrank the log");
-    if (message === "groups unloaded" && Number(fields["waiting"]) > 0) this.#count("unload with waiting members");
+    if (message === "Loaded groups" && Number(fields["members"]) > 0) this.#count("load with members");
+    if (message === "Compacted log" && fields["shrunk"] === true) this.#count("cleaning that shrank the log");
+    if (message === "Unloaded groups" && Number(fields["waiting"]) > 0) this.#count("unload with waiting members");
   }
 
   /** The marks that were reached. */

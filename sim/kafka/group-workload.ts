@@ -320,7 +320,7 @@ export async function passing<T>(client: KafkaClient, promise: Promise<T>): Prom
   try {
     return await promise;
   } catch (error) {
-    if (client.isPassing(error)) return undefined;
+    if (client.isRetriable(error)) return undefined;
     throw error;
   }
 }

@@ -50,15 +50,15 @@ const BRIEF = "brief";
 export const GROUP_TOPICS: readonly string[] = [SHARED_TOPIC, GROUP_METADATA_TOPIC];
 /** Log messages at which a coordinator may be killed. */
 export const GROUP_AMBUSHES: readonly string[] = [
-  "group rebalances",
-  "group has a new generation",
-  "groups loaded",
-  "groups unloaded",
-  "static member replaced",
-  "member failed",
-  "group is empty",
-  "group deleted",
-  "log cleaned",
+  "Rebalancing group",
+  "Group started a new generation",
+  "Loaded groups",
+  "Unloaded groups",
+  "Replaced static member",
+  "Removed failed group member",
+  "Group is empty",
+  "Deleted group",
+  "Compacted log",
 ];
 
 /** Groups of consumers that come and go, commit and are looked at, on a topic of their own that producers write. */

@@ -2,7 +2,7 @@ import { errorCode } from "../../src/lib/error.ts";
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
 import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";
 import { listOffsets } from "../../src/kafka/protocol/messages/list-offsets.ts";
-import { batchBaseOffset, batchChecksumHolds, wholeBatchSize } from "../../src/kafka/records/batch.ts";
+import { batchBaseOffset, isBatchChecksumValid, wholeBatchSize } from "../../src/kafka/records/batch.ts";
 import { RecordCursor } from "../../src/kafka/records/record-cursor.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { ClusterClient, KnownPartition } from "./client.ts";
@@ -130,7 +130,7 @@ export class PartitionReader {
       size > 0;
       at += size, size = wholeBatchSize(bytes, at, bytes.length)
     ) {
-      if (!batchChecksumHolds(bytes, at, size)) {
+      if (!isBatchChecksumValid(bytes, at, size)) {
         if (this.options.mayBeRotten?.(broker) === true) return false;
         throw new Violation("fetch", `broker ${broker} sent a damaged batch of ${this.#name} for ${from}`);
       }

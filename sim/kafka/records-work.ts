@@ -216,7 +216,7 @@ export class RecordsWork {
     this.#marks.hear(line);
     const partition = String(line.fields["partition"]);
     if (
-      line.message !== "truncates below the high watermark" ||
+      line.message !== "Truncating below the high watermark" ||
       !RECORD_TOPICS.some((topic) => partition.startsWith(`${topic}-`)) ||
       this.#mayGo(partition)
     )

@@ -27,7 +27,7 @@ export function rotClosedSegment(node: SimNode, topic: string, dice: number): ((
   const whole = must(files.read(path), path);
   const batchBytes = wholeBatchSize(whole, 0, whole.length);
   if (batchBytes <= BATCH_HEADER_BYTES) return undefined;
-  node.disk.rot(path, BATCH_HEADER_BYTES + (dice % (batchBytes - BATCH_HEADER_BYTES)));
+  node.disk.corrupt(path, BATCH_HEADER_BYTES + (dice % (batchBytes - BATCH_HEADER_BYTES)));
   const rotten = must(files.read(path), path).subarray(0, batchBytes);
   return () => {
     // The batch may have been truncated away meanwhile.

@@ -11,7 +11,7 @@ import {
 import { GROUP_METADATA_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import {
   batchBaseOffset,
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchLastOffset,
   batchLeaderEpoch,
   wholeBatchSize,
@@ -107,7 +107,7 @@ function readLog(files: StoredFiles, name: string): StoredLog {
       size,
     };
     const before = batches.at(-1);
-    if (!batchChecksumHolds(bytes, at, size))
+    if (!isBatchChecksumValid(bytes, at, size))
       throw new Violation("logs are whole", `${files.name} has a damaged batch at ${batch.firstOffset} of ${name}`);
     const follows =
       before === undefined ||

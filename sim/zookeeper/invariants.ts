@@ -1,6 +1,6 @@
 import type { SimNode } from "../../src/host/sim/node.ts";
 import { counterOf, epochOf, toHex, ZXID_ZERO, type Zxid } from "../../src/zookeeper/protocol/ids.ts";
-import type { QuorumMember, Standing } from "../../src/zookeeper/server/quorum-member.ts";
+import type { QuorumMember, MemberStatus } from "../../src/zookeeper/server/quorum-member.ts";
 import { Violation } from "./violation.ts";
 
 /** What is remembered of a member across its lives. */
@@ -9,7 +9,7 @@ interface Past {
   readonly disk: number;
   life: number;
   member: QuorumMember;
-  last: Standing | undefined;
+  last: MemberStatus | undefined;
   /** The last transaction that it has served clients with. */
   served: Zxid;
 }
@@ -52,7 +52,7 @@ export class MemberInvariants {
 
   #check(past: Past, isVoter: boolean): void {
     const { name, last } = past;
-    const now = past.member.standing;
+    const now = past.member.status;
     const { mode, acceptedEpoch, currentEpoch, applied, durable } = now;
     if (
       last?.applied === applied &&
@@ -89,7 +89,7 @@ export class MemberInvariants {
     if (zxid > (voters.get(name) ?? ZXID_ZERO)) this.#durable.set(epochOf(zxid), voters.set(name, zxid));
   }
 
-  #checkLeader(name: string, { currentEpoch, applied }: Standing): void {
+  #checkLeader(name: string, { currentEpoch, applied }: MemberStatus): void {
     const leader = this.#leaders.get(currentEpoch) ?? name;
     if (leader !== name)
       throw new Violation("one leader an epoch", `${leader} and ${name} led the ensemble in epoch ${currentEpoch}`);

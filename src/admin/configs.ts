@@ -1,6 +1,6 @@
 import type {
   ClusterAdmin,
-  ConfigAnswer,
+  ConfigResult,
   ConfigChange,
   ConfigResource,
   ConfigResourceType,
@@ -19,7 +19,7 @@ export interface ConfigTarget {
 }
 
 /** Topics are sorted by name; brokers by id, followed by the cluster-wide default. */
-export async function describeConfigs(admin: ClusterAdmin, target: ConfigTarget): Promise<ConfigAnswer[]> {
+export async function describeConfigs(admin: ClusterAdmin, target: ConfigTarget): Promise<ConfigResult[]> {
   return await admin.describeConfigs(await resourcesOf(admin, target), { synonyms: true });
 }
 

@@ -1,7 +1,7 @@
 import type { DescribedGroup, ListedGroup } from "../kafka/client/group-admin.ts";
 import type { TopicPartition } from "../kafka/client/kafka-client.ts";
-import { refusal } from "../kafka/client/kafka-client.ts";
-import type { OffsetPlace } from "../kafka/client/partition-offsets.ts";
+import { brokerError } from "../kafka/client/kafka-client.ts";
+import type { OffsetSpec } from "../kafka/client/partition-offsets.ts";
 import { decodeAssignment } from "../kafka/protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { must } from "../lib/assert.ts";
@@ -177,7 +177,7 @@ export async function groupStateRows(admin: Admin, groupIds: readonly string[]):
 async function describe({ groups }: Admin, groupIds: readonly string[]): Promise<DescribedGroup[]> {
   const described = await groups.describe([...new Set(groupIds)].toSorted());
   for (const { groupId, errorCode: code, protocolType } of described) {
-    if (code !== ErrorCode.NONE) throw refusal(`group ${groupId}`, code);
+    if (code !== ErrorCode.NONE) throw brokerError(`group ${groupId}`, code);
     if (protocolType !== "consumer" && protocolType !== "")
       throw new OperationalError(
         "ERR_GROUP_TYPE",
@@ -294,7 +294,7 @@ export async function resetGroup(
     const codes = await admin.groups.resetOffsets(group, rows);
     const refused = codes.findIndex((code) => code !== ErrorCode.NONE);
     if (refused >= 0)
-      throw refusal(`the offset of ${nameOf(must(rows[refused], "row"))}`, must(codes[refused], "code"));
+      throw brokerError(`the offset of ${nameOf(must(rows[refused], "row"))}`, must(codes[refused], "code"));
   }
   return { group, active: undefined, unplanned: false, rows: rows.map((row) => ({ group, ...row })), warnings };
 }
@@ -305,11 +305,11 @@ async function partitionOffsetsOf(
   scenario: ResetScenario,
 ): Promise<PartitionOffsets[]> {
   const needs = requiredOffsets(scenario);
-  const offsets = async (at: OffsetPlace, needed: boolean): Promise<readonly (number | undefined)[]> => {
+  const offsets = async (at: OffsetSpec, needed: boolean): Promise<readonly (number | undefined)[]> => {
     if (!needed || partitions.length === 0) return [];
     const ends = await cluster.offsets(partitions, at);
     return ends.map(({ topic, partition, code, offset }) => {
-      if (code !== ErrorCode.NONE) throw refusal(`the offsets of ${topic}-${partition}`, code);
+      if (code !== ErrorCode.NONE) throw brokerError(`the offsets of ${topic}-${partition}`, code);
       return offset < 0 ? undefined : offset;
     });
   };
@@ -330,7 +330,7 @@ async function partitionOffsetsOf(
 async function knownPartitions(admin: Admin, topics: readonly string[]): Promise<readonly TopicPartition[]> {
   const { partitions, unknown } = await resolvePartitions(admin, topics);
   const [first] = unknown;
-  if (first !== undefined) throw refusal(`topic ${first.topic}`, first.code);
+  if (first !== undefined) throw brokerError(`topic ${first.topic}`, first.code);
   return partitions;
 }
 

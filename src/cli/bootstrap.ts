@@ -92,7 +92,7 @@ export async function waitForCluster(
       await client.metadata([]);
       return;
     } catch (error) {
-      if (!client.isPassing(error)) throw error;
+      if (!client.isRetriable(error)) throw error;
       const { message } = toError(error);
       if (clock.monotonicMs() + RETRY_BACKOFF_MS >= untilMs)
         throw new OperationalError(

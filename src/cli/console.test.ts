@@ -172,7 +172,7 @@ test("consumes one partition from an offset, and reports a missing partition", a
   await produce("one", "a\nb\nc\n");
   expect((await consume(["one"], { partition: 0, offset: 1, fromBeginning: false })).printed).toBe("b\nc\n");
   expect((await consume(["one"], { partition: 0 })).printed).toBe("a\nb\nc\n");
-  const missing = "one-7: the broker answers UNKNOWN_TOPIC_OR_PARTITION";
+  const missing = "cannot read one-7: the broker returned UNKNOWN_TOPIC_OR_PARTITION";
   expect(await consume(["one"], { partition: 7, offset: 1, fromBeginning: false })).toEqual({
     code: 0,
     printed: "",

@@ -8,7 +8,7 @@ export interface ConsumeRequest {
   readonly bootstrap: readonly Endpoint[];
   readonly clientId: string;
   readonly requestTimeoutMs: number;
-  readonly consumer: Omit<ConsumerOptions, "onTrouble">;
+  readonly consumer: Omit<ConsumerOptions, "onRetriableError">;
   /** Stop after this many records; Infinity for no limit. */
   readonly recordsMax: number;
   /** Stop if no record arrives for this long; undefined to wait forever. */
@@ -41,11 +41,11 @@ export async function consume(request: ConsumeRequest, io: ToolIo): Promise<Cons
   const client = new KafkaClient({ host, bootstrap, clientId, requestTimeoutMs, random: host.random });
   const report = errorReporter(host, err);
   const where = bootstrap.map(endpointText).join(", ");
-  const onTrouble = (error: Error): void => {
+  const onRetriableError = (error: Error): void => {
     const unreachable = errorCode(error)?.startsWith("E") === true && client.brokerIds.length === 0;
     report(unreachable ? new Error(`no broker reachable at ${where} yet: ${error.message}`) : error);
   };
-  const consumer = new Consumer(client, { ...request.consumer, onTrouble });
+  const consumer = new Consumer(client, { ...request.consumer, onRetriableError });
   const printer = new Printer(consumer, request, io);
   let ended: ConsumeOutcome["ended"] | undefined;
   try {

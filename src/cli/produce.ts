@@ -15,7 +15,7 @@ export interface ProduceRequest {
   /** Wait for each record's acknowledgement before sending the next, and stop at the first failure. */
   readonly sync: boolean;
   /** `metadataTimeoutMs` also limits the wait for the first broker to respond. */
-  readonly producer: Omit<ProducerOptions, "onTrouble">;
+  readonly producer: Omit<ProducerOptions, "onRetriableError">;
 }
 
 export interface ProduceOutcome {
@@ -51,7 +51,7 @@ export async function produce(
       interrupt,
     );
     if (reached === undefined) return { ended: "interrupt", failed: 0 };
-    const producer = new Producer(client, { ...options, onTrouble: errorReporter(host, err) });
+    const producer = new Producer(client, { ...options, onRetriableError: errorReporter(host, err) });
     let failed = 0;
     const fail = (record: LineRecord, thrown: unknown): void => {
       failed++;
@@ -83,7 +83,7 @@ export async function produce(
         ended = "failure";
         break;
       }
-      if (producer.pressed) await producer.drained();
+      if (producer.bufferFull) await producer.drained();
       await prompt();
     }
     await producer.close();

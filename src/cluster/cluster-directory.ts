@@ -5,7 +5,7 @@ import * as z from "zod";
 import type { Disk } from "../host/disk.ts";
 import { makeDirectoryDurably } from "../host/durable-directory.ts";
 import { replaceTextFile } from "../host/durable-file.ts";
-import { isEverywhere } from "../host/net.ts";
+import { isWildcardAddress } from "../host/net.ts";
 import { realDisk } from "../host/real/disk.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 import { must } from "../lib/assert.ts";
@@ -413,7 +413,10 @@ function describeNode(node: ReadNode): ClusterNode {
     serverProperties: node.brokerFile,
     logFile: `${directory}/node.log`,
     kafka,
-    zookeeper: { host: isEverywhere(clientAddress.host) ? kafka.host : clientAddress.host, port: clientAddress.port },
+    zookeeper: {
+      host: isWildcardAddress(clientAddress.host) ? kafka.host : clientAddress.host,
+      port: clientAddress.port,
+    },
     listens: [
       ...listeners.map(({ host, port }) => ({ flag: portFlags.kafkaPort, host: host === "" ? "::" : host, port })),
       { flag: portFlags.zookeeperPort, ...clientAddress },

@@ -1,4 +1,4 @@
-import { isEverywhere } from "../host/net.ts";
+import { isWildcardAddress } from "../host/net.ts";
 import { OperationalError } from "../lib/error.ts";
 
 /** A port that a node opens, and the flag that chose it. */
@@ -120,7 +120,7 @@ function zookeeperProperties(plan: ClusterPlan, { id, directory, zookeeperPort }
     "",
     "# Where clients connect. maxClientCnxns=0 means no limit.",
     setting("clientPort", String(zookeeperPort)),
-    ...(isEverywhere(plan.host) ? [] : [setting("clientPortAddress", plan.host)]),
+    ...(isWildcardAddress(plan.host) ? [] : [setting("clientPortAddress", plan.host)]),
     setting("maxClientCnxns", "0"),
     setting("admin.enableServer", "false"),
     setting("4lw.commands.whitelist", "*"),
@@ -164,14 +164,14 @@ function serverProperties(plan: ClusterPlan, { id, directory, kafkaPort, metrics
           "",
           "# Where the node serves /metrics and /ready.",
           setting("odradek.metrics.port", String(metricsPort)),
-          ...(isEverywhere(plan.host) ? [] : [setting("odradek.metrics.host", plan.host)]),
+          ...(isWildcardAddress(plan.host) ? [] : [setting("odradek.metrics.host", plan.host)]),
         ]),
   );
 }
 
 /** The host at which the nodes, all on one machine, reach each other. */
 function peerHost(plan: ClusterPlan): string {
-  return isEverywhere(plan.host) ? "localhost" : plan.host;
+  return isWildcardAddress(plan.host) ? "localhost" : plan.host;
 }
 
 /** Escapes a value for java.util.Properties, leaving colons and equals signs readable. */
@@ -229,11 +229,11 @@ function checkPlan(plan: ClusterPlan): void {
   expect(sound.test(host), `--host ${host}: expected a name or an address`);
   expect(advertise === undefined || sound.test(advertise), `--advertise ${advertise}: expected a name or an address`);
   expect(
-    advertise === undefined || !isEverywhere(advertise),
+    advertise === undefined || !isWildcardAddress(advertise),
     `--advertise ${advertise}: clients cannot connect to this address; give one at which they reach this machine`,
   );
   expect(
-    !isEverywhere(host) || advertise !== undefined,
+    !isWildcardAddress(host) || advertise !== undefined,
     `--host ${host}: listens on all addresses, so give the one that clients connect to, such as --advertise 192.168.1.5`,
   );
 }

@@ -24,7 +24,7 @@ function fail(thrown: unknown): void {
 }
 
 async function start(): Promise<void> {
-  const host = realHost({ logLevel: "info", syncsApart: true });
+  const host = realHost({ logLevel: "info", dedicatedSyncThread: true });
   const member = await ObservedMember.start(host, zookeeperProperties);
   let observer: Observed | undefined;
   const observe = async (): Promise<void> => {

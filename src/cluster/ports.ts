@@ -1,6 +1,6 @@
 import { readdir, readFile, readlink } from "node:fs/promises";
 import { isIPv4, isIPv6 } from "node:net";
-import { isEverywhere } from "../host/net.ts";
+import { isWildcardAddress } from "../host/net.ts";
 import { realNetwork } from "../host/real/net.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
 import type { Listen } from "./layout.ts";
@@ -122,7 +122,7 @@ function inodesAt(sockets: readonly TcpSocket[], { listen, address }: Taken): nu
     (socket) =>
       socket.port === listen.port &&
       socket.inode !== 0 &&
-      (socket.address === own || isEverywhere(socket.address) || isEverywhere(own)),
+      (socket.address === own || isWildcardAddress(socket.address) || isWildcardAddress(own)),
   );
   return inWay.toSorted((a, b) => Number(b.listening) - Number(a.listening)).map((socket) => socket.inode);
 }

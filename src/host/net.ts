@@ -1,5 +1,5 @@
 /** Whether `host` is a wildcard address. As in the JVM, either form covers both IPv4 and IPv6. */
-export function isEverywhere(host: string): boolean {
+export function isWildcardAddress(host: string): boolean {
   return host === "0.0.0.0" || host === "::";
 }
 
@@ -37,10 +37,10 @@ export interface Listener {
 }
 
 export interface ConnectionHandlers {
-  /** Receives bytes in order, split at arbitrary points. The receiver owns the chunk unless `chunksAreLent` is set. */
+  /** Receives bytes in order, split at arbitrary points. The receiver owns the chunk unless `chunksAreBorrowed` is set. */
   data(chunk: Buffer): void;
   /** If true, a chunk is valid only during the `data` call: its memory is reused for the next read. */
-  readonly chunksAreLent?: boolean;
+  readonly chunksAreBorrowed?: boolean;
   /** The write buffer has emptied after a `write` that returned false. */
   drain?(): void;
   /** The peer has finished writing (half-close). Without this handler, the connection ends its own side too. */

@@ -261,7 +261,7 @@ describe("a partitioned leader with uncommitted transactions", () => {
     await ensemble.start(3);
     await ensemble.logged(3, /Receiving snapshot/);
     await ensemble.logged(3, /Serving clients.*follower/);
-    expect(ensemble.lines(3)).toMatch(/cannot go back to transaction/);
+    expect(ensemble.lines(3)).toMatch(/cannot truncate to transaction/);
     expect(await ensemble.children(3)).toEqual(await ensemble.children(1));
   });
 });

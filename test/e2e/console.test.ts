@@ -146,7 +146,7 @@ describe("records in and out", () => {
       ],
       { timeoutMs: 60_000 },
     );
-    expect([stdout, stderr]).toEqual([`${"x".repeat(99)}\n`, "nobody reads the output any more\ncode 0\n"]);
+    expect([stdout, stderr]).toEqual([`${"x".repeat(99)}\n`, "output closed by the reader\ncode 0\n"]);
   });
 
   test.each(["odradek logs --follow", "odradek --help", "kafka-topics.sh --help"])(
@@ -170,7 +170,7 @@ describe("records in and out", () => {
     });
     expect(await produce("t", "a\n", "--bootstrap", "localhost:1", "--timeout", "500")).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining("no broker answers at localhost:1 within 0.5 s") as string,
+      stderr: expect.stringContaining("no broker reachable at localhost:1 within 0.5 s") as string,
     });
   });
 
@@ -242,7 +242,7 @@ describe("servers in the process list", () => {
       async () => (await run("pgrep", ["-f", `QuorumPeerMain ${config}`])).stdout.trim() || undefined,
     );
     try {
-      await eventually("it serves", () => existsSync(log) && readFileSync(log, "utf8").includes("serving clients"));
+      await eventually("it serves", () => existsSync(log) && readFileSync(log, "utf8").includes("Serving clients"));
       expect(await run("env", [`MAINPID=${pid}`, script("zookeeper-server-stop.sh")])).toMatchObject({
         code: 0,
         stdout: "",

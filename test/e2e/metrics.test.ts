@@ -92,7 +92,7 @@ describe("odradek up --metrics-port", () => {
       await eventually("node 1 not to be ready", async () =>
         /^503 .*the member is not ready: it has no quorum/s.test(await ready(place.metricsPort)),
       );
-      expect(await ready(place.metricsPort)).toContain("the broker is not ready: it has no connection to ZooKeeper");
+      expect(await ready(place.metricsPort)).toContain("the broker is not ready: not connected to ZooKeeper");
     } finally {
       for (const pid of others) process.kill(pid, "SIGCONT");
     }

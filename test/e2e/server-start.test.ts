@@ -28,7 +28,9 @@ test("kafka-server-start.sh -daemon takes --override over what the file says, an
   try {
     await eventually(
       "it serves",
-      () => existsSync(log) && readFileSync(log, "utf8").includes(`broker 9 serves PLAINTEXT://127.0.0.1:${port}`),
+      () =>
+        existsSync(log) &&
+        readFileSync(log, "utf8").includes(`"brokerId":9,"listeners":"PLAINTEXT://127.0.0.1:${port}`),
     );
   } finally {
     await run("kill", ["-9", pid]);

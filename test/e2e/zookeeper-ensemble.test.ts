@@ -41,7 +41,7 @@ describe("three members of ours", () => {
     const first = ensemble.member(1);
     await first.start();
     const waits =
-      /no quorum since (\d{4}-\d\d-\d\dT[\d:.]+Z), 2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)/g;
+      /"since":"(\d{4}-\d\d-\d\dT[\d:.]+Z)","reason":"2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)","msg":"No quorum"/g;
     const said = await ensemble.eventually("it has said it twice", () => {
       const lines = [...first.output.matchAll(waits)];
       return lines.length >= 2 && lines;
@@ -50,7 +50,7 @@ describe("three members of ours", () => {
     expect(await first.mode()).toBe("not serving");
 
     await ensemble.start();
-    expect(first.output).toContain("serving clients");
+    expect(first.output).toContain("Serving clients");
     const client = await connected(1);
     expect(await create(client, "/formed")).toBe("/formed");
   });

@@ -11,6 +11,9 @@ import { packageRoot } from "../support/package-root.ts";
 
 /** The simulation matches source text and log messages. A pattern that no longer matches would weaken it silently. */
 
+/** Variables, functions and private members; not public properties. */
+const NAME = /#\w+|(?<![.\w])[A-Za-z_]\w*/g;
+
 const read = (...path: string[]) => readFileSync(join(packageRoot, ...path), "utf8");
 
 function sources(directory: string, wanted: (name: string) => boolean = () => true): string {
@@ -21,7 +24,11 @@ function sources(directory: string, wanted: (name: string) => boolean = () => tr
 }
 
 test.each(MUTATIONS)("the mutation $name applies", (mutation) => {
-  const mutated = applyMutation(read("src", mutation.file), mutation);
+  const source = read("src", mutation.file);
+  const mutated = applyMutation(source, mutation);
+  // The replacement is not type-checked, so look for the names that it uses.
+  const known = new Set([...(source.match(/#?\w+/g) ?? []), "false", "true", "undefined", "return"]);
+  expect(mutation.replace.match(NAME)?.filter((name) => !known.has(name)) ?? []).toEqual([]);
   expect(() => transformSync(mutated, { loader: "ts" })).not.toThrow();
 });
 

@@ -109,7 +109,7 @@ describe.runIf(able)("one broker on Apache ZooKeeper", () => {
       zookeeper: `127.0.0.1:${zookeeper.port}/kafka`,
       settings: { "log.dirs": broker.logDir },
     }).catch((error: unknown) => String(error));
-    expect(second).toContain("Another broker uses the log directory");
+    expect(second).toContain("Another broker is using the log directory");
     expect(await kcat(["-L"])).toContain("broker 1 at");
   });
 

@@ -30,7 +30,7 @@ if (!able)
 
 /** What Apache's, or ours, says of a directory that is not as the other should have left it. */
 const COMPLAINT =
-  /(?:WARN|ERROR|FATAL) kafka\.(?:log|server\.checkpoints)\.|corrupt|[Rr]ebuilding|[Rr]ecovering (?:unflushed|logs)|no clean shutdown|a log directory fails|indexes are built anew|a log (?:ends in front|that ends below)/;
+  /(?:WARN|ERROR|FATAL) kafka\.(?:log|server\.checkpoints)\.|corrupt|[Rr]ebuilding|[Rr]ecovering (?:unflushed|logs)|no clean shutdown|Log directory failed|Truncating log at a gap|Emptying log that ends below/;
 
 /** JVMs that start. */
 const SLOW = { timeout: 120_000 };

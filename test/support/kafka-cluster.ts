@@ -126,7 +126,7 @@ export class ClusterBroker implements BrokerAt {
         ? new ServerProcess(SCRIPT, [this.#config])
         : new ServerProcess("java", [...jvm(this.#place.classPath, "kafka.Kafka", ["-Xmx512m"]), this.#config]);
     this.#process = started;
-    const ready = this.kind === "odradek" ? `broker ${this.id} serves` : `[KafkaServer id=${this.id}] started`;
+    const ready = this.kind === "odradek" ? "Broker started" : `[KafkaServer id=${this.id}] started`;
     const serves = (): boolean => {
       if (!started.running) throw new Error(`${this.name} ended:\n${started.output}`);
       return started.output.includes(ready);

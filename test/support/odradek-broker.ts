@@ -51,7 +51,7 @@ export async function startOdradekBroker(options: {
     server = started;
     await eventually(`broker ${options.brokerId} serves`, () => {
       if (!started.running) throw new Error(`broker ${options.brokerId} ended:\n${started.output}`);
-      return started.output.includes(`broker ${options.brokerId} serves`);
+      return started.output.includes("Broker started");
     });
   };
   await start();

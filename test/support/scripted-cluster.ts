@@ -92,7 +92,7 @@ export class ScriptedCluster {
 
   async #listen(id: number): Promise<void> {
     const routes: Route[] = Object.values(apis).map((api: Api) =>
-      route(api, (request, context) => {
+      route(api, "none", (request, context) => {
         this.asked.push(`${id}: ${api.name} ${context.apiVersion}`);
         if (api === (apiVersions as Api)) return this.#versions();
         return this.#answers.get(id)?.get(api.key)?.(request, context) ?? closeConnection;

@@ -82,8 +82,8 @@ export function clientSuite(startServer: () => Promise<StandaloneServer>): void 
 
   test("with a chroot every path is relative to it, in replies and events too", async () => {
     const client = await connect({ connect: `127.0.0.1:${server.port}/deep/root` });
-    expect((await client.makeChroot()).ok).toBe(true);
-    expect((await client.makeChroot()).ok).toBe(true);
+    expect((await client.createChroot()).ok).toBe(true);
+    expect((await client.createChroot()).ok).toBe(true);
     const events: WatchEvent[] = [];
     await client.getChildren("/", (event) => events.push(event));
     expect(await client.create("/x", null)).toEqual({ ok: true, value: "/x" });

@@ -58,7 +58,7 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
     });
     const command = small.command(KAFKA, [config]);
     const broker = started(command);
-    await serves(broker, "broker 1 serves");
+    await serves(broker, "Broker started");
     const kafka = new Kafka({ brokers: [`127.0.0.1:${port}`], logLevel: logLevel.NOTHING, retry: { retries: 0 } });
     const admin = kafka.admin();
     await admin.connect();
@@ -78,15 +78,15 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
     expect(await broker.ended()).toBe(1);
     expect(broker.output).toMatch(
       new RegExp(
-        `a log directory fails, and its logs are offline until the next start: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)`,
+        `Log directory failed; its logs are offline until the broker restarts: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)`,
       ),
     );
     expect(broker.output).toMatch(
-      /the node stops: no log directory can be used\. [^"]*Mend that, then start the broker again/,
+      /Fatal error, stopping the node: all log directories have failed\. [^"]*Fix the cause and restart the broker/,
     );
     await small.mountAgain("size=200m");
     const again = started(command);
-    await serves(again, "broker 1 serves");
+    await serves(again, "Broker started");
     const seen = new Set<string>();
     const consumer = new Kafka({ brokers: [`127.0.0.1:${port}`], logLevel: logLevel.NOTHING }).consumer({
       groupId: "g",
@@ -106,7 +106,7 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
       configFile({ dataDir: small.path, clientPort: port, tickTime: 500, preAllocSize: 64, snapCount: 100_000 }),
     ]);
     const member = started(command);
-    await serves(member, "serving clients");
+    await serves(member, "Serving clients");
     const client = await connectNodeClient(`127.0.0.1:${port}`);
     const acknowledged: string[] = [];
     for (let n = 0; n < 1000 && member.running; n++) {
@@ -120,7 +120,7 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
     expect(await member.ended()).toBe(1);
     expect(member.output).toMatch(
       new RegExp(
-        `the node stops: the transaction log in ${small.path}/version-2 could not be written: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)\\. Mend that, then start this member again`,
+        `Fatal error, stopping the node: failed to write the transaction log in ${small.path}/version-2: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)\\. Fix the cause and restart this member`,
       ),
     );
     // Not even the snapshot of the start has room.
@@ -131,7 +131,7 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
     );
     await small.mountAgain("size=200m");
     const again = started(command);
-    await serves(again, "serving clients");
+    await serves(again, "Serving clients");
     const reader = await connectNodeClient(`127.0.0.1:${port}`);
     for (const path of acknowledged)
       expect([path, await call<object | null>((then) => reader.exists(path, then))]).not.toEqual([path, null]);
@@ -166,18 +166,18 @@ describe.skipIf(!maySmallDisk())("a directory that may not be written", () => {
     expect(await refusal(await broker(`${file}/logs`))).toEqual([
       1,
       expect.stringMatching(
-        /^no log directory can be used\. .*server\.properties.* \(a file is in the place of a directory: move it or choose another path\)\. Mend that/,
+        /^all log directories have failed\. .*server\.properties.* \(a file is in the place of a directory: move it or choose another path\)\. Fix the cause/,
       ),
     ]);
     expect(await refusal(await zookeeper_(`${file}/data`))).toEqual([
       1,
-      expect.stringMatching(/^\S*server\.properties\/data\/myid can't be read: ENOTDIR/),
+      expect.stringMatching(/^cannot read \S*server\.properties\/data\/myid: ENOTDIR/),
     ]);
     await small.mountAgain("ro");
     expect(await refusal(await broker(small.path))).toEqual([
       1,
       expect.stringMatching(
-        /^no log directory can be used\. .*EROFS: .* \(the file system is read-only: remount it read-write\)\. Mend that/,
+        /^all log directories have failed\. .*EROFS: .* \(the file system is read-only: remount it read-write\)\. Fix the cause/,
       ),
     ]);
     expect(await refusal(await zookeeper_(small.path))).toEqual([

@@ -135,12 +135,12 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
       says(1, "zookeeper").output.includes("waiting for member 2"),
     );
     expect(says(1, "zookeeper").output).toMatch(
-      /no quorum since \S+, 2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)/,
+      /"since":"[^"]+","reason":"2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)","msg":"No quorum"/,
     );
     const { output } = await eventually(
       "the broker waits for ZooKeeper",
       () =>
-        says(1, "kafka").output.includes("waiting for ZooKeeper: no member of zookeeper.connect=") && says(1, "kafka"),
+        says(1, "kafka").output.includes("Waiting for ZooKeeper: no server in zookeeper.connect") && says(1, "kafka"),
     );
     expect(output).toContain("KAFKA_HEAP_OPTS is set and has no effect");
     expect(output).toContain("JMX_PORT is set and has no effect");
@@ -153,7 +153,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
       start(id, "kafka");
     }
     for (const id of IDS)
-      await eventually(`broker ${id} serves`, () => says(id, "kafka").output.includes(`broker ${id} serves`));
+      await eventually(`broker ${id} serves`, () => says(id, "kafka").output.includes("Broker started"));
     for (const one of processes) expect(one.running).toBe(true);
   });
 
@@ -201,7 +201,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     expect(await says(2, "zookeeper").stop()).toBe(0);
     start(2, "zookeeper");
     start(2, "kafka");
-    await eventually("broker 2 serves", () => says(2, "kafka").output.includes("broker 2 serves"));
+    await eventually("broker 2 serves", () => says(2, "kafka").output.includes("Broker started"));
     await eventually(
       "all replicas are in sync again",
       async () => (await script("kafka-topics.sh", ["--describe", "--under-replicated-partitions"])).stdout === "",
@@ -215,7 +215,7 @@ zookeeper.connect=${IDS.map((id) => `127.0.0.1:${portsOf(id).client}`).join(",")
     copyOfFirst(3, ["logs", "log", "zookeeper/version-2"]);
     start(3, "zookeeper");
     start(3, "kafka");
-    await eventually("broker 3 serves", () => says(3, "kafka").output.includes("broker 3 serves"));
+    await eventually("broker 3 serves", () => says(3, "kafka").output.includes("Broker started"));
     await eventually(
       "all replicas are in sync again",
       async () =>

@@ -37,7 +37,7 @@ beforeAll(async () => {
     `dataDir=${directory.path}/data\nclientPort=${memberPort}\nmaxClientCnxns=0\ntickTime=500\nadmin.enableServer=false\n4lw.commands.whitelist=*\n`,
   );
   member = new ServerProcess(resolve(import.meta.dirname, "../../bin/zookeeper-server-start.sh"), [config]);
-  await eventually("the member serves", () => member.output.includes("serving clients"));
+  await eventually("the member serves", () => member.output.includes("Serving clients"));
   broker = await startOdradekBroker({
     brokerId: 1,
     zookeeper: `127.0.0.1:${memberPort}`,
@@ -110,7 +110,7 @@ function answers(port: number, request: Buffer): Promise<boolean> {
 }
 
 /** Not what connections bring about. */
-const SLOW_DISK = "syncing the transaction log took long";
+const SLOW_DISK = "Slow fsync of the transaction log";
 
 async function outlives(
   server: { readonly pid: number; readonly port: number; readonly expected: string; output(): string },
@@ -171,7 +171,12 @@ test.skipIf(process.platform !== "linux")(
     const head = Buffer.alloc(4);
     head.writeInt32BE(body.length);
     await outlives(
-      { pid: member.child.pid ?? 0, port: memberPort, expected: "a session has expired", output: () => member.output },
+      {
+        pid: member.child.pid ?? 0,
+        port: memberPort,
+        expected: "Expiring client session",
+        output: () => member.output,
+      },
       Buffer.concat([head, body]),
     );
   },

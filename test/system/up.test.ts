@@ -87,7 +87,7 @@ describe("three nodes, one command", () => {
   test("what the nodes print can be read", async () => {
     const { stdout, code } = await odradek(["logs", "2", "--dir", place.directory]);
     expect(code).toBe(0);
-    expect(stdout).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]+Z INFO  broker: broker 2 serves /m);
+    expect(stdout).toMatch(/^\d{4}-\d\d-\d\dT[\d:.]+Z INFO  broker: Broker started .*brokerId\W+2\b/m);
     expect((await odradek(["logs", "7", "--dir", place.directory])).stderr).toContain("there is no node 7");
   });
 
@@ -115,9 +115,9 @@ describe("three nodes, one command", () => {
     expect((await consume("first", 4)).toSorted()).toEqual(["a", "b", "c", "d"]);
     for (const node of ["1", "2", "3"]) {
       const printed = readFileSync(`${place.directory}/node-${node}/node.log`, "utf8");
-      expect(printed.match(/loading logs after a clean stop|the last stop was not clean/g)?.at(-1)).toBe(
-        "loading logs after a clean stop",
-      );
+      expect(
+        printed.match(/Loading logs after a clean shutdown|Recovering logs after an unclean shutdown/g)?.at(-1),
+      ).toBe("Loading logs after a clean shutdown");
     }
   });
 

@@ -149,20 +149,20 @@ describe("sockets", () => {
   });
 
   test("the receiver owns each chunk unless it borrows the read buffer", async () => {
-    for (const chunksAreLent of [false, true]) {
+    for (const chunksAreBorrowed of [false, true]) {
       const { client, server, close } = await pair();
       const chunks: Buffer[] = [];
       const closed = new Promise((resolve) => {
         server.start({
           data: (chunk) => client.write(Buffer.from(`${chunks.push(chunk)}`)),
-          chunksAreLent,
+          chunksAreBorrowed,
           close: resolve,
         });
       });
       client.start({ data: () => undefined, close: () => undefined });
       client.write(Buffer.from("0"));
       await vi.waitFor(() => expect(chunks.length).toBeGreaterThan(3));
-      expect(chunks.slice(0, 3).join("") === "012").toBe(!chunksAreLent);
+      expect(chunks.slice(0, 3).join("") === "012").toBe(!chunksAreBorrowed);
       client.destroy();
       await closed;
       await close();

@@ -18,7 +18,7 @@ const EXIT_CODE_BROKEN = 70;
 export interface RealHostOptions {
   readonly logLevel: LogLevel;
   /** Keeps other file I/O of the process from delaying fdatasync calls (see sync-thread.ts). */
-  readonly syncsApart?: boolean;
+  readonly dedicatedSyncThread?: boolean;
 }
 
 export interface RealHost extends Host {
@@ -35,7 +35,10 @@ export function realHost(options: RealHostOptions): RealHost {
     clock: realClock,
     timers: realTimers(callbacks.enter),
     net: createNetwork(callbacks.enter),
-    disk: createDisk({ enter: callbacks.enter, ...(options.syncsApart === true && { dataSync: threadedDataSync() }) }),
+    disk: createDisk({
+      enter: callbacks.enter,
+      ...(options.dedicatedSyncThread === true && { dataSync: threadedDataSync() }),
+    }),
     random: realRandom,
     log,
     buffers: new BufferPool({ later: (callback, ms) => setTimeout(callback, ms).unref() }),

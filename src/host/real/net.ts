@@ -3,7 +3,7 @@ import { connect, createServer, isIP, Socket, type Server, type SocketConstructo
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import {
-  isEverywhere,
+  isWildcardAddress,
   type ConnectOptions,
   type Connection,
   type ConnectionHandlers,
@@ -94,7 +94,7 @@ export function createNetwork(enter: () => void): Network {
  * The `host` part of Node's listen options. Node binds both IPv4 and (if available) IPv6 only when `host` is omitted.
  */
 export function hostOption(host: string | undefined): { readonly host?: string } {
-  return host === undefined || isEverywhere(host) ? {} : { host };
+  return host === undefined || isWildcardAddress(host) ? {} : { host };
 }
 
 async function listenAt(host: string | undefined, port: number, accept: (socket: Socket) => void): Promise<Server> {
@@ -266,7 +266,7 @@ class SocketConnection implements Connection {
   }
 
   start(handlers: ConnectionHandlers): void {
-    const keeps = handlers.chunksAreLent !== true;
+    const keeps = handlers.chunksAreBorrowed !== true;
     // Handlers that keep chunks get a copy. That is cheaper than the 64 KB that Node would allocate for each read.
     this.#readInto((this.#shared.readBuffer ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES)), (chunk) => {
       this.#shared.enter();

@@ -405,7 +405,7 @@ export class SimConnection implements Endpoint, Stalled {
       this.#other.#acknowledge(chunk.length);
       this.#wake();
       if (!this.#ending) handlers.data(chunk);
-      if (handlers.chunksAreLent === true) chunk.fill(POISON);
+      if (handlers.chunksAreBorrowed === true) chunk.fill(POISON);
     } else if (this.#terminal === "fin") {
       this.#terminal = undefined;
       this.#finReceived = true;

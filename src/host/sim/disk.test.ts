@@ -264,13 +264,13 @@ describe("disk faults", () => {
     file.writeSync([Buffer.alloc(60_000, 1)], 0);
   });
 
-  test("rot() flips one bit, which a sync does not repair", async () => {
+  test("corrupt() flips one bit, which a sync does not repair", async () => {
     const { world, node } = machine();
     const file = node.host.disk.openSync("/a", "write");
     file.writeSync([Buffer.alloc(1000)], 0);
     await world.settle(file.sync());
     await world.settle(node.host.disk.syncDirectory("/"));
-    const at = node.disk.rot("/a");
+    const at = node.disk.corrupt("/a");
     await world.settle(file.sync());
     node.powerLoss();
     const found = node.disk.peek("/a") as Buffer;

@@ -78,7 +78,7 @@ export class SimDisk {
   }
 
   /** Flips one bit at `position` (random by default) and returns the position. A sync does not repair it. */
-  rot(path: string, position?: number): number {
+  corrupt(path: string, position?: number): number {
     const file = this.files.file(path);
     assert(file.content.size > 0, `cannot corrupt empty file ${path}`);
     const at = position ?? this.faults.below(file.content.size);

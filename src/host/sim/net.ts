@@ -1,6 +1,6 @@
 import { OperationalError } from "../../lib/error.ts";
 import {
-  isEverywhere,
+  isWildcardAddress,
   type ConnectOptions,
   type Connection,
   type ListenOptions,
@@ -48,7 +48,7 @@ export class SimNetwork implements Network {
 
   #bind(options: ListenOptions, onConnection: (connection: Connection) => void): Listener {
     const machine = this.#machine;
-    const anywhere = options.host === undefined || isEverywhere(options.host);
+    const anywhere = options.host === undefined || isWildcardAddress(options.host);
     const resolved = anywhere ? undefined : this.#fabric.resolve(machine, options.host);
     if (!anywhere && resolved?.machine !== machine)
       throw new OperationalError(

@@ -22,7 +22,7 @@ export interface NodeOptions {
   readonly epochMs: number;
   readonly driftPpm: number;
   readonly timerLateMsMax: number;
-  readonly lentBytesMin: number;
+  readonly pooledBytesMin: number;
   readonly logLinesMax: number;
   readonly print: ((line: string) => void) | undefined;
   onFailure(failure: NodeFailure): void;
@@ -96,7 +96,7 @@ export class SimNode {
   /** Starts a new process, powering the machine on if needed. */
   start(): Host {
     assert(this.#life === undefined, `${this.name} is already running`);
-    const { schedule, fabric, machine, current, prng, timerLateMsMax, lentBytesMin } = this.#options;
+    const { schedule, fabric, machine, current, prng, timerLateMsMax, pooledBytesMin } = this.#options;
     this.#lives++;
     const random = prng.fork(`life/${this.#lives}`);
     const life = new Life({
@@ -125,7 +125,7 @@ export class SimNode {
       random: simRandom(random.fork("entropy")),
       log,
       // Released buffers are poisoned, so a use after release fails the run.
-      buffers: new BufferPool({ poisons: true, bytesMin: lentBytesMin }),
+      buffers: new BufferPool({ poisons: true, bytesMin: pooledBytesMin }),
       hostName: machine.name,
       fail: (reason) => life.fail(reason),
     };

@@ -55,7 +55,7 @@ export interface WorldOptions {
   /** Maximum random lateness of a timer. */
   readonly timerLateMsMax?: number;
   /** Buffers of at least this size are pooled, and poisoned on release. */
-  readonly lentBytesMin?: number;
+  readonly pooledBytesMin?: number;
   readonly net?: Partial<NetworkOptions>;
   readonly disk?: Partial<DiskOptions>;
   /** Log lines kept for each node. */
@@ -108,6 +108,6 @@ export const worldDefaults = {
   clockSkewMsMax: 0,
   clockDriftPpmMax: 0,
   timerLateMsMax: 0,
-  lentBytesMin: 64,
+  pooledBytesMin: 64,
   logLinesMax: 100,
 };

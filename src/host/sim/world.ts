@@ -87,7 +87,7 @@ export class World {
       epochMs: world.epochMs + either(world.clockSkewMsMax),
       driftPpm: either(world.clockDriftPpmMax),
       timerLateMsMax: world.timerLateMsMax,
-      lentBytesMin: world.lentBytesMin,
+      pooledBytesMin: world.pooledBytesMin,
       logLinesMax: world.logLinesMax,
       print: this.#options.print,
       onFailure: (failure) => this.#onFailure(failure),

@@ -93,7 +93,7 @@ const message = fc
     appendTime: fc.boolean(),
   })
   .map((drawn) => legacyMessage(drawn));
-const UNPACKED_BYTES_MAX = 1024 * 1024;
+const DECOMPRESSED_BYTES_MAX = 1024 * 1024;
 
 function last<T>(steps: Generator<undefined, T>): T {
   for (;;) {
@@ -119,7 +119,7 @@ describe("records", () => {
           validator.validate(Buffer.from(input), rules, 1);
           checkReplicated(input);
           for (const version of [0, 3, 7, 11]) checkProduceFormat(input, version);
-          const limits = { bytesMax: UNPACKED_BYTES_MAX, unpackedBytesMax: UNPACKED_BYTES_MAX };
+          const limits = { bytesMax: DECOMPRESSED_BYTES_MAX, decompressedBytesMax: DECOMPRESSED_BYTES_MAX };
           last(upConvert(input, limits));
           for (const magic of [0, 1] as const) {
             needsDownConversion([input], magic);
@@ -128,8 +128,8 @@ describe("records", () => {
           const size = wholeBatchSize(input, 0, input.length);
           if (size <= 0) return;
           if (batchIsControl(input, 0)) readEndTxnMarker(input, 0, size);
-          reader.open(input, 0, size, UNPACKED_BYTES_MAX);
-          for (let count = 0; reader.next(); count++) expect(count).toBeLessThan(UNPACKED_BYTES_MAX);
+          reader.open(input, 0, size, DECOMPRESSED_BYTES_MAX);
+          for (let count = 0; reader.next(); count++) expect(count).toBeLessThan(DECOMPRESSED_BYTES_MAX);
         });
       }),
       { numRuns: 2000, seed: SEED },

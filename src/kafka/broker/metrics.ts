@@ -3,7 +3,7 @@ import { family, labels, single, summary, type Family, type Histogram, type Samp
 import type { ControllerContext, Partition as ControlledPartition } from "../controller/context.ts";
 import type { Controller } from "../controller/controller.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
-import type { LogTimes } from "../log/log-times.ts";
+import type { LogLatencies } from "../log/log-latencies.ts";
 import type { ApiMetrics, RequestMetrics } from "../network/request-metrics.ts";
 import type { Partition } from "../replication/partition.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
@@ -16,7 +16,7 @@ export interface BrokerSources {
   readonly requests: RequestMetrics;
   readonly replicas: Pick<ReplicaManager, "partitions" | "offlineCount" | "traffic">;
   readonly inSyncMin: InSyncMin;
-  readonly logTimes: LogTimes;
+  readonly logLatencies: LogLatencies;
   readonly offlineLogDirectories: () => number;
   readonly controller: Pick<Controller, "active" | "context">;
   readonly groups: Pick<GroupCoordinator, "list">;
@@ -207,8 +207,8 @@ function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
 }
 
 /** In ms like the underlying histograms, although Prometheus prefers seconds. */
-function logFamilies({ logTimes, clock, offlineLogDirectories }: BrokerSources): Family[] {
-  const flushes: readonly (readonly [string, Histogram])[] = [["", logTimes.flushed]];
+function logFamilies({ logLatencies, clock, offlineLogDirectories }: BrokerSources): Family[] {
+  const flushes: readonly (readonly [string, Histogram])[] = [["", logLatencies.flushed]];
   const options = { nowMs: () => clock.monotonicMs(), quantiles: QUANTILES };
   return [
     summary(
@@ -222,8 +222,8 @@ function logFamilies({ logTimes, clock, offlineLogDirectories }: BrokerSources):
       "Time to write batches to the page cache, in ms: blocking the event loop (now) or in the background (gathered)",
       options,
       () => [
-        [labels({ kind: "now" }), logTimes.written],
-        [labels({ kind: "gathered" }), logTimes.writtenBehind],
+        [labels({ kind: "now" }), logLatencies.written],
+        [labels({ kind: "gathered" }), logLatencies.writtenAsync],
       ],
     ),
     single(

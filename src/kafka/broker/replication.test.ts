@@ -426,7 +426,7 @@ test("controlled shutdown logs the partitions it cannot move, and the broker doe
       cluster
         .node(3)
         .log.lines()
-        .filter((line) => /ISR expands.*to: \[ 3, 1 \]/.test(line)),
+        .filter((line) => /Expanding ISR.*to: \[ 3, 1 \]/.test(line)),
     ).toEqual([]);
     cluster.node(1).kill();
     await untilLayout(cluster, ([now]) => now?.leader === 3 && now.isr.join() === "3", [3]);

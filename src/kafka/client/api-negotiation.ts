@@ -16,7 +16,7 @@ export interface VersionBounds {
   readonly last?: number;
 }
 
-export interface Answer<A extends Api> {
+export interface VersionedResponse<A extends Api> {
   /** The API version used for the request. */
   readonly version: number;
   readonly response: Decoded<A["response"]>;
@@ -72,7 +72,7 @@ export class NegotiatedConnection {
     api: A,
     request: (version: number) => Input<A["request"]>,
     options: { readonly versions?: VersionBounds | undefined; readonly timeoutMs: number },
-  ): Promise<Answer<A>> {
+  ): Promise<VersionedResponse<A>> {
     const version = commonVersion(api, this.served, options.versions);
     return { version, response: await this.#connection.send(api, version, request(version), options.timeoutMs) };
   }

@@ -19,7 +19,7 @@ export interface BrokerConnectionOptions {
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
   /** Read large responses into the host's pooled buffers. The caller may release a buffer through any view of it. */
-  readonly lendsResponses?: boolean;
+  readonly poolResponses?: boolean;
 }
 
 interface InFlightRequest {
@@ -50,11 +50,11 @@ export class BrokerConnection {
     this.#connection = connection;
     this.#decoder = new FrameDecoder({
       frameBytesMax: RESPONSE_BYTES_MAX,
-      ...(options.lendsResponses === true && { buffers: host.buffers }),
+      ...(options.poolResponses === true && { buffers: host.buffers }),
     });
     connection.start({
       data: (chunk) => this.#receive(chunk),
-      chunksAreLent: options.lendsResponses === true,
+      chunksAreBorrowed: options.poolResponses === true,
       close: (error) =>
         this.#end(error ?? new OperationalError("ECONNRESET", `${options.host}:${options.port} closed the connection`)),
     });

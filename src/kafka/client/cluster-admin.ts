@@ -12,8 +12,8 @@ import { describeConfigs } from "../protocol/messages/describe-configs.ts";
 import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-configs.ts";
 import { listPartitionReassignments } from "../protocol/messages/list-partition-reassignments.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
-import { refusal, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
-import { partitionOffsets, type OffsetOptions, type OffsetPlace, type OffsetResult } from "./partition-offsets.ts";
+import { brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { partitionOffsets, type OffsetOptions, type OffsetSpec, type OffsetResult } from "./partition-offsets.ts";
 
 export interface ClusterDescription {
   /** Null if the broker does not report one. */
@@ -93,7 +93,7 @@ export interface DescribedConfig extends ConfigValue {
   readonly synonyms: readonly ConfigValue[];
 }
 
-export interface ConfigAnswer extends Outcome {
+export interface ConfigResult extends Outcome {
   readonly resource: ConfigResource;
   /** In response order. */
   readonly entries: readonly DescribedConfig[];
@@ -246,14 +246,14 @@ export class ClusterAdmin {
   async describeConfigs(
     resources: readonly ConfigResource[],
     { synonyms }: { readonly synonyms: boolean },
-  ): Promise<ConfigAnswer[]> {
+  ): Promise<ConfigResult[]> {
     const perBroker = new Map<number | "any", ConfigResource[]>();
     for (const resource of resources) {
       const requested = perBroker.get(brokerFor(resource)) ?? [];
       perBroker.set(brokerFor(resource), requested);
       requested.push(resource);
     }
-    const described = new Map<ConfigResource, ConfigAnswer>();
+    const described = new Map<ConfigResource, ConfigResult>();
     await Promise.all(
       [...perBroker].map(async ([to, requested]) => {
         const wanted = requested.map(({ type, name }) => ({
@@ -315,11 +315,7 @@ export class ClusterAdmin {
   }
 
   /** Returns results in the order of `partitions`. */
-  offsets(
-    partitions: readonly TopicPartition[],
-    at: OffsetPlace,
-    options: OffsetOptions = {},
-  ): Promise<OffsetResult[]> {
+  offsets(partitions: readonly TopicPartition[], at: OffsetSpec, options: OffsetOptions = {}): Promise<OffsetResult[]> {
     return partitionOffsets(
       this.#client,
       partitions.map(({ topic, partition }) => ({ topic, partition, at })),
@@ -343,7 +339,7 @@ export class ClusterAdmin {
       );
       if (response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return new Map();
       if (response.errorCode !== ErrorCode.NONE)
-        throw refusal("failed to list partition reassignments", response.errorCode, response.errorMessage);
+        throw brokerError("failed to list partition reassignments", response.errorCode, response.errorMessage);
       return new Map(
         response.topics.flatMap(({ name, partitions }) =>
           partitions.map(

@@ -102,7 +102,7 @@ async function stage(source: ConsumerSource, options: Partial<ConsumerOptions> =
   const consumer = new Consumer(client, {
     source,
     ...defaults,
-    onTrouble: (error) => troubles.push(errorCode(error) ?? ""),
+    onRetriableError: (error) => troubles.push(errorCode(error) ?? ""),
     ...options,
   });
   const poll = async (): Promise<string[]> =>

@@ -9,8 +9,8 @@ import type { Assignor } from "./assignors.ts";
 import { readFetched, type ConsumedRecord } from "./fetched-batches.ts";
 import { GroupMember, type Assignment } from "./group-member.ts";
 import { perTopic } from "./group-offsets.ts";
-import { isLeaderMoving, refusal, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
-import { partitionOffsets, type OffsetPlace } from "./partition-offsets.ts";
+import { isLeaderMoving, brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { partitionOffsets, type OffsetSpec } from "./partition-offsets.ts";
 
 export type { ConsumedRecord } from "./fetched-batches.ts";
 
@@ -56,7 +56,7 @@ export interface ConsumerOptions {
   /** Whether metadata requests may auto-create topics. */
   readonly createTopics?: boolean;
   /** Called for errors that are retried. */
-  readonly onTrouble?: (error: Error) => void;
+  readonly onRetriableError?: (error: Error) => void;
 }
 
 /** The state of a partition while it is assigned. */
@@ -66,7 +66,7 @@ interface PartitionState extends TopicPartition {
   /** The leader epoch of the last record read; -1 if unknown. */
   leaderEpoch: number;
   /** Where to start. "committed" means the group's committed offset. */
-  start: OffsetPlace | "committed" | "none";
+  start: OffsetSpec | "committed" | "none";
   /** The cached leader is stale; fetching pauses until metadata is refreshed. */
   leaderStale: boolean;
   fetching: boolean;
@@ -274,8 +274,8 @@ export class Consumer {
       } catch (error) {
         if (errorCode(error) === undefined) throw error;
         if (this.#closed) return;
-        if (this.#client.isPassing(error) && isRecoverable(error)) {
-          this.#options.onTrouble?.(toError(error));
+        if (this.#client.isRetriable(error) && isRecoverable(error)) {
+          this.#options.onRetriableError?.(toError(error));
           this.#after(RETRY_MS, free);
         } else {
           this.#failure ??= toError(error);
@@ -290,7 +290,7 @@ export class Consumer {
       await task();
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
-      this.#options.onTrouble?.(toError(error));
+      this.#options.onRetriableError?.(toError(error));
     }
   }
 
@@ -309,8 +309,8 @@ export class Consumer {
           this.#assign({ topic, partition }, offset ?? this.#options.reset);
       const missing = source.partitions.find((wanted) => this.#client.partition(wanted) === undefined);
       if (missing !== undefined)
-        this.#options.onTrouble?.(
-          refusal(`cannot read ${missing.topic}-${missing.partition}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
+        this.#options.onRetriableError?.(
+          brokerError(`cannot read ${missing.topic}-${missing.partition}`, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION),
         );
       for (const state of leaderStale) state.leaderStale = false;
     } else {
@@ -326,7 +326,7 @@ export class Consumer {
         ({ errorCode: code }) =>
           code === ErrorCode.TOPIC_AUTHORIZATION_FAILED || code === ErrorCode.INVALID_TOPIC_EXCEPTION,
       );
-      if (refused !== undefined) throw refusal(`cannot read topic ${refused.name ?? ""}`, refused.errorCode);
+      if (refused !== undefined) throw brokerError(`cannot read topic ${refused.name ?? ""}`, refused.errorCode);
       const missing = chosen.find(({ errorCode: code }) => code !== ErrorCode.NONE);
       const names = chosen.map(({ name }) => name ?? "").toSorted();
       if (source.kind === "topics")
@@ -338,7 +338,7 @@ export class Consumer {
       for (const state of leaderStale) state.leaderStale = false;
       if (missing !== undefined) {
         // Retry soon, and keep consuming the topics that exist.
-        this.#options.onTrouble?.(refusal(`cannot read topic ${missing.name ?? ""}`, missing.errorCode));
+        this.#options.onRetriableError?.(brokerError(`cannot read topic ${missing.name ?? ""}`, missing.errorCode));
         this.#refreshAtMs = nowMs + Math.min(metadataMaxAgeMs, CHECK_INTERVAL_MS);
         return;
       }
@@ -442,7 +442,7 @@ export class Consumer {
     }
     const failed = ends.find(({ code }) => code !== ErrorCode.NONE);
     if (failed !== undefined)
-      throw refusal(`failed to look up the start offset of ${failed.topic}-${failed.partition}`, failed.code);
+      throw brokerError(`failed to look up the start offset of ${failed.topic}-${failed.partition}`, failed.code);
   }
 
   /**
@@ -504,7 +504,7 @@ export class Consumer {
         versions: FETCH_VERSIONS,
       });
       if (response.errorCode !== ErrorCode.NONE)
-        throw refusal(`failed to fetch from broker ${leader}`, response.errorCode);
+        throw brokerError(`failed to fetch from broker ${leader}`, response.errorCode);
       const results = new Map(
         response.responses.flatMap(({ topic, partitions }) =>
           partitions.map((partition) => [`${topic}-${partition.partitionIndex}`, partition] as const),
@@ -537,7 +537,7 @@ export class Consumer {
           "OFFSET_OUT_OF_RANGE",
           `offset ${position} of ${name} is out of range, and there is no reset policy`,
         );
-      this.#options.onTrouble?.(
+      this.#options.onRetriableError?.(
         new OperationalError(
           "OFFSET_OUT_OF_RANGE",
           `offset ${position} of ${name} is out of range: resetting to the ${this.#options.reset} offset`,
@@ -547,7 +547,7 @@ export class Consumer {
     } else if (isLeaderMoving(code)) {
       this.#markLeadersStale([state]);
     } else if (code !== ErrorCode.NONE) {
-      throw refusal(`failed to fetch ${name} at offset ${position}`, code);
+      throw brokerError(`failed to fetch ${name} at offset ${position}`, code);
     } else if (divergingEpoch.endOffset >= 0) {
       // Records already read were lost in a leader change; resume from where the logs diverge.
       [state.position, state.leaderEpoch] = [Math.min(position, divergingEpoch.endOffset), divergingEpoch.epoch];

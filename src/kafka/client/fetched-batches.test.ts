@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Codec, setBatchPlace } from "../records/batch.ts";
+import { Codec, setBatchOffsetAndEpoch } from "../records/batch.ts";
 import { buildBatch, type BatchOptions } from "../records/build.ts";
 import { buildEndTxnMarker } from "../records/control.ts";
 import { readFetched } from "./fetched-batches.ts";
@@ -12,7 +12,7 @@ function batch(baseOffset: number, values: readonly string[], options: BatchOpti
 
 function marker(offset: number, producerId: number, committed: boolean): Buffer {
   const bytes = buildEndTxnMarker(producerId, 0, { committed, coordinatorEpoch: 0, timestamp: 5 });
-  setBatchPlace(bytes, 0, offset, 3);
+  setBatchOffsetAndEpoch(bytes, 0, offset, 3);
   return bytes;
 }
 

@@ -1,5 +1,5 @@
 import {
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchIsControl,
   batchIsTransactional,
   batchLastOffset,
@@ -44,7 +44,7 @@ export interface FetchedRecords {
 }
 
 /** The limit on a batch's decompressed size; more than any broker accepts, even at a high compression ratio. */
-const UNPACKED_BYTES_MAX = 0x4000_0000;
+const DECOMPRESSED_BYTES_MAX = 0x4000_0000;
 
 /**
  * Decodes the records of a Fetch response that a consumer should see. Skips control batches and, under read_committed,
@@ -64,7 +64,7 @@ export function readFetched({ topic, partition, bytes, from, aborted }: FetchedB
     at += size, size = wholeBatchSize(bytes, at, bytes.length)
   ) {
     if (size < 0) return { records, next, leaderEpoch, problem: `invalid batch header at offset ${next}` };
-    if (!batchChecksumHolds(bytes, at, size))
+    if (!isBatchChecksumValid(bytes, at, size))
       return { records, next, leaderEpoch, problem: `the batch at offset ${next} is corrupt` };
     const last = batchLastOffset(bytes, at);
     for (let [abort] = pendingAborts; abort !== undefined && abort.firstOffset <= last; [abort] = pendingAborts)
@@ -75,7 +75,7 @@ export function readFetched({ topic, partition, bytes, from, aborted }: FetchedB
       if (readEndTxnMarker(bytes, at, size)?.committed === false) aborting.delete(producerId);
     } else if (!batchIsTransactional(bytes, at) || !aborting.has(producerId)) {
       const timestampType = batchTimestampType(bytes, at);
-      reader.open(bytes, at, size, UNPACKED_BYTES_MAX);
+      reader.open(bytes, at, size, DECOMPRESSED_BYTES_MAX);
       while (reader.next()) {
         const { offset, timestamp } = reader;
         if (offset < next) continue;

@@ -7,7 +7,7 @@ import { leaveGroup } from "../protocol/messages/leave-group.ts";
 import { listGroups } from "../protocol/messages/list-groups.ts";
 import { offsetDelete } from "../protocol/messages/offset-delete.ts";
 import { commitOffsets, fetchOffsets, perTopic, type OffsetToCommit, type PartitionOffset } from "./group-offsets.ts";
-import { refusal, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 
 export interface ListedGroup {
   readonly groupId: string;
@@ -49,7 +49,7 @@ export class GroupAdmin {
           () => client.send(id, listGroups, () => ({ statesFilter: [], typesFilter: [] })),
         );
         if (response.errorCode !== ErrorCode.NONE)
-          throw refusal(`failed to list the groups of broker ${id}`, response.errorCode);
+          throw brokerError(`failed to list the groups of broker ${id}`, response.errorCode);
         return response.groups.map(({ groupId, protocolType, groupState: state }): ListedGroup => ({
           groupId,
           protocolType,
@@ -121,7 +121,7 @@ export class GroupAdmin {
       ({ errorCode }) => errorCode,
     );
     if (response.errorCode !== ErrorCode.NONE)
-      throw refusal(`failed to delete offsets of group ${groupId}`, response.errorCode);
+      throw brokerError(`failed to delete offsets of group ${groupId}`, response.errorCode);
     const codes = new Map(
       response.topics.flatMap(({ name, partitions: results }) =>
         results.map(({ partitionIndex, errorCode }) => [`${name}-${partitionIndex}`, errorCode] as const),
@@ -147,7 +147,7 @@ export class GroupAdmin {
       { versions: { first: INSTANCE_IDS } },
     );
     if (response.errorCode !== ErrorCode.NONE)
-      throw refusal(`failed to remove members of group ${groupId}`, response.errorCode);
+      throw brokerError(`failed to remove members of group ${groupId}`, response.errorCode);
     return response.members.map(({ errorCode }) => errorCode);
   }
 }

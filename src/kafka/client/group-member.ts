@@ -15,7 +15,7 @@ import { syncGroup } from "../protocol/messages/sync-group.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
 import { rangeAssignor, roundRobinAssignor, type Assignor } from "./assignors.ts";
 import { commitOffsets, fetchOffsets, type OffsetToCommit, type PartitionOffset } from "./group-offsets.ts";
-import { refusal, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import { brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 
 export interface GroupMemberOptions {
   readonly groupId: string;
@@ -95,7 +95,7 @@ export class GroupMember {
         const assignment = await this.#joinOnce();
         if (assignment !== undefined) return assignment;
       } catch (error) {
-        const kind = this.#client.isPassing(error) ? kindOf(error) : "final";
+        const kind = this.#client.isRetriable(error) ? kindOf(error) : "final";
         if (kind === "final") throw error;
         if (kind === "failure") this.#client.forgetCoordinator(this.#options.groupId);
         await this.#client.pause(RETRY_MS);
@@ -135,7 +135,7 @@ export class GroupMember {
   async commit(offsets: readonly OffsetToCommit[]): Promise<void> {
     // Once the group is empty, the coordinator would accept generation -1 as a commit from a simple consumer.
     if (this.#generation < 0)
-      throw refusal(
+      throw brokerError(
         `cannot commit offsets without being a member of group ${this.#options.groupId}`,
         ErrorCode.UNKNOWN_MEMBER_ID,
       );
@@ -147,7 +147,7 @@ export class GroupMember {
     const [worst] = errors.filter((code) => code !== ErrorCode.NONE);
     if (worst === undefined) return;
     if (as.memberId === this.#memberId) this.#resetOnError(worst);
-    throw refusal(`failed to commit offsets of group ${this.#options.groupId}`, worst);
+    throw brokerError(`failed to commit offsets of group ${this.#options.groupId}`, worst);
   }
 
   /** The committed offsets of the given partitions; -1 where there is none. */
@@ -270,7 +270,7 @@ export class GroupMember {
 
   #outcome(what: string, code: number): "ok" | "rejoin" {
     if (code === ErrorCode.NONE) return "ok";
-    if (!REJOIN.has(code)) throw refusal(`${what} request failed for group ${this.#options.groupId}`, code);
+    if (!REJOIN.has(code)) throw brokerError(`${what} request failed for group ${this.#options.groupId}`, code);
     this.#resetOnError(code);
     return "rejoin";
   }
@@ -278,7 +278,7 @@ export class GroupMember {
   #refused(what: string, code: number): Error {
     this.#resetOnError(code);
     this.#client.forgetCoordinatorIfMoved(this.#options.groupId, code);
-    return refusal(`${what} request failed for group ${this.#options.groupId}`, code);
+    return brokerError(`${what} request failed for group ${this.#options.groupId}`, code);
   }
 
   /** Resets the generation, and the member ID, if the error code invalidates them. */

@@ -4,7 +4,7 @@ import { offsetCommit } from "../protocol/messages/offset-commit.ts";
 import { offsetFetch } from "../protocol/messages/offset-fetch.ts";
 import {
   isCoordinatorMoving,
-  refusal,
+  brokerError,
   type KafkaClient,
   type RetryOptions,
   type TopicPartition,
@@ -102,7 +102,7 @@ export async function fetchOffsets(
   );
   const result = version >= SEVERAL_GROUPS ? must(response.groups[0], "the result for the group") : response;
   if (result.errorCode !== ErrorCode.NONE)
-    throw refusal(`failed to fetch the offsets of group ${groupId}`, result.errorCode);
+    throw brokerError(`failed to fetch the offsets of group ${groupId}`, result.errorCode);
   const found: PartitionOffset[] = [];
   for (const { name: topic, partitions } of result.topics) {
     for (const {
@@ -113,7 +113,7 @@ export async function fetchOffsets(
       errorCode,
     } of partitions) {
       if (errorCode !== ErrorCode.NONE)
-        throw refusal(`failed to fetch the offset of group ${groupId} for ${topic}-${partition}`, errorCode);
+        throw brokerError(`failed to fetch the offset of group ${groupId} for ${topic}-${partition}`, errorCode);
       found.push({ topic, partition, offset, leaderEpoch, metadata: metadata ?? "" });
     }
   }

@@ -8,7 +8,7 @@ import type { Api } from "../protocol/api.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
-import { NegotiatedConnection, type Answer, type VersionBounds } from "./api-negotiation.ts";
+import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./api-negotiation.ts";
 
 export interface Endpoint {
   readonly host: string;
@@ -152,7 +152,7 @@ export class KafkaClient {
     api: A,
     request: (version: number) => Input<A["request"]>,
     options: SendOptions = {},
-  ): Promise<Answer<A>> {
+  ): Promise<VersionedResponse<A>> {
     if (to === "any") return this.#sendToAny(api, request, options);
     return this.#exchange(
       await this.#locate(to === "controller" ? await this.#controller() : to),
@@ -183,7 +183,7 @@ export class KafkaClient {
     request: (version: number, leaderEpoch: number) => Input<A["request"]>,
     codeOf: (response: Decoded<A["response"]>) => number,
     options: RetryOptions = {},
-  ): Promise<Answer<A>> {
+  ): Promise<VersionedResponse<A>> {
     return this.retry(
       {
         again: (result) => LEADER_ELSEWHERE.has(codeOf(result.response)),
@@ -204,8 +204,8 @@ export class KafkaClient {
     request: (version: number) => Input<A["request"]>,
     codeOf: (response: Decoded<A["response"]>, version: number) => number,
     options: RetryOptions = {},
-  ): Promise<Answer<A>> {
-    const again = ({ response, version }: Answer<A>): boolean => {
+  ): Promise<VersionedResponse<A>> {
+    const again = ({ response, version }: VersionedResponse<A>): boolean => {
       const code = codeOf(response, version);
       this.forgetCoordinatorIfMoved(group, code);
       return isCoordinatorMoving(code);
@@ -234,7 +234,7 @@ export class KafkaClient {
         if (!again(result) || clock.monotonicMs() + RETRY_MS >= untilMs) return result;
         onAgain?.();
       } catch (error) {
-        if (!this.isPassing(error) || clock.monotonicMs() + RETRY_MS >= untilMs) throw error;
+        if (!this.isRetriable(error) || clock.monotonicMs() + RETRY_MS >= untilMs) throw error;
         onFailure?.();
       }
       await this.pause(RETRY_MS);
@@ -242,7 +242,7 @@ export class KafkaClient {
   }
 
   /** Whether a retry may succeed, as after a broken connection or a timeout. */
-  isPassing(error: unknown): boolean {
+  isRetriable(error: unknown): boolean {
     const code = errorCode(error);
     return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && !this.#closed;
   }
@@ -283,7 +283,7 @@ export class KafkaClient {
     );
     const reported = version >= BATCHED ? must(response.coordinators[0], "coordinator") : response;
     if (reported.errorCode !== ErrorCode.NONE)
-      throw refusal(`failed to find the coordinator of group ${group}`, reported.errorCode, reported.errorMessage);
+      throw brokerError(`failed to find the coordinator of group ${group}`, reported.errorCode, reported.errorMessage);
     this.#coordinators.set(group, reported.nodeId);
     this.#brokers.set(reported.nodeId, { host: reported.host, port: reported.port });
     return reported.nodeId;
@@ -342,7 +342,7 @@ export class KafkaClient {
     api: A,
     request: (version: number) => Input<A["request"]>,
     options: SendOptions,
-  ): Promise<Answer<A>> {
+  ): Promise<VersionedResponse<A>> {
     // Discover the other brokers first, so that the client does not depend on a single bootstrap address.
     if (!this.#hasMetadata && (api as Api) !== metadataApi) await this.metadata([]);
     const endpoints = [...this.#shuffled([...this.#brokers.values()]), ...this.#shuffled(this.#options.bootstrap)];
@@ -355,7 +355,7 @@ export class KafkaClient {
       try {
         return await this.#exchange(endpoint, api, request, options);
       } catch (error) {
-        if (!this.isPassing(error)) throw error;
+        if (!this.isRetriable(error)) throw error;
         failure = error;
       }
     }
@@ -367,7 +367,7 @@ export class KafkaClient {
     api: A,
     request: (version: number) => Input<A["request"]>,
     options: SendOptions,
-  ): Promise<Answer<A>> {
+  ): Promise<VersionedResponse<A>> {
     const connection = await this.#connect(endpoint, options.channel ?? "");
     return connection.send(api, request, {
       versions: options.versions,
@@ -424,7 +424,7 @@ export class KafkaClient {
     this.#staleTopics.delete(at.topic);
     const now = this.partition(at);
     if (now !== undefined && now.leader >= 0) return now;
-    throw refusal(
+    throw brokerError(
       `failed to find the leader of ${at.topic}-${at.partition}`,
       now === undefined
         ? (topics[0]?.errorCode ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) || ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -480,7 +480,7 @@ const NULL_IS_ALL = 1;
 const BATCHED = 4;
 
 /** Converts a protocol error code into an error whose `code` is the error code's name. */
-export function refusal(what: string, code: number, message?: string | null): OperationalError {
+export function brokerError(what: string, code: number, message?: string | null): OperationalError {
   return new OperationalError(
     errorName(code),
     `${what}: the broker returned ${errorName(code)}` +

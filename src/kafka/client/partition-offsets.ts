@@ -4,10 +4,10 @@ import { perTopic } from "./group-offsets.ts";
 import { isLeaderMoving, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 
 /** A number selects the first record whose timestamp is at or after it, in milliseconds since the epoch. */
-export type OffsetPlace = "earliest" | "latest" | number;
+export type OffsetSpec = "earliest" | "latest" | number;
 
 export interface OffsetQuery extends TopicPartition {
-  readonly at: OffsetPlace;
+  readonly at: OffsetSpec;
 }
 
 export interface OffsetResult extends TopicPartition {
@@ -97,7 +97,7 @@ async function queryLeader(
       return { topic: query.topic, partition: query.partition, code, offset, timestamp, leaderEpoch };
     });
   } catch (error) {
-    if (!client.isPassing(error)) throw error;
+    if (!client.isRetriable(error)) throw error;
     return requested.map((query) => failed(query, ErrorCode.NETWORK_EXCEPTION));
   }
 }

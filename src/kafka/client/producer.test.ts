@@ -84,7 +84,7 @@ async function stage(options: Partial<ProducerOptions> = {}, leaders: readonly n
   const troubles: string[] = [];
   const producer = new Producer(client, {
     ...defaults,
-    onTrouble: (error) => troubles.push(errorCode(error) ?? ""),
+    onRetriableError: (error) => troubles.push(errorCode(error) ?? ""),
     ...options,
   });
   return {
@@ -152,10 +152,10 @@ test("still batches records when flushing during a metadata lookup or while the 
   await Promise.all(sent);
   expect(flushed.written.flatMap((batch) => batch.values)).toEqual(values);
   expect(flushed.written.length).toBeLessThanOrEqual(2);
-  const pressed = await stage({ bufferBytes: 1 });
-  await pressed.settle(Promise.all(values.map((value) => pressed.producer.send(record(value)))));
-  expect(pressed.written.flatMap((batch) => batch.values)).toEqual(values);
-  expect(pressed.written.length).toBeLessThanOrEqual(2);
+  const bufferFull = await stage({ bufferBytes: 1 });
+  await bufferFull.settle(Promise.all(values.map((value) => bufferFull.producer.send(record(value)))));
+  expect(bufferFull.written.flatMap((batch) => batch.values)).toEqual(values);
+  expect(bufferFull.written.length).toBeLessThanOrEqual(2);
 });
 
 test("keeps one batch in flight per partition, independently of other partitions", async () => {
@@ -298,14 +298,14 @@ test("a full buffer disables lingering, and drained waits for room", async () =>
   script.push("silence");
   await settle(producer.drained());
   const sent = [producer.send(record("a".repeat(60))), producer.send(record("b".repeat(60)))];
-  expect(producer.pressed).toBe(true);
+  expect(producer.bufferFull).toBe(true);
   let drained = false;
   const waiting = producer.drained().then(() => (drained = true));
   await cluster.world.run({ forMs: 500 });
   expect(drained).toBe(false);
   await settle(Promise.all(sent));
   await settle(waiting);
-  expect(producer.pressed).toBe(false);
+  expect(producer.bufferFull).toBe(false);
 });
 
 test("auto-creates and waits for a missing topic; reports one that never appears and looks it up again", async () => {

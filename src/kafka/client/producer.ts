@@ -15,7 +15,13 @@ import {
   NO_SEQUENCE,
 } from "../records/batch.ts";
 import { buildBatch, type RecordToWrite } from "../records/build.ts";
-import { isCoordinatorMoving, isLeaderMoving, refusal, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import {
+  isCoordinatorMoving,
+  isLeaderMoving,
+  brokerError,
+  type KafkaClient,
+  type TopicPartition,
+} from "./kafka-client.ts";
 import { partitionFor, StickyPartition } from "./partitioner.ts";
 
 export interface ProducerOptions {
@@ -41,7 +47,7 @@ export interface ProducerOptions {
   /** Writes retried batches only once; requires acks -1. Disabled automatically if the cluster does not allow it. */
   readonly idempotent: boolean;
   /** Called for errors that are retried. */
-  readonly onTrouble?: (error: Error) => void;
+  readonly onRetriableError?: (error: Error) => void;
 }
 
 export interface RecordToSend {
@@ -164,13 +170,13 @@ export class Producer {
   }
 
   /** Whether the caller should wait for `drained` before sending more. */
-  get pressed(): boolean {
+  get bufferFull(): boolean {
     return this.#bufferedBytes >= this.#options.bufferBytes;
   }
 
   /** Resolves as soon as the buffer has room. */
   drained(): Promise<void> {
-    return this.pressed ? new Promise((resolve) => this.#drained.push(resolve)) : Promise.resolve();
+    return this.bufferFull ? new Promise((resolve) => this.#drained.push(resolve)) : Promise.resolve();
   }
 
   /** Rejects, with an error code's name or an operational error, if the write fails or its outcome is unknown. */
@@ -193,7 +199,7 @@ export class Producer {
       const topic = this.#topic(toSend.topic);
       if (topic.partitions === undefined) topic.waiting.push({ toSend, pending });
       else this.#append(topic, topic.partitions, { toSend, pending });
-      if (this.pressed) this.#scheduleAll();
+      if (this.bufferFull) this.#scheduleAll();
     });
   }
 
@@ -230,7 +236,7 @@ export class Producer {
       );
     } catch (error) {
       if (errorCode(error) === undefined) throw error;
-      this.#options.onTrouble?.(toError(error));
+      this.#options.onRetriableError?.(toError(error));
     }
   }
 
@@ -267,7 +273,7 @@ export class Producer {
             : result;
         },
       );
-      if (code !== ErrorCode.NONE) throw refusal(`cannot write to topic ${topic.name}`, code);
+      if (code !== ErrorCode.NONE) throw brokerError(`cannot write to topic ${topic.name}`, code);
       topic.partitions = client.partitionsOf(topic.name);
       topic.refreshedMs = client.host.clock.monotonicMs();
       for (const waiting of topic.waiting.splice(0)) this.#append(topic, topic.partitions, waiting);
@@ -284,7 +290,7 @@ export class Producer {
     const { name } = topic;
     let { partition } = toSend;
     if (partition !== undefined && !partitions.includes(partition)) {
-      const error = refusal(
+      const error = brokerError(
         `cannot write to partition ${partition} of ${name} (partition count: ${partitions.length})`,
         ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
       );
@@ -345,7 +351,7 @@ export class Producer {
   #schedule(queue: Queue): void {
     const last = queue.batches.at(-1);
     if (last === undefined) return;
-    if (last.bytes >= this.#options.batchBytes || this.#flushing > 0 || this.pressed)
+    if (last.bytes >= this.#options.batchBytes || this.#flushing > 0 || this.bufferFull)
       queue.ready = queue.batches.length;
     if (queue.ready > 0) return this.#begin(queue);
     queue.linger ??= this.#client.host.timers.after(this.#options.lingerMs, () => {
@@ -378,7 +384,7 @@ export class Producer {
 
   /** Retries until the batch is acknowledged, fails permanently or runs out of retries. */
   async #deliver(queue: Queue, batch: Batch): Promise<void> {
-    const { retries, retryBackoffMs, onTrouble } = this.#options;
+    const { retries, retryBackoffMs, onRetriableError } = this.#options;
     const client = this.#client;
     let uncertain = false;
     for (let attempt = 0; ; attempt++) {
@@ -393,7 +399,7 @@ export class Producer {
           return this.#acknowledge(queue, batch, code === ErrorCode.NONE ? offset : -1);
         }
         if (code === ErrorCode.MESSAGE_TOO_LARGE && batch.records.length > 1) return this.#split(queue, batch);
-        error = refusal(`failed to write a batch to ${queue.topic}-${queue.partition}`, code, message);
+        error = brokerError(`failed to write a batch to ${queue.topic}-${queue.partition}`, code, message);
         uncertain ||= UNCERTAIN.has(code);
         if (IDENTITY_LOST.has(code) && this.#idempotent) this.#forgetIdentity(queue);
         else if (!isLeaderMoving(code) && code !== ErrorCode.CORRUPT_MESSAGE)
@@ -406,10 +412,10 @@ export class Producer {
           errorCode(thrown) !== "ECONNREFUSED" &&
           errorCode(thrown) !== "BROKER_NOT_AVAILABLE" &&
           errorCode(thrown) !== "LEADER_NOT_AVAILABLE";
-        if (!client.isPassing(thrown)) return this.#failBatch(queue, batch, error, uncertain);
+        if (!client.isRetriable(thrown)) return this.#failBatch(queue, batch, error, uncertain);
       }
       if (attempt >= retries) return this.#failBatch(queue, batch, error, uncertain);
-      onTrouble?.(error);
+      onRetriableError?.(error);
     }
   }
 
@@ -468,7 +474,7 @@ export class Producer {
       if (errorCode(error) !== "CLUSTER_AUTHORIZATION_FAILED" && errorCode(error) !== "ERR_UNSUPPORTED_VERSION")
         throw error;
       this.#idempotent = false;
-      this.#options.onTrouble?.(toError(error));
+      this.#options.onRetriableError?.(toError(error));
     }
   }
 
@@ -480,7 +486,7 @@ export class Producer {
         transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
       })),
     );
-    if (response.errorCode !== ErrorCode.NONE) throw refusal("failed to get a producer ID", response.errorCode);
+    if (response.errorCode !== ErrorCode.NONE) throw brokerError("failed to get a producer ID", response.errorCode);
     return { producerId: response.producerId, producerEpoch: response.producerEpoch };
   }
 
@@ -516,7 +522,7 @@ export class Producer {
     this.#bufferedBytes -= bytes;
     this.#incomplete--;
     notify();
-    if (!this.pressed) for (const resolve of this.#drained.splice(0)) resolve();
+    if (!this.bufferFull) for (const resolve of this.#drained.splice(0)) resolve();
     if (this.#incomplete === 0) for (const resolve of this.#flushed.splice(0)) resolve();
   }
 }

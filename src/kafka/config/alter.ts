@@ -27,7 +27,7 @@ export type AlterOutcome =
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly message: string };
 
 /** Validates the configs of a new topic (kafka/zk/AdminZkClient.scala, validateTopicCreate). */
-export function createTopicSettings(entries: readonly NamedValue[], topic: string): AlterOutcome {
+export function createTopicConfigs(entries: readonly NamedValue[], topic: string): AlterOutcome {
   return rejectCompaction(
     withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_CONFIG)),
     true,
@@ -36,7 +36,7 @@ export function createTopicSettings(entries: readonly NamedValue[], topic: strin
 }
 
 /** AlterConfigs replaces all of the topic's configs. */
-export function alterTopicSettings(entries: readonly NamedValue[], topic: string): AlterOutcome {
+export function alterTopicConfigs(entries: readonly NamedValue[], topic: string): AlterOutcome {
   return rejectCompaction(
     withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)),
     true,
@@ -45,7 +45,7 @@ export function alterTopicSettings(entries: readonly NamedValue[], topic: string
 }
 
 /** IncrementalAlterConfigs changes some of the topic's configs and keeps the others. */
-export function changeTopicSettings(
+export function changeTopicConfigs(
   current: ReadonlyMap<string, string>,
   changes: readonly ConfigChange[],
   topic: string,
@@ -65,12 +65,12 @@ export interface BrokerTarget {
 }
 
 /** AlterConfigs for a broker or the cluster-wide default. The caller checks that the request is for this broker. */
-export function alterBrokerSettings(entries: readonly NamedValue[], target: BrokerTarget): AlterOutcome {
+export function alterBrokerConfigs(entries: readonly NamedValue[], target: BrokerTarget): AlterOutcome {
   return withValues(entries, (settings) => checkBroker(settings, target));
 }
 
 /** IncrementalAlterConfigs for a broker or the cluster-wide default. */
-export function changeBrokerSettings(changes: readonly ConfigChange[], target: BrokerTarget): AlterOutcome {
+export function changeBrokerConfigs(changes: readonly ConfigChange[], target: BrokerTarget): AlterOutcome {
   const current = target.scope === "broker" ? target.layers.perBroker : target.layers.clusterDefault;
   return withChanges(current, changes, brokerKeys, (settings) => checkBroker(settings, target));
 }

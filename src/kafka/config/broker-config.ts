@@ -93,7 +93,7 @@ export function readBrokerConfig(properties: Properties, origin: string, { compa
   const connectionsMax = listenerConnectionsMax(properties, reading);
   checkNumbers(reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
-  reading.settle();
+  reading.throwIfInvalid();
   const config: BrokerConfig = {
     ...values,
     ...endpoints,

@@ -2,12 +2,12 @@ import { describe, expect, test } from "vitest";
 import { parseProperties } from "../../lib/properties.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
-  alterBrokerSettings,
-  alterTopicSettings,
-  changeBrokerSettings,
-  changeTopicSettings,
+  alterBrokerConfigs,
+  alterTopicConfigs,
+  changeBrokerConfigs,
+  changeTopicConfigs,
   ConfigOperation,
-  createTopicSettings,
+  createTopicConfigs,
   type AlterOutcome,
 } from "./alter.ts";
 import { readBrokerConfig } from "./broker-config.ts";
@@ -243,32 +243,32 @@ function outcome(result: AlterOutcome): unknown {
 
 describe("changing topics", () => {
   test("AlterConfigs replaces all configs", () => {
-    expect(outcome(alterTopicSettings([{ name: "retention.ms", value: "1" }], "t"))).toEqual({ "retention.ms": "1" });
+    expect(outcome(alterTopicConfigs([{ name: "retention.ms", value: "1" }], "t"))).toEqual({ "retention.ms": "1" });
   });
 
   test("an unknown name is INVALID_CONFIG, a bad value INVALID_CONFIG at creation and INVALID_REQUEST later", () => {
     const unknown = [{ name: "retention", value: "1" }];
-    expect(outcome(createTopicSettings(unknown, "t"))).toEqual([
+    expect(outcome(createTopicConfigs(unknown, "t"))).toEqual([
       ErrorCode.INVALID_CONFIG,
       "unknown topic config retention",
     ]);
-    expect(outcome(alterTopicSettings(unknown, "t"))).toEqual([
+    expect(outcome(alterTopicConfigs(unknown, "t"))).toEqual([
       ErrorCode.INVALID_CONFIG,
       "unknown topic config retention",
     ]);
     const bad = [{ name: "min.insync.replicas", value: "0" }];
-    expect(outcome(createTopicSettings(bad, "t"))).toEqual([
+    expect(outcome(createTopicConfigs(bad, "t"))).toEqual([
       ErrorCode.INVALID_CONFIG,
       "min.insync.replicas=0: expected a whole number from 1 to 2147483647",
     ]);
-    expect(outcome(alterTopicSettings(bad, "t"))).toEqual([
+    expect(outcome(alterTopicConfigs(bad, "t"))).toEqual([
       ErrorCode.INVALID_REQUEST,
       "min.insync.replicas=0: expected a whole number from 1 to 2147483647",
     ]);
   });
 
   test("a null value is INVALID_REQUEST, and a minimum compaction lag above the maximum is INVALID_CONFIG", () => {
-    expect(outcome(createTopicSettings([{ name: "retention.ms", value: null }], "t"))).toEqual([
+    expect(outcome(createTopicConfigs([{ name: "retention.ms", value: null }], "t"))).toEqual([
       ErrorCode.INVALID_REQUEST,
       "retention.ms has no value",
     ]);
@@ -276,7 +276,7 @@ describe("changing topics", () => {
       { name: "min.compaction.lag.ms", value: "9223372036854775807" },
       { name: "max.compaction.lag.ms", value: "9223372036854775806" },
     ];
-    expect(outcome(alterTopicSettings(lags, "t"))).toEqual([
+    expect(outcome(alterTopicConfigs(lags, "t"))).toEqual([
       ErrorCode.INVALID_CONFIG,
       "min.compaction.lag.ms=9223372036854775807 is above max.compaction.lag.ms=9223372036854775806",
     ]);
@@ -294,7 +294,7 @@ describe("changing topics", () => {
       { name: "cleanup.policy", value: "compact", configOperation: ConfigOperation.append },
       { name: "follower.replication.throttled.replicas", value: "0:1,9:9", configOperation: ConfigOperation.subtract },
     ];
-    expect(outcome(changeTopicSettings(current, changes, "__consumer_offsets"))).toEqual({
+    expect(outcome(changeTopicConfigs(current, changes, "__consumer_offsets"))).toEqual({
       "retention.ms": "3",
       "cleanup.policy": "delete,compact",
       "follower.replication.throttled.replicas": "0:2,0:1",
@@ -334,7 +334,7 @@ describe("changing topics", () => {
     ],
   ] as const)("a change that %s is refused", (_what, changes, code, message) => {
     const list = changes.map(([name, value, configOperation]) => ({ name, value, configOperation }));
-    expect(outcome(changeTopicSettings(new Map(), list, "t"))).toEqual([code, message]);
+    expect(outcome(changeTopicConfigs(new Map(), list, "t"))).toEqual([code, message]);
   });
 });
 
@@ -348,9 +348,9 @@ describe("compaction", () => {
     (value) => {
       for (const topic of ["t", "__consumer_offsets_", "consumer_offsets"]) {
         for (const result of [
-          createTopicSettings(policy(value), topic),
-          alterTopicSettings(policy(value), topic),
-          changeTopicSettings(new Map(), policy(value), topic),
+          createTopicConfigs(policy(value), topic),
+          alterTopicConfigs(policy(value), topic),
+          changeTopicConfigs(new Map(), policy(value), topic),
         ]) {
           expect(outcome(result)).toEqual([
             ErrorCode.INVALID_CONFIG,
@@ -360,7 +360,7 @@ describe("compaction", () => {
         }
       }
       for (const topic of ["__consumer_offsets", "__transaction_state"])
-        expect(createTopicSettings(policy(value), topic).kind).toBe("settings");
+        expect(createTopicConfigs(policy(value), topic).kind).toBe("settings");
     },
   );
 
@@ -368,11 +368,11 @@ describe("compaction", () => {
     const current = new Map([["cleanup.policy", "compact"]]);
     expect(
       outcome(
-        changeTopicSettings(current, [{ name: "retention.ms", value: "1", configOperation: ConfigOperation.set }], "t"),
+        changeTopicConfigs(current, [{ name: "retention.ms", value: "1", configOperation: ConfigOperation.set }], "t"),
       ),
     ).toEqual({ "cleanup.policy": "compact", "retention.ms": "1" });
-    expect(outcome(changeTopicSettings(current, policy("delete"), "t"))).toEqual({ "cleanup.policy": "delete" });
-    expect(outcome(createTopicSettings(policy("delete"), "t"))).toEqual({ "cleanup.policy": "delete" });
+    expect(outcome(changeTopicConfigs(current, policy("delete"), "t"))).toEqual({ "cleanup.policy": "delete" });
+    expect(outcome(createTopicConfigs(policy("delete"), "t"))).toEqual({ "cleanup.policy": "delete" });
   });
 });
 
@@ -382,15 +382,15 @@ describe("changing brokers", () => {
   const target = { scope: "broker" as const, layers: configLayers, config };
 
   test("accepts a dynamic config, and applies incremental changes to the znode's content", () => {
-    expect(outcome(alterBrokerSettings([{ name: "message.max.bytes", value: "9" }], target))).toEqual({
+    expect(outcome(alterBrokerConfigs([{ name: "message.max.bytes", value: "9" }], target))).toEqual({
       "message.max.bytes": "9",
     });
     expect(
-      outcome(changeBrokerSettings([{ name: "message.max.bytes", value: "9", configOperation: 0 }], target)),
+      outcome(changeBrokerConfigs([{ name: "message.max.bytes", value: "9", configOperation: 0 }], target)),
     ).toEqual({ "log.retention.ms": "5", "message.max.bytes": "9" });
     expect(
       outcome(
-        changeBrokerSettings([{ name: "message.max.bytes", value: "9", configOperation: 0 }], {
+        changeBrokerConfigs([{ name: "message.max.bytes", value: "9", configOperation: 0 }], {
           ...target,
           scope: "cluster default",
         }),
@@ -408,7 +408,7 @@ describe("changing brokers", () => {
       "listener.name.plaintext.ssl.key.password: TLS listeners are not supported yet",
     ],
   ])("%s=%s is refused as INVALID_REQUEST", (name, value, message) => {
-    const result = alterBrokerSettings([{ name, value }], target);
+    const result = alterBrokerConfigs([{ name, value }], target);
     expect(result).toMatchObject({
       kind: "refused",
       code: ErrorCode.INVALID_REQUEST,

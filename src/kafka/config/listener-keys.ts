@@ -38,7 +38,7 @@ export function isBrokerKey(name: string): name is BrokerKey {
 
 interface Notes {
   /** Reports an invalid value. */
-  fault(property: Property, message: string): void;
+  addProblem(property: Property, message: string): void;
   warn(property: Property, message: string): void;
 }
 
@@ -50,7 +50,7 @@ export function listenerConnectionsMax(properties: Properties, notes: Notes): Re
     if (parsed === undefined) continue;
     const key = brokerKeys[parsed.key];
     const setting = key.parse(property.value);
-    if (setting === undefined) notes.fault(property, `expected ${key.allowed}`);
+    if (setting === undefined) notes.addProblem(property, `expected ${key.allowed}`);
     else if (parsed.key === "max.connections") limits.set(parsed.listenerName, Number(setting.value));
     else notes.warn(property, `has no effect: ${key.reason ?? "this config is not supported per listener"}`);
   }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { errorCode } from "../../lib/error.ts";
-import { formatMetaProperties, parseMetaProperties, settleBrokerId } from "./meta-properties.ts";
+import { formatMetaProperties, parseMetaProperties, resolveBrokerId } from "./meta-properties.ts";
 
 test("parses meta.properties as written by Java, and round-trips our own", () => {
   const java = "#\n#Sat May 01 10:00:00 UTC 2021\nbroker.id=3\nversion=0\ncluster.id=vPeOCWypqUOSepEvx0cbog\n";
@@ -32,30 +32,30 @@ describe("the broker id", () => {
   ): { brokerId: number; brokerIdGenerationEnable: boolean } => ({ brokerId, brokerIdGenerationEnable });
 
   test("is the stored one, else the configured one, else generated", () => {
-    expect(settleBrokerId(owned(7, 7), "c", config(-1))).toEqual({ kind: "known", brokerId: 7 });
-    expect(settleBrokerId(owned(7), "c", config(7))).toEqual({ kind: "known", brokerId: 7 });
-    expect(settleBrokerId(owned(), "c", config(5))).toEqual({ kind: "known", brokerId: 5 });
-    expect(settleBrokerId(owned(), "c", config(-1))).toEqual({ kind: "generate" });
+    expect(resolveBrokerId(owned(7, 7), "c", config(-1))).toEqual({ kind: "known", brokerId: 7 });
+    expect(resolveBrokerId(owned(7), "c", config(7))).toEqual({ kind: "known", brokerId: 7 });
+    expect(resolveBrokerId(owned(), "c", config(5))).toEqual({ kind: "known", brokerId: 5 });
+    expect(resolveBrokerId(owned(), "c", config(-1))).toEqual({ kind: "generate" });
   });
 
   test("is rejected with advice if directories, cluster or configuration disagree", () => {
-    expect(() => settleBrokerId(owned(1, 2), "c", config(-1))).toThrow(
+    expect(() => resolveBrokerId(owned(1, 2), "c", config(-1))).toThrow(
       /belong to different brokers: \/d0\/meta\.properties belongs to broker 1 of cluster c; \/d1\/meta\.properties belongs to broker 2/,
     );
-    expect(() => settleBrokerId(owned(1), "other", config(1))).toThrow(/points to cluster other/);
-    expect(() => settleBrokerId(owned(1), "c", config(2))).toThrow(
+    expect(() => resolveBrokerId(owned(1), "other", config(1))).toThrow(/points to cluster other/);
+    expect(() => resolveBrokerId(owned(1), "c", config(2))).toThrow(
       /broker\.id=2, but \/d0\/meta\.properties belongs to broker 1 of cluster c\. .*empty its log\.dirs$/,
     );
   });
 
   test("of a copied node is rejected with the file, both ids and the command that resets the node", () => {
     const copied = new Map([["/opt/kafka 2/logs", { brokerId: 1, clusterId: "c" }]]);
-    expect(() => settleBrokerId(copied, "c", config(2))).toThrow(
+    expect(() => resolveBrokerId(copied, "c", config(2))).toThrow(
       "broker.id=2, but /opt/kafka 2/logs/meta.properties belongs to broker 1 of cluster c. Correct broker.id; " +
         "or, if the directory was copied from that broker to create a new one, run: odradek fresh '/opt/kafka 2'",
     );
     expect(() =>
-      settleBrokerId(new Map([["/opt/kafka/logs", { brokerId: 1, clusterId: "c" }]]), "d", config(1)),
+      resolveBrokerId(new Map([["/opt/kafka/logs", { brokerId: 1, clusterId: "c" }]]), "d", config(1)),
     ).toThrow(
       /^\/opt\/kafka\/logs\/meta\.properties belongs to broker 1 of cluster c, but zookeeper\.connect points to cluster d\. .* run: odradek fresh \/opt\/kafka$/,
     );

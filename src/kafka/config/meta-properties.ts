@@ -40,7 +40,7 @@ export type BrokerIdentity = { readonly kind: "known"; readonly brokerId: number
  * Determines the broker id from the log directories' owners (keyed by directory path) and the configuration. Throws
  * ERR_BROKER_ID if the directories disagree with each other, with ZooKeeper's `clusterId` or with broker.id.
  */
-export function settleBrokerId(
+export function resolveBrokerId(
   owners: ReadonlyMap<string, DirectoryOwner>,
   clusterId: string,
   config: { readonly brokerId: number; readonly brokerIdGenerationEnable: boolean },

@@ -5,7 +5,7 @@ import { paths } from "../znodes/paths.ts";
 import { createPersistentPaths, createWithParents } from "../znodes/operations.ts";
 import { setData, type Step } from "../znodes/requests.ts";
 import { assign, decodeTopic, encodeTopic } from "../znodes/topic.ts";
-import { addPartitions, type Growth, type PartitionsToAdd } from "./add-partitions.ts";
+import { addPartitions, type AddPartitionsResult, type PartitionsToAdd } from "./add-partitions.ts";
 import { ZooKeeperModel } from "./testing/zookeeper-model.ts";
 
 const brokers = [1, 2, 3].map((id) => ({ id, rack: null }));
@@ -30,7 +30,7 @@ function stage(replicas: readonly (readonly number[])[] = [[2, 3]], moving = fal
   run(createWithParents(paths.topic("t"), encodeTopic({ partitions, rest: { topic_id: "kept" } })));
   const stored = (): number[][] =>
     [...decodeTopic("t", zk.data(paths.topic("t")) ?? null).partitions.values()].map(({ replicas: list }) => [...list]);
-  const add = (asked: Partial<PartitionsToAdd>, validateOnly = false): Growth =>
+  const add = (asked: Partial<PartitionsToAdd>, validateOnly = false): AddPartitionsResult =>
     run(addPartitions({ name: "t", count: 3, assignments: null, ...asked }, { brokers, validateOnly }));
   return { zk, run, stored, add };
 }

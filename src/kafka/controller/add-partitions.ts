@@ -1,6 +1,6 @@
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { paths } from "../znodes/paths.ts";
-import { askOne, expectCode, getData, setData, ZkCode, type Step } from "../znodes/requests.ts";
+import { sendOne, expectCode, getData, setData, ZkCode, type Step } from "../znodes/requests.ts";
 import { must } from "../../lib/assert.ts";
 import { assign, decodeTopic, encodeTopic, isBeingReassigned, type TopicZnode } from "../znodes/topic.ts";
 import { addedPartitionsStart, placeReplicas, type Candidate } from "./assignment.ts";
@@ -15,7 +15,7 @@ export interface PartitionsToAdd {
   readonly assignments: readonly { readonly brokerIds: readonly number[] }[] | null;
 }
 
-export type Growth =
+export type AddPartitionsResult =
   | { readonly kind: "refused"; readonly errorCode: ErrorCode; readonly message: string }
   | { readonly kind: "grown"; readonly znode: TopicZnode };
 
@@ -26,10 +26,10 @@ export type Growth =
 export function* addPartitions(
   requested: PartitionsToAdd,
   { brokers, validateOnly }: { readonly brokers: readonly Candidate[]; readonly validateOnly: boolean },
-): Step<Growth> {
+): Step<AddPartitionsResult> {
   for (let written: Buffer | undefined; ;) {
     const read = getData(paths.topic(requested.name));
-    const found = expectCode(read, yield* askOne(read), ZkCode.NO_NODE);
+    const found = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);
     if (found.code === ZkCode.NO_NODE)
       return reject(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no topic ${requested.name}`);
     const znode = decodeTopic(requested.name, found.data);
@@ -39,11 +39,15 @@ export function* addPartitions(
     if (growth.kind === "refused" || validateOnly) return growth;
     written = encodeTopic(growth.znode);
     const write = setData(paths.topic(requested.name), written, must(found.stat, "stat of the topic").version);
-    if (expectCode(write, yield* askOne(write), ZkCode.BAD_VERSION, ZkCode.NO_NODE).code === ZkCode.OK) return growth;
+    if (expectCode(write, yield* sendOne(write), ZkCode.BAD_VERSION, ZkCode.NO_NODE).code === ZkCode.OK) return growth;
   }
 }
 
-function grow(znode: TopicZnode, { name, count, assignments }: PartitionsToAdd, brokers: readonly Candidate[]): Growth {
+function grow(
+  znode: TopicZnode,
+  { name, count, assignments }: PartitionsToAdd,
+  brokers: readonly Candidate[],
+): AddPartitionsResult {
   const { partitions } = znode;
   if ([...partitions.values()].some(isBeingReassigned))
     return reject(ErrorCode.REASSIGNMENT_IN_PROGRESS, `partitions of ${name} are being reassigned`);
@@ -97,6 +101,6 @@ function assignmentProblem(
     : undefined;
 }
 
-function reject(errorCode: ErrorCode, message: string): Growth {
+function reject(errorCode: ErrorCode, message: string): AddPartitionsResult {
   return { kind: "refused", errorCode, message };
 }

@@ -2,7 +2,7 @@ import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../znodes/broker.ts";
 import { brokerOfPath, paths } from "../znodes/paths.ts";
-import { ask, expectCode, getData, listChildren, ZkCode, type Step } from "../znodes/requests.ts";
+import { sendAll, expectCode, getData, listChildren, ZkCode, type Step } from "../znodes/requests.ts";
 import type { LiveBroker, Replica } from "./context.ts";
 import type { ControlExchange } from "./effects.ts";
 import { bringPartitionsOnline, changePartitionStates } from "./partition-states.ts";
@@ -46,7 +46,7 @@ export function* onBrokerModification(state: ControllerState, brokerId: number):
   const { context, batch } = state;
   const known = context.brokers.get(brokerId);
   const request = getData(paths.broker(brokerId), true);
-  const [reply] = yield* ask([request]);
+  const [reply] = yield* sendAll([request]);
   if (known === undefined || expectCode(request, must(reply, "reply"), ZkCode.NO_NODE).code === ZkCode.NO_NODE) return;
   const registration = decode(state, brokerId, reply?.data ?? null);
   if (registration === undefined || (sameEndpoints(registration, known) && sameFeatures(registration, known))) return;
@@ -61,7 +61,7 @@ export function* readBrokers(state: ControllerState): Step<Map<number, LiveBroke
   const ids = names.flatMap((name) => brokerOfPath(`${paths.brokerIds}/${name}`) ?? []).toSorted((a, b) => a - b);
   const reads = ids.map((id) => getData(paths.broker(id), true));
   const brokers = new Map<number, LiveBroker>();
-  for (const [index, reply] of (yield* ask(reads)).entries()) {
+  for (const [index, reply] of (yield* sendAll(reads)).entries()) {
     const id = must(ids[index], "broker id");
     if (expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
     const registration = decode(state, id, reply.data);

@@ -92,7 +92,7 @@ export class Controller {
    * Resolves when all brokers have responded to the requests queued so far, or after `msMax`, since a broker may be
    * unresponsive. Resolves at once if this broker is not the controller.
    */
-  async whenTold(msMax: number): Promise<void> {
+  async whenPropagated(msMax: number): Promise<void> {
     let timer: Timer | undefined;
     const late = new Promise<void>((resolve) => (timer = this.#options.host.timers.after(msMax, resolve)));
     await Promise.race([late, Promise.all(Array.from(this.#channels.values(), (channel) => channel.flushed()))]);

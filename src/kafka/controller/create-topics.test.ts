@@ -192,6 +192,6 @@ test("writes a topic and its config atomically; a second creation fails and chan
   for (const path of [paths.topic("orders"), paths.config("topics", "orders"), "/config/topics"])
     zk.apply({ op: "delete", path, version: -1 });
   expect(() => run(createTopic(planned))).toThrow(
-    "ZooKeeper answered NO_NODE to create /brokers/topics/orders, create /config/topics/orders",
+    "ZooKeeper returned NO_NODE for create /brokers/topics/orders, create /config/topics/orders",
   );
 });

@@ -5,7 +5,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import type { createTopicsRequest } from "../protocol/messages/create-topics.ts";
 import { encodeConfig, type EntityConfig } from "../znodes/config.ts";
 import { paths } from "../znodes/paths.ts";
-import { askOne, create, setData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
+import { sendOne, create, setData, unexpected, ZkCode, type Step, type ZkRequest } from "../znodes/requests.ts";
 import { assign, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
 import { placeReplicas, type Candidate } from "./assignment.ts";
 
@@ -74,7 +74,7 @@ export function* createTopic(plan: TopicPlan & { kind: "create" }): Step<ErrorCo
   const data = encodeConfig(plan.config);
   for (let write = create(configPath, data); ;) {
     const request: ZkRequest = { op: "multi", ops: [topic, write] };
-    const reply = yield* askOne(request);
+    const reply = yield* sendOne(request);
     if (reply.code === ZkCode.OK) return ErrorCode.NONE;
     const [created, written] = reply.results;
     if (created?.code === ZkCode.NODE_EXISTS) return ErrorCode.TOPIC_ALREADY_EXISTS;

@@ -6,8 +6,6 @@ import type { ControllerEvent, Elected } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import type { ControllerState } from "./state.ts";
 
-export type { Elected, NamedPartition } from "./effects.ts";
-
 /**
  * Handles ElectLeaders (KIP-183, KIP-460): elects the preferred replicas, or any live replica for partitions without a
  * live leader. Source: KafkaController.scala, processReplicaLeaderElection.

@@ -4,8 +4,8 @@ import { decodeController, decodeControllerEpoch, encodeController, encodeContro
 import { registerBroker } from "../znodes/operations.ts";
 import { paths } from "../znodes/paths.ts";
 import {
-  ask,
-  askOne,
+  sendAll,
+  sendOne,
   create,
   exists,
   expectCode,
@@ -30,7 +30,7 @@ import { fencedRemove } from "./zookeeper.ts";
 export function* start(state: ControllerState, sessionId: bigint, nowMs: number): Step<void> {
   state.sessionId = sessionId;
   const request = exists(paths.broker(state.config.brokerId));
-  const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   if (found.stat?.ephemeralOwner === sessionId) yield* elect(state, nowMs);
   else yield* beginSession(state, sessionId, nowMs);
 }
@@ -43,7 +43,7 @@ export function* elect(state: ControllerState, nowMs: number): Step<void> {
     if (current.owner !== state.sessionId) return;
     // This session owns the znode but is not active: an earlier attempt failed and could not delete it.
     const removal = remove(paths.controller);
-    expectCode(removal, yield* askOne(removal), ZkCode.NO_NODE);
+    expectCode(removal, yield* sendOne(removal), ZkCode.NO_NODE);
   }
   yield* register(state, nowMs);
   yield* failOver(state);
@@ -117,7 +117,7 @@ export function* beginSession(state: ControllerState, sessionId: bigint, nowMs: 
 function* readController(state: ControllerState): Step<{ owner: bigint } | undefined> {
   // `exists` sets a watch even if the znode is missing; `getData` does not.
   const requests = [exists(paths.controller, true), getData(paths.controller, true)];
-  const replies = yield* ask(requests);
+  const replies = yield* sendAll(requests);
   const reply = expectCode(must(requests[1], "request"), must(replies[1], "reply"), ZkCode.NO_NODE);
   state.controllerId = -1;
   if (reply.code === ZkCode.NO_NODE) return undefined;
@@ -146,7 +146,7 @@ function* register(state: ControllerState, nowMs: number): Step<void> {
       setData(paths.controllerEpoch, encodeControllerEpoch(epoch), before.zkVersion),
     ],
   };
-  const reply = expectCode(multi, yield* askOne(multi), ZkCode.NODE_EXISTS, ZkCode.BAD_VERSION);
+  const reply = expectCode(multi, yield* sendOne(multi), ZkCode.NODE_EXISTS, ZkCode.BAD_VERSION);
   let zkVersion = reply.results[1]?.stat?.version;
   if (reply.code !== ZkCode.OK) {
     // Either another broker was faster, or the reply to our own transaction was lost.
@@ -165,7 +165,7 @@ function* register(state: ControllerState, nowMs: number): Step<void> {
 
 function* readEpoch(): Step<ControllerEpoch | undefined> {
   const request = getData(paths.controllerEpoch);
-  const reply = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  const reply = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   if (reply.code === ZkCode.NO_NODE) return undefined;
   return { epoch: decodeControllerEpoch(reply.data), zkVersion: must(reply.stat, "stat of /controller_epoch").version };
 }
@@ -174,7 +174,7 @@ function* readOrCreateEpoch(): Step<ControllerEpoch> {
   const found = yield* readEpoch();
   if (found !== undefined) return found;
   const first = create(paths.controllerEpoch, encodeControllerEpoch(0));
-  const created = expectCode(first, yield* askOne(first), ZkCode.NODE_EXISTS);
+  const created = expectCode(first, yield* sendOne(first), ZkCode.NODE_EXISTS);
   return created.code === ZkCode.OK
     ? { epoch: 0, zkVersion: 0 }
     : must(yield* readEpoch(), "/controller_epoch, which existed a moment ago");

@@ -1,7 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { decodeFeatureZnode, encodeFeatureZnode, type FeatureZnode } from "../znodes/cluster.ts";
 import { paths } from "../znodes/paths.ts";
-import { askOne, create, expectCode, getData, listChildren, setData, ZkCode, type Step } from "../znodes/requests.ts";
+import { sendOne, create, expectCode, getData, listChildren, setData, ZkCode, type Step } from "../znodes/requests.ts";
 import { readBrokers } from "./brokers.ts";
 import { nameOf, type Partition } from "./context.ts";
 import { dropNotifications } from "./notifications.ts";
@@ -51,17 +51,17 @@ export function* failOver(state: ControllerState): Step<void> {
  */
 function* enableFeatures(state: ControllerState): Step<void> {
   const request = getData(paths.feature);
-  const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   let znode: FeatureZnode = { enabled: true, features: new Map() };
   if (found.code === ZkCode.NO_NODE) {
     const first = create(paths.feature, encodeFeatureZnode(znode));
-    expectCode(first, yield* askOne(first), ZkCode.NODE_EXISTS);
+    expectCode(first, yield* sendOne(first), ZkCode.NODE_EXISTS);
   } else {
     const before = decodeFeatureZnode(found.data);
     if (before.enabled) znode = before;
     else {
       const change = setData(paths.feature, encodeFeatureZnode(znode));
-      expectCode(change, yield* askOne(change));
+      expectCode(change, yield* sendOne(change));
     }
   }
   state.context.finalizedFeatures = znode.features;

@@ -2,7 +2,7 @@ import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { decodeIsrChange, decodeLogDirEvent } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
-import { ask, expectCode, getData, listChildren, ZkCode, type Step } from "../znodes/requests.ts";
+import { sendAll, expectCode, getData, listChildren, ZkCode, type Step } from "../znodes/requests.ts";
 import { nameOf, type Partition } from "./context.ts";
 import { changeReplicaStates } from "./replica-states.ts";
 import type { ControllerState } from "./state.ts";
@@ -66,7 +66,7 @@ function* readNotifications<T>(
   const znodes = (yield* listChildren(parent, true)).map((name) => `${parent}/${name}`);
   const reads = znodes.map((path) => getData(path));
   const values: T[] = [];
-  for (const [index, reply] of (yield* ask(reads)).entries()) {
+  for (const [index, reply] of (yield* sendAll(reads)).entries()) {
     if (expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
     const path = must(znodes[index], "path");
     try {

@@ -2,7 +2,7 @@ import { assert, must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { decodeConfig } from "../znodes/config.ts";
 import { paths } from "../znodes/paths.ts";
-import { ask, create, expectCode, getData, unexpected, ZkCode, type Step } from "../znodes/requests.ts";
+import { sendAll, create, expectCode, getData, unexpected, ZkCode, type Step } from "../znodes/requests.ts";
 import { encodePartitionState, type LeaderAndIsr } from "../znodes/topic.ts";
 import { nameOf, type Partition, type PartitionState } from "./context.ts";
 import { elections, type ElectionStrategy } from "./leader-election.ts";
@@ -234,7 +234,7 @@ function* readUncleanAllowed(
   const topics = [...new Set(withoutIsr.map((partition) => partition.topic))];
   const reads = topics.map((topic) => getData(paths.config("topics", topic)));
   const allowed = new Set<string>();
-  for (const [index, reply] of (yield* ask(reads)).entries()) {
+  for (const [index, reply] of (yield* sendAll(reads)).entries()) {
     const topic = must(topics[index], "topic");
     try {
       expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE);

@@ -2,7 +2,7 @@ import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { decodePreferredElection, type TopicPartition } from "../znodes/notifications.ts";
 import { paths } from "../znodes/paths.ts";
-import { ask, exists, expectCode, getData, ZkCode, type Step } from "../znodes/requests.ts";
+import { sendAll, exists, expectCode, getData, ZkCode, type Step } from "../znodes/requests.ts";
 import { isBeingReassigned } from "../znodes/topic.ts";
 import type { ControllerContext, Partition } from "./context.ts";
 import { elections } from "./leader-election.ts";
@@ -18,7 +18,7 @@ import { fencedRemove } from "./zookeeper.ts";
 /** Handles the creation of /admin/preferred_replica_election, and watches that path. */
 export function* onPreferredElection(state: ControllerState): Step<void> {
   const requests = [exists(paths.preferredElection, true), getData(paths.preferredElection)];
-  const [found, data] = yield* ask(requests);
+  const [found, data] = yield* sendAll(requests);
   if (expectCode(must(requests[0], "request"), must(found, "reply"), ZkCode.NO_NODE).code === ZkCode.NO_NODE) return;
   if (expectCode(must(requests[1], "request"), must(data, "reply"), ZkCode.NO_NODE).code === ZkCode.NO_NODE) return;
   let requested: TopicPartition[] = [];

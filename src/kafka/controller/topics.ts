@@ -1,7 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { paths } from "../znodes/paths.ts";
-import { ask, expectCode, getData, listChildren, setData, ZkCode, type Step } from "../znodes/requests.ts";
+import { sendAll, expectCode, getData, listChildren, setData, ZkCode, type Step } from "../znodes/requests.ts";
 import { decodeTopic, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
 import { nameOf, replicasOfPartitions, type Partition } from "./context.ts";
 import { changePartitionStates } from "./partition-states.ts";
@@ -53,7 +53,7 @@ export function* loadTopics(state: ControllerState, topics: readonly string[]): 
 function* readTopics(state: ControllerState, topics: readonly string[]): Step<Map<string, TopicZnode>> {
   const reads = topics.map((topic) => getData(paths.topic(topic), true));
   const znodes = new Map<string, TopicZnode>();
-  for (const [index, reply] of (yield* ask(reads)).entries()) {
+  for (const [index, reply] of (yield* sendAll(reads)).entries()) {
     const topic = must(topics[index], "topic");
     if (expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
     try {

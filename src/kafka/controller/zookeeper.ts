@@ -2,7 +2,7 @@ import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { paths } from "../znodes/paths.ts";
 import {
-  ask,
+  sendAll,
   expectCode,
   getChildren,
   getData,
@@ -29,7 +29,7 @@ export function* fencedWrites(state: ControllerState, writes: readonly ZkWrite[]
     op: "multi",
     ops: [{ op: "check", path: paths.controllerEpoch, version: epochZkVersion }, write],
   }));
-  const replies = yield* ask(multis);
+  const replies = yield* sendAll(multis);
   return replies.map((reply, index) => {
     const [check, written] = reply.results;
     if (check?.code === ZkCode.BAD_VERSION) throw new ControllerMovedError(state.config.brokerId, epochZkVersion);
@@ -53,7 +53,7 @@ export function* fencedRemoveTrees(state: ControllerState, roots: readonly strin
     for (let level = roots.toReversed(); level.length > 0;) {
       const lists = level.map((path) => getChildren(path));
       const next: string[] = [];
-      for (const [index, reply] of (yield* ask(lists)).entries()) {
+      for (const [index, reply] of (yield* sendAll(lists)).entries()) {
         const path = must(level[index], "path");
         if (expectCode(must(lists[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.NO_NODE) continue;
         found.push(path);
@@ -86,7 +86,7 @@ export interface StateWithZxid {
 /** Like `readPartitionStates`, but also returns the zxid at which each state was written. */
 export function* readStatesWithZxid(partitions: readonly Partition[]): Step<(StateWithZxid | Error | undefined)[]> {
   const reads = partitions.map((partition) => getData(paths.partitionState(partition.topic, partition.index)));
-  const replies = yield* ask(reads);
+  const replies = yield* sendAll(reads);
   return replies.map((reply, index) => {
     const request = must(reads[index], "request");
     const partition = must(partitions[index], "partition");

@@ -5,7 +5,7 @@ import type { Random } from "../../host/random.ts";
 import type { BufferPool } from "../../lib/buffer-pool.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
 import type { RecordsValidator } from "../records/validate.ts";
-import type { LogTimes } from "./log-times.ts";
+import type { LogLatencies } from "./log-latencies.ts";
 import type { LeaderEpochs } from "./files/leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { ProducerState } from "./producers/producer-state.ts";
@@ -27,7 +27,7 @@ export interface LogContext {
   readonly tails: TailBudget;
   readonly cache: SegmentCache;
   readonly validator: RecordsValidator;
-  readonly times: LogTimes;
+  readonly times: LogLatencies;
   /** State of producers that have been idle for this long is dropped. */
   readonly producerExpirationMs: number;
   /** Awaited after a truncation: a stale checkpointed recovery point would mark the next writes as already flushed. */
@@ -74,8 +74,8 @@ export interface Appended {
 }
 
 /** The batches fetched from the leader start below this log's end offset. */
-export interface OutOfPlace {
-  readonly kind: "out-of-place";
+export interface UnexpectedOffset {
+  readonly kind: "unexpected-offset";
   readonly firstOffset: number;
   /** Last offset of all the fetched batches. */
   readonly lastOffset: number;

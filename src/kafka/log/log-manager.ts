@@ -10,7 +10,7 @@ import { LogCleaner, type CleanerConfig } from "./cleaner/cleaner.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { LogContext } from "./log-context.ts";
 import { LogDirectory } from "./files/log-directory.ts";
-import { LogTimes } from "./log-times.ts";
+import { LogLatencies } from "./log-latencies.ts";
 import type { PartitionLog } from "./log.ts";
 import { deletedDirectoryName, parsePartitionDirectory, partitionName } from "./files/names.ts";
 import { createLog, openLog } from "./recovery/open-log.ts";
@@ -87,7 +87,7 @@ export class LogManager {
   /** Future replicas: copies that will replace a log in another directory. */
   readonly #futureLogs = new Map<string, PartitionLog>();
   readonly #timers = new Set<Timer>();
-  readonly times = new LogTimes();
+  readonly times = new LogLatencies();
   /** Undefined if compaction is disabled. */
   readonly cleaner: LogCleaner | undefined;
   /** While `loading`, directory failures do not call `onDirectoryFailed`; they are visible once `open` returns. */

@@ -374,12 +374,12 @@ describe("a follower", () => {
     const fixture = new LogFixture();
     fixture.replicate({ baseOffset: 0, count: 5 });
     expect(fixture.replicate({ baseOffset: 3, count: 5 })).toEqual({
-      kind: "out-of-place",
+      kind: "unexpected-offset",
       firstOffset: 3,
       lastOffset: 7,
     });
     expect(fixture.replicate({ baseOffset: 3 }, { baseOffset: 9, count: 2 })).toEqual({
-      kind: "out-of-place",
+      kind: "unexpected-offset",
       firstOffset: 3,
       lastOffset: 10,
     });

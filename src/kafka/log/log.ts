@@ -8,7 +8,7 @@ import {
   NO_TIMESTAMP,
   batchBaseOffset,
   batchProducerId,
-  setBatchPlace,
+  setBatchOffsetAndEpoch,
   setBatchTimestamp,
 } from "../records/batch.ts";
 import { checkReplicated, refused, type Refusal } from "../records/validate.ts";
@@ -21,7 +21,7 @@ import {
   type LogContext,
   type LogParts,
   type LogPath,
-  type OutOfPlace,
+  type UnexpectedOffset,
 } from "./log-context.ts";
 import { LogAppender } from "./append/log-appender.ts";
 import { LogReader, type LogRead, type TimestampOffset } from "./read/log-reader.ts";
@@ -42,7 +42,7 @@ import type { ReadLimits } from "./read/tail-cache.ts";
 import type { AbortedTxn } from "./indexes/txn-index.ts";
 import type { WriteDone } from "./append/write-queue.ts";
 
-export type { Appended, LeaderAppend, OutOfPlace } from "./log-context.ts";
+export type { Appended, LeaderAppend, UnexpectedOffset } from "./log-context.ts";
 
 /**
  * One partition's log. Appends are validated and take effect synchronously. Their bytes are in the file when
@@ -221,20 +221,20 @@ export class PartitionLog {
     }
     const batch = valid.size === records.length ? records : records.subarray(0, valid.size);
     const byAppend = config.messageTimestampType === "LogAppendTime";
-    setBatchPlace(batch, 0, this.endOffset, append.leaderEpoch);
+    setBatchOffsetAndEpoch(batch, 0, this.endOffset, append.leaderEpoch);
     setBatchTimestamp(batch, 0, valid.size, config.messageTimestampType, byAppend ? wallMs : valid.maxTimestamp);
     return this.#append(batch, wallMs, byAppend ? wallMs : NO_TIMESTAMP, onWritten);
   }
 
   /** Appends any number of complete batches fetched from the leader, keeping their offsets and epochs. */
-  appendAsFollower(records: Buffer, onWritten: WriteDone): Appended | Refusal | OutOfPlace {
+  appendAsFollower(records: Buffer, onWritten: WriteDone): Appended | Refusal | UnexpectedOffset {
     const unusable = this.#unusable();
     if (unusable !== undefined) return unusable;
     const checked = checkReplicated(records);
     if (checked.kind === "refused") return checked;
     if (checked.size === 0) return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
     const firstOffset = batchBaseOffset(records, 0);
-    if (firstOffset < this.endOffset) return { kind: "out-of-place", firstOffset, lastOffset: checked.lastOffset };
+    if (firstOffset < this.endOffset) return { kind: "unexpected-offset", firstOffset, lastOffset: checked.lastOffset };
     return this.#append(
       checked.size === records.length ? records : records.subarray(0, checked.size),
       this.#context.clock.wallMs(),

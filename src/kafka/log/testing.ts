@@ -6,9 +6,9 @@ import { batchBaseOffset, batchLastOffset, wholeBatchSize } from "../records/bat
 import { buildBatch, type BatchOptions } from "../records/build.ts";
 import { RecordsValidator } from "../records/validate.ts";
 import { defaultLogConfig, type LogConfig } from "./log-config.ts";
-import type { Appended, LogContext, OutOfPlace } from "./log-context.ts";
+import type { Appended, LogContext, UnexpectedOffset } from "./log-context.ts";
 import type { PartitionLog } from "./log.ts";
-import { LogTimes } from "./log-times.ts";
+import { LogLatencies } from "./log-latencies.ts";
 import { createLog, openLog, type OpenLogOptions } from "./recovery/open-log.ts";
 import { SegmentCache } from "./segments/segment-cache.ts";
 import { TailBudget, type ReadLimits } from "./read/tail-cache.ts";
@@ -37,7 +37,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     tails: new TailBudget(limits.tailBytesMax ?? 1024 * 1024, host.buffers),
     cache: new SegmentCache(limits.cacheBytesMax ?? 1024 * 1024, tasks),
     validator: new RecordsValidator(),
-    times: new LogTimes(),
+    times: new LogLatencies(),
     // `testBatch` timestamps are in 1970.
     producerExpirationMs: Infinity,
     ioErrors,
@@ -106,7 +106,7 @@ export class LogFixture {
   }
 
   /** Appends as a follower, at the batches' own offsets. */
-  replicate(...batches: readonly TestBatch[]): Appended | OutOfPlace {
+  replicate(...batches: readonly TestBatch[]): Appended | UnexpectedOffset {
     const result = this.log.appendAsFollower(Buffer.concat(batches.map((batch) => testBatch(batch))), () => undefined);
     if (result.kind === "refused") throw new Error(result.message);
     return result;

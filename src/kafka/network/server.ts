@@ -3,7 +3,7 @@ import type { Input } from "../../codec/schema.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
-import { listenPatiently } from "../../host/patient-listen.ts";
+import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import type { Timer } from "../../host/clock.ts";
 import { AssertionFailure, must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
@@ -83,7 +83,7 @@ export class Server {
 
   /** Binds the port, waiting up to a minute for its address to exist. Requests are not handled until `process`. */
   async bind(): Promise<void> {
-    this.#listener = await listenPatiently(
+    this.#listener = await listenWithRetry(
       this.#host,
       { host: this.#options.host, port: this.#options.port },
       (connection) => this.#accept(connection),
@@ -229,7 +229,7 @@ class ServerConnection {
   start(): void {
     this.#options.connection.start({
       data: (chunk) => this.#receive(chunk),
-      chunksAreLent: true,
+      chunksAreBorrowed: true,
       drain: () => {
         this.idleSince = this.#options.host.clock.monotonicMs();
         this.#advance();

@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import {
   Codec,
   batchBaseOffset,
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchCodec,
   batchFirstTimestamp,
   batchLastOffset,
@@ -42,7 +42,7 @@ describe("a batch built record by record", () => {
       expect(builder.count).toBe(1000);
       const batch = builder.finish({ baseOffset: 100, timestampType: "LogAppendTime", maxTimestamp: 9999 });
       expect(wholeBatchSize(batch, 0, batch.length)).toBe(batch.length);
-      expect(batchChecksumHolds(batch, 0, batch.length)).toBe(true);
+      expect(isBatchChecksumValid(batch, 0, batch.length)).toBe(true);
       expect([
         batchCodec(batch, 0),
         batchBaseOffset(batch, 0),
@@ -92,7 +92,7 @@ test("buildBatch compresses with the given codec", () => {
   const plain = buildBatch(records, { baseOffset: 3, producerId: 7 });
   for (const codec of Object.values(Codec)) {
     const batch = buildBatch(records, { baseOffset: 3, producerId: 7, codec });
-    expect([batchCodec(batch, 0), batchLastOffset(batch, 0), batchChecksumHolds(batch, 0, batch.length)]).toEqual([
+    expect([batchCodec(batch, 0), batchLastOffset(batch, 0), isBatchChecksumValid(batch, 0, batch.length)]).toEqual([
       codec,
       52,
       true,

@@ -73,7 +73,7 @@ export function batchMagic(buffer: Buffer, at: number): number {
 }
 
 /** Verifies the checksum of the complete batch of `size` bytes. */
-export function batchChecksumHolds(buffer: Buffer, at: number, size: number): boolean {
+export function isBatchChecksumValid(buffer: Buffer, at: number, size: number): boolean {
   return batchMagic(buffer, at) < 2
     ? buffer.readUInt32BE(at + LEGACY_CRC_AT) === crc32(buffer, at + MAGIC_AT, at + size)
     : buffer.readUInt32BE(at + CRC_AT) === crc32c(buffer, at + ATTRIBUTES_AT, at + size);
@@ -165,7 +165,7 @@ export function addToSequence(sequence: number, delta: number): number {
 }
 
 /** The checksum covers neither field. */
-export function setBatchPlace(buffer: Buffer, at: number, baseOffset: number, leaderEpoch: number): void {
+export function setBatchOffsetAndEpoch(buffer: Buffer, at: number, baseOffset: number, leaderEpoch: number): void {
   writeInt64(buffer, baseOffset, at);
   buffer.writeInt32BE(leaderEpoch, at + LEADER_EPOCH_AT);
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Codec, batchChecksumHolds, batchCodec, batchRecordCount, wholeBatchSize } from "./batch.ts";
+import { Codec, isBatchChecksumValid, batchCodec, batchRecordCount, wholeBatchSize } from "./batch.ts";
 import { buildBatch } from "./build.ts";
 import { RecordReader } from "./record-reader.ts";
 
@@ -13,7 +13,7 @@ test.each(Object.entries(Codec))("a batch with codec %s is valid and round-trips
   const batch = buildBatch(RECORDS, { baseOffset: 7, codec });
   expect([
     wholeBatchSize(batch, 0, batch.length),
-    batchChecksumHolds(batch, 0, batch.length),
+    isBatchChecksumValid(batch, 0, batch.length),
     batchCodec(batch, 0),
     batchRecordCount(batch, 0),
   ]).toEqual([batch.length, true, codec, RECORDS.length]);

@@ -5,8 +5,8 @@ import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
 import { Codec } from "./batch.ts";
 import { lz4, snappy, zstd } from "./compression/native.ts";
 import { descriptorChecksum, oldDescriptorChecksum, walkLz4Frame } from "./compression/lz4-frame.ts";
-import { XERIAL_BLOCK_BYTES, frameSnappy, snappyBlocks, unpackedLength } from "./compression/xerial.ts";
-import { ZSTD_BLOCK_BYTES_MAX, zstdUnpackedBytesMax } from "./compression/zstd-frame.ts";
+import { XERIAL_BLOCK_BYTES, frameSnappy, snappyBlocks, decompressedLength } from "./compression/xerial.ts";
+import { ZSTD_BLOCK_BYTES_MAX, zstdDecompressedBytesMax } from "./compression/zstd-frame.ts";
 
 /**
  * Every codec is called synchronously, because thread-pool jobs would make the simulation nondeterministic.
@@ -21,7 +21,7 @@ export interface UnpackLimits {
 }
 
 /** The decompressed size that brokers allow for one batch or wrapper; only a corrupt or hostile one exceeds it. */
-export const UNPACKED_BYTES_MAX = 64 * 1024 * 1024;
+export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
 export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): Buffer | "too large" | "corrupt" {
   try {
@@ -45,7 +45,7 @@ function unpack(codec: number, bytes: Buffer, { magic, bytesMax }: UnpackLimits)
     case Codec.lz4:
       return unpackLz4(bytes, magic, bytesMax);
     case Codec.zstd: {
-      const most = zstdUnpackedBytesMax(bytes);
+      const most = zstdDecompressedBytesMax(bytes);
       if (most === undefined) return "corrupt";
       return most > bytesMax + ZSTD_BLOCK_BYTES_MAX ? "too large" : new (zstd().Decoder)().decodeSync(bytes);
     }
@@ -59,7 +59,7 @@ function unpackSnappy(bytes: Buffer, bytesMax: number): Buffer | "too large" | "
   if (blocks === undefined) return "corrupt";
   let total = 0;
   for (const { start, end } of blocks) {
-    const length = unpackedLength(bytes, start, end);
+    const length = decompressedLength(bytes, start, end);
     if (length === undefined) return "corrupt";
     total += length;
     if (total > bytesMax) return "too large";
@@ -74,7 +74,7 @@ function unpackLz4(bytes: Buffer, magic: number, bytesMax: number): Buffer | "to
   const frame = walkLz4Frame(bytes);
   if (frame === undefined) return "corrupt";
   // The bound may overestimate the last block.
-  if (frame.unpackedBytesMax > bytesMax + frame.blockBytesMax) return "too large";
+  if (frame.decompressedBytesMax > bytesMax + frame.blockBytesMax) return "too large";
   if (magic > 0) return lz4().decompressFrameSync(bytes);
   // Readers of format 0 ignore the header checksum, because clients disagreed on it.
   const patched = Buffer.from(bytes);

@@ -5,7 +5,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   Codec,
   batchBaseOffset,
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchCodec,
   batchLastOffset,
   batchLastOffsetDelta,
@@ -14,7 +14,7 @@ import {
   batchProducerId,
   batchRecordCount,
   batchTimestampType,
-  setBatchPlace,
+  setBatchOffsetAndEpoch,
   setBatchTimestamp,
   wholeBatchSize,
 } from "./batch.ts";
@@ -33,7 +33,7 @@ const golden = JSON.parse(
   readFileSync(new URL("../../../test/golden/legacy-records.json", import.meta.url), "utf8"),
 ) as Record<string, string>;
 const stored = (name: string): Buffer => Buffer.from(golden[name] ?? "", "base64");
-const LIMITS: ConversionLimits = { bytesMax: 1_000_000, unpackedBytesMax: 10_000_000 };
+const LIMITS: ConversionLimits = { bytesMax: 1_000_000, decompressedBytesMax: 10_000_000 };
 
 /** Runs a generator to completion and counts its steps. */
 function run<T>(job: Generator<undefined, T>): { readonly result: T; readonly steps: number } {
@@ -56,8 +56,8 @@ function readAll(bytes: Buffer): Seen[] {
   for (let at = 0; at < bytes.length;) {
     const size = wholeBatchSize(bytes, at, bytes.length);
     expect(size).toBeGreaterThan(0);
-    expect(batchChecksumHolds(bytes, at, size)).toBe(true);
-    reader.open(bytes, at, size, LIMITS.unpackedBytesMax);
+    expect(isBatchChecksumValid(bytes, at, size)).toBe(true);
+    reader.open(bytes, at, size, LIMITS.decompressedBytesMax);
     while (reader.next())
       seen.push({
         offset: reader.offset,
@@ -178,7 +178,7 @@ describe("up-conversion", () => {
     expect(up(Buffer.concat([large, large]), { bytesMax: 2000 })).toBe(ErrorCode.MESSAGE_TOO_LARGE);
     const packed = wrapper(1, message(1, { value: Buffer.alloc(5000) }));
     expect(up(packed, { bytesMax: 200 })).toBeInstanceOf(Buffer);
-    expect(up(packed, { unpackedBytesMax: 5000 })).toBe(ErrorCode.MESSAGE_TOO_LARGE);
+    expect(up(packed, { decompressedBytesMax: 5000 })).toBe(ErrorCode.MESSAGE_TOO_LARGE);
   });
 
   test("rejects a malformed message or a bad checksum as corrupt, also in a wrapper", () => {
@@ -299,7 +299,7 @@ describe("down-conversion", () => {
 
   test("omits control batches that are first, in the middle or alone", () => {
     const control = buildEndTxnMarker(7, 1, { committed: true, coordinatorEpoch: 3, timestamp: 5 });
-    const at = (offset: number): Buffer => (setBatchPlace(control, 0, offset, 1), Buffer.from(control));
+    const at = (offset: number): Buffer => (setBatchOffsetAndEpoch(control, 0, offset, 1), Buffer.from(control));
     expect(offsets(down([at(0), batchAt(1, [0]), at(2), batchAt(3, [0])]))).toEqual([1, 3]);
     expect(offsets(down([at(0)]))).toEqual([]);
     expect(nextOffset([at(0), at(1)])).toBe(2);
@@ -322,7 +322,7 @@ describe("down-conversion", () => {
       expect(down(damaged, { fetchOffset: 2 })).toBe(ErrorCode.CORRUPT_MESSAGE);
     }
     const bomb = buildBatch([{ key: null, value: Buffer.alloc(20_000), timestamp: 1 }], { codec: Codec.gzip });
-    expect(down(bomb, { unpackedBytesMax: 10_000 })).toBe(ErrorCode.CORRUPT_MESSAGE);
+    expect(down(bomb, { decompressedBytesMax: 10_000 })).toBe(ErrorCode.CORRUPT_MESSAGE);
     expect(down(Buffer.alloc(100))).toBe(ErrorCode.CORRUPT_MESSAGE);
   });
 
@@ -496,7 +496,7 @@ test("conversion of arbitrarily corrupted input terminates without throwing", ()
 describe("steps", () => {
   const KIB = 1024;
   const value = Buffer.alloc(1000, 1);
-  const LARGE = { bytesMax: 10_000 * KIB, unpackedBytesMax: 10_000 * KIB };
+  const LARGE = { bytesMax: 10_000 * KIB, decompressedBytesMax: 10_000 * KIB };
 
   test("up-conversion of 1 MiB yields every 128 KiB", () => {
     const messages = Buffer.concat(Array.from({ length: 1024 }, () => message(1, { value })));

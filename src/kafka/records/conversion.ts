@@ -2,7 +2,7 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   Codec,
   NO_TIMESTAMP,
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchCodec,
   batchIsControl,
   batchLastOffset,
@@ -33,7 +33,7 @@ export interface ConversionLimits {
   /** Up-conversion: the maximum batch size (max.message.bytes). Down-conversion: no new output starts beyond this. */
   readonly bytesMax: number;
   /** Maximum decompressed size of one batch or wrapper. */
-  readonly unpackedBytesMax: number;
+  readonly decompressedBytesMax: number;
 }
 
 export interface Messages {
@@ -79,7 +79,7 @@ export function* upConvert(
   const builder = new BatchBuilder(outer.codec);
   let messages = records.subarray(0, outer.size);
   if (outer.codec !== Codec.none) {
-    const decompressed = decompressWrapper(messages, outer.codec, limits.unpackedBytesMax);
+    const decompressed = decompressWrapper(messages, outer.codec, limits.decompressedBytesMax);
     if (!Buffer.isBuffer(decompressed)) return decompressed;
     if (budget.spend(decompressed.length)) yield;
     messages = decompressed;
@@ -91,8 +91,11 @@ export function* upConvert(
     budget,
   );
   if (problem !== undefined) return problem;
-  if (builder.uncompressedBytes > limits.unpackedBytesMax)
-    return tooLarge(`The messages convert to a batch of ${builder.uncompressedBytes} bytes`, limits.unpackedBytesMax);
+  if (builder.uncompressedBytes > limits.decompressedBytesMax)
+    return tooLarge(
+      `The messages convert to a batch of ${builder.uncompressedBytes} bytes`,
+      limits.decompressedBytesMax,
+    );
   const batch = builder.finish();
   return batch.length > limits.bytesMax
     ? tooLarge(`The messages convert to a batch of ${batch.length} bytes`, limits.bytesMax)
@@ -126,7 +129,7 @@ function* checkMessages(
         : { kind: "messages", magic, codec, size: at };
     if (size < 0) return corrupt("A message has an invalid size or magic byte.");
     if (size > messageBytesMax) return tooLarge(`A message has ${size} bytes`, messageBytesMax);
-    if (!batchChecksumHolds(records, at, size)) return corrupt("A message has an invalid checksum.");
+    if (!isBatchChecksumValid(records, at, size)) return corrupt("A message has an invalid checksum.");
     if (count === 0) magic = batchMagic(records, at);
     if (batchMagic(records, at) !== magic)
       return invalid(`A message of format ${batchMagic(records, at)} follows one of format ${magic}.`);
@@ -172,7 +175,8 @@ function* addMessages(
         `A compressed message of format ${magic} contains a message of format ${batchMagic(messages, at)}.`,
       );
     if (wrapped && batchCodec(messages, at) !== Codec.none) return invalid("Compressed messages cannot be nested.");
-    if (wrapped && !batchChecksumHolds(messages, at, size)) return corrupt("An inner message has an invalid checksum.");
+    if (wrapped && !isBatchChecksumValid(messages, at, size))
+      return corrupt("An inner message has an invalid checksum.");
     if (!fields.read(messages, at, size)) return corrupt("A message's key or value is longer than the message.");
     const timestamp = batchMaxTimestamp(messages, at);
     builder.add(
@@ -269,8 +273,8 @@ function* convertBatch(
   if (codec === Codec.zstd)
     return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, "Consumers of this version cannot read zstd.");
   // Converted messages get new checksums, which would hide existing corruption.
-  if (!batchChecksumHolds(chunk, at, size)) return unreadable("a batch has an invalid checksum");
-  reader.open(chunk, at, size, to.unpackedBytesMax);
+  if (!isBatchChecksumValid(chunk, at, size)) return unreadable("a batch has an invalid checksum");
+  reader.open(chunk, at, size, to.decompressedBytesMax);
   const appendTime = batchTimestampType(chunk, at) === "LogAppendTime";
   const keep = ({ lastOffset, maxTimestamp, messages }: Wrapper): void => {
     // If compaction removed the batch's last records, nothing may be left at or after the fetch offset.

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { Codec, batchChecksumHolds, setBatchPlace, wholeBatchSize } from "./batch.ts";
+import { Codec, isBatchChecksumValid, setBatchOffsetAndEpoch, wholeBatchSize } from "./batch.ts";
 import { buildBatch } from "./build.ts";
 import { compress } from "./compression.ts";
 import { legacyMessage, type LegacyMagic, type LegacyMessage } from "./legacy.ts";
@@ -24,13 +24,13 @@ interface Seen {
 }
 
 /** Every record of all batches, and any problem that ended a batch. */
-function readAll(bytes: Buffer, unpackedBytesMax = 1_000_000): (Seen | { readonly problem: string })[] {
+function readAll(bytes: Buffer, decompressedBytesMax = 1_000_000): (Seen | { readonly problem: string })[] {
   const reader = new RecordReader();
   const seen: (Seen | { readonly problem: string })[] = [];
   for (let at = 0; at < bytes.length;) {
     const size = wholeBatchSize(bytes, at, bytes.length);
     if (size <= 0) return [...seen, { problem: `a batch of ${size} bytes` }];
-    reader.open(bytes, at, size, unpackedBytesMax);
+    reader.open(bytes, at, size, decompressedBytesMax);
     while (reader.next()) {
       seen.push({
         offset: reader.offset,
@@ -90,7 +90,7 @@ describe("batches written by other clients", () => {
       const bytes = Buffer.from(text, "base64");
       for (let at = 0; at < bytes.length;) {
         const size = wholeBatchSize(bytes, at, bytes.length);
-        expect(batchChecksumHolds(bytes, at, size)).toBe(true);
+        expect(isBatchChecksumValid(bytes, at, size)).toBe(true);
         at += size;
       }
       // librdkafka stamps messages with the current time, and its format 0 offsets are meaningless.
@@ -282,7 +282,7 @@ test("a reused reader keeps no state from earlier batches", () => {
     undefined,
   ]);
   const batch = buildBatch([{ key: null, value: null, timestamp: 9 }]);
-  setBatchPlace(batch, 0, 40, 0);
+  setBatchOffsetAndEpoch(batch, 0, 40, 0);
   reader.open(batch, 0, batch.length, 1000);
   expect([reader.next(), reader.offset, reader.timestamp, reader.next(), reader.problem]).toEqual([
     true,

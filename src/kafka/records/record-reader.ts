@@ -43,13 +43,13 @@ export class RecordReader {
   #appendTime: number | undefined;
 
   /** Positions the reader before the first record of the complete batch at `at`, decompressing it if necessary. */
-  open(bytes: Buffer, at: number, size: number, unpackedBytesMax: number): void {
+  open(bytes: Buffer, at: number, size: number, decompressedBytesMax: number): void {
     this.problem = undefined;
     this.#at = 0;
     this.#end = 0;
     this.#v2 = batchMagic(bytes, at) >= 2;
-    if (this.#v2) this.#openBatch(bytes, at, size, unpackedBytesMax);
-    else this.#openMessage(bytes, at, size, unpackedBytesMax);
+    if (this.#v2) this.#openBatch(bytes, at, size, decompressedBytesMax);
+    else this.#openMessage(bytes, at, size, decompressedBytesMax);
   }
 
   /** Moves to the next record. Returns false at the end, or on an error, which sets `problem`. */

@@ -6,7 +6,7 @@ import {
   addToSequence,
   batchBaseOffset,
   batchBaseSequence,
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchCodec,
   batchFirstTimestamp,
   batchIsControl,
@@ -21,7 +21,7 @@ import {
   batchRecordCount,
   batchTimestampType,
   declaredBatchSize,
-  setBatchPlace,
+  setBatchOffsetAndEpoch,
   setBatchTimestamp,
   wholeBatchSize,
 } from "./batch.ts";
@@ -121,9 +121,9 @@ describe("headers of batches that Apache wrote", () => {
       while (at < data.length) {
         const size = wholeBatchSize(data, at, data.length);
         expect(size).toBeGreaterThan(0);
-        expect(batchChecksumHolds(data, at, size)).toBe(true);
+        expect(isBatchChecksumValid(data, at, size)).toBe(true);
         data[at + size - 1] = (data[at + size - 1] as number) ^ 1;
-        expect(batchChecksumHolds(data, at, size)).toBe(false);
+        expect(isBatchChecksumValid(data, at, size)).toBe(false);
         at += size;
       }
       expect(at).toBe(data.length);
@@ -192,8 +192,8 @@ describe("headers of batches that Apache wrote", () => {
 describe("in-place changes", () => {
   test("setting base offset, leader epoch and append time matches Apache's setters byte for byte", () => {
     const batch = bytes("v2");
-    setBatchPlace(batch, 0, 1000, 77);
-    expect(batchChecksumHolds(batch, 0, batch.length)).toBe(true);
+    setBatchOffsetAndEpoch(batch, 0, 1000, 77);
+    expect(isBatchChecksumValid(batch, 0, batch.length)).toBe(true);
     setBatchTimestamp(batch, 0, batch.length, "LogAppendTime", 1_700_000_000_000);
     expect(batch.toString("hex")).toBe(golden.v2appendTime);
     expect(readAll(batch).records.map((record) => record.timestamp)).toEqual(Array(3).fill(1_700_000_000_000));
@@ -368,7 +368,7 @@ describe("control batches", () => {
     for (const committed of [true, false]) {
       const marker = { committed, coordinatorEpoch: 17, timestamp: 1_600_000_000_500 };
       const batch = buildEndTxnMarker(4000, 3, marker);
-      setBatchPlace(batch, 0, 100, 9);
+      setBatchOffsetAndEpoch(batch, 0, 100, 9);
       expect(batch.toString("hex")).toBe(committed ? golden.commit : golden.abort);
       expect(readEndTxnMarker(batch, 0, batch.length)).toEqual(marker);
     }
@@ -437,7 +437,7 @@ describe("produce validation", () => {
     expect(error(Buffer.concat([bytes("v2"), bytes("v2")]))).toBe(ErrorCode.INVALID_RECORD);
     expect(error(bytes("v2gzip"))).toBe(ErrorCode.INVALID_RECORD);
     const placed = bytes("v2gzip");
-    setBatchPlace(placed, 0, 0, -1);
+    setBatchOffsetAndEpoch(placed, 0, 0, -1);
     expect(validate(placed)).toEqual({
       kind: "batch",
       size: placed.length,
@@ -448,7 +448,7 @@ describe("produce validation", () => {
 
   test("decompresses a batch whose header lacks the max timestamp, as old Sarama versions write it", () => {
     const placed = bytes("v2gzip");
-    setBatchPlace(placed, 0, 0, -1);
+    setBatchOffsetAndEpoch(placed, 0, 0, -1);
     setBatchTimestamp(placed, 0, placed.length, "CreateTime", -1);
     expect(validate(placed)).toMatchObject({ kind: "batch", maxTimestamp: 1_600_000_000_123 });
   });
@@ -496,13 +496,13 @@ describe("produce validation", () => {
       "batch",
     );
     const placed = bytes("v2gzip");
-    setBatchPlace(placed, 0, 0, -1);
+    setBatchOffsetAndEpoch(placed, 0, 0, -1);
     expect(error(placed, { timestampDifferenceMaxMs: 900 })).toBe(ErrorCode.INVALID_TIMESTAMP);
   });
 
   test("producers may not set LogAppendTime", () => {
     const claims = bytes("v2appendTime");
-    setBatchPlace(claims, 0, 0, -1);
+    setBatchOffsetAndEpoch(claims, 0, 0, -1);
     expect(validate(claims)).toMatchObject({
       error: ErrorCode.INVALID_TIMESTAMP,
       recordErrors: [{ batchIndex: 0 }, { batchIndex: 1 }, { batchIndex: 2 }],

@@ -7,7 +7,7 @@ import {
   NO_TIMESTAMP,
   batchBaseOffset,
   batchBaseSequence,
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchCodec,
   batchFirstTimestamp,
   batchIsControl,
@@ -21,7 +21,7 @@ import {
   wholeBatchSize,
   type TimestampType,
 } from "./batch.ts";
-import { UNPACKED_BYTES_MAX } from "./compression.ts";
+import { DECOMPRESSED_BYTES_MAX } from "./compression.ts";
 import { RecordCursor } from "./record-cursor.ts";
 import { RecordReader } from "./record-reader.ts";
 
@@ -115,7 +115,7 @@ export function checkReplicated(
     const size = wholeBatchSize(records, at, records.length);
     if (size === 0) return { kind: "batches", size: at, lastOffset };
     if (size < 0) return corruptHeader();
-    if (!batchChecksumHolds(records, at, size))
+    if (!isBatchChecksumValid(records, at, size))
       return refused(ErrorCode.CORRUPT_MESSAGE, "A record batch has an invalid checksum.");
     const next = batchLastOffset(records, at);
     if (
@@ -184,7 +184,7 @@ export class RecordsValidator {
           `A batch of ${size} bytes is larger than max.message.bytes, ${rules.maxMessageBytes}.`,
         );
       }
-      if (!batchChecksumHolds(records, at, size)) {
+      if (!isBatchChecksumValid(records, at, size)) {
         return refused(ErrorCode.CORRUPT_MESSAGE, "A record batch has an invalid checksum.");
       }
       at += size;
@@ -275,7 +275,7 @@ function validateCompressedHeader(
 function greatestTimestamp(records: Buffer, size: number, atLeast: number): number {
   const reader = new RecordReader();
   let greatest = atLeast;
-  reader.open(records, 0, size, UNPACKED_BYTES_MAX);
+  reader.open(records, 0, size, DECOMPRESSED_BYTES_MAX);
   while (reader.next()) greatest = Math.max(greatest, reader.timestamp);
   return greatest;
 }

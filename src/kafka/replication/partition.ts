@@ -2,7 +2,7 @@ import { assert } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { Clock } from "../../host/clock.ts";
 import type { Logger } from "../../host/log.ts";
-import type { Appended, LeaderAppend, OutOfPlace } from "../log/log-context.ts";
+import type { Appended, LeaderAppend, UnexpectedOffset } from "../log/log-context.ts";
 import type { EpochEnd } from "../log/files/leader-epochs.ts";
 import type { PartitionLog } from "../log/log.ts";
 import type { WriteDone } from "../log/append/write-queue.ts";
@@ -374,7 +374,7 @@ export class Partition implements FollowedReplica, IsrSubject {
       );
     const appended = records.length === 0 ? NOTHING : log.appendAsFollower(records, onWritten);
     if (appended.kind === "refused") return appended;
-    if (appended.kind === "out-of-place") return this.#outOfPlace(appended);
+    if (appended.kind === "unexpected-offset") return this.#outOfPlace(appended);
     const before = log.highWatermark;
     log.setHighWatermark(Math.min(highWatermark, log.endOffset));
     log.advanceStartOffset(logStartOffset);
@@ -388,7 +388,7 @@ export class Partition implements FollowedReplica, IsrSubject {
   /**
    * An empty log may receive a batch that starts below its end offset, if the leader's log starts inside that batch.
    */
-  #outOfPlace({ firstOffset, lastOffset }: OutOfPlace): FollowerAppended {
+  #outOfPlace({ firstOffset, lastOffset }: UnexpectedOffset): FollowerAppended {
     const { startOffset, endOffset, name } = this.log;
     if (startOffset === endOffset && lastOffset >= endOffset) return { kind: "restart", at: firstOffset };
     return refused(

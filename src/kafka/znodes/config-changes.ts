@@ -2,7 +2,7 @@ import { must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
 import { decodeConfig, decodeConfigChange, type ConfigEntity, type EntityConfig } from "./config.ts";
 import { paths } from "./paths.ts";
-import { ask, expectCode, getData, listChildren, remove, ZkCode, type Step } from "./requests.ts";
+import { sendAll, expectCode, getData, listChildren, remove, ZkCode, type Step } from "./requests.ts";
 
 /** Older notifications are removed by whichever broker sees them. */
 const expiryMs = 15 * 60_000;
@@ -31,7 +31,7 @@ export class ConfigChangeReader {
   *read(nowMs: number): Step<ConfigChangesRead> {
     const names = (yield* listChildren(paths.configChanges, true)).filter((name) => /^config_change_\d+$/.test(name));
     const reads = names.map((name) => getData(`${paths.configChanges}/${name}`));
-    const replies = yield* ask(reads);
+    const replies = yield* sendAll(reads);
     const entities: ConfigEntity[] = [];
     const errors: Error[] = [];
     const expired: string[] = [];
@@ -51,7 +51,7 @@ export class ConfigChangeReader {
       }
     }
     const changes = yield* readConfigs(entities, errors);
-    yield* ask(expired.map((path) => remove(path)));
+    yield* sendAll(expired.map((path) => remove(path)));
     return { changes, errors };
   }
 }
@@ -59,7 +59,7 @@ export class ConfigChangeReader {
 function* readConfigs(entities: readonly ConfigEntity[], errors: Error[]): Step<ConfigChange[]> {
   const reads = entities.map((entity) => getData(paths.config(entity.type, entity.name)));
   const changes: ConfigChange[] = [];
-  for (const [index, reply] of (yield* ask(reads)).entries()) {
+  for (const [index, reply] of (yield* sendAll(reads)).entries()) {
     const entity = must(entities[index], "entity");
     try {
       expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE);

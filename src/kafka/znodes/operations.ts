@@ -15,9 +15,9 @@ import { checkPath } from "./names.ts";
 import { encodeLogDirEvent } from "./notifications.ts";
 import { paths, persistentPaths } from "./paths.ts";
 import {
-  ask,
-  askCurrent,
-  askOne,
+  sendAll,
+  sendAfterSync,
+  sendOne,
   create,
   exists,
   expectCode,
@@ -37,7 +37,7 @@ import { decodeTopic } from "./topic.ts";
 /** Creates a persistent znode and any missing parents, which get no data. Returns OK or NODE_EXISTS. */
 export function* createWithParents(path: string, data: Buffer | null): Step<number> {
   const request = create(path, data);
-  const reply = expectCode(request, yield* askOne(request), ZkCode.NODE_EXISTS, ZkCode.NO_NODE);
+  const reply = expectCode(request, yield* sendOne(request), ZkCode.NODE_EXISTS, ZkCode.NO_NODE);
   if (reply.code !== ZkCode.NO_NODE) return reply.code;
   const parent = path.slice(0, path.lastIndexOf("/"));
   if (parent === "")
@@ -46,7 +46,7 @@ export function* createWithParents(path: string, data: Buffer | null): Step<numb
       `cannot create ${path} because the ZooKeeper root does not exist; create the chroot of zookeeper.connect`,
     );
   yield* createWithParents(parent, null);
-  return expectCode(request, yield* askOne(request), ZkCode.NODE_EXISTS).code;
+  return expectCode(request, yield* sendOne(request), ZkCode.NODE_EXISTS).code;
 }
 
 /** Creates the missing persistent paths in two batches. If all exist, this takes one round trip and no write. */
@@ -56,7 +56,7 @@ export function* createPersistentPaths(): Step<void> {
   const missing = wanted.filter(
     (path, index) => expectCode(exists(path), must(existing[index], path), ZkCode.NO_NODE).code === ZkCode.NO_NODE,
   );
-  const made = yield* ask(missing.map((path) => create(path, null)));
+  const made = yield* sendAll(missing.map((path) => create(path, null)));
   for (const [index, path] of missing.entries()) {
     // A parent is missing, for example the chroot. Creating the znodes one by one reports the cause.
     const { code } = expectCode(create(path, null), must(made[index], path), ZkCode.NODE_EXISTS, ZkCode.NO_NODE);
@@ -73,19 +73,19 @@ function withParents(path: string): string[] {
 /** Returns the cluster id, storing `proposed` if there is none yet. */
 export function* createOrGetClusterId(proposed: string): Step<string> {
   const request = getData(paths.clusterId);
-  const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   if (found.code === ZkCode.OK) return decodeClusterId(found.data);
   if ((yield* createWithParents(paths.clusterId, encodeClusterId(proposed))) === ZkCode.OK) return proposed;
-  return decodeClusterId(expectCode(request, yield* askOne(request)).data);
+  return decodeClusterId(expectCode(request, yield* sendOne(request)).data);
 }
 
 /** Returns a unique number, starting at 1: the version of /brokers/seqid after a write. */
 export function* generateBrokerId(): Step<number> {
   const request = setData(paths.brokerSequenceId, Buffer.alloc(0));
-  let reply = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  let reply = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   if (reply.code === ZkCode.NO_NODE) {
     yield* createWithParents(paths.brokerSequenceId, Buffer.alloc(0));
-    reply = expectCode(request, yield* askOne(request));
+    reply = expectCode(request, yield* sendOne(request));
   }
   return must(reply.stat, "stat of /brokers/seqid").version;
 }
@@ -108,10 +108,10 @@ export function* registerBroker(broker: BrokerRegistration, timestampMs: number,
     ops: [create(path, null, "ephemeral"), setData(path, encodeBrokerRegistration(broker, timestampMs), 0)],
   };
   for (;;) {
-    const reply = expectCode(multi, yield* askOne(multi), ZkCode.NODE_EXISTS);
+    const reply = expectCode(multi, yield* sendOne(multi), ZkCode.NODE_EXISTS);
     if (reply.code === ZkCode.OK) return must(reply.results[1]?.stat, `stat of ${path}`).czxid;
     const read = getData(path);
-    const existing = expectCode(read, yield* askOne(read), ZkCode.NO_NODE);
+    const existing = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);
     if (existing.code === ZkCode.NO_NODE) continue;
     const stat = must(existing.stat, `stat of ${path}`);
     if (stat.ephemeralOwner === session.id) return stat.czxid;
@@ -122,21 +122,21 @@ export function* registerBroker(broker: BrokerRegistration, timestampMs: number,
       );
     }
     const removal = remove(path);
-    expectCode(removal, yield* askOne(removal), ZkCode.NO_NODE);
+    expectCode(removal, yield* sendOne(removal), ZkCode.NO_NODE);
   }
 }
 
 /** Allocates the next block of producer ids to this broker. Throws ERR_ZNODE if the ids are exhausted. */
-export function* takeProducerIdBlock(brokerId: number): Step<ProducerIdBlock> {
+export function* allocateProducerIdBlock(brokerId: number): Step<ProducerIdBlock> {
   const path = paths.producerIdBlock;
   for (;;) {
     const read = getData(path);
-    const current = expectCode(read, yield* askOne(read));
+    const current = expectCode(read, yield* sendOne(read));
     const last = current.data === null || current.data.length === 0 ? -1 : decodeProducerIdBlock(current.data).last;
     const block: ProducerIdBlock = { brokerId, first: last + 1, last: last + producerIdBlockSize };
     if (!Number.isSafeInteger(block.last)) throw badZnode(path, `no producer ids are left after ${last}`);
     const write = setData(path, encodeProducerIdBlock(block), must(current.stat, `stat of ${path}`).version);
-    const reply: ZkReply = expectCode(write, yield* askOne(write), ZkCode.BAD_VERSION);
+    const reply: ZkReply = expectCode(write, yield* sendOne(write), ZkCode.BAD_VERSION);
     // BAD_VERSION means that another broker, or our own write whose reply was lost, took the block. Try the next.
     if (reply.code === ZkCode.OK) return block;
   }
@@ -145,17 +145,17 @@ export function* takeProducerIdBlock(brokerId: number): Step<ProducerIdBlock> {
 /** Sets the znode's data, creating the znode if necessary. */
 function* writeOrCreate(path: string, data: Buffer): Step<void> {
   const write = setData(path, data);
-  const first = expectCode(write, yield* askOne(write), ZkCode.NO_NODE);
+  const first = expectCode(write, yield* sendOne(write), ZkCode.NO_NODE);
   if (first.code === ZkCode.OK) return;
   if ((yield* createWithParents(path, data)) === ZkCode.OK) return;
-  expectCode(write, yield* askOne(write));
+  expectCode(write, yield* sendOne(write));
 }
 
 /** Reads an entity's config overrides, which are empty if it has no znode. Throws ERR_ZNODE. */
 export function* readConfig(entity: ConfigEntity): Step<EntityConfig> {
   const path = paths.config(entity.type, entity.name);
   const request = getData(path);
-  return decodeConfig(path, expectCode(request, yield* askOne(request), ZkCode.NO_NODE).data);
+  return decodeConfig(path, expectCode(request, yield* sendOne(request), ZkCode.NO_NODE).data);
 }
 
 /**
@@ -170,7 +170,7 @@ export function* changeConfig(
   const path = paths.config(entity.type, entity.name);
   for (let written: Buffer | undefined; ;) {
     const read = getData(path);
-    const found = expectCode(read, yield* askOne(read), ZkCode.NO_NODE);
+    const found = expectCode(read, yield* sendOne(read), ZkCode.NO_NODE);
     // Our previous write succeeded, but its reply was lost.
     if (written !== undefined && found.data?.equals(written) === true) break;
     const next = change(() => decodeConfig(path, found.data));
@@ -181,7 +181,7 @@ export function* changeConfig(
       continue;
     }
     const write = setData(path, written, must(found.stat, `stat of ${path}`).version);
-    if (expectCode(write, yield* askOne(write), ZkCode.BAD_VERSION, ZkCode.NO_NODE).code === ZkCode.OK) break;
+    if (expectCode(write, yield* sendOne(write), ZkCode.BAD_VERSION, ZkCode.NO_NODE).code === ZkCode.OK) break;
   }
   yield* announceConfigChange(entity);
 }
@@ -189,7 +189,7 @@ export function* changeConfig(
 /** The topic's partition count, or undefined if it does not exist. Source: KafkaZkClient.getTopicPartitionCount. */
 export function* countPartitions(topic: string): Step<number | undefined> {
   const request = getData(paths.topic(topic));
-  const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   return found.code === ZkCode.NO_NODE ? undefined : decodeTopic(topic, found.data).partitions.size;
 }
 
@@ -205,7 +205,7 @@ export function* writeConsumerOffset(group: string, topic: string, partition: nu
 export function* readConsumerOffset(group: string, topic: string, partition: number): Step<number | undefined> {
   const path = checkPath(paths.consumerOffset(group, topic, partition));
   const request = getData(path);
-  const { data } = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  const { data } = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   if (data === null) return undefined;
   const text = data.toString();
   if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(Number(text))) throw badZnode(path, "not an offset");
@@ -215,7 +215,7 @@ export function* readConsumerOffset(group: string, topic: string, partition: num
 /** Asks the controller to delete a topic. Idempotent. Returns false if the topic does not exist. */
 export function* queueTopicDeletion(topic: string): Step<boolean> {
   const request = exists(paths.topic(topic));
-  const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   if (found.code === ZkCode.NO_NODE) return false;
   yield* createWithParents(paths.deleteTopic(topic), null);
   return true;
@@ -225,15 +225,15 @@ export function* queueTopicDeletion(topic: string): Step<boolean> {
  * Whether the controller includes any of these topics in the metadata that it sends to brokers. It does so from a
  * topic's first leader election until the topic is marked for deletion.
  */
-export function* isAnyToldOf(topics: readonly string[]): Step<boolean> {
+export function* anyTopicInMetadata(topics: readonly string[]): Step<boolean> {
   const list = getChildren(paths.deleteTopics);
-  const [reply] = yield* askCurrent([list]);
+  const [reply] = yield* sendAfterSync([list]);
   // Read the deletion markers first, because a topic's own znodes are removed before its marker.
   const deleting = new Set(expectCode(list, must(reply, list.op), ZkCode.NO_NODE).children);
   for (const topic of topics) {
     if (deleting.has(topic)) continue;
     const request = exists(paths.partitions(topic));
-    if (expectCode(request, yield* askOne(request), ZkCode.NO_NODE).code === ZkCode.OK) return true;
+    if (expectCode(request, yield* sendOne(request), ZkCode.NO_NODE).code === ZkCode.OK) return true;
   }
   return false;
 }
@@ -242,7 +242,7 @@ export function* isAnyToldOf(topics: readonly string[]): Step<boolean> {
 export function* withoutState<P extends { readonly topic: string; readonly partition: number }>(
   partitions: readonly P[],
 ): Step<P[]> {
-  const replies = yield* askCurrent(
+  const replies = yield* sendAfterSync(
     partitions.map(({ topic, partition }) => exists(paths.partitionState(topic, partition))),
   );
   return partitions.filter((_, index) => replies[index]?.code === ZkCode.NO_NODE);
@@ -251,11 +251,11 @@ export function* withoutState<P extends { readonly topic: string; readonly parti
 /** Notifies all brokers to reload an entity's config. */
 export function* announceConfigChange(entity: ConfigEntity): Step<void> {
   const request = create(paths.newConfigChange, encodeConfigChange(entity), "persistentSequential");
-  expectCode(request, yield* askOne(request));
+  expectCode(request, yield* sendOne(request));
 }
 
 /** Notifies the controller of a log directory failure on this broker. Source: KafkaZkClient.propagateLogDirEvent. */
 export function* announceLogDirFailure(brokerId: number): Step<void> {
   const request = create(paths.newLogDirEvent, encodeLogDirEvent(brokerId), "persistentSequential");
-  expectCode(request, yield* askOne(request));
+  expectCode(request, yield* sendOne(request));
 }

@@ -88,7 +88,7 @@ export const setData = (path: string, data: Buffer | null, version = anyVersion)
 export const remove = (path: string, version = anyVersion): ZkWrite => ({ op: "delete", path, version });
 
 /** Sends a batch and returns its replies. An empty batch is not sent. */
-export function* ask(requests: readonly ZkRequest[]): Step<readonly ZkReply[]> {
+export function* sendAll(requests: readonly ZkRequest[]): Step<readonly ZkReply[]> {
   return requests.length === 0 ? [] : yield requests;
 }
 
@@ -96,11 +96,11 @@ export function* ask(requests: readonly ZkRequest[]): Step<readonly ZkReply[]> {
  * Sends reads after a sync, so that they reflect everything this broker may have heard from the controller. The
  * broker's ZooKeeper server may lag behind the controller's.
  */
-export function* askCurrent(reads: readonly ZkRequest[]): Step<readonly ZkReply[]> {
+export function* sendAfterSync(reads: readonly ZkRequest[]): Step<readonly ZkReply[]> {
   return reads.length === 0 ? [] : (yield [{ op: "sync", path: "/" }, ...reads]).slice(1);
 }
 
-export function* askOne(request: ZkRequest): Step<ZkReply> {
+export function* sendOne(request: ZkRequest): Step<ZkReply> {
   const [reply] = yield [request];
   if (reply === undefined) throw new OperationalError("ERR_ZOOKEEPER", `no reply to ${request.op}`);
   return reply;
@@ -128,6 +128,6 @@ export function expectCode(request: ZkRequest, reply: ZkReply, ...also: readonly
 /** Returns the sorted children, or none if the znode does not exist. */
 export function* listChildren(path: string, watch = false): Step<string[]> {
   const request = getChildren(path, watch);
-  const reply = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+  const reply = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   return reply.children.toSorted();
 }

@@ -34,11 +34,11 @@ import {
   createOrGetClusterId,
   createPersistentPaths,
   generateBrokerId,
-  isAnyToldOf,
+  anyTopicInMetadata,
   queueTopicDeletion,
   readConsumerOffset,
   registerBroker,
-  takeProducerIdBlock,
+  allocateProducerIdBlock,
   writeConsumerOffset,
 } from "./operations.ts";
 import { brokerOfPath, paths, persistentPaths, topicOfPath } from "./paths.ts";
@@ -428,11 +428,11 @@ describe("steps", () => {
 
   test("allocate consecutive producer id blocks, skipping one that another broker took", () => {
     const { zk, run } = world();
-    expect(run(takeProducerIdBlock(1))).toEqual({ brokerId: 1, first: 0, last: 999 });
-    const step = takeProducerIdBlock(2);
+    expect(run(allocateProducerIdBlock(1))).toEqual({ brokerId: 1, first: 0, last: 999 });
+    const step = allocateProducerIdBlock(2);
     step.next();
     const read = zk.apply({ op: "getData", path: paths.producerIdBlock, watch: false });
-    run(takeProducerIdBlock(3));
+    run(allocateProducerIdBlock(3));
     let result = step.next([read]);
     while (result.done !== true) result = step.next(result.value.map((request) => zk.apply(request)));
     expect(result.value).toEqual({ brokerId: 2, first: 2000, last: 2999 });
@@ -442,7 +442,7 @@ describe("steps", () => {
         encodeProducerIdBlock({ brokerId: 1, first: 0, last: Number.MAX_SAFE_INTEGER - 5 }),
       ),
     );
-    expect(failureOf(() => run(takeProducerIdBlock(1)))).toContain("no producer ids are left");
+    expect(failureOf(() => run(allocateProducerIdBlock(1)))).toContain("no producer ids are left");
   });
 
   test("queue a topic's deletion once, and only if the topic exists", () => {
@@ -469,14 +469,14 @@ describe("steps", () => {
   test("detect topics that have had a leader and are not being deleted, even on a lagging server", () => {
     const { zk, run } = world();
     for (const path of [paths.topic("new"), paths.topic("led"), paths.partitions("led")]) zk.apply(create(path, null));
-    expect([run(isAnyToldOf([])), run(isAnyToldOf(["new", "gone"])), run(isAnyToldOf(["new", "led"]))]).toEqual([
-      false,
-      false,
-      true,
-    ]);
+    expect([
+      run(anyTopicInMetadata([])),
+      run(anyTopicInMetadata(["new", "gone"])),
+      run(anyTopicInMetadata(["new", "led"])),
+    ]).toEqual([false, false, true]);
     zk.lag();
     zk.apply(create(paths.deleteTopic("led"), null));
-    expect(run(isAnyToldOf(["new", "led"]))).toBe(false);
+    expect(run(anyTopicInMetadata(["new", "led"]))).toBe(false);
   });
 
   test("count a topic's partitions from its znode", () => {

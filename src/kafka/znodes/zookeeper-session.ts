@@ -134,14 +134,14 @@ const EMPTY_REPLY: ZkReply = { code: ErrorCode.ok, data: null, stat: undefined, 
 
 function reply<T>(outcome: Outcome<T>, fields: (value: T) => Partial<ZkReply>): ZkReply {
   if (outcome.ok) return { ...EMPTY_REPLY, ...fields(outcome.value) };
-  refuseLostSession(outcome.code);
+  throwIfSessionLost(outcome.code);
   return { ...EMPTY_REPLY, code: outcome.code };
 }
 
 function multiReply(outcome: Outcome<readonly MultiResult[]>): ZkReply {
   if (!outcome.ok) return reply(outcome, () => ({}));
   const failure = firstFailure(outcome.value);
-  if (failure !== undefined) refuseLostSession(failure.code);
+  if (failure !== undefined) throwIfSessionLost(failure.code);
   return { ...EMPTY_REPLY, code: failure?.code ?? ErrorCode.ok, results: outcome.value.map(resultReply) };
 }
 
@@ -160,7 +160,7 @@ function resultReply(result: MultiResult): ZkReply {
 }
 
 /** Throws ERR_ZOOKEEPER_SESSION if the code means that the session has ended. */
-export function refuseLostSession(code: number): void {
+export function throwIfSessionLost(code: number): void {
   if (code === ErrorCode.sessionExpired || code === ErrorCode.connectionLoss || code === ErrorCode.authFailed) {
     throw new OperationalError("ERR_ZOOKEEPER_SESSION", `the ZooKeeper session has ended (code ${code})`);
   }

@@ -97,9 +97,9 @@ test("reports every bad value of a file at once, each with file, line, key, valu
 
 test("throws a single error that lists every problem", () => {
   const reading = read("copies=x");
-  expect(() => reading.settle()).toThrow(ConfigError);
+  expect(() => reading.throwIfInvalid()).toThrow(ConfigError);
   try {
-    reading.settle();
+    reading.throwIfInvalid();
   } catch (error) {
     expect(errorCode(error)).toBe("ERR_CONFIG");
     expect(String(error)).toMatch(/node\.properties can't be used:\n {2}.*node\.id is missing.*\n {2}.*copies=x/);
@@ -138,7 +138,7 @@ test("hides passwords in messages and JSON, including under a prefixed key", () 
   expect(reading.values.keyPassword?.reveal()).toBe("hunter2");
   expect(`${JSON.stringify(reading.values)} ${String(reading.values.keyPassword)}`).not.toContain("hunter2");
   const prefixed = parseProperties("listener.name.x.key.password=hunter2", "f").get("listener.name.x.key.password");
-  if (prefixed !== undefined) reading.fault(prefixed, "is wrong");
+  if (prefixed !== undefined) reading.addProblem(prefixed, "is wrong");
   expect(messages(reading.problems)).toEqual(["f:1: listener.name.x.key.password=[hidden]: is wrong"]);
 });
 

@@ -56,7 +56,7 @@ export interface Setting<T> {
   readonly warning?: string;
 }
 
-export interface KeyFacts {
+export interface KeyOptions {
   /** One short sentence without a final stop. */
   readonly doc: string;
   /** Default medium. */
@@ -81,7 +81,7 @@ export function configKey<T, D extends T | null | Required>(
   allowed: string,
   parse: (text: string) => Setting<T> | undefined,
   show: (value: T) => string,
-  facts: KeyFacts,
+  facts: KeyOptions,
 ): Defaulted<T, D> {
   return {
     type,
@@ -99,7 +99,7 @@ export function configKey<T, D extends T | null | Required>(
   };
 }
 
-export function boolean<D extends boolean | null | Required>(fallback: D, facts: KeyFacts): Defaulted<boolean, D> {
+export function boolean<D extends boolean | null | Required>(fallback: D, facts: KeyOptions): Defaulted<boolean, D> {
   return configKey<boolean, D>("boolean", fallback, "true or false", parseBoolean, String, facts);
 }
 
@@ -108,7 +108,7 @@ function parseBoolean(text: string): Setting<boolean> | undefined {
   return lower === "true" || lower === "false" ? { value: lower === "true", text: lower } : undefined;
 }
 
-export interface RangeOptions extends KeyFacts {
+export interface RangeOptions extends KeyOptions {
   readonly min?: number;
   readonly max?: number;
 }
@@ -172,7 +172,7 @@ export function javaDouble(value: number): string {
   return Number.isInteger(value) ? `${value}.0` : String(value);
 }
 
-export interface StringOptions extends KeyFacts {
+export interface StringOptions extends KeyOptions {
   /** Validates a value. `allowed` describes the valid ones, e.g. "a version such as 2.7". */
   readonly check?: { readonly allowed: string; test(value: string): boolean };
 }
@@ -202,7 +202,7 @@ function plainText<D extends string | null | Required>(
 export function oneOf<const O extends string, D extends NoInfer<O> | null | Required>(
   options: readonly O[],
   fallback: D,
-  facts: KeyFacts & { readonly ignoreCase?: boolean },
+  facts: KeyOptions & { readonly ignoreCase?: boolean },
 ): Defaulted<O, D> {
   const parse = (value: string): Setting<O> | undefined => {
     const found = options.find((option) => option === (facts.ignoreCase === true ? value.toLowerCase() : value));
@@ -211,7 +211,7 @@ export function oneOf<const O extends string, D extends NoInfer<O> | null | Requ
   return configKey<O, D>("string", fallback, `one of ${options.join(", ")}`, parse, String, facts);
 }
 
-export interface ListOptions extends KeyFacts {
+export interface ListOptions extends KeyOptions {
   readonly check?: { readonly allowed: string; test(items: readonly string[]): boolean };
 }
 
@@ -239,7 +239,7 @@ export function list<D extends readonly string[] | null | Required>(
 export function listOf<const O extends string, D extends readonly NoInfer<O>[] | null | Required>(
   options: readonly O[],
   fallback: D,
-  facts: KeyFacts,
+  facts: KeyOptions,
 ): Defaulted<readonly O[], D> {
   const parse = (value: string): Setting<readonly O[]> | undefined => {
     const items = value === "" ? [] : value.split(/\s*,\s*/);
@@ -256,7 +256,7 @@ export function listOf<const O extends string, D extends readonly NoInfer<O>[] |
   );
 }
 
-export function password(facts: KeyFacts): ConfigKey<Secret | undefined> {
+export function password(facts: KeyOptions): ConfigKey<Secret | undefined> {
   return configKey<Secret, null>(
     "password",
     null,

@@ -80,7 +80,7 @@ export class ConfigReading<T extends ConfigTable> {
   }
 
   /** Records a problem with one property, which need not be in the table. */
-  fault(property: Property, message: string): void {
+  addProblem(property: Property, message: string): void {
     this.problems.push({ keys: [property.key], message: `${placeOf(property)}: ${this.#quote(property)}: ${message}` });
   }
 
@@ -90,7 +90,7 @@ export class ConfigReading<T extends ConfigTable> {
   }
 
   /** Throws a ConfigError if any problem was recorded. */
-  settle(): void {
+  throwIfInvalid(): void {
     if (this.problems.length > 0) throw new ConfigError(this.#origin, this.problems);
   }
 
@@ -106,7 +106,7 @@ export class ConfigReading<T extends ConfigTable> {
     }
     const setting = spec.parse(property.value);
     if (setting === undefined) {
-      this.fault(property, `expected ${spec.allowed}`);
+      this.addProblem(property, `expected ${spec.allowed}`);
       return spec.default?.value;
     }
     if (setting.warning !== undefined) this.warn(property, setting.warning);
@@ -115,7 +115,7 @@ export class ConfigReading<T extends ConfigTable> {
         spec.default === undefined || spec.default.text === ""
           ? "can't be set"
           : `only ${spec.default.text} is supported`;
-      if (spec.effect === "refused") this.fault(property, `${only}: ${spec.reason}`);
+      if (spec.effect === "refused") this.addProblem(property, `${only}: ${spec.reason}`);
       if (spec.effect === "no effect") this.warn(property, `has no effect: ${spec.reason}`);
     }
     return setting.value;

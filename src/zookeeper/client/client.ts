@@ -287,7 +287,7 @@ export class ZooKeeperClient {
   }
 
   /** Creates the chroot path and any missing parents. */
-  async makeChroot(): Promise<Outcome<void>> {
+  async createChroot(): Promise<Outcome<void>> {
     const names = this.#address.chroot.split("/").slice(1);
     for (let depth = 1; depth <= names.length; depth++) {
       const path = `/${names.slice(0, depth).join("/")}`;

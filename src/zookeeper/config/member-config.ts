@@ -1,4 +1,4 @@
-import { isEverywhere } from "../../host/net.ts";
+import { isWildcardAddress } from "../../host/net.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
 import type { ConfigValues } from "../../lib/config/key.ts";
 import type { Properties } from "../../lib/properties.ts";
@@ -70,7 +70,7 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
   if (dynamic !== undefined) checkDynamic(reading, main, dynamic.lines);
   const { ensemble: read, problems } = readEnsemble(dynamic?.lines ?? main);
   const ensemble: Ensemble = { ...read, version: dynamic?.version ?? read.version };
-  for (const { property, message } of problems) reading.fault(property, message);
+  for (const { property, message } of problems) reading.addProblem(property, message);
 
   const mode = values.standaloneEnabled && voters(ensemble).length <= 1 ? "standalone" : "quorum";
   const myId = readMyId(reading, files, mode);
@@ -99,7 +99,7 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
   const clientAddress = readClientAddress(reading, self ?? ensemble.members.find((member) => member.id === myId));
   if (values.autopurgeSnapRetainCount < 3)
     reading.warn(main.get("autopurge.snapRetainCount"), "raised to the minimum of 3");
-  reading.settle();
+  reading.throwIfInvalid();
   const config: MemberConfig = {
     ...values,
     mode,
@@ -126,13 +126,14 @@ function describeUnknownKey(key: string): string {
 
 function checkDynamic(reading: Reading, main: Properties, dynamic: Properties): void {
   for (const property of main.values()) {
-    if (isEnsembleKey(property.key)) reading.fault(property, "must be moved to the file named by dynamicConfigFile");
+    if (isEnsembleKey(property.key))
+      reading.addProblem(property, "must be moved to the file named by dynamicConfigFile");
   }
   for (const property of dynamic.values()) {
     if (property.key === "version")
-      reading.fault(property, "not allowed here: the version is taken from the suffix of the file name");
+      reading.addProblem(property, "not allowed here: the version is taken from the suffix of the file name");
     else if (!isEnsembleKey(property.key))
-      reading.fault(property, "only server, group and weight lines are allowed in this file");
+      reading.addProblem(property, "only server, group and weight lines are allowed in this file");
   }
 }
 
@@ -204,7 +205,7 @@ function readClientAddress(reading: Reading, self: Member | undefined): Address 
   const own = clientPort === 0 ? undefined : { host: clientPortAddress ?? "0.0.0.0", port: clientPort };
   const named = self?.clientAddress;
   if (own === undefined || named === undefined) return named ?? own;
-  const same = own.port === named.port && (isEverywhere(own.host) || own.host === named.host);
+  const same = own.port === named.port && (isWildcardAddress(own.host) || own.host === named.host);
   reading.expect(
     same,
     ["clientPort", "clientPortAddress"],

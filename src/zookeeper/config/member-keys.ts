@@ -9,7 +9,7 @@ import {
   required,
   string,
   type ConfigKey,
-  type KeyFacts,
+  type KeyOptions,
 } from "../../lib/config/key.ts";
 
 const noAdmin = "the AdminServer is not implemented yet";
@@ -28,7 +28,7 @@ const noDelay = "TCP_NODELAY is always enabled";
  * A boolean parsed like Java's Boolean.parseBoolean: anything but `true` is false. For yes/no keys, an unknown value
  * means the default. Unknown values produce a warning.
  */
-function lenient(fallback: boolean, facts: KeyFacts, yes: "true" | "yes" = "true"): ConfigKey<boolean> {
+function lenient(fallback: boolean, facts: KeyOptions, yes: "true" | "yes" = "true"): ConfigKey<boolean> {
   const no = yes === "true" ? "false" : "no";
   return configKey<boolean, boolean>(
     "boolean",
@@ -51,7 +51,7 @@ function lenient(fallback: boolean, facts: KeyFacts, yes: "true" | "yes" = "true
 }
 
 /** `true` or `false`, case-insensitive. Anything else is an error, as in Apache ZooKeeper. */
-function strict(fallback: boolean, facts: KeyFacts): ConfigKey<boolean> {
+function strict(fallback: boolean, facts: KeyOptions): ConfigKey<boolean> {
   const spec = oneOf(["true", "false"], fallback ? "true" : "false", { ...facts, ignoreCase: true });
   const parse = (text: string): { value: boolean; text: string } | undefined => {
     const setting = spec.parse(text);

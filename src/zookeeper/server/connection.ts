@@ -103,7 +103,7 @@ export class ClientConnection implements Expiring {
   start(): void {
     this.#socket.start({
       data: (chunk) => this.#receive(chunk),
-      chunksAreLent: true,
+      chunksAreBorrowed: true,
       drain: () => this.release(Hold.output),
       // A client may half-close right after sending a four-letter word, and still expects the response.
       end: () => this.#phase !== "command" && this.end(),

@@ -28,7 +28,7 @@ const BACKOFF_MS = 20;
 const BACKOFF_MS_MAX = 1000;
 
 /** A member's mode, epochs and log position. */
-export interface Standing {
+export interface MemberStatus {
   /** Undefined while the member is not serving. */
   readonly mode: ServerMode | undefined;
   readonly acceptedEpoch: number;
@@ -114,7 +114,7 @@ export class QuorumMember {
     return this.#server.port;
   }
 
-  get standing(): Standing {
+  get status(): MemberStatus {
     const { database, epochs } = this.#history;
     return {
       mode: this.#server.role?.mode,

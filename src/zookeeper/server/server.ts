@@ -1,7 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
-import { listenPatiently } from "../../host/patient-listen.ts";
+import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import { errorCode } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { juteLimits } from "../jute/limits.ts";
@@ -98,7 +98,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   /** Rejects with bind errors such as EADDRINUSE. */
   async listen(address: { readonly host: string; readonly port: number }): Promise<void> {
-    this.#listener = await listenPatiently(this.host, address, (socket) => this.#accept(socket));
+    this.#listener = await listenWithRetry(this.host, address, (socket) => this.#accept(socket));
     this.#idleTicker.start();
   }
 

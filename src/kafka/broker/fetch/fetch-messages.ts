@@ -1,6 +1,6 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import { downConvert, needsDownConversion } from "../../records/conversion.ts";
 import type { LegacyMagic } from "../../records/legacy.ts";
 import {
@@ -120,7 +120,7 @@ async function convert(
         magic,
         fetchOffset: requested.fetchOffset,
         bytesMax,
-        unpackedBytesMax: UNPACKED_BYTES_MAX,
+        decompressedBytesMax: DECOMPRESSED_BYTES_MAX,
       }),
     );
     if (converted.kind === "refused") return { result: failedFetch(converted.error), nextOffset };

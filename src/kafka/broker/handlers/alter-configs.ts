@@ -1,5 +1,5 @@
 import type { Input } from "../../../codec/schema.ts";
-import { alterBrokerSettings, alterTopicSettings } from "../../config/alter.ts";
+import { alterBrokerConfigs, alterTopicConfigs } from "../../config/alter.ts";
 import { route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
@@ -22,8 +22,8 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
       for (const { resourceType, resourceName, configs } of uniqueResources(resources)) {
         const rules = {
           replaces: true,
-          topic: (_: unknown, topic: string) => alterTopicSettings(configs, topic),
-          broker: (target: Parameters<typeof alterBrokerSettings>[1]) => alterBrokerSettings(configs, target),
+          topic: (_: unknown, topic: string) => alterTopicConfigs(configs, topic),
+          broker: (target: Parameters<typeof alterBrokerConfigs>[1]) => alterBrokerConfigs(configs, target),
         };
         const outcome = rejection ?? (await admin.change({ resourceType, resourceName }, rules, validateOnly));
         responses.push({ ...outcome, resourceType, resourceName });

@@ -34,7 +34,7 @@ async function setUp({ isController = true } = {}) {
     numPartitions: 1,
     replicationFactor: 1,
     controllerTopics: () => [],
-    whenTold: () => Promise.resolve(),
+    whenPropagated: () => Promise.resolve(),
   });
   const served = await Served.start(
     [createPartitionsRoute({ topics, deleting: () => (isController ? new Set(["gone"]) : undefined) })],

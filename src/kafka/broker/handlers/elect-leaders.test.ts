@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { World } from "../../../host/sim/world.ts";
-import type { Elected, NamedPartition } from "../../controller/elect-leaders.ts";
+import type { Elected, NamedPartition } from "../../controller/effects.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { electLeaders } from "../../protocol/messages/elect-leaders.ts";
 import { metadataOf, Served, updateCache } from "../testing/served.ts";

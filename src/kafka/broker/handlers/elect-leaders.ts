@@ -1,7 +1,7 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { Input } from "../../../codec/schema.ts";
 import type { Controller } from "../../controller/controller.ts";
-import type { Elected, NamedPartition } from "../../controller/elect-leaders.ts";
+import type { Elected, NamedPartition } from "../../controller/effects.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";

@@ -1,5 +1,5 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import { changeBrokerSettings, changeTopicSettings } from "../../config/alter.ts";
+import { changeBrokerConfigs, changeTopicConfigs } from "../../config/alter.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import {
@@ -58,8 +58,8 @@ function change(
 ): Promise<ResourceProblem> {
   const rules = {
     replaces: false,
-    topic: (current: ReadonlyMap<string, string>, topic: string) => changeTopicSettings(current, configs, topic),
-    broker: (target: Parameters<typeof changeBrokerSettings>[1]) => changeBrokerSettings(configs, target),
+    topic: (current: ReadonlyMap<string, string>, topic: string) => changeTopicConfigs(current, configs, topic),
+    broker: (target: Parameters<typeof changeBrokerConfigs>[1]) => changeBrokerConfigs(configs, target),
   };
   return admin.change({ resourceType, resourceName }, rules, validateOnly);
 }

@@ -13,7 +13,7 @@ import {
   NO_PRODUCER_ID,
   wholeBatchSize,
 } from "../../records/batch.ts";
-import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import { upConvert } from "../../records/conversion.ts";
 import { checkProduceFormat } from "../../records/validate.ts";
 import type { Partition } from "../../replication/partition.ts";
@@ -166,7 +166,7 @@ async function produceMessages(
   options: ProduceOptions,
   queue: ConversionQueue,
 ): Promise<Produced> {
-  const limits = { bytesMax: partition.log.config.maxMessageBytes, unpackedBytesMax: UNPACKED_BYTES_MAX };
+  const limits = { bytesMax: partition.log.config.maxMessageBytes, decompressedBytesMax: DECOMPRESSED_BYTES_MAX };
   const converting = queue.converted.then(() => services.conversions.run(upConvert(records, limits)));
   queue.converted = converting;
   const converted = await converting;

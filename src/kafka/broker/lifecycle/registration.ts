@@ -1,7 +1,7 @@
 import { OperationalError } from "../../../lib/error.ts";
 import { decodeBrokerRegistration, type BrokerRegistration } from "../../znodes/broker.ts";
 import { paths } from "../../znodes/paths.ts";
-import { ask, getData, listChildren, ZkCode, type Step } from "../../znodes/requests.ts";
+import { sendAll, getData, listChildren, ZkCode, type Step } from "../../znodes/requests.ts";
 
 /**
  * Throws ERR_ENDPOINT_IN_USE if another broker has registered one of these endpoints.
@@ -10,7 +10,7 @@ import { ask, getData, listChildren, ZkCode, type Step } from "../../znodes/requ
 export function* checkEndpointsUnused(registration: BrokerRegistration): Step<void> {
   const mine = new Set(registration.endpoints.map((endpoint) => `${endpoint.host}:${endpoint.port}`));
   const others = (yield* listChildren(paths.brokerIds)).map(Number).filter((id) => id !== registration.id);
-  const replies = yield* ask(others.map((id) => getData(paths.broker(id))));
+  const replies = yield* sendAll(others.map((id) => getData(paths.broker(id))));
   for (const [index, reply] of replies.entries()) {
     if (reply.code !== ZkCode.OK) continue;
     const other = decodeBrokerRegistration(others[index] ?? -1, reply.data);

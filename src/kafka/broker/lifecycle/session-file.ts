@@ -3,7 +3,7 @@ import { replaceTextFile } from "../../../host/durable-file.ts";
 import { errorCode } from "../../../lib/error.ts";
 import { parseProperties } from "../../../lib/properties.ts";
 import { paths } from "../../znodes/paths.ts";
-import { askOne, expectCode, getData, remove, ZkCode, type Step } from "../../znodes/requests.ts";
+import { sendOne, expectCode, getData, remove, ZkCode, type Step } from "../../znodes/requests.ts";
 
 /** Stored next to meta.properties. Apache Kafka ignores it. */
 const SESSION_FILE = ".zookeeper-session";
@@ -52,9 +52,9 @@ export async function writeSessionFile(
 export function* removeOwnNodes(brokerId: number, deadSessions: readonly bigint[]): Step<void> {
   for (const path of [paths.controller, paths.broker(brokerId)]) {
     const request = getData(path);
-    const found = expectCode(request, yield* askOne(request), ZkCode.NO_NODE);
+    const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
     if (found.stat === undefined || !deadSessions.includes(found.stat.ephemeralOwner)) continue;
     const removal = remove(path, found.stat.version);
-    expectCode(removal, yield* askOne(removal), ZkCode.NO_NODE, ZkCode.BAD_VERSION);
+    expectCode(removal, yield* sendOne(removal), ZkCode.NO_NODE, ZkCode.BAD_VERSION);
   }
 }

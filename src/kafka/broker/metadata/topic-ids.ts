@@ -2,7 +2,7 @@ import { ZERO_UUID } from "../../../codec/model.ts";
 import { decodeTopic } from "../../znodes/topic.ts";
 import { topicId } from "../../znodes/topic-id.ts";
 import { paths } from "../../znodes/paths.ts";
-import { askOne, getData, ZkCode } from "../../znodes/requests.ts";
+import { sendOne, getData, ZkCode } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
@@ -60,7 +60,7 @@ export class TopicIds {
   async #lookUp(topic: string): Promise<string | undefined> {
     this.#synced ??= this.#sync();
     await this.#synced;
-    const node = await this.#zookeeper.run(askOne(getData(paths.topic(topic))));
+    const node = await this.#zookeeper.run(sendOne(getData(paths.topic(topic))));
     if (node.code !== ZkCode.OK || node.stat === undefined) return undefined;
     return topicId(this.#clusterId, topic, node.stat.czxid, decodeTopic(topic, node.data).rest);
   }
@@ -72,7 +72,7 @@ export class TopicIds {
   async #sync(): Promise<void> {
     await Promise.resolve();
     this.#synced = undefined;
-    await this.#zookeeper.run(askOne({ op: "sync", path: "/" }));
+    await this.#zookeeper.run(sendOne({ op: "sync", path: "/" }));
   }
 
   /** Drops the cached ids that no longer match ZooKeeper. All stay available during the check. */

@@ -1,5 +1,5 @@
 import type { ProducerIdBlock } from "../../znodes/cluster.ts";
-import { takeProducerIdBlock } from "../../znodes/operations.ts";
+import { allocateProducerIdBlock } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
@@ -22,7 +22,7 @@ export class ProducerIds {
   async next(): Promise<number> {
     while (this.#block === undefined || this.#next > this.#block.last) {
       // Concurrent callers wait for the same claim.
-      this.#claiming ??= this.#zookeeper.run(takeProducerIdBlock(this.#brokerId)).finally(() => {
+      this.#claiming ??= this.#zookeeper.run(allocateProducerIdBlock(this.#brokerId)).finally(() => {
         this.#claiming = undefined;
       });
       const block = await this.#claiming;

@@ -5,7 +5,7 @@ import { acceptDynamic, effectiveProperties, type BrokerLayers, type DynamicScop
 import { decodeConfig, type EntityConfig } from "../../znodes/config.ts";
 import { defaultEntity } from "../../znodes/names.ts";
 import { paths } from "../../znodes/paths.ts";
-import { ask, expectCode, getData, ZkCode, type Step } from "../../znodes/requests.ts";
+import { sendAll, expectCode, getData, ZkCode, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
@@ -81,7 +81,7 @@ export class BrokerSettings {
 
 function* readEntities(names: readonly string[]): Step<EntityConfig[]> {
   const reads = names.map((name) => getData(paths.config("brokers", name)));
-  const replies = yield* ask(reads);
+  const replies = yield* sendAll(reads);
   return replies.map((reply, index) => {
     const [name, request] = [names[index] ?? "", reads[index]];
     if (request !== undefined) expectCode(request, reply, ZkCode.NO_NODE);

@@ -7,7 +7,7 @@ import { readBrokerConfig } from "../../config/broker-config.ts";
 import { ZooKeeperModel } from "../../controller/testing/zookeeper-model.ts";
 import { changeConfig, createPersistentPaths } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
-import { ask, create, type Step } from "../../znodes/requests.ts";
+import { sendAll, create, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { BrokerSettings } from "./broker-settings.ts";
 import { ConfigWatcher } from "./config-watcher.ts";
@@ -75,7 +75,7 @@ function setUp() {
     watcher,
     set: (type: "topics" | "brokers", name: string, values: Readonly<Record<string, string>>) =>
       run(changeConfig({ type, name }, () => new Map(Object.entries(values)))),
-    garble: () => run(ask([create(paths.newConfigChange, Buffer.from("?"), "persistentSequential")])),
+    garble: () => run(sendAll([create(paths.newConfigChange, Buffer.from("?"), "persistentSequential")])),
     fire: () => listener?.watch({ kind: "childrenChanged", path: paths.configChanges }),
     renew: () => listener?.sessionStarted(2n),
     fail: (count: number) => (failures = count),
@@ -126,7 +126,9 @@ test("logs and skips invalid keys, and a whole znode whose keys conflict", async
   s.watcher.start();
   await s.world.run({ forMs: 10 });
   expect(s.settings.config.topicDefaults.retentionMs).toBe(8);
-  expect(s.lines().filter((line) => line.includes("broker.id can't be changed while the broker runs"))).toHaveLength(1);
+  expect(
+    s.lines().filter((line) => line.includes("broker.id can't be changed while the broker is running")),
+  ).toHaveLength(1);
   s.set("brokers", "1", { "log.retention.ms": "0" });
   s.fire();
   await s.world.run({ forMs: 10 });

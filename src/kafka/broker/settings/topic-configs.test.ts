@@ -5,7 +5,7 @@ import { readBrokerConfig } from "../../config/broker-config.ts";
 import { ZooKeeperModel } from "../../controller/testing/zookeeper-model.ts";
 import { changeConfig, createPersistentPaths } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
-import { ask, setData, type Step } from "../../znodes/requests.ts";
+import { sendAll, setData, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { TopicConfigs } from "./topic-configs.ts";
 
@@ -25,7 +25,7 @@ function setUp() {
   const set = (topic: string, settings: Readonly<Record<string, string>>): void =>
     run(changeConfig({ type: "topics", name: topic }, () => new Map(Object.entries(settings))));
   const write = (topic: string, data: string): void => {
-    run(ask([setData(paths.config("topics", topic), Buffer.from(data), -1)]));
+    run(sendAll([setData(paths.config("topics", topic), Buffer.from(data), -1)]));
   };
   return { zk, zookeeper, configs, set, write, lines: () => node.log.lines() };
 }

@@ -6,7 +6,7 @@ import { withOverrides, type TopicConfig } from "../../config/topic-config.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { decodeConfig, type EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";
-import { askCurrent, expectCode, getData, listChildren, ZkCode, type Step } from "../../znodes/requests.ts";
+import { sendAfterSync, expectCode, getData, listChildren, ZkCode, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 export interface TopicConfigsOptions extends Pick<BrokerConfig, "interBrokerProtocolVersion"> {
@@ -43,7 +43,7 @@ export class TopicConfigs {
 
   *#read(topics: readonly string[]): Step<void> {
     const requests = topics.map((topic) => getData(paths.config("topics", topic)));
-    for (const [index, reply] of (yield* askCurrent(requests)).entries()) {
+    for (const [index, reply] of (yield* sendAfterSync(requests)).entries()) {
       const [topic, request] = [topics[index], requests[index]];
       if (topic === undefined || request === undefined) continue;
       expectCode(request, reply, ZkCode.NO_NODE);

@@ -2,7 +2,7 @@ import type { Host } from "../../../host/host.ts";
 import { toError } from "../../../lib/error.ts";
 import { randomUuid } from "../../../lib/uuid.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
-import { settleBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
+import { resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
 import { readDirectoryOwner } from "../../log/files/log-directory.ts";
 import { createOrGetClusterId, generateBrokerId } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
@@ -25,7 +25,7 @@ export async function resolveIdentity(
   const clusterId = await zookeeper.run(createOrGetClusterId(randomUuid(host.random)));
 
   const { owners, failed } = await readOwners(host, config.logDirs);
-  const identity = settleBrokerId(owners, clusterId, config);
+  const identity = resolveBrokerId(owners, clusterId, config);
   const brokerId =
     identity.kind === "known"
       ? identity.brokerId

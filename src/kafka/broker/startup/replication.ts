@@ -96,7 +96,7 @@ function createFetchers({ host, brokerId, config, metadata }: StartupContext, ta
         clientId,
         connectTimeoutMs: config.replicaSocketTimeoutMs,
         requestTimeoutMs: config.requestTimeoutMs,
-        lendsResponses: true,
+        poolResponses: true,
       });
     },
   });

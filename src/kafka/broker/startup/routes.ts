@@ -1,6 +1,6 @@
 import type { LogManager } from "../../log/log-manager.ts";
 import type { Route } from "../../network/request.ts";
-import { isAnyToldOf } from "../../znodes/operations.ts";
+import { anyTopicInMetadata } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
 import type { Conversions } from "../fetch/conversions.ts";
@@ -86,7 +86,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
       timers: host.timers,
       tasks,
       topics: await zookeeper.run(listChildren(paths.topics)),
-      isAnyPending: (missing) => zookeeper.run(isAnyToldOf(missing)),
+      isAnyPending: (missing) => zookeeper.run(anyTopicInMetadata(missing)),
       passes: isFromReplica,
     },
   );

@@ -136,7 +136,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     requests,
     replicas,
     inSyncMin: replication.inSyncMin,
-    logTimes: logs.times,
+    logLatencies: logs.times,
     offlineLogDirectories: () => logs.directories.filter((directory) => directory.failure !== undefined).length,
     controller,
     groups,

@@ -9,6 +9,6 @@ export function createTopicAdmin({ host, zookeeper, metadata, config, membership
     numPartitions: config.numPartitions,
     replicationFactor: config.defaultReplicationFactor,
     controllerTopics: () => membership.controller?.topics ?? [],
-    whenTold: async (msMax) => membership.controller?.whenTold(msMax),
+    whenPropagated: async (msMax) => membership.controller?.whenPropagated(msMax),
   });
 }

@@ -5,7 +5,7 @@ import { TaskGroup } from "../../../lib/task-group.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { createPersistentPaths } from "../../znodes/operations.ts";
-import { refuseLostSession, ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { throwIfSessionLost, ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /** Short enough to tell an operator soon why the broker is not serving, longer than a whole cluster takes to start. */
 const SILENT_WAIT_MS = 2000;
@@ -44,9 +44,9 @@ export async function openSession(
   log: Logger,
 ): Promise<ZooKeeperSession> {
   await waitUntilConnected(host, config, client, log);
-  const chroot = await client.makeChroot();
+  const chroot = await client.createChroot();
   if (!chroot.ok) {
-    refuseLostSession(chroot.code);
+    throwIfSessionLost(chroot.code);
     throw new OperationalError(
       "ERR_ZOOKEEPER",
       `failed to create the chroot path in zookeeper.connect=${config.zookeeperConnect}: ZooKeeper returned ${chroot.code}`,

@@ -42,7 +42,7 @@ async function setUp(
     numPartitions: 1,
     replicationFactor: 1,
     controllerTopics: () => [],
-    whenTold: () => Promise.resolve(),
+    whenPropagated: () => Promise.resolve(),
   });
   const sizes = {
     offsetsTopicNumPartitions: config.partitions ?? 5,

@@ -47,7 +47,7 @@ function setUp(racks: readonly (string | null)[]) {
     numPartitions: 16,
     replicationFactor: 2,
     controllerTopics: () => [],
-    whenTold: () => Promise.resolve(),
+    whenPropagated: () => Promise.resolve(),
   });
   return { admin, written };
 }
@@ -83,7 +83,7 @@ test("a creation waits for the other brokers' metadata, for half a second at mos
     const world = new World({ seed: 5 });
     const { host } = world.addNode("controller");
     const metadata = metadataOf([{ id: 1 }], {});
-    const whenTold = (msMax: number): Promise<void> =>
+    const whenPropagated = (msMax: number): Promise<void> =>
       new Promise((resolve) => void host.timers.after(responses === "late" ? 20 : msMax, resolve));
     const admin = new TopicAdmin({
       host,
@@ -92,7 +92,7 @@ test("a creation waits for the other brokers' metadata, for half a second at mos
       numPartitions: 1,
       replicationFactor: 1,
       controllerTopics: () => [],
-      whenTold,
+      whenPropagated,
     });
     world.after(100, () => updateCache(metadata, [{ id: 1 }], { t: [1] }));
     expect([await world.settle(admin.whenCreated("t", 1, 5000)), Math.round(world.nowMs)]).toEqual([true, expected]);

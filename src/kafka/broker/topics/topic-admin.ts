@@ -1,13 +1,13 @@
 import type { Host } from "../../../host/host.ts";
 import { must } from "../../../lib/assert.ts";
-import { createTopicSettings } from "../../config/alter.ts";
-import { addPartitions, type Growth, type PartitionsToAdd } from "../../controller/add-partitions.ts";
+import { createTopicConfigs } from "../../config/alter.ts";
+import { addPartitions, type AddPartitionsResult, type PartitionsToAdd } from "../../controller/add-partitions.ts";
 import type { Candidate } from "../../controller/assignment.ts";
 import { createTopic, planTopics, type CreatableTopic, type TopicPlan } from "../../controller/create-topics.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { queueTopicDeletion } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
-import { askOne, exists, ZkCode } from "../../znodes/requests.ts";
+import { sendOne, exists, ZkCode } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
@@ -22,7 +22,7 @@ export interface TopicAdminOptions {
   /** The topics that the controller knows, including those being deleted. Empty on other brokers. */
   controllerTopics(): Iterable<string>;
   /** On the controller, waits up to `msMax` for all brokers to receive its queued requests. No wait elsewhere. */
-  whenTold(msMax: number): Promise<void>;
+  whenPropagated(msMax: number): Promise<void>;
 }
 
 /** How long an unresponsive broker may delay the response to a creation. */
@@ -86,7 +86,7 @@ export class TopicAdmin {
       random: host.random,
       mayCreate: () => true,
       problemOf: (config, topic) => {
-        const outcome = createTopicSettings(
+        const outcome = createTopicConfigs(
           Array.from(config, ([name, value]) => ({ name, value })),
           topic,
         );
@@ -105,14 +105,14 @@ export class TopicAdmin {
   async #write(plan: TopicPlan & { readonly kind: "create" }, validateOnly: boolean): Promise<TopicOutcome> {
     const { zookeeper } = this.#options;
     const isTaken = validateOnly
-      ? (await zookeeper.run(askOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
+      ? (await zookeeper.run(sendOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
       : (await zookeeper.run(createTopic(plan))) !== ErrorCode.NONE;
     return isTaken
       ? failed(plan.name, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${plan.name} already exists`)
       : { kind: "done", plan };
   }
 
-  addPartitions(requested: PartitionsToAdd, validateOnly: boolean): Promise<Growth> {
+  addPartitions(requested: PartitionsToAdd, validateOnly: boolean): Promise<AddPartitionsResult> {
     return this.#options.zookeeper.run(addPartitions(requested, { brokers: this.#candidates(), validateOnly }));
   }
 
@@ -132,7 +132,7 @@ export class TopicAdmin {
       const partitions = metadata.partitions(name);
       return partitions.length >= count && partitions.every((partition) => partition.leader >= 0);
     });
-    if (created) await this.#options.whenTold(Math.min(timeoutMs, PROPAGATION_WAIT_MS_MAX));
+    if (created) await this.#options.whenPropagated(Math.min(timeoutMs, PROPAGATION_WAIT_MS_MAX));
     return created;
   }
 

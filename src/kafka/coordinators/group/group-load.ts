@@ -1,5 +1,5 @@
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from "../../records/batch.ts";
-import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLoader } from "../internal-topic.ts";
@@ -42,7 +42,7 @@ export class GroupLoad implements PartitionLoader {
     }
     const producerId = batchIsTransactional(bytes, at) ? batchProducerId(bytes, at) : undefined;
     const records = this.#records;
-    records.open(bytes, at, size, UNPACKED_BYTES_MAX);
+    records.open(bytes, at, size, DECOMPRESSED_BYTES_MAX);
     let baseOffset: number | undefined;
     while (records.next()) {
       baseOffset ??= records.offset;

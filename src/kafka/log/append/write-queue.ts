@@ -1,7 +1,7 @@
 import type { Clock } from "../../../host/clock.ts";
 import { toError } from "../../../lib/error.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
-import type { LogTimes } from "../log-times.ts";
+import type { LogLatencies } from "../log-latencies.ts";
 import type { Segment } from "../segments/segment.ts";
 
 /** A larger synchronous write would block the event loop for longer than a thread pool round trip takes. */
@@ -38,7 +38,7 @@ export class WriteQueue {
   failure: Error | undefined;
 
   readonly #clock: Clock;
-  readonly #times: LogTimes;
+  readonly #times: LogLatencies;
   readonly #tasks: TaskGroup;
   readonly #onFailure: (error: Error) => void;
   #queue: Queued[] = [];
@@ -49,7 +49,7 @@ export class WriteQueue {
   constructor(options: {
     writtenOffset: number;
     clock: Clock;
-    times: LogTimes;
+    times: LogLatencies;
     tasks: TaskGroup;
     onFailure: (error: Error) => void;
   }) {
@@ -137,7 +137,7 @@ export class WriteQueue {
         break;
       }
       const elapsedMs = this.#clock.monotonicMs() - startMs;
-      this.#times.writtenBehind.observe(elapsedMs);
+      this.#times.writtenAsync.observe(elapsedMs);
       this.#slow = wasSlow(
         elapsedMs,
         run.reduce((sum, queued) => sum + queued.bytes.length, 0),

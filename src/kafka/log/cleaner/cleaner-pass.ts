@@ -1,12 +1,12 @@
 import {
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchIsControl,
   batchLastOffset,
   batchProducerEpoch,
   batchProducerId,
   declaredBatchSize,
 } from "../../records/batch.ts";
-import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
@@ -153,7 +153,7 @@ export class CleanerPass {
   /** Returns false if the map is full. */
   #mapKeys(buffer: Buffer, at: number, size: number, map: KeyMap): boolean {
     const reader = this.#reader;
-    reader.open(buffer, at, size, UNPACKED_BYTES_MAX);
+    reader.open(buffer, at, size, DECOMPRESSED_BYTES_MAX);
     while (reader.next()) {
       const key = reader.key();
       if (key !== null && reader.offset >= this.#options.firstDirty && !map.put(key, reader.offset)) return false;
@@ -268,7 +268,7 @@ export class CleanerPass {
         let at = 0;
         let size = declaredBatchSize(window, 0, filled);
         for (; size > 0 && size <= filled - at; size = declaredBatchSize(window, at, filled)) {
-          if (!batchChecksumHolds(window, at, size)) throw corruptBatch(window, at, "checksum mismatch");
+          if (!isBatchChecksumValid(window, at, size)) throw corruptBatch(window, at, "checksum mismatch");
           if (visit(window, at, size) === true) return true;
           at += size;
         }

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../../lib/prng.ts";
-import { Codec, setBatchPlace } from "../../records/batch.ts";
+import { Codec, setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import { buildBatch, type RecordToWrite } from "../../records/build.ts";
 import { compress } from "../../records/compression.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
@@ -156,7 +156,7 @@ class History {
       coordinatorEpoch: 0,
       timestamp: 1000,
     });
-    setBatchPlace(marker, 0, this.fixture.log.endOffset, 0);
+    setBatchOffsetAndEpoch(marker, 0, this.fixture.log.endOffset, 0);
     this.#take(marker);
   }
 

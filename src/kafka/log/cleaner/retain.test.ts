@@ -3,7 +3,7 @@ import {
   Codec,
   batchBaseOffset,
   batchBaseSequence,
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchCodec,
   batchFirstTimestamp,
   batchIsControl,
@@ -24,7 +24,7 @@ import { buildBatch } from "../../records/build.ts";
 import { legacyMessage } from "../../records/legacy.ts";
 import { compress } from "../../records/compression.ts";
 import { RecordReader } from "../../records/record-reader.ts";
-import { UNPACKED_BYTES_MAX } from "../../records/compression.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import { retainRecords } from "./retain.ts";
 import { packed } from "./testing.ts";
 
@@ -37,7 +37,7 @@ interface Seen {
 function read(bytes: Buffer): Seen[] {
   const reader = new RecordReader();
   const seen: Seen[] = [];
-  reader.open(bytes, 0, bytes.length, UNPACKED_BYTES_MAX);
+  reader.open(bytes, 0, bytes.length, DECOMPRESSED_BYTES_MAX);
   while (reader.next())
     seen.push({ offset: reader.offset, timestamp: reader.timestamp, key: reader.key()?.toString() });
   expect(reader.problem).toBeUndefined();
@@ -54,7 +54,7 @@ function retained(batch: Buffer, offsets: readonly number[], retainEmpty = false
   expect(result.problem).toBeUndefined();
   if (result.bytes !== undefined) {
     expect(wholeBatchSize(result.bytes, 0, result.bytes.length)).toBe(result.bytes.length);
-    expect(batchChecksumHolds(result.bytes, 0, result.bytes.length)).toBe(true);
+    expect(isBatchChecksumValid(result.bytes, 0, result.bytes.length)).toBe(true);
   }
   return result.bytes;
 }

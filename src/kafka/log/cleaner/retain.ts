@@ -18,7 +18,7 @@ import {
   writeBatchHeader,
   type BatchHeader,
 } from "../../records/batch.ts";
-import { UNPACKED_BYTES_MAX, compress } from "../../records/compression.ts";
+import { DECOMPRESSED_BYTES_MAX, compress } from "../../records/compression.ts";
 import { legacyMessage } from "../../records/legacy.ts";
 import type { RecordReader } from "../../records/record-reader.ts";
 
@@ -54,7 +54,7 @@ export function retainRecords(
   let all = true;
   let lastOffset = 0;
   let maxTimestamp = NO_TIMESTAMP;
-  reader.open(batch, at, size, UNPACKED_BYTES_MAX);
+  reader.open(batch, at, size, DECOMPRESSED_BYTES_MAX);
   while (reader.next()) {
     if (!retention.keep(reader)) {
       all = false;

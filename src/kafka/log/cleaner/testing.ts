@@ -19,7 +19,7 @@ import {
   writeBatchHeader,
 } from "../../records/batch.ts";
 import { buildBatch, type BatchOptions } from "../../records/build.ts";
-import { UNPACKED_BYTES_MAX, compress } from "../../records/compression.ts";
+import { DECOMPRESSED_BYTES_MAX, compress } from "../../records/compression.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
@@ -143,7 +143,7 @@ export function storedRecords(bytes: Buffer, log: Pick<PartitionLog, "abortedTra
       batchIsTransactional(bytes, at) &&
       aborted.some((txn) => txn.producerId === producerId && txn.firstOffset <= base && last <= txn.lastOffset);
     if (!batchIsControl(bytes, at) && !isAborted) {
-      reader.open(bytes, at, size, UNPACKED_BYTES_MAX);
+      reader.open(bytes, at, size, DECOMPRESSED_BYTES_MAX);
       while (reader.next())
         found.push({
           offset: reader.offset,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { setBatchPlace } from "../../records/batch.ts";
+import { setBatchOffsetAndEpoch } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { decodeSnapshot, encodeSnapshot } from "./producer-snapshot.ts";
@@ -46,7 +46,7 @@ class Producers {
     if (verdict !== undefined)
       return verdict.kind === "duplicate" ? `duplicate of ${verdict.firstOffset}` : verdict.error;
     const offset = this.state.endOffset;
-    setBatchPlace(batch, 0, offset, 0);
+    setBatchOffsetAndEpoch(batch, 0, offset, 0);
     this.completed = this.state.apply(batch, 0, batch.length);
     this.state.endOffset = offset + count;
     return `at ${offset}`;

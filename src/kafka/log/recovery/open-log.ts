@@ -4,7 +4,7 @@ import { OperationalError, errorCode } from "../../../lib/error.ts";
 import {
   NO_PRODUCER_ID,
   batchBaseOffset,
-  batchChecksumHolds,
+  isBatchChecksumValid,
   batchLastOffset,
   batchLeaderEpoch,
   batchMagic,
@@ -358,7 +358,7 @@ class LogLoader {
         { bodies: "all", windowBytes: WINDOW_BYTES },
         (buffer, at, size) => {
           const next = batchLastOffset(buffer, at);
-          const checksumValid = batchChecksumHolds(buffer, at, size);
+          const checksumValid = isBatchChecksumValid(buffer, at, size);
           if (!checksumValid && next >= durableTo) problem = "checksum mismatch";
           else if (next <= lastOffset || next < batchBaseOffset(buffer, at))
             problem = `out-of-order offset ${next} after ${lastOffset}`;

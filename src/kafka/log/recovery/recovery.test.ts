@@ -152,7 +152,7 @@ describe("after an unclean shutdown, recovery", () => {
     fixture.node.kill();
     fixture.node.start();
     fixture.write(name(previous, "timeindex"), Buffer.alloc(0));
-    fixture.node.disk.rot(`${fixture.directory}/${name(previous, "log")}`, BATCH_HEADER_BYTES);
+    fixture.node.disk.corrupt(`${fixture.directory}/${name(previous, "log")}`, BATCH_HEADER_BYTES);
     await fixture.reopen({ clean: false, recoveryPoint });
     expect([fixture.log.endOffset, fixture.content(name(previous, "timeindex"))]).toEqual([endOffset, times]);
     expect(fixture.node.log.lines().join()).toContain("Found a corrupt batch below the recovery point");

@@ -10,7 +10,7 @@ export interface Lz4Frame {
   readonly checksumAt: number;
   readonly blockBytesMax: number;
   /** Upper bound on the decompressed size. */
-  readonly unpackedBytesMax: number;
+  readonly decompressedBytesMax: number;
 }
 
 const MAGIC = 0x184d_2204;
@@ -36,13 +36,13 @@ export function walkLz4Frame(bytes: Buffer): Lz4Frame | undefined {
   const blockBytesMax = 2 ** (8 + 2 * sizeCode);
   const checksumAt = (flags & CONTENT_SIZE) === 0 ? BD_AT + 1 : BD_AT + 9;
   const blockChecksumBytes = (flags & BLOCK_CHECKSUM) === 0 ? 0 : 4;
-  let unpackedBytesMax = 0;
+  let decompressedBytesMax = 0;
   for (let at = checksumAt + 1; at + 4 <= bytes.length;) {
     const word = bytes.readUInt32LE(at);
-    if (word === 0) return { checksumAt, blockBytesMax, unpackedBytesMax };
+    if (word === 0) return { checksumAt, blockBytesMax, decompressedBytesMax };
     const stored = word >= STORED;
     const size = stored ? word - STORED : word;
-    unpackedBytesMax += stored ? size : Math.min(blockBytesMax, size * RATIO_MAX);
+    decompressedBytesMax += stored ? size : Math.min(blockBytesMax, size * RATIO_MAX);
     at += 4 + size + blockChecksumBytes;
   }
   return undefined;

@@ -34,7 +34,7 @@ function isHeader(bytes: Buffer, at: number): boolean {
 }
 
 /** Returns undefined if the block does not start with a valid length. */
-export function unpackedLength(bytes: Buffer, start: number, end: number): number | undefined {
+export function decompressedLength(bytes: Buffer, start: number, end: number): number | undefined {
   let length = 0;
   for (let at = start; at < end && at < start + 5; at++) {
     const byte = bytes[at] as number;

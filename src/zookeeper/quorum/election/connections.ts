@@ -1,7 +1,7 @@
 import type { Timer } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener } from "../../../host/net.ts";
-import { listenPatiently } from "../../../host/patient-listen.ts";
+import { listenWithRetry } from "../../../host/listen-with-retry.ts";
 import { toError } from "../../../lib/error.ts";
 import { FrameDecoder } from "../../../lib/frames.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
@@ -90,7 +90,7 @@ export class Connections {
     for (let tries = 1; !this.#closed; tries++) {
       try {
         // Only the first attempt waits for the address to come up. If it is still missing, it is misconfigured.
-        const listener = await (tries === 1 ? listenPatiently(host, at, accept) : host.net.listen(at, accept));
+        const listener = await (tries === 1 ? listenWithRetry(host, at, accept) : host.net.listen(at, accept));
         if (this.#closed) await listener.close();
         else this.#listener = listener;
         return;

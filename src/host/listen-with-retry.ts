@@ -8,7 +8,7 @@ const RETRY_MS = 1000;
 const RETRIES = 60;
 
 /** Like `Network.listen`, but retries for up to a minute while the host name or address is unavailable. */
-export async function listenPatiently(
+export async function listenWithRetry(
   host: Pick<Host, "net" | "timers" | "log">,
   options: ListenOptions,
   onConnection: (connection: Connection) => void,

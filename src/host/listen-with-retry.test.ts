@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { OperationalError } from "../lib/error.ts";
 import type { Host } from "./host.ts";
-import { listenPatiently } from "./patient-listen.ts";
+import { listenWithRetry } from "./listen-with-retry.ts";
 import { World } from "./sim/world.ts";
 
 const world = new World({ seed: 1 });
@@ -32,7 +32,7 @@ test.each(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"])(
   async (code) => {
     const host = starting(code, 5);
     const beganMs = world.nowMs;
-    const listener = await world.settle(listenPatiently(host, { host: "n1", port: 2181 }, () => undefined));
+    const listener = await world.settle(listenWithRetry(host, { host: "n1", port: 2181 }, () => undefined));
     expect(listener.port).toBe(2181);
     expect(Math.round((world.nowMs - beganMs) / 1000)).toBe(5);
     expect(host.warnings).toHaveLength(1);
@@ -43,12 +43,12 @@ test.each(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"])(
 test("gives up on an unavailable address after a minute, and on a port in use immediately", async () => {
   const beganMs = world.nowMs;
   await expect(
-    world.settle(listenPatiently(starting("EADDRINUSE", 1), { port: 2181 }, () => undefined)),
+    world.settle(listenWithRetry(starting("EADDRINUSE", 1), { port: 2181 }, () => undefined)),
   ).rejects.toMatchObject({ code: "EADDRINUSE" });
   expect(world.nowMs - beganMs).toBeLessThan(1000);
   await expect(
     world.settle(
-      listenPatiently(starting("EADDRNOTAVAIL", Infinity), { port: 2181 }, () => undefined),
+      listenWithRetry(starting("EADDRNOTAVAIL", Infinity), { port: 2181 }, () => undefined),
       70_000,
     ),
   ).rejects.toMatchObject({ code: "EADDRNOTAVAIL" });
