@@ -12,7 +12,7 @@ import {
   temporaryDirectory,
   type Finished,
 } from "../support/processes.ts";
-import { forBrokers, readmeBlock } from "../support/readme.ts";
+import { forBrokers, docsBlock } from "../support/docs-blocks.ts";
 
 /**
  * What README.md promises a newcomer, in its own words and from a fresh clone: install, start, use, stop, and go on. The
@@ -104,7 +104,7 @@ describe("a newcomer", () => {
     new Terminal(`npm start${more.length === 0 ? "" : ` -- ${more.join(" ")}`}`, { cwd: clone });
 
   test("npm ci and npm start bring up three nodes", { timeout: 300_000 }, async () => {
-    const [install = "", begin = ""] = readmeBlock("Two commands", "sh").trimEnd().split("\n");
+    const [install = "", begin = ""] = docsBlock("README.md", "sh").trimEnd().split("\n");
     expect([install, begin]).toEqual(["npm ci", "npm start"]);
     // As npm itself was called: it may need what children of ours do not.
     const installing = new Terminal(install, { cwd: clone, env: process.env });
@@ -120,7 +120,7 @@ describe("a newcomer", () => {
   });
 
   test("the first commands do what they say", async () => {
-    const { code, stdout, stderr } = await shell(readmeBlock("Two commands", "sh", "topics create"));
+    const { code, stdout, stderr } = await shell(docsBlock("README.md", "sh", "topics create"));
     expect({ code, stderr }).toEqual({ code: 0, stderr: "group readers has no members\n" });
     expect(stdout).toMatch(
       /^created topic greetings\nhello\n\nGROUP +TOPIC .*\nreaders +greetings +\d +1 +1 +0 .*\nNODE PROCESS ZOOKEEPER BROKER\n/,
@@ -132,15 +132,17 @@ describe("a newcomer", () => {
   });
 
   test("Kafka's scripts, kafkajs and startCluster do as their blocks say", async () => {
-    const javascript = (word: string): readonly string[] => [
+    const javascript = (page: string, word: string): readonly string[] => [
       "--input-type=module",
       "-e",
-      forBrokers(readmeBlock("Use it from your client", "js", word), kafka),
+      forBrokers(docsBlock(page, "js", word), kafka),
     ];
-    const reading = new ServerProcess(process.execPath, javascript("kafka.consumer"), { cwd: clone });
+    const reading = new ServerProcess(process.execPath, javascript("docs/quick-start.md", "kafka.consumer"), {
+      cwd: clone,
+    });
     const [scripts, embedded] = await Promise.all([
-      shell(readmeBlock("Use it from your client", "sh", "kafka-topics.sh")),
-      run(process.execPath, javascript("startCluster"), { cwd: clone, timeoutMs: 60_000 }),
+      shell(docsBlock("docs/quick-start.md", "sh", "kafka-topics.sh")),
+      run(process.execPath, javascript("docs/api.md", "startCluster"), { cwd: clone, timeoutMs: 60_000 }),
       eventually("what it has sent, and what was there before", () =>
         ["Node", "hello"].every((value) => reading.output.split("\n").includes(value)),
       ).finally(() => void reading.stop("SIGKILL")),

@@ -6,14 +6,13 @@ import { hasKcat } from "../support/client-matrix/drivers/kcat.ts";
 import { hasConfluentKafka, PYTHON } from "../support/client-matrix/drivers/python.ts";
 import { StartedCluster } from "../support/local-cluster.ts";
 import { run, temporaryDirectory, type Finished } from "../support/processes.ts";
-import { forBrokers, readmeBlock } from "../support/readme.ts";
+import { forBrokers, docsBlock } from "../support/docs-blocks.ts";
 
-/** README.md's blocks for clients that npm does not bring, as they stand there; test/system/newcomer.test.ts runs the others. */
+/** The quick start's code blocks for clients that are not on npm; test/system/newcomer.test.ts runs the others. */
 
-const HEADING = "Use it from your client";
 const releases = [await JavaTools.of("reference"), await JavaTools.of("newest")].filter((tools) => tools !== undefined);
 
-describe("README.md's clients", () => {
+describe("the quick start's clients", () => {
   let cluster: StartedCluster;
   const place = temporaryDirectory();
 
@@ -27,7 +26,7 @@ describe("README.md's clients", () => {
 
   const block = (language: string, word?: string): string =>
     forBrokers(
-      readmeBlock(HEADING, language, word),
+      docsBlock("docs/quick-start.md", language, word),
       cluster.brokers.map(({ bootstrap }) => bootstrap),
     );
   const shell = (text: string, cwd?: string): Promise<Finished> =>
