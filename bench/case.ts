@@ -7,45 +7,45 @@ export type Measured = Readonly<Record<string, number>>;
 
 /** A row of the table. */
 export interface Figure {
-  /** Of what `run` gives, or of what the harness adds (below). */
+  /** A key of what `run` returns, or one that the `Meter` adds. */
   readonly key: string;
   readonly title: string;
   readonly unit: string;
   readonly better: Better;
-  /** What ours ÷ theirs must reach; none: for information. */
+  /** The target for the ratio ours ÷ theirs. Without one, the figure is informational. */
   readonly reach?: number;
-  /** Against what, where it is not Apache 2.7.1: a reference of the case. */
+  /** The name of the case's reference to compare with, instead of Apache 2.7.1. */
   readonly against?: string;
 }
 
 /**
- * Runs what is to be measured and adds to what it gives: `memory` (the highest meanwhile, MB of all processes) where the case
- * has such a figure and, where it gives `bytes`, `cpu` (CPU seconds of all processes for each 10^9 of them). The last of a
- * case's calls is what its profile shows. `cluster`: of a case that starts its own.
+ * Runs the measured work and adds to its result: `memory` (peak MB of all processes) if the case has that figure, and
+ * `cpu` (CPU seconds of all processes per 10^9 bytes) if the result has `bytes`. A case's profile shows its last call.
+ * `cluster` is for a case that starts its own.
  */
 export type Meter = (driven: () => Promise<Measured>, cluster?: Contestant) => Promise<Measured>;
 
-/** What one round takes a contestant through. */
+/** One benchmark: what each contestant runs in a round. */
 export interface Case {
   readonly id: string;
   readonly title: string;
   /** `none`: it starts its own clusters, and nothing else runs meanwhile. */
   readonly topology: Topology | "none";
   readonly core: boolean;
-  /** Whether the newest Kafka takes part; where nothing is said, in a full run. */
+  /** Whether the newest Kafka takes part. By default it does in a full run. */
   readonly kraft?: boolean;
   readonly rounds: number;
-  /** Rounds before the first that counts. */
+  /** Rounds that run first and are not counted. */
   readonly warmups: number;
   readonly figures: readonly Figure[];
   /** Before the first warm-up and after the last round. */
   readonly prepare?: (contestant: Contestant) => Promise<void>;
   readonly clean?: (contestant: Contestant) => Promise<void>;
   readonly run: (contestant: Contestant, meter: Meter) => Promise<Measured>;
-  /** How much memory all brokers together fill in a run, in GB: it is touched before (bench/README.md). */
+  /** The GB of memory that all brokers fill in a run. That much is touched beforehand (bench/README.md). */
   readonly fillsGigabytes?: number;
-  /** What is run beside the contestants in each round; `value` is what figures' `against` is compared with. */
+  /** Baselines measured in each round, by the name that a figure's `against` uses. */
   readonly references?: Readonly<Record<string, () => Promise<number>>>;
-  /** Made of a round's references: the mark that is whichever is less, for one. */
+  /** Baselines derived from a round's references, such as the lesser of two. */
   readonly marks?: Readonly<Record<string, (references: Measured) => number>>;
 }

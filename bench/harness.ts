@@ -17,19 +17,19 @@ export interface Row {
   readonly theirs: Spread;
   /** The newest Kafka, where it took part. */
   readonly kraft: Spread | undefined;
-  /** Of what `theirs` is, where it is not Apache. */
+  /** The name of the reference that `theirs` measures, if it is not Apache. */
   readonly against: string | undefined;
   readonly ratio: Quartiles;
   readonly reach: number | undefined;
   readonly holds: boolean | undefined;
   readonly rounds: number;
-  /** Of the last round, with a case's first row. */
+  /** From the last round. Set only on a case's first row. */
   readonly profiles?: Profiles;
 }
 
 type Profiles = Partial<Record<ContestantName, Profile>>;
 
-/** A case of which there are no figures. */
+/** A case that failed, and so has no figures. */
 export interface Failed {
   readonly case: string;
   readonly title: string;
@@ -60,7 +60,7 @@ export interface RunOptions {
 /** The newest Kafka is in no ratio, and needs no quartiles. */
 const KRAFT_ROUNDS_MAX = 3;
 
-/** All rounds of a case, each with a run of either side in turns, and of its references; then the cleaning, whatever became of them. */
+/** Runs all rounds of a case, alternating between the sides, and cleans up whatever the outcome. */
 export async function runCase(what: Case, sides: Sides, options: RunOptions): Promise<readonly Row[] | Failed> {
   const outcome = await runRounds(what, sides, options);
   const all: readonly Contestant[] = Object.values(sides);
@@ -68,7 +68,7 @@ export async function runCase(what: Case, sides: Sides, options: RunOptions): Pr
     await what
       .clean?.(side)
       .catch((error: unknown) =>
-        options.say(`  ${side.name} could not be cleaned, which the next cases may feel: ${String(error)}`),
+        options.say(`  Failed to clean up ${side.name}, which may affect later cases: ${String(error)}`),
       );
   }
   return outcome;
@@ -83,7 +83,7 @@ async function runRounds(
   const measured: Round[] = [];
   const profiles: Profiles = {};
   let at = "the preparation";
-  /** The newest Kafka stands beside the others and is in no ratio: where it fails they go on. */
+  /** The newest Kafka is in no ratio, so its failure does not fail the case. */
   const forSide = async <T>(side: Contestant, task: () => Promise<T>): Promise<T | undefined> => {
     try {
       return await task();
@@ -101,11 +101,11 @@ async function runRounds(
         prepared.push(side);
       });
     }
-    // What the preparation has written is not to be a round's burden.
+    // Flush what the preparation wrote, so that writeback does not slow a round.
     if (what.prepare !== undefined) await run("sync", [], { timeoutMs: 600_000 });
     for (let round = 1 - warmups; round <= rounds; round++) {
       const found: Partial<Record<ContestantName, Measured>> = {};
-      // Who comes first takes turns.
+      // Rotate which side goes first.
       const first = (round + warmups) % prepared.length;
       for (const side of [...prepared.slice(first), ...prepared.slice(0, first)]) {
         if (side.name === "kraft" && round > KRAFT_ROUNDS_MAX) continue;
@@ -189,12 +189,12 @@ function valuesOf(what: Case, key: string, rounds: readonly Measured[]): number[
   });
 }
 
-/** A page that a virtual machine has given back to its host costs four times a write's own price when it is wanted again. */
+/** A page that a virtual machine has returned to its host costs four times as much as the write that needs it. */
 async function touchMemory(gigabytes: number | undefined): Promise<void> {
   if (gigabytes !== undefined) await drive("touch", { bytes: gigabytes * 1e9 });
 }
 
-/** With `profiles`, the side's is taken and put there. */
+/** If `profiles` is given, the side is profiled into it. */
 function meterOf(what: Case, side: Contestant, profiles: Profiles | undefined): Meter {
   return async (driven, cluster = side) => {
     await touchMemory(what.fillsGigabytes);
@@ -210,7 +210,7 @@ function meterOf(what: Case, side: Contestant, profiles: Profiles | undefined): 
 
 async function withCosts(what: Case, cluster: Contestant, driven: () => Promise<Measured>): Promise<Measured> {
   const before = cpuTimes(cluster.roots);
-  // Only where it is wanted: a look at the memory of large processes takes 25 ms of a core, which a p99 shows.
+  // Only on demand: reading the memory use of large processes takes 25 ms of a core, which shows in a p99.
   const watch = what.figures.some(({ key }) => key === "memory") ? new MemoryWatch(() => cluster.roots) : undefined;
   let measured: Measured;
   let memory: number | undefined;

@@ -1,6 +1,6 @@
 import { fourLetterWord } from "../test/support/apache-zookeeper.ts";
 
-/** leader, follower, standalone of each `host:port`; undefined of one that does not serve. */
+/** The mode of each `host:port` (leader, follower or standalone); undefined for one that is not serving. */
 export async function modes(members: readonly string[]): Promise<(string | undefined)[]> {
   const answers = await Promise.all(members.map((member) => fourLetterWord(Number(member.split(":")[1]), "srvr")));
   return answers.map((answer) => /^Mode: (\w+)/m.exec(answer)?.[1]);

@@ -45,7 +45,7 @@ export function processTree(roots: readonly number[]): number[] {
   return tree;
 }
 
-/** Whether a process of this id still does anything: one that has ended stays listed until its parent asks for its end. */
+/** Whether the process is alive. A zombie stays listed until its parent reaps it, and does not count. */
 export function isRunning(pid: number): boolean {
   const found = stat(pid);
   return found !== undefined && found.state !== "Z";
@@ -58,7 +58,7 @@ export function cpuTimes(roots: readonly number[]): CpuTimes {
   return new Map(processTree(roots).map((pid) => [pid, stat(pid)?.cpuSeconds ?? 0]));
 }
 
-/** What was used between two looks; a process that has ended in between counts up to the first. */
+/** CPU time used between two samples. A process that exited in between counts only up to the first. */
 export function cpuSecondsBetween(before: CpuTimes, after: CpuTimes): number {
   let sum = 0;
   for (const [pid, seconds] of after) sum += seconds - (before.get(pid) ?? 0);
@@ -86,12 +86,12 @@ function smapsKilobytes(pid: number, field: "Pss" | "Rss"): number {
   );
 }
 
-/** Of one process that runs, in MB of 2^20 bytes; throws where it has ended. */
+/** One process's memory, in MB of 2^20 bytes. Throws if it has exited. */
 export function memoryMb(pid: number): { readonly rss: number; readonly pss: number } {
   return { rss: smapsKilobytes(pid, "Rss") / 1024, pss: smapsKilobytes(pid, "Pss") / 1024 };
 }
 
-/** User and system time of one process that runs; throws where it has ended. */
+/** One process's user and system time. Throws if it has exited. */
 export function cpuMs(pid: number): number {
   return parseStat(readFileSync(`/proc/${pid}/stat`, "utf8")).cpuSeconds * 1000;
 }
@@ -103,7 +103,7 @@ export function loadAverage(): string {
 
 const SAMPLE_MS = 1000;
 
-/** The highest memory between its making and `end`, looked at each second. */
+/** Tracks peak memory from construction until `end`, sampling every second. */
 export class MemoryWatch {
   readonly #roots: () => readonly number[];
   readonly #timer: NodeJS.Timeout;

@@ -7,9 +7,9 @@ import { startProgram } from "./drivers/run.ts";
 import { isRunning, processTree } from "./processes.ts";
 
 /**
- * Of the servers: `kernel`, `compiled` (JavaScript or Java, as compiled at run time), `compiling` (more of that) and
- * `runtime` (the rest of Node or the JVM, and native libraries). `clients` with their time in the kernel; `rest` is the
- * kernel's own threads and the other sides.
+ * Server time is split into `kernel`, `compiled` (JIT-compiled JavaScript or Java), `compiling` (the JIT itself) and
+ * `runtime` (the rest of Node or the JVM, and native libraries). `clients` includes their kernel time. `rest` is kernel
+ * threads and the idle sides.
  */
 export const PARTS = ["kernel", "compiled", "compiling", "runtime", "clients", "rest", "idle"] as const;
 type Part = (typeof PARTS)[number];
@@ -21,7 +21,7 @@ export interface Profile {
   readonly costliest: readonly (readonly [name: string, percent: number])[];
 }
 
-/** Without stacks, and at a rate that no timer of the servers' keeps step with. */
+/** Samples without stacks, at a rate that does not line up with any server timer. */
 const RECORD = [
   "record",
   "--all-cpus",
@@ -48,7 +48,7 @@ export async function profiled<T>(
   const file = join(directory, "perf.data");
   const earlier = new Set(processTree([0]));
   const servers = processTree(roots());
-  // perf samples for as long as its command runs, which tells its process id and ends well when it is told to.
+  // perf samples while its command runs. The command prints a process id, and exits with 0 when that is signalled.
   const perf = startProgram(
     "perf",
     [...RECORD, `--output=${file}`, "sh", "-c", `sleep 290 & echo "{\\"pid\\":$!}"; wait`],
@@ -80,7 +80,7 @@ interface Processes {
   readonly isClient: (pid: number) => boolean;
 }
 
-/** Of what `perf script` prints: a line a sample, `thread pid address function (file)`. */
+/** Parses the output of `perf script`: one `thread pid address function (file)` line per sample. */
 export function profileOf(script: string, { isServer, isClient }: Processes): Profile {
   const samples = [...script.replaceAll(" (deleted)", "").matchAll(/^ *(.*?) +(\d+) +[\da-f]{6,} (.*) \((.*)\)$/gm)];
   const parts = { kernel: 0, compiled: 0, compiling: 0, runtime: 0, clients: 0, rest: 0, idle: 0 };

@@ -3,7 +3,7 @@ import { PARTS } from "./profile.ts";
 import { brokerSettings, jvmOptions, memberSettings, versions } from "./settings.ts";
 import { shortfall, type Spread } from "./statistics.ts";
 
-/** Of one run of the benchmark. */
+/** When, where and on which code the benchmark ran. */
 export interface Run {
   /** ISO 8601. */
   readonly time: string;
@@ -12,56 +12,26 @@ export interface Run {
   readonly machine: string;
 }
 
-/** A line of history.jsonl, without its end. */
-export function historyLine(run: Run, row: Row | Failed): string {
-  const head = { run: { time: run.time, commit: run.commit, full: run.full }, case: row.case };
-  if ("failed" in row) return JSON.stringify({ ...head, failed: row.failed.split("\n")[0] });
-  const { unit, ours, theirs, kraft, against, ratio, reach, holds, rounds } = row;
-  return JSON.stringify({
-    ...head,
-    unit,
-    ours: rounded(ours),
-    ...(against === undefined ? { apache: rounded(theirs) } : { [against]: rounded(theirs) }),
-    ...(kraft === undefined ? {} : { kraft: rounded(kraft) }),
-    ratio: roundedQuartiles(ratio),
-    reach,
-    holds,
-    rounds,
-  });
-}
-
-function rounded({ median, min, max }: Spread): Spread {
-  return { median: significant(median), min: significant(min), max: significant(max) };
-}
-
-function roundedQuartiles({ lower, median, upper }: Row["ratio"]): Row["ratio"] {
-  return { lower: significant(lower), median: significant(median), upper: significant(upper) };
-}
-
-function significant(value: number): number {
-  return Number(value.toPrecision(4));
-}
-
-/** The table of a run in Markdown, lost and failed cases with the others. */
+/** A run's table in Markdown, including missed targets and failed cases. */
 export function table(rows: readonly (Row | Failed)[]): string {
-  const head = `| case | unit | ours | Apache ${versions.apache} | ratio (quartiles) | reach | | Kafka ${versions.kraft} (KRaft) |\n|---|---|---|---|---|---|---|---|\n`;
+  const head = `| case | unit | ours | Apache ${versions.apache} | ratio (quartiles) | target | | Kafka ${versions.kraft} (KRaft) |\n|---|---|---|---|---|---|---|---|\n`;
   return head + rows.map(line).join("");
 }
 
 function line(row: Row | Failed): string {
   if ("failed" in row) return `| ${row.title} | | | | | | **failed**: ${cell(row.failed)} | |\n`;
   const { title, unit, ours, theirs, kraft, against, ratio, reach, better, holds } = row;
-  const mark = reach === undefined ? "" : `${better === "more" ? "≥" : "≤"} ${reach}`;
+  const target = reach === undefined ? "" : `${better === "more" ? "≥" : "≤"} ${reach}`;
   const verdict =
     reach === undefined
       ? ""
       : holds === true
-        ? "holds"
-        : `**lost** by ${Math.round(100 * shortfall(ratio, reach, better))} %`;
-  return `| ${title} | ${unit} | ${spreadText(ours)} | ${spreadText(theirs)}${against === undefined ? "" : ` (${against})`} | ${digits(ratio.median)} (${digits(ratio.lower)} to ${digits(ratio.upper)}) | ${mark} | ${verdict} | ${kraft === undefined ? "" : spreadText(kraft)} |\n`;
+        ? "met"
+        : `**missed** by ${Math.round(100 * shortfall(ratio, reach, better))} %`;
+  return `| ${title} | ${unit} | ${spreadText(ours)} | ${spreadText(theirs)}${against === undefined ? "" : ` (${against})`} | ${digits(ratio.median)} (${digits(ratio.lower)} to ${digits(ratio.upper)}) | ${target} | ${verdict} | ${kraft === undefined ? "" : spreadText(kraft)} |\n`;
 }
 
-/** Where the time went, a line a case and side; empty where nothing was profiled. */
+/** Where the time went, one line per case and side; empty if nothing was profiled. */
 export function profileTable(rows: readonly (Row | Failed)[]): string {
   const lines = rows.flatMap((row) =>
     (["odradek", "apache"] as const).flatMap((side) => {
@@ -74,7 +44,9 @@ export function profileTable(rows: readonly (Row | Failed)[]): string {
   if (lines.length === 0) return "";
   return `
 ### Where the time goes
-Per cent of all cores in each case's last round, by perf(1). The first four are the servers': in the kernel, in compiled JavaScript or Java, compiling more of it, and elsewhere in Node or the JVM with their native libraries. The rest is the kernel's own threads and the idle sides.
+Percent of all cores in each case's last round, measured with perf(1). The first four columns are the servers' time: in
+the kernel, in compiled JavaScript or Java, in the JIT compiler, and elsewhere in Node or the JVM and their native
+libraries. "rest" is kernel threads and the idle sides.
 
 | case | side | ${PARTS.join(" | ")} | the servers' costliest native functions |
 |---|---|${"---|".repeat(PARTS.length)}---|
@@ -94,33 +66,27 @@ function spreadText({ median, min, max }: Spread): string {
   return `${digits(median)} (${digits(min)} to ${digits(max)})`;
 }
 
-/** Three of them. */
+/** Rounds to three significant digits, but keeps all digits before the point. */
 export function digits(value: number): string {
   return Math.abs(value) >= 1000 ? String(Math.round(value)) : String(Number(value.toPrecision(3)));
 }
 
-/** docs/benchmarks.md: written anew by each run; what is said about its rows stands in `notes`, which is kept. */
-export function document({
-  core,
-  full,
-  notes,
-}: {
-  readonly core: Section | undefined;
-  readonly full: Section | undefined;
-  readonly notes: string;
-}): string {
+const INTRODUCTION = `# Benchmark report
+
+Each figure is the median (lowest to highest) of its rounds. A ratio is ours ÷ theirs within one round. A target is met
+if the worse quartile of the ratios reaches it, with 5 % tolerance; otherwise the row says how far that quartile is from
+it. bench/README.md describes the cases.
+`;
+
+/** The Markdown report of the last core run and the last full run. */
+export function document({ core, full }: Readonly<Record<"core" | "full", Section | undefined>>): string {
   return [
-    "# Beside Apache's own\n",
-    "Written by `npm run bench` and `npm run bench:full`; each figure is the median (lowest to highest) of its rounds, a ratio is ours ÷ theirs of one round. A mark holds when the ratio's quartile on the bad side is at or beyond it, with 5 % of tolerance; a row that is lost says how far that quartile is from the mark, and [the notes](#notes) why. bench/README.md says what each case does.\n",
+    INTRODUCTION,
     conditions(),
-    ...(core === undefined ? [] : [section("Core", core)]),
-    ...(full === undefined ? [] : [section("All", full)]),
-    `${NOTES}\n${notes}`,
+    ...(core === undefined ? [] : [section("Core run", core)]),
+    ...(full === undefined ? [] : [section("Full run", full)]),
   ].join("\n");
 }
-
-/** Where the part of the document begins that people write. */
-export const NOTES = "## Notes";
 
 export interface Section {
   readonly run: Run;
@@ -137,14 +103,14 @@ function conditions(): string {
     Object.entries(settings)
       .map(([key, value]) => `${key}=${value}`)
       .join(", ");
-  return `## The same on both sides
-- Clients: librdkafka and ZooKeeper's C client; the same driver, the same settings, in turns, all clusters up, the others idle.
-- Three brokers: ${list(brokerSettings("three"))}. What is not named is at Kafka's default.
+  return `## Conditions
+- Clients: librdkafka and ZooKeeper's C client, with the same drivers and settings. All clusters are up and take turns.
+- Three brokers: ${list(brokerSettings("three"))}. Other keys keep Kafka's defaults.
 - Members: ${list(memberSettings)}; fsync on.
-- Acknowledgements are each case's own. Brokers write to the page cache and rely on their in-sync replicas; members flush before they acknowledge.
-- Apache ${versions.apache}: \`${jvmOptions.broker.join(" ")}\` for a broker, \`${jvmOptions.member.slice(0, 2).join(" ")}\` and the same for a member. Ours: one process a node, of which the member is a thread.
-
-## What one side checks and the other does not
-- Apache opens compressed batches and checks the offsets and sizes of the records in them; ours checks a batch's header, CRC, count and sizes, and leaves what is compressed as it came.
+- Each case sets its own acks. Brokers write to the page cache; members fsync before they acknowledge.
+- Apache ${versions.apache} brokers: \`${jvmOptions.broker.join(" ")}\`.
+- Apache members: the same, with \`${jvmOptions.member.slice(0, 2).join(" ")}\`.
+- Odradek: one process per node, with the member in a worker thread.
+- Apache validates each record of a compressed batch. Odradek checks only the batch's header, CRC, count and sizes.
 `;
 }

@@ -1,4 +1,4 @@
-import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { join } from "node:path";
 import process from "node:process";
@@ -13,23 +13,23 @@ import { plan } from "./contestants/plan.ts";
 import { whatIsMissing } from "./drivers/build.ts";
 import { runCase, type Failed, type Row, type RunOptions, type Sides } from "./harness.ts";
 import { canProfile } from "./profile.ts";
-import { caseOf, document, historyLine, NOTES, profileTable, table, type Run, type Section } from "./report.ts";
+import { caseOf, document, profileTable, table, type Run, type Section } from "./report.ts";
 import { setScale } from "./scale.ts";
 import type { Topology } from "./settings.ts";
 
 const USAGE = `npm run bench -- [--full] [--only PATTERN] [--rounds N] [--warmups N] [--scale S] [--continue] [--list]
-  --full     all cases, not the core alone
-  --only     cases whose id matches this regular expression
-  --rounds, --warmups, --scale   smaller runs, to see whether it works: nothing is written then, nor with --only
-  --continue a full run that was cut off: what it has not measured yet, or failed at`;
+  --full                         run all cases, not only the core ones
+  --only                         run the cases whose id matches this regular expression
+  --rounds, --warmups, --scale   make the run smaller, to check the harness
+  --continue                     resume an interrupted full run: measure what is missing or has failed
+Results go to .cache/bench/. Nothing is written with --only, --rounds, --warmups or --scale.`;
 
-const DOCUMENT = join(packageRoot, "docs/benchmarks.md");
-const HISTORY = join(packageRoot, "bench/history.jsonl");
-/** The last core and the last full run as they were, from which the document is written. */
-const RESULTS = join(packageRoot, "bench/results");
+/** Holds the last core run and the last full run as JSON, and the report made from them. */
+const RESULTS = join(packageRoot, ".cache/bench");
+const REPORT = join(RESULTS, "report.md");
 
-/** For git: all but what is written here. */
-const CODE = [".", ":!docs", ":!*.md", ":!bench/results", ":!bench/history.jsonl"];
+/** A git pathspec for the files that can affect a measurement. */
+const CODE = [".", ":!docs", ":!*.md"];
 
 const { values } = parseArgs({
   options: {
@@ -58,7 +58,7 @@ async function main(): Promise<number> {
   const missing = whatIsMissing();
   if (missing !== undefined) {
     console.error(
-      `\n*** The benchmark can't run: this machine lacks what its clients and Apache's servers need. ***\n\n    ${missing}\n`,
+      `\n*** The benchmark cannot run: packages that its clients or Apache's servers need are missing. ***\n\n    ${missing}\n`,
     );
     return 1;
   }
@@ -68,25 +68,26 @@ async function main(): Promise<number> {
     return 1;
   }
   setScale(Number(values.scale ?? 1));
-  const cutOff = values.continue ? await readCutOff() : undefined;
+  const interrupted = values.continue ? await readInterrupted() : undefined;
   const writes = [values.only, values.rounds, values.warmups, values.scale].every((value) => value === undefined);
-  const about = cutOff?.run ?? (await aboutThisRun());
-  const rest = cutOff === undefined ? cases : whatIsLeft(cases, cutOff.rows);
-  // Case by case: a run that is cut off leaves what it has seen. The core's table stands until there is another whole one.
-  const rows = (cutOff?.rows ?? []).filter((row) => !rest.some(({ id }) => id === caseOf(row)));
-  const soFar = (): Section => ({ run: about, minutes: (cutOff?.minutes ?? 0) + process.uptime() / 60, rows });
+  const about = interrupted?.run ?? (await aboutThisRun());
+  const rest = interrupted === undefined ? cases : whatIsLeft(cases, interrupted.rows);
+  // A full run is saved after each case, so that --continue can resume it. A core run is saved only when complete.
+  const rows = (interrupted?.rows ?? []).filter((row) => !rest.some(({ id }) => id === caseOf(row)));
+  const soFar = (): Section => ({ run: about, minutes: (interrupted?.minutes ?? 0) + process.uptime() / 60, rows });
   const keep = (found: readonly (Row | Failed)[]): void => {
     rows.push(...found);
-    if (!writes) return;
-    appendFileSync(HISTORY, found.map((row) => `${historyLine(about, row)}\n`).join(""));
-    if (values.full) writeDocument(soFar());
+    if (writes && values.full) saveResults(soFar());
   };
   const profile = await canProfile();
   if (!profile)
-    say("No profiles: they want perf (apt-get install -y linux-perf), and root or kernel.perf_event_paranoid=-1.");
+    say("Not profiling: that needs perf (apt-get install -y linux-perf), and root or kernel.perf_event_paranoid=-1.");
   await runAll(rest, { rounds: numberOf(values.rounds), warmups: numberOf(values.warmups), profile, say }, keep);
   say(`\n${table(rows)}${profileTable(rows)}`);
-  if (writes) writeDocument(soFar());
+  if (writes) {
+    saveResults(soFar());
+    say(`Report written to ${REPORT}`);
+  }
   return rows.some((row) => "failed" in row) ? 1 : 0;
 }
 
@@ -99,7 +100,7 @@ function numberOf(text: string | undefined): number | undefined {
   return text === undefined ? undefined : Number(text);
 }
 
-/** What a case has shown, as soon as it ends. */
+/** Receives a case's rows as soon as it ends. */
 type Keep = (rows: readonly (Row | Failed)[]) => void;
 
 /** One topology after another: both sides are started, and all its cases run. */
@@ -122,7 +123,7 @@ async function runThere(
   options: RunOptions,
   keep: Keep,
 ): Promise<void> {
-  // A case that starts its own asks these for their names only.
+  // A case that starts its own clusters uses only the names of these.
   const planned = (name: ContestantName): Promise<Contestant> => plan(name, topology ?? "three");
   const sides: { -readonly [Name in keyof Sides]: Sides[Name] } = {
     odradek: await planned("odradek"),
@@ -131,11 +132,11 @@ async function runThere(
   };
   const all: readonly Contestant[] = Object.values(sides);
   const end = async (): Promise<void> => {
-    // Nothing of theirs is kept, and a stop in good order would first write it all to the disk.
+    // Their data is discarded, and a clean stop would first flush all of it.
     await Promise.all(all.map((each) => each.kill()));
     for (const each of all) each.remove();
   };
-  // A terminal, npm and timeout(1) each may send it once more: servers are stopped all the same.
+  // The terminal, npm and timeout(1) may each repeat the signal, which must not interrupt the cleanup.
   let stopping = false;
   const onSignal = (): void => {
     if (stopping) return;
@@ -162,7 +163,7 @@ async function runThere(
               cases.map(({ id, title }) => ({
                 case: id,
                 title,
-                failed: `${each.name} (${topology}) does not start: ${String(error)}`,
+                failed: `${each.name} (${topology}) failed to start: ${String(error)}`,
               })),
             );
         }
@@ -176,11 +177,11 @@ async function runThere(
         withKraft(each) ? sides : { odradek: sides.odradek, apache: sides.apache },
         options,
       );
-      // Who is interrupted has failed at nothing.
+      // An interrupted case is not recorded as failed.
       if (stopping) return;
       if ("failed" in outcome) {
         options.say(
-          `  FAILED: ${outcome.failed}\n${topology === undefined ? "" : all.map((side) => `${side.name} said last:\n${side.lastWords()}`).join("\n")}`,
+          `  FAILED: ${outcome.failed}\n${topology === undefined ? "" : all.map((side) => `Last output of ${side.name}:\n${side.lastWords()}`).join("\n")}`,
         );
       }
       keep("failed" in outcome ? [outcome] : outcome);
@@ -192,7 +193,10 @@ async function runThere(
   }
 }
 
-/** The first of each topology with more warm-ups, for its servers are new. An ensemble's memory is looked at after all its load: its cases belong together. */
+/**
+ * The cases that a resumed run still needs. The first of each topology gets extra warm-ups, because its servers are
+ * new. The ensemble's cases are repeated together, because its memory is measured after all of them.
+ */
 function whatIsLeft(cases: readonly Case[], rows: readonly (Row | Failed)[]): readonly Case[] {
   const missing = cases.filter(({ id }) => !rows.some((row) => caseOf(row) === id));
   const left = cases.filter(
@@ -205,22 +209,22 @@ function whatIsLeft(cases: readonly Case[], rows: readonly (Row | Failed)[]): re
   return left.map((each) => (isFirst(each) ? { ...each, warmups: Math.max(WARMUPS_WHEN_NEW, each.warmups) } : each));
 }
 
-/** What the last full run has measured. Throws where the code, or the machine, is not the same any more. */
-async function readCutOff(): Promise<Section> {
+/** Reads what the last full run measured. Throws if the code or the machine has changed since. */
+async function readInterrupted(): Promise<Section> {
   const section = readResults("full");
   if (!values.full || section === undefined)
     throw new Error(
-      "--continue: there is no full run that was cut off (bench/results/full.json); begin one with npm run bench:full",
+      "--continue: needs --full and an interrupted full run in .cache/bench/full.json; start one with npm run bench:full",
     );
   const { commit, machine } = section.run;
   if (machine !== thisMachine())
     throw new Error(
-      `--continue: the last full run was on a machine with ${machine}, and this one has ${thisMachine()}; begin another with npm run bench:full`,
+      `--continue: the last full run was on a machine with ${machine}, and this one has ${thisMachine()}; start a new one with npm run bench:full`,
     );
   const diff = await runCommand("git", ["-C", packageRoot, "diff", "--quiet", commit, "--", ...CODE]);
   if (diff.code !== 0)
     throw new Error(
-      `--continue: the last full run was of ${commit}, and the code has changed since; begin another with npm run bench:full`,
+      `--continue: the last full run measured ${commit}, and the code has changed since; start a new one with npm run bench:full`,
     );
   return { ...section, rows: section.rows.filter((row) => !("failed" in row)) };
 }
@@ -252,10 +256,8 @@ function readResults(kind: Kind): Section | undefined {
   return existsSync(fileOf(kind)) ? (JSON.parse(readFileSync(fileOf(kind), "utf8")) as Section) : undefined;
 }
 
-function writeDocument(section: Section): void {
+function saveResults(section: Section): void {
   mkdirSync(RESULTS, { recursive: true });
   writeFileSync(fileOf(section.run.full ? "full" : "core"), `${JSON.stringify(section, undefined, 1)}\n`);
-  const before = existsSync(DOCUMENT) ? readFileSync(DOCUMENT, "utf8") : "";
-  const notes = before.includes(`${NOTES}\n`) ? before.slice(before.indexOf(`${NOTES}\n`) + NOTES.length + 1) : "";
-  writeFileSync(DOCUMENT, document({ core: readResults("core"), full: readResults("full"), notes }));
+  writeFileSync(REPORT, document({ core: readResults("core"), full: readResults("full") }));
 }

@@ -1,4 +1,4 @@
-/** What a run is multiplied by: `--scale 0.1` to see whether the harness works, never for figures. */
+/** Multiplies the size of a run. Use `--scale 0.1` to check the harness, never to measure. */
 let factor = 1;
 
 export function setScale(scale: number): void {

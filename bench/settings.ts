@@ -1,10 +1,10 @@
-/** What all contestants are told alike. What stands here is printed with the table. */
+/** The configuration that all contestants share. The report prints it. */
 
 export type Settings = Readonly<Record<string, string | number | boolean>>;
 
 /**
- * three: three brokers, each with a member; one: one of each, five: five; ensemble: three members without brokers; apart: as three,
- * and each half a process of its own on every side, so that a broker can be killed alone.
+ * `one`, `three`, `five`: that many brokers, each with a member. `ensemble`: three members without brokers. `apart`:
+ * like `three`, but with broker and member in separate processes on every side, so that a broker can be killed alone.
  */
 export type Topology = "three" | "one" | "five" | "ensemble" | "apart";
 
@@ -17,7 +17,7 @@ export function replicasOf(topology: Topology): number {
   return Math.min(3, nodesOf(topology));
 }
 
-/** Lines of every broker's server.properties; what is not named is at Kafka's default on every side. */
+/** Every broker's server.properties. Other keys keep Kafka's defaults. */
 export function brokerSettings(topology: Topology): Settings {
   const replicas = replicasOf(topology);
   const inSync = replicas === 1 ? 1 : 2;
@@ -34,7 +34,7 @@ export function brokerSettings(topology: Topology): Settings {
   };
 }
 
-/** Of brokers that have a ZooKeeper. */
+/** For brokers in ZooKeeper mode. */
 export const sessionSettings: Settings = {
   "zookeeper.session.timeout.ms": 6000,
   // All processes of a cluster start at once.

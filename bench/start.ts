@@ -18,7 +18,7 @@ import { must } from "../src/lib/assert.ts";
 import { cpuMs, loadAverage, memoryMb } from "./processes.ts";
 import { spread } from "./statistics.ts";
 
-/** How soon a cluster of three is there, what it costs at rest, and how soon it has leaders again: the figures beside their targets. */
+/** Measures start time, idle cost and failover time of a three-node cluster, and prints them with their targets. */
 
 const { rounds: ROUNDS, "idle-seconds": IDLE_SECONDS } = numbers({ rounds: 5, "idle-seconds": 20 });
 
@@ -56,11 +56,11 @@ const PHASES: readonly (readonly [string, RegExp])[] = [
   ["controller ready", /^Controller is ready/],
 ];
 
-/** Whoever has one of the ports, as other runs may: others the next time. */
+/** Another run may hold one of the ports, so the start is retried on others. */
 const TRIES = 5;
 const chosen = new Map<string, number>();
 
-/** Below those that systems give to outgoing connections. */
+/** Below the ephemeral port range. */
 function portsOf(dir: string): number {
   const port = chosen.get(dir) ?? 10_000 + 20 * Math.floor(Math.random() * 1000);
   chosen.set(dir, port);
@@ -86,7 +86,7 @@ class Up {
     this.tookMs = at.tookMs;
   }
 
-  /** On ports that nobody has, or those that the directory had before. */
+  /** Starts on free ports, or on those that the directory already uses. */
   static async start(dir: string): Promise<Up> {
     for (let tries = 1; ; tries++) {
       try {
@@ -125,7 +125,7 @@ class Up {
     return this.ready.kafka.map(endpoint);
   }
 
-  /** When the first and the last node had come so far, in ms since the command; undefined: none has. */
+  /** When the first and the last node reached a phase, in ms since the command; undefined if none did. */
   phase(pattern: RegExp): { readonly first: number; readonly last: number } | undefined {
     const times = NODES.flatMap((id) => {
       const lines = fs
@@ -283,7 +283,10 @@ function producer(client: KafkaClient, acks: 1 | -1): Producer {
   });
 }
 
-/** From the death of `node` until every partition that it led takes a record. A controller that begins meanwhile leaves them to it, as Apache's does. */
+/**
+ * The time from the death of `node` until every partition that it led accepts a record. A controller elected meanwhile
+ * leaves those partitions to it, as Apache's does.
+ */
 async function leadersAgain(bootstrap: readonly Endpoint[], node: number, kill: () => Promise<void>): Promise<number> {
   return asking(
     bootstrap.filter((_, at) => at !== node - 1),
@@ -302,7 +305,7 @@ async function leadersAgain(bootstrap: readonly Endpoint[], node: number, kill: 
   );
 }
 
-/** From the request to leave until nothing is led by `node` any more. */
+/** The time from the shutdown request until `node` leads nothing. */
 async function leadersMoved(bootstrap: readonly Endpoint[], node: number, ask: () => void): Promise<number> {
   return asking(
     bootstrap.filter((_, at) => at !== node - 1),
@@ -328,7 +331,7 @@ async function ensembleLeader(nodes: readonly ReachableNode[]): Promise<number> 
   ).id;
 }
 
-/** Records to all partitions, one every few milliseconds, until `signal`. Resolves with how many were not acknowledged, and the longest wait for one. */
+/** Produces to all partitions every few ms until `signal`. Resolves with the failure count and the longest wait. */
 async function produceUntil(
   bootstrap: readonly Endpoint[],
   signal: AbortSignal,
@@ -359,7 +362,7 @@ async function produceUntil(
   });
 }
 
-/** On a cluster that starts nobody again. */
+/** Uses a cluster that does not restart dead nodes. */
 async function losses(): Promise<void> {
   const cluster = await startCluster();
   try {
@@ -390,7 +393,7 @@ async function losses(): Promise<void> {
   }
 }
 
-/** Whoever is in the replicas' first place leads again. */
+/** Moves leadership back to the preferred replicas. */
 async function rebalanced(client: KafkaClient): Promise<void> {
   await untilMetadata(client, inSync);
   await client.send("controller", electLeaders, () => ({
@@ -401,13 +404,13 @@ async function rebalanced(client: KafkaClient): Promise<void> {
   await untilMetadata(client, balanced);
 }
 
-/** Resolves when its parent has seen the end. */
+/** Resolves when the process has been reaped. */
 async function killed(pid: number): Promise<void> {
   process.kill(pid, "SIGKILL");
   while (fs.existsSync(`/proc/${pid}`)) await sleep(1);
 }
 
-/** On one that `up` keeps. */
+/** Uses a cluster whose dead nodes `up` restarts. */
 async function returns(up: Up): Promise<void> {
   await makeTopic(up.endpoints);
   for (const [at, pid] of up.pids.entries()) {
@@ -422,7 +425,7 @@ async function returns(up: Up): Promise<void> {
   }
 }
 
-/** One node leaves in good order, under load. */
+/** A controlled shutdown of one node, under load. */
 async function shutdown(up: Up): Promise<void> {
   await makeTopic(up.endpoints);
   const ending = new AbortController();

@@ -11,7 +11,7 @@ test("a spread has the median, the lowest and the highest", () => {
   expect(spread([10, 30, 20])).toEqual({ median: 20, min: 10, max: 30 });
 });
 
-test("nothing has no figure", () => {
+test("rejects empty, mismatched and non-positive input", () => {
   expect(() => quantile([], 0.5)).toThrow(RangeError);
   expect(() => ratios([1, 2], [1])).toThrow("2 rounds of ours and 1 of theirs");
   expect(() => ratios([0], [0])).toThrow("not above zero");
@@ -21,12 +21,12 @@ test("a ratio is made of one round's pair, not of medians", () => {
   expect(ratios([10, 100], [5, 200])).toEqual([2, 0.5]);
 });
 
-test("a mark that more is better for holds by the lower quartile, with 5 % of tolerance", () => {
+test("judges a higher-is-better target by the lower quartile, with 5 % tolerance", () => {
   expect(holds({ lower: 1.43, median: 2, upper: 3 }, 1.5, "more")).toBe(true);
   expect(holds({ lower: 1.42, median: 2, upper: 3 }, 1.5, "more")).toBe(false);
 });
 
-test("a mark that less is better for holds by the upper quartile", () => {
+test("judges a lower-is-better target by the upper quartile", () => {
   expect(holds({ lower: 0.1, median: 0.2, upper: 0.52 }, 0.5, "less")).toBe(true);
   expect(holds({ lower: 0.1, median: 0.2, upper: 0.53 }, 0.5, "less")).toBe(false);
 });

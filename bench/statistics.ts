@@ -1,4 +1,4 @@
-/** Of one side's values of all rounds. */
+/** Summarizes one side's values over all rounds. */
 export interface Spread {
   readonly median: number;
   readonly min: number;
@@ -13,7 +13,7 @@ export interface Quartiles {
 
 export type Better = "more" | "less";
 
-/** So much a mark may be missed by. */
+/** The fraction by which a target may be missed. */
 export const TOLERANCE = 0.05;
 
 export function spread(values: readonly number[]): Spread {
@@ -34,7 +34,7 @@ export function quantile(values: readonly number[], share: number): number {
   return below + (above - below) * (at - Math.floor(at));
 }
 
-/** Ours ÷ theirs, a round at a time. Throws RangeError where the two have not the same rounds, or a value is not above zero. */
+/** Ours ÷ theirs for each round. Throws RangeError if the round counts differ or a value is not positive. */
 export function ratios(ours: readonly number[], theirs: readonly number[]): number[] {
   if (ours.length !== theirs.length)
     throw new RangeError(`${ours.length} rounds of ours and ${theirs.length} of theirs`);
@@ -43,12 +43,12 @@ export function ratios(ours: readonly number[], theirs: readonly number[]): numb
   return ours.map((value, round) => value / (theirs[round] ?? Number.NaN));
 }
 
-/** Whether the quartile on the bad side is at or beyond the mark, within the tolerance. */
+/** Whether the worse quartile meets the target, within the tolerance. */
 export function holds(ratio: Quartiles, mark: number, better: Better): boolean {
   return better === "more" ? ratio.lower >= mark * (1 - TOLERANCE) : ratio.upper <= mark * (1 + TOLERANCE);
 }
 
-/** How far that quartile is from the mark, as a share of the mark. */
+/** How far the worse quartile is from the target, as a fraction of the target. */
 export function shortfall(ratio: Quartiles, mark: number, better: Better): number {
   return better === "more" ? 1 - ratio.lower / mark : ratio.upper / mark - 1;
 }

@@ -86,7 +86,7 @@ function endpoint(address: string): { host: string; port: number } {
   return { host: name, port: Number(port) };
 }
 
-/** Resolves when no broker has a file of it and one of its name could be made again: what is left would be another's burden. */
+/** Resolves when the topic's files are gone and its name is free, so that nothing is left to slow the next case. */
 export async function deleteTopic(contestant: Contestant, name: string): Promise<void> {
   const outcome = (await contestant.admin.deleteTopics([name])).get(name);
   if (outcome?.code === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION) return;
@@ -100,7 +100,7 @@ export async function deleteTopic(contestant: Contestant, name: string): Promise
       ),
     TOPIC_MS_MAX,
   );
-  // The controller forgets it last, when the brokers have told it so.
+  // The controller removes it last, after the brokers have confirmed.
   const free = async (): Promise<boolean> =>
     (await contestant.admin.createTopic({ name, partitions: 1, replicationFactor: 1 }, { validateOnly: true })).code ===
     0;
@@ -120,13 +120,13 @@ export function withTopic<T>(
   });
 }
 
-/** For a run that makes such a topic, which goes also where the run fails. */
+/** Creates such a topic for one run, and deletes it even if the run fails. */
 async function withoutTopicAfter<T>(contestant: Contestant, name: string, use: () => Promise<T>): Promise<T> {
   let used: T;
   try {
     used = await use();
   } catch (error) {
-    // The run's fault is what counts; a second one of the cleaning would hide it.
+    // A cleanup error must not hide the run's own.
     await deleteTopic(contestant, name).catch(() => undefined);
     throw error;
   }

@@ -11,7 +11,7 @@ import { createTopic, deleteTopic, withTopic } from "../topics.ts";
 const PARTITIONS = 12;
 const RECORDS = 1_000_000;
 const SIZE = 1024;
-/** To one partition, before the next one has its turn. */
+/** Records written to one partition before moving to the next. */
 const RECORDS_IN_A_ROW = 1000;
 
 /** As much as librdkafka takes at a time, so that the brokers are what is measured. */
@@ -23,10 +23,10 @@ const FETCH = {
 
 const figures: readonly Figure[] = [
   { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach: 1 },
-  { key: "cpu", title: "CPU of all brokers for each GB", unit: "s/GB", better: "less", reach: 1 },
+  { key: "cpu", title: "CPU of all brokers per GB", unit: "s/GB", better: "less", reach: 1 },
 ];
 
-/** 1 GB, as much in each partition, and so on each side: what one broker has more of than others comes last, and alone. */
+/** Writes 1 GB evenly across partitions. An uneven share would leave one broker serving alone at the end. */
 export async function createFilledTopic(contestant: Contestant, topic: string): Promise<void> {
   await createTopic(contestant, topic, PARTITIONS);
   await drive("produce", {
@@ -38,7 +38,7 @@ export async function createFilledTopic(contestant: Contestant, topic: string): 
   });
 }
 
-/** Into the page cache, from which a system may take what nobody has wanted for a minute (DAMON). */
+/** Reads the segments into the page cache, from which the kernel may evict pages idle for a minute (DAMON). */
 export async function readThrough(contestant: Contestant, topic: string): Promise<void> {
   const segments = contestant.logDirs.flatMap((directory) =>
     readdirSync(directory)
@@ -53,7 +53,7 @@ export async function readThrough(contestant: Contestant, topic: string): Promis
   if (code !== 0) throw new Error(`the segments of ${topic} can't be read: ${stderr}`);
 }
 
-/** What was written before the first round, read from the begin: longer ago than a broker's own buffers go. */
+/** Reads from the start what was written before the first round, which is no longer in any broker's own cache. */
 function cold(consumers: number, core: boolean): Case {
   const topic = `cold-${consumers}`;
   const one = consumers === 1;
@@ -72,7 +72,7 @@ function cold(consumers: number, core: boolean): Case {
         ? [
             {
               key: "megabytesPerSecond",
-              title: "throughput beside raw socket writes",
+              title: "throughput against raw socket writes",
               unit: "MB/s",
               better: "more" as const,
               reach: 0.5,

@@ -13,8 +13,8 @@ const WITHIN_MS = 180_000;
 const host = realHost({ logLevel: "silent" });
 
 /**
- * The controller's broker is killed with -9 and started again. How long its session lives on is a setting, the same on
- * both sides, so the failover counts from its end.
+ * Kills the controller's broker with -9 and restarts it. The session timeout is the same on both sides, so the failover
+ * is timed from the session's expiry.
  */
 export const failoverCase: Case = {
   id: "failover-3000",
@@ -26,12 +26,12 @@ export const failoverCase: Case = {
   figures: [
     {
       key: "failover",
-      title: "from the end of its session until every partition has a leader",
+      title: "from session expiry until every partition has a leader",
       unit: "s",
       better: "less",
       reach: 0.5,
     },
-    { key: "fromKill", title: "from the kill until then, 6 s of session included", unit: "s", better: "less" },
+    { key: "fromKill", title: "the same from the kill, with a 6 s session", unit: "s", better: "less" },
     { key: "restart", title: "from its start until all replicas are in sync", unit: "s", better: "less", reach: 0.5 },
   ],
   prepare: (contestant) => createTopic(contestant, TOPIC, scaled(PARTITIONS)),
@@ -79,7 +79,7 @@ async function all(
     readonly replicas: readonly number[];
   }) => boolean,
 ): Promise<boolean> {
-  // Whom the client asks may be the one that is down: then it is asked again.
+  // The client may pick the broker that is down, so a failed request is retried.
   const topics = await contestant.admin.topics({ internal: false }).catch(() => []);
   return topics.find(({ name }) => name === TOPIC)?.partitions.every(holds) ?? false;
 }

@@ -5,21 +5,21 @@ import { withTopic } from "../topics.ts";
 
 const MEMBERS = 10;
 
-/** Each round's group is new, as the first round's is. */
+/** Each round uses a new group. */
 let groups = 0;
 
 /** Topology and rounds of both. */
 const usual = { topology: "three", rounds: 5, warmups: 1 } as const;
 
-/** Our own client, on both sides: librdkafka waits for half a second to two where one generation is overtaken by the next. */
+/** Uses our own client on both sides: librdkafka pauses for 0.5 to 2 s when one generation supersedes another. */
 const rebalance: Case = {
   ...usual,
   id: "group-rebalance-10",
   title: "a group of 10 members, 30 partitions",
   core: true,
   figures: [
-    { key: "joinMs", title: "all join at once: until each has its share", unit: "ms", better: "less", reach: 0.5 },
-    { key: "leaveMs", title: "one leaves: until the rest has its share again", unit: "ms", better: "less", reach: 0.5 },
+    { key: "joinMs", title: "rebalance when all join at once", unit: "ms", better: "less", reach: 0.5 },
+    { key: "leaveMs", title: "rebalance when one leaves", unit: "ms", better: "less", reach: 0.5 },
   ],
   run: (contestant, meter) =>
     withTopic(contestant, "group", 3 * MEMBERS, () =>
@@ -38,7 +38,7 @@ const rebalance: Case = {
 const commits: Case = {
   ...usual,
   id: "group-commits-10000",
-  title: "10,000 commits, one after the other",
+  title: "10,000 sequential commits",
   core: false,
   rounds: 3,
   figures: [{ key: "commitSeconds", title: "time", unit: "s", better: "less", reach: 0.5 }],

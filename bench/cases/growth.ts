@@ -5,21 +5,21 @@ import { createTopic, deleteTopic, withTopic } from "../topics.ts";
 import type { Topology } from "../settings.ts";
 import { burst, BURST_FILLS_GIGABYTES } from "./produce.ts";
 
-/** What the same load costs as one thing grows: a case each step, which together are the curve. */
+/** The cost of the same load as one dimension grows. Each step is a case. */
 const load: readonly Figure[] = [
   { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more" },
-  { key: "cpu", title: "CPU of all brokers for each GB", unit: "s/GB", better: "less" },
+  { key: "cpu", title: "CPU of all brokers per GB", unit: "s/GB", better: "less" },
   { key: "memory", title: "memory of the cluster", unit: "MB", better: "less" },
 ];
 
 const SIZE = 1024;
 
-/** A step of a curve, by its id, what there is of what grows, and how the load is put on it. */
+/** One step of a scaling curve. */
 function step(id: string, what: string, run: Case["run"], more: Partial<Case> = {}): Case {
   // The JVMs are warm: these come after the other cases of their topology.
   return {
     id: `growth-${id}`,
-    title: `cost as it grows: produce, 1 KB, ${what}`,
+    title: `scaling: produce, 1 KB, ${what}`,
     topology: "three",
     core: false,
     kraft: false,
@@ -42,23 +42,26 @@ const partitions = [1, 300, 3000].map((count) =>
   ),
 );
 
-/** Beside the producer's, dealt out to the brokers; each asks for ApiVersions once a second. */
+/** Extra connections, spread over the brokers. Each sends ApiVersions once a second. */
 const connections = [1, 100, 2000].map((count) =>
-  step(`connections-${count}`, `acks=all, beside ${counted(count, "connection", "connections")}`, (contestant, meter) =>
-    withTopic(contestant, "growth", 12, async () => {
-      const held = await startDriver("connections", { bootstrap: contestant.bootstrap, open: count, every: 1000 });
-      try {
-        await held.ready;
-        // It never ends by itself: that it does means that a connection failed.
-        return await Promise.race([meter(() => burst(contestant, "growth", SIZE)), held.result]);
-      } finally {
-        await held.stop();
-      }
-    }),
+  step(
+    `connections-${count}`,
+    `acks=all, ${counted(count, "extra connection", "extra connections")}`,
+    (contestant, meter) =>
+      withTopic(contestant, "growth", 12, async () => {
+        const held = await startDriver("connections", { bootstrap: contestant.bootstrap, open: count, every: 1000 });
+        try {
+          await held.ready;
+          // The driver exits by itself only if a connection failed.
+          return await Promise.race([meter(() => burst(contestant, "growth", SIZE)), held.result]);
+        } finally {
+          await held.stop();
+        }
+      }),
   ),
 );
 
-/** One broker, one partition: its segments are of 1 GB, as by default. */
+/** One broker and one partition, with the default 1 GB segments. */
 const retained = [1, 4, 8].map((gigabytes) => {
   const topic = `retained-${gigabytes}`;
   return step(
@@ -99,7 +102,7 @@ const topologies: readonly (readonly [brokers: number, topology: Topology])[] = 
   [5, "five"],
 ];
 
-/** Each with a member; three replicas where there are as many brokers. */
+/** Each broker has a member. Topics have three replicas if there are enough brokers. */
 const brokers = topologies.map(([count, topology]) =>
   step(
     `brokers-${count}`,

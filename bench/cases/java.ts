@@ -19,7 +19,7 @@ export const javaCases: readonly Case[] = [
     fillsGigabytes: 2,
     figures: [
       { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach: 1 },
-      { key: "cpu", title: "CPU of all brokers for each GB", unit: "s/GB", better: "less", reach: 1 },
+      { key: "cpu", title: "CPU of all brokers per GB", unit: "s/GB", better: "less", reach: 1 },
     ],
     run: (contestant, meter) =>
       withTopic(contestant, "java", 12, () =>
@@ -38,7 +38,8 @@ export const javaCases: readonly Case[] = [
     figures: [{ key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach: 1 }],
     prepare: (contestant) => createFilledTopic(contestant, CONSUMED),
     clean: (contestant) => deleteTopic(contestant, CONSUMED),
-    // Half of what is there: once one partition is at its end, this client asks for it alone, and its broker for no other until fetch.max.wait.ms is over.
+    // Reads only half: once one partition is at its end, this client fetches it alone, and fetches nothing else from
+    // that broker until fetch.max.wait.ms has passed.
     run: async (contestant, meter) => {
       await readThrough(contestant, CONSUMED);
       return meter(() => javaConsume({ bootstrap: contestant.bootstrap, topic: CONSUMED, records: scaled(RECORDS) }));

@@ -10,7 +10,7 @@ function latency(rate: number, core: boolean): Case {
     topology: "three",
     core,
     rounds: core ? 5 : 3,
-    // The others come right after it, on the same paths.
+    // The other rates run right after the first, on code that is warm by then.
     warmups: core ? 2 : 0,
     figures: [
       { key: "p50Ms", title: "p50", unit: "ms", better: "less", reach: 0.5 },

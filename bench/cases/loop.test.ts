@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { quantileOf, timesBetween } from "./loop.ts";
 
-test("a quantile lies in its bucket in proportion, and at the last bound where it is beyond", () => {
+test("interpolates a quantile within its bucket and caps it at the last bound", () => {
   const buckets = [
     { boundSeconds: 0.001, count: 900 },
     { boundSeconds: 0.01, count: 1000 },
@@ -21,7 +21,7 @@ test("a quantile lies in its bucket in proportion, and at the last bound where i
   expect(quantileOf([], 0.5)).toBeNaN();
 });
 
-test("what came before the load does not count: neither its callbacks nor, where it was longer by a bucket, its longest", () => {
+test("ignores callbacks from before the load, also for the maximum", () => {
   const looks = (counts: readonly number[], maxMs: number) => ({
     buckets: [0.001, 0.01, 0.05, Infinity].map((boundSeconds, index) => ({ boundSeconds, count: counts[index] ?? 0 })),
     maxMs,

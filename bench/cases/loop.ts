@@ -10,10 +10,10 @@ import { burst, BURST_FILLS_GIGABYTES } from "./produce.ts";
 
 const SIZE = 1024;
 const SHARE_OF_PEAK = 0.7;
-/** What each callback may take at most, in ms. */
+/** Limits for a callback's duration, in ms. */
 const LIMIT = { p999: 10, max: 50 } as const;
 
-/** Ours alone: Apache has no loop. What the slowest broker says of itself; of three on two cores, that is how long they wait for one, too. */
+/** Odradek only: the slowest broker's callback metrics. With three on two cores, they include waiting for a core. */
 function loop(topology: "one" | "three", title: string): Case {
   return {
     id: `loop-${topology}`,
@@ -33,7 +33,7 @@ function loop(topology: "one" | "three", title: string): Case {
       const ports: number[] = [];
       for (let index = 0; index < nodesOf(topology); index++) ports.push(await freePort());
       const cluster = await planOdradek(topology, (index) => ({ "odradek.metrics.port": ports[index] ?? 0 }));
-      /** With what the slowest broker says of the time in which it was written to. */
+      /** Adds the slowest broker's callback times during the load. */
       const produce = (more: Arguments): Promise<Measured> =>
         withTopic(cluster, "loop", 12, () =>
           meter(async () => {
@@ -63,7 +63,7 @@ function loop(topology: "one" | "three", title: string): Case {
 
 export const loopCases: readonly Case[] = [loop("one", "one broker"), loop("three", "three brokers, acks=all")];
 
-/** Of a broker's callbacks since its start, and the longest of the last minutes. */
+/** A broker's callback histogram since its start, and its recent maximum. */
 interface Callbacks {
   readonly buckets: readonly Bucket[];
   readonly maxMs: number;
@@ -79,7 +79,7 @@ async function callbacksOf(port: number): Promise<Callbacks> {
   return { buckets, maxMs: 1000 * (sampleOf(families, 'odradek_callback_max_seconds{loop="broker"}') ?? Number.NaN) };
 }
 
-/** The longest may be of before: no longer than the bound of the last bucket that has got more since. */
+/** The maximum may predate the load, so it is capped at the bound of the highest bucket that has grown since. */
 export function timesBetween(before: Callbacks, after: Callbacks): { readonly p999Ms: number; readonly maxMs: number } {
   const buckets = after.buckets.map(({ boundSeconds, count }, index) => ({
     boundSeconds,
@@ -91,11 +91,11 @@ export function timesBetween(before: Callbacks, after: Callbacks): { readonly p9
 
 interface Bucket {
   readonly boundSeconds: number;
-  /** Of all that took no longer. */
+  /** Cumulative: counts every callback up to the bound. */
   readonly count: number;
 }
 
-/** As Prometheus' histogram_quantile: linear within a bucket, and the last bound of all where it is beyond. */
+/** Like Prometheus' histogram_quantile: linear within a bucket, and capped at the last bound. */
 export function quantileOf(buckets: readonly Bucket[], share: number): number {
   const rank = share * (buckets.at(-1)?.count ?? Number.NaN);
   let [below, boundBelow] = [0, 0];

@@ -8,9 +8,8 @@ const PARTITIONS = 1000;
 const made = new Map<string, string[]>();
 
 /**
- * From the request to the moment when every broker names the same leader of every partition. What a round has made stays
- * until the last one: ext4 without a journal passes by each inode that was deleted in the last minutes, one after the
- * other, for each file that it makes.
+ * Times from the request until every broker reports the same leader for every partition. Topics are kept until the last
+ * round, because ext4 without a journal scans every recently deleted inode for each file that it creates.
  */
 export const partitionsCase: Case = {
   id: "partitions-1000",

@@ -7,10 +7,10 @@ import { scaled } from "../scale.ts";
 
 const RECORDS_OF_1_GB = 1_000_000;
 
-/** What a burst fills on three replicas: too little for a machine of 24 GB to begin writing it back. */
+/** What a burst fills on three replicas: too little to trigger writeback on a 24 GB machine. */
 export const BURST_FILLS_GIGABYTES = 2;
 
-/** 0.6 GB with acks=all, as fast as it goes, or as much of that as 8 s allow. */
+/** Produces 0.6 GB with acks=all at full speed, for at most 8 s. */
 export function burst({ bootstrap }: Contestant, topic: string, size: number, more: Arguments = {}): Promise<Printed> {
   return drive("produce", {
     bootstrap,
@@ -45,7 +45,7 @@ function toCase({ size, codec, partitions, reach, core }: Variant): Case {
   const what = `${size === 1024 ? "1 KB" : `${size} B`}, ${codec === "none" ? "no compression" : codec}, ${partitions} ${partitions === 1 ? "partition" : "partitions"}`;
   const plain = size === 1024 && codec === "none" && partitions === 12;
   const derived: Figure[] = [
-    { key: "cpu", title: "CPU of all brokers for each GB", unit: "s/GB", better: "less", reach: 1 },
+    { key: "cpu", title: "CPU of all brokers per GB", unit: "s/GB", better: "less", reach: 1 },
     ...(plain
       ? [{ key: "memory", title: "memory of the cluster under load", unit: "MB", better: "less" as const, reach: 0.4 }]
       : []),
@@ -56,12 +56,12 @@ function toCase({ size, codec, partitions, reach, core }: Variant): Case {
     topology: "three",
     core,
     rounds: core ? 5 : 3,
-    // The first case of new JVMs.
+    // This is the first case that the new JVMs run.
     warmups: plain ? 5 : 1,
     fillsGigabytes: BURST_FILLS_GIGABYTES,
     figures: [
       { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach },
-      { key: "ackP99Ms", title: "acknowledged after, p99, at full rate", unit: "ms", better: "less" },
+      { key: "ackP99Ms", title: "acknowledgement p99 at full rate", unit: "ms", better: "less" },
       ...derived,
     ],
     run: (contestant, meter) =>
@@ -79,8 +79,8 @@ const oneBroker: Case = {
   fillsGigabytes: 1.2,
   figures: [
     { key: "megabytesPerSecond", title: "throughput", unit: "MB/s", better: "more", reach: 1, against: "mark" },
-    { key: "megabytesPerSecond", title: "throughput beside Apache", unit: "MB/s", better: "more" },
-    { key: "cpu", title: "CPU of the broker for each GB", unit: "s/GB", better: "less", reach: 1 },
+    { key: "megabytesPerSecond", title: "throughput against Apache", unit: "MB/s", better: "more" },
+    { key: "cpu", title: "CPU of the broker per GB", unit: "s/GB", better: "less", reach: 1 },
   ],
   run: (contestant, meter) =>
     withTopic(contestant, "produce", 12, () =>

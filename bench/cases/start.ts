@@ -5,13 +5,13 @@ import { startDriver } from "../drivers/run.ts";
 import { memoryMegabytes } from "../processes.ts";
 import { plan } from "../contestants/plan.ts";
 
-/** How long an idle cluster is left alone before its memory is looked at. */
+/** How long the cluster idles before its memory is measured. */
 const IDLE_MS = 10_000;
 
-/** From the command to the moment when the cluster has taken a record with acks=all, in seconds: on empty directories, and once more after a stop in good order. */
+/** Seconds from the start command to the first acks=all record: on empty directories, then after a clean stop. */
 export const startCase: Case = {
   id: "start",
-  title: "from the command to a cluster that has taken a record with acks=all",
+  title: "start to first acks=all record",
   topology: "none",
   core: true,
   kraft: true,
@@ -51,7 +51,7 @@ export const startCase: Case = {
   },
 };
 
-/** Of the clock that the drivers count by. */
+/** On the clock that the drivers use. */
 function nowUs(): number {
   return Number(process.hrtime.bigint() / 1000n);
 }

@@ -10,7 +10,7 @@ const SERIAL = 3000;
 const GAP_SECONDS = 7;
 const KILL_AFTER_MS = 1000;
 
-/** Each run has a part of the tree of its own. */
+/** Each run uses its own subtree. */
 let runs = 0;
 
 function root(): string {
@@ -48,7 +48,7 @@ function inFlight(op: "create" | "set" | "get", reach: number): Case {
 
 const serial: Case = {
   id: "zookeeper-serial",
-  title: "ZooKeeper: one create of 100 B after another, through the leader",
+  title: "ZooKeeper: sequential creates of 100 B, through the leader",
   topology: "ensemble",
   core: true,
   rounds: 5,
@@ -81,7 +81,7 @@ const failover: Case = {
   core: true,
   rounds: 5,
   warmups: 1,
-  figures: [{ key: "gapMs", title: "the longest time without a create", unit: "ms", better: "less", reach: 0.5 }],
+  figures: [{ key: "gapMs", title: "longest gap between creates", unit: "ms", better: "less", reach: 0.5 }],
   run: async (contestant): Promise<Measured> => {
     const leader = await leaderOf(contestant);
     const followers = contestant.members.filter((_, index) => index !== leader);

@@ -3,11 +3,11 @@ import type { Topology } from "../settings.ts";
 
 export type ContestantName = "odradek" | "apache" | "kraft";
 
-/** One cluster of a contestant's, on directories and ports that stay while it comes and goes. */
+/** One contestant's cluster. Its directories and ports stay the same across restarts. */
 export interface Contestant {
   readonly name: ContestantName;
   readonly topology: Topology;
-  /** `host:port,…` of its brokers; none where it has none. */
+  /** The brokers as `host:port,…`; empty for an ensemble without brokers. */
   readonly bootstrap: string;
   /** `host:port` of each member. */
   readonly members: readonly string[];
@@ -16,23 +16,23 @@ export interface Contestant {
   /** Its processes without their children. */
   readonly roots: readonly number[];
   readonly running: boolean;
-  /** Our own client, to make and to remove what a case needs. */
+  /** Our own client, for creating and deleting what a case needs. */
   readonly admin: ClusterAdmin;
   /** Starts the processes, and does not wait until they serve. */
   launch(): void;
   /** Resolves when all brokers are known and a controller is elected, and for an ensemble when it has a leader. */
   serving(): Promise<void>;
-  /** In good order. */
+  /** Stops cleanly. */
   stop(): Promise<void>;
   /** As kill -9, all at once. */
   kill(): Promise<void>;
-  /** Where among the processes a broker is; RangeError where it is none of its own. */
+  /** The index of a broker's process. Throws RangeError if the broker has no process of its own. */
   brokerProcess(id: number): number;
   /** One process, kill -9: a member of an ensemble, or what `brokerProcess` says. */
   killNode(index: number): Promise<void>;
   startNode(index: number): void;
-  /** What its processes have printed last, for a failure's message. */
+  /** The last output of its processes, for failure messages. */
   lastWords(): string;
-  /** After `kill`: nothing is left of it. */
+  /** Deletes its files. Call it after `kill`. */
   remove(): void;
 }

@@ -20,30 +20,30 @@ import {
 } from "../settings.ts";
 import type { Contestant, ContestantName } from "./contestant.ts";
 
-/** Of what a cluster writes; on the disk that it is to be measured on. */
+/** Where clusters write their data. It should be on the disk under test. */
 const WORKPLACE = process.env["ODRADEK_BENCH_DIR"] ?? tmpdir();
 
-/** A JVM's start while two others have theirs on two cores. */
+/** Enough for a JVM to start alongside two others on two cores. */
 const SERVING_MS_MAX = 120_000;
-/** Who has not ended by then is killed: of three KRaft nodes that stop at once the last wait for a quorum that is gone. */
+/** Processes are killed after this long: when three KRaft nodes stop at once, the last waits for a lost quorum. */
 const STOP_MS_MAX = { odradek: 60_000, apache: 60_000, kraft: 20_000 } as const;
 
-/** Some thousand partitions take a JVM half a minute where it has no core for itself. */
+/** A JVM without a core of its own needs half a minute for a few thousand partitions. */
 const TOPIC_MS_MAX = 600_000;
 
 const launched = new Set<Deployment>();
 
-/** All that run, a case's own too. */
+/** Every running cluster, including those that a case started. */
 export async function stopAll(): Promise<void> {
   await Promise.all(Array.from(launched, (each) => each.stop()));
 }
 
-/** What an earlier run that was killed has left, and how to be rid of it; undefined where there is nothing. */
+/** Describes what a killed run has left behind and how to remove it; undefined if there is nothing. */
 export function leftBehind(): string | undefined {
   const directories = readdirSync(WORKPLACE).filter((name) => /^bench-(odradek|apache|kraft)-/.test(name));
   return directories.length === 0
     ? undefined
-    : `an earlier benchmark was killed, or another one runs: ${directories.join(", ")} in ${WORKPLACE}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft)-'; rm -r ${WORKPLACE}/bench-{odradek,apache,kraft}-*`;
+    : `an earlier benchmark was killed, or is still running: ${directories.join(", ")} in ${WORKPLACE}. To be rid of it:\n\n    pkill -9 -f '/bench-(odradek|apache|kraft)-'; rm -r ${WORKPLACE}/bench-{odradek,apache,kraft}-*`;
 }
 
 interface Command {
@@ -69,7 +69,7 @@ interface NodePorts {
 
 const host = realHost({ logLevel: "silent" });
 
-/** Ours: `odradek up` for brokers, Kafka's script for members alone. `settings` are more lines of a broker's server.properties. */
+/** Odradek: `odradek up` for brokers, Kafka's script for members alone. `settings` adds to server.properties. */
 export async function planOdradek(
   topology: Topology,
   settings: (index: number) => Settings = () => ({}),
@@ -109,7 +109,7 @@ export async function planApache(topology: Topology, classPath: string): Promise
   });
 }
 
-/** The newest Kafka's: a JVM for each node, which is broker and controller. Its directories are formatted, as it wants them. */
+/** The newest Kafka: one JVM per node, as broker and controller. Formats its directories first. */
 export async function planKraft(topology: Topology, classPath: string): Promise<Contestant> {
   const { directory, ports } = await layOut("kraft", topology);
   const voters = ports.map(({ quorum }, index) => `${index + 1}@127.0.0.1:${quorum}`).join(",");
@@ -211,7 +211,7 @@ async function layOut(
 
 const DATA = ["zookeeper", "log/zookeeper", "logs"];
 
-/** Processes on directories that stay. */
+/** A cluster's processes, on directories that outlive them. */
 class Deployment implements Contestant {
   readonly name: ContestantName;
   readonly topology: Topology;
@@ -289,7 +289,7 @@ class Deployment implements Contestant {
     );
   }
 
-  /** Brokers before members, as the guide says: the last commands first. */
+  /** Stops brokers before members, by reversing the start order. */
   async stop(): Promise<void> {
     await this.#disconnect();
     const nodes = this.#plan.ports.length;
@@ -306,7 +306,7 @@ class Deployment implements Contestant {
     await this.#disconnect();
     const all = processTree(this.roots);
     await Promise.all(this.#processes.map(async (each) => each?.stop("SIGKILL")));
-    // The nodes of `odradek up` end with it, by the channel between them: a little later.
+    // The nodes of `odradek up` exit slightly later, when their IPC channel closes.
     await eventually(`all of ${this.name} has ended`, () => !all.some(isRunning));
     this.#processes = [];
     launched.delete(this);

@@ -18,7 +18,7 @@ export type Driver =
 const SOURCES = join(packageRoot, "bench/drivers");
 const BUILT = join(packageRoot, ".cache/bench-drivers");
 
-/** What gcc needs to be there, and the Debian package that brings it. */
+/** Files that gcc needs, each with its Debian package. */
 const NEEDED: readonly (readonly [path: string, aptPackage: string])[] = [
   ["/usr/bin/gcc", "gcc libc6-dev"],
   ["/usr/include/librdkafka/rdkafka.h", "librdkafka-dev"],
@@ -27,7 +27,7 @@ const NEEDED: readonly (readonly [path: string, aptPackage: string])[] = [
   ["/usr/bin/mvn", "maven"],
 ];
 
-/** The line that brings what this machine lacks; undefined where it lacks nothing. */
+/** The command that installs the missing packages; undefined if none is missing. */
 export function whatIsMissing(): string | undefined {
   const onPath = (path: string): boolean =>
     existsSync(path) ||

@@ -3,7 +3,7 @@ import { run } from "../../test/support/processes.ts";
 import { versions } from "../settings.ts";
 import type { Printed } from "./run.ts";
 
-/** Of kafka-run-class.sh for tools. */
+/** The JVM options that kafka-run-class.sh gives to tools. */
 const HEAP = ["-Xmx512M", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20"];
 
 const JAVA_MS_MAX = 300_000;
@@ -22,14 +22,14 @@ async function java(main: string, args: readonly string[]): Promise<string> {
   ]);
   if (classPath === undefined)
     throw new Error(
-      "Kafka's tools can't be had: apt-get install -y default-jre-headless maven, and a way to Maven Central",
+      "Kafka's tools are not available: run apt-get install -y default-jre-headless maven, and check access to Maven Central",
     );
   const { code, stdout, stderr } = await run(
     "java",
     [...HEAP, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-cp", classPath, main, ...args],
     { timeoutMs: JAVA_MS_MAX },
   );
-  // Both tools print what goes wrong, and end with 0 all the same.
+  // Both tools print their errors but still exit with 0.
   const fault = `${stdout}\n${stderr}`.split("\n").find((line) => /Exception|\bERROR\b/.test(line));
   if (code !== 0 || fault !== undefined)
     throw new Error(`${main} ended with ${code ?? "a signal"}: ${fault ?? stderr.slice(-1000)}`);
@@ -61,7 +61,7 @@ export async function javaProduce({
   );
 }
 
-/** Its last line: `N records sent, … records/sec (… MB/sec), … avg latency, …, … ms 99th, …`, of MB of 2^20 bytes. */
+/** Parses the last line: `N records sent, … records/sec (… MB/sec), … ms 99th, …`. Its MB are 2^20 bytes. */
 export function parseProducer(
   printed: string,
   { records, size }: { readonly records: number; readonly size: number },
@@ -69,7 +69,7 @@ export function parseProducer(
   const last = printed.trim().split("\n").at(-1) ?? "";
   const found = /^(\d+) records sent, .*\(([\d.]+) MB\/sec\).* ([\d.]+) ms 99th/.exec(last);
   if (found === null || Number(found[1]) !== records)
-    throw new Error(`the producer printed ${last}, and ${records} records were wanted`);
+    throw new Error(`the producer printed ${last}, but ${records} records were expected`);
   return {
     records,
     bytes: records * size,
@@ -96,12 +96,15 @@ export async function javaConsume({ bootstrap, topic, records }: Order): Promise
   );
 }
 
-/** One line: start, end, MB consumed, MB/s, messages, … What it says of fetching alone is wrong in 2.7.1, whose time of the rebalance may be a date. */
+/**
+ * Parses the line: start, end, MB consumed, MB/s, messages, … The fetch-only columns are wrong in 2.7.1, where the
+ * rebalance time can be a timestamp.
+ */
 export function parseConsumer(printed: string, records: number): Printed {
   const last = printed.trim().split("\n").at(-1) ?? "";
   const fields = last.split(", ");
   const [mebibytes, rate, got] = [Number(fields[2]), Number(fields[3]), Number(fields[4])];
   if (fields.length < 10 || !(got >= records) || !(rate > 0))
-    throw new Error(`the consumer printed ${last}, and ${records} records were wanted`);
+    throw new Error(`the consumer printed ${last}, but ${records} records were expected`);
   return { records: got, bytes: mebibytes * MEBIBYTE, megabytesPerSecond: (rate * MEBIBYTE) / 1e6 };
 }

@@ -5,9 +5,9 @@ import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
 import { spread } from "../statistics.ts";
 
 /**
- * members= of one group, each with connections of its own: how long until each of them has its share where all join at
- * once, and until the rest has it again where one has left; of several groups the median. Members hear of a rebalance by
- * heartbeats each 10 ms, of one that leaves by one that is due when it has left; then they join at once.
+ * Times a rebalance when members= consumers join at once, and again when one leaves; prints the median of several
+ * groups. Each member has its own connections, heartbeats every 10 ms and right after a member leaves, and rejoins at
+ * once.
  */
 const HEARTBEAT_MS = 10;
 /** A client that has just started is slower than any broker. */
@@ -56,7 +56,7 @@ class Member {
     return this.#assignment;
   }
 
-  /** Knows its coordinator, and is connected. */
+  /** Finds its coordinator and connects. */
   async prepare(): Promise<void> {
     await this.#client.metadata([topic]);
     await this.#member.committed([{ topic, partition: 0 }]);
@@ -99,7 +99,7 @@ class Member {
   }
 }
 
-/** Ms until all of them share all partitions in one generation. */
+/** The ms until all members are in one generation and all partitions are assigned. */
 async function settled(members: readonly Member[], beganMs: number): Promise<number> {
   for (;;) {
     const assignments = members.flatMap(({ assignment }) => (assignment === undefined ? [] : [assignment]));

@@ -9,13 +9,13 @@ export type Arguments = Readonly<Record<string, string | number>>;
 /** What a driver prints. */
 export type Printed = Readonly<Record<string, number>>;
 
-/** A driver that runs. */
+/** A running driver. */
 export interface Running {
   /** Resolves when it has said that it is ready. */
   readonly ready: Promise<void>;
   /** The first line of JSON, as soon as it comes. */
   readonly told: Promise<Readonly<Record<string, unknown>>>;
-  /** The last line of JSON, at the end. Rejects with what it said where it failed, for any reason. */
+  /** The last line of JSON, after the driver exits. Rejects with its output if it failed. */
   readonly result: Promise<Printed>;
   stop(): Promise<void>;
 }
@@ -36,7 +36,7 @@ export async function drive(driver: Driver, given: Arguments): Promise<Printed> 
   return (await startDriver(driver, given)).result;
 }
 
-/** Of our own, in a process of its own: where other people's clients would wait by themselves. */
+/** Runs a driver built on our own client, for cases in which other clients would add delays of their own. */
 export async function driveOurs(program: "rebalance", given: Arguments): Promise<Printed> {
   const args = Object.entries(given).map(([key, value]) => `${key}=${value}`);
   return startProgram(process.execPath, [join(packageRoot, `dist/bench/drivers/${program}.js`), ...args], {
@@ -44,7 +44,7 @@ export async function driveOurs(program: "rebalance", given: Arguments): Promise
   }).result;
 }
 
-/** A program that ends with 0 and has printed a line of JSON by then. */
+/** Runs a program that must print a line of JSON and exit with 0. */
 export function startProgram(command: string, args: readonly string[], { name }: { readonly name: string }): Running {
   let printed: Printed | undefined;
   let isReady: () => void = () => undefined;
@@ -75,7 +75,7 @@ export function startProgram(command: string, args: readonly string[], { name }:
     told: Promise.race([told, result]),
     result,
   };
-  // Whoever waits for one of these hears of a failure there; whoever waits for none has stopped it.
+  // A caller that awaits one of these sees the failure there. One that awaits none has stopped the driver.
   for (const promise of Object.values(running)) promise.catch(() => undefined);
   return { ...running, stop: async () => void (await server.stop("SIGKILL")) };
 }

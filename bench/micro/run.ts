@@ -24,7 +24,7 @@ const FETCH_VERSION = 11;
 const PARTITIONS = 12;
 const KB = 1024;
 
-/** The log is begun anew before it fills a disk. */
+/** The log is reset at this size, so that it does not fill the disk. */
 const LOG_BYTES_MAX = 512 * KB * KB;
 
 function batchOf(records: number, bytes: number): Buffer {
@@ -120,7 +120,7 @@ function addIndex(bench: Bench): void {
   });
 }
 
-/** Logs on this machine's disk, without the network; what they write goes with `end`. */
+/** Logs on the real disk, without the network. `end` deletes their files. */
 function addAppends(bench: Bench): { end(): void } {
   const host = realHost({ logLevel: "silent" });
   const directory = mkdtempSync(join(tmpdir(), "bench-micro-"));

@@ -3,7 +3,7 @@ import process from "node:process";
 import { packageRoot } from "../../test/support/package-root.ts";
 import { startProgram } from "../drivers/run.ts";
 
-/** What Node alone does with the same bytes, in processes of its own. MB/s. */
+/** Baseline: the MB/s that plain Node reaches with the same bytes, in separate processes. */
 async function raw(what: "append" | "socket", bytes: number): Promise<number> {
   const { result } = startProgram(
     process.execPath,
