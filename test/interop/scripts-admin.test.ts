@@ -183,6 +183,8 @@ describe.runIf(classPath !== "")("administration scripts", () => {
     ["groups", "as printed", "--reset-offsets --group empty --topic plain:0 --by-duration PT1H --dry-run"],
   ])("kafka-%s, %s: %s", SLOW, async (which, order, line) => {
     const args = line.split(" ");
+    // Apache's tool gives up after 5 s, which a starting JVM can exceed on a busy machine.
+    if (which === "groups" && args.includes("--describe")) args.push("--timeout", "60000");
     const [apache, ours] = await Promise.all([tool("apache", which, args), tool("ours", which, args)]);
     expect(shown(ours, order)).toEqual(shown(apache, order));
     if (apache.code !== 0) expect(ours.stderr).not.toBe("");
