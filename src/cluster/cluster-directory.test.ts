@@ -248,7 +248,9 @@ describe("an existing cluster", () => {
   ])("refuses odradek.json that holds %j", async (text) => {
     const path = await newCluster();
     writeFileSync(`${path}/odradek.json`, text);
-    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toMatch(/odradek\.json is invalid: .*Expected such as/);
+    expect(await refusal(path, {}, "ERR_CLUSTER_DIRECTORY")).toMatch(
+      /odradek\.json is invalid: .*Expected, for example/,
+    );
   });
 
   test("refuses a copied node that keeps the original's id, files or ports", async () => {

@@ -282,7 +282,7 @@ test("an unexpected ZooKeeper reply causes a controller failover", () => {
   cluster.settle();
   expect(refusals).toBe(1);
   expect(errors(cluster)).toHaveLength(1);
-  expect(errors(cluster)[0]).toContain("NO_AUTH to getChildren /brokers/topics");
+  expect(errors(cluster)[0]).toContain("NO_AUTH for getChildren /brokers/topics");
   expect(state).toMatchObject({ active: true, context: { epoch: 2 } });
   expect(cluster.partitionState("orders", 0)).toMatchObject({ leader: 1, controllerEpoch: 2 });
 });
