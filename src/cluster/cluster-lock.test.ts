@@ -64,3 +64,11 @@ test("checking the lock does not prevent taking it", async () => {
   setTimeout(() => fs.closeSync(looking), 20);
   await (await taken).release();
 });
+
+test.runIf(process.platform === "linux")("a process id that does not hold the lock is never reported", async () => {
+  const lock = await ClusterLock.take(realDisk, directory);
+  fs.writeFileSync(path, JSON.stringify({ pid: process.ppid, nodes: { 1: process.ppid } }));
+  expect(await runningCluster(directory)).toEqual({ pid: undefined, nodes: {} });
+  await expect(ClusterLock.take(realDisk, directory)).rejects.toThrow("is already running, and its supervisor is not");
+  await lock.release();
+});

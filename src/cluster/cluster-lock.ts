@@ -5,16 +5,18 @@ import { setTimeout as pause } from "node:timers/promises";
 import type { Disk, FileLock } from "../host/disk.ts";
 import { tryLock } from "../host/real/file-lock.ts";
 import { errorCode, OperationalError } from "../lib/error.ts";
+import { verifiedPids, type ClusterPids } from "./lock-holder.ts";
 
 /** The supervisor keeps this file locked, and writes its own and its nodes' process ids to it. */
 const NAME = "odradek.lock";
 
-export interface RunningCluster {
-  /** The supervisor's process. */
-  readonly pid: number;
-  /** Process ids of the running nodes, by node id. */
-  readonly nodes: Readonly<Record<string, number>>;
-}
+/** Holds only process ids that are proven to be the cluster's, and valid in this process's pid namespace. */
+export type RunningCluster = ClusterPids | typeof UNIDENTIFIED;
+const UNIDENTIFIED = { pid: undefined, nodes: {} as ClusterPids["nodes"] } as const;
+
+/** Why a running cluster has no process ids. */
+export const UNIDENTIFIED_REASON =
+  "its supervisor is not visible from here (it runs in another container, on another machine or as another user)";
 
 /** Held by a directory's one supervisor, and released when its process ends. */
 export class ClusterLock {
@@ -42,7 +44,7 @@ export class ClusterLock {
   }
 
   publish(nodes: ReadonlyMap<number, number>): void {
-    const running: RunningCluster = { pid: process.pid, nodes: Object.fromEntries(nodes) };
+    const running: ClusterPids = { pid: process.pid, nodes: Object.fromEntries(nodes) };
     this.#write(JSON.stringify(running));
   }
 
@@ -65,23 +67,33 @@ export class ClusterLock {
 }
 
 export function alreadyRunning(directory: string, { pid }: RunningCluster): OperationalError {
+  const stop =
+    pid === undefined
+      ? `, and ${UNIDENTIFIED_REASON}: stop it where it was started`
+      : ` (process ${pid}): stop it with odradek down --dir ${directory}`;
   return new OperationalError(
     "ERR_CLUSTER_RUNNING",
-    `the cluster in ${directory} is already running (process ${pid}): stop it with odradek down --dir ${directory}, or choose another directory with --dir`,
+    `the cluster in ${directory} is already running${stop}, or choose another directory with --dir`,
   );
 }
 
 const READ_TRIES = 100;
+const VERIFY_TRIES = 3;
 const READ_RETRY_MS = 10;
 
 /** Undefined if no supervisor runs in that directory. */
 export async function runningCluster(directory: string): Promise<RunningCluster | undefined> {
   const path = join(directory, NAME);
+  let unverified = 0;
   for (let tries = 0; tries < READ_TRIES; tries++) {
     if (!isHeld(path)) return undefined;
-    const running = read(path);
-    if (running !== undefined) return running;
-    // The holder is still writing the file.
+    const recorded = read(path);
+    if (recorded !== undefined) {
+      const verified = await verifiedPids(path, recorded);
+      if (verified !== undefined) return verified;
+      if (++unverified === VERIFY_TRIES && isHeld(path)) return UNIDENTIFIED;
+    }
+    // The holder may be exiting, or still writing the file.
     await pause(READ_RETRY_MS);
   }
   throw new OperationalError(
@@ -106,7 +118,7 @@ function isHeld(path: string): boolean {
   }
 }
 
-function read(path: string): RunningCluster | undefined {
+function read(path: string): ClusterPids | undefined {
   try {
     const parsed: unknown = JSON.parse(fs.readFileSync(path, "utf8"));
     return isRunning(parsed) ? parsed : undefined;
@@ -115,13 +127,15 @@ function read(path: string): RunningCluster | undefined {
   }
 }
 
-function isRunning(parsed: unknown): parsed is RunningCluster {
+function isRunning(parsed: unknown): parsed is ClusterPids {
   return (
     typeof parsed === "object" &&
     parsed !== null &&
     "pid" in parsed &&
     typeof parsed.pid === "number" &&
+    parsed.pid > 0 &&
     "nodes" in parsed &&
-    typeof parsed.nodes === "object"
+    typeof parsed.nodes === "object" &&
+    parsed.nodes !== null
   );
 }

@@ -1,10 +1,11 @@
+import { spawnSync } from "node:child_process";
 import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
-import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Kafka, logLevel } from "kafkajs";
 import { runningCluster } from "../../src/cluster/cluster-lock.ts";
 import { freePlace, isAlive, ODRADEK, odradek, up, type Place, type Ready } from "../support/local-cluster.ts";
-import { eventually, ServerProcess } from "../support/processes.ts";
+import { eventually, run, ServerProcess } from "../support/processes.ts";
 
 /** `odradek up` and the commands around it, from dist/, as a newcomer runs them. */
 
@@ -279,7 +280,7 @@ describe("what keeps a cluster from starting", () => {
     process.kill(ready.pids.nodes[1] ?? 0, "SIGKILL");
     expect(await started.ended()).toBe(1);
     expect(started.output.match(/node 1 died/g)).toHaveLength(6);
-    expect(started.output).toContain("it has died too often in a row and is not started again");
+    expect(started.output).toContain("it keeps failing and will not be restarted");
   });
 
   test("with too few nodes left for a quorum it ends too, and says so", async () => {
@@ -289,7 +290,7 @@ describe("what keeps a cluster from starting", () => {
       writeFileSync(`${place.directory}/node-${node}/logs/meta.properties`, "version=0\nbroker.id=9\n");
     for (const pid of Object.values(ready.pids.nodes)) process.kill(pid, "SIGKILL");
     expect(await started.ended()).toBe(1);
-    expect(started.output).toMatch(/2 of 3 nodes are given up, and the others make no quorum|no node is left/);
+    expect(started.output).toMatch(/2 of 3 nodes keep failing and the others have no quorum|no node is left/);
   });
 
   test("wrong usage has its own exit code and names the flag", async () => {
@@ -336,3 +337,26 @@ test("a detached cluster outlives the command, until down", async () => {
   });
   expect(readFileSync(`${place.directory}/odradek.log`, "utf8")).toBe(said + refused.stderr);
 });
+
+const NEW_PID_NAMESPACE = ["--map-root-user", "--pid", "--fork", "--mount-proc", "--kill-child"];
+
+test.runIf(spawnSync("unshare", [...NEW_PID_NAMESPACE, "true"]).status === 0)(
+  "down stops a cluster in another pid namespace only if it can see the supervisor",
+  async () => {
+    const place = await newPlace();
+    const one = { ...place, flags: [...place.flags, "--nodes", "1"] };
+    const { process: started, ready } = await up(one, ["unshare", ...NEW_PID_NAMESPACE]);
+    onTestFinished(() => void started.child.kill("SIGKILL"));
+    const dir = ["--dir", place.directory];
+    expect(await run("unshare", [...NEW_PID_NAMESPACE, ODRADEK, "down", ...dir])).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("not visible from here") as string,
+    });
+    const { supervisor, nodes } = JSON.parse((await odradek(["status", "--json", ...dir])).stdout);
+    expect(supervisor).not.toBe(ready.pids.up);
+    expect(readFileSync(`/proc/${supervisor}/cmdline`, "utf8")).toContain(place.directory);
+    expect(readFileSync(`/proc/${nodes[0].pid}/cmdline`, "utf8")).toContain(`${place.directory}/node-1`);
+    expect((await odradek(["down", ...dir])).code).toBe(0);
+    expect(await started.ended()).toBe(0);
+  },
+);

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import process from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
-import { runningCluster } from "../../cluster/cluster-lock.ts";
+import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "./io.ts";
 
@@ -16,6 +16,11 @@ export async function down(options: { readonly dir: string }, io: CommandIo): Pr
     io.out(`no cluster is running in ${directory}`);
     return ExitCode.ok;
   }
+  if (running.pid === undefined)
+    throw new OperationalError(
+      "ERR_STOP",
+      `cannot stop the cluster in ${directory}: ${UNIDENTIFIED_REASON}. Run odradek down where the cluster was started, as the same user`,
+    );
   requestStop(running.pid);
   const untilMs = performance.now() + STOP_MS_MAX;
   // Compare process ids, because another supervisor may have started since.

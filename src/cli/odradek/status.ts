@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { existingCluster } from "../../cluster/cluster-directory.ts";
-import { runningCluster } from "../../cluster/cluster-lock.ts";
+import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { clusterStatus, isHealthy, type ClusterStatus } from "../../cluster/status.ts";
 import { realHost } from "../../host/real/host.ts";
 import { tableLines } from "../print/table.ts";
@@ -19,6 +19,8 @@ export async function status(
   if (options.json === true)
     io.out(JSON.stringify({ healthy: isHealthy(told), supervisor: running?.pid ?? null, ...told }));
   else for (const line of lines(told)) io.out(line);
+  if (running !== undefined && running.pid === undefined)
+    io.err(`the cluster's process ids are unknown: ${UNIDENTIFIED_REASON}`);
   return isHealthy(told) ? ExitCode.ok : ExitCode.failed;
 }
 
