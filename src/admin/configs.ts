@@ -8,6 +8,7 @@ import type {
 } from "../kafka/client/cluster-admin.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
+import { hideSecrets } from "../lib/secrets.ts";
 import { throwIfFailed } from "./admin.ts";
 
 /** The logic of the config commands. Source: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
@@ -75,12 +76,12 @@ export function parseConfigs(text: string, option: string): Map<string, string> 
   const outside = "(?=[^\\]]*(?:\\[|$))";
   const pairs = text.replace(/,+$/, "").split(new RegExp(`,${outside}`));
   return new Map(
-    pairs.map((pair) => {
+    pairs.map((pair, index) => {
       const [name = "", value, ...rest] = pair.split(new RegExp(`\\s*=\\s*${outside}`));
       if (value === undefined || rest.length > 0)
         throw new OperationalError(
           "ERR_USAGE",
-          `${option}: "${pair}": expected name=value, with brackets around a value that contains commas or equals signs`,
+          `${option}: "${hideSecrets(pair, pairs.slice(0, index))}": expected name=value, with brackets around a value that contains commas or equals signs`,
         );
       return [name.trim(), value.replaceAll(/[[\]]/g, "").trim()];
     }),

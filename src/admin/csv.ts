@@ -1,4 +1,5 @@
 import { OperationalError } from "../lib/error.ts";
+import { printable } from "../lib/printable.ts";
 
 /** One line of a reset plan. `group` is set if the file has a group column. */
 export interface PlannedOffset {
@@ -11,7 +12,7 @@ export interface PlannedOffset {
 /** Longer strings are always quoted. Source: jackson-dataformat-csv, CsvEncoder, as Kafka 2.7.1 configures it. */
 const PLAIN_UNITS_MAX = 24;
 
-/** Ends each row with "\n". Quotes strings that are long or contain whitespace, a quote or a comma. */
+/** Ends each row with "\n". Like Apache's tool, quotes long strings, and those with a backslash or a character below "-". */
 export function formatCsv(rows: readonly (readonly (string | number)[])[]): string {
   return rows
     .map((row) => `${row.map((cell) => (typeof cell === "number" ? String(cell) : quoted(cell))).join(",")}\n`)
@@ -19,7 +20,54 @@ export function formatCsv(rows: readonly (readonly (string | number)[])[]): stri
 }
 
 function quoted(text: string): string {
-  return text.length > PLAIN_UNITS_MAX || /[\s",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+  return text.length > PLAIN_UNITS_MAX || /[^--\uffff]|\\/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+/**
+ * Formats a plan for --from-file; with `single`, without the group column. Ids are kept exact, because both tools must
+ * import them, so `warnings` names those that other readers will get wrong.
+ */
+export function formatResetPlan(
+  plan: readonly Required<PlannedOffset>[],
+  { single }: { readonly single: boolean },
+): { readonly text: string; readonly warnings: readonly string[] } {
+  const text = formatCsv(
+    plan.map(({ group, topic, partition, offset }) => [
+      ...(single ? [] : [needsEncoding(group) ? JSON.stringify(group) : group]),
+      topic,
+      partition,
+      offset,
+    ]),
+  );
+  const groups = single ? [] : [...new Set(plan.map(({ group }) => group))];
+  return { text, warnings: groups.flatMap((group) => groupWarning(group) ?? []) };
+}
+
+function groupWarning(group: string): string | undefined {
+  const name = `group id ${JSON.stringify(group)}`;
+  if (needsEncoding(group))
+    return `${name} is exported as a JSON string, which Apache's tool does not decode: for that tool, export it alone with --group`;
+  if (printable(group) !== group) return `${name} contains control characters: view the file with cat -v`;
+  if (/^\s*[=+\-@]/.test(group)) return `${name} looks like a formula: in a spreadsheet, import the column as text`;
+  return undefined;
+}
+
+/**
+ * Apache's tool splits a file into lines before it parses quotes, so one line feed in an id would make it reject the
+ * whole file. Such an id is written as a JSON string, and so is an id that would be mistaken for one of these.
+ */
+function needsEncoding(group: string): boolean {
+  return group.includes("\n") || decodeGroup(group) !== group;
+}
+
+function decodeGroup(cell: string): string {
+  if (!cell.startsWith('"')) return cell;
+  try {
+    const group = JSON.parse(cell) as string;
+    return needsEncoding(group) ? group : cell;
+  } catch {
+    return cell;
+  }
 }
 
 /**
@@ -45,7 +93,7 @@ export function parseResetPlan(
       );
     const [offset, partition, topic = "", group] = cells.toReversed();
     return {
-      ...(group !== undefined && { group }),
+      ...(group !== undefined && { group: decodeGroup(group) }),
       topic,
       partition: wholeNumber(partition, "partition", at),
       offset: wholeNumber(offset, "offset", at),

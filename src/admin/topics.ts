@@ -11,6 +11,7 @@ import { OperationalError } from "../lib/error.ts";
 import { javaHashMapOrder } from "../lib/java-hash.ts";
 import { javaPattern } from "../lib/java-pattern.ts";
 import { must } from "../lib/assert.ts";
+import { hideSecrets } from "../lib/secrets.ts";
 import { throwIfFailed } from "./admin.ts";
 
 /** The logic of the topic commands. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
@@ -171,7 +172,7 @@ export function parseTopicConfigs(texts: readonly string[], option: string): Map
     texts.map((text) => {
       const [name = "", value, ...rest] = text.split(/\s*=\s*/);
       if (value === undefined || value === "" || rest.some((part) => part !== ""))
-        throw new OperationalError("ERR_USAGE", `${option} ${text}: expected name=value`);
+        throw new OperationalError("ERR_USAGE", `${option} ${hideSecrets(text)}: expected name=value`);
       return [name.trim(), value.trim()];
     }),
   );

@@ -1,6 +1,7 @@
 import { adminOf, type Admin } from "../admin/admin.ts";
 import type { Host } from "../host/host.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
+import { multiline, printable, type Printable } from "../lib/printable.ts";
 import { waitForCluster } from "./bootstrap.ts";
 import type { CommandIo } from "./odradek/io.ts";
 
@@ -41,6 +42,7 @@ export async function withAdmin<T>(
 }
 
 /** Writes newline-terminated text, as the functions in print/ return it, to a line-based output. */
-export function printText(write: (line: string) => void, text: string): void {
-  if (text !== "") write(text.replace(/\n$/, ""));
+export function printText(write: (line: Printable) => void, text: Printable): void {
+  const escaped = printable(text);
+  if (escaped !== "") write(multiline(escaped.replace(/\n$/, "")));
 }

@@ -1,6 +1,13 @@
 import type { Disk } from "../host/disk.ts";
 import { errorCode, OperationalError } from "../lib/error.ts";
-import { parseProperties, placeOf, type Properties, type Property } from "../lib/properties.ts";
+import {
+  parseProperties,
+  placeOf,
+  quoteKey,
+  quoteProperty,
+  type Properties,
+  type Property,
+} from "../lib/properties.ts";
 
 export interface PropertySources {
   readonly disk: Disk;
@@ -66,9 +73,7 @@ export class ClientConfig {
     if (security !== undefined && security.value !== "PLAINTEXT")
       throw invalid(security, "only PLAINTEXT is supported");
     const known = new Set([...used, ...ALWAYS_KNOWN]);
-    this.notices = [...properties.values()]
-      .filter(({ key }) => !known.has(key))
-      .map((property) => `${placeOf(property)}: ${property.key} has no effect`);
+    this.notices = noEffectNotices(properties, known);
   }
 
   text(key: string): string | undefined {
@@ -109,6 +114,14 @@ export class ClientConfig {
   }
 }
 
+function noEffectNotices(properties: Properties, known: ReadonlySet<string>): string[] {
+  const keys = [...properties.keys()];
+  return [...properties.values()].flatMap((property, index) => {
+    if (known.has(property.key)) return [];
+    return [`${placeOf(property)}: ${quoteKey(property, keys.slice(0, index))} has no effect`];
+  });
+}
+
 function invalid(property: Property, problem: string): OperationalError {
-  return new OperationalError("ERR_USAGE", `${placeOf(property)}: ${property.key}=${property.value}: ${problem}`);
+  return new OperationalError("ERR_USAGE", `${placeOf(property)}: ${quoteProperty(property)}: ${problem}`);
 }

@@ -35,7 +35,7 @@ class Terminal {
           return Promise.resolve(true);
         },
       },
-      err: (line) => void this.stderr.push(line),
+      err: (line) => void this.stderr.push(String(line)),
       interrupt: this.#interrupt.signal,
       interactive,
     };

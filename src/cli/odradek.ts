@@ -1,7 +1,9 @@
 import process from "node:process";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
 import { realHost } from "../host/real/host.ts";
-import { errorCode, toError } from "../lib/error.ts";
+import { errorCode, errorText, toError } from "../lib/error.ts";
+import { multiline } from "../lib/printable.ts";
+import { hideSecrets } from "../lib/secrets.ts";
 import type { AdminIo } from "./admin-session.ts";
 import { addConsume } from "./odradek/consume.ts";
 import { down } from "./odradek/down.ts";
@@ -33,7 +35,11 @@ const program = new Command("odradek")
   .description("A Kafka cluster on Node.js: brokers and ZooKeeper members, with no JVM and no container.")
   .version(VERSION, "-V, --version", "print the version")
   .exitOverride()
-  .configureOutput({ writeOut: (text) => process.stdout.write(text), writeErr: (text) => process.stderr.write(text) });
+  .configureOutput({
+    writeOut: (text) => process.stdout.write(text),
+    writeErr: (text) => io.err(multiline(text.trimEnd())),
+    outputError: (text, write) => write(hideSecrets(text)),
+  });
 
 /** Sets the process's exit code to the command's result. */
 async function setExitCode(run: Promise<number>): Promise<void> {
@@ -110,8 +116,7 @@ program.parseAsync().catch((thrown: unknown) => {
     process.exitCode = thrown.exitCode === 0 ? ExitCode.ok : ExitCode.usage;
   } else {
     const error = toError(thrown);
-    const code = errorCode(error);
-    io.err(code === undefined ? (error.stack ?? error.message) : error.message);
-    process.exitCode = code === "ERR_USAGE" ? ExitCode.usage : ExitCode.failed;
+    io.err(errorText(error));
+    process.exitCode = errorCode(error) === "ERR_USAGE" ? ExitCode.usage : ExitCode.failed;
   }
 });

@@ -1,6 +1,7 @@
 import process from "node:process";
 import { checkSystem } from "../cluster/system.ts";
-import { errorCode, OperationalError, plainMessage, toError } from "../lib/error.ts";
+import { errorText, OperationalError, toError } from "../lib/error.ts";
+import { printable } from "../lib/printable.ts";
 
 /** As in Kafka's scripts, for any failure to start or run. */
 const EXIT_CODE_FAILED = 1;
@@ -52,8 +53,7 @@ function end(signal: NodeJS.Signals): never {
 }
 
 export function fail(thrown: unknown): never {
-  const error = toError(thrown);
-  console.error(errorCode(error) === undefined ? (error.stack ?? error.message) : plainMessage(error));
+  console.error(printable(errorText(toError(thrown))));
   process.exit(EXIT_CODE_FAILED);
 }
 

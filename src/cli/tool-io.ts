@@ -1,11 +1,12 @@
 import type { Host } from "../host/host.ts";
+import type { Printable } from "../lib/printable.ts";
 
 /** The environment of a streaming command, injected so that it can be tested without a process. */
 export interface ToolIo {
   readonly host: Host;
   readonly input: AsyncIterable<Buffer>;
   readonly output: ByteOutput;
-  readonly err: (line: string) => void;
+  readonly err: (line: Printable) => void;
   /** Aborted when the user interrupts the command. The reason is the signal's name. */
   readonly interrupt: AbortSignal;
   /** Whether both input and output are terminals. */

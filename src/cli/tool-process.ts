@@ -1,8 +1,10 @@
 import process from "node:process";
+import type { Writable } from "node:stream";
 import { isatty } from "node:tty";
 import { realHost } from "../host/real/host.ts";
-import { errorCode, toError } from "../lib/error.ts";
-import type { CommandIo } from "./odradek/io.ts";
+import { errorText, toError } from "../lib/error.ts";
+import { multiline, printable } from "../lib/printable.ts";
+import { commandIo, type CommandIo } from "./odradek/io.ts";
 import { interruptExitCode, type ByteOutput, type ToolIo, type ToolRun } from "./tool-io.ts";
 
 const SIGNALS = ["SIGINT", "SIGTERM"] as const;
@@ -13,10 +15,7 @@ const SIGNALS = ["SIGINT", "SIGTERM"] as const;
  */
 export function processIo(): CommandIo {
   for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);
-  return {
-    out: (line) => void process.stdout.write(`${line}\n`),
-    err: (line) => void process.stderr.write(`${line}\n`),
-  };
+  return commandIo(process.stdout, process.stderr);
 }
 
 /**
@@ -47,13 +46,13 @@ export async function runTool(run: (argv: readonly string[], io: ToolIo) => Prom
   try {
     process.exit(await withToolIo((io) => run(process.argv.slice(2), io)));
   } catch (thrown) {
-    const error = toError(thrown);
-    process.stderr.write(`${errorCode(error) === undefined ? (error.stack ?? error.message) : error.message}\n`);
+    processIo().err(errorText(toError(thrown)));
     process.exit(1);
   }
 }
 
-function streamOutput(stream: NodeJS.WriteStream): ByteOutput {
+/** Passes bytes on unchanged, except that a terminal gets no control characters other than line breaks and tabs. */
+export function streamOutput(stream: Writable & { readonly isTTY?: boolean }): ByteOutput {
   let open = true;
   stream.on("error", () => {
     open = false;
@@ -62,8 +61,14 @@ function streamOutput(stream: NodeJS.WriteStream): ByteOutput {
     write: (bytes) =>
       open
         ? new Promise((done) => {
-            stream.write(bytes, (error) => done(error === undefined || error === null));
+            stream.write(stream.isTTY === true ? forTerminal(bytes) : bytes, (error) =>
+              done(error === undefined || error === null),
+            );
           })
         : Promise.resolve(false),
   };
+}
+
+function forTerminal(bytes: Buffer): string {
+  return printable(multiline(bytes.toString("utf8")));
 }

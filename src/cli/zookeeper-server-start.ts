@@ -1,5 +1,7 @@
 import process from "node:process";
 import { realHost } from "../host/real/host.ts";
+import { printable } from "../lib/printable.ts";
+import { quoteProperty } from "../lib/properties.ts";
 import { ObservedMember } from "../node/observed-member.ts";
 import { readJavaOptions } from "../zookeeper/config/java-options.ts";
 import { fail, runServer, serverArguments, usage, warnOfJavaSettings } from "./process.ts";
@@ -8,7 +10,7 @@ import { fail, runServer, serverArguments, usage, warnOfJavaSettings } from "./p
 const [configPath] = serverArguments(process.argv);
 if (configPath === undefined) fail(usage("zookeeper-server-start.sh [-daemon] zookeeper.properties"));
 const options = readJavaOptions(process.env);
-for (const { key, value, origin } of options.values()) console.error(`${key}=${value}, from ${origin}`);
+for (const option of options.values()) console.error(printable(`${quoteProperty(option)}, from ${option.origin}`));
 warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)));
 const host = realHost({ logLevel: "info" });
 void runServer(async () => {

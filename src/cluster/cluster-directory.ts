@@ -10,7 +10,7 @@ import { realDisk } from "../host/real/disk.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import { parseProperties, placeOf, type Properties } from "../lib/properties.ts";
+import { parseProperties, placeOf, quoteProperty, type Properties } from "../lib/properties.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import type { MemberConfig } from "../zookeeper/config/member-config.ts";
 import {
@@ -247,7 +247,7 @@ async function readNode(clusterDirectory: string, id: number): Promise<ReadNode>
 /** `file:line: key=value`, or the file alone where no line sets any of the keys. */
 function settingOf(properties: Properties, keys: readonly string[], file: string): string {
   const property = keys.map((key) => properties.get(key)).find((found) => found !== undefined);
-  return property === undefined ? file : `${placeOf(property)}: ${property.key}=${property.value}`;
+  return property === undefined ? file : `${placeOf(property)}: ${quoteProperty(property)}`;
 }
 
 const listenerKeys = ["listeners", "port", "host.name"];

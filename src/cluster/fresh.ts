@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import type { FileLock } from "../host/disk.ts";
 import { realDisk } from "../host/real/disk.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import { parseProperties, placeOf, type Properties, type Property } from "../lib/properties.ts";
+import { parseProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/properties.ts";
 
 /**
  * Resets a node directory: removes all broker and ZooKeeper data, and keeps config and myid. Returns the removed paths.
@@ -89,7 +89,7 @@ async function insideOf(
 }
 
 function settingOf(property: Property | undefined, path: string): string {
-  return property === undefined ? path : `${placeOf(property)}: ${property.key}=${property.value}`;
+  return property === undefined ? path : `${placeOf(property)}: ${quoteProperty(property)}`;
 }
 
 async function lockAll(directories: readonly string[]): Promise<FileLock[]> {

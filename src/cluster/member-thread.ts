@@ -3,6 +3,7 @@ import type { Logger } from "../host/log.ts";
 import { assert } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import type { FamilyType } from "../lib/metrics.ts";
+import { multiline } from "../lib/printable.ts";
 import type { Observation, Observed } from "../node/metrics-endpoint.ts";
 
 export interface MemberThreadOptions {
@@ -67,10 +68,7 @@ export class MemberThread implements Observed {
           // After running out of heap or an uncaught error, the thread cannot log for itself.
           worker.off("error", reject).on("error", (error) => log.error("ZooKeeper member thread failed", { error }));
           resolve(thread);
-        } else
-          reject(
-            report.code === undefined ? new Error(report.message) : new OperationalError(report.code, report.message),
-          );
+        } else reject(new OperationalError(report.code ?? "ERR_NODE", multiline(report.message)));
       });
       worker.once("error", reject);
       worker.once("exit", (code) =>

@@ -2,7 +2,8 @@ import process from "node:process";
 import { parentPort, workerData } from "node:worker_threads";
 import { realHost } from "../host/real/host.ts";
 import { must } from "../lib/assert.ts";
-import { errorCode, toError } from "../lib/error.ts";
+import { errorCode, errorText, toError } from "../lib/error.ts";
+import { printable } from "../lib/printable.ts";
 import { observed, type Observed } from "../node/metrics-endpoint.ts";
 import { ObservedMember } from "../node/observed-member.ts";
 import type { MemberCommand, MemberThreadOptions, MemberReport } from "./member-thread.ts";
@@ -17,8 +18,7 @@ function report(said: MemberReport): void {
 
 function fail(thrown: unknown): void {
   const error = toError(thrown);
-  const code = errorCode(error);
-  report({ kind: "failed", code, message: code === undefined ? (error.stack ?? error.message) : error.message });
+  report({ kind: "failed", code: errorCode(error), message: printable(errorText(error)) });
   process.exitCode = 1;
   port.close();
 }

@@ -17,7 +17,7 @@ export interface NodePaths {
 }
 
 export interface NodeEnd extends ProcessExit {
-  /** The reason that the node reported. */
+  /** The reason that the node reported, with its values escaped. It may have several lines. */
   readonly message: string | undefined;
 }
 

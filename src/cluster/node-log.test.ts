@@ -27,7 +27,7 @@ test("returns only complete lines from a long, short or missing file", () => {
   expect(lastLines(path, 3)).toEqual(["one", "two"]);
   expect(lastLines(path, 1)).toEqual(["two"]);
   writeFileSync(path, `${"x".repeat(70_000)}\nlast\n`);
-  expect(lastLines(path, 3)).toEqual(["last"]);
+  expect(lastLines(path, 3).map((line) => line.length)).toEqual([70_000, 4]);
 });
 
 test("rotates a large file in place and keeps five old ones", () => {

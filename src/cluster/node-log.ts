@@ -1,12 +1,12 @@
 import fs from "node:fs";
+import { StringDecoder } from "node:string_decoder";
 import { errorCode } from "../lib/error.ts";
 
 /** What a node's process prints, one JSON object a line; older lines in FILE.1 to FILE.5. */
 
 const BYTES_MAX = 10 * 1024 * 1024;
 const OLD_FILES = 5;
-/** How much of a file's end is read: enough to show why a process ended. */
-const TAIL_BYTES = 64 * 1024;
+const READ_BYTES = 64 * 1024;
 
 /** Opens for appending, so that several processes can share the file and it can be truncated while open. */
 export function openNodeLog(path: string): number {
@@ -38,10 +38,13 @@ export function rotateNodeLog(path: string): void {
 /** The last whole lines of the file, at most `count`. */
 export function lastLines(path: string, count: number): string[] {
   const size = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-  const from = Math.max(0, size - TAIL_BYTES);
-  const text = readFrom(path, from, size).toString("utf8");
-  const lines = text.split("\n").filter((line) => line !== "");
-  return (from > 0 ? lines.slice(1) : lines).slice(-count);
+  // A client's text can make a line longer than one read, and that must not hide the lines before it.
+  for (let length = READ_BYTES; ; length *= 4) {
+    const from = Math.max(0, size - length);
+    const parts = readFrom(path, from, size).toString("utf8").split("\n");
+    const lines = parts.slice(from > 0 ? 1 : 0).filter((line) => line !== "");
+    if (lines.length >= count || from === 0 || length >= BYTES_MAX) return lines.slice(-count);
+  }
 }
 
 function readFrom(path: string, from: number, to: number): Buffer {
@@ -63,13 +66,14 @@ export async function followNodeLog(
 ): Promise<void> {
   let position = options.fromEnd ? (fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0) : 0;
   let rest = "";
+  const decoder = new StringDecoder();
   while (!options.signal.aborted) {
     const size = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     // The file was rotated.
     if (size < position) position = 0;
-    const bytes = readFrom(path, position, Math.min(size, position + TAIL_BYTES));
+    const bytes = readFrom(path, position, Math.min(size, position + READ_BYTES));
     position += bytes.length;
-    const lines = (rest + bytes.toString("utf8")).split("\n");
+    const lines = (rest + decoder.write(bytes)).split("\n");
     rest = lines.pop() ?? "";
     for (const line of lines) if (line !== "") onLine(line);
     if (bytes.length === 0) await pause(options.pollMs, options.signal);
@@ -102,10 +106,13 @@ export function readableLine(line: string): string {
   const parsed = parse(line);
   if (parsed === undefined) return line;
   const { level, time, msg, component, ...rest } = parsed;
-  const fields = Object.entries(rest).map(
-    ([name, value]) => ` ${name}=${typeof value === "string" ? value : JSON.stringify(value)}`,
-  );
+  const fields = Object.entries(rest).map(([name, value]) => ` ${name}=${fieldText(value)}`);
   return `${new Date(time).toISOString()} ${(LEVELS[level] ?? "INFO").padEnd(5)} ${component === undefined ? "" : `${component}: `}${msg}${fields.join("")}`;
+}
+
+/** Quotes a value that could pass for several fields. */
+function fieldText(value: unknown): string {
+  return typeof value === "string" && !/[\s"\p{Cc}]/u.test(value) ? value : JSON.stringify(value);
 }
 
 function parse(line: string): (LogLine & Record<string, unknown>) | undefined {

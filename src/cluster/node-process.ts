@@ -1,7 +1,8 @@
 import process from "node:process";
 import { realHost } from "../host/real/host.ts";
 import { must } from "../lib/assert.ts";
-import { errorCode, toError } from "../lib/error.ts";
+import { errorText, toError } from "../lib/error.ts";
+import { printable } from "../lib/printable.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
 import { MemberThread } from "./member-thread.ts";
 import type { NodeCommand, NodeReport } from "./node-messages.ts";
@@ -47,7 +48,7 @@ function stop(handOver: boolean): void {
 
 function fail(thrown: unknown): void {
   const error = toError(thrown);
-  const message = errorCode(error) === undefined ? (error.stack ?? error.message) : error.message;
+  const message = printable(errorText(error));
   host.log.error("Node is exiting after an error", { error });
   brokerStopped ??= Promise.resolve();
   report({ kind: "failed", message }, () => process.exit(1));

@@ -1,9 +1,11 @@
-import { readdir, readFile, readlink } from "node:fs/promises";
+import { readFile } from "node:fs/promises";
 import { isIPv4, isIPv6 } from "node:net";
 import { isWildcardAddress } from "../host/net.ts";
 import { realNetwork } from "../host/real/net.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
+import { hideSecrets } from "../lib/secrets.ts";
 import type { Listen } from "./layout.ts";
+import { listedProcess, openFiles, processEntries } from "./processes.ts";
 
 export interface TakenPort extends Listen {
   /** Undefined if the system does not show it to this user. */
@@ -131,32 +133,25 @@ function inodesAt(sockets: readonly TcpSocket[], { listen, address }: Taken): nu
 async function ownersOf(inodes: ReadonlySet<number>): Promise<ReadonlyMap<number, PortHolder>> {
   const owners = new Map<number, PortHolder>();
   if (inodes.size === 0) return owners;
-  const pids = (await readdir("/proc").catch(() => [])).filter((name) => /^[0-9]+$/.test(name));
-  for (const pid of pids) {
-    for (const inode of await socketsOf(pid)) {
-      if (inodes.has(inode) && !owners.has(inode))
-        owners.set(inode, { pid: Number(pid), command: await commandOf(pid) });
+  for (const entry of await processEntries()) {
+    for (const { target } of await openFiles(entry)) {
+      const inode = Number(/^socket:\[([0-9]+)\]$/.exec(target)?.[1]);
+      if (!inodes.has(inode) || owners.has(inode)) continue;
+      const pid = (await listedProcess(entry))?.pid;
+      if (pid !== undefined) owners.set(inode, { pid, command: await commandOf(entry) });
     }
   }
   return owners;
 }
 
-async function socketsOf(pid: string): Promise<number[]> {
-  const directory = `/proc/${pid}/fd`;
-  const links = await Promise.all(
-    (await readdir(directory).catch(() => [])).map((fd) => readlink(`${directory}/${fd}`).catch(() => "")),
-  );
-  return links.flatMap((link) => /^socket:\[([0-9]+)\]$/.exec(link)?.[1] ?? []).map(Number);
-}
-
 /** The command line of an Apache broker has thousands of characters. */
 const COMMAND_LENGTH_MAX = 80;
 
-async function commandOf(pid: string): Promise<string> {
-  const text = await readFile(`/proc/${pid}/cmdline`, "utf8").catch(() => "");
-  const name = text === "" ? await readFile(`/proc/${pid}/comm`, "utf8").catch(() => "") : text;
-  // Another process controls this text, so control characters must not reach the terminal.
-  const line = name.replace(/[\p{Cc}\s]+/gu, " ").trim();
+async function commandOf(entry: string): Promise<string> {
+  const text = await readFile(`/proc/${entry}/cmdline`, "utf8").catch(() => "");
+  const name = text === "" ? await readFile(`/proc/${entry}/comm`, "utf8").catch(() => "") : text;
+  // NUL separates the arguments.
+  const line = hideSecrets(name.replace(/[\p{Cc}\s]+/gu, " ").trim());
   if (line === "") return "unknown command";
   return line.length <= COMMAND_LENGTH_MAX ? line : `${line.slice(0, COMMAND_LENGTH_MAX - 1)}…`;
 }

@@ -1,5 +1,6 @@
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
+import { formatted, multiline } from "../lib/printable.ts";
 import { NodeChild, type NodeEnd, type NodePaths } from "./node-child.ts";
 import { lastLines, readableLine, rotateNodeLog } from "./node-log.ts";
 import { describeExit } from "./process-exit.ts";
@@ -171,6 +172,6 @@ function startFailure({ id, logFile }: NodePaths, end: NodeEnd): OperationalErro
   const logged = line === undefined ? `see ${logFile}` : `${readableLine(line)} (more in ${logFile})`;
   return new OperationalError(
     "ERR_NODE",
-    `node ${id} did not start: ${end.message ?? `${describeExit(end)}: ${logged}`}`,
+    formatted`node ${id} did not start: ${end.message === undefined ? `${describeExit(end)}: ${logged}` : multiline(end.message)}`,
   );
 }

@@ -1,13 +1,21 @@
 import { types } from "node:util";
+import { multiline, printable, type Formatted, type Printable } from "./printable.ts";
 
 /** An operational failure: `code` for programs, the message for people (what is wrong, where, what to do). */
 export class OperationalError extends Error {
   override readonly name: string = "OperationalError";
   readonly code: string;
+  readonly #formatted: Formatted | undefined;
 
-  constructor(code: string, message: string, options?: { cause?: unknown }) {
-    super(message, options);
+  /** A message is printed as one line, unless it is `Formatted`. */
+  constructor(code: string, message: Printable, options?: { cause?: unknown }) {
+    super(message.toString(), options);
     this.code = code;
+    this.#formatted = typeof message === "string" ? undefined : message;
+  }
+
+  get text(): Printable {
+    return this.#formatted ?? this.message;
   }
 }
 
@@ -41,6 +49,14 @@ export function isOperational(error: Error): boolean {
 export function plainMessage(error: Error): string {
   const advice = error instanceof OperationalError ? undefined : ADVICE[errorCode(error) ?? ""];
   return advice === undefined ? error.message : `${error.message} (${advice})`;
+}
+
+/** What to print for an error: its message if it has a code, and otherwise its stack trace. */
+export function errorText(error: Error): Printable {
+  if (error instanceof OperationalError) return error.text;
+  if (errorCode(error) !== undefined) return plainMessage(error);
+  const { stack = error.message, message } = error;
+  return multiline(stack.replace(message, () => printable(message)));
 }
 
 export function toError(thrown: unknown): Error {

@@ -1,3 +1,5 @@
+import { printable } from "./printable.ts";
+
 /**
  * Metrics and their text format. Hot paths only update a field of the owning object or a Histogram, with no lookup or
  * allocation. Everything else happens at scrape time, when each family reads its current values.
@@ -18,15 +20,20 @@ export interface Family {
 /** A sample's labels, as `labels` writes them, and its value. */
 export type Sample = readonly [labels: string, value: number];
 
-/** Formats labels as they appear between a sample's braces. Escapes backslashes, quotes and newlines. */
+/** Formats labels as they appear between a sample's braces. */
 export function labels(values: Readonly<Record<string, string | number>>): string {
   return Object.entries(values)
     .map(([name, value]) => `${name}="${typeof value === "number" ? value : escapeLabel(value)}"`)
     .join(",");
 }
 
+/** The format has escapes only for backslashes, quotes and newlines, so other control characters are spelled out. */
 function escapeLabel(value: string): string {
-  return /["\\\n]/.test(value) ? value.replaceAll("\\", "\\\\").replaceAll('"', '\\"').replaceAll("\n", "\\n") : value;
+  if (/^[\w.-]*$/.test(value)) return value;
+  return value
+    .split("\n")
+    .map((part) => printable(part).replace(/["\\]/g, "\\$&"))
+    .join("\\n");
 }
 
 /** A metric with a single sample, which is omitted if `read` returns undefined. */

@@ -1,4 +1,5 @@
 import { OperationalError } from "./error.ts";
+import { hideSecrets } from "./secrets.ts";
 
 /** A property and its location. `line` counts from 1, and is undefined for properties that are not from a file. */
 export interface Property {
@@ -14,6 +15,20 @@ export type Properties = ReadonlyMap<string, Property>;
 
 export function placeOf(property: Property): string {
   return property.line === undefined ? property.origin : `${property.origin}:${property.line}`;
+}
+
+/** `key=value` for a message, without any secret. */
+export function quoteProperty({ key, value }: Property): string {
+  return hideSecrets(`${key}=${value}`);
+}
+
+/**
+ * An unrecognized key for a message. `before` are the keys that precede it: a private key or a JAAS entry that is
+ * pasted on several lines is read as further properties, so after a secret only a well-formed one is shown.
+ */
+export function quoteKey({ key, value }: Property, before: readonly string[]): string {
+  const wellFormed = value !== "" && /^\w[\w-]*(\.[\w-]+)+$/.test(key);
+  return hideSecrets(key, wellFormed ? [] : before);
 }
 
 /**
@@ -34,8 +49,10 @@ export function parseProperties(text: string, origin: string): Properties {
       logical = logical.slice(0, -1) + withoutIndent(lines[index]);
     }
     const match = /^((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)$/s.exec(logical);
-    const key = unescape(match?.[1] ?? "", origin, line);
-    properties.set(key, { key, value: unescape(match?.[2] ?? "", origin, line), origin, line });
+    const [key = "", value = ""] = [match?.[1], match?.[2]].map((part = "") =>
+      unescape(part, logical, `${origin}:${line}`),
+    );
+    properties.set(key, { key, value, origin, line });
   }
   return properties;
 }
@@ -63,13 +80,13 @@ function withoutIndent(line: string | undefined): string {
 
 const escapes: Readonly<Record<string, string>> = { t: "\t", n: "\n", r: "\r", f: "\f" };
 
-function unescape(text: string, origin: string, line: number): string {
+function unescape(text: string, logicalLine: string, place: string): string {
   return text.replace(/\\(?:u(.{0,4})|(.))/gs, (_whole, hex: string | undefined, char: string | undefined) => {
     if (char !== undefined) return escapes[char] ?? char;
     if (hex !== undefined && /^[0-9a-fA-F]{4}$/.test(hex)) return String.fromCharCode(Number.parseInt(hex, 16));
     throw new OperationalError(
       "ERR_PROPERTIES",
-      `${origin}:${line}: \\u must be followed by four hexadecimal digits, not by "${hex ?? ""}"`,
+      `${place}: \\u must be followed by four hexadecimal digits, not by "${hideSecrets(hex ?? "", [logicalLine])}"`,
     );
   });
 }

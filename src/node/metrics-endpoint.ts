@@ -3,6 +3,7 @@ import { serveHttp, type HttpServer, type Page } from "../host/real/http.ts";
 import { loopFamilies, processFamilies } from "../host/real/process-metrics.ts";
 import { OperationalError, toError } from "../lib/error.ts";
 import { METRICS_CONTENT_TYPE, renderMetrics, type Family } from "../lib/metrics.ts";
+import { printable } from "../lib/printable.ts";
 
 /** The readiness and metrics of one component (broker or member) at one moment. */
 export interface Observation {
@@ -62,7 +63,7 @@ export async function serveMetrics(
   };
   const ready = async (): Promise<Page> => {
     const reasons = (await observeAll()).flatMap(({ name, observation: { unready } }) =>
-      unready === undefined ? [] : [`the ${name} is not ready: ${unready}\n`],
+      unready === undefined ? [] : [`the ${name} is not ready: ${printable(unready)}\n`],
     );
     return {
       status: reasons.length === 0 ? 200 : 503,

@@ -1,4 +1,5 @@
 import type { AdminIo } from "../../src/cli/admin-session.ts";
+import { commandIo } from "../../src/cli/odradek/io.ts";
 import type { Host } from "../../src/host/host.ts";
 
 /** What a command has printed, as bytes would have come. */
@@ -6,12 +7,10 @@ export class PrintedIo implements AdminIo {
   readonly host: Host;
   stdout = "";
   stderr = "";
-  readonly out = (line: string): void => {
-    this.stdout += `${line}\n`;
-  };
-  readonly err = (line: string): void => {
-    this.stderr += `${line}\n`;
-  };
+  readonly #io = commandIo({ write: (text) => (this.stdout += text) }, { write: (text) => (this.stderr += text) });
+  readonly out = this.#io.out;
+  readonly err = this.#io.err;
+  readonly data = this.#io.data;
 
   constructor(host: Host) {
     this.host = host;

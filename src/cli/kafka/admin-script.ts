@@ -1,7 +1,8 @@
 import process from "node:process";
 import { realHost } from "../../host/real/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { errorText, OperationalError, toError } from "../../lib/error.ts";
+import { multiline } from "../../lib/printable.ts";
 import type { AdminIo, SessionOptions } from "../admin-session.ts";
 import { parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readProperties } from "../client-properties.ts";
@@ -29,7 +30,7 @@ export function adminOptions(
   const parsed = parseArguments(name, specs, argv.length === 0 ? ["--help"] : argv);
   switch (parsed.kind) {
     case "help":
-      (argv.length === 0 ? err : out)(parsed.text.trimEnd());
+      (argv.length === 0 ? err : out)(multiline(parsed.text.trimEnd()));
       return argv.length === 0 ? ScriptExit.failed : 0;
     case "version":
       out(VERSION_LINE);
@@ -123,8 +124,7 @@ export async function runAdminScript(run: (argv: readonly string[], io: AdminIo)
   try {
     process.exitCode = await run(process.argv.slice(2), io);
   } catch (thrown) {
-    const error = toError(thrown);
-    io.err(error.stack ?? error.message);
+    io.err(errorText(toError(thrown)));
     process.exitCode = ScriptExit.failed;
   }
 }

@@ -2,7 +2,7 @@ import { throwIfFailed, type Admin } from "../../admin/admin.ts";
 import { alterConfigs, describeConfigs, parseConfigs } from "../../admin/configs.ts";
 import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { errorText, toError } from "../../lib/error.ts";
 import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
 import { readProperties } from "../client-properties.ts";
 import { configsText, updatedLine } from "../print/configs.ts";
@@ -155,7 +155,7 @@ export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promis
   } catch (thrown) {
     const error = toError(thrown);
     if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
-    io.err(error instanceof OperationalError ? error.message : (error.stack ?? error.message));
+    io.err(errorText(error));
     return ScriptExit.failed;
   }
 }

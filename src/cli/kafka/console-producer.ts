@@ -1,3 +1,4 @@
+import { hideSecrets } from "../../lib/secrets.ts";
 import { parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readProperties } from "../client-properties.ts";
 import { CODECS, produce, type ProduceRequest } from "../produce.ts";
@@ -227,7 +228,7 @@ async function rulesOf(options: GivenOptions, io: ToolIo): Promise<LineRules> {
     pairs: pairOption(options, "property"),
   });
   for (const { key, origin } of properties.values())
-    if (!READER_PROPERTIES.includes(key)) io.err(`${origin} ${key} has no effect`);
+    if (!READER_PROPERTIES.includes(key)) io.err(`${origin} ${hideSecrets(key)} has no effect`);
   const text = (key: string): string | undefined => properties.get(key)?.value;
   const flag = (key: string): boolean => text(key)?.trim().toLowerCase() === "true";
   const rules: LineRules = {

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/admin-io.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { parseResetPlan } from "../../admin/csv.ts";
 import { ClusterAdmin } from "../../kafka/client/cluster-admin.ts";
 import { Consumer } from "../../kafka/client/consumer.ts";
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
@@ -338,4 +339,20 @@ test("reports unreachable brokers on stdout after --timeout and exits with 0", a
     ),
   });
   expect(brokers.world.nowMs - from).toBeLessThan(3000);
+});
+
+test("escapes ids that contain control characters, and imports the plan that it exports for them", async () => {
+  const { run, join, settle, groups } = await setUp();
+  const [id, shown] = ["a\nb\u001b[2J\u009b", "a\\nb\\u001b[2J\\u009b"];
+  await settle(groups.resetOffsets(id, [{ topic: "t", partition: 0, offset: 2 }]));
+  expect((await run("--list")).out).toBe(`${shown}\ng\n`);
+  const { out } = await run("--reset-offsets", "--all-groups", "--all-topics", "--to-current", "--export");
+  expect(out.trimEnd().split("\n")).toHaveLength(2);
+  expect(parseResetPlan(out, { origin: "f", single: false }).map(({ group }) => group)).toEqual([id, "g"]);
+  await join(id, id);
+  for (const view of ["--offsets", "--members", "--state"]) {
+    const described = await run("--describe", "--group", id, view);
+    expect(described.out).toContain(shown);
+    expect(described.out).not.toMatch(/^b|[^\n -~]/m);
+  }
 });

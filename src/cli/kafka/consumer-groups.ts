@@ -1,5 +1,5 @@
 import type { Admin } from "../../admin/admin.ts";
-import { formatCsv, parseResetPlan } from "../../admin/csv.ts";
+import { formatResetPlan, parseResetPlan } from "../../admin/csv.ts";
 import {
   deleteGroups,
   deleteOffsets,
@@ -10,11 +10,11 @@ import {
   parseGroupStates,
   resetGroup,
   type GroupReset,
-  type PlannedReset,
   type ResetScope,
 } from "../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
-import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { errorCode, errorText, OperationalError, toError } from "../../lib/error.ts";
+import { formatted, type Formatted } from "../../lib/printable.ts";
 import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../reset-scenario.ts";
 import {
@@ -157,7 +157,7 @@ export async function kafkaConsumerGroups(argv: readonly string[], io: AdminIo):
     const error = toError(thrown);
     if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
     printText(io.out, errorLine(`Executing consumer group command failed due to ${error.message}`));
-    io.err(error instanceof OperationalError ? `${error.code}: ${error.message}` : (error.stack ?? error.message));
+    io.err(error instanceof OperationalError ? `${error.code}: ${error.message}` : errorText(error));
   }
   return 0;
 }
@@ -203,7 +203,7 @@ async function describe(
   options: GivenOptions,
   { out, err }: AdminIo,
 ): Promise<void> {
-  const show = (group: string, state: string, table: () => string | undefined): void => {
+  const show = (group: string, state: string, table: () => Formatted | undefined): void => {
     const notice = stateNotice(group, state);
     printText(out, notice.out);
     printText(err, notice.err);
@@ -227,7 +227,7 @@ async function deletion(admin: Admin, group: string, topics: readonly string[], 
   printText(
     out,
     error === undefined
-      ? `Request succeed for deleting offsets with topic ${topics.join(", ")} group ${group}\n`
+      ? formatted`Request succeed for deleting offsets with topic ${topics.join(", ")} group ${group}\n`
       : errorLine(deletionProblem(error, group)),
   );
   printText(out, deletedOffsetRows(rows));
@@ -275,7 +275,7 @@ async function reset(
   scope: ResetScope,
   scenario: ResetScenario | undefined,
   options: GivenOptions,
-  { out, err }: AdminIo,
+  { out, err, data }: AdminIo,
 ): Promise<void> {
   const execute = options.has("execute");
   if (!execute && !options.has("dry-run")) err("WARN: dry run: add --execute to commit these offsets");
@@ -294,13 +294,10 @@ async function reset(
     for (const warning of result.warnings) err(warningText(warning));
   }
   const rows = results.flatMap((result) => result.rows);
-  if (options.has("export")) out(exported(rows, options.all("group").length === 1));
-  else if (results.length > 0) printText(out, resetRows(rows));
-}
-
-/** Printed with a trailing empty line, as in Apache's tool. */
-function exported(rows: readonly PlannedReset[], single: boolean): string {
-  return formatCsv(
-    rows.map(({ group, topic, partition, offset }) => [...(single ? [] : [group]), topic, partition, offset]),
-  );
+  if (options.has("export")) {
+    const { text, warnings } = formatResetPlan(rows, { single: options.all("group").length === 1 });
+    // Like Apache's tool, this prints an empty line after the rows.
+    data(text);
+    for (const warning of warnings) err(`WARN: ${warning}`);
+  } else if (results.length > 0) printText(out, resetRows(rows));
 }

@@ -1,5 +1,6 @@
 import { Command, CommanderError } from "commander";
 import { must } from "../../lib/assert.ts";
+import { hideSecrets } from "../../lib/secrets.ts";
 
 /** An option of one of Kafka's scripts, named without dashes. `--help` and `--version` are added to every script. */
 export interface OptionSpec {
@@ -94,7 +95,11 @@ export function parseArguments(tool: string, specs: readonly OptionSpec[], argv:
   try {
     command.parse(normalized(argv, known), { from: "user" });
   } catch (error) {
-    if (error instanceof CommanderError) return { kind: "invalid", message: error.message.replace(/^error: /, "") };
+    if (error instanceof CommanderError)
+      return {
+        kind: "invalid",
+        message: hideSecrets(error.message.replace(/^error: /, "").replace("\n(Did you mean", " (Did you mean")),
+      };
     throw error;
   }
   const options = new GivenOptions(given.flatMap((option) => split(option, known)));
@@ -108,7 +113,10 @@ export function parseArguments(tool: string, specs: readonly OptionSpec[], argv:
   return {
     kind: "options",
     options,
-    notices: [...ignored, ...(command.args.length > 0 ? [`ignored: ${command.args.join(" ")}`] : [])],
+    notices: [
+      ...ignored,
+      ...(command.args.length > 0 ? [`ignored: ${hideSecrets(command.args.join(" "), argv)}`] : []),
+    ],
   };
 }
 

@@ -1,4 +1,5 @@
 import { OperationalError } from "../../lib/error.ts";
+import { multiline } from "../../lib/printable.ts";
 import type { ToolIo } from "../tool-io.ts";
 import { parseArguments, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { VERSION_LINE } from "./version.ts";
@@ -22,7 +23,7 @@ export async function scriptOptions(
       for (const notice of parsed.notices) err(notice);
       return parsed.options;
     case "help":
-      if (argv.length === 0) err(parsed.text.trimEnd());
+      if (argv.length === 0) err(multiline(parsed.text.trimEnd()));
       else await output.write(Buffer.from(parsed.text));
       return argv.length === 0 ? ScriptExit.failed : ScriptExit.ok;
     case "version":

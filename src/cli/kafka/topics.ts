@@ -14,7 +14,7 @@ import { throwIfFailed, type Admin } from "../../admin/admin.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
 import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
-import { OperationalError, toError } from "../../lib/error.ts";
+import { errorText, OperationalError, toError } from "../../lib/error.ts";
 import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
 import { collisionWarning, partitionLine, topicLine, topicList } from "../print/topics.ts";
 import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
@@ -160,7 +160,7 @@ export async function kafkaTopics(argv: readonly string[], io: AdminIo): Promise
     const error = toError(thrown);
     if (isUsageError(error)) return usageError(SCRIPT.name, error.message, io.err);
     io.out(`Error while executing topic command : ${error.message}`);
-    io.err(error instanceof OperationalError ? `${error.code}: ${error.message}` : (error.stack ?? error.message));
+    io.err(error instanceof OperationalError ? `${error.code}: ${error.message}` : errorText(error));
     return ScriptExit.failed;
   }
 }
@@ -235,7 +235,7 @@ async function describe(
   { cluster }: Admin,
   topics: readonly TopicDescription[],
   options: GivenOptions,
-  out: (line: string) => void,
+  out: AdminIo["out"],
 ): Promise<void> {
   const filter = [...FILTERS].find(([name]) => options.has(name))?.[1];
   const overrides = options.has("topics-with-overrides");

@@ -2,7 +2,7 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import { OperationalError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import { CODECS, produce } from "../produce.ts";
-import { DEFAULT_LINE_RULES, ruleConflict, type LineRules } from "../record-line.ts";
+import { DEFAULT_LINE_RULES, type LineRules } from "../record-line.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../tool-io.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
 import { ExitCode } from "./io.ts";
@@ -21,16 +21,8 @@ const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, 0: 0, 1: 1 };
 
 /** Sends each input line as a record. Exits with 0 only if every record was acknowledged. */
 export async function produceCommand(topic: string, options: ProduceOptions, io: ToolIo): Promise<number> {
-  const { keySeparator = DEFAULT_LINE_RULES.keySeparator, headers = false, sync = false, timeout } = options;
-  const rules: LineRules = {
-    ...DEFAULT_LINE_RULES,
-    key: options.keySeparator !== undefined,
-    keySeparator,
-    headers,
-    nullMarker: options.null,
-  };
-  const conflict = ruleConflict(rules);
-  if (conflict !== undefined) throw new OperationalError("ERR_USAGE", conflict);
+  const { sync = false, timeout } = options;
+  const rules = lineRules(options);
   const acks = ACKS[options.acks] ?? -1;
   const { ended, failed } = await produce(
     {
@@ -58,6 +50,28 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   );
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
   return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
+}
+
+/** Throws ERR_USAGE if the flags would make lines ambiguous. Unlike Kafka's script, ignores separators not in use. */
+export function lineRules({
+  keySeparator,
+  headers = false,
+  null: nullMarker,
+}: Pick<ProduceOptions, "keySeparator" | "headers" | "null">): LineRules {
+  if (keySeparator === "")
+    throw new OperationalError("ERR_USAGE", "--key-separator is empty: give at least one character");
+  const { headersDelimiter, headersSeparator, headersKeySeparator } = DEFAULT_LINE_RULES;
+  const conflict = (flag: string): OperationalError =>
+    new OperationalError(
+      "ERR_USAGE",
+      `--null ${JSON.stringify(nullMarker)} is also a separator of ${flag}: choose other text`,
+    );
+  if (nullMarker !== undefined) {
+    if (nullMarker === keySeparator) throw conflict("--key-separator");
+    if (headers && [headersDelimiter, headersSeparator, headersKeySeparator].includes(nullMarker))
+      throw conflict("--headers");
+  }
+  return { ...DEFAULT_LINE_RULES, ...(keySeparator !== undefined && { key: true, keySeparator }), headers, nullMarker };
 }
 
 const LINGER_MS = 20;

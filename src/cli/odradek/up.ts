@@ -14,6 +14,7 @@ import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { OperationalError, plainMessage } from "../../lib/error.ts";
+import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
 import { endpointText } from "../bootstrap.ts";
 import { ExitCode, type CommandIo } from "./io.ts";
 
@@ -70,7 +71,7 @@ interface Supervision {
 
 async function supervise(cluster: Cluster, { startedMs, host, lock, options, io }: Supervision): Promise<number> {
   const { directory, nodes } = cluster;
-  const say = options.json === true ? (): void => undefined : (line: string): void => io.out(line);
+  const say = options.json === true ? (): void => undefined : io.out;
   const givenUp = new Set<number>();
   let fail: (error: Error) => void;
   const failed = new Promise<never>((_, reject) => (fail = reject));
@@ -126,7 +127,7 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
 
 async function expectFree(listens: readonly Listen[]): Promise<void> {
   const taken = await takenPorts(listens);
-  if (taken.length > 0) throw new OperationalError("EADDRINUSE", taken.map(describeTaken).join("\n"));
+  if (taken.length > 0) throw new OperationalError("EADDRINUSE", joined(taken.map(describeTaken), "\n"));
 }
 
 /**
@@ -191,7 +192,7 @@ export function readyLine(ready: ReadyReport, json: boolean): string {
   return `ready in ${(ready.readyMs / 1000).toFixed(1)} s  kafka ${ready.kafka.join(",")}  zookeeper ${ready.zookeeper.join(",")}`;
 }
 
-function describe(event: SupervisorEvent): string | undefined {
+function describe(event: SupervisorEvent): Printable | undefined {
   switch (event.kind) {
     case "starting":
       return undefined;
@@ -204,7 +205,7 @@ function describe(event: SupervisorEvent): string | undefined {
           : event.restartInMs === 0
             ? "restarting it"
             : `restarting it in ${event.restartInMs / 1000} s`;
-      return `node ${event.node} died (${event.how}): ${then}`;
+      return formatted`node ${event.node} died (${multiline(event.how)}): ${then}`;
     }
     case "stopped":
       return `node ${event.node} stopped`;
@@ -236,7 +237,7 @@ export async function upDetached(options: UpOptions, args: readonly string[], io
   });
   if ("signal" in outcome) {
     const output = fs.readFileSync(logFile).subarray(logStart).toString().trimEnd();
-    if (output !== "") io.err(output);
+    if (output !== "") io.err(multiline(output));
     if (output === "" || outcome.signal !== null)
       io.err(`the background process died before the cluster was ready (${describeExit(outcome)})`);
     return ExitCode.failed;

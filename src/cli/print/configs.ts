@@ -1,5 +1,6 @@
 import { ownSource } from "../../admin/configs.ts";
 import type { ConfigResource, DescribedConfig } from "../../kafka/client/cluster-admin.ts";
+import { formatted, joined, type Formatted } from "../../lib/printable.ts";
 
 /**
  * The output of kafka-configs.sh, sorted by name as in Kafka 3.8.0. Source: core/…/admin/ConfigCommand.scala of Apache
@@ -9,7 +10,7 @@ export function configsText(
   resource: ConfigResource,
   entries: readonly DescribedConfig[],
   { all }: { readonly all: boolean },
-): string {
+): Formatted {
   const shown = entries
     .filter(({ source }) => all || resource.type === "broker-logger" || source === ownSource(resource))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -20,13 +21,13 @@ export function configsText(
     const places = synonyms.map((synonym) => `${synonym.source}:${synonym.name}=${synonym.value ?? "null"}`).join(", ");
     return `  ${name}=${value ?? "null"} sensitive=${sensitive} synonyms={${places}}`;
   });
-  return `${[heading, ...lines].join("\n")}\n`;
+  return formatted`${joined([heading, ...lines], "\n")}\n`;
 }
 
-export function updatedLine(resource: ConfigResource): string {
+export function updatedLine(resource: ConfigResource): Formatted {
   return isDefault(resource)
-    ? "Completed updating default config for brokers in the cluster.\n"
-    : `Completed updating config for ${resource.type} ${resource.name}.\n`;
+    ? formatted`Completed updating default config for brokers in the cluster.\n`
+    : formatted`Completed updating config for ${resource.type} ${resource.name}.\n`;
 }
 
 function isDefault({ type, name }: ConfigResource): boolean {

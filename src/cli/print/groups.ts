@@ -1,4 +1,5 @@
 import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
+import { formatted, joined, type Formatted, type Printable } from "../../lib/printable.ts";
 import { MISSING, tableLines, type Column } from "./table.ts";
 
 /**
@@ -20,7 +21,7 @@ const OFFSETS: readonly Column[] = [
   fixed("CLIENT-ID", 0),
 ];
 
-export function groupStates(rows: readonly { readonly group: string; readonly state: string }[]): string {
+export function groupStates(rows: readonly { readonly group: string; readonly state: string }[]): Formatted {
   return text(
     tableLines(
       [grows("GROUP", 15), fixed("STATE", 0)],
@@ -30,18 +31,18 @@ export function groupStates(rows: readonly { readonly group: string; readonly st
 }
 
 /** The offsets table of one group. */
-export function groupOffsets(rows: readonly OffsetRow[]): string {
+export function groupOffsets(rows: readonly OffsetRow[]): Formatted {
   const cells = rows.map(({ group, topic, partition, committed, end, consumerId, host, clientId }) => {
     const lag = committed === undefined || end === undefined ? undefined : end - committed;
     return [group, topic, partition, committed, end, lag, consumerId, host, clientId].map((cell) =>
       cell === undefined ? MISSING : String(cell),
     );
   });
-  return `\n${text(tableLines(OFFSETS, cells))}`;
+  return formatted`\n${text(tableLines(OFFSETS, cells))}`;
 }
 
 /** The members table of one group. */
-export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly verbose: boolean }): string {
+export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly verbose: boolean }): Formatted {
   const isStatic = rows.some(({ instanceId }) => instanceId !== "");
   const columns = [
     grows("GROUP", 15),
@@ -61,7 +62,7 @@ export function groupMembers(rows: readonly MemberRow[], { verbose }: { readonly
     String(row.partitions.length),
     verbose ? assignmentText(row) : "",
   ]);
-  return `\n${text(tableLines(columns, cells))}`;
+  return formatted`\n${text(tableLines(columns, cells))}`;
 }
 
 function assignmentText({ partitions }: MemberRow): string {
@@ -75,7 +76,7 @@ function assignmentText({ partitions }: MemberRow): string {
 }
 
 /** The state table of one group. As in Apache's tool, the first column is sized by the second column's value. */
-export function groupState({ group, coordinator, strategy, state, members }: StateRow): string {
+export function groupState({ group, coordinator, strategy, state, members }: StateRow): Formatted {
   const columns = [
     fixed("GROUP", Math.max(25, coordinator.length)),
     fixed("COORDINATOR (ID)", 25),
@@ -83,12 +84,12 @@ export function groupState({ group, coordinator, strategy, state, members }: Sta
     fixed("STATE", 15),
     fixed("#MEMBERS", 0),
   ];
-  return `\n${text(tableLines(columns, [[group, coordinator, strategy, state, String(members)]]))}`;
+  return formatted`\n${text(tableLines(columns, [[group, coordinator, strategy, state, String(members)]]))}`;
 }
 
-export function resetRows(rows: readonly PlannedReset[]): string {
+export function resetRows(rows: readonly PlannedReset[]): Formatted {
   const columns = [fixed("GROUP", 30), fixed("TOPIC", 30), fixed("PARTITION", 10), fixed("NEW-OFFSET", 15)];
-  return `\n${text(
+  return formatted`\n${text(
     tableLines(
       columns,
       rows.map(({ group, topic, partition, offset }) => [group, topic, String(partition), String(offset)]),
@@ -97,7 +98,7 @@ export function resetRows(rows: readonly PlannedReset[]): string {
   )}`;
 }
 
-export function deletedOffsetRows(rows: readonly DeletedOffset[]): string {
+export function deletedOffsetRows(rows: readonly DeletedOffset[]): Formatted {
   const columns = [fixed("TOPIC", 30), fixed("PARTITION", 15), fixed("STATUS", 15)];
   const sorted = rows.toSorted((a, b) =>
     `${a.topic}${a.partition ?? ""}` < `${b.topic}${b.partition ?? ""}` ? -1 : 1,
@@ -107,38 +108,43 @@ export function deletedOffsetRows(rows: readonly DeletedOffset[]): string {
     partition === undefined ? "Not Provided" : String(partition),
     error === undefined ? "Successful" : `Error: ${error}`,
   ]);
-  return `\n${text(tableLines(columns, cells, { padLast: true }))}`;
+  return formatted`\n${text(tableLines(columns, cells, { padLast: true }))}`;
 }
 
-export function deletedGroups(results: readonly DeletedGroup[]): string {
+export function deletedGroups(results: readonly DeletedGroup[]): Formatted {
   const names = (all: typeof results): string => all.map(({ group }) => `'${group}'`).join(", ");
   const done = results.filter(({ error }) => error === undefined);
   const failed = results.filter(({ error }) => error !== undefined);
-  if (failed.length === 0) return `Deletion of requested consumer groups (${names(done)}) was successful.\n`;
+  if (failed.length === 0) return formatted`Deletion of requested consumer groups (${names(done)}) was successful.\n`;
   const lines = failed.map(({ group, error = "" }) => `* Group '${group}' could not be deleted due to: ${error}`);
-  return (
-    errorLine("Deletion of some consumer groups failed:") +
-    text(lines) +
-    (done.length === 0 ? "" : `\nThese consumer groups were deleted successfully: ${names(done)}\n`)
-  );
+  const rest = done.length === 0 ? "" : formatted`\nThese consumer groups were deleted successfully: ${names(done)}\n`;
+  return formatted`${errorLine("Deletion of some consumer groups failed:")}${text(lines)}${rest}`;
 }
 
 /** Apache's tool prints all errors to stdout in this form. */
-export function errorLine(message: string): string {
-  return `\nError: ${message}\n`;
+export function errorLine(message: string): Formatted {
+  return formatted`\nError: ${message}\n`;
 }
 
 /** The notice printed before a group's table. `table` says whether to print the table, if it has rows. */
 export function stateNotice(
   group: string,
   state: string,
-): { readonly out: string; readonly err: string; readonly table: boolean } {
+): { readonly out: Printable; readonly err: Printable; readonly table: boolean } {
   if (state === "Dead") return { out: errorLine(`Consumer group '${group}' does not exist.`), err: "", table: false };
-  if (state === "Empty") return { out: "", err: `\nConsumer group '${group}' has no active members.\n`, table: true };
+  if (state === "Empty")
+    return { out: "", err: formatted`\nConsumer group '${group}' has no active members.\n`, table: true };
   const rebalancing = state === "PreparingRebalance" || state === "CompletingRebalance";
-  return { out: "", err: rebalancing ? `\nWarning: Consumer group '${group}' is rebalancing.\n` : "", table: true };
+  return {
+    out: "",
+    err: rebalancing ? formatted`\nWarning: Consumer group '${group}' is rebalancing.\n` : "",
+    table: true,
+  };
 }
 
-function text(lines: readonly string[]): string {
-  return lines.map((line) => `${line}\n`).join("");
+function text(lines: readonly string[]): Formatted {
+  return joined(
+    lines.map((line) => formatted`${line}\n`),
+    "",
+  );
 }

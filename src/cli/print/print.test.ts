@@ -2,19 +2,33 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import type { ConsumedRecord } from "../../kafka/client/consumer.ts";
-import { configsText, updatedLine } from "./configs.ts";
-import {
-  deletedGroups,
-  deletedOffsetRows,
-  groupMembers,
-  groupOffsets,
-  groupState,
-  groupStates,
-  resetRows,
-  stateNotice,
-} from "./groups.ts";
+import type { Formatted } from "../../lib/printable.ts";
+import * as configs from "./configs.ts";
+import * as groups from "./groups.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "./records.ts";
-import { collisionWarning, partitionLine, topicLine, topicList } from "./topics.ts";
+import * as topics from "./topics.ts";
+
+const asString =
+  <A extends unknown[]>(print: (...args: A) => Formatted) =>
+  (...args: A) =>
+    String(print(...args));
+const configsText = asString(configs.configsText);
+const updatedLine = asString(configs.updatedLine);
+const deletedGroups = asString(groups.deletedGroups);
+const deletedOffsetRows = asString(groups.deletedOffsetRows);
+const groupMembers = asString(groups.groupMembers);
+const groupOffsets = asString(groups.groupOffsets);
+const groupState = asString(groups.groupState);
+const groupStates = asString(groups.groupStates);
+const resetRows = asString(groups.resetRows);
+const collisionWarning = asString(topics.collisionWarning);
+const partitionLine = asString(topics.partitionLine);
+const topicLine = asString(topics.topicLine);
+const topicList = asString(topics.topicList);
+function stateNotice(group: string, state: string) {
+  const { out, err, table } = groups.stateNotice(group, state);
+  return { out: String(out), err: String(err), table };
+}
 
 const partition: PartitionDescription = {
   index: 0,

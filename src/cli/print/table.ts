@@ -1,3 +1,5 @@
+import { printable } from "../../lib/printable.ts";
+
 /** A column's minimum width, and whether longer values widen it. The last column is not padded by default. */
 export interface Column {
   readonly title: string;
@@ -13,12 +15,14 @@ export function tableLines(
   rows: readonly (readonly string[])[],
   { padLast = false }: { readonly padLast?: boolean } = {},
 ): string[] {
+  // Escaped first, so that the widths are those of the printed text.
+  const shown = rows.map((row) => row.map(printable));
   const widths = columns.map(({ width, grows = false }, index) =>
-    grows ? Math.max(width, ...rows.map((row) => row[index]?.length ?? 0)) : width,
+    grows ? Math.max(width, ...shown.map((row) => row[index]?.length ?? 0)) : width,
   );
   const toLine = (cells: readonly string[]): string =>
     cells
       .map((cell, index) => (index < columns.length - 1 || padLast ? cell.padEnd(widths[index] ?? 0) : cell))
       .join(" ");
-  return [toLine(columns.map(({ title }) => title)), ...rows.map(toLine)];
+  return [toLine(columns.map(({ title }) => title)), ...shown.map(toLine)];
 }

@@ -1,8 +1,9 @@
 import type { PartitionDescription, TopicDescription } from "../../kafka/client/cluster-admin.ts";
+import { formatted, joined, type Formatted } from "../../lib/printable.ts";
 
 /** What kafka-topics.sh prints, byte for byte. Source: core/…/admin/TopicCommand.scala of Apache Kafka 2.7.1. */
-export function topicList(names: readonly string[]): string {
-  return `${names.join("\n")}\n`;
+export function topicList(names: readonly string[]): Formatted {
+  return formatted`${joined(names, "\n")}\n`;
 }
 
 export interface TopicLineOptions {
@@ -12,27 +13,26 @@ export interface TopicLineOptions {
   readonly withId?: boolean;
 }
 
-export function topicLine(topic: TopicDescription, { configs, withId = false }: TopicLineOptions): string {
+export function topicLine(topic: TopicDescription, { configs, withId = false }: TopicLineOptions): Formatted {
   const [first] = topic.partitions;
-  return [
+  const fields = [
     `Topic: ${topic.name}`,
     ...(withId ? [`TopicId: ${topic.id}`] : []),
     `PartitionCount: ${topic.partitions.length}`,
     `ReplicationFactor: ${first === undefined ? 0 : replicationFactor(first)}`,
-    `Configs: ${configs.map(({ name, value }) => `${name}=${value ?? "null"}`).join(",")}\n`,
-  ].join("\t");
+    `Configs: ${configs.map(({ name, value }) => `${name}=${value ?? "null"}`).join(",")}`,
+  ];
+  return formatted`${joined(fields, "\t")}\n`;
 }
 
-export function partitionLine(topic: string, partition: PartitionDescription): string {
+export function partitionLine(topic: string, partition: PartitionDescription): Formatted {
   const { index, leader, replicas, isr, adding, removing } = partition;
   const moves =
     adding.length + removing.length > 0
-      ? `\tAdding Replicas: ${adding.join(",")}\tRemoving Replicas: ${removing.join(",")}`
+      ? formatted`\tAdding Replicas: ${adding.join(",")}\tRemoving Replicas: ${removing.join(",")}`
       : "";
-  return (
-    `\tTopic: ${topic}\tPartition: ${index}\tLeader: ${leader < 0 ? "none" : leader}\tReplicas: ` +
-    `${replicas.join(",")}\tIsr: ${isr.join(",")}${moves}\n`
-  );
+  const brokers = formatted`Leader: ${leader < 0 ? "none" : leader}\tReplicas: ${replicas.join(",")}\tIsr: ${isr.join(",")}`;
+  return formatted`\tTopic: ${topic}\tPartition: ${index}\t${brokers}${moves}\n`;
 }
 
 /** Excludes replicas that a reassignment is still adding. */
@@ -40,9 +40,9 @@ export function replicationFactor({ replicas, adding }: PartitionDescription): n
   return replicas.filter((id) => !adding.includes(id)).length;
 }
 
-export function collisionWarning(name: string): string {
-  return /[._]/.test(name)
-    ? "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could " +
-        "collide. To avoid issues it is best to use either, but not both.\n"
-    : "";
+export function collisionWarning(name: string): Formatted {
+  const warning =
+    "WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could " +
+    "collide. To avoid issues it is best to use either, but not both.";
+  return /[._]/.test(name) ? formatted`${warning}\n` : formatted``;
 }

@@ -3,6 +3,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setImmediate } from "node:timers/promises";
 import { toError } from "../../lib/error.ts";
+import { printable } from "../../lib/printable.ts";
 import { hostOption } from "./net.ts";
 
 /** A response to GET. One chunk is written per event-loop turn. */
@@ -41,7 +42,7 @@ export async function serveHttp({ host, port, pages }: HttpOptions): Promise<Htt
     (request, response) => {
       handleRequest(pages, request, response).catch((error: unknown) => {
         if (response.headersSent) response.destroy();
-        else respond(response, 500, `${toError(error).message}\n`);
+        else respond(response, 500, `${printable(toError(error).message)}\n`);
       });
     },
   );
@@ -76,11 +77,20 @@ async function handleRequest(
   if (request.method === "GET") {
     for (const chunk of chunks) {
       if (response.destroyed) return;
-      if (response.write(chunk)) await setImmediate();
-      else await Promise.race([once(response, "drain"), once(response, "close")]);
+      await (response.write(chunk) ? setImmediate() : drainedOrClosed(response));
     }
   }
   response.end();
+}
+
+function drainedOrClosed(response: ServerResponse): Promise<void> {
+  return new Promise((resolve) => {
+    const done = (): void => {
+      response.off("drain", done).off("close", done);
+      resolve();
+    };
+    response.on("drain", done).on("close", done);
+  });
 }
 
 function respond(response: ServerResponse, status: number, text: string): void {

@@ -1,4 +1,5 @@
 import { pino, type DestinationStream, type Logger as Pino } from "pino";
+import { printable } from "../../lib/printable.ts";
 import type { LogFields, Logger } from "../log.ts";
 
 /** The default is `warn` in tests and `info` on a server. */
@@ -8,7 +9,13 @@ const UNWRITTEN_CHARS_MAX = 1024 * 1024;
 
 export function realLogger(options: { readonly level: LogLevel; readonly destination?: DestinationStream }): Logger {
   const root = pino(
-    { level: options.level, base: null, serializers: { error: pino.stdSerializers.errWithCause } },
+    {
+      level: options.level,
+      base: null,
+      serializers: { error: pino.stdSerializers.errWithCause },
+      // JSON escapes only the ASCII control characters, but terminals and log readers act on others too.
+      hooks: { streamWrite: (line) => `${printable(line.trimEnd())}\n` },
+    },
     // Write synchronously, so that the last lines before a crash are not lost in a buffer.
     options.destination ?? errorTolerantDestination(1),
   );

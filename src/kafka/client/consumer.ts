@@ -115,6 +115,7 @@ export class Consumer {
   /** When the next metadata refresh is due; undefined before the first one. */
   #refreshAtMs: number | undefined;
   #polling = false;
+  #ticking = false;
   #heartbeatMs = 0;
   #committedMs = 0;
   #polledMs = 0;
@@ -244,12 +245,16 @@ export class Consumer {
     });
   }
 
-  /** Keeps heartbeats and commits going between polls. */
-  #tick(): void {
-    const { source } = this.#options;
-    if (source.kind !== "group" || this.#closed || this.#assignment === undefined) return;
-    this.#advanceGroup(source, this.#client.host.clock.monotonicMs());
-    this.#after(source.heartbeatMs, () => this.#tick());
+  /** Keeps heartbeats and commits going between polls, with a single timer. */
+  #tick(source: GroupSource): void {
+    if (this.#ticking) return;
+    this.#ticking = true;
+    this.#after(source.heartbeatMs, () => {
+      this.#ticking = false;
+      if (this.#assignment === undefined) return;
+      this.#advanceGroup(source, this.#client.host.clock.monotonicMs());
+      this.#tick(source);
+    });
   }
 
   #revokeAll(): void {
@@ -404,7 +409,7 @@ export class Consumer {
     this.#heartbeatMs = nowMs;
     this.#committedMs = nowMs;
     for (const owned of assignment.partitions) this.#assign(owned, "committed");
-    if (source.kind === "group") this.#after(source.heartbeatMs, () => this.#tick());
+    if (source.kind === "group") this.#tick(source);
   }
 
   /** Resolves the start offsets of partitions that have no position. */

@@ -1,6 +1,7 @@
 import type { Disk } from "../../host/disk.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { mergeProperties, parseProperties, type Properties, type Property } from "../../lib/properties.ts";
+import { hideSecrets } from "../../lib/secrets.ts";
 import { readBrokerConfig, type BrokerReading } from "./broker-config.ts";
 
 export interface LoadedBroker extends BrokerReading {
@@ -41,7 +42,11 @@ export function parseOverrides(args: readonly string[]): Properties {
         : arg.startsWith("--override=")
           ? arg.slice("--override=".length)
           : undefined;
-    if (text === undefined) throw new OperationalError("ERR_USAGE", `${arg}: expected --override key=value`);
+    if (text === undefined)
+      throw new OperationalError(
+        "ERR_USAGE",
+        `${hideSecrets(arg, args.slice(0, index))}: expected --override key=value`,
+      );
     const equals = text.indexOf("=");
     const key = equals === -1 ? text : text.slice(0, equals);
     overrides.set(key, {

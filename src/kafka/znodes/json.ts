@@ -24,8 +24,9 @@ export function decodeJson(path: string, data: Buffer | null): ZnodeObject {
   let value: Json;
   try {
     value = JSON.parse(data.toString()) as Json;
-  } catch (error) {
-    throw badZnode(path, "not JSON", error);
+  } catch {
+    // The parser's error quotes the data, which may hold a password.
+    throw badZnode(path, "not JSON");
   }
   return new ZnodeObject(path, "", value);
 }

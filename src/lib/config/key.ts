@@ -1,3 +1,5 @@
+import { hidden } from "../secrets.ts";
+
 /**
  * A configuration table: its keys are config names exactly as spelled in files, and its values define what each
  * accepts. The type of the parsed configuration is inferred from the table, with names in camel case: `{ "log.dirs":
@@ -266,8 +268,6 @@ export function password(facts: KeyOptions): ConfigKey<Secret | undefined> {
     facts,
   );
 }
-
-export const hidden = "[hidden]";
 
 /** Wraps a password so that it can't leak into a log line, message or JSON by accident. */
 export class Secret {

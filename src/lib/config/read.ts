@@ -1,8 +1,10 @@
 import { OperationalError } from "../error.ts";
+import { joined } from "../printable.ts";
 import type { Properties, Property } from "../properties.ts";
-import { placeOf } from "../properties.ts";
+import { placeOf, quoteKey, quoteProperty } from "../properties.ts";
+import { hidden, mentionsSecret } from "../secrets.ts";
 import type { ConfigKey, ConfigTable, ConfigValues } from "./key.ts";
-import { camelCase, hidden } from "./key.ts";
+import { camelCase } from "./key.ts";
 
 /** An error or warning about one or more keys. The message gives the location, the problem and the valid values. */
 export interface ConfigNote {
@@ -15,7 +17,7 @@ export class ConfigError extends OperationalError {
   readonly problems: readonly ConfigNote[];
 
   constructor(origin: string, problems: readonly ConfigNote[]) {
-    super("ERR_CONFIG", [`${origin} can't be used:`, ...problems.map((problem) => problem.message)].join("\n  "));
+    super("ERR_CONFIG", joined([`${origin} can't be used:`, ...problems.map((problem) => problem.message)], "\n  "));
     this.problems = problems;
   }
 }
@@ -48,16 +50,7 @@ export class ConfigReading<T extends ConfigTable> {
     this.#origin = options.origin;
     const values: Record<string, unknown> = {};
     for (const [key, spec] of Object.entries(table)) values[camelCase(key)] = this.#read(key, spec);
-    for (const property of properties.values()) {
-      if (Object.hasOwn(table, property.key) || options.accepts?.(property.key) === true) continue;
-      const near = nearest(property.key, Object.keys(table));
-      const consequence = options.unknown?.(property.key) ?? "it is ignored";
-      const hint = near === undefined ? "" : `; did you mean ${near}?`;
-      this.warnings.push({
-        keys: [property.key],
-        message: `${placeOf(property)}: unknown key ${property.key}: ${consequence}${hint}`,
-      });
-    }
+    this.#warnOfUnknownKeys(options);
     this.values = values as ConfigValues<T>;
   }
 
@@ -76,12 +69,15 @@ export class ConfigReading<T extends ConfigTable> {
     const set = keys.flatMap((key) => this.#properties.get(key) ?? []);
     const places = set.map((property) => `${placeOf(property)}: ${this.#quote(property)}`);
     if (places.length === 0) places.push([this.#origin, ...(keys.length === 0 ? [] : [keys.join(", ")])].join(": "));
-    this.problems.push({ keys, message: `${places.join(", ")}: ${message}` });
+    this.problems.push({ keys, message: `${places.join(", ")}: ${safeMessage(message, set)}` });
   }
 
   /** Records a problem with one property, which need not be in the table. */
   addProblem(property: Property, message: string): void {
-    this.problems.push({ keys: [property.key], message: `${placeOf(property)}: ${this.#quote(property)}: ${message}` });
+    this.problems.push({
+      keys: [property.key],
+      message: `${placeOf(property)}: ${this.#quote(property)}: ${safeMessage(message, [property])}`,
+    });
   }
 
   warn(property: Property | undefined, message: string): void {
@@ -121,12 +117,38 @@ export class ConfigReading<T extends ConfigTable> {
     return setting.value;
   }
 
+  #warnOfUnknownKeys({ accepts, unknown }: ReadOptions): void {
+    let before: string[] = [];
+    for (const property of this.#properties.values()) {
+      const { key } = property;
+      if (Object.hasOwn(this.#table, key) || accepts?.(key) === true) {
+        before = [key];
+        continue;
+      }
+      const near = nearest(key, Object.keys(this.#table));
+      const name = quoteKey(property, before);
+      const hint = near === undefined ? "" : `; did you mean ${near}?`;
+      this.warnings.push({
+        keys: [key],
+        message: `${placeOf(property)}: unknown key ${name}: ${unknown?.(name) ?? "it is ignored"}${hint}`,
+      });
+      before.push(key);
+    }
+  }
+
   #quote(property: Property): string {
     const secret = Object.entries(this.#table).some(
       ([name, spec]) => spec.type === "password" && `.${property.key}`.endsWith(`.${name}`),
     );
-    return `${property.key}=${secret ? hidden : property.value}`;
+    return quoteProperty(secret ? { ...property, value: hidden } : property);
   }
+}
+
+/** A message may repeat parts of a value, and a stray backslash makes the next line's secret part of that value. */
+function safeMessage(message: string, about: readonly Property[]): string {
+  return about.some(({ key, value }) => !mentionsSecret(key) && mentionsSecret(value) && value.includes("="))
+    ? "invalid value, which seems to include a secret: check for a backslash at the end of the line"
+    : message;
 }
 
 /** The name that a misspelled key most likely means, if any is close enough. */

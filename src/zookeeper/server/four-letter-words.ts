@@ -1,6 +1,7 @@
 import type { Disk } from "../../host/disk.ts";
 import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
+import { formatted, multiline, printable, type Printable } from "../../lib/printable.ts";
 import { formatEnsemble } from "../config/ensemble.ts";
 import { NO_SESSION, toHex, type SessionId } from "../protocol/ids.ts";
 import type { WatcherId, WatchTable } from "../tree/watches.ts";
@@ -76,7 +77,7 @@ const COMMANDS: Readonly<Record<string, Command | ServingCommand>> = {
   cons: { runServing: (server) => lines([...Array.from(server.connections().values(), longConnection), ""]) },
   mntr: {
     runServing: (server, role) =>
-      lines(Object.entries(mntrValues(server, role)).map(([key, value]) => `zk_${key}\t${value}`)),
+      lines(Object.entries(mntrValues(server, role)).map(([key, value]) => formatted`zk_${key}\t${value}`)),
   },
   conf: { runServing: configuration },
   dirs: {
@@ -129,8 +130,8 @@ function isAllowed({ "4lwCommandsWhitelist": allowed, readonlymodeEnabled }: Ser
   return allowed.includes("*") || allowed.includes(word) || word === "srvr" || (word === "isro" && readonlymodeEnabled);
 }
 
-function lines(text: readonly string[]): string {
-  return text.map((line) => `${line}\n`).join("");
+function lines(text: readonly Printable[]): string {
+  return text.map((line) => `${printable(line)}\n`).join("");
 }
 
 function versionLines(role: Role): string {
@@ -267,31 +268,34 @@ function dump(server: ServerView, role: Role): string {
   const owners = tree.ephemeralOwners();
   return lines([
     "SessionTracker dump:",
-    ...role.describeSessions(),
+    ...role.describeSessions().map(multiline),
     "ephemeral nodes dump:",
     `Sessions with Ephemerals (${owners.length}):`,
-    ...owners.flatMap((session) => [`0x${toHex(session)}:`, ...tree.ephemeralsOf(session).map((path) => `\t${path}`)]),
+    ...owners.flatMap((session) => [
+      `0x${toHex(session)}:`,
+      ...tree.ephemeralsOf(session).map((path) => formatted`\t${path}`),
+    ]),
     "Connections dump:",
     ...describeBuckets(
       "Connections",
       server.host.clock,
       server.idleConnections(),
       ({ remoteHost, remotePort, session }) => `ip: /${remoteHost}:${remotePort} sessionId: 0x${toHex(session)}`,
-    ),
+    ).map(multiline),
   ]);
 }
 
-function watchesByConnection(server: ServerView, watches: WatchTable): string[] {
+function watchesByConnection(server: ServerView, watches: WatchTable): Printable[] {
   return Array.from(watches.watchers()).flatMap(([watcher, paths]) => [
     sessionOf(server, watcher),
-    ...Array.from(paths, (path) => `\t${path}`),
+    ...Array.from(paths, (path) => formatted`\t${path}`),
   ]);
 }
 
-function watchesByPath(server: ServerView, watches: WatchTable): string[] {
+function watchesByPath(server: ServerView, watches: WatchTable): Printable[] {
   return Array.from(watches.paths()).flatMap(([path, watchers]) => [
     path,
-    ...Array.from(watchers, (watcher) => `\t${sessionOf(server, watcher)}`),
+    ...Array.from(watchers, (watcher) => formatted`\t${sessionOf(server, watcher)}`),
   ]);
 }
 
