@@ -1,6 +1,7 @@
 import type { BufferPool } from "../lib/buffer-pool.ts";
 import type { Clock, Timers } from "./clock.ts";
 import type { Disk } from "./disk.ts";
+import type { FileIdentity } from "./file-identity.ts";
 import type { Logger } from "./log.ts";
 import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
@@ -14,6 +15,7 @@ export interface Host {
   readonly timers: Timers;
   readonly net: Network;
   readonly disk: Disk;
+  readonly fileIdentity: FileIdentity;
   readonly random: Random;
   readonly log: Logger;
   /** Pool for large, short-lived buffers. */

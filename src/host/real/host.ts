@@ -5,6 +5,7 @@ import type { Host } from "../host.ts";
 import { CallbackTimes } from "./callbacks.ts";
 import { realClock, realTimers } from "./clock.ts";
 import { createDisk } from "./disk.ts";
+import { realFileIdentity } from "./file-identity.ts";
 import { realLogger, type LogLevel } from "./log.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
@@ -39,6 +40,7 @@ export function realHost(options: RealHostOptions): RealHost {
       enter: callbacks.enter,
       ...(options.dedicatedSyncThread === true && { dataSync: threadedDataSync() }),
     }),
+    fileIdentity: realFileIdentity,
     random: realRandom,
     log,
     buffers: new BufferPool({ later: (callback, ms) => setTimeout(callback, ms).unref() }),

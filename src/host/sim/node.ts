@@ -5,6 +5,7 @@ import type { Host } from "../host.ts";
 import { lifeClock, MachineClock, SimTimers } from "./clock.ts";
 import { LifeDisk, SimDisk } from "./disk.ts";
 import type { Fabric, Machine } from "./fabric.ts";
+import { simFileIdentity } from "./file-identity.ts";
 import { Life, type CurrentTurn } from "./life.ts";
 import { LogTail, simLogger } from "./log.ts";
 import { endNetwork, SimNetwork } from "./net.ts";
@@ -38,6 +39,7 @@ export class SimNode {
   /** Called after each event in which this node ran, once its microtasks are done. An exception fails the run. */
   readonly afterEvent: (() => void)[] = [];
   readonly #options: NodeOptions;
+  readonly #fileIdentity: Host["fileIdentity"];
   #lives = 0;
   #disks = 1;
   #life: Life | undefined;
@@ -49,6 +51,7 @@ export class SimNode {
     const { schedule, machine, prng } = options;
     this.clock = new MachineClock({ schedule, epochMs: options.epochMs, driftPpm: options.driftPpm });
     this.disk = new SimDisk({ schedule, prng: prng.fork("disk"), disk: options.disk, wallMs: () => this.clock.wallMs });
+    this.#fileIdentity = simFileIdentity(machine, this.disk.files);
     this.log = new LogTail({ nodeName: machine.name, linesMax: options.logLinesMax, print: options.print });
   }
 
@@ -122,6 +125,7 @@ export class SimNode {
       timers: new SimTimers({ life, clock: this.clock, random: random.fork("timers"), lateMsMax: timerLateMsMax }),
       net: new SimNetwork({ fabric, machine, life }),
       disk: files,
+      fileIdentity: this.#fileIdentity,
       random: simRandom(random.fork("entropy")),
       log,
       // Released buffers are poisoned, so a use after release fails the run.

@@ -1,3 +1,4 @@
+import { errorCode, OperationalError } from "../../lib/error.ts";
 import { badZnode, decodeJson, encodeJson, type ZnodeObject } from "./json.ts";
 import { paths } from "./paths.ts";
 
@@ -73,6 +74,24 @@ export function decodeBrokerRegistration(id: number, data: Buffer | null): Broke
     jmxPort: json.has("jmx_port") ? json.int("jmx_port") : -1,
     features: json.has("features") ? decodeFeatures(json.object("features"), minVersion, maxVersion) : new Map(),
   };
+}
+
+/** `data` is the registration of the process that holds the id. */
+export function brokerIdInUse(id: number, data: Buffer | null): OperationalError {
+  return new OperationalError(
+    "ERR_BROKER_ID_IN_USE",
+    `broker ${id} is registered by another process at ${addressesOf(id, data)} (${paths.broker(id)}). ` +
+      'Stop that process, or give this broker a different broker.id; a copied node needs "odradek fresh" first',
+  );
+}
+
+function addressesOf(id: number, data: Buffer | null): string {
+  try {
+    return decodeBrokerRegistration(id, data).endpoints.map(formatEndpoint).join(", ");
+  } catch (error) {
+    if (errorCode(error) !== "ERR_ZNODE") throw error;
+    return "an unknown address";
+  }
 }
 
 function decodeEndpoints(path: string, json: ZnodeObject): Endpoint[] {

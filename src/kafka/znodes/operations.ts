@@ -1,6 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
-import { encodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
+import { brokerIdInUse, encodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
 import {
   decodeClusterId,
   decodeProducerIdBlock,
@@ -115,12 +115,7 @@ export function* registerBroker(broker: BrokerRegistration, timestampMs: number,
     if (existing.code === ZkCode.NO_NODE) continue;
     const stat = must(existing.stat, `stat of ${path}`);
     if (stat.ephemeralOwner === session.id) return stat.czxid;
-    if (!session.earlier.includes(stat.ephemeralOwner)) {
-      throw new OperationalError(
-        "ERR_BROKER_ID_IN_USE",
-        `broker ${broker.id} is registered by another process (${path}); stop that process, or wait for its session to expire`,
-      );
-    }
+    if (!session.earlier.includes(stat.ephemeralOwner)) throw brokerIdInUse(broker.id, existing.data);
     const removal = remove(path);
     expectCode(removal, yield* sendOne(removal), ZkCode.NO_NODE);
   }

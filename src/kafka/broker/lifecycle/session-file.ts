@@ -1,7 +1,9 @@
 import type { Disk } from "../../../host/disk.ts";
 import { replaceTextFile } from "../../../host/durable-file.ts";
+import type { Host } from "../../../host/host.ts";
 import { errorCode } from "../../../lib/error.ts";
 import { parseProperties } from "../../../lib/properties.ts";
+import { LOCK_FILE } from "../../log/files/names.ts";
 import { paths } from "../../znodes/paths.ts";
 import { sendOne, expectCode, getData, remove, ZkCode, type Step } from "../../znodes/requests.ts";
 
@@ -12,37 +14,57 @@ const SESSION_FILE = ".zookeeper-session";
 const SESSIONS_MAX = 8;
 
 /**
- * Reads the ZooKeeper sessions in which this broker registered or was about to. A broker that restarts right after
- * being killed uses them to recognize its own stale ephemeral nodes. Without the file it has to wait until the old
- * session expires.
+ * The ZooKeeper sessions in which this broker registered or was about to. A broker that restarts right after being
+ * killed uses them to recognize its own stale ephemeral nodes, instead of waiting for the old session to expire.
+ *
+ * The file is copied along with its directory, so it also names the lock that its writer held. Only a process that now
+ * holds that same lock knows that the writer is dead. A reboot cannot be told from a cloned machine, so it voids the
+ * proof.
  */
-export async function readSessionFile(disk: Disk, directory: string, brokerId: number): Promise<bigint[]> {
-  const path = `${directory}/${SESSION_FILE}`;
-  let text: string;
-  try {
-    text = (await disk.readFile(path)).toString("latin1");
-  } catch (error) {
-    if (errorCode(error) === "ENOENT") return [];
-    throw error;
-  }
-  const properties = parseProperties(text, path);
-  if (properties.get("broker.id")?.value !== String(brokerId)) return [];
-  const ids = properties.get("session.ids")?.value.split(",") ?? [];
-  return ids.filter((id) => /^0x[0-9a-f]{1,16}$/.test(id)).map((id) => BigInt.asIntN(64, BigInt(id)));
-}
+export class SessionFile {
+  readonly #disk: Disk;
+  readonly #directory: string;
+  readonly #brokerId: number;
+  readonly #lockId: string | undefined;
 
-/**
- * `sessions` are newest first. The file is synced: otherwise nodes that all lost power would forget their sessions, and
- * exit repeatedly before their ensemble could expire one.
- */
-export async function writeSessionFile(
-  disk: Disk,
-  directory: string,
-  brokerId: number,
-  sessions: readonly bigint[],
-): Promise<void> {
-  const ids = sessions.slice(0, SESSIONS_MAX).map((id) => `0x${BigInt.asUintN(64, id).toString(16)}`);
-  await replaceTextFile(disk, directory, SESSION_FILE, `broker.id=${brokerId}\nsession.ids=${ids.join(",")}\n`);
+  private constructor(disk: Disk, directory: string, brokerId: number, lockId: string | undefined) {
+    this.#disk = disk;
+    this.#directory = directory;
+    this.#brokerId = brokerId;
+    this.#lockId = lockId;
+  }
+
+  /** The caller must hold the directory's lock. */
+  static async open(host: Host, directory: string, brokerId: number): Promise<SessionFile> {
+    const file = await host.fileIdentity(`${directory}/${LOCK_FILE}`);
+    // Name and path tell apart what the identity may not: clones of a running VM, and some file systems' snapshots.
+    const lockId = file === undefined ? undefined : encodeURI(`${file}@${host.hostName}:${directory}`);
+    return new SessionFile(host.disk, directory, brokerId, lockId);
+  }
+
+  /** The sessions whose owner is provably dead. */
+  async readDeadSessions(): Promise<bigint[]> {
+    const path = `${this.#directory}/${SESSION_FILE}`;
+    let text: string;
+    try {
+      text = (await this.#disk.readFile(path)).toString("latin1");
+    } catch (error) {
+      if (errorCode(error) === "ENOENT") return [];
+      throw error;
+    }
+    const properties = parseProperties(text, path);
+    if (properties.get("broker.id")?.value !== String(this.#brokerId)) return [];
+    if (this.#lockId === undefined || properties.get("lock.id")?.value !== this.#lockId) return [];
+    const ids = properties.get("session.ids")?.value.split(",") ?? [];
+    return ids.filter((id) => /^0x[0-9a-f]{1,16}$/.test(id)).map((id) => BigInt.asIntN(64, BigInt(id)));
+  }
+
+  /** `sessions` are newest first. */
+  async write(sessions: readonly bigint[]): Promise<void> {
+    const ids = sessions.slice(0, SESSIONS_MAX).map((id) => `0x${BigInt.asUintN(64, id).toString(16)}`);
+    const text = `broker.id=${this.#brokerId}\nsession.ids=${ids.join(",")}\nlock.id=${this.#lockId ?? ""}\n`;
+    await replaceTextFile(this.#disk, this.#directory, SESSION_FILE, text);
+  }
 }
 
 /**

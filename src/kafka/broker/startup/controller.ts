@@ -1,7 +1,7 @@
 import { OperationalError } from "../../../lib/error.ts";
 import { Controller } from "../../controller/controller.ts";
 import type { BrokerLink } from "../../controller/ports.ts";
-import { writeSessionFile } from "../lifecycle/session-file.ts";
+import type { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { openControlLink } from "./links.ts";
 import type { Registered } from "./registration.ts";
@@ -10,7 +10,8 @@ import type { Registered } from "./registration.ts";
 export function createController(
   context: StartupContext,
   membership: Membership,
-  { registration, sessionDirectory }: Registered,
+  { registration, sessionFile }: Registered,
+  registrationWatch: RegistrationWatch,
 ): Controller {
   const { host, log, brokerId, zookeeper, config, settings } = context;
   membership.controller = new Controller({
@@ -41,7 +42,7 @@ export function createController(
       },
     },
     beforeRegistration: (sessions) =>
-      writeSessionFile(host.disk, sessionDirectory, brokerId, sessions).catch((error: unknown) => {
+      sessionFile.write(sessions).catch((error: unknown) => {
         log.error(
           "Failed to write the ZooKeeper session file; a restart after a crash will wait for the session to expire",
           { error },
@@ -49,6 +50,7 @@ export function createController(
       }),
     onRegistered: (epoch) => {
       membership.brokerEpoch = epoch;
+      registrationWatch.watch(zookeeper.sessionId, epoch);
     },
     onRegistrationFailed: (error) => host.fail(error),
   });

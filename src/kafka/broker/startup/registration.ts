@@ -1,11 +1,11 @@
 import { must } from "../../../lib/assert.ts";
-import { errorCode } from "../../../lib/error.ts";
+import { errorCode, toError } from "../../../lib/error.ts";
 import { writeDirectoryOwner } from "../../log/files/log-directory.ts";
 import type { LogManager } from "../../log/log-manager.ts";
 import type { BrokerRegistration } from "../../znodes/broker.ts";
 import { registerBroker } from "../../znodes/operations.ts";
 import { checkEndpointsUnused } from "../lifecycle/registration.ts";
-import { readSessionFile, removeOwnNodes, writeSessionFile } from "../lifecycle/session-file.ts";
+import { removeOwnNodes, SessionFile } from "../lifecycle/session-file.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import type { Identity } from "./identity.ts";
 import type { BoundListener } from "./listeners.ts";
@@ -21,8 +21,9 @@ export interface RegistrationInputs {
 
 export interface Registered {
   readonly registration: BrokerRegistration;
-  /** The log directory that holds the session file. */
-  readonly sessionDirectory: string;
+  readonly sessionFile: SessionFile;
+  /** The session that owns the registration. */
+  readonly sessionId: bigint;
 }
 
 /** Registers the broker in ZooKeeper, sets the broker epoch, and writes meta.properties to new log directories. */
@@ -35,45 +36,55 @@ export async function register(context: StartupContext, inputs: RegistrationInpu
     logs.directories.find((directory) => directory.failure === undefined),
     "a log directory",
   ).path;
-  const deadSessions = await readSessionFile(host.disk, sessionDirectory, brokerId);
+  const sessionFile = await SessionFile.open(host, sessionDirectory, brokerId);
+  const deadSessions = await sessionFile.readDeadSessions();
   // Written before registering, so that a broker killed right after it registers can still recognize this session.
-  await writeSessionFile(host.disk, sessionDirectory, brokerId, [zookeeper.sessionId, ...deadSessions]);
+  await sessionFile.write([zookeeper.sessionId, ...deadSessions]);
   await zookeeper.run(removeOwnNodes(brokerId, deadSessions));
   membership.brokerEpoch = await registerWhenFree(context, registration);
-  await writeSessionFile(host.disk, sessionDirectory, brokerId, [zookeeper.sessionId]);
+  const { sessionId } = zookeeper;
+  await sessionFile.write([sessionId]);
   for (const directory of logs.directories) {
     if (directory.failure === undefined && !owners.has(directory.path))
       await writeDirectoryOwner(host.disk, directory.path, { brokerId, clusterId });
   }
-  return { registration, sessionDirectory };
+  return { registration, sessionFile, sessionId };
 }
 
 /**
  * If another session holds the broker id, retries for as long as that session takes to expire. It may belong to an
- * earlier run of this broker that could not write the session file (a full disk), or to a lost machine that this one
- * replaces.
+ * run of this broker before a reboot, or to a lost machine that this one replaces. A session that outlasts the wait
+ * belongs to a running broker, such as the original of a copied directory.
  */
 async function registerWhenFree(
   { host, log, zookeeper, config }: StartupContext,
   registration: BrokerRegistration,
 ): Promise<number> {
-  // ZooKeeper expires a session up to one tick late, and restarts the timeout when its leader changes.
-  const waitMs = config.zookeeperSessionTimeoutMs * 1.5;
-  const until = host.clock.monotonicMs() + waitMs;
-  for (let isFirst = true; ; isFirst = false) {
-    try {
-      return await zookeeper.run(
-        registerBroker(registration, host.clock.wallMs(), { id: zookeeper.sessionId, earlier: [] }),
-      );
-    } catch (error) {
-      if (errorCode(error) !== "ERR_BROKER_ID_IN_USE" || host.clock.monotonicMs() >= until) throw error;
-      if (isFirst)
-        log.warn("Broker id is already registered; waiting for the other session to expire", {
-          brokerId: registration.id,
-          waitMs,
-        });
-      await new Promise<void>((resolve) => host.timers.after(REGISTRATION_RETRY_MS, resolve));
+  const { client } = zookeeper;
+  // ZooKeeper may grant a longer timeout than configured, and expires a session up to one tick late.
+  const waitMs = Math.max(config.zookeeperSessionTimeoutMs, client.sessionTimeoutMs) * 1.5 + REGISTRATION_RETRY_MS;
+  let until = host.clock.monotonicMs() + waitMs;
+  // A new ZooKeeper leader restarts every session's timeout, and its election disconnects every client.
+  const unlisten = client.listen({ connected: () => (until = host.clock.monotonicMs() + waitMs) });
+  try {
+    for (let isFirst = true; ; isFirst = false) {
+      try {
+        return await zookeeper.run(
+          registerBroker(registration, host.clock.wallMs(), { id: zookeeper.sessionId, earlier: [] }),
+        );
+      } catch (error) {
+        if (errorCode(error) !== "ERR_BROKER_ID_IN_USE" || host.clock.monotonicMs() >= until) throw error;
+        if (isFirst)
+          log.warn("Broker id is already registered; waiting for the other session to expire", {
+            brokerId: registration.id,
+            waitMs,
+            reason: toError(error).message,
+          });
+        await new Promise<void>((resolve) => host.timers.after(REGISTRATION_RETRY_MS, resolve));
+      }
     }
+  } finally {
+    unlisten();
   }
 }
 

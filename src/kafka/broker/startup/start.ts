@@ -6,6 +6,7 @@ import type { GroupCoordinator } from "../../coordinators/group/group-coordinato
 import { allowAll, type Authorizer } from "../../network/authorizer.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { Conversions } from "../fetch/conversions.ts";
+import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { brokerFamilies } from "../metrics.ts";
 import { createConfigWatcher, loadConfigs } from "./configs.ts";
@@ -101,9 +102,18 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const { listeners, requests } = await bindListeners(context, routes.all, shutdown);
   const registered = await register(context, { membership, logs, listeners, owners });
 
-  const controller = createController(context, membership, registered);
+  const registrationWatch = new RegistrationWatch({
+    brokerId,
+    log,
+    zookeeper,
+    tasks: connection.tasks,
+    registerAgain: (sessionId) => membership.controller?.enqueue({ kind: "newSession", sessionId }),
+  });
+  const controller = createController(context, membership, registered, registrationWatch);
   shutdown.add(() => controller.close());
   controller.start();
+  shutdown.add(() => registrationWatch.close());
+  registrationWatch.watch(registered.sessionId, membership.brokerEpoch);
 
   const configWatcher = createConfigWatcher(context, logs, controller);
   shutdown.add(() => configWatcher.close());
