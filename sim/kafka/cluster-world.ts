@@ -1,3 +1,4 @@
+import { FileCache } from "../../src/host/file-cache.ts";
 import type { Host } from "../../src/host/host.ts";
 import type { LogFields, Logger } from "../../src/host/log.ts";
 import type { NodeFailure } from "../../src/host/sim/options.ts";
@@ -47,6 +48,8 @@ export const BROKER_PORT = 9092;
 export const LOG_DIRECTORY = "/kafka-logs";
 /** By broker: memory that is given back at once, soon or hardly ever. */
 const TAILS_BYTES_MAX = [1000, 30_000, 1_000_000];
+/** By seed: brokers keep all their files open, or close and reopen them often. */
+const FILE_DESCRIPTORS_MAX = [undefined, undefined, 8, 32];
 const MEMBER_DATA = "/zookeeper";
 const QUORUM_PORT = 2888;
 /** A stop is over by then, whatever is wrong with the others. */
@@ -329,7 +332,9 @@ export class ClusterWorld {
     const { config } = readBrokerConfig(properties, "server.properties");
     const log = overheard(host.log, (message, fields) => this.onLine({ broker: id, message, fields: fields ?? {} }));
     const tapped = this.#tap?.wrap(host, `${node.name}/${life}`) ?? host;
-    const heard: Host = { ...tapped, log };
+    const descriptors = this.world.prng("descriptors").pick(FILE_DESCRIPTORS_MAX);
+    const disk = descriptors === undefined ? tapped.disk : new FileCache(descriptors).over(tapped.disk);
+    const heard: Host = { ...tapped, disk, log };
     Broker.start({
       host: heard,
       config,

@@ -36,10 +36,11 @@ export interface Disk {
 
 /**
  * `read`: read-only; the file must exist.
+ * `update`: read-write; the file must exist.
  * `write`: read-write; creates a missing file and keeps existing content.
  * `truncate`: like `write`, but empties the file.
  */
-export type OpenMode = "read" | "write" | "truncate";
+export type OpenMode = "read" | "update" | "write" | "truncate";
 
 export interface DirectoryEntry {
   readonly name: string;

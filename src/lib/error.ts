@@ -35,6 +35,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   EROFS: "the file system is read-only: remount it read-write",
   EACCES: "permission denied: for a file, check its owner and mode",
   EPERM: "permission denied: for a file, check its owner and mode",
+  EMFILE: "the open-file limit is reached: raise it with ulimit -n, or LimitNOFILE in the unit",
   EIO: "the disk is failing: replace it",
   ENOTDIR: "a file is in the place of a directory: move it or choose another path",
   EEXIST: "a file is in the place of a directory: move it or choose another path",

@@ -1,5 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { BufferPool } from "./buffer-pool.ts";
 import { FrameDecoder } from "./frames.ts";
 
 function framed(payloads: readonly Uint8Array[]): Buffer {
@@ -16,9 +17,10 @@ test("yields the same frames however the stream is chunked", () => {
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 }),
       fc.array(fc.integer({ min: 1, max: 17 }), { minLength: 1 }),
-      (payloads, cuts) => {
+      fc.boolean(),
+      (payloads, cuts, isPooled) => {
         const stream = framed(payloads);
-        const decoder = new FrameDecoder({ frameBytesMax: 40 });
+        const decoder = new FrameDecoder({ frameBytesMax: 40, ...(isPooled && { buffers: new BufferPool() }) });
         const frames: Buffer[] = [];
         for (let at = 0, i = 0; at < stream.length; i++) {
           const size = cuts[i % cuts.length] ?? 1;
@@ -59,4 +61,10 @@ test("allocates little for an announced length until the bytes arrive, then yiel
   for (let at = 0; at < stream.length; at += 65_537)
     decoder.push(stream.subarray(at, at + 65_537), (frame) => frames.push(frame));
   expect([frames.length, frames[0]?.equals(body), String(frames[1])]).toEqual([2, true, "next"]);
+});
+
+test("with a pool, yields an empty frame at the end of a chunk at once", () => {
+  const frames: Buffer[] = [];
+  new FrameDecoder({ frameBytesMax: 40, buffers: new BufferPool() }).push(Buffer.alloc(4), (each) => frames.push(each));
+  expect(frames).toEqual([Buffer.alloc(0)]);
 });

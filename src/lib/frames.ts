@@ -63,7 +63,9 @@ export class FrameDecoder {
         this.refusedLength = length;
         return false;
       }
-      if (length <= chunk.length - at && this.#buffers === undefined) {
+      if (length === 0) {
+        onFrame(Buffer.alloc(0));
+      } else if (length <= chunk.length - at && this.#buffers === undefined) {
         onFrame(chunk.subarray(at, at + length));
         at += length;
       } else {

@@ -12,6 +12,7 @@ const WRITEV_CHUNKS_MAX = 1024;
 
 const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
   read: constants.O_RDONLY,
+  update: constants.O_RDWR,
   write: constants.O_RDWR | constants.O_CREAT,
   truncate: constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC,
 };

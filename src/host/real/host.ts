@@ -4,6 +4,7 @@ import { isOperational, plainMessage } from "../../lib/error.ts";
 import type { Host } from "../host.ts";
 import { CallbackTimes } from "./callbacks.ts";
 import { realClock, realTimers } from "./clock.ts";
+import { ConnectionLimit, fileCache } from "./descriptors.ts";
 import { createDisk } from "./disk.ts";
 import { realFileIdentity } from "./file-identity.ts";
 import { realLogger, type LogLevel } from "./log.ts";
@@ -35,11 +36,13 @@ export function realHost(options: RealHostOptions): RealHost {
     callbacks,
     clock: realClock,
     timers: realTimers(callbacks.enter),
-    net: createNetwork(callbacks.enter),
-    disk: createDisk({
-      enter: callbacks.enter,
-      ...(options.dedicatedSyncThread === true && { dataSync: threadedDataSync() }),
-    }),
+    net: createNetwork(callbacks.enter, new ConnectionLimit(log.child("network"))),
+    disk: fileCache.over(
+      createDisk({
+        enter: callbacks.enter,
+        ...(options.dedicatedSyncThread === true && { dataSync: threadedDataSync() }),
+      }),
+    ),
     fileIdentity: realFileIdentity,
     random: realRandom,
     log,

@@ -11,6 +11,7 @@ import {
   type Listener,
   type Network,
 } from "../net.ts";
+import { ConnectionLimit } from "./descriptors.ts";
 
 const LISTEN_BACKLOG = 511;
 
@@ -29,13 +30,21 @@ const FREE_PORT_TRIES = 20;
 export const realNetwork: Network = createNetwork(() => undefined);
 
 /** `enter` is called at the start of each data and drain callback. */
-export function createNetwork(enter: () => void): Network {
-  const shared: Shared = { enter, readBuffer: undefined };
+export function createNetwork(enter: () => void, limit = new ConnectionLimit()): Network {
+  const shared: Shared = { enter, limit, readBuffer: undefined };
   return {
     /** Binds a host name on each of its addresses that this machine has. */
     async listen(options: ListenOptions, onConnection) {
       const { host, port } = options;
-      const accept = (socket: Socket): void => onConnection(new SocketConnection(socket, shared));
+      let open = 0;
+      const accept = (socket: Socket): void => {
+        if (!limit.admits(open, socket.localPort)) {
+          socket.destroy();
+          return;
+        }
+        open++;
+        onConnection(new SocketConnection(socket, shared, () => open--));
+      };
       if (host === undefined || isIP(host) !== 0) return new ServerListener([await listenAt(host, port, accept)]);
       const addresses = await addressesOf(host);
       for (let tries = 1; ; tries++) {
@@ -227,6 +236,7 @@ function coalesce(writes: readonly PendingWrite[]): readonly PendingWrite[] {
 /** State shared by all connections of one host. */
 interface Shared {
   readonly enter: () => void;
+  readonly limit: ConnectionLimit;
   /** One read buffer suffices, because each chunk is consumed within its callback. */
   readBuffer: Buffer | undefined;
 }
@@ -237,6 +247,7 @@ class SocketConnection implements Connection {
   readonly localHost: string;
   readonly localPort: number;
   readonly #shared: Shared;
+  readonly #onClosed: (() => void) | undefined;
   #socket: Socket;
   /** Writes queued in the current event-loop turn. */
   #writes: PendingWrite[] = [];
@@ -247,14 +258,16 @@ class SocketConnection implements Connection {
   #ending = false;
   #error: Error | undefined;
 
-  constructor(socket: Socket, shared: Shared) {
+  constructor(socket: Socket, shared: Shared, onClosed?: () => void) {
     this.remoteHost = plainAddress(socket.remoteAddress ?? "");
     this.remotePort = socket.remotePort ?? 0;
     this.localHost = plainAddress(socket.localAddress ?? "");
     this.localPort = socket.localPort ?? 0;
     this.#socket = socket;
     this.#shared = shared;
-    this.#noteErrors();
+    this.#onClosed = onClosed;
+    shared.limit.opened();
+    this.#observeSocket();
   }
 
   get bufferedBytes(): number {
@@ -284,9 +297,13 @@ class SocketConnection implements Connection {
     socket.resume();
   }
 
-  #noteErrors(): void {
+  #observeSocket(): void {
     this.#socket.on("error", (error) => {
       this.#error = error;
+    });
+    this.#socket.on("close", () => {
+      this.#shared.limit.closed();
+      this.#onClosed?.();
     });
   }
 
@@ -307,7 +324,7 @@ class SocketConnection implements Connection {
       },
     };
     this.#socket = new Socket({ handle, allowHalfOpen: true, pauseOnCreate: true, onread } as SocketConstructorOpts);
-    this.#noteErrors();
+    this.#observeSocket();
   }
 
   write(bytes: Buffer, taken?: () => void): boolean {

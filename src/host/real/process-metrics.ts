@@ -9,6 +9,7 @@ import {
 import process from "node:process";
 import { histogram, Histogram, labels, line, single, family, type Family } from "../../lib/metrics.ts";
 import type { CallbackTimes } from "./callbacks.ts";
+import { openFileLimit } from "./descriptors.ts";
 
 /** A finer resolution wakes an idle process more often. */
 const DELAY_RESOLUTION_MS = 20;
@@ -138,7 +139,7 @@ export function processFamilies(): readonly Family[] {
       process.memoryUsage.rss(),
     ),
     single("gauge", "process_open_fds", "Open file descriptors (Linux only)", openDescriptors),
-    single("gauge", "process_max_fds", "Limit on open file descriptors (Linux only)", descriptorsMax),
+    single("gauge", "process_max_fds", "Limit on open file descriptors (Linux only)", openFileLimit),
     family("gauge", "nodejs_version_info", "Node.js version", () => [[labels({ version: process.version }), 1]]),
   ];
 }
@@ -146,15 +147,6 @@ export function processFamilies(): readonly Family[] {
 function openDescriptors(): number | undefined {
   try {
     return fs.readdirSync("/proc/self/fd").length;
-  } catch {
-    return undefined;
-  }
-}
-
-function descriptorsMax(): number | undefined {
-  try {
-    const found = /^Max open files\s+(\d+)/m.exec(fs.readFileSync("/proc/self/limits", "latin1"))?.[1];
-    return found === undefined ? undefined : Number(found);
   } catch {
     return undefined;
   }

@@ -279,7 +279,7 @@ export class LifeDisk implements Disk {
 
   #open(path: string, mode: OpenMode): File {
     const { files } = this.#disk;
-    const node = mode === "read" ? files.file(path) : files.create(path);
+    const node = mode === "read" || mode === "update" ? files.file(path) : files.create(path);
     if (mode === "truncate") files.truncate(node, 0);
     const file = new SimFile({ disk: this.#disk, owner: this, path, node, writable: mode !== "read" });
     this.openFiles.add(file);

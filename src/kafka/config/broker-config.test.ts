@@ -318,3 +318,12 @@ test("parses and validates Odradek's own configs", () => {
     expect.stringMatching(/:2: odradek\.metrics\.port=x: expected /),
   ]);
 });
+
+test.each([
+  ["", 268_435_456],
+  ["socket.request.max.bytes=300000000", 300_000_000],
+  ["queued.max.request.bytes=-1", Infinity],
+])("the request memory budget with %j is %d", (line, bytes) => {
+  const reading = readBrokerConfig(parseProperties(`${guide}${line}`, "server.properties"), "server.properties");
+  expect(reading.config.queuedMaxRequestBytes).toBe(bytes);
+});

@@ -23,6 +23,8 @@ interface Derived {
   /** Per-listener connection limits, by listener name. */
   readonly listenerConnectionsMax: ReadonlyMap<string, number>;
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
+  /** Infinity if there is no limit. */
+  readonly queuedMaxRequestBytes: number;
   readonly zookeeperConnectionTimeoutMs: number;
   readonly logDirs: readonly string[];
   readonly interBrokerProtocolVersion: ApiVersion;
@@ -99,6 +101,10 @@ export function readBrokerConfig(properties: Properties, origin: string, { compa
     ...endpoints,
     listenerConnectionsMax: connectionsMax,
     maxConnectionsPerIpOverrides,
+    queuedMaxRequestBytes:
+      values.queuedMaxRequestBytes <= 0
+        ? Infinity
+        : Math.max(values.queuedMaxRequestBytes, values.socketRequestMaxBytes),
     zookeeperConnectionTimeoutMs: values.zookeeperConnectionTimeoutMs ?? values.zookeeperSessionTimeoutMs,
     logDirs,
     interBrokerProtocolVersion,
@@ -335,7 +341,9 @@ function checkNumbers(reading: Reading): void {
     "expected -1, 0 or 1: with any other number every commit would fail",
   );
   reading.expect(
-    values.queuedMaxRequestBytes <= 0 || values.queuedMaxRequestBytes >= values.socketRequestMaxBytes,
+    !reading.has("queued.max.request.bytes") ||
+      values.queuedMaxRequestBytes <= 0 ||
+      values.queuedMaxRequestBytes >= values.socketRequestMaxBytes,
     ["queued.max.request.bytes", "socket.request.max.bytes"],
     "queued.max.request.bytes must be at least socket.request.max.bytes, so that the largest request fits",
   );

@@ -12,6 +12,7 @@ import { metadata } from "../protocol/messages/metadata.ts";
 import { produce } from "../protocol/messages/produce.ts";
 import { closeConnection, noResponse, route, type Route } from "./request.ts";
 import { ConnectionQuotas } from "./connection-quotas.ts";
+import { RequestQueueLimit } from "./request-queue-limit.ts";
 import { Server, type ServerOptions } from "./server.ts";
 
 const host = realHost({ logLevel: "silent" });
@@ -20,7 +21,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close();
 });
 
-async function serve(routes: readonly Route[], limits?: Pick<ServerOptions, "quotas">): Promise<Server> {
+async function serve(routes: readonly Route[], limits?: Pick<ServerOptions, "quotas" | "queueLimit">): Promise<Server> {
   const server = new Server(
     host,
     {
@@ -154,6 +155,22 @@ describe("order", () => {
     await Promise.all(requested);
   });
 
+  test("stops reading ahead at queued.max.requests, and still serves requests that can start at once", async () => {
+    const queueLimit = new RequestQueueLimit(3);
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    const slow = route(metadata, "none", () => released.then(() => ({ brokers: [], topics: [] })));
+    const server = await serve([versions, slow], { queueLimit });
+    const connection = await connect(server);
+    const responses = Array.from({ length: 20 }, () => connection.send(metadata, 9, noTopics));
+    await vi.waitFor(() => expect(queueLimit.queued).toBeGreaterThan(0));
+    await (await connect(server)).send(apiVersions, 0, {});
+    expect(queueLimit.queued).toBe(3);
+    release();
+    await Promise.all(responses);
+    expect(queueLimit.queued).toBe(0);
+  });
+
   test("continues with the next request after one without a response", async () => {
     const server = await serve([versions, route(produce, "none", () => noResponse)]);
     const connection = await connect(server);
@@ -259,27 +276,23 @@ describe("invalid requests and failures", () => {
     await vi.waitFor(() => expect(server.connectionCount).toBe(2));
   });
 
-  test("a handler that throws or returns closeConnection closes only its own connection", async () => {
-    const server = await serve([
-      versions,
-      route(metadata, "none", () => {
-        throw new Error("unforeseen");
-      }),
-      route(produce, "none", () => Promise.resolve(closeConnection)),
-    ]);
-    await expect((await connect(server)).send(metadata, 9, noTopics)).rejects.toMatchObject({ code: "ECONNRESET" });
+  test("a handler that returns closeConnection closes only its own connection", async () => {
+    const server = await serve([versions, route(produce, "none", () => Promise.resolve(closeConnection))]);
     await expect(
       (await connect(server)).send(produce, 3, { acks: 0, timeoutMs: 1, topicData: [] }),
     ).rejects.toMatchObject({ code: "ECONNRESET" });
     await (await connect(server)).send(apiVersions, 3, { clientSoftwareName: "x", clientSoftwareVersion: "1" });
   });
 
-  test("a response that cannot be encoded closes only its own connection, whether synchronous or not", async () => {
+  test("a response that cannot be encoded becomes UNKNOWN_SERVER_ERROR, whether synchronous or not", async () => {
     const response = { clusterId: "x".repeat(40_000), brokers: [], controllerId: 1, topics: [] };
     for (const handle of [() => response, () => Promise.resolve(response)]) {
       const server = await serve([versions, route(metadata, "none", handle)]);
-      await expect((await connect(server)).send(metadata, 8, noTopics)).rejects.toMatchObject({ code: "ECONNRESET" });
-      expect(await (await connect(server)).send(metadata, 9, noTopics)).toMatchObject({
+      const connection = await connect(server);
+      expect(await connection.send(metadata, 8, { ...noTopics, topics: [{ name: "t" }] })).toMatchObject({
+        topics: [{ name: "t", errorCode: -1 }],
+      });
+      expect(await connection.send(metadata, 9, noTopics)).toMatchObject({
         clusterId: response.clusterId,
       });
     }
@@ -341,7 +354,7 @@ describe("invalid requests and failures", () => {
     expect(connection.bufferedBytes).toBeGreaterThan(20 << 20);
   });
 
-  test("holds at most 32 MiB of pending and in-flight requests per connection", async () => {
+  test("holds about 16 MiB of requests per connection", async () => {
     const world = new World({ seed: 1 });
     const [broker, client] = [world.addNode("broker").host, world.addNode("client").host];
     const answers: (() => void)[] = [];
@@ -377,7 +390,7 @@ describe("invalid requests and failures", () => {
     for (let sent = 0; sent < 40; sent++) for (const chunk of request) connection.write(chunk);
     await world.run({ forMs: 10_000 });
     expect(begun).toBe(16);
-    expect(connection.bufferedBytes).toBeGreaterThan(6 << 20);
+    expect(connection.bufferedBytes).toBeGreaterThan(23 << 20);
     while (answers.length > 0) {
       for (const response of answers.splice(0)) response();
       await world.run({ forMs: 10_000 });

@@ -1,13 +1,15 @@
 import { Reader } from "../../codec/reader.ts";
-import type { Input } from "../../codec/schema.ts";
+import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import type { Timer } from "../../host/clock.ts";
+import { RequestBudget, type Lane, type RequestKind } from "../../host/request-budget.ts";
+import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
 import { AssertionFailure, must } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
-import { FrameDecoder } from "../../lib/frames.ts";
+import { ErrorCode } from "../protocol/error-codes.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../protocol/header.ts";
 import { closeConnection, noResponse, type Reply, type RequestContext, type Route } from "./request.ts";
@@ -20,13 +22,15 @@ import {
   type Principal,
 } from "./authorizer.ts";
 import type { ConnectionQuotas } from "./connection-quotas.ts";
+import { errorReply } from "./error-response.ts";
+import { RequestQueueLimit } from "./request-queue-limit.ts";
 import { RequestMetrics, type ApiMetrics } from "./request-metrics.ts";
 import type { Api } from "../protocol/api.ts";
 
-/** A connection's socket is paused when this many frames are waiting to be handled. */
-const PENDING_FRAMES_MAX = 100;
-/** The same limit in bytes. It also limits the bytes of requests in flight, separately. */
-const PENDING_BYTES_MAX = 16 * 1024 * 1024;
+/** The most requests of one connection that wait to be handled, and the most that are in flight. */
+const REQUESTS_MAX = 100;
+/** A connection handles no further request while those in flight hold this many bytes. */
+const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** A connection handles no further request while more response bytes than this are unsent. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
 /** A request can name any number of resources, so its log line shows only the first denials. */
@@ -42,6 +46,10 @@ export interface ServerOptions {
   readonly idleMsMax: number;
   /** Per-address limits, shared by all listeners. Without them no address is limited. */
   readonly quotas?: ConnectionQuotas;
+  /** queued.max.request.bytes, shared by all listeners. Without it there is no limit. */
+  readonly budget?: RequestBudget;
+  /** queued.max.requests, shared by all listeners. Without it there is no limit. */
+  readonly queueLimit?: RequestQueueLimit;
   /** max.connections */
   readonly connectionsMax: number;
   /** Without one, every request is allowed. */
@@ -59,6 +67,8 @@ export class Server {
   readonly #options: ServerOptions;
   readonly #routes: ReadonlyMap<number, Route>;
   readonly #metrics: RequestMetrics;
+  readonly #budget: RequestBudget;
+  readonly #queueLimit: RequestQueueLimit;
   readonly #connections = new Set<ServerConnection>();
   #listener: Listener | undefined;
   #idleTimer: Timer | undefined;
@@ -71,6 +81,8 @@ export class Server {
     this.#options = options;
     this.#routes = new Map(routes.map((route) => [route.api.key, route]));
     this.#metrics = metrics;
+    this.#budget = options.budget ?? new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity });
+    this.#queueLimit = options.queueLimit ?? new RequestQueueLimit(Infinity);
   }
 
   get connectionCount(): number {
@@ -125,6 +137,8 @@ export class Server {
       number,
       listenerName: this.#options.listenerName,
       requestBytesMax: this.#options.requestBytesMax,
+      budget: this.#budget,
+      queueLimit: this.#queueLimit,
       principal: ANONYMOUS,
       authorizer: this.#options.authorizer ?? allowAll,
       routes: this.#routes,
@@ -156,6 +170,8 @@ interface ConnectionOptions {
   readonly number: number;
   readonly listenerName: string;
   readonly requestBytesMax: number;
+  readonly budget: RequestBudget;
+  readonly queueLimit: RequestQueueLimit;
   readonly principal: Principal;
   readonly authorizer: Authorizer;
   readonly routes: ReadonlyMap<number, Route>;
@@ -171,7 +187,12 @@ class Slot {
   readonly version: number;
   readonly pipelined: boolean;
   readonly metrics: ApiMetrics;
+  readonly requestBytes: number;
+  /** The request, if its memory counts until the handler has finished. */
+  held: ReceivedRequest | undefined;
   chunks: readonly Buffer[] | typeof closeConnection | undefined = undefined;
+  /** The handler threw. Work that it started may still read the frame, so that must not be reused. */
+  hasFailed = false;
   /** Called when the last chunk has been sent. */
   onSent: (() => void) | undefined;
   readonly receivedMs: number;
@@ -181,11 +202,19 @@ class Slot {
   /** When the response was ready. */
   completedMs = 0;
 
-  constructor(route: Route, version: number, metrics: ApiMetrics, receivedMs: number, begunMs: number) {
+  constructor(
+    route: Route,
+    version: number,
+    metrics: ApiMetrics,
+    requestBytes: number,
+    receivedMs: number,
+    begunMs: number,
+  ) {
     this.route = route;
     this.version = version;
     this.pipelined = version >= route.pipelinedFrom;
     this.metrics = metrics;
+    this.requestBytes = requestBytes;
     this.receivedMs = receivedMs;
     this.begunMs = begunMs;
     this.handledMs = begunMs;
@@ -194,12 +223,13 @@ class Slot {
 
 class ServerConnection {
   readonly #options: ConnectionOptions;
-  readonly #decoder: FrameDecoder;
-  /** Frames received but not yet handled, oldest first. */
-  readonly #pending: Buffer[] = [];
-  /** When each pending frame arrived. */
+  readonly #reader: RequestReader;
+  /** Requests received but not yet handled, oldest first. */
+  readonly #pending: ReceivedRequest[] = [];
+  /** When each pending request arrived. */
   readonly #pendingSince: number[] = [];
-  #pendingBytes = 0;
+  /** When data last arrived. */
+  #receivedMs = 0;
   /** Requests in flight, oldest first. */
   readonly #slots: Slot[] = [];
   /** The total size of the frames that handlers hold. */
@@ -222,7 +252,13 @@ class ServerConnection {
 
   constructor(options: ConnectionOptions) {
     this.#options = options;
-    this.#decoder = new FrameDecoder({ frameBytesMax: options.requestBytesMax, buffers: options.host.buffers });
+    this.#reader = new RequestReader(options.host, {
+      budget: options.budget,
+      frameBytesMax: options.requestBytesMax,
+      kindOf: (prefix) => this.#kindOf(prefix),
+      onReady: () => this.#advance(),
+      onStalled: (reason, requestBytes) => this.#timeOut(reason, requestBytes),
+    });
     this.idleSince = options.host.clock.monotonicMs();
   }
 
@@ -236,6 +272,7 @@ class ServerConnection {
       },
       close: () => {
         this.#isClosed = true;
+        this.#reader.close();
         if (this.#ended) this.#dropPending();
         for (const release of this.#unreleased) release(false);
         this.#options.onClose();
@@ -255,53 +292,68 @@ class ServerConnection {
 
   #receive(chunk: Buffer): void {
     if (this.#ended) return;
-    this.idleSince = this.#options.host.clock.monotonicMs();
-    const readable = this.#decoder.push(chunk, (frame) => {
-      this.#pending.push(frame);
-      this.#pendingSince.push(this.idleSince);
-      this.#pendingBytes += frame.length;
-    });
+    this.idleSince = this.#receivedMs = this.#options.host.clock.monotonicMs();
+    this.#reader.push(chunk);
     this.#advance();
-    if (!readable)
-      this.#reject(
-        `invalid request size ${this.#decoder.refusedLength}; socket.request.max.bytes is ${this.#options.requestBytesMax}`,
-      );
+    this.#reader.keepInput();
   }
 
-  /** Handles the pending requests that may start, and pauses the socket while the backlog is too large. */
+  /** Reads and handles as many requests as the limits allow, and pauses the socket while input is left over. */
   #advance(): void {
     if (this.#advancing) return;
     this.#advancing = true;
-    while (this.#begun && this.#pending.length > 0 && !this.#ended && this.#mayBegin()) {
-      const frame = must(this.#pending.shift(), "a pending frame");
-      this.#pendingBytes -= frame.length;
-      if (!this.#handle(frame, must(this.#pendingSince.shift(), "the arrival time of a pending frame"))) break;
-    }
+    do this.#handlePending();
+    while (this.#readRequest());
     this.#advancing = false;
     if (this.#isClosed) {
       this.#finish();
       return;
     }
-    const full =
-      this.#pending.length >= PENDING_FRAMES_MAX ||
-      this.#pendingBytes > PENDING_BYTES_MAX ||
-      this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX;
-    if (full === this.#paused) return;
-    this.#paused = full;
-    if (full) this.#options.connection.pause();
+    const { isBlocked, refusedLength } = this.#reader;
+    if (refusedLength !== undefined && !this.#ended) {
+      this.#reject(
+        `invalid request size ${refusedLength}; socket.request.max.bytes is ${this.#options.requestBytesMax}`,
+      );
+      return;
+    }
+    if (isBlocked === this.#paused) return;
+    this.#paused = isBlocked;
+    if (isBlocked) this.#options.connection.pause();
     else this.#options.connection.resume();
   }
 
-  #mayBegin(): boolean {
-    if (this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) return false;
+  #handlePending(): void {
+    for (let next = this.#pending[0]; next !== undefined && !this.#ended; next = this.#pending[0]) {
+      // A request gets memory from the budget only when it may begin, and must not keep it waiting afterwards.
+      if (next.lane === undefined && !this.#mayBegin(next.frame)) return;
+      this.#pending.shift();
+      this.#options.queueLimit.queued--;
+      const slot = this.#handle(next.frame, next.lane, must(this.#pendingSince.shift(), "a request's arrival time"));
+      if (slot?.route.releasesFrame !== true) this.#reader.release(next.lane, next.frame.length);
+    }
+  }
+
+  #readRequest(): boolean {
+    const { queueLimit } = this.#options;
+    if (this.#pending.length >= REQUESTS_MAX || (this.#pending.length > 0 && queueLimit.isReached)) return false;
+    const request = this.#reader.next();
+    if (request === undefined) return false;
+    this.#pending.push(request);
+    this.#pendingSince.push(this.#receivedMs);
+    queueLimit.queued++;
+    return true;
+  }
+
+  #kindOf(prefix: Buffer): RequestKind | undefined {
+    if (this.#pending.length > 0 || !this.#mayBegin(prefix)) return undefined;
+    return this.#options.routes.get(prefix.readInt16BE(0))?.releasesFrame === true ? "write" : "control";
+  }
+
+  /** Looks only at the frame's API key and version. */
+  #mayBegin(frame: Buffer): boolean {
+    if (!this.#begun || this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) return false;
     if (this.#slots.length === 0) return true;
-    const frame = this.#pending[0];
-    if (
-      frame === undefined ||
-      frame.length < 4 ||
-      this.#slots.length >= PENDING_FRAMES_MAX ||
-      this.#inFlightBytes >= PENDING_BYTES_MAX
-    )
+    if (frame.length < 4 || this.#slots.length >= REQUESTS_MAX || this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX)
       return false;
     const route = this.#options.routes.get(frame.readInt16BE(0));
     return (
@@ -309,8 +361,8 @@ class ServerConnection {
     );
   }
 
-  /** Returns false if the connection is closing. */
-  #handle(frame: Buffer, receivedMs: number): boolean {
+  /** Returns undefined if the request is invalid. */
+  #handle(frame: Buffer, lane: Lane | undefined, receivedMs: number): Slot | undefined {
     const { clock } = this.#options.host;
     const begunMs = clock.monotonicMs();
     const reader = new Reader(frame);
@@ -341,14 +393,20 @@ class ServerConnection {
       connectionNumber: this.#options.number,
     };
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
-    const slot = new Slot(route, version, metrics, receivedMs, begunMs);
-    const complete = (reply: Reply<Api>, completedMs: number): void =>
-      this.#complete(slot, frame, header.correlationId, supported ? version : 0, reply, completedMs);
-    const failed = (error: unknown): void => {
-      if (error instanceof AuthorizationError) {
-        this.#deny(api, error);
-        complete(closeConnection, clock.monotonicMs());
-      } else this.#fail(api, toError(error));
+    const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
+    // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
+    if (route.releasesFrame) slot.held = { frame, lane };
+    const responseVersion = supported ? version : 0;
+    const encode = (reply: Reply<Api>): NonNullable<Slot["chunks"]> => {
+      if (typeof reply === "symbol") return reply === noResponse ? [] : reply;
+      return encodeResponse(api, responseVersion, header.correlationId, reply);
+    };
+    const failed = (error: unknown): void =>
+      this.#complete(slot, this.#fail(slot, body ?? {}, toError(error), encode), clock.monotonicMs());
+    const complete = (reply: Reply<Api>, completedMs: number): void => {
+      if (route.releaseResponse !== undefined && typeof reply !== "symbol")
+        slot.onSent = this.#trackRelease((wasSent) => route.releaseResponse?.(reply, responseVersion, wasSent));
+      this.#complete(slot, encode(reply), completedMs);
     };
     this.#slots.push(slot);
     this.#inFlightBytes += frame.length;
@@ -366,30 +424,20 @@ class ServerConnection {
     } catch (error) {
       failed(error);
     }
-    return !this.#ended;
+    return slot;
   }
 
-  #complete(
-    slot: Slot,
-    frame: Buffer,
-    correlationId: number,
-    version: number,
-    reply: Reply<Api>,
-    completedMs: number,
-  ): void {
+  #complete(slot: Slot, chunks: NonNullable<Slot["chunks"]>, completedMs: number): void {
+    slot.chunks = chunks;
     slot.completedMs = completedMs;
     this.idleSince = completedMs;
-    this.#inFlightBytes -= frame.length;
-    const { route } = slot;
-    if (route.releasesFrame) this.#options.host.buffers.release(frame);
-    if (route.releaseResponse !== undefined && typeof reply !== "symbol")
-      slot.onSent = this.#trackRelease((wasSent) => route.releaseResponse?.(reply, version, wasSent));
-    slot.chunks =
-      reply === noResponse
-        ? []
-        : reply === closeConnection
-          ? reply
-          : encodeResponse(route.api, version, correlationId, reply);
+    this.#inFlightBytes -= slot.requestBytes;
+    const { held } = slot;
+    if (held !== undefined) {
+      slot.held = undefined;
+      this.#reader.release(held.lane, slot.requestBytes);
+      if (!slot.hasFailed) this.#options.host.buffers.release(held.frame);
+    }
     const { host, connection } = this.#options;
     // A response that waited behind another was encoded earlier, so its send time is only the write.
     let sendingMs = completedMs;
@@ -423,17 +471,32 @@ class ServerConnection {
     if (this.#ended || (this.#pending.length === 0 && this.#slots.length === 0)) this.#options.onDone();
   }
 
-  /** Handles an unexpected error. A failed assertion stops the node; anything else closes only this connection. */
-  #fail(api: Api, error: Error): void {
-    if (error instanceof AssertionFailure) this.#options.host.fail(error);
-    this.#options.log.error("Closing connection after a request failed", {
-      api: api.name,
-      connection: this.#options.id,
-      error,
-    });
-    this.#ended = true;
-    this.#options.connection.destroy();
-    if (this.#isClosed) this.#finish();
+  /** Returns what to send for a request whose handler threw, or whose response could not be encoded. */
+  #fail(
+    slot: Slot,
+    request: Decoded<Api["request"]>,
+    error: Error,
+    encode: (reply: Reply<Api>) => NonNullable<Slot["chunks"]>,
+  ): NonNullable<Slot["chunks"]> {
+    const { host, log, id } = this.#options;
+    const { api } = slot.route;
+    // With the response already there, the error came from this class, whose state can no longer be trusted.
+    if (error instanceof AssertionFailure || slot.chunks !== undefined) {
+      host.fail(error);
+      return closeConnection;
+    }
+    slot.hasFailed = true;
+    if (error instanceof AuthorizationError) {
+      this.#deny(api, error);
+      return closeConnection;
+    }
+    log.error("Request failed with an unexpected error", { api: api.name, connection: id, error });
+    try {
+      return encode(errorReply(api, request, slot.version, ErrorCode.UNKNOWN_SERVER_ERROR));
+    } catch {
+      // The response repeats the request's names, and one that was invalid UTF-8 may now be too long to encode.
+      return closeConnection;
+    }
   }
 
   /** Takes no further requests. The responses to earlier ones are still sent before the connection closes. */
@@ -451,13 +514,26 @@ class ServerConnection {
     this.#dropPending();
   }
 
-  #reject(reason: string): false {
-    if (!this.#ended)
-      this.#options.log.warn("Closing connection after an invalid request", { connection: this.#options.id, reason });
+  #reject(reason: string): undefined {
+    this.#options.log.warn("Closing connection after an invalid request", { connection: this.#options.id, reason });
+    this.#endAfterResponses();
+  }
+
+  #timeOut(reason: string, requestBytes: number | undefined): void {
+    const { log, id, budget } = this.#options;
+    log.warn("Closing connection after an incomplete request timed out", {
+      connection: id,
+      reason,
+      requestBytes,
+      queuedRequestBytes: budget.usedBytes,
+    });
+    this.#endAfterResponses();
+  }
+
+  #endAfterResponses(): void {
     this.#ended = true;
     this.#dropPending();
     if (this.#slots.length === 0) this.#options.connection.end();
-    return false;
   }
 
   #end(): void {
@@ -469,6 +545,9 @@ class ServerConnection {
   }
 
   #dropPending(): void {
+    this.#reader.close();
+    for (const { lane, frame } of this.#pending) this.#reader.release(lane, frame.length);
+    this.#options.queueLimit.queued -= this.#pending.length;
     this.#pending.length = 0;
     this.#pendingSince.length = 0;
   }

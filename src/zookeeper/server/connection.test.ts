@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { Connection, ConnectionHandlers } from "../../host/net.ts";
+import { RequestBudget } from "../../host/request-budget.ts";
 import { must } from "../../lib/assert.ts";
 import { BufferPool } from "../../lib/buffer-pool.ts";
 import { NO_SESSION, ZXID_ZERO } from "../protocol/ids.ts";
@@ -57,7 +58,12 @@ test("pipelined requests are read in batches without losing any", () => {
     refused: nothing,
     closed: nothing,
   };
-  const connection = new ClientConnection(host, socket, listener, { id: 1, frameBytesMax: 1000, timeoutMs: 1000 });
+  const connection = new ClientConnection(host, socket, listener, {
+    id: 1,
+    frameBytesMax: 1000,
+    timeoutMs: 1000,
+    budget: new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity }),
+  });
   connection.start();
   const data = (chunk: Buffer): void => must(handlers, "handlers").data(chunk);
   const connect = connectRequest.encode({

@@ -1,7 +1,9 @@
 import { Reader } from "../../codec/reader.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
-import { FrameDecoder } from "../../lib/frames.ts";
+import type { RequestBudget } from "../../host/request-budget.ts";
+import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
+import { must } from "../../lib/assert.ts";
 import { decodeConnectRequest, type ConnectRequest } from "../protocol/connect.ts";
 import { NO_SESSION, ZXID_ZERO, type SessionId, type Zxid } from "../protocol/ids.ts";
 import { requestHeader, type Id } from "../protocol/records.ts";
@@ -46,7 +48,7 @@ const ARGUMENT_BYTES = 8;
 type Phase = "word" | "argument" | "connect" | "session" | "command" | "closed";
 
 /**
- * A client's socket. Detects four-letter words, decodes frames, queues them in order while input is paused, and writes
+ * A client's socket. Detects four-letter words, reads requests while no hold is active and memory allows, and writes
  * responses. The server interprets the messages. Source: NIOServerCnxn.
  */
 export class ClientConnection implements Expiring {
@@ -73,27 +75,40 @@ export class ClientConnection implements Expiring {
   readonly #socket: Connection;
   readonly #listener: ConnectionListener;
   readonly #frameBytesMax: number;
-  readonly #decoder: FrameDecoder;
+  readonly #reader: RequestReader;
   readonly #batcher = new ReadBatcher();
   #ids: readonly Id[];
   #phase: Phase = "word";
   /** Buffers the first bytes (a four-letter word or a frame length) if they arrive in pieces. */
   #first: Buffer = Buffer.alloc(0);
   #holds = 0;
-  /** Frames received while input was paused. */
-  #waiting: Buffer[] = [];
+  /** The requests that are waiting for a response, oldest first. Their memory counts until then. */
+  readonly #unanswered: ReceivedRequest[] = [];
+  #isReading = false;
+  #isPaused = false;
 
   constructor(
     host: Pick<Host, "buffers" | "clock" | "timers">,
     socket: Connection,
     listener: ConnectionListener,
-    options: { readonly id: WatcherId; readonly frameBytesMax: number; readonly timeoutMs: number },
+    options: {
+      readonly id: WatcherId;
+      readonly frameBytesMax: number;
+      readonly timeoutMs: number;
+      readonly budget: RequestBudget;
+    },
   ) {
     this.#host = host;
     this.#socket = socket;
     this.#listener = listener;
     this.#frameBytesMax = options.frameBytesMax;
-    this.#decoder = new FrameDecoder({ frameBytesMax: options.frameBytesMax, buffers: host.buffers });
+    this.#reader = new RequestReader(host, {
+      budget: options.budget,
+      frameBytesMax: options.frameBytesMax,
+      kindOf: () => "write",
+      onReady: () => this.#readRequests(),
+      onStalled: (reason) => this.refuse(`an incomplete request timed out: ${reason}`),
+    });
     this.#ids = [{ scheme: "ip", id: socket.remoteHost }];
     this.id = options.id;
     this.timeoutMs = options.timeoutMs;
@@ -149,6 +164,7 @@ export class ClientConnection implements Expiring {
     this.#listener.sent(this);
     this.#listener.active(this);
     for (const chunk of chunks) this.#socket.write(chunk);
+    this.#releaseRequests(this.outstanding);
     if (this.#socket.bufferedBytes > UNREAD_BYTES_MAX) this.hold(Hold.output);
   }
 
@@ -174,25 +190,37 @@ export class ClientConnection implements Expiring {
   }
 
   hold(reason: Hold): void {
-    if (this.#holds === 0) this.#socket.pause();
     this.#holds |= reason;
+    this.#setPaused(true);
   }
 
-  /** Releasing the last hold processes the queued frames and resumes reading. */
+  /** Releasing the last hold processes the input that was left over and resumes reading. */
   release(reason: Hold): void {
     if ((this.#holds & reason) === 0) return;
     this.#holds &= ~reason;
-    if (this.#holds !== 0 || this.#phase === "closed") return;
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const frame of waiting) this.#frame(frame);
-    if (this.reading) this.#socket.resume();
+    this.#readRequests();
+  }
+
+  #setPaused(isPaused: boolean): void {
+    if (isPaused === this.#isPaused || this.#phase === "closed") return;
+    this.#isPaused = isPaused;
+    if (isPaused) this.#socket.pause();
+    else this.#socket.resume();
+  }
+
+  /** Releases the memory of all but the newest `kept` requests. */
+  #releaseRequests(kept: number): void {
+    while (this.#unanswered.length > kept) {
+      const { lane, frame } = must(this.#unanswered.shift(), "an unanswered request");
+      this.#reader.release(lane, frame.length);
+    }
   }
 
   #markClosed(): void {
     if (this.#phase === "closed") return;
     this.#phase = "closed";
-    this.#waiting = [];
+    this.#reader.close();
+    this.#releaseRequests(0);
     this.#listener.closed(this);
   }
 
@@ -201,8 +229,10 @@ export class ClientConnection implements Expiring {
     this.#listener.active(this);
     const receivedBefore = this.stats.packetsReceived;
     const frames = this.#phase === "word" || this.#phase === "argument" ? this.#readFirstBytes(chunk) : chunk;
-    if (frames !== undefined && !this.#decoder.push(frames, (frame) => this.#frame(frame)))
-      this.refuse(`invalid packet length ${this.#decoder.refusedLength} (jute.maxbuffer is ${this.#frameBytesMax})`);
+    if (frames === undefined) return;
+    this.#reader.push(frames);
+    this.#readRequests();
+    this.#reader.keepInput();
     if (
       this.#phase === "session" &&
       this.#batcher.read(this.stats.packetsReceived - receivedBefore, this.#host.clock.monotonicMs())
@@ -246,13 +276,23 @@ export class ClientConnection implements Expiring {
     );
   }
 
-  #frame(frame: Buffer): void {
-    if (this.#holds !== 0) {
-      this.#waiting.push(frame);
-      return;
+  #readRequests(): void {
+    if (this.#isReading) return;
+    this.#isReading = true;
+    while (this.#holds === 0) {
+      const request = this.#reader.next();
+      if (request === undefined) break;
+      const before = this.outstanding;
+      if (this.#phase === "connect") this.#connect(request.frame);
+      else this.#request(request.frame);
+      if (this.outstanding > before && this.open) this.#unanswered.push(request);
+      else this.#reader.release(request.lane, request.frame.length);
     }
-    if (this.#phase === "connect") this.#connect(frame);
-    else if (this.#phase === "session") this.#request(frame);
+    this.#isReading = false;
+    const { refusedLength, isBlocked } = this.#reader;
+    if (refusedLength !== undefined)
+      this.refuse(`invalid packet length ${refusedLength} (jute.maxbuffer is ${this.#frameBytesMax})`);
+    this.#setPaused(this.#holds !== 0 || isBlocked);
   }
 
   #connect(frame: Buffer): void {

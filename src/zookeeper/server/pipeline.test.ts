@@ -1,5 +1,6 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Connection } from "../../host/net.ts";
+import { RequestBudget } from "../../host/request-budget.ts";
 import { Reader } from "../../codec/reader.ts";
 import { BufferPool } from "../../lib/buffer-pool.ts";
 import { ErrorCode } from "../protocol/errors.ts";
@@ -100,7 +101,12 @@ class Client {
       clock: { monotonicMs: () => 0, wallMs: () => 0 },
       timers: { after: () => ({ cancel: nothing }), soon: nothing },
     };
-    this.connection = new ClientConnection(host, socket, listener, { id: 1, frameBytesMax: 1000, timeoutMs: 1000 });
+    this.connection = new ClientConnection(host, socket, listener, {
+      id: 1,
+      frameBytesMax: 1000,
+      timeoutMs: 1000,
+      budget: new RequestBudget(host, { bytesMax: Infinity, stallMsMax: Infinity }),
+    });
     this.connection.session = session;
   }
 

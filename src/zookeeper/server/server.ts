@@ -2,6 +2,7 @@ import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
+import { RequestBudget } from "../../host/request-budget.ts";
 import { errorCode } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { juteLimits } from "../jute/limits.ts";
@@ -26,6 +27,9 @@ import type { ServerConfig } from "./server-config.ts";
 import { ServerStats } from "./stats.ts";
 import { Ticker } from "./ticker.ts";
 
+/** Memory for the requests of all clients. It is the default of zookeeper.largeRequestMaxBytes in ZooKeeper 3.6. */
+const REQUEST_BYTES_MAX = 100 * 1024 * 1024;
+
 /** The current role and its request pipeline. */
 interface Serving {
   readonly role: Role;
@@ -49,6 +53,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   traceMask = 0x132n;
   readonly #log: Logger;
   readonly #tasks: TaskGroup;
+  readonly #budget: RequestBudget;
   readonly #connections = new Map<WatcherId, ClientConnection>();
   readonly #sessions = new Map<SessionId, ClientConnection>();
   readonly #connectionsByHost = new Map<string, number>();
@@ -68,6 +73,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     this.#log = host.log.child("zookeeper-server");
     this.policy = { skipAcl: config.skipACL, providers: BUILT_IN_PROVIDERS };
     this.#tasks = new TaskGroup((error) => host.fail(error));
+    this.#budget = new RequestBudget(host, { bytesMax: REQUEST_BYTES_MAX, stallMsMax: config.maxSessionTimeout });
     this.#idle = new ExpiryQueue(config.nioSessionlessCnxnTimeout);
     this.#idleTicker = new Ticker(host, config.nioSessionlessCnxnTimeout, (now) => {
       for (const connection of this.#idle.takeDue(now)) connection.destroy();
@@ -152,6 +158,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       id: this.#lastConnectionId,
       frameBytesMax: juteLimits(juteMaxbuffer).frameBytesMax,
       timeoutMs: nioSessionlessCnxnTimeout,
+      budget: this.#budget,
     });
     this.#connections.set(connection.id, connection);
     this.#connectionsByHost.set(socket.remoteHost, fromHost + 1);

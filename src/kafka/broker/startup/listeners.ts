@@ -1,7 +1,9 @@
+import { RequestBudget } from "../../../host/request-budget.ts";
 import { OperationalError, toError } from "../../../lib/error.ts";
 import type { Endpoint } from "../../config/listeners.ts";
 import { ConnectionQuotas } from "../../network/connection-quotas.ts";
 import { RequestMetrics } from "../../network/request-metrics.ts";
+import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
 import type { Route } from "../../network/request.ts";
 import { Server, type ServerOptions } from "../../network/server.ts";
 import type { StartupContext } from "./context.ts";
@@ -17,6 +19,9 @@ export interface Listeners {
   readonly requests: RequestMetrics;
 }
 
+/** The limits that hold for all listeners together. */
+type SharedLimits = Required<Pick<ServerOptions, "quotas" | "budget" | "queueLimit">>;
+
 /**
  * Binds every listener. Requests are not read until the caller calls `process` on the servers. Each server gets its
  * shutdown step as soon as it is bound, because a later one may fail to bind.
@@ -28,12 +33,16 @@ export async function bindListeners(
 ): Promise<Listeners> {
   const { host, config, settings } = context;
   const requests = new RequestMetrics();
-  const quotas = new ConnectionQuotas(
-    (address) => settings.config.maxConnectionsPerIpOverrides.get(address) ?? settings.config.maxConnectionsPerIp,
-  );
+  const shared: SharedLimits = {
+    quotas: new ConnectionQuotas(
+      (address) => settings.config.maxConnectionsPerIpOverrides.get(address) ?? settings.config.maxConnectionsPerIp,
+    ),
+    budget: new RequestBudget(host, { bytesMax: config.queuedMaxRequestBytes, stallMsMax: config.requestTimeoutMs }),
+    queueLimit: new RequestQueueLimit(config.queuedMaxRequests),
+  };
   const listeners: BoundListener[] = [];
   for (const endpoint of config.listeners) {
-    const server = new Server(host, serverOptions(context, endpoint, quotas), routes, requests);
+    const server = new Server(host, serverOptions(context, endpoint, shared), routes, requests);
     await bind(server, endpoint);
     listeners.push({ endpoint, server });
     shutdown.add(() => server.close());
@@ -44,7 +53,7 @@ export async function bindListeners(
 function serverOptions(
   { settings, authorizer }: StartupContext,
   endpoint: Endpoint,
-  quotas: ConnectionQuotas,
+  shared: SharedLimits,
 ): ServerOptions {
   const { config } = settings;
   return {
@@ -53,7 +62,7 @@ function serverOptions(
     port: endpoint.port,
     requestBytesMax: config.socketRequestMaxBytes,
     idleMsMax: config.connectionsMaxIdleMs,
-    quotas,
+    ...shared,
     authorizer,
     get connectionsMax() {
       const { maxConnections, listenerConnectionsMax } = settings.config;

@@ -150,16 +150,16 @@ export const serverKeys = {
   "queued.max.requests": int(500, {
     importance: "high",
     min: 1,
-    doc: "Number of queued requests at which the broker stops reading from connections",
-    noEffect: notYet,
+    doc: "Number of requests waiting behind others on their connections at which the broker stops reading ahead",
   }),
-  "queued.max.request.bytes": long(-1, {
-    doc: "Bytes of queued requests at which the broker stops reading from connections; -1 means no limit",
-    noEffect: notYet,
+  "queued.max.request.bytes": long(268_435_456, {
+    doc:
+      "Memory for requests that are being received or produced, in bytes; further requests wait unread, except small " +
+      "ones; the default is raised to socket.request.max.bytes if that is larger; -1 means no limit",
   }),
   "request.timeout.ms": int(30_000, {
     importance: "high",
-    doc: "How long a broker waits for another broker's response",
+    doc: "How long a broker waits for another broker's response, and for more bytes of an incomplete request",
   }),
   "socket.connection.setup.timeout.ms": long(10_000, {
     doc: "Timeout of the first attempt to connect to another broker",
