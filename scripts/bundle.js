@@ -28,12 +28,17 @@ const options = {
   logLevel: "warning",
 };
 
-/** What bin/ runs, and what a cluster starts as a process or a thread. They find each other in this one directory. */
+/** What bin/ runs, and what a node starts as a process or a thread. They find each other in this one directory. */
 async function bundlePrograms() {
   const commands = readdirSync(join(base, "src/cli")).filter((name) =>
     /^(odradek|kafka-[a-z-]+|zookeeper-[a-z-]+)\.ts$/.test(name),
   );
-  const sources = [...commands.map((name) => `cli/${name}`), "cluster/node-process.ts", "cluster/member-worker.ts"];
+  const sources = [
+    ...commands.map((name) => `cli/${name}`),
+    "cluster/node-process.ts",
+    "cluster/member-worker.ts",
+    "kafka/log/work/record-jobs.ts",
+  ];
   const { metafile } = await build({
     ...options,
     entryPoints: sources.map((path) => `src/${path}`),

@@ -14,7 +14,7 @@ import { fetch } from "../../src/kafka/protocol/messages/fetch.ts";
 import { produce } from "../../src/kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../src/kafka/records/build.ts";
 import { crc32c } from "../../src/kafka/records/crc.ts";
-import { RecordsValidator } from "../../src/kafka/records/validate.ts";
+import { RecordWork } from "../../src/kafka/log/work/record-work.ts";
 import { TaskGroup } from "../../src/lib/task-group.ts";
 
 /** The versions that librdkafka and brokers of 2.7.1 speak. */
@@ -135,7 +135,7 @@ function addAppends(bench: Bench): { end(): void } {
     buffers: host.buffers,
     tails: new TailBudget(16 * KB * KB, host.buffers),
     cache: new SegmentCache(KB * KB, tasks),
-    validator: new RecordsValidator(),
+    work: new RecordWork(host),
     times: new LogLatencies(),
     producerExpirationMs: Infinity,
     saveRecoveryPoints: () => Promise.resolve(),

@@ -51,7 +51,7 @@ function possibleEntries(
     const offset = hex(batchLastOffset(log, at) - baseOffset, 4);
     if (at > 0) offsets.push(offset + hex(at, 4));
     if (batchMaxTimestamp(log, at) <= greatest) continue;
-    greatest = batchMaxTimestamp(log, at);
+    greatest = Number(batchMaxTimestamp(log, at));
     times.push(hex(greatest, 8) + offset);
   }
   return { offsets, times };

@@ -39,6 +39,7 @@ export type ScalarKind =
   | "int64"
   /** A `number` rounded to the nearest double: exact up to the year 287,396. */
   | "timestamp"
+  | "long"
   /** A `bigint`, kept verbatim. */
   | "int64Exact"
   | "float64"
@@ -116,6 +117,7 @@ export function defaultOf(field: Field): unknown {
     case "uint32":
     case "int64":
     case "timestamp":
+    case "long":
     case "float64":
       return 0;
   }

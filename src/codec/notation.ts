@@ -1,3 +1,4 @@
+import type { Long } from "../lib/long.ts";
 import { Schema } from "./schema.ts";
 import {
   parseVersions,
@@ -58,6 +59,8 @@ export const int32 = scalar<number>("int32");
 export const uint32 = scalar<number>("uint32");
 export const int64 = scalar<number>("int64");
 export const timestamp = scalar<number>("timestamp");
+/** An exact int64 that is a number unless it is too large for one. */
+export const long = scalar<Long>("long");
 export const int64Exact = scalar<bigint>("int64Exact");
 export const float64 = scalar<number>("float64");
 export const uuid = scalar<string>("uuid");

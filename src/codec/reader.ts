@@ -1,3 +1,5 @@
+import type { Long } from "../lib/long.ts";
+
 /**
  * Limit on the total number of array elements in one frame: millions of empty elements take few bytes but much memory
  * and time. This is twice the size of the largest realistic request: UpdateMetadata with 200,000 partitions, the
@@ -91,6 +93,11 @@ export class Reader {
   timestamp(): number {
     const at = this.#take(8);
     return at < 0 ? 0 : this.#view.getInt32(at) * 0x1_0000_0000 + this.#view.getUint32(at + 4);
+  }
+
+  long(): Long {
+    const rounded = this.timestamp();
+    return Number.isSafeInteger(rounded) ? rounded : this.#view.getBigInt64(this.position - 8);
   }
 
   int64Exact(): bigint {

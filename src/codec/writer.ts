@@ -1,5 +1,6 @@
 import { assert } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
+import type { Long } from "../lib/long.ts";
 
 /** Buffers of at least this size are referenced instead of copied. */
 const REFERENCE_BYTES_MIN = 1024;
@@ -126,6 +127,11 @@ export class Writer {
     const high = Math.floor(value / 0x1_0000_0000);
     this.#view.setInt32(at, high);
     this.#view.setUint32(at + 4, value - high * 0x1_0000_0000);
+  }
+
+  long(value: Long): void {
+    if (typeof value === "bigint") this.int64Exact(value);
+    else this.timestamp(value);
   }
 
   int64Exact(value: bigint): void {

@@ -5,10 +5,12 @@ import type { FileIdentity } from "./file-identity.ts";
 import type { Logger } from "./log.ts";
 import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
+import type { Threads } from "./threads.ts";
 
 /**
- * A component's only access to the outside: time, network, disk, randomness and logging. `host/real` implements it on
- * this machine, `host/sim` as a seeded simulation of many nodes in one process (docs/design/host.md).
+ * A component's only access to the outside: time, network, disk, randomness, threads and logging. `host/real`
+ * implements it on this machine, `host/sim` as a seeded simulation of many nodes in one process
+ * (docs/design/host.md).
  */
 export interface Host {
   readonly clock: Clock;
@@ -17,6 +19,7 @@ export interface Host {
   readonly disk: Disk;
   readonly fileIdentity: FileIdentity;
   readonly random: Random;
+  readonly threads: Threads;
   readonly log: Logger;
   /** Pool for large, short-lived buffers. */
   readonly buffers: BufferPool;

@@ -77,7 +77,7 @@ function structOf(type: Type): Fields | undefined {
 function typeName(type: Type): string {
   if (type.kind === "array") return `[]${typeName(type.element)}`;
   if (type.kind === "struct") return type.name;
-  return type.kind === "timestamp" || type.kind === "int64Exact" ? "int64" : type.kind;
+  return type.kind === "timestamp" || type.kind === "long" || type.kind === "int64Exact" ? "int64" : type.kind;
 }
 
 function range(versions: VersionRange): string {

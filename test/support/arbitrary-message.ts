@@ -36,6 +36,8 @@ function arbitraryValue(field: Field, type: Type, version: number): fc.Arbitrary
     case "int64":
     case "timestamp":
       return fc.maxSafeInteger();
+    case "long":
+      return fc.oneof(fc.maxSafeInteger(), fc.bigInt({ min: 2n ** 53n, max: 2n ** 63n - 1n }));
     case "int64Exact":
       return fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
     case "float64":

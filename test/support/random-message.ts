@@ -76,6 +76,7 @@ export class MessageDraw {
         return this.#pick([0, 1, 4_294_967_295]);
       case "int64":
       case "timestamp":
+      case "long":
         return this.#pick([-Number.MAX_SAFE_INTEGER, -2, -1, 0, 1, 5, 1000, Number.MAX_SAFE_INTEGER]);
       case "int64Exact":
         return this.#pick([-(2n ** 63n), -1n, 0n, 1n, 2n ** 63n - 1n]);

@@ -102,17 +102,15 @@ function jsonBytes(bytes: Buffer | null): string | null | { readonly base64: str
 }
 
 function jsonLine({ topic, partition, offset, timestamp, timestampType, key, value, headers }: ConsumedRecord): Buffer {
-  const line = {
-    topic,
-    partition,
-    offset,
-    timestamp: timestamp < 0 ? null : timestamp,
+  const place = JSON.stringify({ topic, partition, offset });
+  const content = JSON.stringify({
     timestampType,
     key: jsonBytes(key),
     value: jsonBytes(value),
     headers: headers.map((header) => ({ key: header.key, value: jsonBytes(header.value) })),
-  };
-  return Buffer.from(`${JSON.stringify(line)}\n`);
+  });
+  // JSON.stringify cannot write a timestamp that is a bigint.
+  return Buffer.from(`${place.slice(0, -1)},"timestamp":${timestamp < 0 ? null : timestamp},${content.slice(1)}\n`);
 }
 
 function wholeNumber(text: string): number {

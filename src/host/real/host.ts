@@ -11,6 +11,7 @@ import { realLogger, type LogLevel } from "./log.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
 import { threadedDataSync } from "./sync-thread.ts";
+import { realThreads } from "./threads.ts";
 
 /** Matches Kafka's exit code when all log directories have failed, and ZooKeeper's ExitCode.UNEXPECTED_ERROR. */
 const EXIT_CODE_FAILED = 1;
@@ -45,6 +46,7 @@ export function realHost(options: RealHostOptions): RealHost {
     ),
     fileIdentity: realFileIdentity,
     random: realRandom,
+    threads: realThreads(),
     log,
     buffers: new BufferPool({ later: (callback, ms) => setTimeout(callback, ms).unref() }),
     hostName: hostname(),

@@ -12,6 +12,7 @@ import { endNetwork, SimNetwork } from "./net.ts";
 import type { DiskOptions, NodeFailure } from "./options.ts";
 import { simRandom } from "./random.ts";
 import { eventKinds, type Schedule } from "./schedule.ts";
+import { simThreads } from "./threads.ts";
 
 export interface NodeOptions {
   readonly schedule: Schedule;
@@ -127,6 +128,7 @@ export class SimNode {
       disk: files,
       fileIdentity: this.#fileIdentity,
       random: simRandom(random.fork("entropy")),
+      threads: simThreads(life, random.fork("threads")),
       log,
       // Released buffers are poisoned, so a use after release fails the run.
       buffers: new BufferPool({ poisons: true, bytesMin: pooledBytesMin }),

@@ -26,7 +26,7 @@ import { readEndTxnMarker } from "../records/control.ts";
 import { downConvert, needsDownConversion, upConvert } from "../records/conversion.ts";
 import { legacyMessage } from "../records/legacy.ts";
 import { RecordReader } from "../records/record-reader.ts";
-import { checkProduceFormat, checkReplicated, RecordsValidator, type ProduceRules } from "../records/validate.ts";
+import { checkProduceFormat, checkReplicated, validateRecords, type ProduceRules } from "../records/validate.ts";
 
 /** Fuzzes the Kafka decoders: any input must decode to a value or fail with the decoder's own error. */
 
@@ -95,16 +95,8 @@ const message = fc
   .map((drawn) => legacyMessage(drawn));
 const DECOMPRESSED_BYTES_MAX = 1024 * 1024;
 
-function last<T>(steps: Generator<undefined, T>): T {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
-}
-
 describe("records", () => {
   test("the validator, the follower check, the reader and both conversions handle arbitrary bytes", () => {
-    const validator = new RecordsValidator();
     const reader = new RecordReader();
     const rules: ProduceRules = {
       origin: "client",
@@ -116,14 +108,14 @@ describe("records", () => {
     fc.assert(
       fc.property(hostileBytes(fc.oneof(batch, message)), (input) => {
         frugally(() => {
-          validator.validate(Buffer.from(input), rules, 1);
+          validateRecords(Buffer.from(input), rules, 1);
           checkReplicated(input);
           for (const version of [0, 3, 7, 11]) checkProduceFormat(input, version);
           const limits = { bytesMax: DECOMPRESSED_BYTES_MAX, decompressedBytesMax: DECOMPRESSED_BYTES_MAX };
-          last(upConvert(input, limits));
+          upConvert(input, limits);
           for (const magic of [0, 1] as const) {
             needsDownConversion([input], magic);
-            last(downConvert([input], { magic, fetchOffset: 0, ...limits }));
+            downConvert([input], { magic, fetchOffset: 0, ...limits });
           }
           const size = wholeBatchSize(input, 0, input.length);
           if (size <= 0) return;

@@ -331,7 +331,7 @@ test("requests offsets once per leader, keeps query order, and returns error cod
         partitionIndex,
         errorCode: 0,
         oldStyleOffsets: [],
-        offset: partitionIndex * 10 - timestamp,
+        offset: partitionIndex * 10 - Number(timestamp),
         timestamp: isolationLevel,
       })),
     })),

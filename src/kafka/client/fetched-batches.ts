@@ -1,3 +1,4 @@
+import type { Long } from "../../lib/long.ts";
 import {
   isBatchChecksumValid,
   batchIsControl,
@@ -18,7 +19,7 @@ export interface ConsumedRecord extends TopicPartition {
   /** The leader epoch in which the record was written; -1 if unknown. */
   readonly leaderEpoch: number;
   /** Milliseconds since the epoch; -1 if absent. */
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly timestampType: TimestampType;
   readonly key: Buffer | null;
   readonly value: Buffer | null;

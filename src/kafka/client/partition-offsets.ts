@@ -1,10 +1,11 @@
+import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import { perTopic } from "./group-offsets.ts";
 import { isLeaderMoving, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 
 /** A number selects the first record whose timestamp is at or after it, in milliseconds since the epoch. */
-export type OffsetSpec = "earliest" | "latest" | number;
+export type OffsetSpec = "earliest" | "latest" | Long;
 
 export interface OffsetQuery extends TopicPartition {
   readonly at: OffsetSpec;
@@ -15,7 +16,7 @@ export interface OffsetResult extends TopicPartition {
   readonly code: number;
   /** -1 if there is no such record. */
   readonly offset: number;
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly leaderEpoch: number;
 }
 

@@ -2,6 +2,7 @@ import { assert, must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
+import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { initProducerId } from "../protocol/messages/init-producer-id.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
@@ -57,7 +58,7 @@ export interface RecordToSend {
   readonly value: Buffer | null;
   readonly headers?: RecordToWrite["headers"];
   /** Milliseconds since the epoch. Defaults to the current time. */
-  readonly timestamp?: number;
+  readonly timestamp?: Long;
 }
 
 export interface Sent {

@@ -5,7 +5,6 @@ import { apiVersionCheck, compareApiVersions, latestApiVersion, parseApiVersion 
 import type { BrokerKey } from "./broker-keys.ts";
 import { oneFormat } from "./keys/log.ts";
 
-const noRecompression = "batches are stored with the producer's compression";
 const noQuotas = "quotas are not supported yet";
 
 const throttled = {
@@ -100,7 +99,6 @@ export const topicKeys = {
     "compression.type",
     oneOf(["uncompressed", "zstd", "lz4", "snappy", "gzip", "producer"], "producer", {
       doc: "Compression codec for stored records; producer keeps the producer's codec",
-      noEffect: noRecompression,
     }),
   ),
   preallocate: from(

@@ -1,5 +1,10 @@
 import { longMax } from "../../lib/config/key.ts";
-import type { TimestampType } from "../records/batch.ts";
+import { Codec, type TimestampType } from "../records/batch.ts";
+import type { ProduceRules } from "../records/validate.ts";
+
+const { none, ...compressing } = Codec;
+/** The codec for each value of compression.type. */
+const STORED_CODECS = { producer: undefined, uncompressed: none, ...compressing };
 
 /** The topic configs that a log uses. Each field is the topic config of the same name, in camel case. */
 export interface LogConfig {
@@ -12,6 +17,7 @@ export interface LogConfig {
   readonly flushMessages: number;
   readonly flushMs: number;
   readonly maxMessageBytes: number;
+  readonly compressionType: keyof typeof STORED_CODECS;
   readonly messageTimestampType: TimestampType;
   readonly messageTimestampDifferenceMaxMs: number;
   readonly cleanupPolicy: readonly ("delete" | "compact")[];
@@ -37,6 +43,7 @@ export const defaultLogConfig: LogConfig = {
   flushMessages: longMax,
   flushMs: longMax,
   maxMessageBytes: 1024 * 1024 + 12,
+  compressionType: "producer",
   messageTimestampType: "CreateTime",
   messageTimestampDifferenceMaxMs: longMax,
   cleanupPolicy: ["delete"],
@@ -48,3 +55,14 @@ export const defaultLogConfig: LogConfig = {
   minCleanableDirtyRatio: 0.5,
   deleteRetentionMs: 24 * 3600_000,
 };
+
+export function produceRules(config: LogConfig, origin: ProduceRules["origin"]): ProduceRules {
+  return {
+    origin,
+    maxMessageBytes: config.maxMessageBytes,
+    compacted: config.cleanupPolicy.includes("compact"),
+    timestampType: config.messageTimestampType,
+    timestampDifferenceMaxMs: config.messageTimestampDifferenceMaxMs,
+    codec: STORED_CODECS[config.compressionType],
+  };
+}

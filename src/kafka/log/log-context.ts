@@ -4,7 +4,8 @@ import type { Logger } from "../../host/log.ts";
 import type { Random } from "../../host/random.ts";
 import type { BufferPool } from "../../lib/buffer-pool.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
-import type { RecordsValidator } from "../records/validate.ts";
+import type { Long } from "../../lib/long.ts";
+import type { Validated } from "../records/validate.ts";
 import type { LogLatencies } from "./log-latencies.ts";
 import type { LeaderEpochs } from "./files/leader-epochs.ts";
 import type { LogConfig } from "./log-config.ts";
@@ -14,6 +15,7 @@ import type { SegmentList } from "./segments/segment-list.ts";
 import type { SegmentOptions } from "./segments/segment.ts";
 import type { SnapshotFiles } from "./producers/snapshot-files.ts";
 import type { TailBudget } from "./read/tail-cache.ts";
+import type { RecordWork } from "./work/record-work.ts";
 
 /** Services shared by all logs of a broker. */
 export interface LogContext {
@@ -26,7 +28,7 @@ export interface LogContext {
   readonly buffers: BufferPool;
   readonly tails: TailBudget;
   readonly cache: SegmentCache;
-  readonly validator: RecordsValidator;
+  readonly work: RecordWork;
   readonly times: LogLatencies;
   /** State of producers that have been idle for this long is dropped. */
   readonly producerExpirationMs: number;
@@ -67,7 +69,7 @@ export interface Appended {
   readonly firstOffset: number;
   readonly lastOffset: number;
   /** -1 on CreateTime topics, except for duplicates, which get the original batch's max timestamp. */
-  readonly logAppendTime: number;
+  readonly logAppendTime: Long;
   readonly logStartOffset: number;
   /** The batch had already been appended, so nothing was written. */
   readonly duplicate: boolean;
@@ -84,6 +86,8 @@ export interface UnexpectedOffset {
 export interface LeaderAppend {
   readonly leaderEpoch: number;
   readonly origin: "client" | "coordinator";
+  /** The result of RecordWork's produce job for these records. Without it, they are validated on the event loop. */
+  readonly validated?: Validated | undefined;
 }
 
 /** Options for the segment at `baseOffset`. `sizeBytes` is the size of its `.log` file if that already exists. */

@@ -5,7 +5,7 @@ import { Slots } from "../../lib/slots.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
-import { RecordsValidator } from "../records/validate.ts";
+import { RecordWork } from "./work/record-work.ts";
 import { LogCleaner, type CleanerConfig } from "./cleaner/cleaner.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { LogContext } from "./log-context.ts";
@@ -26,7 +26,7 @@ const LOG_CONCURRENCY = 8;
 const UNIQUE_ID_BYTES = 16;
 
 export interface LogManagerOptions {
-  readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "log" | "buffers" | "fail">;
+  readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "threads" | "log" | "buffers" | "fail">;
   /** log.dirs, absolute. */
   readonly directories: readonly string[];
   /** Directories that already failed while their meta.properties was read. */
@@ -108,7 +108,7 @@ export class LogManager {
       buffers: options.host.buffers,
       tails: new TailBudget(options.tailBytesMax, options.host.buffers),
       cache: new SegmentCache(options.openSegmentBytesMax, this.#tasks),
-      validator: new RecordsValidator(),
+      work: new RecordWork(host),
       times: this.times,
       producerExpirationMs: options.producerExpirationMs,
       saveRecoveryPoints: async (path) => {
@@ -153,6 +153,10 @@ export class LogManager {
 
   getFuture(topic: string, partition: number): PartitionLog | undefined {
     return this.#futureLogs.get(partitionName(topic, partition));
+  }
+
+  get work(): RecordWork {
+    return this.#context.work;
   }
 
   get logs(): Iterable<PartitionLog> {

@@ -754,7 +754,7 @@ describe("timestamp lookups", () => {
     );
   });
 
-  test("return the previous batch's end for a compressed v1 batch, wherever the index starts the scan", async () => {
+  test("find the exact record in a compressed v1 batch, wherever the index starts the scan", async () => {
     const fixture = new LogFixture({ indexIntervalBytes: 0 });
     const message = { magic: 1, codec: Codec.none, appendTime: false, key: null, value: Buffer.from("v") } as const;
     for (let first = 0; first < 20; first += 2) {
@@ -770,7 +770,7 @@ describe("timestamp lookups", () => {
     }
     for (let offset = 0; offset < 20; offset++) {
       expect(await fixture.settle(fixture.log.offsetForTimestamp(1000 + offset))).toMatchObject({
-        offset: offset - (offset % 2),
+        offset,
       });
     }
   });

@@ -2,6 +2,7 @@ import { assert, AssertionFailure } from "../../lib/assert.ts";
 import { closeAll } from "../../lib/close-all.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { syncFile } from "../../host/durable-file.ts";
+import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   NO_PRODUCER_ID,
@@ -11,9 +12,9 @@ import {
   setBatchOffsetAndEpoch,
   setBatchTimestamp,
 } from "../records/batch.ts";
-import { checkReplicated, refused, type Refusal } from "../records/validate.ts";
+import { checkReplicated, refused, validateRecords, type Refusal } from "../records/validate.ts";
 import type { EpochEnd } from "./files/leader-epochs.ts";
-import type { LogConfig } from "./log-config.ts";
+import { produceRules, type LogConfig } from "./log-config.ts";
 import {
   segmentOptions,
   type Appended,
@@ -41,6 +42,7 @@ import { Segment, SegmentGone } from "./segments/segment.ts";
 import type { ReadLimits } from "./read/tail-cache.ts";
 import type { AbortedTxn } from "./indexes/txn-index.ts";
 import type { WriteDone } from "./append/write-queue.ts";
+import { RecordWorkError, type RecordWork } from "./work/record-work.ts";
 
 export type { Appended, LeaderAppend, UnexpectedOffset } from "./log-context.ts";
 
@@ -94,7 +96,7 @@ export class PartitionLog {
         return this.#state === "open" ? undefined : (this.#failure ?? this.#unusableError());
       },
     });
-    this.#reader = new LogReader(this.#appender.segments, this.#appender.tail, context.buffers);
+    this.#reader = new LogReader(this.#appender.segments, this.#appender.tail, context);
     this.#deleter = new SegmentDeleter(context.timers, this.#background);
     this.setHighWatermark(this.#highWatermark);
   }
@@ -116,6 +118,11 @@ export class PartitionLog {
   /** Configs read on every append apply immediately. The others apply to new segments. */
   set config(config: LogConfig) {
     this.#appender.config = config;
+  }
+
+  /** Shared by all logs of the broker. */
+  get work(): RecordWork {
+    return this.#context.work;
   }
 
   get startOffset(): number {
@@ -197,14 +204,7 @@ export class PartitionLog {
     if (unusable !== undefined) return unusable;
     const { config } = this;
     const wallMs = this.#context.clock.wallMs();
-    const rules = {
-      origin: append.origin,
-      maxMessageBytes: config.maxMessageBytes,
-      compacted: config.cleanupPolicy.includes("compact"),
-      timestampType: config.messageTimestampType,
-      timestampDifferenceMaxMs: config.messageTimestampDifferenceMaxMs,
-    };
-    const valid = this.#context.validator.validate(records, rules, wallMs);
+    const valid = append.validated ?? validateRecords(records, produceRules(config, append.origin), wallMs);
     if (valid.kind === "refused") return valid;
     if (valid.kind === "empty") return this.#appendNothing(-1, -1, NO_TIMESTAMP, false, onWritten);
     if (valid.size > config.segmentBytes) {
@@ -213,13 +213,13 @@ export class PartitionLog {
         `A batch of ${valid.size} bytes is larger than segment.bytes, ${config.segmentBytes}.`,
       );
     }
-    if (batchProducerId(records, 0) > NO_PRODUCER_ID) {
-      const verdict = this.#appender.producers.check(records, 0, valid.size, append.origin);
+    const batch = valid.rewritten ?? (valid.size === records.length ? records : records.subarray(0, valid.size));
+    if (batchProducerId(batch, 0) > NO_PRODUCER_ID) {
+      const verdict = this.#appender.producers.check(batch, 0, valid.size, append.origin);
       if (verdict?.kind === "duplicate")
         return this.#appendNothing(verdict.firstOffset, verdict.lastOffset, verdict.timestamp, true, onWritten);
       if (verdict !== undefined) return verdict;
     }
-    const batch = valid.size === records.length ? records : records.subarray(0, valid.size);
     const byAppend = config.messageTimestampType === "LogAppendTime";
     setBatchOffsetAndEpoch(batch, 0, this.endOffset, append.leaderEpoch);
     setBatchTimestamp(batch, 0, valid.size, config.messageTimestampType, byAppend ? wallMs : valid.maxTimestamp);
@@ -247,7 +247,7 @@ export class PartitionLog {
   #appendNothing(
     firstOffset: number,
     lastOffset: number,
-    logAppendTime: number,
+    logAppendTime: Long,
     duplicate: boolean,
     onWritten: WriteDone,
   ): Appended {
@@ -411,7 +411,7 @@ export class PartitionLog {
   }
 
   /** The first record, at or above the log's start, whose timestamp is not below `timestamp`. */
-  async offsetForTimestamp(timestamp: number): Promise<TimestampOffset | undefined> {
+  async offsetForTimestamp(timestamp: Long): Promise<TimestampOffset | undefined> {
     await this.#appender.queue.written(this.#appender.segments.active);
     return this.guarded(() => this.#reader.offsetForTimestamp(timestamp, this.#startOffset));
   }
@@ -426,7 +426,7 @@ export class PartitionLog {
    * For ListOffsets v0: base offsets of the segments last modified at or before `timestamp`, newest first. -1 selects
    * all segments and -2 only the first.
    */
-  async segmentOffsetsBefore(timestamp: number, countMax: number): Promise<number[]> {
+  async segmentOffsetsBefore(timestamp: Long, countMax: number): Promise<number[]> {
     const log = { start: this.#startOffset, end: this.endOffset };
     const offsets = await this.guarded(() =>
       this.#reader.segmentOffsetsBefore(timestamp, log, this.#context.clock.wallMs()),
@@ -720,7 +720,7 @@ export class PartitionLog {
   }
 
   #ioFailed(thrown: unknown): void {
-    if (thrown instanceof AssertionFailure) throw thrown;
+    if (thrown instanceof AssertionFailure || thrown instanceof RecordWorkError) throw thrown;
     if (!(thrown instanceof SegmentGone)) this.#fail(toError(thrown));
   }
 

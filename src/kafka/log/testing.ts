@@ -2,9 +2,9 @@ import { Slots } from "../../lib/slots.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Host } from "../../host/host.ts";
 import { World } from "../../host/sim/world.ts";
+import { addLongs, type Long } from "../../lib/long.ts";
 import { batchBaseOffset, batchLastOffset, wholeBatchSize } from "../records/batch.ts";
 import { buildBatch, type BatchOptions } from "../records/build.ts";
-import { RecordsValidator } from "../records/validate.ts";
 import { defaultLogConfig, type LogConfig } from "./log-config.ts";
 import type { Appended, LogContext, UnexpectedOffset } from "./log-context.ts";
 import type { PartitionLog } from "./log.ts";
@@ -12,6 +12,7 @@ import { LogLatencies } from "./log-latencies.ts";
 import { createLog, openLog, type OpenLogOptions } from "./recovery/open-log.ts";
 import { SegmentCache } from "./segments/segment-cache.ts";
 import { TailBudget, type ReadLimits } from "./read/tail-cache.ts";
+import { RecordWork } from "./work/record-work.ts";
 
 /** A LogContext for tests, on any host, that records I/O errors. */
 export interface TestContext extends LogContext {
@@ -36,7 +37,7 @@ export function testContext(host: Host, limits: TestLimits = {}): TestContext {
     buffers: host.buffers,
     tails: new TailBudget(limits.tailBytesMax ?? 1024 * 1024, host.buffers),
     cache: new SegmentCache(limits.cacheBytesMax ?? 1024 * 1024, tasks),
-    validator: new RecordsValidator(),
+    work: new RecordWork(host),
     times: new LogLatencies(),
     // `testBatch` timestamps are in 1970.
     producerExpirationMs: Infinity,
@@ -51,14 +52,14 @@ export interface TestBatch extends BatchOptions {
   /** Size of each record's value. */
   readonly bytes?: number;
   /** Timestamp of the first record. Each later record adds one millisecond. */
-  readonly timestamp?: number;
+  readonly timestamp?: Long;
 }
 
 export function testBatch({ count = 1, bytes = 10, timestamp = 1_000, ...options }: TestBatch = {}): Buffer {
   const records = Array.from({ length: count }, (_, index) => ({
     key: Buffer.from(`k${index}`),
     value: Buffer.alloc(bytes, index),
-    timestamp: timestamp + index,
+    timestamp: addLongs(timestamp, index),
   }));
   return buildBatch(records, options);
 }

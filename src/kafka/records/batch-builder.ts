@@ -1,3 +1,4 @@
+import { maxLong, subtractLongs, type Long } from "../../lib/long.ts";
 import {
   BATCH_HEADER_BYTES,
   Codec,
@@ -29,8 +30,8 @@ export class BatchBuilder {
   /** The position after the last record. Space for the header is reserved before the first. */
   #end = BATCH_HEADER_BYTES;
   #lastOffsetDelta = -1;
-  #firstTimestamp = NO_TIMESTAMP;
-  #maxTimestamp = NO_TIMESTAMP;
+  #firstTimestamp: Long = NO_TIMESTAMP;
+  #maxTimestamp: Long = NO_TIMESTAMP;
 
   constructor(codec: number) {
     this.#codec = codec;
@@ -44,7 +45,7 @@ export class BatchBuilder {
   /** Offset deltas must increase. `timestamp` is in milliseconds since the epoch, or -1 for none. */
   add(
     offsetDelta: number,
-    timestamp: number,
+    timestamp: Long,
     key: Buffer | null,
     value: Buffer | null,
     headers: readonly HeaderToWrite[] = NO_HEADERS,
@@ -52,11 +53,11 @@ export class BatchBuilder {
     if (this.count === 0) this.#firstTimestamp = timestamp;
     this.count++;
     this.#lastOffsetDelta = offsetDelta;
-    this.#maxTimestamp = Math.max(this.#maxTimestamp, timestamp);
-    const timestampDelta = timestamp - this.#firstTimestamp;
+    this.#maxTimestamp = maxLong(this.#maxTimestamp, timestamp);
+    const timestampDelta = subtractLongs(timestamp, this.#firstTimestamp);
     let length =
       1 +
-      varintLength(timestampDelta) +
+      varlongLength(timestampDelta) +
       varintLength(offsetDelta) +
       fieldLength(key) +
       fieldLength(value) +
@@ -69,7 +70,7 @@ export class BatchBuilder {
     const into = this.#buffer;
     let at = writeVarint(into, this.#end, length);
     into[at++] = 0;
-    at = writeVarint(into, at, timestampDelta);
+    at = writeVarlong(into, at, timestampDelta);
     at = writeVarint(into, at, offsetDelta);
     at = writeField(into, at, key);
     at = writeField(into, at, value);
@@ -145,5 +146,27 @@ function writeVarint(into: Buffer, start: number, value: number): number {
   for (; rest < 0x8000_0000 && rest >= 0x80; rest >>>= 7) into[at++] = (rest & 0x7f) | 0x80;
   for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) into[at++] = (rest % 0x80) | 0x80;
   into[at++] = rest;
+  return at;
+}
+
+/** Whether the zigzag encoding, which doubles a value, is still exact as a number. */
+function isShort(value: Long): value is number {
+  return typeof value === "number" && Math.abs(value) < 2 ** 52;
+}
+
+function zigzagLong(value: Long): bigint {
+  return value < 0 ? -2n * BigInt(value) - 1n : 2n * BigInt(value);
+}
+
+function varlongLength(value: Long): number {
+  return isShort(value) ? varintLength(value) : Math.ceil(zigzagLong(value).toString(2).length / 7);
+}
+
+function writeVarlong(into: Buffer, start: number, value: Long): number {
+  if (isShort(value)) return writeVarint(into, start, value);
+  let at = start;
+  let rest = zigzagLong(value);
+  for (; rest >= 0x80n; rest >>= 7n) into[at++] = Number(rest & 0x7fn) | 0x80;
+  into[at++] = Number(rest);
   return at;
 }

@@ -1,4 +1,5 @@
 import { readInt64, writeInt64 } from "../../lib/int64.ts";
+import { readLong, writeLong, type Long } from "../../lib/long.ts";
 import { crc32, crc32c } from "./crc.ts";
 
 /**
@@ -90,14 +91,14 @@ export function batchLastOffset(buffer: Buffer, at: number): number {
 }
 
 /** -1 in v0. */
-export function batchMaxTimestamp(buffer: Buffer, at: number): number {
+export function batchMaxTimestamp(buffer: Buffer, at: number): Long {
   switch (batchMagic(buffer, at)) {
     case 0:
       return NO_TIMESTAMP;
     case 1:
-      return readInt64(buffer, at + LEGACY_TIMESTAMP_AT);
+      return readLong(buffer, at + LEGACY_TIMESTAMP_AT);
     default:
-      return readInt64(buffer, at + MAX_TIMESTAMP_AT);
+      return readLong(buffer, at + MAX_TIMESTAMP_AT);
   }
 }
 
@@ -137,8 +138,8 @@ export function batchLastOffsetDelta(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at + LAST_OFFSET_DELTA_AT);
 }
 
-export function batchFirstTimestamp(buffer: Buffer, at: number): number {
-  return readInt64(buffer, at + FIRST_TIMESTAMP_AT);
+export function batchFirstTimestamp(buffer: Buffer, at: number): Long {
+  return readLong(buffer, at + FIRST_TIMESTAMP_AT);
 }
 
 export function batchProducerEpoch(buffer: Buffer, at: number): number {
@@ -176,13 +177,22 @@ export function setBatchTimestamp(
   at: number,
   size: number,
   type: TimestampType,
-  maxTimestamp: number,
+  maxTimestamp: Long,
 ): void {
   if (batchTimestampType(buffer, at) === type && batchMaxTimestamp(buffer, at) === maxTimestamp) return;
   const others = attributes(buffer, at) & (CODEC_MASK | TRANSACTIONAL_BIT | CONTROL_BIT);
   buffer.writeInt16BE(type === "LogAppendTime" ? others | LOG_APPEND_TIME_BIT : others, at + ATTRIBUTES_AT);
-  writeInt64(buffer, maxTimestamp, at + MAX_TIMESTAMP_AT);
+  writeLong(buffer, maxTimestamp, at + MAX_TIMESTAMP_AT);
   buffer.writeUInt32BE(crc32c(buffer, at + ATTRIBUTES_AT, at + size), at + CRC_AT);
+}
+
+/** A copy of the v2 batch at the start of `batch`, with `payload`, compressed with `codec`, in place of its own. */
+export function batchWithPayload(batch: Buffer, codec: number, payload: Buffer): Buffer {
+  const bytes = Buffer.concat([batch.subarray(0, BATCH_HEADER_BYTES), payload]);
+  bytes.writeInt32BE(bytes.length - LOG_OVERHEAD_BYTES, LENGTH_AT);
+  bytes.writeUInt16BE((attributes(batch, 0) & ~CODEC_MASK) | codec, ATTRIBUTES_AT);
+  bytes.writeUInt32BE(crc32c(bytes, ATTRIBUTES_AT), CRC_AT);
+  return bytes;
 }
 
 export interface BatchHeader {
@@ -193,8 +203,8 @@ export interface BatchHeader {
   readonly transactional: boolean;
   readonly control: boolean;
   readonly lastOffsetDelta: number;
-  readonly firstTimestamp: number;
-  readonly maxTimestamp: number;
+  readonly firstTimestamp: Long;
+  readonly maxTimestamp: Long;
   readonly producerId: number;
   readonly producerEpoch: number;
   readonly baseSequence: number;
@@ -215,8 +225,8 @@ export function writeBatchHeader(buffer: Buffer, at: number, size: number, heade
     at + ATTRIBUTES_AT,
   );
   buffer.writeInt32BE(header.lastOffsetDelta, at + LAST_OFFSET_DELTA_AT);
-  writeInt64(buffer, header.firstTimestamp, at + FIRST_TIMESTAMP_AT);
-  writeInt64(buffer, header.maxTimestamp, at + MAX_TIMESTAMP_AT);
+  writeLong(buffer, header.firstTimestamp, at + FIRST_TIMESTAMP_AT);
+  writeLong(buffer, header.maxTimestamp, at + MAX_TIMESTAMP_AT);
   writeInt64(buffer, header.producerId, at + PRODUCER_ID_AT);
   buffer.writeInt16BE(header.producerEpoch, at + PRODUCER_EPOCH_AT);
   buffer.writeInt32BE(header.baseSequence, at + BASE_SEQUENCE_AT);

@@ -1,3 +1,4 @@
+import type { Long } from "../../lib/long.ts";
 import { Codec, type TimestampType } from "./batch.ts";
 import { BatchBuilder, type HeaderToWrite } from "./batch-builder.ts";
 
@@ -5,7 +6,7 @@ export interface RecordToWrite {
   readonly key: Buffer | null;
   readonly value: Buffer | null;
   /** Milliseconds since the epoch. */
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly headers?: readonly HeaderToWrite[];
 }
 

@@ -9,7 +9,7 @@ import { XERIAL_BLOCK_BYTES, frameSnappy, snappyBlocks, decompressedLength } fro
 import { ZSTD_BLOCK_BYTES_MAX, zstdDecompressedBytesMax } from "./compression/zstd-frame.ts";
 
 /**
- * Every codec is called synchronously, because thread-pool jobs would make the simulation nondeterministic.
+ * Every codec is called synchronously. A broker calls them through RecordWork, which moves large jobs to a thread.
  * The formats are those of Kafka's CompressionType: gzip members, snappy in xerial's framing (or a bare block), one LZ4
  * frame, Zstandard frames.
  */
@@ -23,7 +23,9 @@ export interface UnpackLimits {
 /** The decompressed size that brokers allow for one batch or wrapper; only a corrupt or hostile one exceeds it. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 1024 * 1024;
 
-export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): Buffer | "too large" | "corrupt" {
+export type Decompressed = Buffer | "too large" | "corrupt";
+
+export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): Decompressed {
   try {
     const unpacked = unpack(codec, bytes, limits);
     return typeof unpacked !== "string" && unpacked.length > limits.bytesMax ? "too large" : unpacked;
@@ -33,7 +35,7 @@ export function decompress(codec: number, bytes: Buffer, limits: UnpackLimits): 
   }
 }
 
-function unpack(codec: number, bytes: Buffer, { magic, bytesMax }: UnpackLimits): Buffer | "too large" | "corrupt" {
+function unpack(codec: number, bytes: Buffer, { magic, bytesMax }: UnpackLimits): Decompressed {
   switch (codec) {
     case Codec.none:
       return bytes;
@@ -54,9 +56,13 @@ function unpack(codec: number, bytes: Buffer, { magic, bytesMax }: UnpackLimits)
   }
 }
 
-function unpackSnappy(bytes: Buffer, bytesMax: number): Buffer | "too large" | "corrupt" {
+/** A block takes a call into native code, which costs as much as decompressing this many bytes. */
+const SNAPPY_BLOCK_COST_BYTES = 512;
+
+function unpackSnappy(bytes: Buffer, bytesMax: number): Decompressed {
   const blocks = snappyBlocks(bytes);
   if (blocks === undefined) return "corrupt";
+  if (blocks.length > 1 + bytesMax / SNAPPY_BLOCK_COST_BYTES) return "too large";
   let total = 0;
   for (const { start, end } of blocks) {
     const length = decompressedLength(bytes, start, end);
@@ -70,7 +76,7 @@ function unpackSnappy(bytes: Buffer, bytesMax: number): Buffer | "too large" | "
   return unpacked.length === 1 ? (unpacked[0] as Buffer) : Buffer.concat(unpacked);
 }
 
-function unpackLz4(bytes: Buffer, magic: number, bytesMax: number): Buffer | "too large" | "corrupt" {
+function unpackLz4(bytes: Buffer, magic: number, bytesMax: number): Decompressed {
   const frame = walkLz4Frame(bytes);
   if (frame === undefined) return "corrupt";
   // The bound may overestimate the last block.
@@ -80,6 +86,11 @@ function unpackLz4(bytes: Buffer, magic: number, bytesMax: number): Buffer | "to
   const patched = Buffer.from(bytes);
   patched[frame.checksumAt] = descriptorChecksum(patched, frame.checksumAt);
   return lz4().decompressFrameSync(patched);
+}
+
+/** Whether every consumer can read a payload that `decompress` can. Its LZ4 library accepts more than theirs do. */
+export function isPortable(codec: number, bytes: Buffer): boolean {
+  return codec !== Codec.lz4 || walkLz4Frame(bytes)?.portable === true;
 }
 
 /** Compresses for a batch or wrapper of format `magic`. */

@@ -30,7 +30,7 @@ export function readEndTxnMarker(batch: Buffer, at: number, size: number): EndTx
   return {
     committed: type === COMMIT,
     coordinatorEpoch: record.buffer.readInt32BE(record.valueAt + 2),
-    timestamp: record.timestamp,
+    timestamp: Number(record.timestamp),
   };
 }
 

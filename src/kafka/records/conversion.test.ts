@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   Codec,
@@ -15,18 +16,17 @@ import {
   batchRecordCount,
   batchTimestampType,
   setBatchOffsetAndEpoch,
-  setBatchTimestamp,
   wholeBatchSize,
 } from "./batch.ts";
 import { BatchBuilder } from "./batch-builder.ts";
-import { buildBatch, type BatchOptions, type RecordToWrite } from "./build.ts";
+import { buildBatch, type RecordToWrite } from "./build.ts";
 import { compress, decompress } from "./compression.ts";
 import { buildEndTxnMarker } from "./control.ts";
 import { downConvert, needsDownConversion, upConvert, type ConversionLimits } from "./conversion.ts";
 import { crc32, crc32c } from "./crc.ts";
 import { LegacyFields, legacyMessage, type LegacyMagic, type LegacyMessage } from "./legacy.ts";
 import { RecordReader } from "./record-reader.ts";
-import { RecordsValidator } from "./validate.ts";
+import { validateRecords } from "./validate.ts";
 
 /** See record-reader.test.ts. */
 const golden = JSON.parse(
@@ -35,17 +35,9 @@ const golden = JSON.parse(
 const stored = (name: string): Buffer => Buffer.from(golden[name] ?? "", "base64");
 const LIMITS: ConversionLimits = { bytesMax: 1_000_000, decompressedBytesMax: 10_000_000 };
 
-/** Runs a generator to completion and counts its steps. */
-function run<T>(job: Generator<undefined, T>): { readonly result: T; readonly steps: number } {
-  for (let steps = 1; ; steps++) {
-    const { done, value } = job.next();
-    if (done === true) return { result: value, steps };
-  }
-}
-
 interface Seen {
   readonly offset: number;
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly key: string | null;
   readonly value: string | null;
 }
@@ -72,7 +64,7 @@ function readAll(bytes: Buffer): Seen[] {
 }
 
 function up(records: Buffer, limits: Partial<ConversionLimits> = {}): Buffer | "empty" | ErrorCode {
-  const { result } = run(upConvert(records, { ...LIMITS, ...limits }));
+  const result = upConvert(records, { ...LIMITS, ...limits });
   return result.kind === "batch" ? result.batch : result.kind === "empty" ? "empty" : result.error;
 }
 
@@ -82,9 +74,12 @@ interface Down extends ConversionLimits {
 }
 
 function down(chunks: Buffer | readonly Buffer[], to: Partial<Down> = {}): Buffer | ErrorCode {
-  const { result } = run(
-    downConvert(Buffer.isBuffer(chunks) ? [chunks] : chunks, { magic: 1, fetchOffset: 0, ...LIMITS, ...to }),
-  );
+  const result = downConvert(Buffer.isBuffer(chunks) ? [chunks] : chunks, {
+    magic: 1,
+    fetchOffset: 0,
+    ...LIMITS,
+    ...to,
+  });
   if (result.kind === "refused") return result.error;
   const bytes = Buffer.concat(result.chunks);
   expect(result.bytes).toBe(bytes.length);
@@ -92,7 +87,7 @@ function down(chunks: Buffer | readonly Buffer[], to: Partial<Down> = {}): Buffe
 }
 
 function nextOffset(chunks: readonly Buffer[], to: Partial<Down> = {}): number {
-  const { result } = run(downConvert(chunks, { magic: 1, fetchOffset: 0, ...LIMITS, ...to }));
+  const result = downConvert(chunks, { magic: 1, fetchOffset: 0, ...LIMITS, ...to });
   return result.kind === "messages" ? result.nextOffset : -1;
 }
 
@@ -138,7 +133,7 @@ describe("up-conversion", () => {
         batchProducerId(batch, 0),
         batchTimestampType(batch, 0),
       ]).toEqual([2, batchCodec(stored(name), 0), 0, before.length - 1, before.length, -1, "CreateTime"]);
-      expect(batchMaxTimestamp(batch, 0)).toBe(Math.max(...before.map(({ timestamp }) => timestamp)));
+      expect(batchMaxTimestamp(batch, 0)).toBe(Math.max(...before.map(({ timestamp }) => Number(timestamp))));
       const rules = {
         origin: "client",
         maxMessageBytes: 1e6,
@@ -146,7 +141,7 @@ describe("up-conversion", () => {
         timestampType: "CreateTime",
         timestampDifferenceMaxMs: 2 ** 53,
       } as const;
-      expect(new RecordsValidator().validate(batch, rules, 0)).toMatchObject({
+      expect(validateRecords(batch, rules, 0)).toMatchObject({
         kind: "batch",
         size: batch.length,
         recordCount: before.length,
@@ -408,7 +403,7 @@ function unwrapped(bytes: Buffer): {
   magic: number;
   offset: number;
   codec: number;
-  timestamp: number;
+  timestamp: Long;
   type: string;
   hc: number | undefined;
   content: string;
@@ -485,25 +480,18 @@ test("conversion of arbitrarily corrupted input terminates without throwing", ()
         const size = wholeBatchSize(bytes, 0, bytes.length);
         if (size > 0 && batchMagic(bytes, 0) < 2) sealed(bytes.subarray(0, size));
         else if (size > 0) bytes.writeUInt32BE(crc32c(bytes, 21, size), 17);
-        expect(run(upConvert(bytes, LIMITS)).steps).toBeLessThan(10);
-        expect(run(downConvert([bytes], { magic, fetchOffset: 20, ...LIMITS })).steps).toBeLessThan(10);
+        expect(() => upConvert(bytes, LIMITS)).not.toThrow();
+        expect(() => downConvert([bytes], { magic, fetchOffset: 20, ...LIMITS })).not.toThrow();
       },
     ),
     { numRuns: 3000 },
   );
 });
 
-describe("steps", () => {
+describe("large batches", () => {
   const KIB = 1024;
   const value = Buffer.alloc(1000, 1);
   const LARGE = { bytesMax: 10_000 * KIB, decompressedBytesMax: 10_000 * KIB };
-
-  test("up-conversion of 1 MiB yields every 128 KiB", () => {
-    const messages = Buffer.concat(Array.from({ length: 1024 }, () => message(1, { value })));
-    expect(run(upConvert(messages, LARGE)).steps).toBeGreaterThanOrEqual(16);
-    const packed = wrapper(1, messages);
-    expect(run(upConvert(packed, LARGE)).steps).toBeGreaterThanOrEqual(8);
-  });
 
   test("down-conversion splits a large compressed batch into wrappers, omitting those below the fetch offset", () => {
     const batch = buildBatch(
@@ -523,14 +511,19 @@ describe("steps", () => {
     }
   });
 
-  test("down-conversion of 1 MiB yields every 128 KiB", () => {
-    for (const codec of CODECS) {
-      const batch = buildBatch(
-        Array.from({ length: 1024 }, (_, timestamp): RecordToWrite => ({ key: null, value, timestamp })),
-        { codec } satisfies BatchOptions,
-      );
-      setBatchTimestamp(batch, 0, batch.length, "LogAppendTime", 5000);
-      expect(run(downConvert([batch], { magic: 1, fetchOffset: 0, ...LARGE })).steps).toBeGreaterThanOrEqual(8);
-    }
+  test("down-conversion stops when all batches together reach the limit on decompressed bytes", () => {
+    const chunks = [0, 1, 2].map((baseOffset) =>
+      buildBatch([{ key: null, value, timestamp: 1 }], { codec: Codec.gzip, baseOffset }),
+    );
+    const within = (decompressedBytesMax: number) =>
+      downConvert(chunks, { magic: 1, fetchOffset: 0, ...LARGE, decompressedBytesMax });
+    expect(within(500)).toMatchObject({ kind: "refused", overLimit: true });
+    expect(within(2500)).toMatchObject({ kind: "messages", nextOffset: 2, overLimit: true });
+    expect(within(3500)).toEqual({
+      kind: "messages",
+      nextOffset: 3,
+      chunks: expect.anything(),
+      bytes: expect.anything(),
+    });
   });
 });

@@ -1,3 +1,4 @@
+import { maxLong, type Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   Codec,
@@ -22,17 +23,15 @@ import {
   type LegacyMessage,
 } from "./legacy.ts";
 import { RecordReader } from "./record-reader.ts";
-import { refused, type NoBatch, type Refusal } from "./validate.ts";
+import { refused, tooLargeDecompressed, type NoBatch, type Refusal } from "./validate.ts";
 
 /**
  * The slow path: up-converts messages from old producers to a v2 batch, and down-converts v2 batches for old consumers.
- * The functions are generators that yield after every 128 KiB of work, so that the broker can do other work in between.
- * A codec call cannot be split, so a step may also include one whole call.
  */
 export interface ConversionLimits {
   /** Up-conversion: the maximum batch size (max.message.bytes). Down-conversion: no new output starts beyond this. */
   readonly bytesMax: number;
-  /** Maximum decompressed size of one batch or wrapper. */
+  /** Maximum decompressed size of all batches or wrappers together. */
   readonly decompressedBytesMax: number;
 }
 
@@ -42,60 +41,37 @@ export interface Messages {
   readonly bytes: number;
   /** The offset after the last batch processed. */
   readonly nextOffset: number;
+  /** The output ended early, at the limit on decompressed bytes. */
+  readonly overLimit?: true;
 }
 
-const STEP_BYTES = 128 * 1024;
-/**
- * Uncompressed size at which a wrapper is closed. gzip takes about 20 ms for this, but a second for the largest batch.
- */
+/** Uncompressed size at which a wrapper is closed, which bounds the memory for building one. */
 const WRAPPED_BYTES_MAX = 1024 * 1024;
 
-/** Counts processed bytes. `spend` returns true when it is time to yield. */
-class WorkBudget {
-  #left = STEP_BYTES;
-
-  spend(bytes: number): boolean {
-    this.#left -= bytes;
-    if (this.#left > 0) return false;
-    this.#left = STEP_BYTES;
-    return true;
-  }
-}
-
 /**
- * Converts produced v0 or v1 messages into one v2 batch with the same codec. Offsets are reassigned, because some
- * clients send incorrect inner offsets. A truncated last message is ignored.
+ * Converts produced v0 or v1 messages into one v2 batch, with `codec` or else their own. Offsets are reassigned,
+ * because some clients send incorrect inner offsets. A truncated last message is ignored.
  * Source: LogValidator.validateMessagesAndAssignOffsets, Log.analyzeAndValidateRecords.
  */
-export function* upConvert(
+export function upConvert(
   records: Buffer,
   limits: ConversionLimits,
-): Generator<undefined, { readonly kind: "batch"; readonly batch: Buffer } | NoBatch | Refusal> {
+  codec?: number,
+): { readonly kind: "batch"; readonly batch: Buffer } | NoBatch | Refusal {
   const size = wholeBatchSize(records, 0, records.length);
   if (size === 0) return { kind: "empty" };
-  const budget = new WorkBudget();
-  const outer = yield* checkMessages(records, limits.bytesMax, budget);
+  const outer = checkMessages(records, limits.bytesMax);
   if (outer.kind === "refused") return outer;
-  const builder = new BatchBuilder(outer.codec);
+  const builder = new BatchBuilder(codec ?? outer.codec);
   let messages = records.subarray(0, outer.size);
   if (outer.codec !== Codec.none) {
     const decompressed = decompressWrapper(messages, outer.codec, limits.decompressedBytesMax);
     if (!Buffer.isBuffer(decompressed)) return decompressed;
-    if (budget.spend(decompressed.length)) yield;
     messages = decompressed;
   }
-  const problem = yield* addMessages(
-    builder,
-    messages,
-    { magic: outer.magic, wrapped: outer.codec !== Codec.none },
-    budget,
-  );
+  const problem = addMessages(builder, messages, { magic: outer.magic, wrapped: outer.codec !== Codec.none });
   if (problem !== undefined) return problem;
-  if (builder.uncompressedBytes > limits.decompressedBytesMax)
-    return tooLarge(
-      `The messages convert to a batch of ${builder.uncompressedBytes} bytes`,
-      limits.decompressedBytesMax,
-    );
+  if (builder.uncompressedBytes > limits.decompressedBytesMax) return tooLargeDecompressed(limits.decompressedBytesMax);
   const batch = builder.finish();
   return batch.length > limits.bytesMax
     ? tooLarge(`The messages convert to a batch of ${batch.length} bytes`, limits.bytesMax)
@@ -112,11 +88,7 @@ interface Outer {
 }
 
 /** Runs the checks that need no decompression. */
-function* checkMessages(
-  records: Buffer,
-  messageBytesMax: number,
-  budget: WorkBudget,
-): Generator<undefined, Outer | Refusal> {
+function checkMessages(records: Buffer, messageBytesMax: number): Outer | Refusal {
   let magic = -1;
   let codec: number = Codec.none;
   let count = 0;
@@ -141,7 +113,6 @@ function* checkMessages(
     if (batchCodec(records, at) !== Codec.none) codec = batchCodec(records, at);
     count++;
     at += size;
-    if (budget.spend(size)) yield;
   }
 }
 
@@ -153,17 +124,16 @@ function decompressWrapper(wrapper: Buffer, codec: number, bytesMax: number): Bu
     magic: batchMagic(wrapper, 0),
     bytesMax,
   });
-  if (decompressed === "too large") return tooLarge("A compressed message is too large when decompressed", bytesMax);
+  if (decompressed === "too large") return tooLargeDecompressed(bytesMax);
   return decompressed === "corrupt" ? corrupt(`A message cannot be decompressed with codec ${codec}.`) : decompressed;
 }
 
 /** Also validates inner messages, which `checkMessages` could not see. */
-function* addMessages(
+function addMessages(
   builder: BatchBuilder,
   messages: Buffer,
   { magic, wrapped }: { readonly magic: number; readonly wrapped: boolean },
-  budget: WorkBudget,
-): Generator<undefined, Refusal | undefined> {
+): Refusal | undefined {
   const fields = new LegacyFields();
   for (let at = 0; ;) {
     const size = wholeBatchSize(messages, at, messages.length);
@@ -186,7 +156,6 @@ function* addMessages(
       slice(messages, fields.valueAt, fields.valueLength),
     );
     at += size;
-    if (budget.spend(size)) yield;
   }
 }
 
@@ -227,22 +196,22 @@ export function needsDownConversion(chunks: readonly Buffer[], toMagic: LegacyMa
  * by then, the error is returned.
  * Source: RecordsUtil.downConvert, MemoryRecordsBuilder.appendLegacyRecord.
  */
-export function* downConvert(
+export function downConvert(
   chunks: readonly Buffer[],
   to: { readonly magic: LegacyMagic; readonly fetchOffset: number } & ConversionLimits,
-): Generator<undefined, Messages | Refusal> {
+): Messages | Refusal {
   const out = new MessageSet(to.bytesMax);
   const reader = new RecordReader();
-  const budget = new WorkBudget();
+  const state = { out, reader, decompressedBytesLeft: to.decompressedBytesMax };
   let nextOffset = to.fetchOffset;
   for (const chunk of chunks) {
     for (let at = 0; !out.full;) {
       const size = wholeBatchSize(chunk, at, chunk.length);
       if (size === 0) break;
       const problem =
-        size < 0
-          ? unreadable("a batch has an invalid size or magic byte")
-          : yield* convertBatch(chunk, at, size, to, { out, reader, budget });
+        size < 0 ? unreadable("a batch has an invalid size or magic byte") : convertBatch(chunk, at, size, to, state);
+      if (problem?.overLimit === true && nextOffset > to.fetchOffset)
+        return { ...out.finish(nextOffset), overLimit: true };
       if (problem !== undefined) return out.bytes === 0 ? problem : out.finish(nextOffset);
       nextOffset = batchLastOffset(chunk, at) + 1;
       at += size;
@@ -254,16 +223,17 @@ export function* downConvert(
 interface ConversionState {
   readonly out: MessageSet;
   readonly reader: RecordReader;
-  readonly budget: WorkBudget;
+  decompressedBytesLeft: number;
 }
 
-function* convertBatch(
+function convertBatch(
   chunk: Buffer,
   at: number,
   size: number,
   to: { readonly magic: LegacyMagic; readonly fetchOffset: number } & ConversionLimits,
-  { out, reader, budget }: ConversionState,
-): Generator<undefined, Refusal | undefined> {
+  state: ConversionState,
+): Refusal | undefined {
+  const { out, reader } = state;
   if (batchIsControl(chunk, at)) return undefined;
   if (batchMagic(chunk, at) <= to.magic) {
     out.keep(chunk.subarray(at, at + size));
@@ -274,7 +244,9 @@ function* convertBatch(
     return refused(ErrorCode.UNSUPPORTED_COMPRESSION_TYPE, "Consumers of this version cannot read zstd.");
   // Converted messages get new checksums, which would hide existing corruption.
   if (!isBatchChecksumValid(chunk, at, size)) return unreadable("a batch has an invalid checksum");
-  reader.open(chunk, at, size, to.decompressedBytesMax);
+  reader.open(chunk, at, size, state.decompressedBytesLeft);
+  if (reader.problem?.kind === "too large") return { ...unreadable(reader.problem.message), overLimit: true };
+  state.decompressedBytesLeft -= reader.decompressedBytes;
   const appendTime = batchTimestampType(chunk, at) === "LogAppendTime";
   const keep = ({ lastOffset, maxTimestamp, messages }: Wrapper): void => {
     // If compaction removed the batch's last records, nothing may be left at or after the fetch offset.
@@ -309,14 +281,11 @@ function* convertBatch(
     if (wrapper !== undefined && wrapper.messages.length >= WRAPPED_BYTES_MAX) {
       keep(wrapper);
       wrapper = new Wrapper(to.magic);
-      yield;
     }
-    if (budget.spend(reader.recordEnd - reader.recordAt)) yield;
   }
   if (reader.problem !== undefined) return unreadable(reader.problem.message);
   if (wrapper === undefined) return undefined;
   keep(wrapper);
-  if (budget.spend(size)) yield;
   return undefined;
 }
 
@@ -349,7 +318,7 @@ class MessageBuffer {
 /** Collects a wrapper's inner messages. In format 1 their offsets are relative to the first. */
 class Wrapper {
   lastOffset = -1;
-  maxTimestamp = NO_TIMESTAMP;
+  maxTimestamp: Long = NO_TIMESTAMP;
   readonly messages = new MessageBuffer();
   readonly #magic: LegacyMagic;
   #baseOffset: number | undefined;
@@ -361,7 +330,7 @@ class Wrapper {
   add(message: LegacyMessage): void {
     this.#baseOffset ??= this.#magic === 0 ? 0 : message.offset;
     this.lastOffset = message.offset;
-    this.maxTimestamp = Math.max(this.maxTimestamp, message.timestamp);
+    this.maxTimestamp = maxLong(this.maxTimestamp, message.timestamp);
     this.messages.add({ ...message, offset: message.offset - this.#baseOffset });
   }
 }

@@ -1,4 +1,5 @@
 import { writeInt64 } from "../../lib/int64.ts";
+import { writeLong, type Long } from "../../lib/long.ts";
 import { batchMagic } from "./batch.ts";
 import { crc32 } from "./crc.ts";
 
@@ -49,7 +50,7 @@ export interface LegacyMessage {
   /** A wrapper's codec; 0 for an uncompressed message. */
   readonly codec: number;
   /** Format 1 only. */
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly appendTime: boolean;
   readonly key: Buffer | null;
   readonly value: Buffer | null;
@@ -68,7 +69,7 @@ export function writeLegacyMessage(into: Buffer, at: number, message: LegacyMess
   into.writeInt32BE(size - LOG_OVERHEAD_BYTES, at + LENGTH_AT);
   into.writeInt8(magic, at + MAGIC_AT);
   into.writeUInt8(magic > 0 && appendTime ? codec | LOG_APPEND_TIME_BIT : codec, at + ATTRIBUTES_AT);
-  if (magic > 0) writeInt64(into, timestamp, at + TIMESTAMP_AT);
+  if (magic > 0) writeLong(into, timestamp, at + TIMESTAMP_AT);
   const valueAt = writeField(into, at + KEY_AT[magic], key);
   const end = writeField(into, valueAt, value);
   into.writeUInt32BE(crc32(into, at + MAGIC_AT, end), at + CRC_AT);

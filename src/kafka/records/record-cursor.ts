@@ -1,3 +1,4 @@
+import { addLongs, toLong, type Long } from "../../lib/long.ts";
 import {
   BATCH_HEADER_BYTES,
   addToSequence,
@@ -36,11 +37,11 @@ export class RecordCursor {
   #position = 0;
   #end = 0;
   #remaining = 0;
-  #timestampDelta = 0;
+  #timestampDelta: Long = 0;
   #baseOffset = 0;
-  #baseTimestamp = 0;
+  #baseTimestamp: Long = 0;
   #baseSequence = 0;
-  #appendTime: number | undefined;
+  #appendTime: Long | undefined;
 
   /** Positions the cursor before the first record of the uncompressed v2 batch of `size` bytes. */
   open(batch: Buffer, at: number, size: number): void {
@@ -139,8 +140,8 @@ export class RecordCursor {
   }
 
   /** LogAppendTime batches give every record the time of the append. */
-  get timestamp(): number {
-    return this.#appendTime ?? this.#baseTimestamp + this.#timestampDelta;
+  get timestamp(): Long {
+    return this.#appendTime ?? addLongs(this.#baseTimestamp, this.#timestampDelta);
   }
 
   /** -1 where the batch has none. */
@@ -220,8 +221,8 @@ export class RecordCursor {
     return (value >>> 1) ^ -(value & 1);
   }
 
-  /** Rounded beyond 2^53. */
-  #varlong(): number {
+  #varlong(): Long {
+    const start = this.#position;
     let byte = this.#byte();
     if ((byte & 0x80) === 0) return (byte >>> 1) ^ -(byte & 1);
     const sign = byte & 1;
@@ -234,8 +235,16 @@ export class RecordCursor {
       byte = this.#byte();
       value += (byte & 0x7f) * 2 ** shift;
     }
+    if (!Number.isSafeInteger(value)) return longVarint(this.buffer, start, this.#position);
     return sign === 0 ? value / 2 : -(value + 1) / 2;
   }
+}
+
+/** Decodes the varint in buffer[start, end) without rounding. */
+function longVarint(buffer: Buffer, start: number, end: number): Long {
+  let value = 0n;
+  for (let at = end - 1; at >= start; at--) value = (value << 7n) | BigInt((buffer[at] as number) & 0x7f);
+  return toLong((BigInt.asUintN(64, value) >> 1n) ^ -(value & 1n));
 }
 
 const EMPTY = Buffer.alloc(0);

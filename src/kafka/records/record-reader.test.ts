@@ -1,6 +1,7 @@
 import { readFileSync } from "node:fs";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { Long } from "../../lib/long.ts";
 import { Codec, isBatchChecksumValid, setBatchOffsetAndEpoch, wholeBatchSize } from "./batch.ts";
 import { buildBatch } from "./build.ts";
 import { compress } from "./compression.ts";
@@ -18,7 +19,7 @@ const golden = JSON.parse(
 
 interface Seen {
   readonly offset: number;
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly key: string | null;
   readonly value: string | null;
 }

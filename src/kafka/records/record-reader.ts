@@ -1,3 +1,4 @@
+import type { Long } from "../../lib/long.ts";
 import {
   BATCH_HEADER_BYTES,
   Codec,
@@ -9,7 +10,7 @@ import {
   batchTimestampType,
   wholeBatchSize,
 } from "./batch.ts";
-import { decompress } from "./compression.ts";
+import { decompress, type Decompressed } from "./compression.ts";
 import { LegacyFields } from "./legacy.ts";
 import { RecordCursor } from "./record-cursor.ts";
 
@@ -29,9 +30,12 @@ export interface ReadProblem {
 export class RecordReader {
   /** Why opening or iteration failed; undefined if it has not. */
   problem: ReadProblem | undefined;
+  /** 0 if the batch is not compressed. */
+  decompressedBytes = 0;
 
   readonly #cursor = new RecordCursor();
   readonly #fields = new LegacyFields();
+  #decompressed: Decompressed | undefined;
   #v2 = false;
   /** The v0/v1 messages: the original bytes if uncompressed, otherwise the decompressed ones. */
   #buffer: Buffer = EMPTY;
@@ -40,11 +44,16 @@ export class RecordReader {
   #messageAt = 0;
   #baseOffset = 0;
   /** The timestamp of a LogAppendTime wrapper, which applies to each of its v1 messages. */
-  #appendTime: number | undefined;
+  #appendTime: Long | undefined;
 
-  /** Positions the reader before the first record of the complete batch at `at`, decompressing it if necessary. */
-  open(bytes: Buffer, at: number, size: number, decompressedBytesMax: number): void {
+  /**
+   * Positions the reader before the first record of the complete batch at `at`, decompressing it if necessary.
+   * A caller that has already decompressed the batch's `compressedPayload` passes the result as `decompressed`.
+   */
+  open(bytes: Buffer, at: number, size: number, decompressedBytesMax: number, decompressed?: Decompressed): void {
     this.problem = undefined;
+    this.decompressedBytes = 0;
+    this.#decompressed = decompressed;
     this.#at = 0;
     this.#end = 0;
     this.#v2 = batchMagic(bytes, at) >= 2;
@@ -66,7 +75,7 @@ export class RecordReader {
   }
 
   /** Milliseconds since the epoch, or -1 if there is none. */
-  get timestamp(): number {
+  get timestamp(): Long {
     if (this.#v2) return this.#cursor.timestamp;
     return batchMagic(this.#buffer, this.#messageAt) === 0
       ? NO_TIMESTAMP
@@ -168,7 +177,8 @@ export class RecordReader {
   }
 
   #decompress(codec: number, compressed: Buffer, magic: number, bytesMax: number): Buffer | undefined {
-    const decompressed = decompress(codec, compressed, { magic, bytesMax });
+    const decompressed = this.#decompressed ?? decompress(codec, compressed, { magic, bytesMax });
+    if (typeof decompressed !== "string") this.decompressedBytes = decompressed.length;
     if (decompressed === "too large") this.#fail(decompressed, `a batch decompresses to more than ${bytesMax} bytes`);
     else if (decompressed === "corrupt") this.#fail(decompressed, `a batch cannot be decompressed with codec ${codec}`);
     else return decompressed;
@@ -178,6 +188,14 @@ export class RecordReader {
   #fail(kind: ReadProblem["kind"], message: string): void {
     this.problem = { kind, message };
   }
+}
+
+/** The compressed bytes of the complete batch at `at`, in any format. Undefined if it has none. */
+export function compressedPayload(bytes: Buffer, at: number, size: number): Buffer | undefined {
+  if (batchCodec(bytes, at) === Codec.none) return undefined;
+  if (batchMagic(bytes, at) >= 2) return bytes.subarray(at + BATCH_HEADER_BYTES, at + size);
+  const fields = new LegacyFields();
+  return fields.read(bytes, at, size) ? (view(bytes, fields.valueAt, fields.valueLength) ?? undefined) : undefined;
 }
 
 const EMPTY = Buffer.alloc(0);

@@ -1,6 +1,7 @@
 import { crc32 as nativeCrc32, crc32c as nativeCrc32c } from "@node-rs/crc32";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   addToSequence,
@@ -29,7 +30,7 @@ import { buildBatch, type RecordToWrite } from "./build.ts";
 import { buildEndTxnMarker, readEndTxnMarker } from "./control.ts";
 import { crc32, crc32c } from "./crc.ts";
 import { RecordCursor } from "./record-cursor.ts";
-import { RecordsValidator, checkProduceFormat, type ProduceRules } from "./validate.ts";
+import { checkProduceFormat, validateRecords, type ProduceRules } from "./validate.ts";
 
 /**
  * Written by Apache's kafka-clients 2.7.1 (MemoryRecords.withRecords, withEndTransactionMarker,
@@ -73,7 +74,7 @@ const three: readonly RecordToWrite[] = [
 
 interface ReadRecord {
   readonly offset: number;
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly sequence: number;
   readonly key: string | null;
   readonly value: string | null;
@@ -314,7 +315,7 @@ describe("records", () => {
       cursor.openSection(header, 0, section, 0, section.length);
       while (cursor.next())
         records.push([
-          cursor.timestamp - 1_600_000_000_000,
+          Number(cursor.timestamp) - 1_600_000_000_000,
           cursor.offsetDelta,
           cursor.keyLength,
           cursor.valueLength,
@@ -383,7 +384,6 @@ describe("control batches", () => {
 });
 
 describe("produce validation", () => {
-  const validator = new RecordsValidator();
   const now = 1_600_000_001_000;
   const lax: ProduceRules = {
     origin: "client",
@@ -393,7 +393,7 @@ describe("produce validation", () => {
     timestampDifferenceMaxMs: 2 ** 63,
   };
   const validate = (records: Buffer, rules: Partial<ProduceRules> = {}) =>
-    validator.validate(records, { ...lax, ...rules }, now);
+    validateRecords(records, { ...lax, ...rules }, now);
   const error = (records: Buffer, rules: Partial<ProduceRules> = {}): number | string => {
     const result = validate(records, rules);
     return result.kind === "refused" ? result.error : result.kind;
@@ -481,6 +481,15 @@ describe("produce validation", () => {
 
   test("a compacted topic lists the records without a key", () => {
     expect(validate(bytes("v2"), { compacted: true })).toMatchObject({
+      error: ErrorCode.INVALID_RECORD,
+      recordErrors: [{ batchIndex: 1 }],
+    });
+  });
+
+  test("a compacted topic lists the records without a key inside a compressed batch", () => {
+    const placed = bytes("v2gzip");
+    setBatchOffsetAndEpoch(placed, 0, 0, -1);
+    expect(validate(placed, { compacted: true })).toMatchObject({
       error: ErrorCode.INVALID_RECORD,
       recordErrors: [{ batchIndex: 1 }],
     });

@@ -1,4 +1,5 @@
 import { longMax } from "../../lib/config/key.ts";
+import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import {
   BATCH_HEADER_BYTES,
@@ -9,21 +10,19 @@ import {
   batchBaseSequence,
   isBatchChecksumValid,
   batchCodec,
-  batchFirstTimestamp,
   batchIsControl,
   batchLastOffset,
   batchLastOffsetDelta,
   batchMagic,
-  batchMaxTimestamp,
   batchProducerId,
   batchRecordCount,
   batchTimestampType,
+  batchWithPayload,
   wholeBatchSize,
   type TimestampType,
 } from "./batch.ts";
-import { DECOMPRESSED_BYTES_MAX } from "./compression.ts";
+import { DECOMPRESSED_BYTES_MAX, compress, decompress, isPortable } from "./compression.ts";
 import { RecordCursor } from "./record-cursor.ts";
-import { RecordReader } from "./record-reader.ts";
 
 /** The rules for an appended batch, which depend on the topic's config and the batch's origin. */
 export interface ProduceRules {
@@ -33,7 +32,12 @@ export interface ProduceRules {
   readonly compacted: boolean;
   readonly timestampType: TimestampType;
   readonly timestampDifferenceMaxMs: number;
+  /** The codec to store batches with. Without one, they keep the producer's. */
+  readonly codec?: number | undefined;
 }
+
+/** A response lists at most this many rejected records. */
+export const RECORD_ERRORS_MAX = 1000;
 
 /** One rejected record: an entry of `record_errors` in Produce v8 and later. */
 export interface RecordError {
@@ -46,15 +50,19 @@ export interface Refusal {
   readonly error: ErrorCode;
   readonly message: string;
   readonly recordErrors?: readonly RecordError[];
+  /** The only reason is the limit on decompressed bytes. */
+  readonly overLimit?: true;
 }
 
 export interface ValidBatch {
   readonly kind: "batch";
-  /** The batch is records[0, size). A truncated batch after it must be ignored. */
+  /** The batch to store, if it differs from the produced one in format or codec. */
+  readonly rewritten?: Buffer;
+  /** The size of the batch to store. A truncated batch may follow it in the produced records, and must be ignored. */
   readonly size: number;
   readonly recordCount: number;
   /** Computed from the records, regardless of the header; -1 if none has a timestamp. */
-  readonly maxTimestamp: number;
+  readonly maxTimestamp: Long;
 }
 
 /** There is no complete batch, so there is nothing to append. This is not an error. */
@@ -62,10 +70,17 @@ export interface NoBatch {
   readonly kind: "empty";
 }
 
+export type Validated = ValidBatch | NoBatch | Refusal;
+
 export function refused(error: ErrorCode, message: string, recordErrors?: readonly RecordError[]): Refusal {
   return recordErrors === undefined
     ? { kind: "refused", error, message }
     : { kind: "refused", error, message, recordErrors };
+}
+
+export function tooLargeDecompressed(bytesMax: number): Refusal {
+  const message = `The records take more than ${bytesMax} bytes when decompressed. Send smaller batches.`;
+  return { ...refused(ErrorCode.MESSAGE_TOO_LARGE, message), overLimit: true };
 }
 
 /**
@@ -134,96 +149,127 @@ export function checkReplicated(
 }
 
 /**
- * Validates produced records. Uncompressed batches are checked record by record. For compressed batches the header is
- * trusted, whereas Apache decompresses them to verify counts, keys, offsets and timestamps.
- * One rule is stricter than in 2.7.1: the offset deltas of an uncompressed batch must count up from 0 (later versions
- * require this of compressed batches), because a reader would otherwise see duplicate or out-of-order offsets.
+ * Validates every record of a produced batch, and recompresses the batch if the rules name another codec. Does not
+ * modify `records`.
+ * One rule is stricter than in 2.7.1: offset deltas must count up from 0 in every batch (later versions require this of
+ * compressed batches), because a reader would otherwise see duplicate or out-of-order offsets.
  * v0 and v1 messages are rejected; they must be up-converted first.
  * Source: Log.analyzeAndValidateRecords and LogValidator.
  */
-export class RecordsValidator {
-  readonly #cursor = new RecordCursor();
+export function validateRecords(
+  records: Buffer,
+  rules: ProduceRules,
+  wallMs: number,
+  decompressedBytesMax = DECOMPRESSED_BYTES_MAX,
+): Validated {
+  const size = wholeBatchSize(records, 0, records.length);
+  if (size === 0) return { kind: "empty" };
+  if (size < 0) return corruptHeader();
+  const intact = checkIntact(records, rules);
+  if (intact !== undefined) return intact;
+  if (batchMagic(records, 0) < 2) {
+    return refused(
+      ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
+      `Messages of format ${batchMagic(records, 0)} are not accepted; write format 2.`,
+    );
+  }
+  if (wholeBatchSize(records, size, records.length) !== 0)
+    return refused(ErrorCode.INVALID_RECORD, "There is more than one record batch.");
+  const header = checkHeader(records, rules);
+  if (header !== undefined) return header;
 
-  validate(records: Buffer, rules: ProduceRules, wallMs: number): ValidBatch | NoBatch | Refusal {
-    const size = wholeBatchSize(records, 0, records.length);
-    if (size === 0) return { kind: "empty" };
+  const codec = batchCodec(records, 0);
+  // Control batches are never compressed.
+  const storedCodec = batchIsControl(records, 0) ? codec : (rules.codec ?? codec);
+  const record = new RecordCursor();
+  if (codec === Codec.none && storedCodec === Codec.none) {
+    record.open(records, 0, size);
+    return checkRecords(records, size, record, rules, wallMs);
+  }
+  const payload = records.subarray(BATCH_HEADER_BYTES, size);
+  const section = decompress(codec, payload, { magic: 2, bytesMax: decompressedBytesMax });
+  if (section === "too large") return tooLargeDecompressed(decompressedBytesMax);
+  if (section === "corrupt" || !isPortable(codec, payload))
+    return refused(ErrorCode.INVALID_RECORD, `The batch cannot be decompressed with codec ${codec}.`);
+  record.openSection(records, 0, section, 0, section.length);
+  const valid = checkRecords(records, size, record, rules, wallMs);
+  if (valid.kind === "refused" || storedCodec === codec) return valid;
+  const rewrittenPayload = compress(storedCodec, section, 2);
+  const rewrittenSize = BATCH_HEADER_BYTES + rewrittenPayload.length;
+  if (rewrittenSize > rules.maxMessageBytes) {
+    return refused(
+      ErrorCode.MESSAGE_TOO_LARGE,
+      `With the topic's compression.type the batch has ${rewrittenSize} bytes, ` +
+        `which is more than max.message.bytes, ${rules.maxMessageBytes}.`,
+    );
+  }
+  return { ...valid, size: rewrittenSize, rewritten: batchWithPayload(records, storedCodec, rewrittenPayload) };
+}
+
+/** Checks the size, checksum and base offset of every batch. */
+function checkIntact(records: Buffer, rules: ProduceRules): Refusal | undefined {
+  for (let at = 0; ;) {
+    const size = wholeBatchSize(records, at, records.length);
+    if (size === 0) return undefined;
     if (size < 0) return corruptHeader();
-    const intact = this.#checkIntact(records, rules);
-    if (intact !== undefined) return intact;
-    if (batchMagic(records, 0) < 2) {
+    if (rules.origin === "client" && batchMagic(records, at) === 2 && batchBaseOffset(records, at) !== 0) {
       return refused(
-        ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
-        `Messages of format ${batchMagic(records, 0)} are not accepted; write format 2.`,
+        ErrorCode.INVALID_RECORD,
+        `The base offset of a produced batch must be 0, not ${batchBaseOffset(records, at)}.`,
       );
     }
-    if (wholeBatchSize(records, size, records.length) !== 0) {
-      return refused(ErrorCode.INVALID_RECORD, "There is more than one record batch.");
+    if (size > rules.maxMessageBytes) {
+      return refused(
+        ErrorCode.MESSAGE_TOO_LARGE,
+        `A batch of ${size} bytes is larger than max.message.bytes, ${rules.maxMessageBytes}.`,
+      );
     }
-    const header = checkHeader(records, rules);
-    if (header !== undefined) return header;
-    return batchCodec(records, 0) === Codec.none
-      ? this.#validateRecords(records, size, rules, wallMs)
-      : validateCompressedHeader(records, size, rules, wallMs);
+    if (!isBatchChecksumValid(records, at, size)) {
+      return refused(ErrorCode.CORRUPT_MESSAGE, "A record batch has an invalid checksum.");
+    }
+    at += size;
   }
+}
 
-  /** Checks the size, checksum and base offset of every batch. */
-  #checkIntact(records: Buffer, rules: ProduceRules): Refusal | undefined {
-    for (let at = 0; ;) {
-      const size = wholeBatchSize(records, at, records.length);
-      if (size === 0) return undefined;
-      if (size < 0) return corruptHeader();
-      if (rules.origin === "client" && batchMagic(records, at) === 2 && batchBaseOffset(records, at) !== 0) {
-        return refused(
-          ErrorCode.INVALID_RECORD,
-          `The base offset of a produced batch must be 0, not ${batchBaseOffset(records, at)}.`,
-        );
+/** Source: LogValidator.validateRecord. */
+function checkRecords(
+  batch: Buffer,
+  size: number,
+  record: RecordCursor,
+  rules: ProduceRules,
+  wallMs: number,
+): ValidBatch | Refusal {
+  const isCreateTime = batchTimestampType(batch, 0) === "CreateTime";
+  let errors: RecordError[] | undefined;
+  let badTime = false;
+  let maxTimestamp: Long = NO_TIMESTAMP;
+  let count = 0;
+  for (; record.next(); count++) {
+    if (record.offsetDelta !== count) {
+      return refused(
+        ErrorCode.INVALID_RECORD,
+        `Record ${count} of the batch has the unexpected offset delta ${record.offsetDelta}.`,
+      );
+    }
+    const { timestamp } = record;
+    if (rules.compacted && record.keyLength < 0) {
+      if ((errors ??= []).length < RECORD_ERRORS_MAX)
+        errors.push({ batchIndex: count, message: "A record for a compacted topic must have a key." });
+    } else if (!isCreateTime || !timestampAllowed(timestamp, rules, wallMs)) {
+      badTime = true;
+      if ((errors ??= []).length < RECORD_ERRORS_MAX) {
+        const message = isCreateTime ? outOfRange(timestamp, rules, wallMs) : APPEND_TIME_REFUSED;
+        errors.push({ batchIndex: count, message });
       }
-      if (size > rules.maxMessageBytes) {
-        return refused(
-          ErrorCode.MESSAGE_TOO_LARGE,
-          `A batch of ${size} bytes is larger than max.message.bytes, ${rules.maxMessageBytes}.`,
-        );
-      }
-      if (!isBatchChecksumValid(records, at, size)) {
-        return refused(ErrorCode.CORRUPT_MESSAGE, "A record batch has an invalid checksum.");
-      }
-      at += size;
+    } else if (timestamp > maxTimestamp) {
+      maxTimestamp = timestamp;
     }
   }
-
-  #validateRecords(records: Buffer, size: number, rules: ProduceRules, wallMs: number): ValidBatch | Refusal {
-    const record = this.#cursor;
-    record.open(records, 0, size);
-    const isCreateTime = batchTimestampType(records, 0) === "CreateTime";
-    let errors: RecordError[] | undefined;
-    let badTime = false;
-    let maxTimestamp = NO_TIMESTAMP;
-    let count = 0;
-    for (; record.next(); count++) {
-      if (record.offsetDelta !== count) {
-        return refused(
-          ErrorCode.INVALID_RECORD,
-          `Record ${count} of the batch has the unexpected offset delta ${record.offsetDelta}.`,
-        );
-      }
-      if (rules.compacted && record.keyLength < 0) {
-        (errors ??= []).push({ batchIndex: count, message: "A record for a compacted topic must have a key." });
-      } else if (!isCreateTime || !timestampAllowed(record.timestamp, rules, wallMs)) {
-        badTime = true;
-        (errors ??= []).push({
-          batchIndex: count,
-          message: isCreateTime ? outOfRange(record.timestamp, rules, wallMs) : APPEND_TIME_REFUSED,
-        });
-      } else if (record.timestamp > maxTimestamp) {
-        maxTimestamp = record.timestamp;
-      }
-    }
-    if (record.problem !== undefined)
-      return refused(ErrorCode.INVALID_RECORD, `The batch cannot be read: ${record.problem}.`);
-    return errors === undefined
-      ? { kind: "batch", size, recordCount: count, maxTimestamp }
-      : refuseRecords(errors, badTime);
-  }
+  if (record.problem !== undefined)
+    return refused(ErrorCode.INVALID_RECORD, `The batch cannot be read: ${record.problem}.`);
+  return errors === undefined
+    ? { kind: "batch", size, recordCount: count, maxTimestamp }
+    : refuseRecords(errors, badTime);
 }
 
 /** The checks that need only the header. Source: LogValidator.validateBatch. */
@@ -250,48 +296,18 @@ function checkHeader(records: Buffer, rules: ProduceRules): Refusal | undefined 
   return undefined;
 }
 
-function validateCompressedHeader(
-  records: Buffer,
-  size: number,
-  rules: ProduceRules,
-  wallMs: number,
-): ValidBatch | Refusal {
-  if (size === BATCH_HEADER_BYTES) return refused(ErrorCode.INVALID_RECORD, "The compressed batch has no payload.");
-  const first = batchFirstTimestamp(records, 0);
-  const headerMax = batchMaxTimestamp(records, 0);
-  // Some clients omit the max timestamp. Their records would not raise the segment's, and retention would delete them
-  // too early.
-  const maxTimestamp = headerMax < first ? greatestTimestamp(records, size, first) : headerMax;
-  if (batchTimestampType(records, 0) === "LogAppendTime")
-    return refuseRecords([{ batchIndex: 0, message: APPEND_TIME_REFUSED }], true);
-  for (const timestamp of [first, maxTimestamp]) {
-    if (!timestampAllowed(timestamp, rules, wallMs))
-      return refuseRecords([{ batchIndex: 0, message: outOfRange(timestamp, rules, wallMs) }], true);
-  }
-  return { kind: "batch", size, recordCount: batchRecordCount(records, 0), maxTimestamp };
-}
-
-/** Decompresses the batch to find its maximum timestamp. Returns `atLeast` if it cannot be decompressed. */
-function greatestTimestamp(records: Buffer, size: number, atLeast: number): number {
-  const reader = new RecordReader();
-  let greatest = atLeast;
-  reader.open(records, 0, size, DECOMPRESSED_BYTES_MAX);
-  while (reader.next()) greatest = Math.max(greatest, reader.timestamp);
-  return greatest;
-}
-
-function timestampAllowed(timestamp: number, rules: ProduceRules, wallMs: number): boolean {
+function timestampAllowed(timestamp: Long, rules: ProduceRules, wallMs: number): boolean {
   return (
     rules.timestampType === "LogAppendTime" ||
     timestamp === NO_TIMESTAMP ||
     rules.timestampDifferenceMaxMs === longMax ||
-    Math.abs(timestamp - wallMs) <= rules.timestampDifferenceMaxMs
+    Math.abs(Number(timestamp) - wallMs) <= rules.timestampDifferenceMaxMs
   );
 }
 
 const APPEND_TIME_REFUSED = "A producer must not set the timestamp type to LogAppendTime.";
 
-function outOfRange(timestamp: number, rules: ProduceRules, wallMs: number): string {
+function outOfRange(timestamp: Long, rules: ProduceRules, wallMs: number): string {
   const difference = rules.timestampDifferenceMaxMs;
   return `The timestamp ${timestamp} is outside the allowed range ${wallMs - difference} to ${wallMs + difference}.`;
 }

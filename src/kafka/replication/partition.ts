@@ -222,7 +222,7 @@ export class Partition implements FollowedReplica, IsrSubject {
    */
   append(
     records: Buffer,
-    options: Pick<LeaderAppend, "origin"> & { readonly inSyncMin: number },
+    options: Pick<LeaderAppend, "origin" | "validated"> & { readonly inSyncMin: number },
     onWritten: (error: ErrorCode) => void,
   ): Appended | Refusal {
     const state = this.#state;
@@ -237,7 +237,8 @@ export class Partition implements FollowedReplica, IsrSubject {
         `${this.log.name} has ${state.inSyncCount} in-sync replicas, and min.insync.replicas is ${options.inSyncMin}.`,
       );
     }
-    return this.log.appendAsLeader(records, { leaderEpoch: this.#leaderEpoch, origin: options.origin }, (failure) => {
+    const { origin, validated } = options;
+    return this.log.appendAsLeader(records, { leaderEpoch: this.#leaderEpoch, origin, validated }, (failure) => {
       if (failure === undefined) {
         this.#advance();
         this.#wake("end");

@@ -1,7 +1,8 @@
 import type { Timers } from "../../host/clock.ts";
+import type { Long } from "../../lib/long.ts";
 import type { Appended } from "../log/log-context.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import type { RecordError, Refusal } from "../records/validate.ts";
+import type { RecordError, Refusal, Validated } from "../records/validate.ts";
 import type { Partition } from "./partition.ts";
 
 export interface ProduceOptions {
@@ -17,7 +18,7 @@ export interface Produced {
   readonly message: string | null;
   readonly recordErrors: readonly RecordError[];
   readonly baseOffset: number;
-  readonly logAppendTime: number;
+  readonly logAppendTime: Long;
   readonly logStartOffset: number;
 }
 
@@ -66,11 +67,12 @@ export function produceTo(
   options: ProduceOptions,
   inSyncMin: InSyncMin,
   timers: Timers,
+  validated?: Validated,
 ): Produced | Promise<Produced> {
   let settle: ((written: ErrorCode) => void) | undefined;
   let written: ErrorCode | undefined;
   const minimum = options.acks === -1 ? inSyncMin(partition) : 0;
-  const appended = partition.append(records, { origin: options.origin, inSyncMin: minimum }, (error) => {
+  const appended = partition.append(records, { origin: options.origin, inSyncMin: minimum, validated }, (error) => {
     written = error;
     settle?.(error);
   });

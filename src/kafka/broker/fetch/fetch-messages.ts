@@ -1,7 +1,7 @@
 import type { Clock, Timers } from "../../../host/clock.ts";
+import type { RecordWork } from "../../log/work/record-work.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
-import { downConvert, needsDownConversion } from "../../records/conversion.ts";
+import { needsDownConversion } from "../../records/conversion.ts";
 import type { LegacyMagic } from "../../records/legacy.ts";
 import {
   failedFetch,
@@ -12,7 +12,6 @@ import {
   type FetchOptions,
   type FetchTarget,
 } from "../../replication/fetch.ts";
-import type { Conversions } from "./conversions.ts";
 
 export interface MessageTarget extends FetchTarget {
   /** message.downconversion.enable */
@@ -27,7 +26,7 @@ export interface MessageOptions extends FetchOptions {
 export interface MessageServices {
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly conversions: Conversions;
+  readonly work: RecordWork;
 }
 
 /** How many reads of one partition may in a row convert to no messages. */
@@ -107,7 +106,7 @@ interface ToConvert {
 async function convert(
   { requested, from, result, bytesMax }: ToConvert,
   options: MessageOptions,
-  { conversions }: MessageServices,
+  { work }: MessageServices,
 ): Promise<Converted> {
   const { magic, bound, leaderOnly } = options;
   let { chunks } = result;
@@ -115,14 +114,7 @@ async function convert(
   if (!needsDownConversion(chunks, magic)) return { result, nextOffset };
   if (!from.convertible) return { result: failedFetch(ErrorCode.UNSUPPORTED_VERSION), nextOffset };
   for (let reads = 1; ; reads++) {
-    const converted = await conversions.run(
-      downConvert(chunks, {
-        magic,
-        fetchOffset: requested.fetchOffset,
-        bytesMax,
-        decompressedBytesMax: DECOMPRESSED_BYTES_MAX,
-      }),
-    );
+    const converted = await work.run("downConvert", { chunks, magic, fetchOffset: requested.fetchOffset, bytesMax });
     if (converted.kind === "refused") return { result: failedFetch(converted.error), nextOffset };
     if (converted.bytes > 0)
       return { result: { ...result, chunks: converted.chunks, bytes: converted.bytes }, nextOffset };

@@ -11,7 +11,7 @@ import { failedFetch, type Fetched } from "../../replication/fetch.ts";
 import type { FollowerFetch, FollowerFetched } from "../../replication/follower-sessions.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { BrokerTraffic } from "../../replication/traffic.ts";
-import { Conversions } from "../fetch/conversions.ts";
+import { RecordWork } from "../../log/work/record-work.ts";
 import { FetchSessions } from "../fetch/fetch-sessions.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
@@ -71,7 +71,7 @@ async function ask(requested: Requested, apiVersion: number, told: FollowerFetch
     topicIds: { nameOf: () => undefined, learn: () => Promise.resolve() } as unknown as TopicIds,
     clock: host.clock,
     timers: host.timers,
-    conversions: new Conversions(host.timers),
+    work: new RecordWork(host),
     configOf: () => ({ compressionType: "producer", messageDownconversionEnable: true }),
     fetchBytesMax: FETCH_BYTES_MAX,
   });

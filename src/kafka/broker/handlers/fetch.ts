@@ -3,13 +3,13 @@ import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { Clock, Timers } from "../../../host/clock.ts";
 import type { BufferPool } from "../../../lib/buffer-pool.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
+import type { RecordWork } from "../../log/work/record-work.ts";
 import { onCluster, onTopic, requireAuthorized, type Action } from "../../network/authorizer.ts";
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
 import { fetchFrom, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import type { Conversions } from "../fetch/conversions.ts";
 import { fetchMessages, type MessageTarget } from "../fetch/fetch-messages.ts";
 import type { FetchedPartition, FetchPartition, FetchSessions } from "../fetch/fetch-sessions.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -22,7 +22,7 @@ export interface FetchServices {
   readonly topicIds: TopicIds;
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly conversions: Conversions;
+  readonly work: RecordWork;
   /** The pool that a response's record buffers come from. */
   readonly buffers: BufferPool;
   configOf(topic: string): Pick<TopicConfig, "compressionType" | "messageDownconversionEnable">;

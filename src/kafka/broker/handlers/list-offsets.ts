@@ -1,5 +1,6 @@
 import type { Input } from "../../../codec/schema.ts";
 import { repeated } from "../../../lib/repeated.ts";
+import type { Long } from "../../../lib/long.ts";
 import { onTopic } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -95,7 +96,7 @@ type Found = Pick<PartitionResult, "timestamp" | "offset" | "leaderEpoch">;
  */
 async function lookUp(
   partition: Partition,
-  timestamp: number,
+  timestamp: Long,
   bound: ReadBound,
   fromConsumer: boolean,
 ): Promise<Found | "not available"> {
@@ -121,7 +122,7 @@ async function lookUp(
 
 async function segmentStarts(
   partition: Partition,
-  timestamp: number,
+  timestamp: Long,
   countMax: number,
   fromConsumer: boolean,
 ): Promise<number[]> {

@@ -16,7 +16,7 @@ import { RecordReader } from "../../records/record-reader.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { Outcome, PartitionBench } from "../../replication/testing/partition-bench.ts";
-import { Conversions } from "../fetch/conversions.ts";
+import { RecordWork } from "../../log/work/record-work.ts";
 import { FetchSessions } from "../fetch/fetch-sessions.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
@@ -28,7 +28,7 @@ const FETCH_BYTES_MAX = 10_000;
 /** A broker on a simulated listener that leads partition 0 of each topic, and a client connected to it. */
 class Fixture {
   readonly bench = new PartitionBench();
-  readonly conversions = new Conversions(this.bench.node.host.timers);
+  readonly work = new RecordWork(this.bench.node.host);
   readonly settings = new Map<string, Partial<TopicConfig>>();
   readonly #partitions = new Map<string, Partition | ErrorCode>();
   #client: BrokerConnection | undefined;
@@ -42,7 +42,8 @@ class Fixture {
       } as unknown as MetadataCache,
       replicas: { find: (topic: string) => setUp.#partitions.get(topic) } as unknown as ReplicaManager,
       timers: host.timers,
-      conversions: setUp.conversions,
+      clock: host.clock,
+      work: setUp.work,
       buffers: host.buffers,
     };
     const routes = [
@@ -51,7 +52,6 @@ class Fixture {
         ...shared,
         sessions: new FetchSessions({ slots: 10, random: host.random }),
         topicIds: {} as TopicIds,
-        clock: host.clock,
         configOf: (topic) => ({
           compressionType: "producer",
           messageDownconversionEnable: true,
@@ -365,7 +365,7 @@ describe("Produce 0 to 2", () => {
   test("shutdown closes the connections whose records are being converted", async () => {
     const setUp = await Fixture.start();
     setUp.topic("t");
-    setUp.conversions.close();
+    setUp.work.close();
     await expect(setUp.produce(2, { t: message(1, "a") })).rejects.toMatchObject({ code: "ECONNRESET" });
   });
 });

@@ -1,21 +1,15 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import type { Timers } from "../../../host/clock.ts";
+import type { Clock, Timers } from "../../../host/clock.ts";
+import { must } from "../../../lib/assert.ts";
+import { produceRules } from "../../log/log-config.ts";
+import type { RecordWork } from "../../log/work/record-work.ts";
 import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { closeConnection, noResponse, route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { produce, type produceResponse } from "../../protocol/messages/produce.ts";
-import {
-  BATCH_HEADER_BYTES,
-  batchIsTransactional,
-  batchMagic,
-  batchProducerId,
-  NO_PRODUCER_ID,
-  wholeBatchSize,
-} from "../../records/batch.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
-import { upConvert } from "../../records/conversion.ts";
-import { checkProduceFormat } from "../../records/validate.ts";
+import { BATCH_HEADER_BYTES, batchIsTransactional, batchProducerId, NO_PRODUCER_ID } from "../../records/batch.ts";
+import { checkProduceFormat, RECORD_ERRORS_MAX, type Validated } from "../../records/validate.ts";
 import type { Partition } from "../../replication/partition.ts";
 import {
   failedProduce,
@@ -25,15 +19,15 @@ import {
   type ProduceOptions,
 } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import type { Conversions } from "../fetch/conversions.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface ProduceServices {
   readonly metadata: MetadataCache;
   readonly replicas: ReplicaManager;
   readonly inSyncMin: InSyncMin;
+  readonly clock: Clock;
   readonly timers: Timers;
-  readonly conversions: Conversions;
+  readonly work: RecordWork;
 }
 
 type PartitionResponse = Input<typeof produceResponse>["responses"][number]["partitionResponses"][number];
@@ -44,30 +38,37 @@ type PartitionResponse = Input<typeof produceResponse>["responses"][number]["par
  */
 const ADMIN_CLIENT = "__admin_client";
 
+type Request = Decoded<typeof produce.request>;
+
 /** From this version on a request holds one v2 batch per partition; before, any number of messages in any format. */
 const BATCHES_FROM = 3;
 
 /**
- * Produce, versions 0 to 11. From version 3 on every append happens before the first await, so a connection's requests
- * can be pipelined (docs/design/pipelined-produce.md). Earlier versions may need up-conversion first, so the
- * connection's next request waits.
+ * Produce, versions 0 to 11. From version 3 on a connection's requests are pipelined
+ * (docs/design/pipelined-produce.md). Its batches are validated and appended one at a time, in the order of arrival:
+ * normally before the handler returns, but when one has to wait for RecordWork, all later ones wait behind it.
  * Not implemented: transactional batches, since there is no transaction coordinator.
  * Source: KafkaApis.handleProduceRequest, ReplicaManager.appendRecords.
  */
 export function produceRoute(services: ProduceServices): Route {
+  /** For each connection with batches that wait, a promise that resolves when the last of them has been appended. */
+  const backlogs = new Map<string, Promise<void>>();
   return route(
     produce,
     requiredActions,
     async (request, context) => {
-      const pending = begin(services, request, context);
-      const responses = await Promise.all(
-        pending.map(async ({ name, partitions }) => ({
-          name,
-          partitionResponses: await Promise.all(
-            partitions.map(async ({ index, outcome }) => describe(index, await outcome)),
-          ),
-        })),
-      );
+      const { connectionId } = context;
+      const appends = new Appends(services, request, context);
+      const waiting = backlogs.get(connectionId)?.then(() => appends.run()) ?? appends.run();
+      if (waiting !== undefined) {
+        const forget = (): void => {
+          if (backlogs.get(connectionId) === backlog) backlogs.delete(connectionId);
+        };
+        const backlog = waiting.then(forget, forget);
+        backlogs.set(connectionId, backlog);
+        await waiting;
+      }
+      const responses = await appends.responses();
       if (request.acks !== 0) return { responses };
       // With acks=0 there is no response, so closing the connection is the only way to report an error.
       return responses.some((topic) =>
@@ -81,103 +82,121 @@ export function produceRoute(services: ProduceServices): Route {
   );
 }
 
-/** Runs one request's conversions one after the other, because the limit on decompressed bytes is per conversion. */
-interface ConversionQueue {
-  converted: Promise<unknown>;
-}
-
-interface Pending {
-  readonly name: string;
-  readonly partitions: readonly { readonly index: number; readonly outcome: Produced | Promise<Produced> }[];
-}
-
-function begin(
-  services: ProduceServices,
-  request: Decoded<typeof produce.request>,
-  context: RequestContext,
-): Pending[] {
-  const { acks, timeoutMs } = request;
-  const options =
-    acks === 0 || acks === 1 || acks === -1
-      ? ({ acks, timeoutMs, origin: "client" } satisfies ProduceOptions)
-      : undefined;
-  const queue: ConversionQueue = { converted: Promise.resolve() };
-  return request.topicData.map((topic) => ({
-    name: topic.name,
-    partitions: topic.partitionData.map(({ index, records }) => ({
-      index,
-      outcome: produceOne(
-        services,
-        {
-          topic: topic.name,
-          partition: index,
-          records: records?.[0] ?? null,
-          transactional: request.transactionalId !== null,
-        },
-        options,
-        context,
-        queue,
-      ),
-    })),
-  }));
-}
-
 interface Target {
   readonly topic: string;
-  readonly partition: number;
+  readonly index: number;
   readonly records: Buffer | null;
-  readonly transactional: boolean;
 }
 
-function produceOne(
-  services: ProduceServices,
-  target: Target,
-  options: ProduceOptions | undefined,
-  context: RequestContext,
-  queue: ConversionQueue,
-): Produced | Promise<Produced> {
-  const { topic, partition, records } = target;
-  if (services.metadata.partition(topic, partition) === undefined)
-    return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-  if (target.transactional) return failedProduce(ErrorCode.INVALID_TXN_STATE, "Transactions are not supported yet.");
-  if (records === null)
-    return failedProduce(ErrorCode.INVALID_RECORD, "The request holds no records for the partition.");
-  const malformed = checkProduceFormat(records, context.apiVersion);
-  if (malformed !== undefined) return failedProduce(malformed.error, malformed.message);
-  if (options === undefined) return failedProduce(ErrorCode.INVALID_REQUIRED_ACKS);
-  if (isInternalTopic(topic) && context.clientId !== ADMIN_CLIENT)
-    return failedProduce(ErrorCode.INVALID_TOPIC_EXCEPTION, `${topic} is an internal topic.`);
-  const found = services.replicas.find(topic, partition);
-  if (typeof found === "number") return failedProduce(found);
-  if (
-    context.apiVersion < BATCHES_FROM &&
-    wholeBatchSize(records, 0, records.length) !== 0 &&
-    batchMagic(records, 0) < 2
-  ) {
-    return produceMessages(services, found, records, options, queue);
+/** The appends of one request. */
+class Appends {
+  readonly #services: ProduceServices;
+  readonly #request: Request;
+  readonly #context: RequestContext;
+  readonly #targets: readonly Target[];
+  /** One for each target that has been handled. */
+  readonly #outcomes: (Produced | Promise<Produced>)[] = [];
+  /** In Kafka this fails every partition of the request. */
+  readonly #lacksTransactionalId: boolean;
+  #recordErrorsLeft = RECORD_ERRORS_MAX;
+
+  constructor(services: ProduceServices, request: Request, context: RequestContext) {
+    this.#services = services;
+    this.#request = request;
+    this.#context = context;
+    const targets: Target[] = [];
+    for (const { name, partitionData } of request.topicData)
+      for (const { index, records } of partitionData)
+        targets.push({ topic: name, index, records: records?.[0] ?? null });
+    this.#targets = targets;
+    this.#lacksTransactionalId =
+      request.transactionalId === null &&
+      targets.some(
+        ({ records }) => records !== null && records.length >= BATCH_HEADER_BYTES && batchIsTransactional(records, 0),
+      );
   }
-  return produceTo(found, records, options, services.inSyncMin, services.timers);
-}
 
-async function produceMessages(
-  services: ProduceServices,
-  partition: Partition,
-  records: Buffer,
-  options: ProduceOptions,
-  queue: ConversionQueue,
-): Promise<Produced> {
-  const limits = { bytesMax: partition.log.config.maxMessageBytes, decompressedBytesMax: DECOMPRESSED_BYTES_MAX };
-  const converting = queue.converted.then(() => services.conversions.run(upConvert(records, limits)));
-  queue.converted = converting;
-  const converted = await converting;
-  if (converted.kind === "refused") return failedProduce(converted.error, converted.message);
-  return produceTo(
-    partition,
-    converted.kind === "batch" ? converted.batch : NO_BATCH,
-    options,
-    services.inSyncMin,
-    services.timers,
-  );
+  /** Appends every batch. Returns undefined if that is already done, without waiting. */
+  run(): Promise<void> | undefined {
+    const waiting = this.#advance();
+    return waiting === undefined ? undefined : this.#finish(waiting);
+  }
+
+  /** Resolves when `acks` is satisfied for every partition. */
+  async responses(): Promise<{ name: string; partitionResponses: PartitionResponse[] }[]> {
+    const responses = [];
+    let next = 0;
+    for (const { name, partitionData } of this.#request.topicData) {
+      const partitionResponses: PartitionResponse[] = [];
+      for (const { index } of partitionData)
+        partitionResponses.push(describe(index, await must(this.#outcomes[next++], "the outcome of an append")));
+      responses.push({ name, partitionResponses });
+    }
+    return responses;
+  }
+
+  async #finish(first: Promise<void>): Promise<void> {
+    for (let waiting: Promise<void> | undefined = first; waiting !== undefined; waiting = this.#advance())
+      await waiting;
+  }
+
+  /** Appends batches until one has to wait, and returns the promise of that one's append. */
+  #advance(): Promise<void> | undefined {
+    for (;;) {
+      const target = this.#targets[this.#outcomes.length];
+      if (target === undefined) return undefined;
+      const partition = this.#partitionOf(target);
+      if ("error" in partition) {
+        this.#outcomes.push(partition);
+        continue;
+      }
+      const { work, clock } = this.#services;
+      const records = target.records ?? NO_BATCH;
+      // A follower refuses the append whatever the records are.
+      const validated = partition.isLeader
+        ? work.run("produce", { records, rules: produceRules(partition.log.config, "client"), wallMs: clock.wallMs() })
+        : undefined;
+      if (validated instanceof Promise) return validated.then((result) => this.#append(partition, records, result));
+      this.#append(partition, records, validated);
+    }
+  }
+
+  /** Returns the failure instead if the batch is refused without looking at its records. */
+  #partitionOf({ topic, index, records }: Target): Partition | Produced {
+    const { metadata, replicas } = this.#services;
+    const { transactionalId, acks } = this.#request;
+    if (this.#lacksTransactionalId)
+      return failedProduce(
+        ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+        "A transactional batch needs a transactional id.",
+      );
+    if (metadata.partition(topic, index) === undefined) return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    if (transactionalId !== null)
+      return failedProduce(ErrorCode.INVALID_TXN_STATE, "Transactions are not supported yet.");
+    if (records === null)
+      return failedProduce(ErrorCode.INVALID_RECORD, "The request holds no records for the partition.");
+    const malformed = checkProduceFormat(records, this.#context.apiVersion);
+    if (malformed !== undefined) return failedProduce(malformed.error, malformed.message);
+    if (acks !== 0 && acks !== 1 && acks !== -1) return failedProduce(ErrorCode.INVALID_REQUIRED_ACKS);
+    if (isInternalTopic(topic) && this.#context.clientId !== ADMIN_CLIENT)
+      return failedProduce(ErrorCode.INVALID_TOPIC_EXCEPTION, `${topic} is an internal topic.`);
+    const found = replicas.find(topic, index);
+    return typeof found === "number" ? failedProduce(found) : found;
+  }
+
+  #append(partition: Partition, records: Buffer, validated: Validated | undefined): void {
+    const { inSyncMin, timers } = this.#services;
+    const { acks, timeoutMs } = this.#request;
+    const options: ProduceOptions = { acks: acks as ProduceOptions["acks"], timeoutMs, origin: "client" };
+    const outcome = produceTo(partition, records, options, inSyncMin, timers, validated);
+    if (outcome instanceof Promise || outcome.recordErrors.length === 0) {
+      this.#outcomes.push(outcome);
+      return;
+    }
+    const recordErrors = outcome.recordErrors.slice(0, this.#recordErrorsLeft);
+    this.#recordErrorsLeft -= recordErrors.length;
+    this.#outcomes.push({ ...outcome, recordErrors });
+  }
 }
 
 const NO_BATCH = Buffer.alloc(0);
@@ -198,7 +217,7 @@ function describe(index: number, produced: Produced): PartitionResponse {
 }
 
 /** As in Kafka, the first batch of each partition decides whether the request is transactional or idempotent. */
-function requiredActions(request: Decoded<typeof produce.request>): Action[] {
+function requiredActions(request: Request): Action[] {
   const writes = request.topicData.map(({ name }) => onTopic("Write", name));
   const batches = request.topicData
     .flatMap(({ partitionData }) => partitionData.map(({ records }) => records?.[0] ?? NO_BATCH))

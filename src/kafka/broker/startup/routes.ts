@@ -3,7 +3,6 @@ import type { Route } from "../../network/request.ts";
 import { anyTopicInMetadata } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
-import type { Conversions } from "../fetch/conversions.ts";
 import { FetchSessions } from "../fetch/fetch-sessions.ts";
 import { aclRoutes } from "../handlers/acls.ts";
 import { alterConfigsRoute } from "../handlers/alter-configs.ts";
@@ -52,7 +51,6 @@ export interface RouteServices {
   readonly replication: Replication;
   readonly coordinators: Coordinators;
   readonly topics: TopicAdmin;
-  readonly conversions: Conversions;
 }
 
 export interface Routes {
@@ -132,7 +130,8 @@ function controlRoutes(
 
 function dataRoutes(context: StartupContext, services: RouteServices, topicIds: TopicIds): Route[] {
   const { host, brokerId, clusterId, zookeeper, config, topicConfigs, metadata } = context;
-  const { topics, conversions } = services;
+  const { topics } = services;
+  const { work } = services.logs;
   const { replicas, inSyncMin } = services.replication;
   const { offsetsTopic } = services.coordinators;
   return [
@@ -145,7 +144,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       offsetsTopic,
     }),
     describeClusterRoute({ clusterId, metadata }),
-    produceRoute({ metadata, replicas, timers: host.timers, inSyncMin, conversions }),
+    produceRoute({ metadata, replicas, clock: host.clock, timers: host.timers, inSyncMin, work }),
     fetchRoute({
       metadata,
       replicas,
@@ -153,7 +152,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       sessions: new FetchSessions({ slots: config.maxIncrementalFetchSessionCacheSlots, random: host.random }),
       clock: host.clock,
       timers: host.timers,
-      conversions,
+      work,
       buffers: host.buffers,
       configOf: (topic) => topicConfigs.of(topic),
       fetchBytesMax: config.fetchMaxBytes,

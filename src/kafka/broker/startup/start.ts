@@ -5,7 +5,6 @@ import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { allowAll, type Authorizer } from "../../network/authorizer.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
-import { Conversions } from "../fetch/conversions.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { brokerFamilies } from "../metrics.ts";
@@ -92,9 +91,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const topics = createTopicAdmin(context);
   const coordinators = createCoordinators(context, replication, topics);
   const { groups } = coordinators;
-  const conversions = new Conversions(host.timers);
 
-  const routes = await createRoutes(context, { logs, replication, coordinators, topics, conversions });
+  const routes = await createRoutes(context, { logs, replication, coordinators, topics });
   shutdown.add(() => routes.close());
   shutdown.add(() => storage.failureReports.settled());
   shutdown.add(() => replication.close());
@@ -123,7 +121,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   groups.start();
   // These close before the listeners do, so that waiting requests still get their error responses.
   shutdown.add(() => groups.close());
-  shutdown.add(() => conversions.close());
+  shutdown.add(() => logs.work.close());
 
   for (const { server } of listeners) server.process();
   log.info("Broker started", {

@@ -1,6 +1,5 @@
 import { boolean, className, int, long, longMax, oneOf, short } from "../../../lib/config/key.ts";
 
-const noRecompression = "batches are stored with the producer's compression";
 const noTransactions = "transactions are not supported yet";
 const noQuotas = "quotas are not supported yet";
 
@@ -67,7 +66,6 @@ export const groupKeys = {
     update: "cluster-wide",
     ignoreCase: true,
     doc: "Compression codec for stored records; producer keeps the producer's codec",
-    noEffect: noRecompression,
   }),
 };
 

@@ -1,21 +1,26 @@
 import {
   isBatchChecksumValid,
+  batchCodec,
   batchIsControl,
   batchLastOffset,
+  batchMagic,
   batchProducerEpoch,
   batchProducerId,
   declaredBatchSize,
 } from "../../records/batch.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
-import { RecordReader } from "../../records/record-reader.ts";
+import { compressedPayload, RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
+import { RecordWorkError } from "../work/record-work.ts";
 import type { KeyMap } from "./key-map.ts";
-import { retainRecords } from "./retain.ts";
 import { groupSegments } from "./segment-groups.ts";
 import { CleanedTransactions } from "./transactions.ts";
 
 const WINDOW_BYTES_MIN = 1024;
+/** The pass lets the event loop run after this many bytes of records. Each record adds the cost of hashing a key. */
+const STEP_BYTES = 2 * 1024 * 1024;
+const RECORD_COST_BYTES = 1024;
 
 export interface PassOptions {
   readonly log: PartitionLog;
@@ -57,7 +62,7 @@ class PassEnded extends Error {
 }
 
 /** Returns true to stop the scan. */
-type Visitor = (buffer: Buffer, at: number, size: number) => boolean | void;
+type Visitor = (buffer: Buffer, at: number, size: number) => Promise<boolean>;
 
 /**
  * One compaction pass over a log. Records the last offset of every key in the dirty section, then copies the segments
@@ -69,6 +74,7 @@ export class CleanerPass {
   readonly #log: PartitionLog;
   readonly #reader = new RecordReader();
   readonly #window: Buffer;
+  #stepBytes = 0;
   #bytesBefore = 0;
   #bytesAfter = 0;
 
@@ -83,6 +89,8 @@ export class CleanerPass {
       return await this.#run();
     } catch (thrown) {
       if (thrown instanceof PassEnded) return thrown.outcome;
+      if (thrown instanceof RecordWorkError)
+        return thrown.code === "ERR_STOPPING" ? { kind: "aborted" } : { kind: "uncleanable", problem: thrown.message };
       throw thrown;
     }
   }
@@ -131,13 +139,13 @@ export class CleanerPass {
     for (const [index, segment] of segments.entries()) {
       const next = segments[index + 1]?.baseOffset ?? firstUncleanable;
       if (next <= firstDirty || segment.baseOffset >= firstUncleanable) continue;
-      const full = await this.#walk(segment, firstDirty, (buffer, at, size) => {
+      const full = await this.#walk(segment, firstDirty, async (buffer, at, size) => {
         const lastOffset = batchLastOffset(buffer, at);
         if (batchIsControl(buffer, at)) transactions.onMarker(buffer, at, size);
         else if (
           transactions.onBatch(buffer, at) === "keep" &&
           lastOffset >= firstDirty &&
-          !this.#mapKeys(buffer, at, size, map)
+          !(await this.#mapKeys(buffer, at, size, map))
         )
           return true;
         endOffset = Math.max(endOffset, lastOffset + 1);
@@ -151,12 +159,33 @@ export class CleanerPass {
   }
 
   /** Returns false if the map is full. */
-  #mapKeys(buffer: Buffer, at: number, size: number, map: KeyMap): boolean {
+  #mapKeys(buffer: Buffer, at: number, size: number, map: KeyMap): Promise<boolean> {
+    return this.#everyRecord(buffer, at, size, (record) => {
+      const key = record.key();
+      return key === null || record.offset < this.#options.firstDirty || map.put(key, record.offset);
+    });
+  }
+
+  /** Visits the batch's records until `visit` returns false, and returns whether it never did. */
+  async #everyRecord(
+    buffer: Buffer,
+    at: number,
+    size: number,
+    visit: (record: RecordReader) => boolean,
+  ): Promise<boolean> {
+    const { work } = this.#log;
     const reader = this.#reader;
-    reader.open(buffer, at, size, DECOMPRESSED_BYTES_MAX);
+    const bytes = compressedPayload(buffer, at, size);
+    const decompressed =
+      bytes && (await work.run("decompress", { codec: batchCodec(buffer, at), bytes, magic: batchMagic(buffer, at) }));
+    reader.open(buffer, at, size, DECOMPRESSED_BYTES_MAX, decompressed?.result);
     while (reader.next()) {
-      const key = reader.key();
-      if (key !== null && reader.offset >= this.#options.firstDirty && !map.put(key, reader.offset)) return false;
+      if (!visit(reader)) return false;
+      this.#stepBytes += RECORD_COST_BYTES + reader.recordEnd - reader.recordAt;
+      if (this.#stepBytes < STEP_BYTES) continue;
+      this.#stepBytes = 0;
+      await work.pause();
+      this.#checkAborted();
     }
     if (reader.problem !== undefined) throw corruptBatch(buffer, at, reader.problem.message);
     return true;
@@ -200,9 +229,10 @@ export class CleanerPass {
     await this.#walk(
       source,
       source.baseOffset,
-      (buffer, at, size) => {
-        const bytes = this.#retained(buffer, at, size, cleaned, rules);
+      async (buffer, at, size) => {
+        const bytes = await this.#retained(buffer, at, size, cleaned, rules);
         if (bytes !== undefined) kept.push(bytes);
+        return false;
       },
       async () => {
         const position = cleaned.sizeBytes;
@@ -214,13 +244,13 @@ export class CleanerPass {
     );
   }
 
-  #retained(
+  async #retained(
     buffer: Buffer,
     at: number,
     size: number,
     cleaned: Segment,
     { endOffset, transactions, retainTombstones }: CopyRules,
-  ): Buffer | undefined {
+  ): Promise<Buffer | undefined> {
     const control = batchIsControl(buffer, at);
     let discard: boolean;
     if (control) {
@@ -238,7 +268,24 @@ export class CleanerPass {
       const key = record.key();
       return key !== null && record.offset >= map.get(key) && (retainTombstones || record.value() !== null);
     };
-    const { bytes, problem } = retainRecords(this.#reader, buffer, at, size, { keep, retainEmpty });
+    let flags = Buffer.allocUnsafe(64);
+    let count = 0;
+    let keptCount = 0;
+    await this.#everyRecord(buffer, at, size, (record) => {
+      if (count === flags.length) flags = Buffer.concat([flags], 2 * count);
+      const flag = keep(record) ? 1 : 0;
+      flags[count++] = flag;
+      keptCount += flag;
+      return true;
+    });
+    const batch = buffer.subarray(at, at + size);
+    if (keptCount === 0 && !retainEmpty) return undefined;
+    if (keptCount === count && count > 0) return batch;
+    const { bytes, problem } = await this.#log.work.run("retain", {
+      batch,
+      keep: flags.subarray(0, count),
+      retainEmpty,
+    });
     if (problem !== undefined) throw corruptBatch(buffer, at, problem);
     return bytes;
   }
@@ -269,7 +316,9 @@ export class CleanerPass {
         let size = declaredBatchSize(window, 0, filled);
         for (; size > 0 && size <= filled - at; size = declaredBatchSize(window, at, filled)) {
           if (!isBatchChecksumValid(window, at, size)) throw corruptBatch(window, at, "checksum mismatch");
-          if (visit(window, at, size) === true) return true;
+          const stop = await visit(window, at, size);
+          this.#checkAborted();
+          if (stop) return true;
           at += size;
         }
         if (size < 0 || size > end - position - at)

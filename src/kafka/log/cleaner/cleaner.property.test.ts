@@ -137,7 +137,7 @@ class History {
       }),
     );
     if (codec === Codec.none) return Buffer.concat(inner);
-    const timestamp = Math.max(...records.map((record) => record.timestamp));
+    const timestamp = Math.max(...records.map((record) => Number(record.timestamp)));
     return legacyMessage({
       magic,
       offset: base + records.length - 1,

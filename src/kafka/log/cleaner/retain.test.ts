@@ -1,4 +1,5 @@
 import { describe, expect, test } from "vitest";
+import type { Long } from "../../../lib/long.ts";
 import {
   Codec,
   batchBaseOffset,
@@ -30,7 +31,7 @@ import { packed } from "./testing.ts";
 
 interface Seen {
   offset: number;
-  timestamp: number;
+  timestamp: Long;
   key: string | undefined;
 }
 
@@ -196,7 +197,8 @@ describe("v0 and v1 messages", () => {
           const some = retained(wrapper, offsets) ?? Buffer.alloc(0);
           expect(read(some)).toEqual(all.filter((one) => offsets.includes(one.offset)));
           expect([batchLastOffset(some, 0), batchCodec(some, 0)]).toEqual([offsets.at(-1), codec]);
-          if (magic === 1) expect(batchMaxTimestamp(some, 0)).toBe(Math.max(...read(some).map((one) => one.timestamp)));
+          if (magic === 1)
+            expect(batchMaxTimestamp(some, 0)).toBe(Math.max(...read(some).map((one) => Number(one.timestamp))));
         }
         expect(retained(wrapper, [])).toBeUndefined();
       });

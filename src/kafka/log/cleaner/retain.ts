@@ -1,3 +1,4 @@
+import { maxLong, type Long } from "../../../lib/long.ts";
 import {
   BATCH_HEADER_BYTES,
   Codec,
@@ -49,28 +50,33 @@ export function retainRecords(
   at: number,
   size: number,
   retention: RecordFilter,
+  decompressedBytesMax = DECOMPRESSED_BYTES_MAX,
 ): Retained {
-  const kept: Buffer[] = [];
+  let keptBytes = 0;
+  let count = 0;
   let all = true;
   let lastOffset = 0;
-  let maxTimestamp = NO_TIMESTAMP;
-  reader.open(batch, at, size, DECOMPRESSED_BYTES_MAX);
+  let maxTimestamp: Long = NO_TIMESTAMP;
+  reader.open(batch, at, size, decompressedBytesMax);
+  const room = Buffer.allocUnsafe(Math.max(size, reader.decompressedBytes));
   while (reader.next()) {
     if (!retention.keep(reader)) {
       all = false;
       continue;
     }
-    kept.push(reader.buffer.subarray(reader.recordAt, reader.recordEnd));
+    keptBytes += reader.buffer.copy(room, keptBytes, reader.recordAt, reader.recordEnd);
+    count++;
     lastOffset = reader.offset;
-    maxTimestamp = Math.max(maxTimestamp, reader.timestamp);
+    maxTimestamp = maxLong(maxTimestamp, reader.timestamp);
   }
   if (reader.problem !== undefined) return { bytes: undefined, problem: reader.problem.message };
-  if (kept.length === 0) return retention.retainEmpty ? { bytes: emptyBatch(batch, at), problem: undefined } : NOTHING;
+  if (count === 0) return retention.retainEmpty ? { bytes: emptyBatch(batch, at), problem: undefined } : NOTHING;
   if (all) return { bytes: batch.subarray(at, at + size), problem: undefined };
+  const kept = room.subarray(0, keptBytes);
   const bytes =
     batchMagic(batch, at) < 2
       ? wrapperOf(batch, at, kept, lastOffset, maxTimestamp)
-      : batchOf(batch, at, kept, maxTimestamp);
+      : batchOf(batch, at, kept, count, maxTimestamp);
   return { bytes, problem: undefined };
 }
 
@@ -92,14 +98,12 @@ function headerOf(batch: Buffer, at: number): BatchHeader {
   };
 }
 
-function batchOf(batch: Buffer, at: number, kept: readonly Buffer[], maxTimestamp: number): Buffer {
-  const codec = batchCodec(batch, at);
-  const records = codec === Codec.none ? kept : [compress(codec, Buffer.concat(kept), 2)];
-  const bytes = Buffer.concat([Buffer.allocUnsafe(BATCH_HEADER_BYTES), ...records]);
+function batchOf(batch: Buffer, at: number, kept: Buffer, recordCount: number, maxTimestamp: Long): Buffer {
+  const bytes = Buffer.concat([Buffer.allocUnsafe(BATCH_HEADER_BYTES), compress(batchCodec(batch, at), kept, 2)]);
   const isCreateTime = batchTimestampType(batch, at) === "CreateTime";
   writeBatchHeader(bytes, 0, bytes.length, {
     ...headerOf(batch, at),
-    recordCount: kept.length,
+    recordCount,
     maxTimestamp: isCreateTime ? maxTimestamp : batchMaxTimestamp(batch, at),
   });
   return bytes;
@@ -113,13 +117,7 @@ function emptyBatch(batch: Buffer, at: number): Buffer {
 }
 
 /** In format 1 the inner offsets are relative to the last one, which maps to the wrapper's, so they need no rewrite. */
-function wrapperOf(
-  batch: Buffer,
-  at: number,
-  kept: readonly Buffer[],
-  lastOffset: number,
-  maxTimestamp: number,
-): Buffer {
+function wrapperOf(batch: Buffer, at: number, kept: Buffer, lastOffset: number, maxTimestamp: Long): Buffer {
   const magic = batchMagic(batch, at) === 0 ? 0 : 1;
   const codec = batchCodec(batch, at);
   const appendTime = batchTimestampType(batch, at) === "LogAppendTime";
@@ -130,6 +128,6 @@ function wrapperOf(
     timestamp: appendTime ? batchMaxTimestamp(batch, at) : maxTimestamp,
     appendTime,
     key: null,
-    value: compress(codec, Buffer.concat(kept), magic),
+    value: compress(codec, kept, magic),
   });
 }

@@ -1,4 +1,5 @@
 import { AssertionFailure } from "../../../lib/assert.ts";
+import type { Long } from "../../../lib/long.ts";
 import {
   BATCH_HEADER_BYTES,
   Codec,
@@ -121,7 +122,7 @@ export class CleanerFixture extends LogFixture {
 
 export interface Stored {
   readonly offset: number;
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly key: string | null;
   readonly value: string | null;
 }

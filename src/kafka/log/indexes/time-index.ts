@@ -1,5 +1,5 @@
 import { assert } from "../../../lib/assert.ts";
-import { readInt64, writeInt64 } from "../../../lib/int64.ts";
+import { readLong, writeLong, type Long } from "../../../lib/long.ts";
 import { NO_TIMESTAMP } from "../../records/batch.ts";
 import { EntryTable } from "./entry-table.ts";
 import { countWhere, fitsSegment } from "./offset-index.ts";
@@ -34,7 +34,7 @@ export class TimeIndex {
     return this.table.sizeBytes >= this.maxBytes - ENTRY_BYTES;
   }
 
-  get lastTimestamp(): number {
+  get lastTimestamp(): Long {
     return this.table.count === 0 ? NO_TIMESTAMP : this.#timestamp(this.table.count - 1);
   }
 
@@ -44,7 +44,7 @@ export class TimeIndex {
   }
 
   /** Ignored unless the timestamp is above the last one. With `closing`, the entry may use the reserved slot. */
-  append(timestamp: number, offset: number, closing = false): void {
+  append(timestamp: Long, offset: number, closing = false): void {
     if (timestamp <= this.lastTimestamp) return;
     assert(closing || !this.isFull, `the time index of segment ${this.baseOffset} is full`);
     assert(fitsSegment(this.baseOffset, offset), `offset ${offset} is out of range for segment ${this.baseOffset}`);
@@ -53,12 +53,12 @@ export class TimeIndex {
       `offset ${offset} is below ${this.lastOffset} in the time index of segment ${this.baseOffset}`,
     );
     const at = this.table.append();
-    writeInt64(this.table.bytes, timestamp, at);
+    writeLong(this.table.bytes, timestamp, at);
     this.table.bytes.writeInt32BE(offset - this.baseOffset, at + 8);
   }
 
   /** No record up to the returned offset has a timestamp above `timestamp`. The base offset if no entry qualifies. */
-  offsetFor(timestamp: number): number {
+  offsetFor(timestamp: Long): number {
     const count = countWhere(this.table.count, (slot) => this.#timestamp(slot) <= timestamp);
     return count === 0 ? this.baseOffset : this.#offset(count - 1);
   }
@@ -68,8 +68,8 @@ export class TimeIndex {
     this.table.truncate(countWhere(this.table.count, (slot) => this.#offset(slot) < offset));
   }
 
-  #timestamp(slot: number): number {
-    return readInt64(this.table.bytes, slot * ENTRY_BYTES);
+  #timestamp(slot: number): Long {
+    return readLong(this.table.bytes, slot * ENTRY_BYTES);
   }
 
   #offset(slot: number): number {

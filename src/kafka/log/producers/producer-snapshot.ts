@@ -1,4 +1,5 @@
 import { readInt64, writeInt64 } from "../../../lib/int64.ts";
+import { readLong, writeLong } from "../../../lib/long.ts";
 import { crc32c } from "../../records/crc.ts";
 import type { ProducerEntry } from "./producer-state.ts";
 
@@ -25,7 +26,7 @@ export function encodeSnapshot(producers: ReadonlyMap<number, ProducerEntry>): B
     bytes.writeInt32BE(newest?.lastSequence ?? -1, at + 10);
     writeInt64(bytes, newest?.lastOffset ?? -1, at + 14);
     bytes.writeInt32BE(newest?.offsetDelta ?? 0, at + 22);
-    writeInt64(bytes, entry.lastTimestamp, at + 26);
+    writeLong(bytes, entry.lastTimestamp, at + 26);
     bytes.writeInt32BE(entry.coordinatorEpoch, at + 34);
     writeInt64(bytes, entry.currentTxnFirstOffset, at + 38);
     at += ENTRY_BYTES;
@@ -45,7 +46,7 @@ export function decodeSnapshot(bytes: Buffer): ProducerEntry[] | undefined {
 
 function decodeEntry(bytes: Buffer, at: number): ProducerEntry {
   const lastOffset = readInt64(bytes, at + 14);
-  const timestamp = readInt64(bytes, at + 26);
+  const timestamp = readLong(bytes, at + 26);
   const newest = {
     lastSequence: bytes.readInt32BE(at + 10),
     lastOffset,

@@ -1,4 +1,5 @@
 import { assert } from "../../../lib/assert.ts";
+import type { Long } from "../../../lib/long.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import {
   NO_PRODUCER_EPOCH,
@@ -26,7 +27,7 @@ export interface AppendedBatch {
   readonly lastSequence: number;
   readonly lastOffset: number;
   readonly offsetDelta: number;
-  readonly timestamp: number;
+  readonly timestamp: Long;
 }
 
 export interface ProducerEntry {
@@ -35,7 +36,7 @@ export interface ProducerEntry {
   /** Batches of the current epoch, oldest first. A snapshot keeps only the newest. */
   batches: AppendedBatch[];
   coordinatorEpoch: number;
-  lastTimestamp: number;
+  lastTimestamp: Long;
   /** -1: no transaction is open. */
   currentTxnFirstOffset: number;
 }
@@ -55,7 +56,7 @@ export interface Duplicate {
   readonly kind: "duplicate";
   readonly firstOffset: number;
   readonly lastOffset: number;
-  readonly timestamp: number;
+  readonly timestamp: Long;
 }
 
 interface OpenTxn {
@@ -242,7 +243,7 @@ export class ProducerState {
 }
 
 export function isExpired(entry: ProducerEntry, wallMs: number, expirationMs: number): boolean {
-  return entry.currentTxnFirstOffset === NO_OFFSET && wallMs - entry.lastTimestamp >= expirationMs;
+  return entry.currentTxnFirstOffset === NO_OFFSET && wallMs - Number(entry.lastTimestamp) >= expirationMs;
 }
 
 function emptyEntry(producerId: number): ProducerEntry {

@@ -1,24 +1,20 @@
 import type { BufferPool } from "../../../lib/buffer-pool.ts";
+import { maxLong, type Long } from "../../../lib/long.ts";
 import {
   BATCH_HEADER_BYTES,
-  Codec,
   NO_LEADER_EPOCH,
-  batchBaseOffset,
-  batchCodec,
-  batchFirstTimestamp,
+  NO_TIMESTAMP,
   batchLastOffset,
   batchLeaderEpoch,
-  batchMagic,
   batchMaxTimestamp,
-  batchTimestampType,
   declaredBatchSize,
 } from "../../records/batch.ts";
-import { RecordCursor } from "../../records/record-cursor.ts";
 import { scanBatches } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import { SegmentGone, type BatchLocation, type Segment } from "../segments/segment.ts";
 import { batchRange, type ReadLimits, type TailCache } from "./tail-cache.ts";
 import type { AbortedTxn } from "../indexes/txn-index.ts";
+import type { RecordWork } from "../work/record-work.ts";
 
 /** How many end-of-read file positions are cached for sequential readers. */
 const CACHED_POSITIONS_MAX = 32;
@@ -37,7 +33,7 @@ export interface LogRead {
 }
 
 export interface TimestampOffset {
-  readonly timestamp: number;
+  readonly timestamp: Long;
   readonly offset: number;
   readonly leaderEpoch: number | undefined;
 }
@@ -47,14 +43,16 @@ export class LogReader {
   readonly #segments: SegmentList;
   readonly #tail: TailCache;
   readonly #buffers: BufferPool;
+  readonly #work: RecordWork;
   /** Cached file position of the batch that contains an offset. */
   readonly #positions = new Map<number, { readonly segment: Segment; readonly position: number }>();
   #truncations = 0;
 
-  constructor(segments: SegmentList, tail: TailCache, buffers: BufferPool) {
+  constructor(segments: SegmentList, tail: TailCache, { buffers, work }: { buffers: BufferPool; work: RecordWork }) {
     this.#segments = segments;
     this.#tail = tail;
     this.#buffers = buffers;
+    this.#work = work;
   }
 
   /**
@@ -153,24 +151,24 @@ export class LogReader {
     return found;
   }
 
-  async offsetForTimestamp(timestamp: number, startOffset: number): Promise<TimestampOffset | undefined> {
+  async offsetForTimestamp(timestamp: Long, startOffset: number): Promise<TimestampOffset | undefined> {
     for (const segment of this.#segments.all) {
       if ((await segment.largestTimestamp()) < timestamp) continue;
-      const found = await findInSegment(segment, timestamp, startOffset);
+      const found = await findInSegment(segment, timestamp, startOffset, this.#work);
       if (found !== undefined) return found;
     }
     return undefined;
   }
 
   async offsetOfMaxTimestamp(): Promise<TimestampOffset | undefined> {
-    let max = -1;
-    for (const segment of this.#segments.all) max = Math.max(max, await segment.largestTimestamp());
-    return this.offsetForTimestamp(max, 0);
+    let max: Long = NO_TIMESTAMP;
+    for (const segment of this.#segments.all) max = maxLong(max, await segment.loadMaxTimestamp());
+    return max === NO_TIMESTAMP ? undefined : this.offsetForTimestamp(max, 0);
   }
 
   /** Newest first. */
   async segmentOffsetsBefore(
-    timestamp: number,
+    timestamp: Long,
     log: { readonly start: number; readonly end: number },
     wallMs: number,
   ): Promise<number[]> {
@@ -191,7 +189,12 @@ function nothingAt(offset: number): LogRead {
   return { kind: "read", chunks: [], bytes: 0, nextOffset: offset };
 }
 
-function findInSegment(segment: Segment, timestamp: number, startOffset: number): Promise<TimestampOffset | undefined> {
+function findInSegment(
+  segment: Segment,
+  timestamp: Long,
+  startOffset: number,
+  work: RecordWork,
+): Promise<TimestampOffset | undefined> {
   return segment.use(async (file) => {
     const from = Math.max(segment.timeIndex.offsetFor(timestamp), startOffset);
     // A compressed v1 batch's first offset is known only from the previous batch, so start the scan before it.
@@ -216,41 +219,21 @@ function findInSegment(segment: Segment, timestamp: number, startOffset: number)
       if (batchBytes === 0) return undefined;
       const bytes = Buffer.allocUnsafe(batchBytes);
       if ((await file.read(bytes, scan.position)) < batchBytes) return undefined;
-      const found = findInBatch(bytes, timestamp, Math.max(startOffset, previousEnd));
-      if (found !== undefined) return found;
+      const found = await work.run("findTimestamp", {
+        batch: bytes,
+        timestamp,
+        startOffset: Math.max(startOffset, previousEnd),
+      });
+      if (found.kind === "found") {
+        const epoch = batchLeaderEpoch(bytes, 0);
+        return {
+          timestamp: found.timestamp,
+          offset: found.offset,
+          leaderEpoch: epoch === NO_LEADER_EPOCH ? undefined : epoch,
+        };
+      }
       previousEnd = batchLastOffset(bytes, 0) + 1;
       position = scan.position + batchBytes;
     }
   });
-}
-
-/**
- * Finds the batch's first record at or above both `timestamp` and `startOffset`. A compressed batch is not
- * decompressed: its first offset is returned, which may be a few records early but is never late.
- */
-function findInBatch(batch: Buffer, timestamp: number, startOffset: number): TimestampOffset | undefined {
-  const epoch = batchLeaderEpoch(batch, 0);
-  const leaderEpoch = epoch === NO_LEADER_EPOCH ? undefined : epoch;
-  if (batchCodec(batch, 0) !== Codec.none) {
-    const first = batchMagic(batch, 0) < 2 ? startOffset : Math.max(startOffset, batchBaseOffset(batch, 0));
-    const knowsFirst =
-      batchMagic(batch, 0) === 2 &&
-      batchTimestampType(batch, 0) === "CreateTime" &&
-      first === batchBaseOffset(batch, 0);
-    const firstTimestamp = knowsFirst ? batchFirstTimestamp(batch, 0) : -1;
-    return {
-      timestamp: firstTimestamp >= timestamp ? firstTimestamp : batchMaxTimestamp(batch, 0),
-      offset: first,
-      leaderEpoch,
-    };
-  }
-  if (batchMagic(batch, 0) < 2)
-    return { timestamp: batchMaxTimestamp(batch, 0), offset: batchLastOffset(batch, 0), leaderEpoch };
-  const record = new RecordCursor();
-  record.open(batch, 0, batch.length);
-  while (record.next()) {
-    if (record.timestamp >= timestamp && record.offset >= startOffset)
-      return { timestamp: record.timestamp, offset: record.offset, leaderEpoch };
-  }
-  return undefined;
 }

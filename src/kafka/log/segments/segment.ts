@@ -1,6 +1,7 @@
 import { assert, AssertionFailure, must } from "../../../lib/assert.ts";
 import { closeAll } from "../../../lib/close-all.ts";
 import type { Disk, File, OpenMode } from "../../../host/disk.ts";
+import type { Long } from "../../../lib/long.ts";
 import { batchBaseOffset, batchLastOffset, batchMaxTimestamp, NO_TIMESTAMP } from "../../records/batch.ts";
 import { readEntries } from "../indexes/entry-table.ts";
 import type { LogConfig } from "../log-config.ts";
@@ -71,7 +72,7 @@ export class Segment implements Cached {
   txns = new TxnIndex(Buffer.alloc(0));
   #hasTxnFile = false;
   /** Max timestamp of the first batch, by which the segment's age is measured. */
-  firstTimestamp = NO_TIMESTAMP;
+  firstTimestamp: Long = NO_TIMESTAMP;
   /** The stage that the file name suffixes indicate. */
   stage: SegmentStage = "live";
 
@@ -87,7 +88,7 @@ export class Segment implements Cached {
   #txnFile: File | undefined;
   #bytesSinceEntry = 0;
   /** -1 if no record has a timestamp. Undefined until the time index is loaded. */
-  #maxTimestamp: number | undefined;
+  #maxTimestamp: Long | undefined;
   #offsetOfMaxTimestamp = 0;
   #preallocated = false;
   #users = 0;
@@ -156,7 +157,7 @@ export class Segment implements Cached {
   }
 
   /** -1 if no record has a timestamp. The segment must have been opened. */
-  get maxTimestamp(): number {
+  get maxTimestamp(): Long {
     return must(this.#maxTimestamp, `the max timestamp of segment ${this.baseOffset}`);
   }
 
@@ -217,17 +218,20 @@ export class Segment implements Cached {
     });
   }
 
-  /** The greatest record timestamp, or the file's modification time if no record has one. */
-  async largestTimestamp(): Promise<number> {
+  /** Like `maxTimestamp`, but opens the segment if necessary. */
+  async loadMaxTimestamp(): Promise<Long> {
     if (this.#maxTimestamp === undefined) await this.use(() => Promise.resolve());
-    return this.maxTimestamp >= 0 ? this.maxTimestamp : this.modifiedMs();
+    return this.maxTimestamp;
+  }
+
+  /** The greatest record timestamp, or the file's modification time if no record has one. */
+  async largestTimestamp(): Promise<Long> {
+    const max = await this.loadMaxTimestamp();
+    return max >= 0 ? max : this.modifiedMs();
   }
 
   /** The greatest timestamp of the batches before `position`, the start of the first batch at or above `offset`. */
-  maxTimestampBefore(
-    offset: number,
-    position: number,
-  ): Promise<{ readonly timestamp: number; readonly offset: number }> {
+  maxTimestampBefore(offset: number, position: number): Promise<{ readonly timestamp: Long; readonly offset: number }> {
     return this.use(async (file) => {
       const kept = new TimeIndex(
         this.baseOffset,
@@ -359,7 +363,7 @@ export class Segment implements Cached {
   mustRollBefore(
     batchBytes: number,
     lastOffset: number,
-    maxTimestamp: number,
+    maxTimestamp: Long,
     wallMs: number,
     config: LogConfig,
   ): boolean {
@@ -368,7 +372,8 @@ export class Segment implements Cached {
     if (this.sizeBytes === 0) return false;
     const compacted = config.cleanupPolicy.includes("compact") && config.maxCompactionLagMs > 0;
     const ageMax = compacted ? Math.min(config.maxCompactionLagMs, config.segmentMs) : config.segmentMs;
-    const age = this.firstTimestamp >= 0 ? maxTimestamp - this.firstTimestamp : wallMs - this.#createdMs;
+    const age =
+      this.firstTimestamp >= 0 ? Number(maxTimestamp) - Number(this.firstTimestamp) : wallMs - this.#createdMs;
     return age > ageMax - this.#options.rollJitterMs;
   }
 
@@ -460,7 +465,7 @@ export class Segment implements Cached {
    * Truncates the segment at `position`, the start of the first batch at or above `offset`. `maxTimestamp` and its
    * offset describe the remaining records. No writes may be pending.
    */
-  truncate(offset: number, position: number, maxTimestamp: number, offsetOfMaxTimestamp: number, wallMs: number): void {
+  truncate(offset: number, position: number, maxTimestamp: Long, offsetOfMaxTimestamp: number, wallMs: number): void {
     assert(this.sizeBytes === this.writtenBytes, `cannot truncate segment ${this.baseOffset} while writes are pending`);
     this.offsetIndex.truncateTo(offset);
     this.timeIndex.truncateTo(offset);

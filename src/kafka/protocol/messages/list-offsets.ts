@@ -1,4 +1,4 @@
-import { array, int16, int32, int64, int8, list, message, string, timestamp } from "../../../codec/notation.ts";
+import { array, int16, int32, int64, int8, list, long, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { brokerId, leaderEpoch, offset } from "../ids.ts";
 
@@ -13,7 +13,7 @@ export const listOffsetsRequest = message(
       partitions: array("0+", "ListOffsetsPartition", {
         partitionIndex: int32("0+"),
         currentLeaderEpoch: leaderEpoch("4+", { default: -1 }),
-        timestamp: timestamp("0+"),
+        timestamp: long("0+"),
         maxNumOffsets: int32("0", { default: 1 }),
       }),
     }),
@@ -31,7 +31,7 @@ export const listOffsetsResponse = message(
         partitionIndex: int32("0+"),
         errorCode: int16("0+"),
         oldStyleOffsets: list("0", int64),
-        timestamp: timestamp("1+", { default: -1 }),
+        timestamp: long("1+", { default: -1 }),
         offset: offset("1+", { default: -1 }),
         leaderEpoch: leaderEpoch("4+", { default: -1 }),
       }),

@@ -1,4 +1,4 @@
-import { array, int16, int32, message, records, string, struct, timestamp } from "../../../codec/notation.ts";
+import { array, int16, int32, long, message, records, string, struct } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 import { brokerId, leaderEpoch, offset } from "../ids.ts";
 
@@ -29,7 +29,7 @@ export const produceResponse = message(
         index: int32("0+"),
         errorCode: int16("0+"),
         baseOffset: offset("0+"),
-        logAppendTimeMs: timestamp("2+", { default: -1 }),
+        logAppendTimeMs: long("2+", { default: -1 }),
         logStartOffset: offset("5+", { default: -1 }),
         recordErrors: array(
           "8+",

@@ -11,6 +11,8 @@ export interface Lz4Frame {
   readonly blockBytesMax: number;
   /** Upper bound on the decompressed size. */
   readonly decompressedBytesMax: number;
+  /** Java's clients need independent blocks, and librdkafka needs the frame to end with the input. */
+  readonly portable: boolean;
 }
 
 const MAGIC = 0x184d_2204;
@@ -19,8 +21,10 @@ const FLG_AT = 4;
 const BD_AT = 5;
 const VERSION_MASK = 0xc0;
 const VERSION = 0x40;
+const INDEPENDENT_BLOCKS = 0x20;
 const BLOCK_CHECKSUM = 0x10;
 const CONTENT_SIZE = 0x08;
+const CONTENT_CHECKSUM = 0x04;
 const RESERVED_OR_DICTIONARY = 0x03;
 const STORED = 0x8000_0000;
 /** Maximum compression ratio: one input byte adds at most 255 to a match length. */
@@ -39,7 +43,11 @@ export function walkLz4Frame(bytes: Buffer): Lz4Frame | undefined {
   let decompressedBytesMax = 0;
   for (let at = checksumAt + 1; at + 4 <= bytes.length;) {
     const word = bytes.readUInt32LE(at);
-    if (word === 0) return { checksumAt, blockBytesMax, decompressedBytesMax };
+    if (word === 0) {
+      const end = at + ((flags & CONTENT_CHECKSUM) === 0 ? 4 : 8);
+      const portable = (flags & INDEPENDENT_BLOCKS) !== 0 && end === bytes.length;
+      return { checksumAt, blockBytesMax, decompressedBytesMax, portable };
+    }
     const stored = word >= STORED;
     const size = stored ? word - STORED : word;
     decompressedBytesMax += stored ? size : Math.min(blockBytesMax, size * RATIO_MAX);

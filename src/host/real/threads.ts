@@ -1,0 +1,125 @@
+import { fileURLToPath } from "node:url";
+import { SHARE_ENV, Worker } from "node:worker_threads";
+import { OperationalError } from "../../lib/error.ts";
+import type { ThreadProgram, Threads } from "../threads.ts";
+
+/** A thread that is idle for this long exits, which frees its memory. */
+const IDLE_MS = 10_000;
+
+/**
+ * The thread's main function. It is inline so that only the program's module has to be located. When the project runs
+ * from its sources there is no .js file, and Node 20 cannot load TypeScript, so the build's own bundler compiles it.
+ */
+const MAIN = `
+const { existsSync } = require("node:fs");
+const { createRequire } = require("node:module");
+const { parentPort, workerData: { path, url } } = require("node:worker_threads");
+
+async function load() {
+  const source = path.replace(/js$/, "ts");
+  if (existsSync(path) || !existsSync(source)) return import(url).then((loaded) => loaded.default ?? loaded);
+  const requireThere = createRequire(source);
+  const { outputFiles } = await requireThere("esbuild").build({
+    entryPoints: [source], bundle: true, write: false, platform: "node", format: "cjs",
+    define: { "import.meta.url": JSON.stringify(url) },
+  });
+  const compiled = {};
+  new Function("module", "require", outputFiles[0].text)(compiled, requireThere);
+  return compiled.exports;
+}
+
+function mapBytes(object, change) {
+  const one = (value) => (value instanceof Uint8Array ? change(value) : value);
+  for (const [key, value] of Object.entries(object)) object[key] = Array.isArray(value) ? value.map(one) : one(value);
+  return object;
+}
+
+load().then(({ program }) => parentPort.on("message", (input) => {
+  const output = program.run(mapBytes(input, (bytes) => Buffer.from(bytes.buffer)));
+  const copies = [];
+  parentPort.postMessage(mapBytes(output, (bytes) => {
+    const copy = new Uint8Array(bytes);
+    copies.push(copy.buffer);
+    return copy;
+  }), copies);
+}));
+`;
+
+/** Starts threads on demand and reuses them. An idle thread does not keep the process alive. */
+export function realThreads(): Threads {
+  const threads = new Set<Thread>();
+  return {
+    run<Input extends object, Output extends object>({ module }: ThreadProgram<Input, Output>, input: Input) {
+      let thread = [...threads].find((one) => one.isIdle && one.url === module.href);
+      if (thread === undefined) {
+        thread = new Thread(module, (ended) => threads.delete(ended));
+        threads.add(thread);
+      }
+      return thread.run(input) as Promise<Output>;
+    },
+  };
+}
+
+class Thread {
+  readonly url: string;
+  readonly #worker: Worker;
+  readonly #idleTimer: NodeJS.Timeout;
+  #call: { resolve(output: object): void; reject(error: Error): void } | undefined;
+
+  constructor(module: URL, onEnd: (thread: Thread) => void) {
+    this.url = module.href;
+    this.#worker = new Worker(MAIN, {
+      eval: true,
+      env: SHARE_ENV,
+      execArgv: [],
+      workerData: { path: fileURLToPath(module.href), url: module.href },
+    });
+    this.#idleTimer = setTimeout(() => {
+      if (!this.isIdle) return;
+      onEnd(this);
+      void this.#worker.terminate();
+    }, IDLE_MS).unref();
+    const fail = (cause: Error): void => {
+      onEnd(this);
+      clearTimeout(this.#idleTimer);
+      this.#call?.reject(new OperationalError("ERR_THREAD", `a worker thread failed: ${cause.message}`, { cause }));
+    };
+    this.#worker.on("message", (output: object) => this.#finish(output));
+    this.#worker.on("error", fail);
+    this.#worker.on("exit", (code) => fail(new Error(`exit code ${code}`)));
+  }
+
+  get isIdle(): boolean {
+    return this.#call === undefined;
+  }
+
+  run(input: object): Promise<object> {
+    return new Promise((resolve, reject) => {
+      const copies: ArrayBuffer[] = [];
+      // Sending a view would copy all of the buffer behind it, which may be a whole request.
+      const message = mapBytes(input, (bytes) => {
+        const copy = new Uint8Array(bytes);
+        copies.push(copy.buffer);
+        return copy;
+      });
+      this.#worker.postMessage(message, copies);
+      this.#worker.ref();
+      this.#call = { resolve, reject };
+    });
+  }
+
+  #finish(output: object): void {
+    this.#call?.resolve(mapBytes(output, (bytes) => Buffer.from(bytes.buffer, 0, bytes.length)));
+    this.#call = undefined;
+    this.#worker.unref();
+    this.#idleTimer.refresh();
+  }
+}
+
+function mapBytes(object: object, change: (bytes: Uint8Array) => Uint8Array): object {
+  // `instanceof` would miss the buffers of another realm, as under jest.
+  const one = (value: unknown): unknown => (ArrayBuffer.isView(value) ? change(value as Uint8Array) : value);
+  return Object.fromEntries(
+    Object.entries(object).map(([key, value]) => [key, Array.isArray(value) ? value.map(one) : one(value)]),
+  );
+}

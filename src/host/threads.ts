@@ -1,0 +1,24 @@
+/**
+ * A pure function that can run on another thread. Its input and output are objects of plain data. Buffers may appear
+ * only as fields of those objects, or in arrays that are fields.
+ */
+export interface ThreadProgram<Input extends object, Output extends object> {
+  /**
+   * The module that exports this program as `program`: `new URL("./NAME.js", import.meta.url)`, written in NAME.ts
+   * itself. scripts/bundle.js must list that file.
+   */
+  readonly module: URL;
+  run(input: Input): Output;
+}
+
+/** Runs computations that would hold the event loop for too long. */
+export interface Threads {
+  /**
+   * Each call in progress has a thread to itself, so the caller limits their number. The input's buffers must not
+   * change until the call settles. Rejects with ERR_THREAD if the program throws or its thread exits.
+   */
+  run<Input extends object, Output extends object>(
+    program: ThreadProgram<Input, Output>,
+    input: Input,
+  ): Promise<Output>;
+}

@@ -1,0 +1,104 @@
+import type { ThreadProgram } from "../../../host/threads.ts";
+import type { Long } from "../../../lib/long.ts";
+import { BATCH_PREFIX_BYTES, Codec, batchCodec, batchMagic, wholeBatchSize } from "../../records/batch.ts";
+import { decompress } from "../../records/compression.ts";
+import { downConvert, upConvert } from "../../records/conversion.ts";
+import type { LegacyMagic } from "../../records/legacy.ts";
+import { RecordReader } from "../../records/record-reader.ts";
+import { validateRecords, type ProduceRules, type Validated } from "../../records/validate.ts";
+import { retainRecords, type Retained } from "../cleaner/retain.ts";
+import { findInBatch } from "../read/find-in-batch.ts";
+
+/** A pure computation on records, whose cost depends on how large they are once decompressed. */
+interface Job<Input, Output> {
+  /** Stops at `decompressedBytesMax`, and then sets `overLimit` in its output. */
+  run(input: Input, decompressedBytesMax: number): Output;
+  inputBytes(input: Input): number;
+  /** Whether the job may compress or use gzip, either of which can take ten times as long per byte. */
+  isSlow(input: Input): boolean;
+}
+
+export interface Limited {
+  readonly kind: string;
+  readonly overLimit?: true;
+}
+
+function job<Input, Output extends Limited>(definition: Job<Input, Output>): Job<Input, Output> {
+  return definition;
+}
+
+const table = {
+  /** Validates produced records, and rewrites them if their format or codec is not the one to store. */
+  produce: job({
+    run(
+      { records, rules, wallMs }: { records: Buffer; rules: ProduceRules; wallMs: number },
+      decompressedBytesMax,
+    ): Validated {
+      if (wholeBatchSize(records, 0, records.length) === 0 || batchMagic(records, 0) >= 2)
+        return validateRecords(records, rules, wallMs, decompressedBytesMax);
+      const converted = upConvert(records, { bytesMax: rules.maxMessageBytes, decompressedBytesMax }, rules.codec);
+      if (converted.kind !== "batch") return converted;
+      const valid = validateRecords(converted.batch, rules, wallMs, decompressedBytesMax);
+      return valid.kind === "batch" ? { ...valid, rewritten: converted.batch } : valid;
+    },
+    inputBytes: ({ records }) => records.length,
+    isSlow({ records, rules }) {
+      if (wholeBatchSize(records, 0, records.length) < BATCH_PREFIX_BYTES) return false;
+      const codec = batchCodec(records, 0);
+      return batchMagic(records, 0) < 2 || codec === Codec.gzip || (rules.codec ?? codec) !== codec;
+    },
+  }),
+
+  downConvert: job({
+    run: (
+      { chunks, ...to }: { chunks: readonly Buffer[]; magic: LegacyMagic; fetchOffset: number; bytesMax: number },
+      decompressedBytesMax,
+    ) => downConvert(chunks, { ...to, decompressedBytesMax }),
+    inputBytes: ({ chunks }) => chunks.reduce((sum, chunk) => sum + chunk.length, 0),
+    isSlow: () => true,
+  }),
+
+  findTimestamp: job({
+    run: ({ batch, timestamp, startOffset }: { batch: Buffer; timestamp: Long; startOffset: number }, bytesMax) =>
+      findInBatch(batch, timestamp, startOffset, bytesMax),
+    inputBytes: ({ batch }) => batch.length,
+    isSlow: ({ batch }) => batchCodec(batch, 0) === Codec.gzip,
+  }),
+
+  decompress: job({
+    run({ codec, bytes, magic }: { codec: number; bytes: Buffer; magic: number }, bytesMax) {
+      const result = decompress(codec, bytes, { magic, bytesMax });
+      return { kind: "decompressed", result, ...(result === "too large" && { overLimit: true }) } as const;
+    },
+    inputBytes: ({ bytes }) => bytes.length,
+    isSlow: ({ codec }) => codec === Codec.gzip,
+  }),
+
+  /** Rewrites a batch without the records whose byte in `keep` is 0. */
+  retain: job({
+    run(
+      { batch, keep, retainEmpty }: { batch: Buffer; keep: Buffer; retainEmpty: boolean },
+      decompressedBytesMax,
+    ): Retained & Limited {
+      const reader = new RecordReader();
+      let index = 0;
+      const filter = { keep: () => keep[index++] === 1, retainEmpty };
+      const retained = retainRecords(reader, batch, 0, batch.length, filter, decompressedBytesMax);
+      return { kind: "retained", ...retained, ...(reader.problem?.kind === "too large" && { overLimit: true }) };
+    },
+    inputBytes: ({ batch }) => batch.length,
+    isSlow: ({ batch }) => batchCodec(batch, 0) !== Codec.none,
+  }),
+};
+
+export type JobName = keyof typeof table;
+export type JobInput<Name extends JobName> = Parameters<(typeof table)[Name]["run"]>[0];
+export type JobOutput<Name extends JobName> = ReturnType<(typeof table)[Name]["run"]> & Limited;
+
+export const jobs = table as { readonly [Name in JobName]: Job<JobInput<Name>, JobOutput<Name>> };
+
+/** The message is a job's input with these two fields added. */
+export const program: ThreadProgram<{ readonly name: JobName; readonly decompressedBytesMax: number }, Limited> = {
+  module: new URL("./record-jobs.js", import.meta.url),
+  run: (message) => jobs[message.name].run(message as never, message.decompressedBytesMax),
+};
