@@ -433,6 +433,8 @@ test("a leader that lost power, and is back before anybody has seen it go, leads
       expect(await s.write(leader, "t", values)).toBe(NONE);
       node.powerLoss();
       s.start(leader);
+      // No batch survives, so there is no hole that a repair would fill before the replica follows.
+      node.host.disk.openSync(`${LOG_DIRECTORY}/t-0/00000000000000000000.log`, "truncate").closeSync();
       await s.until(
         "another one leads",
         () => ![undefined, leader].includes(s.leader("t")) && (s.replica(leader, "t")?.leaderEpoch ?? -1) > 0,
@@ -467,7 +469,7 @@ test("of three brokers that all died two come back: they lead and take records, 
   });
 });
 
-test("a bit that has rotted in the leader's closed segment goes to no other replica, and the one that has it is made anew from one that is whole", async () => {
+test("a bit that has rotted in the leader's closed segment goes to no other replica, and the one that has it is repaired from one that is whole", async () => {
   await Scenario.play({ topics: ["t"], settings: ["log.segment.bytes=4096"] }, async (s) => {
     // Broker 3 keeps little of its log's end in memory.
     const [whole, late, rotten] = [1, 2, 3];
@@ -483,13 +485,9 @@ test("a bit that has rotted in the leader's closed segment goes to no other repl
     // In its first record.
     s.cluster.node(rotten).disk.corrupt(`${LOG_DIRECTORY}/t-0/00000000000000000000.log`, 70);
     s.start(late);
-    await s.until("it is refused", () => s.heard("Received corrupt records from the leader", late).length > 0);
-    await s.run(2000);
-    expect(s.replica(late, "t")?.log.endOffset).toBe(0);
-    expect(s.isr("t")).toEqual([whole, rotten]);
-    await s.stop(rotten);
-    emptyReplica(s, rotten);
-    s.start(rotten);
+    await s.until("it is repaired", () => s.heard("Repaired a damaged replica", rotten).length > 0);
+    expect(s.leader("t")).toBe(whole);
+    expect(s.heard("Received corrupt records from the leader")).toEqual([]);
     await s.until("all are in sync", () => s.isr("t").length === 3);
     expect((await s.finish()).get("t-0")).toEqual(values);
   });

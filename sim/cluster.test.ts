@@ -10,7 +10,8 @@ const RARE: readonly string[] = [
   "Fetch offset out of range",
   "Resetting follower log to the leader's log start offset",
   "Partition replication failed",
-  "Received corrupt records from the leader",
+  "Read a corrupt batch; checking the log",
+  "Damaged replica is waiting",
   "Controller rejected ISR change",
   "Retrying ISR change",
 ];

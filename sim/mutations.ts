@@ -16,6 +16,7 @@ export interface Scenario {
   readonly file:
     | "admin-scenarios"
     | "cluster-scenarios"
+    | "damage-scenarios"
     | "ensemble-scenarios"
     | "kafka-incidents"
     | "zookeeper-incidents";
@@ -124,11 +125,18 @@ export const MUTATIONS: readonly Mutation[] = [
     by: "nodes",
   },
   {
-    name: "a follower copies what has rotted on its leader",
-    file: "kafka/records/validate.ts",
-    find: "if (!isBatchChecksumValid(records, at, size)) return",
-    replace: "if (false) return",
+    name: "a leader sends what has rotted",
+    file: "kafka/log/recovery/read-check.ts",
+    find: "if (!isBatchChecksumValid(bytes, at, size)) return false;",
+    replace: "",
     by: { file: "cluster-scenarios", title: "a bit that has rotted" },
+  },
+  {
+    name: "a damaged replica serves without a repair",
+    file: "kafka/replication/repairs.ts",
+    find: "if (this.#options.logs.damageOf(log) !== undefined) this.#start(log, -1);",
+    replace: "",
+    by: "nodes",
   },
   {
     name: "acks=1 is answered for a batch that is dropped",

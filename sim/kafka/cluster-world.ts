@@ -73,8 +73,6 @@ export class ClusterWorld {
   quorumLeader: SimNode | undefined;
   /** How many members, from the first on, zoo.cfg names: whoever starts reads it anew. */
   ensembleSize: number;
-  /** Brokers on whose disks a bit has ever rotted. */
-  readonly rotten = new Set<SimNode>();
   readonly #memberInvariants: MemberInvariants;
   readonly #tap: ClientTap | undefined;
   /** Of the last life in which it came to serve. */

@@ -3,7 +3,7 @@ import type { Range } from "../../src/host/sim/options.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
 import { Trouble, type Fault } from "../trouble.ts";
 import type { ClusterWorld } from "./cluster-world.ts";
-import { rotClosedSegment } from "./rot.ts";
+import { rotBatch } from "./rot.ts";
 
 /** Which brokers a fault falls on; drawn numbers choose among them when its time comes. */
 export type Target = "any" | "controller" | "leader" | "coordinator" | "two" | "all";
@@ -82,6 +82,9 @@ export const AMBUSHES = [
   "Deleted log segments",
   "stopping",
   "Follower fenced by a newer leader epoch",
+  "Read a corrupt batch; checking the log",
+  "Found damage in a log; this replica is out of service until it is repaired",
+  "Repaired a damaged replica",
 ] as const;
 
 export const TARGETS: readonly Target[] = [
@@ -124,8 +127,8 @@ interface Usual {
 export class BrokerTrouble extends Trouble {
   readonly #scene: Scene;
   readonly #usual: Usual;
-  /** What mends a broker's rotten segment. */
-  readonly #restorers = new Map<SimNode, () => void>();
+  /** Each undoes a flipped bit that no broker has had reason to read. */
+  readonly #restorers: (() => void)[] = [];
 
   constructor(scene: Scene) {
     super(scene.cluster.world);
@@ -151,14 +154,9 @@ export class BrokerTrouble extends Trouble {
       disk.options.syncMs = this.#usual.syncMs;
     }
     for (const node of [...members, ...brokers, ...clients]) node.resume();
-    for (const node of brokers) this.#restore(node);
+    for (const restore of this.#restorers.splice(0)) restore();
     for (const node of brokers) this.#scene.cluster.renew(node);
     for (const node of [...members, ...brokers]) this.#scene.cluster.restart(node);
-  }
-
-  #restore(node: SimNode): void {
-    this.#restorers.get(node)?.();
-    this.#restorers.delete(node);
   }
 
   #strike(fault: BrokerFault): boolean {
@@ -293,15 +291,22 @@ export class BrokerTrouble extends Trouble {
         }
         return true;
       case "rot": {
-        const restore =
-          scene.rots === undefined || this.#restorers.has(victim)
-            ? undefined
-            : rotClosedSegment(victim, scene.rots, die(0, 1_000_000));
-        if (restore === undefined) return false;
-        cluster.rotten.add(victim);
-        this.#restorers.set(victim, restore);
-        after(fault.forMs, () => this.#restore(victim));
-        return true;
+        const { rots: topic, synced } = scene;
+        // Nobody crashes, or the victims, or all brokers, of which the victims return first.
+        const crashing = must([[], victims, victims, brokers][die(2, 4)], "who crashes");
+        const before = this.#restorers.length;
+        for (const [index, node] of topic === undefined ? [] : victims.entries()) {
+          const crashes =
+            crashing.includes(node) && cluster.running(brokers.indexOf(node) + 1) !== undefined && !cluster.stopping;
+          const dice = [die(0, 1_000_000) + index, die(1, 1_000_000)] as const;
+          const restore = rotBatch(cluster, node, { topic: topic ?? "", synced, crashes, dice });
+          if (restore !== undefined) this.#restorers.push(restore);
+        }
+        for (const node of crashing.filter(({ up }) => up)) {
+          node.kill();
+          after(victims.includes(node) ? 1 + die(4, fault.forMs) : fault.forMs, () => cluster.restart(node));
+        }
+        return this.#restorers.length > before;
       }
       case "slowNet":
         world.net.options.latencyMs = [1, 5 + die(0, 60)];

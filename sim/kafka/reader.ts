@@ -15,8 +15,6 @@ export interface ReaderOptions {
   readonly retained: boolean;
   /** Records that were read may be gone, and others in their place. */
   readonly mayGo: boolean;
-  /** Whether a batch from this broker may fail its checksum: it is asked for again. */
-  readonly mayBeRotten?: (broker: number) => boolean;
   readonly maxWaitMs: number;
   readonly maxBytes: number;
 }
@@ -119,21 +117,19 @@ export class PartitionReader {
     if (error !== ErrorCode.NONE)
       throw new Violation("fetch", `broker ${broker} answers ${error} for ${this.#name} at ${this.position}`);
     if (broker !== known.leader) this.fromFollowers += 1;
-    return this.#take(Buffer.concat(records ?? []), highWatermark, broker);
+    this.#take(Buffer.concat(records ?? []), highWatermark, broker);
+    return true;
   }
 
-  /** False where it has met a rotten batch. */
-  #take(bytes: Buffer, highWatermark: number, broker: number): boolean {
+  #take(bytes: Buffer, highWatermark: number, broker: number): void {
     const from = this.position;
     for (
       let at = 0, size = wholeBatchSize(bytes, at, bytes.length);
       size > 0;
       at += size, size = wholeBatchSize(bytes, at, bytes.length)
     ) {
-      if (!isBatchChecksumValid(bytes, at, size)) {
-        if (this.options.mayBeRotten?.(broker) === true) return false;
+      if (!isBatchChecksumValid(bytes, at, size))
         throw new Violation("fetch", `broker ${broker} sent a damaged batch of ${this.#name} for ${from}`);
-      }
       this.#cursor.open(bytes, at, size);
       while (this.#cursor.next()) {
         const offset = batchBaseOffset(bytes, at) + this.#cursor.offsetDelta;
@@ -158,7 +154,6 @@ export class PartitionReader {
         this.position = offset + 1;
       }
     }
-    return true;
   }
 
   #put(offset: number, value: string, broker: number): void {

@@ -86,7 +86,6 @@ export class RecordsWork {
   start(): void {
     const stage = this.#stage;
     const { producers, readers, unclean, retained, background } = this.#draw;
-    const mayBeRotten = (broker: number): boolean => stage.cluster.rotten.has(stage.cluster.node(broker));
     const add = (producer: IdempotentProducer | PlainProducer): void => {
       this.#producers.push(producer);
       producer.start();
@@ -111,7 +110,6 @@ export class RecordsWork {
         if (lossy) add(new PlainProducer(stage.client(stage.clientNode(0)), options("one"), epochOf));
         const reader = new PartitionReader(stage.client(stage.clientNode(1)), {
           ...readers,
-          ...(isFirst && { mayBeRotten }),
           topic,
           partition,
           retained: lossy && retained,
@@ -215,6 +213,10 @@ export class RecordsWork {
   #hear(line: HeardLine): void {
     this.#marks.hear(line);
     const partition = String(line.fields["partition"]);
+    if (line.message === "Received corrupt records from the leader")
+      this.#stage.fail(
+        new Violation("no broker sends a corrupt batch", `broker ${line.broker} got one of ${partition}`),
+      );
     if (
       line.message !== "Truncating below the high watermark" ||
       !RECORD_TOPICS.some((topic) => partition.startsWith(`${topic}-`)) ||

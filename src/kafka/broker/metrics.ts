@@ -14,7 +14,7 @@ import type { TopicTraffic } from "../replication/traffic.ts";
 export interface BrokerSources {
   readonly clock: Clock;
   readonly requests: RequestMetrics;
-  readonly replicas: Pick<ReplicaManager, "partitions" | "offlineCount" | "traffic">;
+  readonly replicas: Pick<ReplicaManager, "partitions" | "offlineCount" | "traffic" | "repairs">;
   readonly inSyncMin: InSyncMin;
   readonly logLatencies: LogLatencies;
   readonly offlineLogDirectories: () => number;
@@ -146,6 +146,18 @@ function replicaFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
       "kafka_server_replicamanager_offlinereplicacount",
       "Replicas that are offline after a disk failure",
       () => replicas.offlineCount,
+    ),
+    single(
+      "gauge",
+      "odradek_damaged_replicas",
+      "Replicas that are out of service until their logs are repaired",
+      () => replicas.repairs.size,
+    ),
+    single(
+      "counter",
+      "odradek_repair_losses_total",
+      "Repairs that gave up records because no replica had them",
+      () => replicas.repairs.losses,
     ),
     single("counter", "kafka_server_replicamanager_isrexpands_total", "ISR expansions", () => traffic.isrExpands),
     single("counter", "kafka_server_replicamanager_isrshrinks_total", "ISR shrinks", () => traffic.isrShrinks),

@@ -95,7 +95,10 @@ export function* takeReplicasOffline(state: ControllerState, replicas: readonly 
   batch.send();
 }
 
-/** Takes replicas offline that the LeaderAndIsr response reports in a failed log directory. */
+/**
+ * Takes replicas offline for which the LeaderAndIsr response reports a storage error. Brings them back once it no longer
+ * does, as after the repair of a damaged log; Apache's controller elects no leader at that point.
+ */
 export function* onLeaderAndIsrResponse(
   state: ControllerState,
   broker: number,
@@ -107,16 +110,23 @@ export function* onLeaderAndIsrResponse(
     return;
   }
   const failed: Replica[] = [];
+  const repaired: Replica[] = [];
   for (const { topicName, partitionIndex, errorCode } of response.partitionErrors) {
     const partition = state.context.partition(topicName, partitionIndex);
     if (partition === undefined) continue;
-    if (errorCode === ErrorCode.NONE) partition.offlineDirs.delete(broker);
-    else if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && !partition.offlineDirs.has(broker)) {
+    // A broker checks its storage first, so a stale epoch also shows that the replica is usable.
+    if (errorCode === ErrorCode.NONE || errorCode === ErrorCode.STALE_CONTROLLER_EPOCH) {
+      if (partition.offlineDirs.delete(broker) && !state.context.deletionQueued.has(topicName))
+        repaired.push({ partition, broker });
+    } else if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && !partition.offlineDirs.has(broker)) {
       partition.offlineDirs.add(broker);
       failed.push({ partition, broker });
     }
   }
   if (failed.length > 0) yield* takeReplicasOffline(state, failed);
+  if (repaired.length === 0) return;
+  yield* changeReplicaStates(state, repaired, "online");
+  yield* bringPartitionsOnline(state);
 }
 
 /**

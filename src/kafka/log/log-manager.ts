@@ -13,7 +13,9 @@ import { LogDirectory } from "./files/log-directory.ts";
 import { LogLatencies } from "./log-latencies.ts";
 import type { PartitionLog } from "./log.ts";
 import { deletedDirectoryName, parsePartitionDirectory, partitionName } from "./files/names.ts";
-import { createLog, openLog } from "./recovery/open-log.ts";
+import type { Damage } from "./recovery/damage-file.ts";
+import { createLog, openLog, type OpenLogOptions } from "./recovery/open-log.ts";
+import { repairLog, type LogRepair } from "./recovery/repair-log.ts";
 import { SegmentCache } from "./segments/segment-cache.ts";
 import { TailBudget } from "./read/tail-cache.ts";
 
@@ -86,6 +88,10 @@ export class LogManager {
   readonly #logs = new Map<string, PartitionLog>();
   /** Future replicas: copies that will replace a log in another directory. */
   readonly #futureLogs = new Map<string, PartitionLog>();
+  readonly #damage = new WeakMap<PartitionLog, Damage>();
+  /** Repair steps in progress, by partition name. The log is closed meanwhile. */
+  readonly #repairing = new Map<string, Promise<unknown>>();
+  readonly #repairRecoveries: Slots;
   readonly #timers = new Set<Timer>();
   readonly times = new LogLatencies();
   /** Undefined if compaction is disabled. */
@@ -97,6 +103,7 @@ export class LogManager {
     const { host } = options;
     this.#options = options;
     this.#tasks = new TaskGroup((error) => host.fail(error));
+    this.#repairRecoveries = new Slots(options.recoveriesPerDirectory);
     this.#directories = options.directories.map((path) => this.#directory(path));
     this.#context = {
       clock: host.clock,
@@ -231,6 +238,7 @@ export class LogManager {
    */
   async delete(topic: string, partition: number): Promise<boolean> {
     const name = partitionName(topic, partition);
+    if (this.#repairing.has(name)) await this.#repairing.get(name);
     let gone = true;
     for (const logs of [this.#logs, this.#futureLogs]) {
       const log = logs.get(name);
@@ -257,11 +265,66 @@ export class LogManager {
     return this.#directories.find((one) => one.path === log.logDirectory);
   }
 
+  // ---- damage
+
+  /** The records that the log has lost and that another replica may have. Undefined if the log is fit for use. */
+  damageOf(log: PartitionLog): Damage | undefined {
+    return this.#damage.get(log);
+  }
+
+  /**
+   * Closes the log, applies one step of a repair to its files, and returns the log that replaces it. Returns undefined
+   * if the log was deleted or its directory has failed.
+   */
+  async repair(log: PartitionLog, repair: LogRepair): Promise<PartitionLog | undefined> {
+    const directory = this.#directoryOf(log);
+    if (this.#logs.get(log.name) !== log || directory === undefined || this.#state === "closed") return undefined;
+    const step = this.#onDisk(directory.path, () => this.#reload(directory, log, repair));
+    this.#repairing.set(log.name, step);
+    await step.finally(() => this.#repairing.delete(log.name));
+    return this.#logs.get(log.name);
+  }
+
+  async #reload(directory: LogDirectory, old: PartitionLog, repair: LogRepair): Promise<void> {
+    this.cleaner?.abort(old.name);
+    await this.#closeLog(directory, old);
+    if (directory.failure !== undefined) return;
+    await repairLog(this.#context, old, repair);
+    const endOffset = repair.kind === "end" ? Math.min(repair.cutAt, old.endOffset) : old.endOffset;
+    const log = await this.#open({
+      topic: old.topic,
+      partition: old.partition,
+      logDirectory: directory.path,
+      name: old.name,
+      clean: true,
+      recoveries: this.#repairRecoveries,
+      recoveryPoint: endOffset,
+      startOffset: old.startOffset,
+      highWatermark: Math.min(old.highWatermark, endOffset),
+    });
+    if (this.#logs.get(old.name) !== old) return log.abandon();
+    log.config = this.#options.configOf(log.topic);
+    this.#logs.set(log.name, this.#watchTruncation(log));
+    log.onTruncated?.(log.segments.at(-1)?.baseOffset ?? 0);
+    // The log may be shorter now, and a stale recovery point would mark the next writes as flushed.
+    await directory.saveCheckpoints();
+  }
+
+  async #open(options: Omit<OpenLogOptions, "config">): Promise<PartitionLog> {
+    let damage: Damage | undefined;
+    const config = this.#options.configOf(options.topic);
+    const log = await openLog(this.#context, { ...options, config, onDamage: (found) => (damage = found) });
+    if (damage !== undefined) this.#damage.set(log, damage);
+    return log;
+  }
+
   // ---- compaction
 
   *#compactedLogs(): Iterable<PartitionLog> {
-    for (const log of this.#logs.values())
+    for (const log of this.#logs.values()) {
+      if (this.#damage.has(log) || this.#repairing.has(log.name)) continue;
       if (log.config.cleanupPolicy.includes("compact") && this.#options.isCompacted(log.topic)) yield log;
+    }
   }
 
   #setCleanerOffset(log: PartitionLog, offset: number): void {
@@ -363,6 +426,7 @@ export class LogManager {
     this.#state = "closed";
     for (const timer of this.#timers) timer.cancel();
     await this.cleaner?.close();
+    await Promise.all(this.#repairing.values());
     await Promise.all(
       this.#live().map((directory) => this.#onDisk(directory.path, () => this.#closeDirectory(directory))),
     );
@@ -370,16 +434,18 @@ export class LogManager {
   }
 
   async #closeDirectory(directory: LogDirectory): Promise<void> {
-    await forEach([...this.#logsIn(directory.path)], LOG_CONCURRENCY, async (log) => {
-      try {
-        await log.close();
-      } catch (error) {
-        // The first failure takes the whole directory offline, so later errors are ignored.
-        if (directory.failure === undefined) throw error;
-      }
-    });
+    await forEach([...this.#logsIn(directory.path)], LOG_CONCURRENCY, (log) => this.#closeLog(directory, log));
     await directory.saveCheckpoints();
     if (directory.failure === undefined) await directory.writeCleanShutdownMarker();
+  }
+
+  async #closeLog(directory: LogDirectory, log: PartitionLog): Promise<void> {
+    try {
+      await log.close();
+    } catch (error) {
+      // The first failure takes the whole directory offline, so later errors are ignored.
+      if (directory.failure === undefined) throw error;
+    }
   }
 
   /** Releases all logs and locks without writing. */
@@ -433,12 +499,11 @@ export class LogManager {
           continue;
         }
         const key = partitionName(found.topic, found.partition);
-        const log = await openLog(this.#context, {
+        const log = await this.#open({
           topic: found.topic,
           partition: found.partition,
           logDirectory: directory.path,
           name,
-          config: this.#options.configOf(found.topic),
           clean,
           recoveries,
           recoveryPoint: checkpoints.recoveryPoints.get(key) ?? 0,

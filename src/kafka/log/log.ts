@@ -59,6 +59,8 @@ export class PartitionLog {
   onStartMoved: (() => void) | undefined;
   /** Called after a truncation, before anything is appended, with the base offset of the active segment. */
   onTruncated: ((activeBase: number) => void) | undefined;
+  /** Called when a read finds a corrupt batch, with the base offset of its segment. */
+  onCorrupt: ((baseOffset: number) => void) | undefined;
   readonly #context: LogContext;
   readonly #directory: LogPath;
   readonly #appender: LogAppender;
@@ -384,6 +386,10 @@ export class PartitionLog {
       const tail = this.readTail(limits);
       if (tail !== undefined) return tail;
       const read = await this.guarded(() => this.#reader.files(limits));
+      if (read?.kind === "corrupt") {
+        this.onCorrupt?.(read.baseOffset);
+        return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is damaged on this broker.`);
+      }
       if (read !== undefined) return this.#unreadable(limits.offset) ?? read;
     }
   }

@@ -4,6 +4,12 @@ import type { AbortedTxn } from "../log/indexes/txn-index.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { Partition, ReadBound } from "./partition.ts";
 
+/**
+ * A fetch with this replica ID reads up to the log end offset from a replica in any role. Kafka uses it to copy a log
+ * between directories, and answers it over the network too. Source: Request.FutureLocalReplicaId.
+ */
+export const LOG_COPY_REPLICA_ID = -3;
+
 /** The fetch parameters of one partition. */
 export interface PartitionFetch {
   readonly fetchOffset: number;
@@ -122,7 +128,9 @@ export async function readPartition(
   if (typeof partition === "number") return failedFetch(partition);
   const { fetchOffset, currentLeaderEpoch } = requested;
   const maxBytes = Math.min(requested.maxBytes, options.maxBytes);
-  const error = partition.check({ currentLeaderEpoch, leaderOnly: options.leaderOnly });
+  // Damaged replicas are stopped, and still copy from each other.
+  const isCopy = options.bound === "end" && !options.leaderOnly;
+  const error = isCopy ? ErrorCode.NONE : partition.check({ currentLeaderEpoch, leaderOnly: options.leaderOnly });
   if (error !== ErrorCode.NONE) return failedFetch(error);
   const { log } = partition;
   const diverging = partition.divergence(requested.lastFetchedEpoch, fetchOffset);

@@ -119,6 +119,12 @@ class Bench {
         closeIdle: () => bench.calls.push("closeIdle"),
         close: () => Promise.resolve(void bench.calls.push("close")),
       },
+      cluster: {
+        assignmentOf: () => undefined,
+        linkTo: () => undefined,
+        closeLinks: () => undefined,
+        notifyController: () => undefined,
+      },
       sessions: { slots: 10 },
       isKnown: (topic, partition) => bench.known.has(`${topic}-${partition}`),
       beforeCreate: (topics) => Promise.resolve(void bench.calls.push(`configs of ${topics.join(" ")}`)),

@@ -6,6 +6,7 @@ import { errorCode, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { LogManager } from "../log/log-manager.ts";
+import type { PartitionLog } from "../log/log.ts";
 import { partitionName } from "../log/files/names.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
@@ -13,6 +14,7 @@ import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messag
 import { FollowerSessions } from "./follower-sessions.ts";
 import { Partition } from "./partition.ts";
 import type { Followers, IsrPort } from "./ports.ts";
+import { Repairs, type RepairCluster } from "./repairs.ts";
 import { BrokerTraffic } from "./traffic.ts";
 
 type PartitionError = Input<typeof leaderAndIsrResponse>["partitionErrors"][number];
@@ -34,11 +36,12 @@ const LOGS_AT_ONCE = 100;
 export interface ReplicaManagerOptions {
   readonly host: Host;
   readonly brokerId: number;
-  readonly logs: Pick<LogManager, "get" | "getOrCreate" | "delete">;
+  readonly logs: Pick<LogManager, "get" | "getOrCreate" | "delete" | "damageOf" | "repair">;
   /** replica.lag.time.max.ms */
   readonly lagMsMax: number;
   readonly isr: IsrPort;
   readonly followers: Followers;
+  readonly cluster: RepairCluster;
   /** max.incremental.fetch.session.cache.slots */
   readonly sessions: { readonly slots: number };
   /** Whether the partition is in the metadata received from the controller. */
@@ -69,6 +72,7 @@ interface Item<S> {
  */
 export class ReplicaManager {
   readonly sessions: FollowerSessions;
+  readonly repairs: Repairs;
   readonly traffic = new BrokerTraffic();
   readonly #options: ReplicaManagerOptions;
   readonly #log: Logger;
@@ -86,6 +90,13 @@ export class ReplicaManager {
     this.#options = options;
     this.#log = host.log.child("replication");
     this.#tasks = new TaskGroup((error) => host.fail(error));
+    this.repairs = new Repairs({
+      ...options,
+      log: this.#log,
+      tasks: this.#tasks,
+      unfollow: (name) => options.followers.unfollow([name]),
+      onLog: (log) => this.#install(log),
+    });
     this.sessions = new FollowerSessions({
       slots: sessions.slots,
       random: host.random,
@@ -142,6 +153,7 @@ export class ReplicaManager {
     this.#phase = "closed";
     this.#shrinkTimer?.cancel();
     this.sessions.close();
+    this.repairs.close();
     for (const partition of this.partitions) this.#stopPartition(partition, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     await this.#options.followers.close();
     await this.#tasks.settled();
@@ -153,6 +165,7 @@ export class ReplicaManager {
       const partition = this.#partitions.get(name);
       if (partition === undefined || partition === "offline") continue;
       this.#partitions.set(name, "offline");
+      this.repairs.cancel(name);
       this.#stopPartition(partition, ErrorCode.KAFKA_STORAGE_ERROR);
     }
     this.#tasks.run(() => this.#options.followers.unfollow(partitions));
@@ -192,31 +205,47 @@ export class ReplicaManager {
   }
 
   async #create({ topic, name, state }: Item<PartitionState>): Promise<void> {
-    const { host, logs, brokerId, lagMsMax, isr } = this.#options;
-    if (this.#phase === "closed") return;
+    const { logs } = this.#options;
+    if (this.#isClosed) return;
     try {
       const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
       // The log directory may have failed since the log was created.
-      const isOnline = logs.get(topic, state.partitionIndex) === log;
-      this.#partitions.set(
-        name,
-        isOnline
-          ? new Partition({
-              localId: brokerId,
-              log,
-              clock: host.clock,
-              logger: this.#log,
-              lagMsMax,
-              isr,
-              traffic: this.traffic,
-            })
-          : "offline",
-      );
+      if (logs.get(topic, state.partitionIndex) === log) {
+        this.#install(log);
+        if (!this.#isClosed) this.repairs.opened(log);
+      } else this.#partitions.set(name, "offline");
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
       this.#log.error("Failed to open partition log", { partition: name, error: toError(thrown) });
       this.#partitions.set(name, "offline");
     }
+  }
+
+  get #isClosed(): boolean {
+    return this.#phase === "closed";
+  }
+
+  /** Creates the log's partition, which has no role until the next LeaderAndIsr. Stops the one that it replaces. */
+  #install(log: PartitionLog): void {
+    const { host, brokerId, lagMsMax, isr } = this.#options;
+    const before = this.#partitions.get(log.name);
+    const { traffic } = this;
+    const partition = new Partition({
+      localId: brokerId,
+      log,
+      clock: host.clock,
+      logger: this.#log,
+      lagMsMax,
+      isr,
+      traffic,
+    });
+    this.#partitions.set(log.name, partition);
+    if (typeof before === "object") this.#stopPartition(before, ErrorCode.NOT_LEADER_OR_FOLLOWER);
+    log.onCorrupt = (baseOffset) => {
+      if (this.#partitions.get(log.name) !== partition || this.#isClosed) return;
+      this.repairs.corrupt(log, baseOffset, partition.isLeader ? partition.leaderEpoch : -1);
+      this.#install(log);
+    };
   }
 
   #isAssigned({ state }: Item<PartitionState>): boolean {
@@ -241,6 +270,11 @@ export class ReplicaManager {
       item.error = this.#mayBecome(item);
       const partition = this.#partitions.get(item.name);
       if (item.error !== ErrorCode.NONE || partition === undefined || partition === "offline") continue;
+      const refusal = this.repairs.refusal(item.name, item.state);
+      if (refusal !== undefined) {
+        item.error = refusal;
+        continue;
+      }
       const { leader, leaderEpoch, replicas } = item.state;
       partition.become(item.state);
       this.#notifyRole(partition);
@@ -304,7 +338,10 @@ export class ReplicaManager {
       item.error = ErrorCode.KAFKA_STORAGE_ERROR;
       return false;
     }
-    if (state.deletePartition) this.#partitions.delete(name);
+    if (state.deletePartition) {
+      this.#partitions.delete(name);
+      this.repairs.cancel(name);
+    }
     if (partition !== undefined)
       this.#stopPartition(
         partition,

@@ -8,7 +8,7 @@ import { onCluster, onTopic, requireAuthorized, type Action } from "../../networ
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
-import { fetchFrom, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
+import { fetchFrom, LOG_COPY_REPLICA_ID, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { fetchMessages, type MessageTarget } from "../fetch/fetch-messages.ts";
 import type { FetchedPartition, FetchPartition, FetchSessions } from "../fetch/fetch-sessions.ts";
@@ -105,8 +105,9 @@ export function fetchRoute(services: FetchServices): Route {
     // Resolved for every request of a session, because a topic may have been created or recreated since the last one.
     if (byTopicId) await services.topicIds.learn(begun.partitions, services.metadata);
     requireAuthorized(context, () => readActions(services, begun.partitions));
+    const committed = request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
     const options: FetchOptions = {
-      bound: request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark",
+      bound: replicaIdOf(request) === LOG_COPY_REPLICA_ID ? "end" : committed,
       leaderOnly: apiVersion < ANY_REPLICA_FROM,
       minBytes: request.minBytes,
       maxBytes: Math.min(

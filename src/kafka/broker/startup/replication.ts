@@ -8,6 +8,7 @@ import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
 import type { StartupContext } from "./context.ts";
 import { findController, openControlLink } from "./links.ts";
+import { createRepairCluster } from "./repair-cluster.ts";
 import type { Storage } from "./storage.ts";
 
 /** `leaderEpoch` is undefined if this broker does not lead the partition. */
@@ -47,6 +48,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     lagMsMax: config.replicaLagTimeMaxMs,
     isr,
     followers: createFetchers(context, tasks),
+    cluster: createRepairCluster(context),
     sessions: { slots: config.maxIncrementalFetchSessionCacheSlots },
     isKnown: (topic, partition) => metadata.partition(topic, partition) !== undefined,
     beforeCreate: (created) => topicConfigs.load(zookeeper, created),

@@ -1,7 +1,7 @@
 import { OperationalError, errorCode } from "../../../lib/error.ts";
 import type { Disk } from "../../../host/disk.ts";
-import type { LeaderEpochStart } from "./leader-epochs.ts";
-import { partitionName } from "./names.ts";
+import { LeaderEpochs, type LeaderEpochStart } from "./leader-epochs.ts";
+import { LEADER_EPOCH_FILE, partitionName } from "./names.ts";
 
 /**
  * Checkpoints are text files: a line with the version (0), a line with the entry count, then one line per entry.
@@ -39,6 +39,12 @@ export function parseLeaderEpochs(text: string, path: string): LeaderEpochStart[
     epoch: wholeNumber(epoch, path),
     startOffset: wholeNumber(offset, path),
   }));
+}
+
+/** Reads the leader epoch checkpoint in a partition's directory. */
+export async function readLeaderEpochs(disk: Disk, directory: string): Promise<LeaderEpochs> {
+  const path = `${directory}/${LEADER_EPOCH_FILE}`;
+  return LeaderEpochs.of(parseLeaderEpochs(await readTextFile(disk, path), path));
 }
 
 function format(lines: readonly string[]): string {

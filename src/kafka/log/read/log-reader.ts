@@ -9,6 +9,7 @@ import {
   batchMaxTimestamp,
   declaredBatchSize,
 } from "../../records/batch.ts";
+import { areBatchesIntact, isGapIntact, type CorruptRead } from "../recovery/read-check.ts";
 import { scanBatches } from "../segments/scan.ts";
 import type { SegmentList } from "../segments/segment-list.ts";
 import { SegmentGone, type BatchLocation, type Segment } from "../segments/segment.ts";
@@ -74,7 +75,7 @@ export class LogReader {
   }
 
   /** Reads from the files. Anything that is not in the tail cache has been written to them. */
-  async files(limits: ReadLimits): Promise<LogRead> {
+  async files(limits: ReadLimits): Promise<LogRead | CorruptRead> {
     for (
       let segment = this.#segments.floor(limits.offset);
       segment !== undefined;
@@ -89,18 +90,25 @@ export class LogReader {
   }
 
   /** Returns undefined if the segment has no batch at or after the offset. */
-  async #file(segment: Segment, limits: ReadLimits): Promise<LogRead | undefined> {
+  async #file(segment: Segment, limits: ReadLimits): Promise<LogRead | CorruptRead | undefined> {
     const truncations = this.#truncations;
     const known = this.#positions.get(limits.offset);
     const place: Partial<BatchLocation> | undefined =
       known?.segment === segment ? known : await segment.locate(limits.offset);
     const position = place?.position;
+    const corrupt = { kind: "corrupt", baseOffset: segment.baseOffset } as const;
+    const skipped = place === undefined || (place.baseOffset ?? 0) > limits.offset;
+    if (skipped && !(await isGapIntact(segment, limits.offset, position))) {
+      if (truncations !== this.#truncations) throw new SegmentGone();
+      return corrupt;
+    }
     // A cached position may be the end of the segment, followed by an offset gap.
     if (position === undefined || position >= segment.writtenBytes) return undefined;
     const bytes = await this.#bytes(segment, position, limits, place?.sizeBytes ?? 0);
     // After a truncation, different batches may be at that position.
     if (truncations !== this.#truncations) throw new SegmentGone();
     const range = batchRange(bytes, limits);
+    if (!areBatchesIntact(bytes, range.end, segment.writtenBytes - position)) return corrupt;
     if (range.nextOffset > limits.offset) this.#remember(range.nextOffset, segment, position + range.end);
     return {
       kind: "read",

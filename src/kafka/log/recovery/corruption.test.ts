@@ -3,7 +3,7 @@ import { errorCode } from "../../../lib/error.ts";
 import { BATCH_HEADER_BYTES, declaredBatchSize } from "../../records/batch.ts";
 import { LogFixture } from "../testing.ts";
 
-/** Tests reads of a closed segment with a flipped bit. Nothing revalidates such a segment before it is read. */
+/** Tests reads of a closed segment with a flipped bit. Recovery does not cover it, so the reads must notice. */
 
 const BATCHES = 12;
 const SEGMENT = "00000000000000000000.log";
@@ -41,10 +41,10 @@ test.each([0, 1])(
     const content = fixture().content(SEGMENT);
     const sizeBytes = declaredBatchSize(content, 0, content.length);
     const problems: string[] = [];
-    let changed = 0;
     for (let bit = 0; bit < 8 * BATCH_HEADER_BYTES; bit++) {
       const log = fixture();
-      const before = (await log.readAll()).join();
+      const reported = new Set<number>();
+      log.log.onCorrupt = (baseOffset) => reported.add(baseOffset);
       const corrupted = Buffer.from(content);
       const byte = batch * sizeBytes + (bit >> 3);
       corrupted.writeUInt8(corrupted.readUInt8(byte) ^ (1 << (bit & 7)), byte);
@@ -57,10 +57,10 @@ test.each([0, 1])(
       const { endOffset } = log.log;
       const last = (await log.read(endOffset - 2)).join();
       if (last !== `${endOffset - 2},${endOffset - 1}`) problems.push(`bit ${bit}: the last segment reads ${last}`);
-      if ((await log.readAll()).join() !== before) changed += 1;
+      // Nothing protects the base offset (bytes 0 to 7) or the leader epoch (12 to 15).
+      const isProtected = bit >> 3 >= 16 || (bit >> 3 >= 8 && bit >> 3 < 12);
+      if (isProtected && [...reported].join() !== "0") problems.push(`bit ${bit} is not reported`);
     }
     expect(problems).toEqual([]);
-    // The bits of the size, magic and offset fields change what is read.
-    expect(changed).toBeGreaterThan(50);
   },
 );

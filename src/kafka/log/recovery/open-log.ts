@@ -12,7 +12,7 @@ import {
   batchProducerId,
 } from "../../records/batch.ts";
 import type { Slots } from "../../../lib/slots.ts";
-import { formatLeaderEpochs, parseLeaderEpochs, readTextFile } from "../files/checkpoint.ts";
+import { formatLeaderEpochs, readLeaderEpochs } from "../files/checkpoint.ts";
 import { LeaderEpochs } from "../files/leader-epochs.ts";
 import type { LogConfig } from "../log-config.ts";
 import { segmentOptions, type LogContext, type LogPath } from "../log-context.ts";
@@ -25,8 +25,20 @@ import { scanBatches } from "../segments/scan.ts";
 import { SegmentList } from "../segments/segment-list.ts";
 import { Segment } from "../segments/segment.ts";
 import { SnapshotFiles } from "../producers/snapshot-files.ts";
+import { measureCorruptBytes } from "./corrupt-bytes.ts";
+import {
+  formatRanges,
+  markSuspect,
+  readDamageFile,
+  writeDamageFile,
+  type Damage,
+  type DamageFile,
+} from "./damage-file.ts";
+import { salvage } from "./salvage.ts";
 
 const WINDOW_BYTES = 1024 * 1024;
+/** How often a load may find new damage in segments that it has just salvaged. */
+const SALVAGES_MAX = 3;
 
 export interface NewLogOptions {
   readonly topic: string;
@@ -46,6 +58,8 @@ export interface OpenLogOptions extends NewLogOptions {
   readonly recoveryPoint: number;
   readonly startOffset: number;
   readonly highWatermark: number;
+  /** Called before the log is returned if it has lost records. It must then be repaired before it is used. */
+  readonly onDamage?: (damage: Damage) => void;
 }
 
 /** Creates an empty log. Throws ERR_LOG_EXISTS if the directory already contains one. */
@@ -87,21 +101,45 @@ function exists(context: LogContext, path: string): boolean {
 
 /**
  * Loads a log written by this broker or by Apache Kafka. After an unclean shutdown, validates every batch from the
- * recovery point on and truncates the log at the first corrupt one. Source: Log.loadSegments.
+ * recovery point on. A torn tail is truncated; any other damage is salvaged and reported. Source: Log.loadSegments.
  */
 export async function openLog(context: LogContext, options: OpenLogOptions): Promise<PartitionLog> {
-  const loader = new LogLoader(context, options);
-  try {
-    return await loader.open();
-  } catch (error) {
-    await closeAll(loader.segmentsSeen).catch(() => undefined);
-    throw error;
+  const directory = `${options.logDirectory}/${options.name}`;
+  for (let salvages = 0; salvages < SALVAGES_MAX;) {
+    const loader = new LogLoader(context, options);
+    try {
+      return await loader.open();
+    } catch (error) {
+      await closeAll(loader.segmentsSeen).catch(() => undefined);
+      if (!(error instanceof Suspect)) throw error;
+      if (error.from >= loader.salvagedFrom) salvages++;
+      const from = options.clean ? error.from : Math.min(error.from, options.recoveryPoint);
+      await markSuspect(context.disk, directory, from, knownOffset(options));
+    }
+  }
+  throw new OperationalError("EIO", `${directory} has new corrupt batches each time it is read. Replace the disk`);
+}
+
+/** Everything below was flushed or committed. */
+function knownOffset({ recoveryPoint, highWatermark }: OpenLogOptions): number {
+  return Math.max(recoveryPoint, highWatermark);
+}
+
+/** Ends a load that has met something other than valid, consecutive batches in the segment at `from`. */
+class Suspect extends Error {
+  readonly from: number;
+
+  constructor(from: number) {
+    super(`segment ${from} may be damaged`);
+    this.from = from;
   }
 }
 
 class LogLoader {
   /** Every segment that may have files open. */
   readonly segmentsSeen: Segment[] = [];
+  /** From the segment with this base offset on, gaps are accounted for. */
+  salvagedFrom = Infinity;
   readonly #context: LogContext;
   readonly #options: OpenLogOptions;
   readonly #directory: LogPath;
@@ -113,21 +151,28 @@ class LogLoader {
   }
 
   async open(): Promise<PartitionLog> {
-    const { clean, config, startOffset: checkpointedStart } = this.#options;
-    const found = await this.#completeInterruptedOperations();
+    const { config, startOffset: checkpointedStart } = this.#options;
+    const { disk } = this.#context;
+    let found = await this.#completeInterruptedOperations();
+    const { damage: marked, missing } = await readDamageFile(disk, this.#directory.path);
+    const clean = this.#options.clean && marked === undefined;
+    const damage = marked && (await this.#salvage(marked, missing));
+    if (damage !== undefined) found = await this.#list();
     const { segments, damaged } = await this.#segmentsOf(found);
+    if (damage !== undefined) this.salvagedFrom = segments.floor(damage.recoverFrom)?.baseOffset ?? 0;
     const snapshots = new SnapshotFiles(
       this.#context.disk,
       this.#directory,
       found.filter((file) => file.kind === "snapshot").map((file) => file.offset),
     );
-    const epochs = await this.#readEpochs();
+    const epochs = await readLeaderEpochs(disk, this.#directory.path);
     const rebuild = { segments, snapshots, epochs, startOffset: checkpointedStart };
-    const recoverFrom = clean ? undefined : await this.#firstToRecover(segments, damaged);
+    const recoveryPoint = damage?.recoverFrom ?? this.#options.recoveryPoint;
+    const recoverFrom = clean ? undefined : await this.#firstToRecover(segments, damaged, recoveryPoint);
     for (const segment of damaged) {
       if (recoverFrom !== undefined && segment.baseOffset >= recoverFrom) continue;
       const producers = await this.#producersAt(segment.baseOffset, rebuild);
-      await this.#rebuild(segment, producers, undefined);
+      await this.#rebuild(segment, producers, undefined, segments.after(segment));
       // Lets the next rebuild replay from here instead of from the log start.
       snapshots.take(producers);
     }
@@ -140,6 +185,10 @@ class LogLoader {
 
     const { active } = segments;
     const endOffset = await active.nextOffset();
+    // After a clean shutdown the log ends exactly at its recovery point, if it has one.
+    const overruns = clean && recoveryPoint > 0 && endOffset > recoveryPoint;
+    if (damage === undefined && (overruns || endOffset < knownOffset(this.#options)))
+      throw new Suspect(active.baseOffset);
     const startOffset = Math.max(checkpointedStart, segments.first.baseOffset);
     epochs.truncateFromEnd(endOffset);
     epochs.truncateFromStart(startOffset);
@@ -154,9 +203,10 @@ class LogLoader {
     }
     await active.loadFirstTimestamp();
     await active.use(() => Promise.resolve(active.activate()));
-    const producers = await this.#finalProducers(segments, snapshots, startOffset, endOffset);
+    const producers = await this.#finalProducers({ segments, snapshots, epochs, startOffset }, endOffset, clean);
     // The recovery point now covers these files, but the previous process may have died before syncing the directory.
     if (!clean && endOffset > 0) await this.#context.disk.syncDirectory(this.#directory.path);
+    await this.#report({ damage, missing }, startOffset);
     return new PartitionLog(this.#context, {
       ...this.#options,
       directory: this.#directory,
@@ -169,6 +219,28 @@ class LogLoader {
       recoveryPoint: endOffset,
       skipFlushIfEmpty: clean && !config.preallocate,
     });
+  }
+
+  async #salvage(marked: Damage, missing: DamageFile["missing"]): Promise<Damage> {
+    const { clean, recoveryPoint, startOffset, config, recoveries } = this.#options;
+    const directory = this.#directory.path;
+    const damage = clean ? marked : { ...marked, recoverFrom: Math.min(marked.recoverFrom, recoveryPoint) };
+    const epochs = await readLeaderEpochs(this.#context.disk, directory);
+    const compacted = config.cleanupPolicy.includes("compact");
+    return recoveries.run(() => salvage(this.#context, { directory, damage, missing, epochs, startOffset, compacted }));
+  }
+
+  /** Called once the log is recovered and durable. A repair that has no holes left ends here. */
+  async #report(file: DamageFile, startOffset: number): Promise<void> {
+    const log = this.#directory.path;
+    const missing = file.missing.filter(({ to }) => to > startOffset);
+    const [hole] = file.damage?.holes ?? [];
+    const damage = file.damage && hole && { ...file.damage, recoverFrom: hole.from };
+    if (file.damage !== undefined || missing.length < file.missing.length)
+      await writeDamageFile(this.#context.disk, log, { damage, missing });
+    if (damage !== undefined) this.#options.onDamage?.(damage);
+    else if (missing.length > 0)
+      this.#context.log.warn("Log has gaps where damaged records were lost", { log, offsets: formatRanges(missing) });
   }
 
   #path(file: Pick<SegmentFile, "offset" | "kind">, stage = ""): string {
@@ -263,14 +335,13 @@ class LogLoader {
     return { segments: new SegmentList(this.segmentsSeen), damaged };
   }
 
-  async #readEpochs(): Promise<LeaderEpochs> {
-    const path = `${this.#directory.path}/${LEADER_EPOCH_FILE}`;
-    return LeaderEpochs.of(parseLeaderEpochs(await readTextFile(this.#context.disk, path), path));
-  }
-
   /** Base offset of the segment with the recovery point, or of the previous segment if its indexes are incomplete. */
-  async #firstToRecover(segments: SegmentList, damaged: readonly Segment[]): Promise<number | undefined> {
-    const [first] = segments.from(this.#options.recoveryPoint);
+  async #firstToRecover(
+    segments: SegmentList,
+    damaged: readonly Segment[],
+    recoveryPoint: number,
+  ): Promise<number | undefined> {
+    const [first] = segments.from(recoveryPoint);
     if (first === undefined) return undefined;
     const previous = segments.all[segments.all.indexOf(first) - 1];
     const trusted =
@@ -284,32 +355,9 @@ class LogLoader {
     for (const segment of log.segments.from(from)) {
       producers.endOffset = Math.max(producers.endOffset, segment.baseOffset);
       log.snapshots.take(producers);
-      const next = log.segments.after(segment);
-      const durableTo = next !== undefined && next.baseOffset <= this.#options.recoveryPoint ? next.baseOffset : 0;
-      const truncated = await this.#rebuild(segment, producers, log.epochs, durableTo);
-      if (next === undefined || this.#follows(next, producers.endOffset, truncated)) continue;
-      const gone = log.segments.all.filter((one) => one.baseOffset > segment.baseOffset);
-      log.segments.remove(gone);
-      for (const one of gone) await this.#remove(one);
-      break;
+      await this.#rebuild(segment, producers, log.epochs, log.segments.after(segment));
     }
     log.snapshots.take(producers);
-  }
-
-  /**
-   * Whether `next` continues a segment that ends at `endOffset` without missing records. Without an fsync, a crash can
-   * lose the end of one segment and keep the next, which Apache does not detect. In compacted topics gaps are normal,
-   * unless recovery just truncated the segment.
-   */
-  #follows(next: Segment, endOffset: number, truncated: boolean): boolean {
-    if (next.baseOffset === endOffset || (!truncated && this.#options.config.cleanupPolicy.includes("compact")))
-      return true;
-    this.#context.log.warn("Truncating log at a gap between segments", {
-      log: this.#directory.path,
-      endOffset,
-      nextSegment: next.baseOffset,
-    });
-    return false;
   }
 
   async #producersAt(offset: number, log: Rebuild): Promise<ProducerState> {
@@ -325,18 +373,14 @@ class LogLoader {
     return state;
   }
 
-  /**
-   * Rebuilds the segment's indexes from its batches and truncates it after the last valid one. Returns true if it
-   * truncated. Below `durableTo` a checksum mismatch cannot be a torn write, so it does not justify discarding the
-   * committed records that follow.
-   */
+  /** Rebuilds the segment's indexes from its batches, and truncates a torn tail. Throws Suspect on other damage. */
   #rebuild(
     segment: Segment,
     producers: ProducerState,
     epochs: LeaderEpochs | undefined,
-    durableTo = 0,
-  ): Promise<boolean> {
-    const rebuild = (): Promise<boolean> => this.#rebuildNow(segment, producers, epochs, durableTo);
+    next: Segment | undefined,
+  ): Promise<void> {
+    const rebuild = (): Promise<void> => this.#rebuildNow(segment, producers, epochs, next?.baseOffset);
     return segment.sizeBytes === 0 ? rebuild() : this.#options.recoveries.run(rebuild);
   }
 
@@ -344,50 +388,43 @@ class LogLoader {
     segment: Segment,
     producers: ProducerState,
     epochs: LeaderEpochs | undefined,
-    durableTo: number,
-  ): Promise<boolean> {
-    const sizeBytes = segment.sizeBytes;
-    let lastOffset = segment.baseOffset - 1;
-    let problem: string | undefined;
+    nextBase: number | undefined,
+  ): Promise<void> {
+    const { sizeBytes, baseOffset } = segment;
+    const salvaged = baseOffset >= this.salvagedFrom;
+    const allowsGaps = salvaged || this.#options.config.cleanupPolicy.includes("compact");
+    let endOffset = baseOffset;
     segment.startRecovery();
     await segment.use(async (file) => {
-      const scan = await scanBatches(
-        file,
-        0,
-        sizeBytes,
-        { bodies: "all", windowBytes: WINDOW_BYTES },
-        (buffer, at, size) => {
-          const next = batchLastOffset(buffer, at);
-          const checksumValid = isBatchChecksumValid(buffer, at, size);
-          if (!checksumValid && next >= durableTo) problem = "checksum mismatch";
-          else if (next <= lastOffset || next < batchBaseOffset(buffer, at))
-            problem = `out-of-order offset ${next} after ${lastOffset}`;
-          if (problem !== undefined) return true;
-          if (!checksumValid)
-            this.#context.log.error(
-              "Found a corrupt batch below the recovery point, which readers will reject; rebuild this replica from a healthy one",
-              { log: this.#directory.path, lastOffset: next },
-            );
-          if (!fitsSegment(segment.baseOffset, next)) throw this.#overflow(segment.baseOffset, next);
-          lastOffset = next;
-          segment.trackBatch(buffer, at, size);
-          applyBatch(segment, producers, epochs, buffer, at, size);
-          return false;
-        },
-      );
-      if (scan.reason === "corrupt") problem = "invalid batch size or magic byte";
-      if (scan.reason === "truncated") problem = "incomplete batch";
+      const options = { bodies: "all", windowBytes: WINDOW_BYTES } as const;
+      const scan = await scanBatches(file, 0, sizeBytes, options, (buffer, at, size) => {
+        if (!isBatchChecksumValid(buffer, at, size)) return true;
+        const first = batchBaseOffset(buffer, at);
+        const last = batchLastOffset(buffer, at);
+        const skips = first > endOffset && !allowsGaps && batchMagic(buffer, at) >= 2;
+        if (skips || first < endOffset || last < first || last >= (nextBase ?? Infinity)) throw new Suspect(baseOffset);
+        if (!fitsSegment(baseOffset, last)) throw salvaged ? this.#overflow(baseOffset, last) : new Suspect(baseOffset);
+        endOffset = last + 1;
+        segment.trackBatch(buffer, at, size);
+        applyBatch(segment, producers, epochs, buffer, at, size);
+        return false;
+      });
+      if (scan.reason !== "end") {
+        if (nextBase !== undefined || endOffset < knownOffset(this.#options)) throw new Suspect(baseOffset);
+        const rest = await measureCorruptBytes(file, scan.position, sizeBytes, {
+          from: endOffset,
+          to: endOffset + 2 ** 31,
+        });
+        if (rest.complete || rest.end < sizeBytes) throw new Suspect(baseOffset);
+        this.#context.log.warn("Truncated log at an incomplete write", {
+          log: this.#directory.path,
+          endOffset,
+          bytesCut: sizeBytes - scan.position,
+        });
+      }
+      if (!allowsGaps && endOffset < (nextBase ?? 0)) throw new Suspect(baseOffset);
       await segment.finishRecovery(sizeBytes);
     });
-    if (problem === undefined) return false;
-    this.#context.log.warn("Truncated log at a corrupt batch", {
-      log: this.#directory.path,
-      segment: segment.baseOffset,
-      problem,
-      endOffset: lastOffset + 1,
-      bytesCut: sizeBytes - segment.sizeBytes,
-    });
-    return true;
   }
 
   #overflow(baseOffset: number, offset: number): OperationalError {
@@ -416,13 +453,12 @@ class LogLoader {
   }
 
   async #finalProducers(
-    segments: SegmentList,
-    snapshots: SnapshotFiles,
-    startOffset: number,
+    { segments, snapshots, startOffset }: Rebuild,
     endOffset: number,
+    clean: boolean,
   ): Promise<ProducerState> {
     const state = new ProducerState();
-    if (this.#options.clean && snapshots.offsets.length === 0) {
+    if (clean && snapshots.offsets.length === 0) {
       // The log predates producer state, so there is nothing to replay. Empty snapshots avoid a scan next time.
       for (const offset of [...segments.all.slice(-2).map((segment) => segment.baseOffset), endOffset]) {
         state.reset(offset);

@@ -2,6 +2,8 @@ import { describe, expect, test } from "vitest";
 import { Prng } from "../../../lib/prng.ts";
 import { BATCH_HEADER_BYTES } from "../../records/batch.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
+import { OPEN_END } from "./damage-file.ts";
+import { repairLog } from "./repair-log.ts";
 import type { LogConfig } from "../log-config.ts";
 import type { PartitionLog } from "../log.ts";
 import { LogFixture, offsetsIn, testBatch, type TestBatch } from "../testing.ts";
@@ -93,31 +95,43 @@ describe("after an unclean shutdown, recovery", () => {
     }
   });
 
-  test("truncates at a corrupt batch, and removes the rest of that segment and all later ones", async () => {
-    for (const [damage, change] of [
-      ["a flipped bit", (bytes: Buffer, at: number) => void (bytes[at + 80] = (bytes[at + 80] as number) ^ 1)],
-      ["zeros", (bytes: Buffer, at: number) => void bytes.fill(0, at)],
-      ["a non-increasing offset", (bytes: Buffer, at: number) => void bytes.writeInt32BE(0, at + 4)],
-    ] as const) {
-      const fixture = filled();
+  test.each([0, 3, -1])("cuts only batch %i if one of its bits has flipped, and keeps it aside", async (index) => {
+    // Every byte of the base offset and the length, then the magic byte, the checksum, the header and the records.
+    for (const byte of [0, 3, 4, 7, 8, 9, 10, 11, 16, 18, 26, 80]) {
+      const fixture = new LogFixture();
+      for (let count = 0; count < 6; count++) fixture.append({ bytes: 60 });
       const before = await fixture.readAll();
-      const [, second] = fixture.log.segments;
-      const base = second?.baseOffset ?? 0;
-      const bytes = Buffer.from(fixture.content(name(base, "log")));
-      const kept = offsetsIn(bytes).slice(0, 3);
-      change(bytes, 3 * testBatch({ bytes: 60, producerId: 1 }).length);
+      const [lost] = before.splice(index, 1)[0] ?? [0];
+      const bytes = Buffer.from(fixture.content(name(0, "log")));
+      const size = bytes.length / 6;
+      bytes.writeUInt8(bytes.readUInt8(lost * size + byte) ^ 2, lost * size + byte);
+      fixture.write(name(0, "log"), bytes);
+      for (let life = 0; life < 2; life++) {
+        fixture.node.kill();
+        fixture.node.start();
+        let holes: unknown;
+        await fixture.reopen({ onDamage: (damage) => (holes = damage.holes) });
+        expect([byte, holes]).toEqual([byte, [{ from: lost, to: index < 0 ? OPEN_END : lost + 1 }]]);
+        expect(await fixture.readAll()).toEqual(before);
+      }
+      const aside = [...fixture.files().keys()].filter((file) => file.endsWith(".damaged"));
+      expect(aside.map((file) => fixture.content(file))).toEqual([bytes.subarray(lost * size, (lost + 1) * size)]);
+    }
+  });
+
+  test("reports an incomplete last batch as damage only if it was known to be committed", async () => {
+    for (const [highWatermark, expected] of [
+      [1, undefined],
+      [2, [{ from: 1, to: OPEN_END }]],
+    ] as const) {
+      const fixture = new LogFixture();
+      for (let count = 0; count < 2; count++) fixture.append();
       fixture.node.kill();
       fixture.node.start();
-      fixture.write(name(base, "log"), bytes);
-      await fixture.reopen({ clean: false });
-      const expected = [...before.filter(([, last]) => last < base), ...kept];
-      expect([damage, await fixture.readAll()]).toEqual([damage, expected]);
-      expect([...fixture.files().keys()].filter((file) => file.endsWith(".log"))).toEqual([
-        name(0, "log"),
-        name(base, "log"),
-      ]);
-      fixture.append({ timestamp: 5000 });
-      expect((await fixture.readAll()).length).toBe(expected.length + 1);
+      fixture.write(name(0, "log"), fixture.content(name(0, "log")).subarray(0, -5));
+      let holes: unknown;
+      await fixture.reopen({ highWatermark, onDamage: (damage) => (holes = damage.holes) });
+      expect([fixture.log.endOffset, holes]).toEqual([1, expected]);
     }
   });
 
@@ -148,14 +162,13 @@ describe("after an unclean shutdown, recovery", () => {
     await fixture.settle(fixture.log.flush());
     const [previous = 0, recoveryPoint = 0] = fixture.log.segments.slice(-2).map((segment) => segment.baseOffset);
     const { endOffset } = fixture.log;
-    const times = fixture.content(name(previous, "timeindex"));
     fixture.node.kill();
     fixture.node.start();
     fixture.write(name(previous, "timeindex"), Buffer.alloc(0));
     fixture.node.disk.corrupt(`${fixture.directory}/${name(previous, "log")}`, BATCH_HEADER_BYTES);
     await fixture.reopen({ clean: false, recoveryPoint });
-    expect([fixture.log.endOffset, fixture.content(name(previous, "timeindex"))]).toEqual([endOffset, times]);
-    expect(fixture.node.log.lines().join()).toContain("Found a corrupt batch below the recovery point");
+    expect(fixture.log.endOffset).toBe(endOffset);
+    expect(fixture.node.log.lines().join()).toContain("Found damage in a log");
   });
 
   test("trims preallocated zeros", async () => {
@@ -447,7 +460,15 @@ async function runCrashCycles(seed: number, crash: "kill" | "powerLoss"): Promis
       expect(survives).toBe(0);
       return;
     }
-    await fixture.reopen({ clean: false, recoveryPoint: model.durable });
+    let cutAt = Infinity;
+    await fixture.reopen({ recoveryPoint: model.durable, onDamage: ({ holes }) => (cutAt = holes[0]?.from ?? 0) });
+    // A power loss may store writes out of order. The repair then truncates the log at the first hole.
+    if (cutAt < Infinity) {
+      expect(crash).toBe("powerLoss");
+      await fixture.settle(fixture.log.close());
+      await fixture.settle(repairLog(fixture.context, fixture.log, { kind: "end", cutAt }));
+      await fixture.reopen({ clean: true, recoveryPoint: cutAt });
+    }
     const stored = await storedBatches(fixture.log, fixture);
     const appended = Buffer.concat(model.batches.map((batch) => batch.bytes));
     expect(stored.equals(appended.subarray(0, stored.length))).toBe(true);

@@ -1,0 +1,99 @@
+import { expect, test } from "vitest";
+import { ErrorCode } from "../src/kafka/protocol/error-codes.ts";
+import { must } from "../src/lib/assert.ts";
+import { LOG_DIRECTORY } from "./kafka/cluster-world.ts";
+import { Scenario } from "./kafka/scenario.ts";
+import { recordsOf, storedLogs } from "./kafka/stored-logs.ts";
+import { filesOfNode } from "./stored-files.ts";
+
+const { NONE, NOT_LEADER_OR_FOLLOWER } = ErrorCode;
+const DIRECTORY = `${LOG_DIRECTORY}/t-0`;
+const SEGMENT = `${DIRECTORY}/00000000000000000000.log`;
+const VALUES = Array.from({ length: 20 }, (_, index) => `value-${10 + index}`);
+const LOST = "Records are lost: no replica has them. The partition goes on with the remaining records";
+
+/** Writes the values to three replicas, kills all brokers, and flips a bit in each listed broker's given batch. */
+async function crash(s: Scenario, flips: Readonly<Record<number, number>>): Promise<void> {
+  await s.topic("t");
+  expect(await s.write(1, "t", VALUES)).toBe(NONE);
+  for (const id of [1, 2, 3]) s.kill(id);
+  for (const [id, batch] of Object.entries(flips)) flip(s, Number(id), batch);
+}
+
+function flip(s: Scenario, broker: number, batch: number): void {
+  const { disk } = s.cluster.node(broker);
+  disk.corrupt(SEGMENT, (must(disk.peek(SEGMENT), SEGMENT).length / VALUES.length) * batch + 70);
+}
+
+const valuesOn = (s: Scenario, broker: number): string[] => [
+  ...recordsOf(must(storedLogs(filesOfNode(s.cluster.node(broker))).get("t-0"), "log")).values(),
+];
+
+test.each([
+  ["an early batch, before the sessions expire", 2, 0],
+  ["an early batch, after the sessions expired", 2, 8000],
+  ["the last batch", 19, 8000],
+])("a damaged leader that starts first loses nothing, even if it restarts again: %s", async (_, batch, downMs) => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await crash(s, { 1: batch });
+    await s.run(downMs);
+    for (let life = 0; life < 2; life++) {
+      s.kill(1);
+      s.start(1);
+      await s.run(4000);
+      expect(await s.write(1, "t", ["refused"], { acks: 1 })).toBe(NOT_LEADER_OR_FOLLOWER);
+    }
+    expect(s.heard("Damaged replica is waiting", 1)).not.toEqual([]);
+    expect((await s.finish()).get("t-0")).toEqual(VALUES);
+    const names = filesOfNode(s.cluster.node(1)).list(DIRECTORY);
+    expect(names.filter(({ name }) => name.includes("damage"))).toMatchObject([{ name: /\.damaged$/ }]);
+    expect(s.heard(LOST)).toEqual([]);
+  });
+});
+
+test("replicas that are all damaged in different places heal each other", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await crash(s, { 1: 2, 2: 9, 3: 19 });
+    expect((await s.finish()).get("t-0")).toEqual(VALUES);
+  });
+});
+
+test("if every replica has lost the same batch, the partition goes on without it and reports it", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await crash(s, { 1: 2, 2: 2, 3: 2 });
+    for (const id of [1, 2, 3]) s.start(id);
+    await s.until("all are in sync", () => s.isr("t").length === 3);
+    expect(s.heard(LOST)).toMatchObject([{ fields: { offsets: "2-2" } }]);
+    expect(await s.write(must(s.leader("t"), "leader"), "t", ["next"])).toBe(NONE);
+    for (const id of [1, 2, 3]) expect(s.replica(id, "t")?.log.endOffset).toBe(VALUES.length + 1);
+  });
+});
+
+test("the only replica serves the records around the damage and reports what is missing", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await s.topic("t", { assignments: [[1]] });
+    expect(await s.write(1, "t", VALUES)).toBe(NONE);
+    s.kill(1);
+    flip(s, 1, 0);
+    s.start(1);
+    await s.until("it leads", () => s.leader("t") === 1);
+    expect(s.heard(LOST)).toMatchObject([{ fields: { offsets: "0-0" } }]);
+    expect(valuesOn(s, 1)).toEqual(VALUES.slice(1));
+  });
+});
+
+test("the last in-sync replica waits for the others until an operator accepts the loss", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await crash(s, { 1: 0 });
+    await s.run(8000);
+    s.start(1);
+    await s.run(20_000);
+    expect(s.leader("t")).toBeUndefined();
+    const file = `${DIRECTORY}/accept-data-loss`;
+    expect(s.heard("Damaged replica is waiting")[0]?.fields["action"]).toContain(file);
+    s.cluster.node(1).host.disk.openSync(file, "write").closeSync();
+    await s.until("it leads", () => s.leader("t") === 1);
+    expect(valuesOn(s, 1)).toEqual(VALUES.slice(1));
+    expect(s.cluster.node(1).disk.peek(file)).toBeUndefined();
+  });
+});

@@ -1,0 +1,45 @@
+import { errorCode } from "../../../lib/error.ts";
+import type { BrokerLink } from "../../client/broker-link.ts";
+import type { RepairCluster } from "../../replication/repairs.ts";
+import { announceLogDirFailure } from "../../znodes/operations.ts";
+import { endpointOf } from "../metadata/endpoints.ts";
+import type { StartupContext } from "./context.ts";
+import { openControlLink } from "./links.ts";
+
+/** Connects repairs to the metadata, the other brokers and the controller. */
+export function createRepairCluster(context: StartupContext): RepairCluster {
+  const { log, brokerId, config, metadata, zookeeper, zookeeperTasks } = context;
+  const links = new Map<string, BrokerLink>();
+  let notifying = false;
+  let wanted = false;
+  const notify = async (): Promise<void> => {
+    while (wanted) {
+      wanted = false;
+      await zookeeper.run(announceLogDirFailure(brokerId)).catch((error: unknown) => {
+        if (errorCode(error) === undefined) throw error;
+        log.warn("Failed to notify the controller of a repair; retrying", { error });
+      });
+    }
+    notifying = false;
+  };
+  return {
+    assignmentOf: (topic, partition) => metadata.partition(topic, partition),
+    linkTo: (broker) => {
+      const endpoint = endpointOf(metadata, config.interBrokerListenerName, broker);
+      if (endpoint === undefined) return undefined;
+      const address = `${endpoint.host}:${endpoint.port}`;
+      if (!links.has(address)) links.set(address, openControlLink(context, endpoint));
+      return links.get(address);
+    },
+    closeLinks: () => {
+      for (const link of links.values()) link.close();
+      links.clear();
+    },
+    // One notification covers all replicas of this broker, so concurrent repairs share it.
+    notifyController: () => {
+      wanted = true;
+      if (!notifying) zookeeperTasks.run(notify);
+      notifying = true;
+    },
+  };
+}

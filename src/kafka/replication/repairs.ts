@@ -1,0 +1,251 @@
+import type { Host } from "../../host/host.ts";
+import type { Logger } from "../../host/log.ts";
+import type { TaskGroup } from "../../lib/task-group.ts";
+import type { LogManager } from "../log/log-manager.ts";
+import type { PartitionLog } from "../log/log.ts";
+import { ACCEPT_LOSS_FILE, formatRanges, type Damage } from "../log/recovery/damage-file.ts";
+import type { LogRepair } from "../log/recovery/repair-log.ts";
+import { ErrorCode } from "../protocol/error-codes.ts";
+import { planRepair, type RepairPlan, type ReplicaAssignment } from "./repair-plan.ts";
+import type { RepairLink } from "./repair-source.ts";
+
+const RETRY_MS = 250;
+/** A wait is logged once it has lasted this long, and then at the longer interval. */
+const FIRST_REPORT_MS = 2000;
+const REPORT_MS = 60_000;
+/** The controller is notified again at doubling intervals between these two. */
+const NOTIFY_MS_MIN = 1000;
+const NOTIFY_MS_MAX = 60_000;
+
+/** What repairs need from the rest of the cluster. */
+export interface RepairCluster {
+  /** From the controller's latest UpdateMetadata, which also covers replicas that it considers offline. */
+  assignmentOf(topic: string, partition: number): ReplicaAssignment | undefined;
+  /** Undefined if the broker is not live. */
+  linkTo(broker: number): RepairLink | undefined;
+  closeLinks(): void;
+  /** Makes the controller send LeaderAndIsr for this broker's replicas again. */
+  notifyController(): void;
+}
+
+export interface RepairsOptions {
+  readonly host: Host;
+  readonly log: Logger;
+  readonly tasks: TaskGroup;
+  readonly brokerId: number;
+  readonly logs: Pick<LogManager, "damageOf" | "repair">;
+  readonly cluster: RepairCluster;
+  /** Resolves when the partition's fetcher has finished its work in progress. */
+  unfollow(name: string): Promise<void>;
+  /** Called with the log that replaces a partition's log after each step. */
+  onLog(log: PartitionLog): void;
+}
+
+interface Repair {
+  log: PartitionLog;
+  /** The base offset of a segment in which a read has found a corrupt batch, until it has been scanned. */
+  suspect: number | undefined;
+  /** The leader epoch in which this broker was leading when it found the damage; -1 if none. */
+  readonly ledEpoch: number;
+  /** The log end offset when the damage was found. */
+  damagedEnd: number | undefined;
+  /** The log is fit for use, and the replica waits for LeaderAndIsr. */
+  whole: boolean;
+  notifyAtMs: number;
+  notifyEveryMs: number;
+  reportAtMs: number;
+  wake: () => void;
+}
+
+/**
+ * Repairs replicas that have lost records (compare KIP-966). Such a replica neither leads nor follows, whatever the
+ * controller says, so no other replica truncates to match it. If others are in sync, it reports a storage error, which
+ * makes any controller remove it from the ISR and elect one of them. It then copies what it has lost: from the new
+ * leader or, if it is the last in-sync replica, from any replica that has it.
+ */
+export class Repairs {
+  readonly #options: RepairsOptions;
+  /** By partition name. */
+  readonly #repairs = new Map<string, Repair>();
+  /** Repairs that ended with records lost for good. */
+  losses = 0;
+
+  constructor(options: RepairsOptions) {
+    this.#options = options;
+  }
+
+  /** The number of replicas that are out of service for a repair. */
+  get size(): number {
+    return this.#repairs.size;
+  }
+
+  /** Starts a repair if the log was loaded with damage. */
+  opened(log: PartitionLog): void {
+    if (this.#options.logs.damageOf(log) !== undefined) this.#start(log, -1);
+  }
+
+  /** Starts a repair after a read has found a corrupt batch. The caller must stop the replica. */
+  corrupt(log: PartitionLog, baseOffset: number, ledEpoch: number): void {
+    const repair = this.#repairs.get(log.name) ?? this.#start(log, ledEpoch);
+    if (repair.suspect === undefined)
+      this.#options.log.error("Read a corrupt batch; checking the log", { partition: log.name, segment: baseOffset });
+    repair.suspect = Math.min(repair.suspect ?? baseOffset, baseOffset);
+    repair.whole = false;
+  }
+
+  /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may, which ends a repair. */
+  refusal(name: string, { leader, leaderEpoch, isr, replicas }: ReplicaAssignment): ErrorCode | undefined {
+    const repair = this.#repairs.get(name);
+    if (repair === undefined) return undefined;
+    const { brokerId } = this.#options;
+    // This broker has forgotten its pending ISR changes and perhaps the end of its log, so it needs a new epoch.
+    if (leader === brokerId && leaderEpoch <= repair.ledEpoch && replicas.length > 1)
+      return ErrorCode.KAFKA_STORAGE_ERROR;
+    // The last in-sync replica reports no error: Apache's controller would not elect it again after the repair.
+    if (!repair.whole) return isr.includes(brokerId) && isr.length > 1 ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NONE;
+    this.cancel(name);
+    if (leader < 0 && isr.includes(brokerId))
+      this.#options.log.warn(
+        "Repaired replica awaits its election; if the controller is Apache Kafka's, restart this broker to trigger it",
+        { partition: name },
+      );
+    return undefined;
+  }
+
+  /** Called when the replica is deleted or its disk has failed. */
+  cancel(name: string): void {
+    const repair = this.#repairs.get(name);
+    if (repair === undefined) return;
+    this.#repairs.delete(name);
+    repair.wake();
+    if (this.#repairs.size === 0) this.#options.cluster.closeLinks();
+  }
+
+  close(): void {
+    for (const name of this.#repairs.keys()) this.cancel(name);
+  }
+
+  #start(log: PartitionLog, ledEpoch: number): Repair {
+    const repair: Repair = {
+      log,
+      suspect: undefined,
+      ledEpoch,
+      damagedEnd: undefined,
+      whole: false,
+      notifyAtMs: this.#nowMs + NOTIFY_MS_MIN,
+      notifyEveryMs: NOTIFY_MS_MIN,
+      reportAtMs: this.#nowMs + FIRST_REPORT_MS,
+      wake: () => undefined,
+    };
+    this.#repairs.set(log.name, repair);
+    this.#options.tasks.run(async () => {
+      await this.#options.unfollow(log.name);
+      while (this.#isCurrent(repair)) await this.#advance(repair);
+    });
+    return repair;
+  }
+
+  get #nowMs(): number {
+    return this.#options.host.clock.monotonicMs();
+  }
+
+  #isCurrent(repair: Repair): boolean {
+    return this.#repairs.get(repair.log.name) === repair;
+  }
+
+  async #advance(repair: Repair): Promise<void> {
+    const { logs, cluster, log: logger } = this.#options;
+    const { log, suspect } = repair;
+    if (suspect !== undefined) {
+      cluster.notifyController();
+      repair.suspect = undefined;
+      return this.#apply(repair, { kind: "check", from: suspect });
+    }
+    const damage = logs.damageOf(log);
+    if (damage === undefined && !repair.whole) {
+      logger.info("Repaired a damaged replica", { partition: log.name, endOffset: log.endOffset });
+      Object.assign(repair, { whole: true, notifyAtMs: 0, notifyEveryMs: NOTIFY_MS_MIN });
+      repair.reportAtMs = this.#nowMs + FIRST_REPORT_MS;
+    }
+    const damagedEnd = (repair.damagedEnd ??= log.endOffset);
+    const plan = await this.#plan(log, damage);
+    if (!this.#isCurrent(repair)) return;
+    if (plan.kind === "wait") return this.#wait(repair, plan, damage);
+    // The log's former end is unknown. Once other replicas have extended it past what is known, it counts as restored.
+    const lost = plan.lost.filter(
+      ({ from }) => from < log.endOffset || from <= damagedEnd || from < (damage?.knownOffset ?? 0),
+    );
+    if (lost.length > 0) {
+      this.losses++;
+      logger.error("Records are lost: no replica has them. The partition goes on with the remaining records", {
+        partition: log.name,
+        offsets: formatRanges(lost),
+        knownEndOffset: damage?.knownOffset,
+        damagedBytesIn: `${log.directory}/*.damaged`,
+      });
+    }
+    return this.#apply(repair, plan.step);
+  }
+
+  async #plan(log: PartitionLog, damage: Damage | undefined): Promise<RepairPlan> {
+    const { host, brokerId, cluster } = this.#options;
+    const { topic, partition, startOffset } = log;
+    const assignment = cluster.assignmentOf(topic, partition);
+    if (damage === undefined || assignment === undefined) return { kind: "wait", for: "controller" };
+    return planRepair({
+      localId: brokerId,
+      replica: { topic, partition, startOffset, epochs: damage.epochs },
+      damage,
+      assignment,
+      linkTo: (broker) => (this.#repairs.has(log.name) ? cluster.linkTo(broker) : undefined),
+      acceptsLoss: async () => (await log.guarded(() => host.disk.stat(acceptLossPath(log)))) !== undefined,
+    });
+  }
+
+  async #apply(repair: Repair, step: LogRepair): Promise<void> {
+    const log = await this.#options.logs.repair(repair.log, step);
+    if (!this.#isCurrent(repair)) return;
+    if (log === undefined) return this.cancel(repair.log.name);
+    repair.log = log;
+    this.#options.onLog(log);
+  }
+
+  #wait(repair: Repair, plan: RepairPlan & { kind: "wait" }, damage: Damage | undefined): Promise<void> {
+    const { host, cluster, log: logger } = this.#options;
+    if (plan.for === "controller" && this.#nowMs >= repair.notifyAtMs) {
+      cluster.notifyController();
+      repair.notifyAtMs = this.#nowMs + repair.notifyEveryMs;
+      repair.notifyEveryMs = Math.min(2 * repair.notifyEveryMs, NOTIFY_MS_MAX);
+    }
+    if (this.#nowMs >= repair.reportAtMs) {
+      repair.reportAtMs = this.#nowMs + REPORT_MS;
+      logger.warn("Damaged replica is waiting", {
+        partition: repair.log.name,
+        lostOffsets: formatRanges(damage?.holes ?? []),
+        ...explanationOf(plan, repair.log),
+      });
+    }
+    return new Promise((resolve) => {
+      const timer = host.timers.after(RETRY_MS, resolve);
+      repair.wake = () => {
+        timer.cancel();
+        resolve();
+      };
+    });
+  }
+}
+
+function acceptLossPath(log: PartitionLog): string {
+  return `${log.directory}/${ACCEPT_LOSS_FILE}`;
+}
+
+function explanationOf(plan: RepairPlan & { kind: "wait" }, log: PartitionLog): { waitsFor: string; action: string } {
+  if (plan.for === "replicas")
+    return {
+      waitsFor: `brokers ${plan.brokers.join(", ")}, which may have the lost records; the partition is unavailable`,
+      action: `Start them. To give up those records instead, create the file ${acceptLossPath(log)}`,
+    };
+  return plan.for === "leader"
+    ? { waitsFor: "a working leader", action: "Start the brokers in the partition's ISR, and check their logs" }
+    : { waitsFor: "the controller", action: "Check that ZooKeeper is available and that a controller is elected" };
+}
