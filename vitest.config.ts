@@ -7,11 +7,14 @@ const shared = { environment: "node" as const, testTimeout: 60_000, hookTimeout:
 const parallel = { ...shared, maxWorkers: availableParallelism() };
 const serial = { ...shared, fileParallelism: false };
 
+/** Unit tests that repeat a run for every disk operation or bit, which is too slow for `npm test`. */
+const EXHAUSTIVE = "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption}.test.ts";
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */
 const projects = [
-  { ...parallel, name: "unit", include: ["{src,bench,test/house,test/golden}/**/*.test.ts"] },
+  { ...parallel, name: "unit", include: ["{src,bench,test/house,test/golden}/**/*.test.ts"], exclude: [EXHAUSTIVE] },
+  { ...parallel, name: "exhaustive", include: [EXHAUSTIVE] },
   { ...serial, name: "e2e", include: ["test/e2e/*.test.ts"] },
   { ...serial, name: "system", include: ["test/system/*.test.ts"] },
   { ...parallel, name: "install", include: ["test/install/*.test.ts"], testTimeout: 300_000, hookTimeout: 300_000 },

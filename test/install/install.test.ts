@@ -95,7 +95,8 @@ describe("the packed file", () => {
   test("reports a missing codec as that, and not as a corrupt batch", async () => {
     const target = ["packed", "--bootstrap-server", await up(project)];
     const odradek = join(project.path, "node_modules/.bin/odradek");
-    const produce = () => run(odradek, ["produce", ...target, "--compression", "snappy"], { input: "a".repeat(1000) });
+    const produce = () =>
+      run(odradek, ["produce", ...target, "--sync", "--compression", "snappy"], { input: "a".repeat(1000) });
     expect(await produce()).toMatchObject({ code: 0 });
     hideBinaries("@napi-rs/snappy");
     for (const finished of [

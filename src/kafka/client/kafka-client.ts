@@ -4,6 +4,7 @@ import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
+import { ERR_NATIVE_MODULE } from "../../lib/native-module.ts";
 import type { Api } from "../protocol/api.ts";
 import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
@@ -244,7 +245,7 @@ export class KafkaClient {
   /** Whether a retry may succeed, as after a broken connection or a timeout. */
   isRetriable(error: unknown): boolean {
     const code = errorCode(error);
-    return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && !this.#closed;
+    return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && code !== ERR_NATIVE_MODULE && !this.#closed;
   }
 
   /**
