@@ -12,6 +12,7 @@ import { heartbeat } from "../src/kafka/protocol/messages/heartbeat.ts";
 import { joinGroup } from "../src/kafka/protocol/messages/join-group.ts";
 import { syncGroup } from "../src/kafka/protocol/messages/sync-group.ts";
 import { GROUP_METADATA_TOPIC } from "../src/kafka/protocol/internal-topics.ts";
+import type { Long } from "../src/lib/long.ts";
 import { checkCoordinators, checkReplicas } from "./kafka/check-group-state.ts";
 import { orUndefined } from "./kafka/client.ts";
 import { BROKER_PORT, LOG_DIRECTORY } from "./kafka/cluster-world.ts";
@@ -96,7 +97,7 @@ class Groups {
     );
   }
 
-  async committed(group = "g"): Promise<number | undefined> {
+  async committed(group = "g"): Promise<Long | undefined> {
     return (await this.settle(fetchOffsets(this.client, group, [T0])))[0]?.offset;
   }
 

@@ -1,4 +1,5 @@
 import { ErrorCode } from "../../src/kafka/protocol/error-codes.ts";
+import type { Long } from "../../src/lib/long.ts";
 import { Violation } from "../zookeeper/violation.ts";
 import type { DeletionSeen, NumberedOffset, OffsetsSeen, Seen } from "./group-history.ts";
 
@@ -22,7 +23,7 @@ interface Floor {
 /** What is known of one partition in one group. */
 interface Known {
   /** By number, what was sent. */
-  readonly sent: Map<number, number>;
+  readonly sent: Map<number, Long>;
   /** Numbers of what was never answered: such a request may still arrive, at whoever coordinates by then. */
   readonly unanswered: Set<number>;
   readonly floors: Floor[];
@@ -44,7 +45,7 @@ export function checkOffsets(
     const partitions = groups.get(group) ?? new Map<string, Known>();
     groups.set(group, partitions);
     const known = partitions.get(name) ?? {
-      sent: new Map<number, number>(),
+      sent: new Map<number, Long>(),
       unanswered: new Set<number>(),
       floors: [],
     };

@@ -13,6 +13,7 @@ import { offsetCommit } from "../../src/kafka/protocol/messages/offset-commit.ts
 import { offsetDelete } from "../../src/kafka/protocol/messages/offset-delete.ts";
 import { offsetFetch } from "../../src/kafka/protocol/messages/offset-fetch.ts";
 import { syncGroup } from "../../src/kafka/protocol/messages/sync-group.ts";
+import type { Long } from "../../src/lib/long.ts";
 
 /** One question to a coordinator, and what became of it. Places count the beginnings and ends of all, in their order. */
 interface Asked {
@@ -65,7 +66,7 @@ export interface LeaveSeen extends Asked {
 /** Commits of a partition are numbered in the order in which they are sent; the number is the metadata. */
 export interface NumberedOffset {
   readonly name: string;
-  readonly offset: number;
+  readonly offset: Long;
   readonly number: number;
 }
 

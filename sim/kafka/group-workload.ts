@@ -191,7 +191,8 @@ export class Consumer {
   async #begin({ partitions }: Assignment): Promise<Map<string, { readonly at: TopicPartition; position: number }>> {
     const committed = partitions.length === 0 ? [] : await this.#member.committed(partitions);
     return new Map(
-      committed.map(({ topic, partition, offset }) => {
+      committed.map(({ topic, partition, offset: exact }) => {
+        const offset = Number(exact);
         this.options.ledger.checkStart({ topic, partition }, offset);
         return [partitionName(topic, partition), { at: { topic, partition }, position: Math.max(0, offset) }];
       }),

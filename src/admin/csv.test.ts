@@ -44,6 +44,7 @@ test("rejects a malformed line with its location", () => {
   expect(parse("t,0,1\ng,t,0,1\n")).toBe("ERR_CSV f:2:");
   expect(parse("t,0,1\n", false)).toBe("ERR_CSV f:1:");
   expect(parse("t,0,\n")).toBe("ERR_CSV f:1:");
-  expect(parse("t,0,9007199254740993\n")).toBe("ERR_CSV f:1:");
+  expect(parse("t,0,9223372036854775808\n")).toBe("ERR_CSV f:1:");
+  expect(parse("t,9007199254740993,0\n")).toBe("ERR_CSV f:1:");
   expect(parse('"t,0,1\n')).toBe("ERR_CSV f:1:");
 });

@@ -1,4 +1,6 @@
 import { OperationalError } from "../lib/error.ts";
+import type { Long } from "../lib/long.ts";
+import { parseLong } from "../lib/long-text.ts";
 import { printable } from "../lib/printable.ts";
 
 /** One line of a reset plan. `group` is set if the file has a group column. */
@@ -6,16 +8,16 @@ export interface PlannedOffset {
   readonly group?: string;
   readonly topic: string;
   readonly partition: number;
-  readonly offset: number;
+  readonly offset: Long;
 }
 
 /** Longer strings are always quoted. Source: jackson-dataformat-csv, CsvEncoder, as Kafka 2.7.1 configures it. */
 const PLAIN_UNITS_MAX = 24;
 
 /** Ends each row with "\n". Like Apache's tool, quotes long strings, and those with a backslash or a character below "-". */
-export function formatCsv(rows: readonly (readonly (string | number)[])[]): string {
+export function formatCsv(rows: readonly (readonly (string | Long)[])[]): string {
   return rows
-    .map((row) => `${row.map((cell) => (typeof cell === "number" ? String(cell) : quoted(cell))).join(",")}\n`)
+    .map((row) => `${row.map((cell) => (typeof cell === "string" ? quoted(cell) : String(cell))).join(",")}\n`)
     .join("");
 }
 
@@ -95,15 +97,15 @@ export function parseResetPlan(
     return {
       ...(group !== undefined && { group: decodeGroup(group) }),
       topic,
-      partition: wholeNumber(partition, "partition", at),
+      partition: Number(wholeNumber(partition, "partition", at)),
       offset: wholeNumber(offset, "offset", at),
     };
   });
 }
 
-function wholeNumber(cell: string | undefined, what: string, at: string): number {
-  const value = /^\s*-?\d+\s*$/.test(cell ?? "") ? Number(cell) : Number.NaN;
-  if (!Number.isSafeInteger(value))
+function wholeNumber(cell: string | undefined, what: "partition" | "offset", at: string): Long {
+  const value = parseLong(cell?.trim() ?? "");
+  if (value === undefined || (what === "partition" && typeof value === "bigint"))
     throw new OperationalError("ERR_CSV", `${at}: "${cell ?? ""}" is not a valid ${what}`);
   return value;
 }

@@ -6,6 +6,7 @@ import { decodeAssignment } from "../kafka/protocol/consumer-protocol.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError } from "../lib/error.ts";
+import type { Long } from "../lib/long.ts";
 import type { Admin } from "./admin.ts";
 import type { PlannedOffset } from "./csv.ts";
 import {
@@ -26,7 +27,7 @@ export interface OffsetRow {
   /** This and the following fields are undefined if unknown or absent. */
   readonly topic?: string | undefined;
   readonly partition?: number | undefined;
-  readonly committed?: number | undefined;
+  readonly committed?: Long | undefined;
   readonly end?: number | undefined;
   readonly consumerId?: string | undefined;
   readonly host?: string | undefined;
@@ -236,7 +237,7 @@ export type ResetScope =
 
 export interface PlannedReset extends TopicPartition {
   readonly group: string;
-  readonly offset: number;
+  readonly offset: Long;
 }
 
 export interface GroupReset {

@@ -1,13 +1,14 @@
 import { assertNever } from "../lib/assert.ts";
+import { addLongs, maxLong, type Long } from "../lib/long.ts";
 
 /** How to reset a group's offsets (KIP-122). Times are milliseconds since the epoch. */
 export type ResetScenario =
-  | { readonly kind: "to-offset"; readonly offset: number }
-  | { readonly kind: "shift-by"; readonly by: number }
+  | { readonly kind: "to-offset"; readonly offset: Long }
+  | { readonly kind: "shift-by"; readonly by: Long }
   | { readonly kind: "to-time"; readonly time: number }
   | { readonly kind: "to-earliest" | "to-latest" | "to-current" }
   /** Keyed by partition name, such as `topic-0`. */
-  | { readonly kind: "planned"; readonly offsets: ReadonlyMap<string, number> };
+  | { readonly kind: "planned"; readonly offsets: ReadonlyMap<string, Long> };
 
 /** The current offsets of a partition that is to be reset. */
 export interface PartitionOffsets {
@@ -16,7 +17,7 @@ export interface PartitionOffsets {
   readonly start: number;
   readonly end: number;
   /** Undefined if the group has no committed offset. */
-  readonly committed?: number | undefined;
+  readonly committed?: Long | undefined;
   /** The offset of the first record at or after the scenario's time; undefined if there is none. */
   readonly atTime?: number | undefined;
 }
@@ -24,13 +25,13 @@ export interface PartitionOffsets {
 export interface ResetRow {
   readonly topic: string;
   readonly partition: number;
-  readonly offset: number;
+  readonly offset: Long;
 }
 
 export interface ResetWarning extends ResetRow {
   readonly kind: "above the end" | "below the start";
   /** The requested offset; `offset` is the value after clamping. */
-  readonly wanted: number;
+  readonly wanted: Long;
 }
 
 export interface ResetPlan {
@@ -66,7 +67,7 @@ export function planReset(scenario: ResetScenario, partitions: readonly Partitio
     const row = {
       topic,
       partition,
-      offset: wanted.clamped ? Math.max(start, Math.min(end, wanted.offset)) : wanted.offset,
+      offset: wanted.clamped ? maxLong(start, wanted.offset > end ? end : wanted.offset) : wanted.offset,
     };
     if (row.offset !== wanted.offset)
       warnings.push({ ...row, kind: wanted.offset > end ? "above the end" : "below the start", wanted: wanted.offset });
@@ -79,12 +80,12 @@ export function planReset(scenario: ResetScenario, partitions: readonly Partitio
 function wantedOffset(
   scenario: ResetScenario,
   { topic, partition, start, end, committed, atTime }: PartitionOffsets,
-): { readonly offset: number; readonly clamped: boolean } | "uncommitted" | undefined {
+): { readonly offset: Long; readonly clamped: boolean } | "uncommitted" | undefined {
   switch (scenario.kind) {
     case "to-offset":
       return { offset: scenario.offset, clamped: true };
     case "shift-by":
-      return committed === undefined ? "uncommitted" : { offset: committed + scenario.by, clamped: true };
+      return committed === undefined ? "uncommitted" : { offset: addLongs(committed, scenario.by), clamped: true };
     case "to-time":
       return { offset: atTime ?? end, clamped: false };
     case "to-earliest":

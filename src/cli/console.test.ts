@@ -4,6 +4,8 @@ import { World } from "../host/sim/world.ts";
 import { ClusterAdmin } from "../kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../kafka/client/group-admin.ts";
 import { fetchOffsets } from "../kafka/client/group-offsets.ts";
+import { produce as produceApi } from "../kafka/protocol/messages/produce.ts";
+import { buildBatch } from "../kafka/records/build.ts";
 import { errorCode } from "../lib/error.ts";
 import { consoleConsumer } from "./kafka/console-consumer.ts";
 import { consoleProducer } from "./kafka/console-producer.ts";
@@ -201,7 +203,7 @@ test("an interrupted consumer commits what it printed, leaves the group and exit
   expect(terminal.stderr).toEqual(["2 records"]);
   const [described] = await settle(new GroupAdmin(client).describe(["g"]));
   expect(described).toMatchObject({ groupState: "Empty" });
-  expect((await settle(fetchOffsets(client, "g", null))).reduce((sum, { offset }) => sum + offset, 0)).toBe(2);
+  expect((await settle(fetchOffsets(client, "g", null))).reduce((sum, { offset }) => sum + Number(offset), 0)).toBe(2);
 });
 
 test("exits with 0 when the output is closed, and does not commit unprinted records", async () => {
@@ -315,7 +317,9 @@ test("kafka-console-consumer.sh commits for a named group but not for a generate
     ["a", "b", "shutdown_complete"],
     [counted(2)],
   ]);
-  expect((await settle(fetchOffsets(client, "named", null))).reduce((sum, { offset }) => sum + offset, 0)).toBe(2);
+  expect((await settle(fetchOffsets(client, "named", null))).reduce((sum, { offset }) => sum + Number(offset), 0)).toBe(
+    2,
+  );
 });
 
 test("kafka-console-consumer.sh applies formatter properties, and fails on or skips a record it can't format", async () => {
@@ -496,4 +500,25 @@ test("reports an unreachable broker at once; the producer fails after --timeout,
   expect(second.stderr).toEqual([expect.stringMatching(/^no broker reachable at kafka1:1 yet: /), expect.anything()]);
   second.interrupt();
   expect(await settle(consuming)).toBe(130);
+});
+
+test("odradek consume --json prints every digit of a timestamp in nanoseconds", async () => {
+  const { client, settle, consume } = await setUp();
+  await settle(new ClusterAdmin(client).createTopic({ name: "t", partitions: 1, replicationFactor: 1 }));
+  const timestamps = [1_700_000_000_123_456_789n, 1_700_000_000_123_456_790n, 2n ** 63n - 1n];
+  const records = [buildBatch(timestamps.map((timestamp) => ({ key: null, value: null, timestamp })))];
+  const topicData = [{ name: "t", partitionData: [{ index: 0, records }] }];
+  await settle(
+    client.sendToLeader(
+      { topic: "t", partition: 0 },
+      produceApi,
+      () => ({ transactionalId: null, acks: 1, timeoutMs: 1000, topicData }),
+      ({ responses }) => responses[0]?.partitionResponses[0]?.errorCode ?? -1,
+    ),
+  );
+  const { printed } = await consume(["t"], { json: true });
+  const rest = '"timestampType":"CreateTime","key":null,"value":null,"headers":[]';
+  expect(printed).toBe(
+    timestamps.map((time, at) => `{"topic":"t","partition":0,"offset":${at},"timestamp":${time},${rest}}\n`).join(""),
+  );
 });

@@ -1,6 +1,8 @@
 import { parseDateTime, parseDuration } from "../admin/java-time.ts";
 import type { ResetScenario } from "../admin/reset-plan.ts";
 import { OperationalError } from "../lib/error.ts";
+import type { Long } from "../lib/long.ts";
+import { parseLong } from "../lib/long-text.ts";
 
 /** The mutually exclusive flags that select a group's new offsets, without dashes. */
 export const SCENARIO_FLAGS = [
@@ -41,9 +43,8 @@ export function resetScenario(
   }
 }
 
-function wholeNumber(flag: string, text: string): number {
-  const value = Number(text);
-  if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(value))
-    throw new OperationalError("ERR_USAGE", `--${flag}: "${text}" is not an integer within ±(2^53 - 1)`);
+function wholeNumber(flag: string, text: string): Long {
+  const value = parseLong(text);
+  if (value === undefined) throw new OperationalError("ERR_USAGE", `--${flag}: "${text}" is not a 64-bit integer`);
   return value;
 }

@@ -136,3 +136,13 @@ describe("a histogram", () => {
     expect(sampleOf(parsed, "s_count")).toBe(1);
   });
 });
+
+test("a label value cannot add a line or a control character to the exposition text", () => {
+  const group = 'a\nb\r\t\u001b[2J\u009b\u2028"\\';
+  expect(text([family("gauge", "g", "help", () => [[labels({ group }), 1]])]).split("\n")).toEqual([
+    "# HELP g help",
+    "# TYPE g gauge",
+    String.raw`g{group="a\nb\\r\\t\\u001b[2J\\u009b\\u2028\"\\"} 1`,
+    "",
+  ]);
+});

@@ -230,7 +230,7 @@ class CommittedOffsets {
         for (const { partition, offset } of await admin.offsets(group)) {
           const before = this.latest[partition] ?? 0;
           if (offset < before) this.wentBack.push(`partition ${partition} from ${before} to ${offset}`);
-          this.latest[partition] = offset;
+          this.latest[partition] = Number(offset);
         }
       } catch (error) {
         // The coordinator is away.

@@ -7,6 +7,7 @@ import { Consumer } from "../../kafka/client/consumer.ts";
 import { GroupAdmin } from "../../kafka/client/group-admin.ts";
 import { produce } from "../../kafka/protocol/messages/produce.ts";
 import { buildBatch } from "../../kafka/records/build.ts";
+import type { Long } from "../../lib/long.ts";
 import { kafkaConsumerGroups } from "./consumer-groups.ts";
 
 const BOOTSTRAP = ["--bootstrap-server", "kafka1:9092"];
@@ -81,7 +82,7 @@ async function setUp() {
 
 const START = Date.UTC(2026, 10, 22, 12, 0, 0);
 const RESET_HEADER = `\n${"GROUP".padEnd(30)} ${"TOPIC".padEnd(30)} PARTITION  NEW-OFFSET     \n`;
-const resetRow = (group: string, topic: string, partition: number, offset: number): string =>
+const resetRow = (group: string, topic: string, partition: number, offset: Long): string =>
   `${group.padEnd(30)} ${topic.padEnd(30)} ${String(partition).padEnd(10)} ${String(offset).padEnd(15)}\n`;
 
 test("prints usage errors to stderr and exits with 1 before sending any request", async () => {
@@ -104,7 +105,7 @@ test("prints usage errors to stderr and exits with 1 before sending any request"
     [...BOOTSTRAP, ...reset, "--to-earliest", "--to-latest", "--topic", "t"],
     [...BOOTSTRAP, ...reset, "--to-earliest", "--topic", "t", "--all-topics"],
     [...BOOTSTRAP, ...reset, "--to-earliest", "--topic", "t", "--dry-run", "--execute"],
-    [...BOOTSTRAP, ...reset, "--to-offset", "9007199254740993", "--topic", "t"],
+    [...BOOTSTRAP, ...reset, "--to-offset", "9223372036854775808", "--topic", "t"],
   ];
   for (const argv of wrong) {
     const io = new PrintedIo({ clock: { wallMs: () => 0 } } as never);
@@ -355,4 +356,25 @@ test("escapes ids that contain control characters, and imports the plan that it 
     expect(described.out).toContain(shown);
     expect(described.out).not.toMatch(/^b|[^\n -~]/m);
   }
+});
+
+test("prints, exports and imports 64-bit offsets exactly", async () => {
+  const { settle, groups, run, join, committed } = await setUp();
+  const offset = 2n ** 63n - 2n;
+  await settle(groups.resetOffsets("g", [{ topic: "t", partition: 0, offset }]));
+  expect((await run("--describe", "--group", "g")).out).toMatch(/ 9223372036854775806 7 +-9223372036854775799 /);
+  const reset = ["--reset-offsets", "--group", "g", "--topic", "t:0"];
+  expect((await run(...reset, "--to-current", "--execute")).out).toBe(RESET_HEADER + resetRow("g", "t", 0, offset));
+  expect(await committed("g")).toEqual([`t-0@${offset}`]);
+  const { out: plan } = await run(...reset, "--to-current", "--export", "--dry-run");
+  expect(parseResetPlan(plan, { origin: "plan", single: true })).toEqual([{ topic: "t", partition: 0, offset }]);
+  expect((await run(...reset, "--shift-by", "-9223372036854775801", "--dry-run")).out).toBe(
+    RESET_HEADER + resetRow("g", "t", 0, 5),
+  );
+  const clamped = await run(...reset, "--to-offset", "9007199254740993", "--dry-run");
+  expect(clamped.out).toBe(RESET_HEADER + resetRow("g", "t", 0, RECORDS));
+  expect(clamped.err).toContain("New offset (9007199254740993) is higher than latest");
+  const consumer = await join("g", "c");
+  await settle(consumer.poll(2000));
+  expect(consumer.position({ topic: "t", partition: 0 })).toBe(RECORDS);
 });

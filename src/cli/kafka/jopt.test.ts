@@ -103,8 +103,8 @@ test("validates int and long arguments", () => {
     expect([value, wrong("--partitions", value)]).toEqual([value, expect.stringContaining("--partitions")]);
   expect([
     wrong("--partitions=2147483647"),
-    wrong("--to-offset=2147483648"),
-    wrong("--to-offset", "9007199254740992"),
+    wrong("--to-offset=9223372036854775807"),
+    wrong("--to-offset", "9223372036854775808"),
   ]).toEqual(["options", "options", expect.stringContaining("--to-offset")]);
 });
 

@@ -1,5 +1,6 @@
 import { Command, CommanderError } from "commander";
 import { must } from "../../lib/assert.ts";
+import { parseLong } from "../../lib/long-text.ts";
 import { hideSecrets } from "../../lib/secrets.ts";
 
 /** An option of one of Kafka's scripts, named without dashes. `--help` and `--version` are added to every script. */
@@ -7,7 +8,7 @@ export interface OptionSpec {
   readonly name: string;
   readonly arg: "none" | "required" | "optional";
   readonly help: string;
-  /** The argument's type: `int` is a 32-bit integer, `long` a JavaScript safe integer. */
+  /** The argument's type: `int` is a 32-bit integer, `long` a 64-bit integer. */
   readonly type?: "int" | "long";
   /** May be given several times. */
   readonly list?: boolean;
@@ -172,14 +173,13 @@ function* usageErrors(
       yield `--${name} can only be given once`;
     if (type === undefined) continue;
     const bad = options.all(name).find((value) => !isNumber(value, type));
-    if (bad !== undefined)
-      yield `--${name}: "${bad}" is not ${type === "int" ? "a 32-bit integer" : "an integer within ±(2^53 - 1)"}`;
+    if (bad !== undefined) yield `--${name}: "${bad}" is not a ${type === "int" ? 32 : 64}-bit integer`;
   }
 }
 
 function isNumber(text: string, type: "int" | "long"): boolean {
-  const value = Number(text);
-  if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(value)) return false;
+  const value = parseLong(text);
+  if (value === undefined) return false;
   return type === "long" || (value <= INT_MAX && value >= -INT_MAX - 1);
 }
 

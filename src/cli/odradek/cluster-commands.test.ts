@@ -169,3 +169,16 @@ test("rejects invalid usage before sending any request", async () => {
     expect([line, code === "usage" || code === "ERR_USAGE", out]).toEqual([line, true, ""]);
   }
 });
+
+test("prints every digit of a 64-bit committed offset in JSON", async () => {
+  const { brokers, odradek } = await setUp(1);
+  await odradek("topics create t --partitions 1");
+  const groups = new GroupAdmin(brokers.client());
+  await brokers.world.settle(groups.resetOffsets("g", [{ topic: "t", partition: 0, offset: 2n ** 53n + 1n }]));
+  expect((await odradek("groups describe g --json"))[1]).toContain(
+    '"offsets":[{"topic":"t","partition":0,"committed":9007199254740993,"end":0}]',
+  );
+  expect((await odradek("groups reset g --all-topics --to-current --json"))[1]).toBe(
+    '{"group":"g","executed":false,"offsets":[{"topic":"t","partition":0,"offset":9007199254740993}]}\n',
+  );
+});

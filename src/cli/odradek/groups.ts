@@ -13,6 +13,7 @@ import {
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { exactJson } from "../../lib/long-text.ts";
 import { printText, type AdminIo } from "../admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../reset-scenario.ts";
 import { deletedOffsetRows, groupMembers, groupOffsets, groupState, groupStates, resetRows } from "../print/groups.ts";
@@ -63,7 +64,7 @@ export async function describeGroups(
       ): readonly Omit<Row, "group">[] =>
         (views.find(({ group }) => group === of)?.rows ?? []).map((row) => ({ ...row, group: undefined }));
       io.out(
-        JSON.stringify(
+        exactJson(
           states.map((state) => ({
             ...state,
             members: rows(members, state.group),
@@ -117,7 +118,7 @@ export async function resetNamedGroup(group: string, options: ResetGroupOptions,
   else {
     if (options.json === true)
       io.out(
-        JSON.stringify({
+        exactJson({
           group,
           executed: execute,
           offsets: rows.map(({ topic, partition, offset }) => ({ topic, partition, offset })),

@@ -1,4 +1,5 @@
 import type { DeletedGroup, DeletedOffset, MemberRow, OffsetRow, PlannedReset, StateRow } from "../../admin/groups.ts";
+import { subtractLongs } from "../../lib/long.ts";
 import { formatted, joined, type Formatted, type Printable } from "../../lib/printable.ts";
 import { MISSING, tableLines, type Column } from "./table.ts";
 
@@ -33,7 +34,7 @@ export function groupStates(rows: readonly { readonly group: string; readonly st
 /** The offsets table of one group. */
 export function groupOffsets(rows: readonly OffsetRow[]): Formatted {
   const cells = rows.map(({ group, topic, partition, committed, end, consumerId, host, clientId }) => {
-    const lag = committed === undefined || end === undefined ? undefined : end - committed;
+    const lag = committed === undefined || end === undefined ? undefined : subtractLongs(end, committed);
     return [group, topic, partition, committed, end, lag, consumerId, host, clientId].map((cell) =>
       cell === undefined ? MISSING : String(cell),
     );

@@ -1,5 +1,6 @@
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import type { Long } from "../../lib/long.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Decoded } from "../../codec/schema.ts";
@@ -62,7 +63,7 @@ export interface ConsumerOptions {
 /** The state of a partition while it is assigned. */
 interface PartitionState extends TopicPartition {
   /** Undefined until the start offset is resolved. */
-  position: number | undefined;
+  position: Long | undefined;
   /** The leader epoch of the last record read; -1 if unknown. */
   leaderEpoch: number;
   /** Where to start. "committed" means the group's committed offset. */
@@ -147,7 +148,7 @@ export class Consumer {
   }
 
   /** The next offset to be returned; undefined if it is not yet known or the partition is not assigned. */
-  position({ topic, partition }: TopicPartition): number | undefined {
+  position({ topic, partition }: TopicPartition): Long | undefined {
     const state = this.#partitions.get(`${topic}-${partition}`);
     return state?.buffered[0]?.offset ?? state?.position;
   }
@@ -491,7 +492,8 @@ export class Consumer {
       const topics = perTopic(requested, ({ state, topic, partition, position }) => ({
         partition,
         currentLeaderEpoch: this.#client.partition({ topic, partition })?.leaderEpoch ?? -1,
-        fetchOffset: position,
+        // Rounding affects only a committed offset beyond every log, which is out of range either way.
+        fetchOffset: Number(position),
         lastFetchedEpoch: state.leaderEpoch,
         partitionMaxBytes: partitionBytesMax,
       })).map(({ name: topic, partitions }) => ({ topic, partitions }));
@@ -533,7 +535,7 @@ export class Consumer {
     }
   }
 
-  #receive(state: PartitionState, position: number, result: FetchedPartition): void {
+  #receive(state: PartitionState, position: Long, result: FetchedPartition): void {
     const name = `${state.topic}-${state.partition}`;
     const { errorCode: code, divergingEpoch } = result;
     if (code === ErrorCode.OFFSET_OUT_OF_RANGE) {
@@ -555,14 +557,17 @@ export class Consumer {
       throw brokerError(`failed to fetch ${name} at offset ${position}`, code);
     } else if (divergingEpoch.endOffset >= 0) {
       // Records already read were lost in a leader change; resume from where the logs diverge.
-      [state.position, state.leaderEpoch] = [Math.min(position, divergingEpoch.endOffset), divergingEpoch.epoch];
+      [state.position, state.leaderEpoch] = [
+        Math.min(Number(position), divergingEpoch.endOffset),
+        divergingEpoch.epoch,
+      ];
     } else {
       const aborted = this.#options.readCommitted ? (result.abortedTransactions ?? []) : undefined;
       const bytes = result.records ?? [];
       const { records, next, leaderEpoch, problem } = readFetched({
         ...state,
         bytes: bytes.length === 1 ? must(bytes[0], "bytes") : Buffer.concat(bytes),
-        from: position,
+        from: Number(position),
         aborted,
       });
       state.position = next;

@@ -1,4 +1,5 @@
 import { must } from "../../lib/assert.ts";
+import type { Long } from "../../lib/long.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { offsetCommit } from "../protocol/messages/offset-commit.ts";
 import { offsetFetch } from "../protocol/messages/offset-fetch.ts";
@@ -11,7 +12,7 @@ import {
 } from "./kafka-client.ts";
 
 export interface OffsetToCommit extends TopicPartition {
-  readonly offset: number;
+  readonly offset: Long;
   /** The leader epoch of the preceding record; -1 if unknown. */
   readonly leaderEpoch?: number;
   readonly metadata?: string;
@@ -19,7 +20,7 @@ export interface OffsetToCommit extends TopicPartition {
 
 export interface PartitionOffset extends TopicPartition {
   /** -1 if no offset is committed. */
-  readonly offset: number;
+  readonly offset: Long;
   readonly leaderEpoch: number;
   readonly metadata: string;
 }

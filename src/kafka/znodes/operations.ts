@@ -1,5 +1,7 @@
 import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
+import type { Long } from "../../lib/long.ts";
+import { parseLong } from "../../lib/long-text.ts";
 import { brokerIdInUse, encodeBrokerRegistration, type BrokerRegistration } from "./broker.ts";
 import {
   decodeClusterId,
@@ -189,7 +191,7 @@ export function* countPartitions(topic: string): Step<number | undefined> {
 }
 
 /** Throws ERR_ZNODE_NAME if the group is not a valid znode name. Source: KafkaZkClient.setOrCreateConsumerOffset. */
-export function* writeConsumerOffset(group: string, topic: string, partition: number, offset: number): Step<void> {
+export function* writeConsumerOffset(group: string, topic: string, partition: number, offset: Long): Step<void> {
   yield* writeOrCreate(checkPath(paths.consumerOffset(group, topic, partition)), Buffer.from(String(offset)));
 }
 
@@ -197,14 +199,14 @@ export function* writeConsumerOffset(group: string, topic: string, partition: nu
  * Returns undefined if no offset is stored. Throws ERR_ZNODE_NAME if the group is not a valid znode name, and ERR_ZNODE
  * if the data is not an offset. Source: KafkaZkClient.getConsumerOffset.
  */
-export function* readConsumerOffset(group: string, topic: string, partition: number): Step<number | undefined> {
+export function* readConsumerOffset(group: string, topic: string, partition: number): Step<Long | undefined> {
   const path = checkPath(paths.consumerOffset(group, topic, partition));
   const request = getData(path);
   const { data } = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   if (data === null) return undefined;
-  const text = data.toString();
-  if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(Number(text))) throw badZnode(path, "not an offset");
-  return Number(text);
+  const offset = parseLong(data.toString());
+  if (offset === undefined) throw badZnode(path, "not an offset");
+  return offset;
 }
 
 /** Asks the controller to delete a topic. Idempotent. Returns false if the topic does not exist. */

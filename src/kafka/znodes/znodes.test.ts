@@ -529,7 +529,7 @@ describe("steps", () => {
     }
     expect(zk.children("/consumers")).toEqual([]);
     run(writeConsumerOffset("g", "t", 0, 1));
-    for (const bad of ["", "x", "1.5", " 1", "1e3", "9007199254740992"]) {
+    for (const bad of ["", "x", "1.5", " 1", "1e3", "9223372036854775808"]) {
       zk.apply(setData("/consumers/g/offsets/t/0", text(bad)));
       expect(failureOf(() => run(readConsumerOffset("g", "t", 0)))).toContain(
         "ERR_ZNODE znode /consumers/g/offsets/t/0",

@@ -538,6 +538,24 @@ test("the four-letter words list 150,000 watches, one per line", async () => {
     expect((await scene.word(word)).split("\n").length).toBeGreaterThan(existWatches.length);
 });
 
+test("the four-letter words escape control characters in paths", async () => {
+  const wire = await scene.connect();
+  const id = `0x${BigInt.asUintN(64, wire.connected?.sessionId ?? 0n).toString(16)}`;
+  // A znode's path may contain line separators and bidirectional controls; a watch's path may contain anything.
+  await scene.ask(wire, 1, OpCode.create, create("/e\u2028\u202e", CreateFlag.ephemeral));
+  const existWatches = ["/a\n\t\u001b[2J"];
+  await scene.ask(
+    wire,
+    -8,
+    OpCode.setWatches,
+    records.setWatches.encode({ relativeZxid: ZXID_ZERO, dataWatches: [], existWatches, childWatches: [] }),
+  );
+  const escaped = String.raw`/a\n\t\u001b[2J`;
+  expect(await scene.word("wchc")).toBe(`${id}\n\t${escaped}\n\n`);
+  expect(await scene.word("wchp")).toBe(`${escaped}\n\t${id}\n\n`);
+  expect(await scene.word("dump")).toContain(`${id}:\n\t/e\\u2028\\u202e\n`);
+});
+
 describe("automatically deleted znodes", () => {
   test("are emptied containers and expired TTL nodes", async () => {
     await restage({ extendedTypesEnabled: "true" });

@@ -55,7 +55,7 @@ export class Observer<B extends BrokerAt = BrokerAt> {
     return new Map(
       stored
         .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
-        .map(({ partitionIndex, committedOffset }) => [partitionIndex, committedOffset]),
+        .map(({ partitionIndex, committedOffset }) => [partitionIndex, Number(committedOffset)]),
     );
   }
 

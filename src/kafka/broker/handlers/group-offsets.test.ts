@@ -129,10 +129,13 @@ describe("OffsetCommit", () => {
 
   test("accepts the largest retention time without closing the connection", async () => {
     const { groups, served } = await setUp();
-    const topics = [{ name: "t", partitions: [{ ...partition, commitTimestamp: 2 ** 63 }] }];
+    const topics = [{ name: "t", partitions: [{ ...partition, commitTimestamp: 2n ** 63n - 1n }] }];
     await served.send(offsetCommit, 1, { groupId: "g", topics });
-    await served.send(offsetCommit, 2, { ...request, retentionTimeMs: 2 ** 63 });
-    expect(groups.requested).toMatchObject([{ partitions: [{ commitWallMs: 2 ** 63 }] }, { retentionMs: 2 ** 63 }]);
+    await served.send(offsetCommit, 2, { ...request, retentionTimeMs: 2n ** 63n - 1n });
+    expect(groups.requested).toMatchObject([
+      { partitions: [{ commitWallMs: 2n ** 63n - 1n }] },
+      { retentionMs: 2n ** 63n - 1n },
+    ]);
   });
 
   test("fails unknown partitions individually, and skips the coordinator if none is left", async () => {

@@ -71,7 +71,7 @@ const newest: Record<string, StoredRecord> = {
   "offset-3": offset({ offset: safest, leaderEpoch: 5, metadata: "méta" }),
   "offset-3-no-epoch": offset({ offset: 0, metadata: "", commitWallMs: 0 }),
   "offset-1-expiry": offset({ expireWallMs: 1_600_086_400_123 }),
-  "offset-1-expiry-max": offset({ expireWallMs: 2 ** 63 }),
+  "offset-1-expiry-max": offset({ expireWallMs: 2n ** 63n - 1n }),
   "group-tombstone": group(null),
   "group-3": group({}),
   "group-3-empty": group({
@@ -168,12 +168,15 @@ describe("unreadable records are reported, not thrown", () => {
         expect(reasonOf(key, must(value, "a value").subarray(0, length))).not.toBe("none");
     }
   });
+});
 
-  test("an offset too large for a number", () => {
-    const value = Buffer.from(must(offsetValue, "a value"));
-    value.writeBigInt64BE(2n ** 53n, 2);
-    expect(reasonOf(offsetKey, value)).toBe(`offset value of group ${GROUP} for a.topic-7 is corrupt`);
-  });
+test("keeps all 64 bits of an offset, its commit time and its expiry time", () => {
+  const record = offset({ offset: 2n ** 53n + 1n, commitWallMs: -(2n ** 63n) + 1n, expireWallMs: 2n ** 63n - 2n });
+  const { key, value } = must(encodeRecord(record), "a record");
+  expect(value?.toString("hex")).toBe(
+    "0001 0020000000000001 000178 8000000000000001 7ffffffffffffffe".replaceAll(" ", ""),
+  );
+  expect(decodeRecord(key, value)).toEqual(record);
 });
 
 test("encodes strings of up to 32767 bytes and rejects longer ones", () => {

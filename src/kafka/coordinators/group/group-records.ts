@@ -1,4 +1,4 @@
-import { array, bytes, int32, int64, message, string, timestamp } from "../../../codec/notation.ts";
+import { array, bytes, int32, long, message, string, timestamp } from "../../../codec/notation.ts";
 import { Reader } from "../../../codec/reader.ts";
 import type { Decoded, Input, Schema } from "../../../codec/schema.ts";
 import type { Fields } from "../../../codec/model.ts";
@@ -33,11 +33,11 @@ const offsetValue = message(
   "OffsetCommitValue",
   { versions: "0-3", flexible: "none" },
   {
-    offset: int64("0+"),
+    offset: long("0+"),
     leaderEpoch: int32("3+", { default: -1 }),
     metadata: string("0+"),
-    commitTimestamp: timestamp("0+"),
-    expireTimestamp: timestamp("1", { default: -1 }),
+    commitTimestamp: long("0+"),
+    expireTimestamp: long("1", { default: -1 }),
   },
 );
 

@@ -388,3 +388,15 @@ test("offsets of an open transaction are not returned, and make the partition un
   `);
   expect(script.play(text)).toEqual(text);
 });
+
+test.each([
+  [2n ** 60n + 1n, 2n ** 60n + 1_000_001n],
+  [-(2n ** 63n), -(2n ** 63n) + 1_000_000n],
+  [2n ** 63n - 1n, 2n ** 63n - 1n],
+])("a retention time of %s ms gives the expiry time %s", (retentionMs, expireWallMs) => {
+  const script = new GroupScript();
+  const partitions = [{ topic: "t", partition: 0, offset: 5, leaderEpoch: -1, metadata: "", commitWallMs: undefined }];
+  const commit = { groupId: "g", memberId: "", instanceId: null, generation: -1, retentionMs, partitions };
+  script.core.commit(commit, 1, script.now);
+  expect(script.core.effects).toMatchObject([{ kind: "append", records: [{ value: { expireWallMs } }] }]);
+});

@@ -1,4 +1,5 @@
 import { must } from "../../../lib/assert.ts";
+import { addLongs, type Long } from "../../../lib/long.ts";
 import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import { commitAppendError } from "./append-errors.ts";
 import { checkMember, type PendingAppend, type GroupContext } from "./context.ts";
@@ -45,7 +46,7 @@ function check(context: GroupContext, group: Group, { generation, memberId, inst
 
 function store(context: GroupContext, group: Group, request: CommitRequest, ticket: number, now: Now): void {
   const { partitions, retentionMs } = request;
-  const expireWallMs = retentionMs === undefined ? undefined : now.wallMs + retentionMs;
+  const expireWallMs = retentionMs === undefined ? undefined : expiryTime(now, retentionMs);
   const token = context.newToken();
   const errors: ErrorCode[] = Array.from(partitions, () => ErrorCode.NONE);
   const entries: OffsetEntry[] = [];
@@ -80,6 +81,12 @@ function store(context: GroupContext, group: Group, request: CommitRequest, tick
     value: must(values[at], "offset"),
   }));
   context.append(group.home.partition, records, token, { kind: "commit", group, ticket, entries, values, errors });
+}
+
+/** Stops at Long.MAX_VALUE. Kafka's sum wraps around, so the longest retention times expire at once there. */
+function expiryTime({ wallMs }: Now, retentionMs: Long): Long {
+  const sum = addLongs(wallMs, retentionMs);
+  return retentionMs > 0 && sum < wallMs ? 2n ** 63n - 1n : sum;
 }
 
 export function onCommitStored(

@@ -1,3 +1,4 @@
+import type { Long } from "../../../lib/long.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { GroupContext } from "./context.ts";
 import type { Group, GroupsPartition } from "./group.ts";
@@ -173,22 +174,22 @@ export function expireOffsets(context: GroupContext, home: GroupsPartition, now:
 }
 
 /** A retention time requested by an old client overrides the broker's. */
-function isExpired(committed: CommittedOffset, sinceMs: number, retentionMs: number, now: Now): boolean {
+function isExpired(committed: CommittedOffset, sinceMs: Long, retentionMs: number, now: Now): boolean {
   return committed.expireWallMs === undefined
-    ? now.wallMs - sinceMs >= retentionMs
+    ? sinceMs <= now.wallMs - retentionMs
     : now.wallMs >= committed.expireWallMs;
 }
 
 interface Expiry {
   /** When the offset's retention period starts. */
-  sinceMs(committed: CommittedOffset): number;
+  sinceMs(committed: CommittedOffset): Long;
   keeps(topic: string): boolean;
 }
 
 /** Returns undefined if no offset can expire in the group's current state. */
 function expiryOf(group: Group): Expiry | undefined {
   const { protocolType, stateWallMs, subscribedTopics } = group;
-  const sinceCommit = (committed: CommittedOffset): number => committed.commitWallMs;
+  const sinceCommit = (committed: CommittedOffset): Long => committed.commitWallMs;
   // Simple consumers have no membership, so only their commits show that an offset is still in use.
   if (protocolType === undefined) return { sinceMs: sinceCommit, keeps: () => false };
   if (group.state === "Empty")

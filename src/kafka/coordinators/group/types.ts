@@ -1,3 +1,4 @@
+import type { Long } from "../../../lib/long.ts";
 import type { LogFields } from "../../../host/log.ts";
 import type { ErrorCode } from "../../protocol/error-codes.ts";
 
@@ -82,35 +83,35 @@ export interface TopicPartition {
 }
 
 export interface CommitPartition extends TopicPartition {
-  readonly offset: number;
+  readonly offset: Long;
   readonly leaderEpoch: number;
   readonly metadata: string;
   /** Undefined means the current time. */
-  readonly commitWallMs: number | undefined;
+  readonly commitWallMs: Long | undefined;
 }
 
 export interface CommitRequest extends MemberRef {
   /** Undefined means the broker's offsets.retention.minutes. */
-  readonly retentionMs: number | undefined;
+  readonly retentionMs: Long | undefined;
   readonly partitions: readonly CommitPartition[];
 }
 
 export interface FetchedOffset extends TopicPartition {
   /** -1 if no offset is committed. */
-  readonly offset: number;
+  readonly offset: Long;
   readonly leaderEpoch: number;
   readonly metadata: string;
   readonly error: ErrorCode;
 }
 
 export interface CommittedOffset {
-  readonly offset: number;
+  readonly offset: Long;
   /** The leader epoch of the last consumed record, as committed by the client; -1 if it gave none. */
   readonly leaderEpoch: number;
   readonly metadata: string;
-  readonly commitWallMs: number;
+  readonly commitWallMs: Long;
   /** Set only if the client requested its own retention time (OffsetCommit versions 2 to 4). */
-  readonly expireWallMs: number | undefined;
+  readonly expireWallMs: Long | undefined;
 }
 
 export interface StoredMember {

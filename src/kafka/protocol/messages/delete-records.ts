@@ -1,6 +1,6 @@
 import { array, int16, int32, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
-import { offset, wantedOffset } from "../ids.ts";
+import { wantedOffset } from "../ids.ts";
 
 export const deleteRecordsRequest = message(
   "DeleteRecordsRequest",
@@ -26,7 +26,8 @@ export const deleteRecordsResponse = message(
       name: string("0+"),
       partitions: array("0+", "DeleteRecordsPartitionResult", {
         partitionIndex: int32("0+"),
-        lowWatermark: offset("0+"),
+        // May be a follower's log start offset, as its Fetch request gave it.
+        lowWatermark: wantedOffset("0+"),
         errorCode: int16("0+"),
       }),
     }),

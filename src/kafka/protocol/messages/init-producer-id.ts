@@ -1,4 +1,4 @@
-import { int16, int32, int64, message, string } from "../../../codec/notation.ts";
+import { int16, int32, int64, long, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
 
 export const initProducerIdRequest = message(
@@ -7,7 +7,7 @@ export const initProducerIdRequest = message(
   {
     transactionalId: string("0+", { nullable: "0+" }),
     transactionTimeoutMs: int32("0+"),
-    producerId: int64("3+", { default: -1 }),
+    producerId: long("3+", { default: -1 }),
     producerEpoch: int16("3+", { default: -1 }),
   },
 );

@@ -1,6 +1,6 @@
-import { array, int16, int32, message, string, timestamp } from "../../../codec/notation.ts";
+import { array, int16, int32, long, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
-import { leaderEpoch, offset } from "../ids.ts";
+import { leaderEpoch } from "../ids.ts";
 
 export const offsetCommitRequest = message(
   "OffsetCommitRequest",
@@ -10,14 +10,14 @@ export const offsetCommitRequest = message(
     generationIdOrMemberEpoch: int32("1+", { default: -1 }),
     memberId: string("1+", { default: "" }),
     groupInstanceId: string("7+", { nullable: "7+", default: null }),
-    retentionTimeMs: timestamp("2-4", { default: -1 }),
+    retentionTimeMs: long("2-4", { default: -1 }),
     topics: array("0+", "OffsetCommitRequestTopic", {
       name: string("0+"),
       partitions: array("0+", "OffsetCommitRequestPartition", {
         partitionIndex: int32("0+"),
-        committedOffset: offset("0+"),
+        committedOffset: long("0+"),
         committedLeaderEpoch: leaderEpoch("6+", { default: -1 }),
-        commitTimestamp: timestamp("1", { default: -1 }),
+        commitTimestamp: long("1", { default: -1 }),
         committedMetadata: string("0+", { nullable: "0+" }),
       }),
     }),

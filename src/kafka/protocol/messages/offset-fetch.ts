@@ -1,6 +1,6 @@
-import { array, bool, int16, int32, list, message, string } from "../../../codec/notation.ts";
+import { array, bool, int16, int32, list, long, message, string } from "../../../codec/notation.ts";
 import { api } from "../api.ts";
-import { leaderEpoch, offset } from "../ids.ts";
+import { leaderEpoch } from "../ids.ts";
 
 export const offsetFetchRequest = message(
   "OffsetFetchRequest",
@@ -43,7 +43,7 @@ export const offsetFetchResponse = message(
       name: string("0-7"),
       partitions: array("0-7", "OffsetFetchResponsePartition", {
         partitionIndex: int32("0-7"),
-        committedOffset: offset("0-7"),
+        committedOffset: long("0-7"),
         committedLeaderEpoch: leaderEpoch("5-7", { default: -1 }),
         metadata: string("0-7", { nullable: "0-7" }),
         errorCode: int16("0-7"),
@@ -56,7 +56,7 @@ export const offsetFetchResponse = message(
         name: string("8+"),
         partitions: array("8+", "OffsetFetchResponsePartitions", {
           partitionIndex: int32("8+"),
-          committedOffset: offset("8+"),
+          committedOffset: long("8+"),
           committedLeaderEpoch: leaderEpoch("8+", { default: -1 }),
           metadata: string("8+", { nullable: "8+" }),
           errorCode: int16("8+"),

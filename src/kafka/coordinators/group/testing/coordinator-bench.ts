@@ -1,6 +1,7 @@
 import type { Timers } from "../../../../host/clock.ts";
 import type { Logger } from "../../../../host/log.ts";
 import { assert, must } from "../../../../lib/assert.ts";
+import type { Long } from "../../../../lib/long.ts";
 import type { LogConfig } from "../../../log/log-config.ts";
 import { ErrorCode } from "../../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../../protocol/internal-topics.ts";
@@ -134,7 +135,7 @@ export class CoordinatorBench {
   }
 
   /** Committed offsets by partition of topic t; or the error. */
-  offsets(groupId: string): Record<string, number> | ErrorCode {
+  offsets(groupId: string): Record<string, Long> | ErrorCode {
     const { error, offsets } = this.coordinator.fetchOffsets(groupId, null, false);
     return error === ErrorCode.NONE
       ? Object.fromEntries(offsets.map(({ topic, partition, offset }) => [`${topic}-${partition}`, offset]))
