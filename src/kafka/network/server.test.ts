@@ -298,6 +298,12 @@ describe("invalid requests and failures", () => {
     }
   });
 
+  test("closes the connection when a handler fails because the broker is stopping", async () => {
+    const stopping = () => Promise.reject(new OperationalError("ERR_STOPPING", "stopping"));
+    const connection = await connect(await serve([versions, route(metadata, "none", stopping)]));
+    await expect(connection.send(metadata, 9, noTopics)).rejects.toThrow(/closed/);
+  });
+
   test("responds to the requests before a rejected one, and handles none after it", async () => {
     const begun: number[] = [];
     let release = (): void => undefined;

@@ -8,7 +8,7 @@ import type { Timer } from "../../host/clock.ts";
 import { RequestBudget, type Lane, type RequestKind } from "../../host/request-budget.ts";
 import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
 import { AssertionFailure, must } from "../../lib/assert.ts";
-import { toError } from "../../lib/error.ts";
+import { errorCode, toError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../protocol/header.ts";
@@ -490,6 +490,8 @@ class ServerConnection {
       this.#deny(api, error);
       return closeConnection;
     }
+    // Clients retry on another broker after a closed connection, but not after UNKNOWN_SERVER_ERROR.
+    if (errorCode(error) === "ERR_STOPPING") return closeConnection;
     log.error("Request failed with an unexpected error", { api: api.name, connection: id, error });
     try {
       return encode(errorReply(api, request, slot.version, ErrorCode.UNKNOWN_SERVER_ERROR));
