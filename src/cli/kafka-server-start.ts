@@ -9,4 +9,4 @@ if (configPath === undefined)
   fail(usage("kafka-server-start.sh [-daemon] server.properties [--override property=value]..."));
 warnOfJavaSettings();
 const host = realHost({ logLevel: "info" });
-void runServer(() => ObservedBroker.start(host, configPath, args));
+void runServer((signal) => ObservedBroker.start(host, configPath, args, [], signal));

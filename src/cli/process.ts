@@ -1,4 +1,5 @@
 import process from "node:process";
+import { Startup } from "../cluster/startup.ts";
 import { checkSystem } from "../cluster/system.ts";
 import { errorText, OperationalError, toError } from "../lib/error.ts";
 import { printable } from "../lib/printable.ts";
@@ -19,28 +20,28 @@ export interface Running {
  * Runs a server until SIGTERM, SIGINT or SIGHUP: then stops it and exits with 0, or by SIGHUP. A failure to start is one
  * line (a stack trace only for an unexpected error) and exit code 1.
  */
-export async function runServer(start: () => Promise<Running>): Promise<void> {
+export async function runServer(start: (signal: AbortSignal) => Promise<Running>): Promise<void> {
   let stopping = false;
-  let running: Running | undefined;
   const stop = (signal: NodeJS.Signals): void => {
     if (stopping) return;
     stopping = true;
-    if (running === undefined) end(signal);
-    running.stop().then(
-      () => end(signal),
-      (error: unknown) => fail(error),
-    );
+    startup
+      .abort()
+      .then((running) => running?.stop())
+      .then(
+        () => end(signal),
+        (error: unknown) => fail(error),
+      );
   };
   process.on("SIGTERM", stop);
   process.on("SIGINT", stop);
   // Node resets the SIGHUP disposition that nohup set, so bin/run-class passes it in the environment.
   process.on("SIGHUP", process.env["ODRADEK_NOHUP"] === "yes" ? () => undefined : stop);
-  try {
+  const startup = new Startup(async (signal) => {
     checkSystem();
-    running = await start();
-  } catch (error) {
-    fail(error);
-  }
+    return start(signal);
+  });
+  await startup.server.catch((error: unknown) => stopping || fail(error));
 }
 
 function end(signal: NodeJS.Signals): never {

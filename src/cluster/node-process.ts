@@ -6,6 +6,7 @@ import { printable } from "../lib/printable.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
 import { MemberThread } from "./member-thread.ts";
 import type { NodeCommand, NodeReport } from "./node-messages.ts";
+import { Startup } from "./startup.ts";
 
 /**
  * A node's process: a broker in the main thread and a ZooKeeper member in a worker. It stops when the channel to its
@@ -17,7 +18,7 @@ const SAME_SIGNAL_MS = 100;
 /** How long a stopping node may still take after it loses its supervisor. */
 const ABANDONED_MS_MAX = 5000;
 let member: MemberThread | undefined;
-let broker: ObservedBroker | undefined;
+let startup: Startup<ObservedBroker> | undefined;
 /** Set by the first request to stop; later requests wait for the same promise. */
 let brokerStopped: Promise<void> | undefined;
 let memberStopped: Promise<void> | undefined;
@@ -29,9 +30,8 @@ function report(said: NodeReport, sent: () => void = () => undefined): void {
   else sent();
 }
 
-/** Does not wait for a broker that is still starting: it stops once it has started, or ends with the process. */
 function stopBroker(handOver: boolean): Promise<void> {
-  return (brokerStopped ??= broker?.stop({ handOver }) ?? Promise.resolve());
+  return (brokerStopped ??= startup?.abort().then((broker) => broker?.stop({ handOver })) ?? Promise.resolve());
 }
 
 function stopMember(): Promise<void> {
@@ -40,7 +40,7 @@ function stopMember(): Promise<void> {
 
 /** Stops and exits, whatever command came before. */
 function stop(handOver: boolean): void {
-  if (broker === undefined) process.exit(0);
+  if (startup === undefined) process.exit(0);
   stopBroker(handOver)
     .then(stopMember)
     .then(() => process.exit(0), fail);
@@ -90,9 +90,10 @@ async function start(): Promise<void> {
   });
   void endWith(member);
   if (brokerStopped !== undefined) return;
-  broker = await ObservedBroker.start(host, must(serverProperties, "the path of server.properties"), [], [member]);
+  const [configPath, others] = [must(serverProperties, "the path of server.properties"), [member]];
+  startup = new Startup((signal) => ObservedBroker.start(host, configPath, [], others, signal));
+  await startup.server;
   if (brokerStopped === undefined) report({ kind: "serving" });
-  else brokerStopped = broker.stop({ handOver: false });
 }
 
 start().catch((thrown: unknown) => {

@@ -21,6 +21,7 @@ export class ObservedBroker {
     configPath: string,
     args: readonly string[],
     otherComponents: readonly Observed[] = [],
+    signal?: AbortSignal,
   ): Promise<ObservedBroker> {
     const loaded = await loadBrokerConfig(host.disk, configPath, args);
     const { metricsAddress } = loaded.config;
@@ -33,7 +34,7 @@ export class ObservedBroker {
             ...otherComponents,
           ]);
     try {
-      broker = await startLoadedBroker(host, loaded);
+      broker = await startLoadedBroker(host, loaded, signal);
       return new ObservedBroker(broker, endpoint);
     } catch (error) {
       await endpoint?.close();

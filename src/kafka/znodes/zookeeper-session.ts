@@ -1,5 +1,5 @@
 import { assertNever } from "../../lib/assert.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
 import { firstFailure, type Outcome, type ZooKeeperClient } from "../../zookeeper/client/client.ts";
 import { checkOp, createOp, deleteOp, setDataOp } from "../../zookeeper/client/operations.ts";
 import {
@@ -16,6 +16,14 @@ import type { CreateMode, Step, ZkCheck, ZkReply, ZkRequest, ZkStat, ZkWrite } f
 export interface ZnodeEvent {
   readonly kind: "created" | "deleted" | "dataChanged" | "childrenChanged";
   readonly path: string;
+}
+
+export interface RunOptions {
+  /**
+   * For work that a Kafka client waits for: rejects with ERR_ZOOKEEPER_STALLED instead of waiting out an outage. A step
+   * that has begun still runs to its end. None begins during the outage, so retries do not pile up.
+   */
+  readonly unlessStalled?: boolean;
 }
 
 /**
@@ -40,7 +48,22 @@ export class ZooKeeperSession {
     return Promise.all(batch.map((request) => this.#one(request)));
   }
 
-  async run<T>(step: Step<T>): Promise<T> {
+  run<T>(step: Step<T>, options?: RunOptions): Promise<T> {
+    return options?.unlessStalled === true ? this.#runUnlessStalled(step) : this.#run(step);
+  }
+
+  #runUnlessStalled<T>(step: Step<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const giveUp = (): void =>
+        reject(
+          new OperationalError("ERR_ZOOKEEPER_STALLED", "ZooKeeper is not responding; check that it has a quorum"),
+        );
+      if (this.client.isStalled) giveUp();
+      else this.#run(step).finally(this.client.whenStalled(giveUp)).then(resolve, reject);
+    });
+  }
+
+  async #run<T>(step: Step<T>): Promise<T> {
     let result = step.next();
     while (result.done !== true) result = step.next(await this.request(result.value));
     return result.value;
@@ -157,6 +180,12 @@ function resultReply(result: MultiResult): ZkReply {
     default:
       return EMPTY_REPLY;
   }
+}
+
+/** True if a step failed only because ZooKeeper was stalled or the session ended. */
+export function isOutage(error: unknown): boolean {
+  const code = errorCode(error);
+  return code === "ERR_ZOOKEEPER_STALLED" || code === "ERR_ZOOKEEPER_SESSION";
 }
 
 /** Throws ERR_ZOOKEEPER_SESSION if the code means that the session has ended. */

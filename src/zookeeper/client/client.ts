@@ -79,6 +79,8 @@ export interface NodeChildren {
 }
 
 const REQUESTS_IN_FLIGHT_MAX = 1000;
+/** Longer than a normal leader election, and short compared with the timeouts of Kafka clients and init systems. */
+const STALLED_AFTER_MS = 2000;
 /**
  * Upper bounds of the random backoff after all servers have failed. It starts short because an ensemble that has just
  * been started becomes available quickly.
@@ -128,6 +130,9 @@ export class ZooKeeperClient {
   #xid = 0;
   #link: Link | undefined;
   #pause: { readonly timer: Timer; readonly end: () => void } | undefined;
+  #abandonConnect: (() => void) | undefined;
+  /** Since when the client has been waiting for a connection or for the next response. */
+  #waitingSince: number | undefined;
 
   constructor(host: Host, options: ZooKeeperClientOptions) {
     this.#host = host;
@@ -141,6 +146,7 @@ export class ZooKeeperClient {
 
   /** Connects, and stays connected until `close`. */
   start(): void {
+    this.#beginWaiting();
     this.#tasks.run(() => this.#stayConnected());
   }
 
@@ -155,6 +161,36 @@ export class ZooKeeperClient {
   /** The timeout that the server granted. */
   get sessionTimeoutMs(): number {
     return this.#timeoutMs;
+  }
+
+  /** True if the client has waited STALLED_AFTER_MS for a connection or a response, as it does without a quorum. */
+  get isStalled(): boolean {
+    return this.#msUntilStalled() <= 0;
+  }
+
+  /** Calls `stalled` once, in a later turn, when the client is stalled. Returns a function that cancels the call. */
+  whenStalled(stalled: () => void): () => void {
+    const schedule = (): Timer =>
+      this.#host.timers.after(Math.max(0, Math.ceil(this.#msUntilStalled())), () => {
+        if (this.isStalled) stalled();
+        else timer = schedule();
+      });
+    let timer = schedule();
+    return () => timer.cancel();
+  }
+
+  #msUntilStalled(): number {
+    const now = this.#host.clock.monotonicMs();
+    return STALLED_AFTER_MS - (now - (this.#waitingSince ?? now));
+  }
+
+  #beginWaiting(): void {
+    this.#waitingSince ??= this.#host.clock.monotonicMs();
+  }
+
+  #noteResponse(): void {
+    this.#waitingSince = undefined;
+    if (this.#inFlight.length > 0 || this.#next < this.#queue.length) this.#beginWaiting();
   }
 
   /** Returns a function that removes the listener. */
@@ -186,13 +222,15 @@ export class ZooKeeperClient {
     await this.#tasks.settled();
   }
 
-  /** Waits for the server's response or for the connection to drop, in which case the session times out instead. */
+  /** Waits for the server's response. If the connection drops or stalls first, the session times out instead. */
   #endSession(): Promise<void> {
     return new Promise((resolve) => {
       const settle = (): void => {
         stop();
+        cancel();
         resolve();
       };
+      const cancel = this.whenStalled(settle);
       const stop = this.listen({ disconnected: settle });
       this.#request(OpCode.closeSession, Buffer.alloc(0), () => true).then(settle, settle);
     });
@@ -350,6 +388,7 @@ export class ZooKeeperClient {
         },
         fail,
       });
+      this.#beginWaiting();
       this.#sendQueued();
     });
   }
@@ -382,9 +421,9 @@ export class ZooKeeperClient {
     // Leave time to retry a single server before the session expires: Apache ZooKeeper 3.8.0 neither responds to nor
     // closes connections that it accepts early in its startup.
     const attemptMs = this.#timeoutMs / Math.max(2, serverCount);
-    let connection: Connection;
+    let connection: Connection | undefined;
     try {
-      connection = await this.#host.net.connect({ ...server, timeoutMs: Math.max(100, attemptMs) });
+      connection = await this.#connect(server, Math.max(100, attemptMs));
     } catch (error) {
       this.#log.debug("Failed to connect to ZooKeeper", {
         server: `${server.host}:${server.port}`,
@@ -392,8 +431,8 @@ export class ZooKeeperClient {
       });
       return false;
     }
-    if (!this.#isActive()) {
-      connection.destroy();
+    if (connection === undefined || !this.#isActive()) {
+      connection?.destroy();
       return false;
     }
     let established = false;
@@ -419,12 +458,23 @@ export class ZooKeeperClient {
       link.start(this.#connectRequest());
     });
     this.#link = undefined;
+    this.#beginWaiting();
     this.#queue = this.#takePending();
     if (this.#state === "connected") {
       this.#state = "connecting";
       this.#notify((listener) => listener.disconnected?.());
     }
     return established;
+  }
+
+  /** Resolves with undefined as soon as the client stops, because an unreachable server takes the whole timeout. */
+  #connect(server: ServerAddress, timeoutMs: number): Promise<Connection | undefined> {
+    return new Promise((resolve, reject) => {
+      this.#abandonConnect = () => resolve(undefined);
+      this.#host.net
+        .connect({ ...server, timeoutMs })
+        .then((connection) => (this.#isActive() ? resolve(connection) : connection.destroy()), reject);
+    });
   }
 
   #connectRequest(): Buffer {
@@ -453,6 +503,7 @@ export class ZooKeeperClient {
     this.#session = { id: response.sessionId, password: Buffer.from(response.passwd) };
     this.#timeoutMs = response.timeOut;
     this.#state = "connected";
+    this.#noteResponse();
     this.#log.info("Connected to ZooKeeper", {
       server: `${server.host}:${server.port}`,
       session: `0x${toHex(response.sessionId)}`,
@@ -556,6 +607,7 @@ export class ZooKeeperClient {
     const request = this.#inFlight[0];
     if (request === undefined || request.xid !== header.xid) return false;
     this.#inFlight.shift();
+    this.#noteResponse();
     const code = header.err as ErrorCode;
     if (request.watch !== undefined) this.#watch(request.watch, code);
     const decoded = request.complete(code, reader);
@@ -597,6 +649,7 @@ export class ZooKeeperClient {
     if (!this.#isActive()) return;
     this.#state = state;
     this.#link?.end("closed by the client");
+    this.#abandonConnect?.();
     this.#pause?.timer.cancel();
     this.#pause?.end();
     const code = state === "closed" ? ErrorCode.connectionLoss : ErrorCode.authFailed;

@@ -129,7 +129,7 @@ test("waits for the topic to be created, but not when too few brokers are alive"
   expect(await ask(3, "a")).toMatchObject({ nodeId: 2, errorCode: ErrorCode.NONE });
 });
 
-test("returns a retriable error without ZooKeeper, and UNKNOWN_SERVER_ERROR for an unexpected one", async () => {
+test("returns a retriable error without ZooKeeper, and UNKNOWN_SERVER_ERROR on an unexpected error", async () => {
   const { ask, topic } = await setUp({});
   topic.response = () => Promise.reject(new OperationalError("ERR_ZOOKEEPER_SESSION", "the session has ended"));
   expect(await ask(1, "a")).toMatchObject({
@@ -138,7 +138,7 @@ test("returns a retriable error without ZooKeeper, and UNKNOWN_SERVER_ERROR for 
     errorMessage: "the session has ended",
   });
   topic.response = () => Promise.reject(new Error("a fault"));
-  expect(await ask(1, "a")).toMatchObject({ ...nobody, errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
+  expect(await ask(1, "a")).toMatchObject({ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
 });
 
 test("returns the transaction topic's leader if that topic exists, and otherwise this broker", async () => {

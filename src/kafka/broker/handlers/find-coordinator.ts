@@ -7,7 +7,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import { findCoordinator, type findCoordinatorResponse } from "../../protocol/messages/find-coordinator.ts";
 import { countPartitions } from "../../znodes/operations.ts";
-import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { OffsetsTopic } from "../topics/offsets-topic.ts";
@@ -102,7 +102,12 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
       error === ErrorCode.NONE ||
       (error === ErrorCode.LEADER_NOT_AVAILABLE &&
         (await services.topics.whenCreated(GROUP_METADATA_TOPIC, 1, CREATION_WAIT_MS_MAX)));
-    if (created) return { topic: GROUP_METADATA_TOPIC, partitions: await services.offsetsTopic.partitionCount() };
+    if (created) {
+      const partitions = await services.offsetsTopic
+        .partitionCount({ unlessStalled: true })
+        .catch(countInMetadata(GROUP_METADATA_TOPIC));
+      return { topic: GROUP_METADATA_TOPIC, partitions };
+    }
     return {
       errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
       message:
@@ -114,10 +119,21 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
 
   async function transactionLocation(): Promise<Location> {
     const partitions = metadata.hasTopic(TRANSACTION_STATE_TOPIC)
-      ? await services.zookeeper.run(countPartitions(TRANSACTION_STATE_TOPIC))
+      ? await services.zookeeper
+          .run(countPartitions(TRANSACTION_STATE_TOPIC), { unlessStalled: true })
+          .catch(countInMetadata(TRANSACTION_STATE_TOPIC))
       : undefined;
     if (partitions !== undefined && partitions > 0) return { topic: TRANSACTION_STATE_TOPIC, partitions };
     return { nodeId: services.brokerId };
+  }
+
+  /** The fallback while ZooKeeper is down. If the metadata is incomplete, the client gets NOT_COORDINATOR and retries. */
+  function countInMetadata(topic: string): (error: unknown) => number {
+    return (error) => {
+      const count = metadata.partitions(topic).length;
+      if (!isOutage(error) || count === 0) throw error;
+      return count;
+    };
   }
 }
 

@@ -27,7 +27,7 @@ async function setUp(autoCreateTopics: boolean) {
       topicIds: {
         idOf: (topic: string) => {
           idLookups.push(topic);
-          return ids.fail ? Promise.reject(new Error("no session")) : Promise.resolve(undefined);
+          return ids.fail ? Promise.reject(new Error("no session")) : Promise.resolve("AAAAAAAAAAAAAAAAAAAAAg");
         },
         nameOf: () => undefined,
         learn: () => Promise.resolve(),

@@ -69,7 +69,11 @@ export function metadataRoute(services: MetadataServices): Route {
     const response = describeAll(request, context);
     if (cachedResponses.size >= CACHED_RESPONSES_MAX) cachedResponses.clear();
     cachedResponses.set(key, response);
-    response.catch(() => cachedResponses.delete(key));
+    const evict = (): boolean => cachedResponses.delete(key);
+    // An id that is missing because ZooKeeper is down must appear once it is back.
+    const lacksIds = ({ topics }: Response): boolean =>
+      context.apiVersion >= TOPIC_IDS_FROM && topics.some(({ topicId }) => topicId === ZERO_UUID);
+    response.then((described) => lacksIds(described) && evict(), evict);
     return response;
   }
 

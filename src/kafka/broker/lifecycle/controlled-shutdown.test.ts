@@ -55,6 +55,7 @@ async function run(responses: readonly Response[], attempts = 3) {
           },
         };
       },
+      watchProgress: () => () => undefined,
       attempts,
       backoffMs: BACKOFF_MS,
     }),

@@ -1,3 +1,4 @@
+import type { Timer, Timers } from "../../../host/clock.ts";
 import type { Host } from "../../../host/host.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import type { BrokerLink } from "../../client/broker-link.ts";
@@ -7,6 +8,8 @@ import { controlledShutdown } from "../../protocol/messages/controlled-shutdown.
 
 /** The version that inter.broker.protocol.version 2.7 uses. */
 const VERSION = 3;
+/** Allows one retry after the default backoff, and leaves time to close the logs within 10 s of a SIGTERM. */
+const IDLE_MS_MAX = 6000;
 
 type Link = Pick<BrokerLink, "send" | "close">;
 
@@ -17,43 +20,60 @@ export interface ControlledShutdownOptions {
   /** The controller, as far as this broker knows. */
   endpoint(): BrokerEndpoint | undefined;
   open(endpoint: BrokerEndpoint): Link;
+  /** Reports each sign that a controller is at work. Returns a function that ends the reports. */
+  watchProgress(progressed: () => void): () => void;
   /** controlled.shutdown.max.retries */
   readonly attempts: number;
   /** controlled.shutdown.retry.backoff.ms */
   readonly backoffMs: number;
 }
 
+type Outcome = "done" | Readonly<Record<string, unknown>>;
+
 /**
  * Asks the controller to move this broker's leaderships while the broker still serves. Returns true if none remain, and
- * false, after logging why, if the attempts run out. Takes at most `attempts` times the request timeout plus the
- * backoff. Source: kafka/server/KafkaServer.scala, controlledShutdown, but without a backoff after the last attempt.
+ * false, after logging why, if the attempts run out or nothing happens for IDLE_MS_MAX.
+ * Source: kafka/server/KafkaServer.scala, controlledShutdown, which has no such limit and a backoff after the last
+ * attempt.
  */
 export async function requestControlledShutdown(options: ControlledShutdownOptions): Promise<boolean> {
   const { host, attempts, backoffMs } = options;
   const log = host.log.child("broker");
-  let fields: Record<string, unknown> = {};
-  for (let attempt = 1; attempt <= attempts; attempt++) {
-    const outcome = await attemptOnce(options);
-    if (outcome === "done") {
-      log.info("Controlled shutdown succeeded");
-      return true;
+  const idle = new IdleLimit(host.timers);
+  const stopWatching = options.watchProgress(() => idle.restart());
+  let outcome: Outcome = {};
+  try {
+    for (let attempt = 1; attempt <= attempts && !idle.isReached; attempt++) {
+      outcome = await attemptOnce(options, idle);
+      if (outcome === "done") {
+        log.info("Controlled shutdown succeeded");
+        return true;
+      }
+      if (attempt === attempts) break;
+      // A working controller is only waiting for followers to catch up, so that backoff is not idle time.
+      if (outcome["errorCode"] === ErrorCode.NONE) await idle.suspend(backoffMs);
+      else await idle.sleep(backoffMs);
     }
-    fields = outcome;
-    if (attempt < attempts) await new Promise<void>((resolve) => host.timers.after(backoffMs, resolve));
+  } finally {
+    stopWatching();
+    idle.cancel();
   }
-  log.warn("Controlled shutdown failed; shutting down anyway", fields);
+  log.warn("Controlled shutdown failed; shutting down anyway", outcome);
   return false;
 }
 
-async function attemptOnce(options: ControlledShutdownOptions): Promise<"done" | Record<string, unknown>> {
+async function attemptOnce(options: ControlledShutdownOptions, idle: IdleLimit): Promise<Outcome> {
   const at = options.endpoint();
   if (at === undefined) return { reason: "no controller is known" };
   const link = options.open(at);
   try {
-    const { errorCode: error, remainingPartitions } = await link.send(controlledShutdown, VERSION, {
-      brokerId: options.brokerId,
-      brokerEpoch: options.brokerEpoch(),
-    });
+    const response = await Promise.race([
+      link.send(controlledShutdown, VERSION, { brokerId: options.brokerId, brokerEpoch: options.brokerEpoch() }),
+      idle.reached,
+    ]);
+    if (response === undefined)
+      return { controller: at.id, reason: "the controller made no progress; it is down, or ZooKeeper has no quorum" };
+    const { errorCode: error, remainingPartitions } = response;
     if (error === ErrorCode.NONE && remainingPartitions.length === 0) return "done";
     return {
       controller: at.id,
@@ -65,5 +85,53 @@ async function attemptOnce(options: ControlledShutdownOptions): Promise<"done" |
     return { controller: at.id, error: toError(thrown) };
   } finally {
     link.close();
+  }
+}
+
+/** Reached IDLE_MS_MAX after its creation or its last restart. */
+class IdleLimit {
+  readonly reached: Promise<undefined>;
+  isReached = false;
+  readonly #timers: Timers;
+  #reach: (value: undefined) => void = () => undefined;
+  /** Undefined while suspended. */
+  #timer: Timer | undefined;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+    this.reached = new Promise((resolve) => (this.#reach = resolve));
+    this.#start();
+  }
+
+  restart(): void {
+    if (this.#timer === undefined) return;
+    this.cancel();
+    this.#start();
+  }
+
+  cancel(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Waits for `ms`, or until the limit is reached. */
+  async sleep(ms: number): Promise<void> {
+    let timer: Timer | undefined;
+    await Promise.race([new Promise<void>((resolve) => (timer = this.#timers.after(ms, resolve))), this.reached]);
+    timer?.cancel();
+  }
+
+  /** Waits for `ms`, and then counts from zero. */
+  async suspend(ms: number): Promise<void> {
+    this.cancel();
+    await this.sleep(ms);
+    this.#start();
+  }
+
+  #start(): void {
+    this.#timer = this.#timers.after(IDLE_MS_MAX, () => {
+      this.isReached = true;
+      this.#reach(undefined);
+    });
   }
 }

@@ -3,11 +3,11 @@ import { decodeTopic } from "../../znodes/topic.ts";
 import { topicId } from "../../znodes/topic-id.ts";
 import { paths } from "../../znodes/paths.ts";
 import { sendOne, getData, ZkCode } from "../../znodes/requests.ts";
-import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
- * Topic ids exist only for clients. Each broker derives a topic's id from its znode on first use, and caches it while
- * the topic is in the metadata.
+ * Topic ids exist only for clients. Each broker derives a topic's id from its znode, and caches it while the topic is
+ * in the metadata.
  */
 export class TopicIds {
   readonly #zookeeper: ZooKeeperSession;
@@ -23,13 +23,19 @@ export class TopicIds {
     this.#clusterId = clusterId;
   }
 
-  /** Resolves with undefined if the topic has no znode. */
+  /** Resolves with undefined if the topic has no znode, or if its id is not cached and ZooKeeper is down. */
   idOf(topic: string): Promise<string | undefined> {
     const known = this.#ids.get(topic);
     if (known !== undefined) return Promise.resolve(known);
     const inFlight = this.#lookups.get(topic);
     if (inFlight !== undefined) return inFlight;
-    const lookup = this.#lookUp(topic);
+    this.#synced ??= this.#sync();
+    const lookup = this.#synced
+      .then(() => this.#lookUp(topic, { unlessStalled: true }))
+      .catch((error: unknown) => {
+        if (isOutage(error)) return undefined;
+        throw error;
+      });
     this.#lookups.set(topic, lookup);
     const keep = (id?: string): void => {
       // A topic that was deleted during the lookup may have been recreated with another id.
@@ -41,6 +47,11 @@ export class TopicIds {
     };
     lookup.then(keep, () => keep());
     return lookup;
+  }
+
+  /** Caches ids before clients ask, when ZooKeeper may be down. A lookup that fails is repeated on first use. */
+  async prefetch(topics: readonly string[]): Promise<void> {
+    await Promise.allSettled(topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
   }
 
   /** Knows only the ids that have been looked up. */
@@ -57,10 +68,8 @@ export class TopicIds {
     await Promise.all(metadata.topics.filter((topic) => !this.#ids.has(topic)).map((topic) => this.idOf(topic)));
   }
 
-  async #lookUp(topic: string): Promise<string | undefined> {
-    this.#synced ??= this.#sync();
-    await this.#synced;
-    const node = await this.#zookeeper.run(sendOne(getData(paths.topic(topic))));
+  async #lookUp(topic: string, options?: RunOptions): Promise<string | undefined> {
+    const node = await this.#zookeeper.run(sendOne(getData(paths.topic(topic))), options);
     if (node.code !== ZkCode.OK || node.stat === undefined) return undefined;
     return topicId(this.#clusterId, topic, node.stat.czxid, decodeTopic(topic, node.data).rest);
   }
@@ -72,13 +81,15 @@ export class TopicIds {
   async #sync(): Promise<void> {
     await Promise.resolve();
     this.#synced = undefined;
-    await this.#zookeeper.run(sendOne({ op: "sync", path: "/" }));
+    await this.#zookeeper.run(sendOne({ op: "sync", path: "/" }), { unlessStalled: true });
   }
 
   /** Drops the cached ids that no longer match ZooKeeper. All stay available during the check. */
   async verify(): Promise<void> {
+    const cached = [...this.#ids];
+    await this.#zookeeper.run(sendOne({ op: "sync", path: "/" }));
     await Promise.all(
-      [...this.#ids].map(async ([topic, id]) => {
+      cached.map(async ([topic, id]) => {
         if ((await this.#lookUp(topic)) !== id) this.forget(topic);
       }),
     );

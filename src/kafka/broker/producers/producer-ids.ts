@@ -1,6 +1,8 @@
-import type { ProducerIdBlock } from "../../znodes/cluster.ts";
 import { allocateProducerIdBlock } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+/** How many producers can still start on a broker while ZooKeeper is down. Half a block. */
+const RESERVED_IDS_MIN = 500;
 
 /**
  * Allocates producer ids that are unique in the cluster, from blocks that the broker claims in ZooKeeper.
@@ -9,27 +11,36 @@ import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 export class ProducerIds {
   readonly #zookeeper: ZooKeeperSession;
   readonly #brokerId: number;
-  #block: ProducerIdBlock | undefined;
-  #next = 0;
-  #claiming: Promise<ProducerIdBlock> | undefined;
+  /** The unused ids, oldest block first. */
+  readonly #blocks: { next: number; readonly last: number }[] = [];
+  #claiming: Promise<void> | undefined;
 
   constructor(zookeeper: ZooKeeperSession, brokerId: number) {
     this.#zookeeper = zookeeper;
     this.#brokerId = brokerId;
   }
 
+  /** Claims a block in the background if few ids are left. A failure surfaces in `next` once none are. */
+  reserve(): void {
+    const left = this.#blocks.reduce((sum, { next, last }) => sum + last - next + 1, 0);
+    if (left < RESERVED_IDS_MIN) this.#claim().catch(() => undefined);
+  }
+
   /** Rejects if a new block is needed and ZooKeeper is unavailable. */
   async next(): Promise<number> {
-    while (this.#block === undefined || this.#next > this.#block.last) {
-      // Concurrent callers wait for the same claim.
-      this.#claiming ??= this.#zookeeper.run(allocateProducerIdBlock(this.#brokerId)).finally(() => {
-        this.#claiming = undefined;
-      });
-      const block = await this.#claiming;
-      if (this.#block === block) continue;
-      this.#block = block;
-      this.#next = block.first;
-    }
-    return this.#next++;
+    while (this.#blocks[0] === undefined) await this.#claim();
+    const block = this.#blocks[0];
+    const id = block.next++;
+    if (id === block.last) this.#blocks.shift();
+    this.reserve();
+    return id;
+  }
+
+  /** Concurrent callers wait for the same claim. */
+  #claim(): Promise<void> {
+    return (this.#claiming ??= this.#zookeeper
+      .run(allocateProducerIdBlock(this.#brokerId), { unlessStalled: true })
+      .then(({ first, last }) => void this.#blocks.push({ next: first, last }))
+      .finally(() => (this.#claiming = undefined)));
   }
 }

@@ -6,6 +6,7 @@ import type { Controller } from "../../controller/controller.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
 import type { TopicConfigs } from "../settings/topic-configs.ts";
 
@@ -23,6 +24,7 @@ export interface StartupContext {
   readonly settings: BrokerSettings;
   readonly topicConfigs: TopicConfigs;
   readonly metadata: MetadataCache;
+  readonly topicIds: TopicIds;
   readonly authorizer: Authorizer;
   readonly membership: Readonly<Membership>;
 }

@@ -25,7 +25,7 @@ export interface Replication {
 
 /** Creates the replica manager with its fetchers and its link to the controller. The caller starts it. */
 export function createReplication(context: StartupContext, storage: Storage): Replication {
-  const { host, brokerId, zookeeper, config, topicConfigs, metadata, membership } = context;
+  const { host, brokerId, zookeeper, config, topicConfigs, topicIds, metadata, membership } = context;
   const tasks = new TaskGroup((error) => host.fail(error));
   const toController = new ControllerLink({
     host,
@@ -51,7 +51,10 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     cluster: createRepairCluster(context),
     sessions: { slots: config.maxIncrementalFetchSessionCacheSlots },
     isKnown: (topic, partition) => metadata.partition(topic, partition) !== undefined,
-    beforeCreate: (created) => topicConfigs.load(zookeeper, created),
+    beforeCreate: async (created) => {
+      // A replica must know its topic's id, because clients may fetch with an id that they got from another broker.
+      await Promise.all([topicConfigs.load(zookeeper, created), topicIds.prefetch(created)]);
+    },
     onRole: (topic, partition, leaderEpoch) => listeners.get(topic)?.(partition, leaderEpoch),
   });
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));

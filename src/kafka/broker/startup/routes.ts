@@ -37,7 +37,7 @@ import { produceRoute } from "../handlers/produce.ts";
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { MissedDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
-import { TopicIds } from "../metadata/topic-ids.ts";
+import type { TopicIds } from "../metadata/topic-ids.ts";
 import { ProducerIds } from "../producers/producer-ids.ts";
 import { ConfigAdmin } from "../settings/config-admin.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
@@ -62,8 +62,11 @@ export interface Routes {
 
 /** Creates a route for every API that the broker serves. */
 export async function createRoutes(context: StartupContext, services: RouteServices): Promise<Routes> {
-  const { host, clusterId, zookeeper, zookeeperTasks: tasks, metadata } = context;
-  const topicIds = new TopicIds(zookeeper, clusterId);
+  const { host, zookeeper, zookeeperTasks: tasks, metadata, topicIds } = context;
+  metadata.watch(() => {
+    tasks.run(() => topicIds.prefetch(metadata.topics));
+    return false;
+  });
   const missedDeletions = new MissedDeletions({
     metadata,
     topicIds,
@@ -134,6 +137,8 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
   const { work } = services.logs;
   const { replicas, inSyncMin } = services.replication;
   const { offsetsTopic } = services.coordinators;
+  const producerIds = new ProducerIds(zookeeper, brokerId);
+  producerIds.reserve();
   return [
     metadataRoute({
       clusterId,
@@ -159,7 +164,7 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
     }),
     listOffsetsRoute(replicas),
     offsetForLeaderEpochRoute(replicas),
-    initProducerIdRoute(new ProducerIds(zookeeper, brokerId), metadata),
+    initProducerIdRoute(producerIds, metadata),
   ];
 }
 

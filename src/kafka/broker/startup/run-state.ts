@@ -1,5 +1,6 @@
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { requestControlledShutdown } from "../lifecycle/controlled-shutdown.ts";
+import { watchHandOver } from "../lifecycle/hand-over-watch.ts";
 import type { StartupContext } from "./context.ts";
 import { findController, openControlLink } from "./links.ts";
 
@@ -40,6 +41,7 @@ export class RunState {
       brokerEpoch: () => membership.brokerEpoch,
       endpoint: () => findController(context),
       open: (endpoint) => openControlLink(context, endpoint),
+      watchProgress: (progressed) => watchHandOver(context, this.#replicas.partitions, progressed),
       attempts: config.controlledShutdownMaxRetries,
       backoffMs: config.controlledShutdownRetryBackoffMs,
     });

@@ -7,6 +7,7 @@ import { allowAll, type Authorizer } from "../../network/authorizer.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
+import { TopicIds } from "../metadata/topic-ids.ts";
 import { brokerFamilies } from "../metrics.ts";
 import { createConfigWatcher, loadConfigs } from "./configs.ts";
 import type { Membership, StartupContext } from "./context.ts";
@@ -72,6 +73,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     zookeeperTasks: connection.tasks,
     ...(await loadConfigs(brokerId, options, zookeeper, log)),
     metadata: new MetadataCache(),
+    topicIds: new TopicIds(zookeeper, clusterId),
     authorizer: options.authorizer ?? allowAll,
     membership,
   };
@@ -99,6 +101,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const { listeners, requests } = await bindListeners(context, routes.all, shutdown);
   const registered = await register(context, { membership, logs, listeners, owners });
+  signal?.throwIfAborted();
 
   const registrationWatch = new RegistrationWatch({
     brokerId,
@@ -108,6 +111,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     registerAgain: (sessionId) => membership.controller?.enqueue({ kind: "newSession", sessionId }),
   });
   const controller = createController(context, membership, registered, registrationWatch);
+  shutdown.add(() => connection.abandonWhenStalled());
   shutdown.add(() => controller.close());
   controller.start();
   shutdown.add(() => registrationWatch.close());

@@ -14,6 +14,8 @@ export interface ZooKeeperConnection {
   readonly client: ZooKeeperClient;
   /** Background tasks that wait for ZooKeeper. Closing the client ends them. */
   readonly tasks: TaskGroup;
+  /** From now on an outage fails all requests, so that no later shutdown step waits for ZooKeeper to return. */
+  abandonWhenStalled(): void;
   close(): Promise<void>;
 }
 
@@ -26,10 +28,15 @@ export function connectToZooKeeper(host: Host, config: BrokerConfig): ZooKeeperC
   });
   const tasks = new TaskGroup((error) => host.fail(error));
   client.start();
+  let cancelAbandon: (() => void) | undefined;
   return {
     client,
     tasks,
+    abandonWhenStalled: () => {
+      cancelAbandon = client.whenStalled(() => tasks.run(() => client.abandon()));
+    },
     close: async () => {
+      cancelAbandon?.();
       await client.close();
       await tasks.settled();
     },

@@ -2,7 +2,7 @@ import type { Logger } from "../../../host/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
 import { countPartitions } from "../../znodes/operations.ts";
-import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { RunOptions, ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicAdmin } from "./topic-admin.ts";
 
@@ -38,9 +38,9 @@ export class OffsetsTopic {
    * The number of partitions that groups are hashed over. It is read from the topic's znode once per broker run,
    * because a group's partition must not change. Until the topic exists, it is the configured number.
    */
-  async partitionCount(): Promise<number> {
+  async partitionCount(options?: RunOptions): Promise<number> {
     if (this.#count !== undefined) return this.#count;
-    const counted = await this.#options.zookeeper.run(countPartitions(GROUP_METADATA_TOPIC));
+    const counted = await this.#options.zookeeper.run(countPartitions(GROUP_METADATA_TOPIC), options);
     if (counted === undefined || counted === 0) return this.#options.config.offsetsTopicNumPartitions;
     return (this.#count ??= counted);
   }

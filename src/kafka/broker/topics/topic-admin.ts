@@ -8,7 +8,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { queueTopicDeletion } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { sendOne, exists, ZkCode } from "../../znodes/requests.ts";
-import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import { isOutage, type RunOptions, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
 export interface TopicAdminOptions {
@@ -23,6 +23,10 @@ export interface TopicAdminOptions {
   controllerTopics(): Iterable<string>;
   /** On the controller, waits up to `msMax` for all brokers to receive its queued requests. No wait elsewhere. */
   whenPropagated(msMax: number): Promise<void>;
+}
+
+interface WriteOptions extends RunOptions {
+  readonly validateOnly: boolean;
 }
 
 /** How long an unresponsive broker may delay the response to a creation. */
@@ -51,15 +55,21 @@ export class TopicAdmin {
 
   /**
    * Creates a topic automatically. Racks are used only if every broker has one, because there is no client to report a
-   * rack error to. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
+   * rack error to. Resolves with LEADER_NOT_AVAILABLE while ZooKeeper is down, because the client's request may also
+   * name existing topics. Source: AdminZkClient.getBrokerMetadatas, RackAwareMode.Safe.
    */
   async autoCreate(topic: CreatableTopic): Promise<ErrorCode> {
     const candidates = this.#candidates();
     const brokers = candidates.some(({ rack }) => rack === null)
       ? candidates.map(({ id }) => ({ id, rack: null }))
       : candidates;
-    const [outcome] = await this.#create([topic], { validateOnly: false, brokers });
-    return outcome === undefined || outcome.kind === "done" ? ErrorCode.NONE : outcome.errorCode;
+    try {
+      const [outcome] = await this.#create([topic], { validateOnly: false, brokers, unlessStalled: true });
+      return outcome === undefined || outcome.kind === "done" ? ErrorCode.NONE : outcome.errorCode;
+    } catch (error) {
+      if (isOutage(error)) return ErrorCode.LEADER_NOT_AVAILABLE;
+      throw error;
+    }
   }
 
   create(requested: readonly CreatableTopic[], options: { readonly validateOnly: boolean }): Promise<TopicOutcome[]> {
@@ -74,7 +84,7 @@ export class TopicAdmin {
 
   async #create(
     requested: readonly CreatableTopic[],
-    options: { readonly validateOnly: boolean; readonly brokers: readonly Candidate[] },
+    options: WriteOptions & { readonly brokers: readonly Candidate[] },
   ): Promise<TopicOutcome[]> {
     const { host, metadata, numPartitions, replicationFactor } = this.#options;
     const plans = planTopics(requested, {
@@ -95,18 +105,16 @@ export class TopicAdmin {
     });
     return Promise.all(
       plans.map(async (plan) =>
-        plan.kind === "refused"
-          ? failed(plan.name, plan.errorCode, plan.message)
-          : this.#write(plan, options.validateOnly),
+        plan.kind === "refused" ? failed(plan.name, plan.errorCode, plan.message) : this.#write(plan, options),
       ),
     );
   }
 
-  async #write(plan: TopicPlan & { readonly kind: "create" }, validateOnly: boolean): Promise<TopicOutcome> {
+  async #write(plan: TopicPlan & { readonly kind: "create" }, options: WriteOptions): Promise<TopicOutcome> {
     const { zookeeper } = this.#options;
-    const isTaken = validateOnly
+    const isTaken = options.validateOnly
       ? (await zookeeper.run(sendOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
-      : (await zookeeper.run(createTopic(plan))) !== ErrorCode.NONE;
+      : (await zookeeper.run(createTopic(plan), options)) !== ErrorCode.NONE;
     return isTaken
       ? failed(plan.name, ErrorCode.TOPIC_ALREADY_EXISTS, `topic ${plan.name} already exists`)
       : { kind: "done", plan };
