@@ -18,7 +18,12 @@ export class Project {
   }
 
   run(command: string, args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<Finished> {
-    const quiet = { npm_config_audit: "false", npm_config_fund: "false", npm_config_update_notifier: "false" };
+    const quiet = {
+      npm_config_audit: "false",
+      npm_config_fund: "false",
+      npm_config_update_notifier: "false",
+      npm_config_loglevel: "error",
+    };
     // npm may need the extra certificates to reach its registry.
     const certificates = command === "npm" ? { NODE_EXTRA_CA_CERTS: process.env["NODE_EXTRA_CA_CERTS"] } : {};
     return run(command, args, { cwd: this.path, timeoutMs: 280_000, env: { ...quiet, ...certificates, ...env } });
