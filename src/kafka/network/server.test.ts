@@ -298,11 +298,14 @@ describe("invalid requests and failures", () => {
     }
   });
 
-  test("closes the connection when a handler fails because the broker is stopping", async () => {
-    const stopping = () => Promise.reject(new OperationalError("ERR_STOPPING", "stopping"));
-    const connection = await connect(await serve([versions, route(metadata, "none", stopping)]));
-    await expect(connection.send(metadata, 9, noTopics)).rejects.toThrow(/closed/);
-  });
+  test.each(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"])(
+    "closes the connection when a handler fails with %s",
+    async (code) => {
+      const failing = () => Promise.reject(new OperationalError(code, "transient"));
+      const connection = await connect(await serve([versions, route(metadata, "none", failing)]));
+      await expect(connection.send(metadata, 9, noTopics)).rejects.toThrow(/closed/);
+    },
+  );
 
   test("responds to the requests before a rejected one, and handles none after it", async () => {
     const begun: number[] = [];

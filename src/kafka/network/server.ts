@@ -33,6 +33,8 @@ const REQUESTS_MAX = 100;
 const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 /** A connection handles no further request while more response bytes than this are unsent. */
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
+/** Expected failures of a handler, which another attempt or another broker may not have. */
+const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
 /** A request can name any number of resources, so its log line shows only the first denials. */
 const LOGGED_DENIALS_MAX = 10;
 
@@ -491,7 +493,7 @@ class ServerConnection {
       return closeConnection;
     }
     // Clients retry on another broker after a closed connection, but not after UNKNOWN_SERVER_ERROR.
-    if (errorCode(error) === "ERR_STOPPING") return closeConnection;
+    if (TRANSIENT_FAILURES.has(errorCode(error) ?? "")) return closeConnection;
     log.error("Request failed with an unexpected error", { api: api.name, connection: id, error });
     try {
       return encode(errorReply(api, request, slot.version, ErrorCode.UNKNOWN_SERVER_ERROR));
