@@ -2,7 +2,7 @@ import { withTripwires } from "../src/host/sim/tripwires.ts";
 import type { RunOptions } from "./hunting.ts";
 import { draw, FAULTS_FROM_MS } from "./kafka/draw.ts";
 import { BrokerTrouble, type FaultKind } from "./kafka/faults.ts";
-import { mayBeUnclean, RECORD_TOPICS, RecordsWork, SAFE, type RecordsOutcome } from "./kafka/records-work.ts";
+import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
 import { Stage } from "./kafka/stage.ts";
 import type { ZnodeHistory } from "./kafka/znode-history.ts";
 import { partOf, planEndMs } from "./trouble.ts";
@@ -46,7 +46,7 @@ async function run(seed: string, options: RunOptions<FaultKind>): Promise<Outcom
   await work.makeTopics();
   await world.run({ untilMs: Math.max(world.nowMs, FAULTS_FROM_MS - 1500) });
   work.start();
-  const trouble = new BrokerTrouble(stage.scene({ leader: () => work.leader, rots: SAFE }));
+  const trouble = new BrokerTrouble(stage.scene({ leader: () => work.leader }));
   trouble.begin(plan);
   await world.run({ untilMs: Math.max(world.nowMs, planEndMs(plan)) });
   stage.endAmbushes();

@@ -5,7 +5,7 @@ import type { RunOptions } from "./hunting.ts";
 import { BROKER_SESSION_MS_MAX } from "./kafka/draw.ts";
 import { BrokerTrouble, type BrokerFault } from "./kafka/faults.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
-import { mayBeUnclean, RECORD_TOPICS, RecordsWork, SAFE, type RecordsOutcome } from "./kafka/records-work.ts";
+import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
 import { Stage } from "./kafka/stage.ts";
 import { drawNodes, drawRounds, isMemberFault, type FaultKind, type NodesDraw, type NodesFault } from "./nodes-draw.ts";
 import { partOf, planEndMs } from "./trouble.ts";
@@ -147,7 +147,6 @@ class Run {
         leader: () => this.#records.leader,
         coordinator: () => this.#groups.coordinator,
         ambushes: GROUP_AMBUSHES,
-        rots: SAFE,
       }),
     );
     const members = new MemberTrouble(this.#memberScene());

@@ -3,7 +3,7 @@ import type { Range } from "../../src/host/sim/options.ts";
 import { assertNever, must } from "../../src/lib/assert.ts";
 import { Trouble, type Fault } from "../trouble.ts";
 import type { ClusterWorld } from "./cluster-world.ts";
-import { rotBatch } from "./rot.ts";
+import { choosePartition, rotBatch } from "./rot.ts";
 
 /** Which brokers a fault falls on; drawn numbers choose among them when its time comes. */
 export type Target = "any" | "controller" | "leader" | "coordinator" | "two" | "all";
@@ -108,8 +108,8 @@ export interface Scene {
   readonly coordinator?: () => number | undefined;
   /** At what else than usual a broker may be killed. */
   readonly ambushes?: readonly string[];
-  /** The topic in which bits may rot. */
-  readonly rots?: string;
+  /** The topics that are never deleted. Bits may rot in all their partitions. */
+  readonly topics: readonly string[];
   /** Whether brokers may lose power. */
   readonly synced: boolean;
   /** Hears of the next broker that logs this. */
@@ -291,15 +291,16 @@ export class BrokerTrouble extends Trouble {
         }
         return true;
       case "rot": {
-        const { rots: topic, synced } = scene;
+        const { synced } = scene;
+        const target = choosePartition(cluster, scene.topics, Math.floor(die(3, 1_000_000) / brokers.length));
         // Nobody crashes, or the victims, or all brokers, of which the victims return first.
         const crashing = must([[], victims, victims, brokers][die(2, 4)], "who crashes");
         const before = this.#restorers.length;
-        for (const [index, node] of topic === undefined ? [] : victims.entries()) {
+        for (const [index, node] of victims.entries()) {
           const crashes =
             crashing.includes(node) && cluster.running(brokers.indexOf(node) + 1) !== undefined && !cluster.stopping;
           const dice = [die(0, 1_000_000) + index, die(1, 1_000_000)] as const;
-          const restore = rotBatch(cluster, node, { topic: topic ?? "", synced, crashes, dice });
+          const restore = rotBatch(cluster, node, { ...target, synced, crashes, dice });
           if (restore !== undefined) this.#restorers.push(restore);
         }
         for (const node of crashing.filter(({ up }) => up)) {

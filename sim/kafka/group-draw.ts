@@ -70,8 +70,7 @@ export function drawGroups(seed: string): GroupDraw {
   });
   const crews = [crew("eager", false), crew("static", true)];
   if (shape.chance(1, 3)) crews.push(crew("third", shape.chance(1, 2)));
-  // Bits rot in a topic that this world does not have.
-  const kinds = base.kinds.filter((kind) => kind !== "rot");
+  const { kinds } = base;
   const trouble = root.fork("groups' trouble");
   const untilMs = trouble.pick([9000, 11_000, 13_000]);
   return {

@@ -12,8 +12,12 @@ const LEADER_EPOCH_AT = 12;
 const LEADER_EPOCH_BYTES = 4;
 const RECORDS_AT = 61;
 
-export interface RotOptions {
+interface TopicPartition {
   readonly topic: string;
+  readonly partition: number;
+}
+
+export interface RotOptions extends TopicPartition {
   /** Brokers may lose power, so only a flushed copy is safe. */
   readonly synced: boolean;
   /** The broker is killed in the same moment. */
@@ -29,17 +33,26 @@ interface StoredBatch {
   readonly lastOffset: number;
 }
 
+/** Any partition of the topics. A third of the time it is the first, at whose leader other faults aim. */
+export function choosePartition(cluster: ClusterWorld, topics: readonly string[], die: number): TopicPartition {
+  const hosted = cluster.brokerIds
+    .flatMap((id) => cluster.running(id)?.partitions ?? [])
+    .filter(({ topic }) => topics.includes(topic));
+  const chosen = die % 3 === 0 ? undefined : hosted[Math.floor(die / 3) % hosted.length];
+  return { topic: chosen?.topic ?? must(topics[0], "topic"), partition: chosen?.partition ?? 0 };
+}
+
 /**
- * Flips a bit in a committed batch of the topic's first partition, in any segment, provided that another replica has
- * the batch intact. Undefined if there is no such batch.
+ * Flips a bit in a committed batch of the partition, in any segment, provided that another replica has the batch
+ * intact. Undefined if there is no such batch.
  *
  * If the broker crashes and its recovery will read the segment, the bit may be anywhere but in the leader epoch, which
  * nothing protects, and the cluster must heal by itself. Otherwise it is in the records, and only a read from the file
  * finds it. The returned function undoes such a flip if nothing has read it.
  */
 export function rotBatch(cluster: ClusterWorld, node: SimNode, options: RotOptions): (() => void) | undefined {
-  const { topic, crashes, dice } = options;
-  const name = partitionName(topic, 0);
+  const { topic, partition, crashes, dice } = options;
+  const name = partitionName(topic, partition);
   const copies = intactCopies(cluster, node, options);
   const batches = batchesOf(node, name).filter(({ lastOffset, bytes }) =>
     copies.some((copy) => copy.get(lastOffset)?.equals(bytes) === true),
@@ -51,7 +64,7 @@ export function rotBatch(cluster: ClusterWorld, node: SimNode, options: RotOptio
   const { path, position, bytes } = batch;
   const files = filesOfNode(node);
   const checkpoint = files.read(`${LOG_DIRECTORY}/recovery-point-offset-checkpoint`)?.toString() ?? "";
-  const recoveryPoint = Number(new RegExp(`^${topic} 0 (\\d+)$`, "m").exec(checkpoint)?.[1] ?? 0);
+  const recoveryPoint = Number(new RegExp(`^${topic} ${partition} (\\d+)$`, "m").exec(checkpoint)?.[1] ?? 0);
   const nextBase = segmentsIn(files, name).find((base) => base > batch.baseOfSegment) ?? Infinity;
   const recovered = crashes && nextBase > recoveryPoint;
   const headerByte = (dice[1] >>> 1) % (RECORDS_AT - LEADER_EPOCH_BYTES);
@@ -73,9 +86,10 @@ export function rotBatch(cluster: ClusterWorld, node: SimNode, options: RotOptio
 }
 
 /** For each other running replica, the committed batches that it cannot lose, by last offset. */
-function intactCopies(cluster: ClusterWorld, node: SimNode, { topic, synced }: RotOptions): Map<number, Buffer>[] {
+function intactCopies(cluster: ClusterWorld, node: SimNode, options: RotOptions): Map<number, Buffer>[] {
+  const { topic, partition, synced } = options;
   return cluster.brokerIds.flatMap((id) => {
-    const log = cluster.running(id)?.partitions.find((one) => one.topic === topic && one.partition === 0)?.log;
+    const log = cluster.running(id)?.partitions.find((one) => one.topic === topic && one.partition === partition)?.log;
     if (log === undefined || cluster.node(id) === node) return [];
     const safeBelow = synced ? Math.min(log.highWatermark, log.recoveryPoint) : log.highWatermark;
     const safe = batchesOf(cluster.node(id), log.name).filter(({ lastOffset }) => lastOffset < safeBelow);

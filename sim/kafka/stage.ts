@@ -37,6 +37,7 @@ export class Stage {
   readonly tap: ClientTap | undefined;
   /** Those who hear each line that a broker logs. */
   readonly hearers: ((line: HeardLine) => void)[] = [];
+  readonly #topics: readonly string[];
   readonly #synced: boolean;
   #ambushes: { readonly message: string; readonly hear: (broker: SimNode) => void }[] = [];
   #looking = true;
@@ -60,6 +61,7 @@ export class Stage {
       lasting: (topic) => topics.includes(topic),
       keeps: (topic) => !synced && !mayBeUnclean(topic),
     });
+    this.#topics = topics;
     this.#synced = synced;
   }
 
@@ -81,11 +83,12 @@ export class Stage {
   }
 
   /** Where faults fall, as far as works do not say more. */
-  scene(more: Pick<Scene, "leader" | "coordinator" | "ambushes" | "rots">): Scene {
+  scene(more: Pick<Scene, "leader" | "coordinator" | "ambushes">): Scene {
     return {
       ...more,
       cluster: this.cluster,
       controller: () => known(this.judgeClient.controllerId),
+      topics: this.#topics,
       synced: this.#synced,
       onLine: (message, hear) => this.#ambushes.push({ message, hear }),
     };
