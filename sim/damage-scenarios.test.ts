@@ -82,6 +82,31 @@ test("the only replica serves the records around the damage and reports what is 
   });
 });
 
+test.each([
+  ["while the others are in sync", false],
+  ["as the last in-sync replica", true],
+])("a broker that returns first with an empty disk loses nothing: %s", async (_, alone) => {
+  await Scenario.play({ topics: ["t", "empty"] }, async (s) => {
+    for (const topic of ["t", "empty"]) await s.topic(topic);
+    expect(await s.write(1, "t", VALUES.slice(0, 10))).toBe(NONE);
+    if (alone) await s.stop(2);
+    expect(await s.write(1, "t", VALUES.slice(10))).toBe(NONE);
+    for (const id of [1, 2, 3]) s.kill(id);
+    await s.run(8000);
+    s.cluster.node(1).replace();
+    s.start(1);
+    if (alone) {
+      await s.run(4000);
+      expect(await s.write(1, "t", ["refused"], { acks: 1 })).toBe(NOT_LEADER_OR_FOLLOWER);
+      s.start(2);
+      await s.run(4000);
+      expect(s.leader("t")).toBeUndefined();
+    }
+    expect((await s.finish()).get("t-0")).toEqual(VALUES);
+    expect(s.heard(LOST)).toEqual([]);
+  });
+});
+
 test("the last in-sync replica waits for the others until an operator accepts the loss", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await crash(s, { 1: 0 });

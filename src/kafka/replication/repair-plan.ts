@@ -1,18 +1,16 @@
 import { OPEN_END, type Damage, type OffsetRange } from "../log/recovery/damage-file.ts";
 import type { LogRepair } from "../log/recovery/repair-log.ts";
 import type { Leadership } from "./partition.ts";
-import { isLeading, readHole, type DamagedReplica, type RepairLink } from "./repair-source.ts";
+import { isLeading, readHole, readLogEnd, type DamagedReplica, type RepairLink } from "./repair-source.ts";
 
 /** About the most that one step of a repair holds in memory. */
 const STEP_BYTES = 16 * 1024 * 1024;
-
-export type ReplicaAssignment = Omit<Leadership, "zkVersion">;
 
 export interface RepairInputs {
   readonly localId: number;
   readonly replica: DamagedReplica;
   readonly damage: Damage;
-  readonly assignment: ReplicaAssignment;
+  readonly assignment: Leadership;
   /** Undefined if the broker is not live. */
   linkTo(broker: number): RepairLink | undefined;
   /** Whether an operator has chosen to go on without the replicas that do not respond. */
@@ -22,6 +20,8 @@ export interface RepairInputs {
 export type RepairPlan =
   /** `lost`: the offsets that the partition loses by this step. */
   | { readonly kind: "step"; readonly step: LogRepair; readonly lost: readonly OffsetRange[] }
+  /** Add the broker to the ISR, so that the controller can elect it. */
+  | { readonly kind: "handOver"; readonly to: number }
   | { readonly kind: "wait"; readonly for: "controller" | "leader" }
   | { readonly kind: "wait"; readonly for: "replicas"; readonly brokers: readonly number[] };
 
@@ -29,7 +29,30 @@ export type RepairPlan =
 export function planRepair(inputs: RepairInputs): Promise<RepairPlan> {
   const { isr } = inputs.assignment;
   if (!isr.includes(inputs.localId)) return fromLeader(inputs);
-  return isr.length === 1 ? fromAnyReplica(inputs) : Promise.resolve({ kind: "wait", for: "controller" });
+  if (isr.length > 1) return Promise.resolve({ kind: "wait", for: "controller" });
+  const { holes, epochs, knownOffset } = inputs.damage;
+  const vanished = epochs.length === 0 && knownOffset === 0 && holes[0]?.from === 0 && holes[0].to === OPEN_END;
+  return vanished ? toMostComplete(inputs) : fromAnyReplica(inputs);
+}
+
+/**
+ * The last in-sync replica has nothing left, not even the epochs by which it would recognize its records. As in Raft,
+ * the log with the latest epoch, and of those the longest, has every committed record that any other has.
+ */
+async function toMostComplete(inputs: RepairInputs): Promise<RepairPlan> {
+  const { localId, replica, assignment } = inputs;
+  const silent: number[] = [];
+  let best = { broker: localId, epoch: -1, offset: 0 };
+  for (const broker of assignment.replicas.filter((one) => one !== localId)) {
+    const link = inputs.linkTo(broker);
+    const end = link && (await readLogEnd(link, replica));
+    if (end === undefined) silent.push(broker);
+    else if ((end.epoch - best.epoch || end.offset - best.offset) > 0) best = { broker, ...end };
+  }
+  if (silent.length > 0 && !(await inputs.acceptsLoss())) return { kind: "wait", for: "replicas", brokers: silent };
+  if (best.broker === localId)
+    return { kind: "step", step: { kind: "end", cutAt: OPEN_END }, lost: silent.length > 0 ? inputs.damage.holes : [] };
+  return assignment.leader === localId ? { kind: "handOver", to: best.broker } : { kind: "wait", for: "controller" };
 }
 
 /** The leader has every committed record, so its word is final. Normal replication restores the end of the log. */

@@ -3,6 +3,7 @@ import type { BrokerLink } from "../client/broker-link.ts";
 import type { Damage, OffsetRange } from "../log/recovery/damage-file.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { fetch } from "../protocol/messages/fetch.ts";
+import { listOffsets } from "../protocol/messages/list-offsets.ts";
 import { offsetForLeaderEpoch } from "../protocol/messages/offset-for-leader-epoch.ts";
 import { batchBaseOffset, batchLastOffset, batchLeaderEpoch, wholeBatchSize } from "../records/batch.ts";
 import { checkReplicated } from "../records/validate.ts";
@@ -10,6 +11,10 @@ import { LOG_COPY_REPLICA_ID } from "./fetch.ts";
 
 const FETCH_VERSION = 11;
 const EPOCH_VERSION = 3;
+const LIST_OFFSETS_VERSION = 5;
+/** With this replica id, followers answer ListOffsets too. */
+const DEBUGGING_REPLICA_ID = -2;
+const LATEST = -1;
 const FETCH_BYTES = 1024 * 1024;
 
 export type RepairLink = Pick<BrokerLink, "send" | "close">;
@@ -61,6 +66,20 @@ export async function readHole(
     }
   }
   return { batches, continues: false };
+}
+
+/** A replica's log end offset and the leader epoch of its last batch, or -1. Undefined if it does not respond. */
+export async function readLogEnd(
+  link: RepairLink,
+  replica: DamagedReplica,
+): Promise<{ readonly epoch: number; readonly offset: number } | undefined> {
+  const topics = [{ name: replica.topic, partitions: [{ partitionIndex: replica.partition, timestamp: LATEST }] }];
+  const request = { replicaId: DEBUGGING_REPLICA_ID, isolationLevel: 0, topics };
+  const response = await orUndefined(link.send(listOffsets, LIST_OFFSETS_VERSION, request));
+  const result = response?.topics[0]?.partitions[0];
+  if (result?.errorCode !== ErrorCode.NONE) return undefined;
+  const last = result.offset === 0 ? Buffer.alloc(0) : await read(link, replica, result.offset - 1);
+  return last && { epoch: last.length === 0 ? -1 : batchLeaderEpoch(last, 0), offset: result.offset };
 }
 
 /** Complete, valid batches from `fetchOffset` on; empty if the replica has none. */

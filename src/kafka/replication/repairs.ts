@@ -6,7 +6,9 @@ import type { PartitionLog } from "../log/log.ts";
 import { ACCEPT_LOSS_FILE, formatRanges, type Damage } from "../log/recovery/damage-file.ts";
 import type { LogRepair } from "../log/recovery/repair-log.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { planRepair, type RepairPlan, type ReplicaAssignment } from "./repair-plan.ts";
+import type { Leadership } from "./partition.ts";
+import type { IsrPort, IsrSubject } from "./ports.ts";
+import { planRepair, type RepairPlan } from "./repair-plan.ts";
 import type { RepairLink } from "./repair-source.ts";
 
 const RETRY_MS = 250;
@@ -20,7 +22,7 @@ const NOTIFY_MS_MAX = 60_000;
 /** What repairs need from the rest of the cluster. */
 export interface RepairCluster {
   /** From the controller's latest UpdateMetadata, which also covers replicas that it considers offline. */
-  assignmentOf(topic: string, partition: number): ReplicaAssignment | undefined;
+  assignmentOf(topic: string, partition: number): Leadership | undefined;
   /** Undefined if the broker is not live. */
   linkTo(broker: number): RepairLink | undefined;
   closeLinks(): void;
@@ -35,6 +37,7 @@ export interface RepairsOptions {
   readonly brokerId: number;
   readonly logs: Pick<LogManager, "damageOf" | "repair">;
   readonly cluster: RepairCluster;
+  readonly isr: IsrPort;
   /** Resolves when the partition's fetcher has finished its work in progress. */
   unfollow(name: string): Promise<void>;
   /** Called with the log that replaces a partition's log after each step. */
@@ -51,6 +54,8 @@ interface Repair {
   damagedEnd: number | undefined;
   /** The log is fit for use, and the replica waits for LeaderAndIsr. */
   whole: boolean;
+  /** The state version at which it last proposed to hand over; -1 if it has not, or may try again. */
+  proposedAt: number;
   notifyAtMs: number;
   notifyEveryMs: number;
   reportAtMs: number;
@@ -94,7 +99,7 @@ export class Repairs {
   }
 
   /** The response to a LeaderAndIsr state that the replica must not act on. Undefined if it may, which ends a repair. */
-  refusal(name: string, { leader, leaderEpoch, isr, replicas }: ReplicaAssignment): ErrorCode | undefined {
+  refusal(name: string, { leader, leaderEpoch, isr, replicas }: Leadership): ErrorCode | undefined {
     const repair = this.#repairs.get(name);
     if (repair === undefined) return undefined;
     const { brokerId } = this.#options;
@@ -132,6 +137,7 @@ export class Repairs {
       ledEpoch,
       damagedEnd: undefined,
       whole: false,
+      proposedAt: -1,
       notifyAtMs: this.#nowMs + NOTIFY_MS_MIN,
       notifyEveryMs: NOTIFY_MS_MIN,
       reportAtMs: this.#nowMs + FIRST_REPORT_MS,
@@ -171,6 +177,10 @@ export class Repairs {
     const plan = await this.#plan(log, damage);
     if (!this.#isCurrent(repair)) return;
     if (plan.kind === "wait") return this.#wait(repair, plan, damage);
+    if (plan.kind === "handOver") {
+      this.#handOver(repair, plan.to);
+      return this.#wait(repair, { kind: "wait", for: "controller" }, damage);
+    }
     // The log's former end is unknown. Once other replicas have extended it past what is known, it counts as restored.
     const lost = plan.lost.filter(
       ({ from }) => from < log.endOffset || from <= damagedEnd || from < (damage?.knownOffset ?? 0),
@@ -185,6 +195,27 @@ export class Repairs {
       });
     }
     return this.#apply(repair, plan.step);
+  }
+
+  #handOver(repair: Repair, to: number): void {
+    const { brokerId, cluster, isr, log: logger } = this.#options;
+    const { topic, partition, name } = repair.log;
+    const state = cluster.assignmentOf(topic, partition);
+    if (state?.leader !== brokerId || state.isr.length > 1 || state.zkVersion === repair.proposedAt) return;
+    repair.proposedAt = state.zkVersion;
+    const isrDecided: IsrSubject["isrDecided"] = (_, result) => {
+      if (result.kind === "error") repair.proposedAt = -1;
+      else {
+        Object.assign(repair, { notifyAtMs: 0, notifyEveryMs: NOTIFY_MS_MIN });
+        logger.warn("The last in-sync replica has lost its log; handing over to the most complete replica", {
+          partition: name,
+          broker: to,
+        });
+      }
+      return "done";
+    };
+    const { leaderEpoch, zkVersion } = state;
+    isr.propose({ topic, partition, isrDecided }, { leaderEpoch, zkVersion, isr: [brokerId, to] });
   }
 
   async #plan(log: PartitionLog, damage: Damage | undefined): Promise<RepairPlan> {

@@ -80,6 +80,7 @@ export class ReplicaManager {
   /** Keyed by `topic-partition`; `offline` if the disk has failed. */
   readonly #partitions = new Map<string, Partition | "offline">();
   #controllerEpoch = 0;
+  #hasReplicaList = false;
   #lastRequest: Promise<unknown> = Promise.resolve();
   #shrinkTimer: Timer | undefined;
   /** While `stopping`, new followers do not start fetching. */
@@ -179,6 +180,7 @@ export class ReplicaManager {
       if (!this.acceptsController(request.controllerEpoch)) return ErrorCode.STALE_CONTROLLER_EPOCH;
       const items = itemsOf(request.topicStates);
       await this.#createMissing(items);
+      this.#hasReplicaList = true;
       for (const item of items) item.error = this.#mayBecome(item);
       const changing = items.filter((item) => item.error === ErrorCode.NONE);
       await this.#options.followers.unfollow(changing.map((item) => item.name));
@@ -201,16 +203,23 @@ export class ReplicaManager {
     if (missing.size === 0) return;
     // Rejects if ZooKeeper is unavailable. That is not a disk failure, and the controller retries.
     await this.#options.beforeCreate([...new Set([...missing.values()].map((item) => item.topic))]);
-    await forEach([...missing.values()], LOGS_AT_ONCE, (item) => this.#create(item));
+    const vanished = new Set([...missing.values()].filter((item) => this.#hasVanished(item)));
+    if (vanished.size > 0)
+      this.#log.warn("Logs of in-sync replicas are missing; repairing them from the other replicas", {
+        partitions: vanished.size,
+        first: [...vanished][0]?.name,
+      });
+    await forEach([...missing.values()], LOGS_AT_ONCE, (item) => this.#create(item, vanished.has(item)));
   }
 
-  async #create({ topic, name, state }: Item<PartitionState>): Promise<void> {
+  async #create({ topic, name, state }: Item<PartitionState>, vanished: boolean): Promise<void> {
     const { logs } = this.#options;
     if (this.#isClosed) return;
     try {
-      const log = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
+      const created = await logs.getOrCreate(topic, state.partitionIndex, state.isNew);
+      const log = vanished ? await logs.repair(created, { kind: "vanished" }) : created;
       // The log directory may have failed since the log was created.
-      if (logs.get(topic, state.partitionIndex) === log) {
+      if (log !== undefined && logs.get(topic, state.partitionIndex) === log) {
         this.#install(log);
         if (!this.#isClosed) this.repairs.opened(log);
       } else this.#partitions.set(name, "offline");
@@ -219,6 +228,16 @@ export class ReplicaManager {
       this.#log.error("Failed to open partition log", { partition: name, error: toError(thrown) });
       this.#partitions.set(name, "offline");
     }
+  }
+
+  /**
+   * Whether the log of an in-sync replica went missing while the broker was down, say with a replaced disk. The first
+   * LeaderAndIsr request lists all of a broker's replicas, so a log that is missing later has not been created yet.
+   */
+  #hasVanished({ topic, state: { partitionIndex, isNew, isr, replicas } }: Item<PartitionState>): boolean {
+    const { brokerId, logs } = this.#options;
+    const expected = !this.#hasReplicaList && !isNew && replicas.length > 1 && isr.some((id) => id === brokerId);
+    return expected && logs.get(topic, partitionIndex) === undefined;
   }
 
   get #isClosed(): boolean {

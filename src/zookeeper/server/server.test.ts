@@ -101,6 +101,21 @@ async function restage(settings: Readonly<Record<string, string | number>>): Pro
   await scene.start();
 }
 
+test("clients that stall in large requests are disconnected, and do not hold up a small request", async () => {
+  const stalled: Wire[] = [];
+  const start = Buffer.alloc(12);
+  start.writeInt32BE(1_000_000);
+  start.writeInt32BE(OpCode.setData, 8);
+  await restage({ maxClientCnxns: 0, maxSessionTimeout: 60_000 });
+  for (let count = 0; count < 120; count++) stalled.push(await scene.connect({ timeOut: 60_000 }));
+  for (const wire of stalled) wire.raw(start);
+  await scene.pass(100);
+  const before = scene.world.nowMs;
+  expect(await scene.ask(await scene.connect(), 1, OpCode.create, create("/small"))).toBe(0);
+  expect(scene.world.nowMs - before).toBeLessThan(1000);
+  await scene.until(() => stalled.every(({ closed }) => closed), 120_000);
+});
+
 describe("the first packet", () => {
   test("gets a session, its password and a timeout within the configured bounds", async () => {
     const [low, high] = [await scene.connect({ timeOut: 1 }), await scene.connect({ timeOut: 1_000_000 })];

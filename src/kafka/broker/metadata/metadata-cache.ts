@@ -21,6 +21,7 @@ export interface PartitionMetadata {
   readonly isr: readonly BrokerId[];
   readonly replicas: readonly BrokerId[];
   readonly offlineReplicas: readonly BrokerId[];
+  readonly zkVersion: number;
 }
 
 /** The leader id that marks a partition as being deleted. Source: LeaderAndIsr.LeaderDuringDelete. */
@@ -74,6 +75,7 @@ export class MetadataCache {
           isr: state.isr,
           replicas: state.replicas,
           offlineReplicas: state.offlineReplicas,
+          zkVersion: state.zkVersion,
         });
       }
     }

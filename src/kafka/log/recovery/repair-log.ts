@@ -14,6 +14,8 @@ const WINDOW_BYTES = 256 * 1024;
 export type LogRepair =
   /** Scan for damage from the segment with this offset on. */
   | { readonly kind: "check"; readonly from: number }
+  /** The log was just created in place of one that has vanished. */
+  | { readonly kind: "vanished" }
   /** Insert batches from another replica: for each hole that gets any, single batches in ascending order. */
   | { readonly kind: "fill"; readonly fills: readonly (readonly Buffer[])[] }
   /** End the repair. The log is truncated at `cutAt`, and the holes below that stay as gaps. */
@@ -29,6 +31,10 @@ export async function repairLog(
   switch (repair.kind) {
     case "check":
       return markSuspect(context.disk, log.directory, repair.from, log.endOffset);
+    case "vanished": {
+      const damage = { recoverFrom: 0, knownOffset: 0, holes: [{ from: 0, to: OPEN_END }], epochs: [] };
+      return writeDamageFile(context.disk, log.directory, { damage, missing: [] });
+    }
     case "fill":
       for (const batches of repair.fills) await fill(files, batches);
       return;
