@@ -107,6 +107,19 @@ test.each([
   });
 });
 
+test("two brokers with empty disks hand over to the third", async () => {
+  await Scenario.play({ topics: ["t"] }, async (s) => {
+    await s.topic("t");
+    expect(await s.write(1, "t", VALUES)).toBe(NONE);
+    for (const id of [1, 2, 3]) s.kill(id);
+    await s.run(8000);
+    for (const id of [1, 2]) s.cluster.node(id).replace();
+    for (const id of [1, 2]) s.start(id);
+    await s.run(4000);
+    expect((await s.finish()).get("t-0")).toEqual(VALUES);
+  });
+});
+
 test("the last in-sync replica waits for the others until an operator accepts the loss", async () => {
   await Scenario.play({ topics: ["t"] }, async (s) => {
     await crash(s, { 1: 0 });

@@ -120,7 +120,8 @@ export function* onLeaderAndIsrResponse(
         repaired.push({ partition, broker });
     } else if (errorCode === ErrorCode.KAFKA_STORAGE_ERROR && !partition.offlineDirs.has(broker)) {
       partition.offlineDirs.add(broker);
-      failed.push({ partition, broker });
+      // For a topic that is being deleted, the StopReplica response decides.
+      if (!state.context.deletionQueued.has(topicName)) failed.push({ partition, broker });
     }
   }
   if (failed.length > 0) yield* takeReplicasOffline(state, failed);

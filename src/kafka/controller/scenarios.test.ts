@@ -588,6 +588,21 @@ test("a failed log directory is detected from LeaderAndIsr responses, and its re
   expect(cluster.broker(1).metadata.get("orders-0")?.offlineReplicas).toEqual([2]);
 });
 
+test("a topic is deleted although a damaged replica has reported a storage error", () => {
+  const cluster = clusterOf(1, 2);
+  cluster.createTopic("orders", [2, 1]);
+  cluster.settle();
+  cluster.broker(2).brokenDirs.add("orders-0");
+  cluster.zk.apply(
+    create(paths.newLogDirEvent, Buffer.from('{"version":1,"broker":2,"event":1}'), "persistentSequential"),
+  );
+  cluster.settle();
+  cluster.broker(2).brokenDirs.clear();
+  cluster.deleteTopic("orders");
+  cluster.settle();
+  expect(cluster.zk.children(paths.deleteTopics)).toEqual([]);
+});
+
 test("a live broker's new endpoints are sent to every broker", () => {
   const cluster = clusterOf(1, 2);
   const moved = {

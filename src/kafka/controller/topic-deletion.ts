@@ -175,7 +175,8 @@ function* begin(state: ControllerState, topics: readonly string[]): Step<void> {
   const dead: Replica[] = [];
   const alive: Replica[] = [];
   for (const replica of topics.flatMap((topic) => context.replicasOf(topic))) {
-    if (!context.isOnline(replica.partition, replica.broker)) {
+    // A replica that has reported a storage error may only be damaged, and then it can be deleted.
+    if (!context.isLive(replica.broker)) {
       dead.push(replica);
       context.deletionIneligible.add(replica.partition.topic);
     } else if (!isIn(replica, "deletionSuccessful")) alive.push(replica);

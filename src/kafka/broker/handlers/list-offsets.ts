@@ -60,7 +60,9 @@ export function listOffsetsRoute(replicas: ReplicaManager): Route {
         if (twice.has(`${topic}-${partitionIndex}`) && context.apiVersion > 0) return failed(ErrorCode.INVALID_REQUEST);
         const partition = replicas.find(topic, partitionIndex);
         if (typeof partition === "number") return failed(partition);
-        const error = partition.check({ currentLeaderEpoch, leaderOnly });
+        // Damaged replicas are stopped, and still ask each other.
+        const error =
+          leaderOnly || partition.isRunning ? partition.check({ currentLeaderEpoch, leaderOnly }) : ErrorCode.NONE;
         if (error !== ErrorCode.NONE) return failed(error);
         if (context.apiVersion === 0) {
           const offsets = await segmentStarts(partition, timestamp, maxNumOffsets, fromConsumer);
