@@ -1,8 +1,11 @@
 import process from "node:process";
 import { Startup } from "../cluster/startup.ts";
 import { checkSystem } from "../cluster/system.ts";
+import { PRIORITY } from "../host/log-text.ts";
+import { realHost, type RealHost } from "../host/real/host.ts";
+import { isJournal, logLevelOf, logStyleOf } from "../host/real/log-settings.ts";
 import { errorText, OperationalError, toError } from "../lib/error.ts";
-import { printable } from "../lib/printable.ts";
+import { printable, type Printable } from "../lib/printable.ts";
 
 /** As in Kafka's scripts, for any failure to start or run. */
 const EXIT_CODE_FAILED = 1;
@@ -10,6 +13,21 @@ const EXIT_CODE_FAILED = 1;
 /** A server's arguments, without the two that `run-class -mark` adds to identify it in the process list. */
 export function serverArguments(argv: readonly string[]): readonly string[] {
   return argv[2] === "--no-java" ? argv.slice(4) : argv.slice(2);
+}
+
+/** A server's host, which logs as the environment and the standard output suggest. */
+export function serverHost(): RealHost {
+  try {
+    return realHost({ logLevel: logLevelOf(process.env), logStyle: logStyleOf(process.env, 1), foldsLogLines: true });
+  } catch (error) {
+    return fail(error);
+  }
+}
+
+/** Prints to the standard error, with a priority if that is the journal. */
+export function tell(level: keyof typeof PRIORITY, text: Printable): void {
+  const lines = printable(text);
+  console.error(isJournal(process.env, 2) ? lines.replace(/^/gm, `<${PRIORITY[level]}>`) : lines);
 }
 
 export interface Running {
@@ -54,7 +72,7 @@ function end(signal: NodeJS.Signals): never {
 }
 
 export function fail(thrown: unknown): never {
-  console.error(printable(errorText(toError(thrown))));
+  tell("error", errorText(toError(thrown)));
   process.exit(EXIT_CODE_FAILED);
 }
 
@@ -75,5 +93,5 @@ const JAVA_SETTINGS = [
 export function warnOfJavaSettings(read: ReadonlySet<string> = new Set()): void {
   for (const name of JAVA_SETTINGS)
     if (process.env[name] !== undefined && !read.has(name))
-      console.error(`${name} is set and has no effect: there is no JVM here`);
+      tell("warn", `${name} is set and has no effect: there is no JVM here`);
 }

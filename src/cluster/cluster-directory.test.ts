@@ -19,7 +19,7 @@ import { loadBrokerConfig } from "../kafka/config/load.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import { newListens, openCluster, type ClusterFlags } from "./cluster-directory.ts";
-import type { Listen } from "./layout.ts";
+import { isNodeCountWarning, type Listen } from "./layout.ts";
 
 const root = mkdtempSync(join(tmpdir(), "odradek-cluster-"));
 afterAll(() => rmSync(root, { recursive: true }));
@@ -95,11 +95,15 @@ describe("a new directory", () => {
     });
   });
 
-  test.each([1, 3])(
+  test.each([1, 2, 3, 4])(
     "of %i nodes has files that warn of nothing but transactions, which are still to come",
     async (nodes) => {
       for (const node of (await openCluster(newPath(), { nodes })).nodes) {
-        expect((await loadMemberConfig(realDisk, node.zookeeperProperties)).warnings).toEqual([]);
+        expect(
+          (await loadMemberConfig(realDisk, node.zookeeperProperties)).warnings.filter(
+            (warning) => !isNodeCountWarning(warning),
+          ),
+        ).toEqual([]);
         const { warnings } = await loadBrokerConfig(realDisk, node.serverProperties, []);
         expect(warnings.filter((warning) => !warning.includes("transaction.state.log"))).toEqual([]);
       }

@@ -97,6 +97,11 @@ export function nodeCountWarnings(nodes: number): string[] {
 /** The directories created inside a node's directory; its member and broker create the rest. */
 export const nodeDirectories = ["config", "zookeeper", "log/zookeeper", "logs"] as const;
 
+/** A member would blame its file for the number of nodes, which `nodeCountWarnings` has already explained. */
+export function isNodeCountWarning(warning: string): boolean {
+  return /: \d+ voting members (cannot )?tolerate /.test(warning);
+}
+
 /** A node's configuration, which is the user's to edit once it is written. Throws as `planNodes`. */
 export function nodeFiles(plan: ClusterPlan, node: NodePlan): readonly PlannedFile[] {
   const { id, directory } = node;

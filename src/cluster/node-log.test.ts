@@ -11,7 +11,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { followNodeLog, lastLines, readableLine, rotateNodeLog } from "./node-log.ts";
+import { followNodeLog, lastLines, rotateNodeLog } from "./node-log.ts";
 
 let directory: string;
 let path: string;
@@ -84,13 +84,4 @@ test("follows complete lines, across a rotation", async () => {
   ended.abort();
   await following;
   expect(seen).toEqual(["half and whole", "anew"]);
-});
-
-test("formats a JSON log line and leaves other lines unchanged", () => {
-  expect(readableLine('{"level":40,"time":0,"component":"broker","topic":"t","n":1,"msg":"hears"}')).toBe(
-    "1970-01-01T00:00:00.000Z WARN  broker: hears topic=t n=1",
-  );
-  expect(readableLine('{"level":30,"time":0,"msg":"plain"}')).toBe("1970-01-01T00:00:00.000Z INFO  plain");
-  expect(readableLine("Segmentation fault")).toBe("Segmentation fault");
-  expect(readableLine('{"a":1}')).toBe('{"a":1}');
 });

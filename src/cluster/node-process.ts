@@ -1,5 +1,6 @@
 import process from "node:process";
 import { realHost } from "../host/real/host.ts";
+import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
 import { errorText, toError } from "../lib/error.ts";
 import { printable } from "../lib/printable.ts";
@@ -13,7 +14,7 @@ import { Startup } from "./startup.ts";
  * supervisor closes. Its arguments are the paths of server.properties and zookeeper.properties.
  */
 const [serverProperties, zookeeperProperties] = process.argv.slice(2);
-const host = realHost({ logLevel: "info" });
+const host = realHost({ logLevel: logLevelOf(process.env), foldsLogLines: true });
 const SAME_SIGNAL_MS = 100;
 /** How long a stopping node may still take after it loses its supervisor. */
 const ABANDONED_MS_MAX = 5000;

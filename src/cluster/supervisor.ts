@@ -1,8 +1,11 @@
+import process from "node:process";
+import { readableLines } from "../host/log-text.ts";
+import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import { formatted, multiline } from "../lib/printable.ts";
 import { NodeChild, type NodeEnd, type NodePaths } from "./node-child.ts";
-import { lastLines, readableLine, rotateNodeLog } from "./node-log.ts";
+import { lastLines, rotateNodeLog } from "./node-log.ts";
 import { describeExit } from "./process-exit.ts";
 
 export type SupervisorEvent =
@@ -69,6 +72,8 @@ export class Supervisor {
 
   /** Resolves when every broker serves. Rejects with the first start failure, and leaves nothing running then. */
   async start(): Promise<void> {
+    // The nodes inherit the setting, and could not report that it is invalid.
+    logLevelOf(process.env);
     const failed = new Promise<never>((_, reject) => (this.#failed = reject));
     const served = Promise.all(Array.from(this.#nodes.values(), (node) => this.#launch(node).serving));
     try {
@@ -169,7 +174,7 @@ export class Supervisor {
 
 function startFailure({ id, logFile }: NodePaths, end: NodeEnd): OperationalError {
   const [line] = lastLines(logFile, 1);
-  const logged = line === undefined ? `see ${logFile}` : `${readableLine(line)} (more in ${logFile})`;
+  const logged = line === undefined ? `see ${logFile}` : `${readableLines(line)[0] ?? ""} (more in ${logFile})`;
   return new OperationalError(
     "ERR_NODE",
     formatted`node ${id} did not start: ${end.message === undefined ? `${describeExit(end)}: ${logged}` : multiline(end.message)}`,

@@ -2,7 +2,8 @@ export type LogFields = Readonly<Record<string, unknown>>;
 
 /**
  * Logs one line per event. Messages are constant strings that start with a capital and have no final period. Values go
- * in `fields`; `fields.error` carries an Error with its cause.
+ * in `fields`; `fields.error` carries an Error with its cause. A line about one partition names it in `fields.partition`
+ * (or `fields.log`), so that a server can merge a run of them (log-folder.ts). For a lasting state, use a Condition.
  */
 export interface Logger {
   debug(message: string, fields?: LogFields): void;

@@ -110,12 +110,28 @@ describe("three members", () => {
     await ensemble.start(1);
     await ensemble.logged(
       1,
-      /No quorum \{ since: '\d{4}-.*, reason: '2 of 3 voting members are needed: waiting for member 2 \(m2:3888\) and member 3 \(m3:3888\)/,
+      /No quorum \{.* since: '\d{4}-.*, reason: '2 of 3 voting members are needed: waiting for member 2 \(m2:3888\) and member 3 \(m3:3888\)/,
     );
     await ensemble.world.run({ until: () => ensemble.lines(1).split("No quorum").length > 3, withinMs: 20_000 });
     await ensemble.start(3);
     await ensemble.logged(1, /Serving clients.*follower/);
     await ensemble.logged(3, /Serving clients.*leader/);
+  });
+
+  test("a member that is cut off names the members that it does not hear, and reports the end", async () => {
+    await ensemble.start(1, 2, 3);
+    for (const id of IDS) await ensemble.logged(id, /Serving clients/);
+    ensemble.world.net.isolate(ensemble.node(1));
+    await ensemble.logged(1, /No quorum .*member 2: no response.*waiting for member 2 .* and member 3 /);
+    ensemble.world.net.heal();
+    await ensemble.logged(1, /Member is part of a quorum/);
+  });
+
+  test("a member without a client port does not claim to serve", async () => {
+    ensemble.settings = "clientPort=0";
+    await ensemble.start(1, 2, 3);
+    await ensemble.logged(1, /Not serving clients: no client port is open .*Add clientPort/);
+    expect(ensemble.lines(1)).not.toContain("Serving clients");
   });
 
   test("a session keeps its ephemeral and watch when its member is killed, and expires when its client is gone", async () => {

@@ -16,8 +16,13 @@ export class ObservedMember {
     this.#endpoint = endpoint;
   }
 
-  /** Rejects like startZooKeeperMember, or with ERR_METRICS_PORT. The config file overrides `options`. */
-  static async start(host: RealHost, configPath: string, options?: Properties): Promise<ObservedMember> {
+  /** Rejects like startZooKeeperMember, or with ERR_METRICS_PORT. The config file overrides `options`. Config warnings that `isReported` accepts are not logged. */
+  static async start(
+    host: RealHost,
+    configPath: string,
+    options?: Properties,
+    isReported: (warning: string) => boolean = () => false,
+  ): Promise<ObservedMember> {
     const loaded = await loadMemberConfig(host.disk, configPath, options);
     const { metricsProviderClassName, metricsProviderHttpHost, metricsProviderHttpPort: port } = loaded.config;
     let member: ZooKeeperMember | undefined;
@@ -28,7 +33,10 @@ export class ObservedMember {
           ])
         : undefined;
     try {
-      member = await startLoadedMember(host, loaded);
+      member = await startLoadedMember(host, {
+        ...loaded,
+        warnings: loaded.warnings.filter((each) => !isReported(each)),
+      });
       return new ObservedMember(member, endpoint);
     } catch (error) {
       await endpoint?.close();

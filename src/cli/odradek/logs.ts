@@ -1,6 +1,7 @@
 import process from "node:process";
 import { existingCluster } from "../../cluster/cluster-directory.ts";
-import { followNodeLog, lastLines, readableLine } from "../../cluster/node-log.ts";
+import { followNodeLog, lastLines } from "../../cluster/node-log.ts";
+import { readableLines } from "../../host/log-text.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { ExitCode, type CommandIo } from "./io.ts";
 
@@ -23,8 +24,10 @@ export async function logs(node: string | undefined, options: LogsOptions, io: C
       "ERR_USAGE",
       `there is no node ${node ?? ""}: the cluster has ${nodes.map(({ id }) => id).join(", ")}`,
     );
-  const print = (id: number, line: string): void =>
-    io.out(options.json === true ? line : `${chosen.length > 1 ? `${id} ` : ""}${readableLine(line)}`);
+  const print = (id: number, line: string): void => {
+    if (options.json === true) io.out(line);
+    else for (const text of readableLines(line)) io.out(chosen.length > 1 ? `${id} ${text}` : text);
+  };
   for (const { id, logFile } of chosen) for (const line of lastLines(logFile, LINES)) print(id, line);
   if (options.follow !== true) return ExitCode.ok;
   const ended = new AbortController();

@@ -7,7 +7,8 @@ import { realClock, realTimers } from "./clock.ts";
 import { ConnectionLimit, fileCache } from "./descriptors.ts";
 import { createDisk } from "./disk.ts";
 import { realFileIdentity } from "./file-identity.ts";
-import { realLogger, type LogLevel } from "./log.ts";
+import type { LogStyle } from "./log-settings.ts";
+import { folding, realLogger, type LogLevel } from "./log.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
 import { threadedDataSync } from "./sync-thread.ts";
@@ -20,6 +21,9 @@ const EXIT_CODE_BROKEN = 70;
 
 export interface RealHostOptions {
   readonly logLevel: LogLevel;
+  readonly logStyle?: LogStyle;
+  /** Merges lines about single partitions, except at the debug level. For the one host of a server's process. */
+  readonly foldsLogLines?: boolean;
   /** Keeps other file I/O of the process from delaying fdatasync calls (see sync-thread.ts). */
   readonly dedicatedSyncThread?: boolean;
 }
@@ -31,12 +35,15 @@ export interface RealHost extends Host {
 
 /** Creates the host backed by this machine. */
 export function realHost(options: RealHostOptions): RealHost {
-  const log = realLogger({ level: options.logLevel });
+  const { logLevel: level, logStyle: style } = options;
   const callbacks = new CallbackTimes();
+  const timers = realTimers(callbacks.enter);
+  const lines = realLogger({ level, style });
+  const log = options.foldsLogLines === true && level !== "debug" ? folding(lines, timers) : lines;
   return {
     callbacks,
     clock: realClock,
-    timers: realTimers(callbacks.enter),
+    timers,
     net: createNetwork(callbacks.enter, new ConnectionLimit(log.child("network"))),
     disk: fileCache.over(
       createDisk({

@@ -52,12 +52,13 @@ describe("the broker id", () => {
     const copied = new Map([["/opt/kafka 2/logs", { brokerId: 1, clusterId: "c" }]]);
     expect(() => resolveBrokerId(copied, "c", config(2))).toThrow(
       "broker.id=2, but /opt/kafka 2/logs/meta.properties belongs to broker 1 of cluster c. Correct broker.id; " +
-        "or, if the directory was copied from that broker to create a new one, run: odradek fresh '/opt/kafka 2'",
+        "or, if the directory was copied from that broker to create a new one, empty its log.dirs. " +
+        "If the whole node was copied, stop its ZooKeeper member and run: odradek fresh '/opt/kafka 2' --yes",
     );
     expect(() =>
       resolveBrokerId(new Map([["/opt/kafka/logs", { brokerId: 1, clusterId: "c" }]]), "d", config(1)),
     ).toThrow(
-      /^\/opt\/kafka\/logs\/meta\.properties belongs to broker 1 of cluster c, but zookeeper\.connect points to cluster d\. .* run: odradek fresh \/opt\/kafka$/,
+      /^\/opt\/kafka\/logs\/meta\.properties belongs to broker 1 of cluster c, but zookeeper\.connect points to cluster d\. .*lost its data.* run: find \/opt\/kafka\/logs\/ -mindepth 1 -delete$/,
     );
   });
 });

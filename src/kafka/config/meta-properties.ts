@@ -13,6 +13,12 @@ export interface DirectoryOwner {
 
 /** Throws ERR_META_PROPERTIES if the file is invalid; the caller must then treat the directory as failed. */
 export function parseMetaProperties(text: string, path: string): DirectoryOwner {
+  if (text.includes("\0") || text.trim() === "")
+    throw new OperationalError(
+      "ERR_META_PROPERTIES",
+      `${path} is empty or contains zero bytes, as after a power failure or a disk fault. ` +
+        "Set broker.id to the id that this broker had, and remove the file; the broker writes a new one",
+    );
   const properties = parseProperties(text, path);
   const number = (key: string): number => {
     const value = properties.get(key)?.value.trim() ?? "";
@@ -38,11 +44,12 @@ export type BrokerIdentity = { readonly kind: "known"; readonly brokerId: number
 
 /**
  * Determines the broker id from the log directories' owners (keyed by directory path) and the configuration. Throws
- * ERR_BROKER_ID if the directories disagree with each other, with ZooKeeper's `clusterId` or with broker.id.
+ * ERR_BROKER_ID if the directories disagree with each other, with ZooKeeper's `clusterId` (undefined if it has none) or
+ * with broker.id.
  */
 export function resolveBrokerId(
   owners: ReadonlyMap<string, DirectoryOwner>,
-  clusterId: string,
+  clusterId: string | undefined,
   config: { readonly brokerId: number; readonly brokerIdGenerationEnable: boolean },
 ): BrokerIdentity {
   const [first] = owners.values();
@@ -65,8 +72,11 @@ export function resolveBrokerId(
   if (first?.clusterId !== undefined && first.clusterId !== clusterId) {
     throw new OperationalError(
       "ERR_BROKER_ID",
-      `${found}, but zookeeper.connect points to cluster ${clusterId}. Correct zookeeper.connect; or, to ` +
-        `start as a new broker without these records, ${fresh}`,
+      `${found}, but zookeeper.connect points to ` +
+        `${clusterId === undefined ? "a ZooKeeper that has no cluster" : `cluster ${clusterId}`}. ` +
+        "Either zookeeper.connect (with its chroot) is wrong: correct it. Or ZooKeeper has lost its data, as a dataDir " +
+        "under /tmp does at a reboot: restore dataDir and dataLogDir. Or, to delete all of this broker's records " +
+        `and start it empty, run: find ${[...owners.keys()].map((path) => quoted(`${path}/`)).join(" ")} -mindepth 1 -delete`,
     );
   }
   if (first !== undefined && config.brokerId >= 0 && config.brokerId !== first.brokerId) {
@@ -86,7 +96,9 @@ export function resolveBrokerId(
 function freshStart(logDirectories: readonly string[]): string {
   const [only] = logDirectories;
   const node = logDirectories.length === 1 && only !== undefined ? /^(.+)\/logs\/?$/.exec(only)?.[1] : undefined;
-  return node === undefined ? "empty its log.dirs" : `run: odradek fresh ${quoted(node)}`;
+  return node === undefined
+    ? "empty its log.dirs"
+    : `empty its log.dirs. If the whole node was copied, stop its ZooKeeper member and run: odradek fresh ${quoted(node)} --yes`;
 }
 
 /** Quotes a path as a single shell word. */

@@ -1,3 +1,4 @@
+import { OperationalError } from "../../lib/error.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import type { BrokerId } from "../protocol/ids.ts";
@@ -94,7 +95,12 @@ function* write(state: ControllerState, writes: readonly StateWrite[], outcomes:
   for (const [index, partition] of retry.entries()) {
     const found = stored[index];
     if (found === undefined || found instanceof Error) {
-      fail(state, partition, found ?? new Error("the partition has no state in ZooKeeper"), outcomes);
+      fail(
+        state,
+        partition,
+        found ?? new OperationalError("ERR_PARTITION_STATE", "the partition has no state in ZooKeeper"),
+        outcomes,
+      );
       continue;
     }
     const own = isOwn(state, found, wanted.get(partition));

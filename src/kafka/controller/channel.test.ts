@@ -35,7 +35,7 @@ function stage(outcome: "answer" | "failure"): {
   const answered: ControlExchange[] = [];
   return {
     world,
-    channel: new BrokerChannel(host.timers, host.log, link, (exchange) => answered.push(exchange)),
+    channel: new BrokerChannel(host, host.log, link, (exchange) => answered.push(exchange)),
     sent: () => sent,
     answered,
   };
@@ -97,12 +97,12 @@ test("logs an unreachable broker once, and again when it responds", async () => 
   let sent = 0;
   const link: BrokerLink = {
     send: () =>
-      ++sent % 5 === 0
+      ++sent % 15 === 0
         ? Promise.resolve({ errorCode: 0 } as never)
         : Promise.reject(new OperationalError("ECONNREFUSED", "away")),
     close: () => undefined,
   };
-  const channel = new BrokerChannel(host.timers, host.log, link, () => undefined);
+  const channel = new BrokerChannel(host, host.log, link, () => undefined);
   channel.push(request);
   channel.push({
     api: "stopReplica",
@@ -116,7 +116,7 @@ test("logs an unreachable broker once, and again when it responds", async () => 
     },
   });
   await world.settle(channel.run());
-  expect(sent).toBe(10);
+  expect(sent).toBe(30);
   const said = node.log
     .lines()
     .map((line) => /is not responding|is responding to the controller again/.exec(line)?.[0]);
@@ -147,7 +147,7 @@ test("merges queued UpdateMetadata requests, but not with the one in flight or a
     close: () => undefined,
   };
   let answered = 0;
-  const channel = new BrokerChannel(host.timers, host.log, link, () => answered++);
+  const channel = new BrokerChannel(host, host.log, link, () => answered++);
   const metadata = (topicName: string): ControlRequest => ({
     api: "updateMetadata",
     body: {

@@ -1,4 +1,6 @@
 import type { Timer, Timers } from "../../host/clock.ts";
+import { Condition } from "../../host/condition.ts";
+import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { assertNever } from "../../lib/assert.ts";
 import { toError } from "../../lib/error.ts";
@@ -10,6 +12,8 @@ import { MetadataUpdates, type UpdateMetadataBody } from "./metadata-updates.ts"
 import type { BrokerLink } from "./ports.ts";
 
 const retryMs = 100;
+/** A broker that is shutting down closes its port shortly before it leaves the cluster. */
+const UNRESPONSIVE_GRACE_MS = 1000;
 
 /** What inter.broker.protocol.version 2.7 uses. */
 const versions = { leaderAndIsr: 4, updateMetadata: 6, stopReplica: 3 } as const;
@@ -23,7 +27,7 @@ const versions = { leaderAndIsr: 4, updateMetadata: 6, stopReplica: 3 } as const
  */
 export class BrokerChannel {
   readonly #timers: Timers;
-  readonly #log: Logger;
+  readonly #unresponsive: Condition;
   readonly #link: BrokerLink;
   readonly #onResponse: (exchange: ControlExchange) => void;
   /** The first entry is in flight. */
@@ -33,13 +37,16 @@ export class BrokerChannel {
   #responses = 0;
   #closed = false;
   #running = false;
-  /** The last attempt failed and has been logged. */
-  #isFailing = false;
   #wake: (() => void) | undefined;
 
-  constructor(timers: Timers, log: Logger, link: BrokerLink, onResponse: (exchange: ControlExchange) => void) {
-    this.#timers = timers;
-    this.#log = log;
+  constructor(
+    host: Pick<Host, "clock" | "timers">,
+    log: Logger,
+    link: BrokerLink,
+    onResponse: (exchange: ControlExchange) => void,
+  ) {
+    this.#timers = host.timers;
+    this.#unresponsive = new Condition(host, log, { graceMs: UNRESPONSIVE_GRACE_MS });
     this.#link = link;
     this.#onResponse = onResponse;
   }
@@ -69,22 +76,19 @@ export class BrokerChannel {
         this.#queue.shift();
         this.#responses++;
         while ((this.#waiting[0]?.responses ?? Infinity) <= this.#responses) this.#waiting.shift()?.resolve();
-        if (this.#isFailing)
-          this.#log.info("Broker is responding to the controller again", {
-            api: request.api,
-            queued: this.#queue.length,
-          });
-        this.#isFailing = false;
+        this.#unresponsive.end("Broker is responding to the controller again", {
+          api: request.api,
+          queued: this.#queue.length,
+        });
         this.#onResponse(exchange);
       } catch (thrown) {
         if (this.#closed) break;
-        if (!this.#isFailing)
-          this.#log.warn("Broker is not responding to the controller; retrying", {
-            api: request.api,
-            queued: this.#queue.length,
-            error: toError(thrown),
-          });
-        this.#isFailing = true;
+        this.#unresponsive.holds(() => ({
+          message: "Broker is not responding to the controller; retrying",
+          reason: toError(thrown).message,
+          action: "If that broker is running, check its advertised.listeners and the firewall",
+          fields: { api: request.api, queued: this.#queue.length },
+        }));
         await this.#pause();
       }
     }
@@ -93,6 +97,7 @@ export class BrokerChannel {
 
   close(): void {
     this.#closed = true;
+    this.#unresponsive.end("Stopped sending requests to the unresponsive broker");
     this.#queue.length = 0;
     for (const { resolve } of this.#waiting.splice(0)) resolve();
     this.#link.close();

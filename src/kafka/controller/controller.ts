@@ -11,6 +11,7 @@ import type {
 } from "../protocol/messages/controlled-shutdown.ts";
 import type { Step, ZkReply, ZkRequest } from "../znodes/requests.ts";
 import { BrokerChannel } from "./channel.ts";
+import { ControllerConditions, explainDeletion } from "./conditions.ts";
 import type { ControllerContext } from "./context.ts";
 import { handleEvent } from "./core.ts";
 import type { ControllerResponse, ControllerEffect, ControllerEvent, Elected, NamedPartition } from "./effects.ts";
@@ -40,6 +41,7 @@ export class Controller {
   readonly #options: ControllerOptions;
   readonly #state: ControllerState;
   readonly #tasks: TaskGroup;
+  readonly #conditions: ControllerConditions;
   readonly #channels = new Map<number, BrokerChannel>();
   readonly #timers = new Set<Timer>();
   /** Callers waiting for the response to an event, by ticket. */
@@ -56,6 +58,7 @@ export class Controller {
     this.#options = options;
     this.#state = new ControllerState(options.config, options.zookeeper.sessionId);
     this.#tasks = new TaskGroup((error) => options.host.fail(error));
+    this.#conditions = new ControllerConditions(options.host);
   }
 
   /** This broker is the controller. */
@@ -86,6 +89,11 @@ export class Controller {
   /** Topics that are being deleted; undefined if this broker is not the controller. */
   get deleting(): ReadonlySet<string> | undefined {
     return this.#state.active ? this.#state.context.deletionQueued : undefined;
+  }
+
+  /** What the deletion of a topic is waiting for; undefined if it is not being deleted. */
+  explainDeletion(topic: string): string | undefined {
+    return explainDeletion(this.#state.context, topic);
   }
 
   /**
@@ -162,6 +170,7 @@ export class Controller {
    */
   async close(): Promise<void> {
     this.#unlisten?.();
+    this.#conditions.close();
     this.#endSession({ kind: "stop" });
     const timeout = this.#options.host.timers.after(handOverMsMax, () => this.#abortEvent());
     await this.#tasks.settled();
@@ -210,6 +219,7 @@ export class Controller {
           this.#reject(event);
         }
       }
+      this.#conditions.update(this.#state.active ? this.#state.context : undefined);
     } finally {
       // The queue is non-empty only if the core threw.
       this.#dropQueue();
@@ -251,7 +261,7 @@ export class Controller {
         const log = host.log.child(`controller to broker ${brokerId}`);
         this.#channels.set(
           brokerId,
-          new BrokerChannel(host.timers, log, links.open(effect.broker), (exchange) =>
+          new BrokerChannel(host, log, links.open(effect.broker), (exchange) =>
             this.enqueue({ kind: "response", brokerId, exchange }),
           ),
         );

@@ -1,5 +1,5 @@
 import { assert, must } from "../../lib/assert.ts";
-import { toError } from "../../lib/error.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
 import { decodeConfig } from "../znodes/config.ts";
 import { paths } from "../znodes/paths.ts";
 import { sendAll, create, expectCode, getData, unexpected, ZkCode, type Step } from "../znodes/requests.ts";
@@ -16,6 +16,13 @@ const previousStates: Readonly<Record<PartitionState, readonly PartitionState[]>
   offline: ["new", "online", "offline"],
   nonExistent: ["offline"],
 };
+
+/** Expected while brokers are down. The partitions that it leaves without a leader are reported together. */
+class NoEligibleLeader extends OperationalError {
+  constructor(message: string) {
+    super("ERR_NO_ELIGIBLE_LEADER", message);
+  }
+}
 
 /** Why a partition could not be brought online. */
 export type PartitionFailures = ReadonlyMap<Partition, Error>;
@@ -63,7 +70,7 @@ export function* changePartitionStates(
     for (const partition of valid) partition.state = target;
   }
   for (const [partition, error] of failures)
-    state.log("error", "Failed to change partition state", {
+    state.log(error instanceof NoEligibleLeader ? "debug" : "error", "Failed to change partition state", {
       partition: nameOf(partition),
       state: partition.state,
       target,
@@ -107,7 +114,10 @@ function* initialize(
     const online = partition.assignment.replicas.filter((replica) => context.isOnline(partition, replica));
     const [leader] = online;
     if (leader === undefined)
-      failures.set(partition, new Error(`none of its replicas ${partition.assignment.replicas.join(", ")} is online`));
+      failures.set(
+        partition,
+        new NoEligibleLeader(`none of its replicas ${partition.assignment.replicas.join(", ")} is online`),
+      );
     else
       initial.push({
         partition,
@@ -148,7 +158,11 @@ function* adopt(state: ControllerState, writes: readonly StateWrite[], failures:
     else
       failures.set(
         partition,
-        new Error("its state exists in ZooKeeper, but this controller did not write it", { cause: found }),
+        new OperationalError(
+          "ERR_PARTITION_STATE",
+          "its state exists in ZooKeeper, but this controller did not write it",
+          { cause: found },
+        ),
       );
   }
 }
@@ -177,7 +191,7 @@ function* elect(
       if (outcome.leadership === undefined) {
         failures.set(
           partition,
-          new Error(
+          new NoEligibleLeader(
             `no eligible leader (${strategy} election): replicas ${partition.assignment.replicas.join(", ")}, ` +
               `ISR ${leadership.isr.join(", ")}`,
           ),
@@ -207,7 +221,13 @@ function* readUsableStates(
   for (const [index, partition] of partitions.entries()) {
     const found = stored[index];
     if (found === undefined)
-      failures.set(partition, new Error(`the partition is ${partition.state} but has no state in ZooKeeper`));
+      failures.set(
+        partition,
+        new OperationalError(
+          "ERR_PARTITION_STATE",
+          `the partition is ${partition.state} but has no state in ZooKeeper`,
+        ),
+      );
     else if (found instanceof Error) failures.set(partition, found);
     else if (found.controllerEpoch > state.context.epoch) failures.set(partition, writtenByNewer(state, found));
     else usable.set(partition, found);
@@ -216,7 +236,8 @@ function* readUsableStates(
 }
 
 export function writtenByNewer(state: ControllerState, found: LeaderAndIsr): Error {
-  return new Error(
+  return new OperationalError(
+    "ERR_PARTITION_STATE",
     `its state was written by a newer controller (epoch ${found.controllerEpoch}; this controller's is ${state.context.epoch})`,
   );
 }

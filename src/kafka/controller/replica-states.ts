@@ -1,3 +1,4 @@
+import { OperationalError } from "../../lib/error.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Step } from "../znodes/requests.ts";
 import type { LeaderAndIsr } from "../znodes/topic.ts";
@@ -134,7 +135,12 @@ function* removeFromIsr(state: ControllerState, broker: number, partitions: read
       const found = stored[index];
       if (found === undefined) {
         if (!state.context.deletionQueued.has(partition.topic))
-          logFailure(state, { partition, broker }, "offline", new Error("the partition has no state in ZooKeeper"));
+          logFailure(
+            state,
+            { partition, broker },
+            "offline",
+            new OperationalError("ERR_PARTITION_STATE", "the partition has no state in ZooKeeper"),
+          );
       } else if (found instanceof Error) logFailure(state, { partition, broker }, "offline", found);
       else if (found.controllerEpoch > state.context.epoch)
         logFailure(state, { partition, broker }, "offline", writtenByNewer(state, found));

@@ -84,9 +84,6 @@ export function* failReplicaDeletion(state: ControllerState, replicas: readonly 
   );
   const topics = new Set(failed.map(({ partition }) => partition.topic));
   for (const topic of topics) state.context.deletionIneligible.add(topic);
-  state.log("info", "Topic deletion is blocked: a replica is offline or failed to delete its log", {
-    topics: [...topics],
-  });
   yield* resumeDeletions(state);
 }
 

@@ -6,6 +6,7 @@ import { decodeTopic, encodeTopic, type TopicZnode } from "../znodes/topic.ts";
 import { nameOf, replicasOfPartitions, type Partition } from "./context.ts";
 import { changePartitionStates } from "./partition-states.ts";
 import { changeReplicaStates } from "./replica-states.ts";
+import { warnOfSingleReplicas } from "./single-replicas.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedWrites } from "./zookeeper.ts";
 
@@ -73,6 +74,7 @@ function* readTopics(state: ControllerState, topics: readonly string[]): Step<Ma
 function* createPartitions(state: ControllerState, partitions: readonly Partition[]): Step<void> {
   if (partitions.length === 0) return;
   state.log("info", "Creating partitions", { partitions: partitions.map(nameOf) });
+  warnOfSingleReplicas(state, partitions);
   yield* changePartitionStates(state, partitions, "new");
   yield* changeReplicaStates(state, replicasOfPartitions(partitions), "new");
   yield* changePartitionStates(state, partitions, "online");

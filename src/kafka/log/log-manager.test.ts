@@ -192,6 +192,50 @@ describe("startup and shutdown", () => {
   });
 });
 
+describe("remedies", () => {
+  test("lost+found calls for a subdirectory, and a directory named twice is not blamed on another broker", async () => {
+    const machine = new Machine();
+    await machine.make("/d/lost+found/x");
+    await expect(machine.open()).rejects.toThrow("Set log.dirs to a subdirectory such as /d/kafka");
+    await expect(machine.open({ directories: ["/e", "/e"] })).rejects.toThrow("log.dirs names /e more than once");
+    await machine.open({ directories: ["/d/kafka"] });
+  });
+
+  test.each([
+    ["replication-offset-checkpoint", []],
+    ["t-0/leader-epoch-checkpoint", [".kafka_cleanshutdown", "recovery-point-offset-checkpoint"]],
+  ])("removing a zeroed %s as advised keeps records and epochs", async (file, others) => {
+    const machine = new Machine({ config: { segmentBytes: 200 } });
+    const manager = await machine.open();
+    const log = await machine.create(manager, "t");
+    append(log, 5);
+    log.appendAsLeader(testBatch(), { leaderEpoch: 3, origin: "client" }, () => undefined);
+    await machine.settle(manager.close());
+    const epochs = machine.text("/d/t-0/leader-epoch-checkpoint");
+    expect(epochs).toBe("0\n2\n0 0\n3 5\n");
+    await machine.make(`/d/${file}`, "\0".repeat(16));
+    await expect(machine.open()).rejects.toThrow(new RegExp([file, "zero bytes", "Remove it", ...others].join(".*")));
+    for (const name of [file, ...others]) await machine.settle(machine.host.disk.remove(`/d/${name}`));
+    expect((await machine.open()).get("t", 0)?.endOffset).toBe(6);
+    expect(machine.text("/d/t-0/leader-epoch-checkpoint")).toBe(epochs);
+  });
+
+  test("a future timestamp that blocks retention is reported until its records are deleted as advised", async () => {
+    const machine = new Machine({ config: { segmentBytes: 100, retentionMs: 1000 } });
+    const manager = await machine.open();
+    const log = await machine.create(manager, "t");
+    append(log, 1, machine.host.clock.wallMs() * 1000);
+    append(log, 3);
+    log.setHighWatermark(4);
+    expect(await machine.settle(manager.deleteOldSegments())).toBe(0);
+    expect(machine.node.log.lines().at(-1)).toMatch(/Retention is blocked.*partition: 't-0'.*beforeOffset: 1 /);
+    log.advanceStartOffset(1);
+    for (let pass = 0; pass < 2; pass++) await machine.settle(manager.deleteOldSegments());
+    expect(log.startOffset).toBe(4);
+    expect(machine.node.log.lines().join()).toContain("Retention is no longer blocked");
+  });
+});
+
 describe("creating and deleting logs", () => {
   test("a new log goes to the directory with the fewest logs", async () => {
     const machine = new Machine();

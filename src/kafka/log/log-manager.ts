@@ -1,12 +1,15 @@
 import { AssertionFailure } from "../../lib/assert.ts";
 import { OperationalError, errorCode, plainMessage, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
+import { repeated } from "../../lib/repeated.ts";
 import { Slots } from "../../lib/slots.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
+import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { RecordWork } from "./work/record-work.ts";
 import { LogCleaner, type CleanerConfig } from "./cleaner/cleaner.ts";
+import { heldByFutureTimestamp, heldLogsReport, type HeldLog } from "./future-timestamps.ts";
 import type { LogConfig } from "./log-config.ts";
 import type { LogContext } from "./log-context.ts";
 import { LogDirectory } from "./files/log-directory.ts";
@@ -93,6 +96,8 @@ export class LogManager {
   readonly #repairing = new Map<string, Promise<unknown>>();
   readonly #repairRecoveries: Slots;
   readonly #timers = new Set<Timer>();
+  readonly #retentionBlocked: Condition;
+  readonly #directoryFailures: Condition[] = [];
   readonly times = new LogLatencies();
   /** Undefined if compaction is disabled. */
   readonly cleaner: LogCleaner | undefined;
@@ -103,6 +108,7 @@ export class LogManager {
     const { host } = options;
     this.#options = options;
     this.#tasks = new TaskGroup((error) => host.fail(error));
+    this.#retentionBlocked = new Condition(host, host.log, { lasting: true });
     this.#repairRecoveries = new Slots(options.recoveriesPerDirectory);
     this.#directories = options.directories.map((path) => this.#directory(path));
     this.#context = {
@@ -141,9 +147,15 @@ export class LogManager {
   /**
    * Locks the directories and loads all logs. Rejects if a directory is in use (ERR_LOG_DIRECTORY_LOCKED), if it has
    * unexpected contents (ERR_LOG_DIRECTORY_NAME, ERR_DUPLICATE_LOG, ERR_SEGMENT_OVERFLOW), or if all directories fail
-   * (ERR_NO_LOG_DIRECTORY).
+   * (ERR_NO_LOG_DIRECTORY) or one is named twice (ERR_LOG_DIRECTORY_TWICE).
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
+    const [twice] = repeated(options.directories);
+    if (twice !== undefined)
+      throw new OperationalError(
+        "ERR_LOG_DIRECTORY_TWICE",
+        `log.dirs names ${twice} more than once: remove the duplicate`,
+      );
     const manager = new LogManager(options);
     try {
       await manager.#load();
@@ -390,12 +402,17 @@ export class LogManager {
    */
   async deleteOldSegments(): Promise<number> {
     let count = 0;
+    const held: HeldLog[] = [];
     for (const log of this.#allLogs()) {
       const gone = await log.deleteOldSegments();
       count += gone;
+      const future = await heldByFutureTimestamp(log, this.#context.clock.wallMs());
+      if (future !== undefined) held.push(future);
       // Deletion renames files synchronously and all logs may be due at once, so yield to let requests run.
       if (gone > 0) await new Promise<void>((resolve) => this.#options.host.timers.soon(resolve));
     }
+    if (held.length === 0) this.#retentionBlocked.end("Retention is no longer blocked");
+    else this.#retentionBlocked.holds(() => heldLogsReport(held), held.map(({ partition }) => partition).join());
     return count;
   }
 
@@ -452,6 +469,7 @@ export class LogManager {
   async #abandonAll(): Promise<void> {
     for (const log of this.#allLogs()) await log.abandon();
     await this.#tasks.settled();
+    for (const condition of [this.#retentionBlocked, ...this.#directoryFailures]) condition.close();
     for (const directory of this.#directories) await directory.unlock();
   }
 
@@ -470,6 +488,7 @@ export class LogManager {
   }
 
   async #load(): Promise<void> {
+    for (const [path, error] of this.#options.failed) this.#reportFailure(path, error);
     await Promise.all(this.#live().map((directory) => this.#onDisk(directory.path, () => directory.lock())));
     await Promise.all(
       this.#live().map((directory) => this.#onDisk(directory.path, () => this.#loadDirectory(directory))),
@@ -570,10 +589,7 @@ export class LogManager {
     const directory = this.#directories.find((one) => one.path === path);
     if (directory === undefined || directory.failure !== undefined) return;
     directory.failure = error;
-    this.#options.host.log.error(
-      `Log directory failed; its logs are offline until the broker restarts: ${plainMessage(error)}`,
-      { directory: path },
-    );
+    this.#reportFailure(path, error);
     const gone = [...this.#logsIn(path)];
     for (const logs of [this.#logs, this.#futureLogs])
       for (const log of gone) if (logs.get(log.name) === log) logs.delete(log.name);
@@ -589,6 +605,19 @@ export class LogManager {
       gone.map((log) => log.name),
     );
     if (this.#live().length === 0) this.#options.host.fail(this.#noDirectoryLeft());
+  }
+
+  #reportFailure(path: string, error: Error): void {
+    const { host } = this.#options;
+    const condition = new Condition(host, host.log, { level: "error", lasting: true });
+    this.#directoryFailures.push(condition);
+    condition.holds(() => ({
+      message: "Log directory failed; its logs are offline until the broker restarts",
+      reason: plainMessage(error),
+      action: "Fix the cause and restart the broker",
+      fields: { directory: path },
+    }));
+    if (this.#state === "closed") condition.close();
   }
 
   #noDirectoryLeft(): OperationalError {

@@ -1,4 +1,5 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
+import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import { AssertionFailure } from "../../lib/assert.ts";
@@ -24,6 +25,9 @@ import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts
 const versions = { fetch: 12, listOffsets: 5, offsetForLeaderEpoch: 3 } as const;
 
 /** A fetcher's connection to the leader. */
+/** A follower may learn of a leader before its address, and lose a leader before it learns of the next. */
+const UNREACHABLE_GRACE_MS = 1000;
+
 export type LeaderLink = Pick<BrokerLink, "send" | "close">;
 
 export interface ReplicaFetcherOptions {
@@ -48,7 +52,7 @@ export class ReplicaFetcher {
   /** Truncations and appends in progress, by partition. */
   readonly #busy = new Map<string, Promise<void>>();
   #link: LeaderLink | undefined;
-  #unreachable = false;
+  readonly #unreachable: Condition;
   #wake: (() => void) | undefined;
   #closed = false;
   #end: () => void = () => undefined;
@@ -56,6 +60,7 @@ export class ReplicaFetcher {
   constructor(options: ReplicaFetcherOptions) {
     this.#options = options;
     this.#log = options.host.log.child("replica-fetcher");
+    this.#unreachable = new Condition(options.host, this.#log, { graceMs: UNREACHABLE_GRACE_MS });
     this.#core = new FetcherCore(options.rules);
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -89,6 +94,7 @@ export class ReplicaFetcher {
   /** Aborts the request in flight. Await `ended` for local work to finish. */
   close(): void {
     this.#closed = true;
+    this.#unreachable.end("Stopped following the unreachable leader", { leader: this.#options.leader });
     this.#core.unfollowAll();
     this.#link?.close();
     this.#wake?.();
@@ -174,27 +180,29 @@ export class ReplicaFetcher {
   ): Promise<Decoded<A["response"]> | undefined> {
     this.#link ??= this.#options.open();
     if (this.#link === undefined) {
-      this.#setReachable(false, { api: api.name, error: "the leader's address is unknown" });
+      this.#reportUnreachable(api, "the controller does not list the leader as a live broker");
       return undefined;
     }
     try {
       const response = await this.#link.send(api, version, request);
-      this.#setReachable(true, {});
+      this.#unreachable.end("Leader is reachable again", { leader: this.#options.leader });
       return response;
     } catch (thrown) {
-      if (!this.#closed) this.#setReachable(false, { api: api.name, error: toError(thrown) });
+      this.#reportUnreachable(api, toError(thrown).message);
       this.#link.close();
       this.#link = undefined;
       return undefined;
     }
   }
 
-  /** Logs once when the leader becomes unreachable and once when it recovers. */
-  #setReachable(reachable: boolean, fields: Readonly<Record<string, unknown>>): void {
-    if (reachable !== this.#unreachable) return;
-    this.#unreachable = !reachable;
-    if (reachable) this.#log.info("Leader is reachable again", { leader: this.#options.leader });
-    else this.#log.warn("Leader is unreachable, retrying", { leader: this.#options.leader, ...fields });
+  #reportUnreachable(api: Api, reason: string): void {
+    if (this.#closed) return;
+    this.#unreachable.holds(() => ({
+      message: "Leader is unreachable, retrying",
+      reason,
+      action: "Start that broker. If it is running, check its advertised.listeners and the firewall",
+      fields: { leader: this.#options.leader, api: api.name },
+    }));
   }
 
   // ---- local work

@@ -74,11 +74,18 @@ function withParents(path: string): string[] {
 
 /** Returns the cluster id, storing `proposed` if there is none yet. */
 export function* createOrGetClusterId(proposed: string): Step<string> {
+  const found = yield* readClusterId();
+  if (found !== undefined) return found;
+  if ((yield* createWithParents(paths.clusterId, encodeClusterId(proposed))) === ZkCode.OK) return proposed;
+  const request = getData(paths.clusterId);
+  return decodeClusterId(expectCode(request, yield* sendOne(request)).data);
+}
+
+/** Undefined if no broker has ever used this ZooKeeper. */
+export function* readClusterId(): Step<string | undefined> {
   const request = getData(paths.clusterId);
   const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
-  if (found.code === ZkCode.OK) return decodeClusterId(found.data);
-  if ((yield* createWithParents(paths.clusterId, encodeClusterId(proposed))) === ZkCode.OK) return proposed;
-  return decodeClusterId(expectCode(request, yield* sendOne(request)).data);
+  return found.code === ZkCode.OK ? decodeClusterId(found.data) : undefined;
 }
 
 /** Returns a unique number, starting at 1: the version of /brokers/seqid after a write. */

@@ -94,6 +94,8 @@ const REPLY_BYTES_MAX = 0x3fff_ffff;
 /** The limit on path bytes in one setWatches packet, which keeps it below jute.maxbuffer. */
 const SET_WATCHES_BYTES_MAX = 128 * 1024;
 
+const NO_SESSION_GRANTED = "accepts connections but grants no session, as when it has no quorum or has lost its data";
+
 interface PendingRequest {
   readonly type: OpCode;
   readonly body: Buffer;
@@ -133,6 +135,8 @@ export class ZooKeeperClient {
   #abandonConnect: (() => void) | undefined;
   /** Since when the client has been waiting for a connection or for the next response. */
   #waitingSince: number | undefined;
+  /** By server, since the last established connection. */
+  readonly #failures = new Map<ServerAddress, string>();
 
   constructor(host: Host, options: ZooKeeperClientOptions) {
     this.#host = host;
@@ -161,6 +165,13 @@ export class ZooKeeperClient {
   /** The timeout that the server granted. */
   get sessionTimeoutMs(): number {
     return this.#timeoutMs;
+  }
+
+  /** Why the client is not connected: the last failure with each server. */
+  get failures(): string {
+    return this.#address.servers
+      .map((server) => `${server.host}:${server.port}: ${this.#failures.get(server) ?? "no response yet"}`)
+      .join("; ");
   }
 
   /** True if the client has waited STALLED_AFTER_MS for a connection or a response, as it does without a quorum. */
@@ -425,6 +436,7 @@ export class ZooKeeperClient {
     try {
       connection = await this.#connect(server, Math.max(100, attemptMs));
     } catch (error) {
+      this.#failures.set(server, toError(error).message);
       this.#log.debug("Failed to connect to ZooKeeper", {
         server: `${server.host}:${server.port}`,
         error: toError(error),
@@ -448,6 +460,7 @@ export class ZooKeeperClient {
             return established;
           },
           ended: (reason) => {
+            this.#failures.set(server, established ? reason : `${NO_SESSION_GRANTED} (${reason})`);
             if (this.#isActive())
               this.#log.debug("Connection to ZooKeeper closed", { server: `${server.host}:${server.port}`, reason });
             resolve();
@@ -499,6 +512,7 @@ export class ZooKeeperClient {
       return false;
     }
     link.keepAlive();
+    this.#failures.clear();
     const resumed = this.#session?.id === response.sessionId;
     this.#session = { id: response.sessionId, password: Buffer.from(response.passwd) };
     this.#timeoutMs = response.timeOut;

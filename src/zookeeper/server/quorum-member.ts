@@ -1,3 +1,4 @@
+import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { assert, must } from "../../lib/assert.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
@@ -11,6 +12,7 @@ import { Elector } from "../quorum/election/elector.ts";
 import type { Vote } from "../quorum/election/notification.ts";
 import type { History } from "../quorum/zab/history.ts";
 import { EpochFiles } from "../store/epochs.ts";
+import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
 import { LeaderTerm } from "./leader-term.ts";
 import { LearnerTerm } from "./learner-term.ts";
 import { MemberData } from "./member-data.ts";
@@ -51,6 +53,7 @@ export class QuorumMember {
   readonly #server: ClientServer;
   readonly #elector: Elector;
   readonly #monitor: QuorumMonitor;
+  readonly #noPort: Condition;
   readonly #sessionIds: SessionIds;
   readonly #tasks: TaskGroup;
   #term: LeaderTerm | LearnerTerm | undefined;
@@ -77,7 +80,12 @@ export class QuorumMember {
       handshakeTimeoutMs: config.tickTime * config.syncLimit,
       bindTries: config.electionPortBindRetry,
     });
-    this.#monitor = new QuorumMonitor(host, { self: this.#self, ensemble, connected: () => this.#elector.connected });
+    this.#monitor = new QuorumMonitor(host, {
+      self: this.#self,
+      ensemble,
+      silenceOf: (id) => this.#elector.silenceOf(id),
+    });
+    this.#noPort = new Condition(host, host.log, { lasting: true });
     this.#sessionIds = new SessionIds(this.#self.id, host.clock.wallMs());
     this.#tasks = new TaskGroup((error) => host.fail(error));
   }
@@ -132,13 +140,15 @@ export class QuorumMember {
 
   /** Why the member is not ready for clients; undefined if it is serving as part of a quorum. */
   get unready(): string | undefined {
+    if (this.#config.clientAddress === undefined) return NO_CLIENT_PORT;
     return this.#server.role === undefined ? "it has no quorum, or is still syncing with the leader" : undefined;
   }
 
   /** All acknowledged transactions are durable. Sessions stay alive in the ensemble. */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#monitor.stop();
+    this.#monitor.close();
+    this.#noPort.close();
     this.#term?.close();
     this.#endBackoff?.();
     await this.#elector.close();
@@ -270,9 +280,9 @@ export class QuorumMember {
   #serving(epoch: number, mode: string): void {
     this.#backoffMs = 0;
     this.#elector.synced(epoch);
-    this.#monitor.stop();
+    this.#monitor.synced();
     this.#writeConfig();
-    this.#host.log.info("Serving clients", { port: this.#server.port, mode, epoch });
+    announceServing(this.#host.log, this.#noPort, this.#server.port, { mode, epoch });
   }
 
   /** Each member writes its own config to /zookeeper/config locally. Source: ZKDatabase.initConfigInZKDatabase. */

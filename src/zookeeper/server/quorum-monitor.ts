@@ -1,36 +1,32 @@
-import type { Timer } from "../../host/clock.ts";
+import { Condition, type ConditionReport } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { voters, type Ensemble, type Member } from "../config/ensemble.ts";
 
 export interface QuorumMonitorOptions {
   readonly self: Member;
   readonly ensemble: Ensemble;
-  /** The ids of the members with an open election connection. */
-  connected(): readonly number[];
+  /** Why this election has not heard from a member; undefined if it has. */
+  silenceOf(id: number): string | undefined;
 }
 
-const FIRST_REPORT_MS = 2000;
-const REPORT_MS = 5000;
+/** Longer than a normal election. */
+const GRACE_MS = 2000;
 
-/** While a member is not serving, logs a warning every few seconds with what it is waiting for and since when. */
+/** Reports what a member that is not serving is waiting for. */
 export class QuorumMonitor {
-  readonly #host: Host;
   readonly #options: QuorumMonitorOptions;
-  #since = 0;
+  readonly #condition: Condition;
   #leader: number | undefined;
-  #timer: Timer | undefined;
 
   constructor(host: Host, options: QuorumMonitorOptions) {
-    this.#host = host;
     this.#options = options;
+    this.#condition = new Condition(host, host.log, { graceMs: GRACE_MS });
   }
 
   /** The member is not serving and has started an election. */
   looking(): void {
     this.#leader = undefined;
-    if (this.#timer !== undefined) return;
-    this.#since = this.#host.clock.wallMs();
-    this.#reportAfter(FIRST_REPORT_MS);
+    this.#condition.holds(() => this.#describe());
   }
 
   /** A leader was elected. The member serves once it and a quorum have synced with that leader. */
@@ -38,39 +34,53 @@ export class QuorumMonitor {
     this.#leader = leader;
   }
 
-  stop(): void {
-    this.#timer?.cancel();
-    this.#timer = undefined;
+  synced(): void {
+    this.#condition.end("Member is part of a quorum", { leader: this.#leader });
   }
 
-  #reportAfter(delayMs: number): void {
-    this.#timer = this.#host.timers.after(delayMs, () => {
-      this.#report();
-      this.#reportAfter(REPORT_MS);
-    });
+  close(): void {
+    this.#condition.close();
   }
 
-  #report(): void {
-    const { log } = this.#host;
-    const since = new Date(this.#since).toISOString();
-    const leader = this.#leader;
-    if (leader === undefined) log.warn("No quorum", { since, reason: this.#noQuorumReason() });
-    else if (leader === this.#options.self.id)
-      log.warn("Not serving: elected leader, waiting for a quorum of followers to sync", { since });
-    else log.warn("Not serving: syncing with the elected leader", { since, leader });
-  }
-
-  #noQuorumReason(): string {
+  #describe(): ConditionReport {
     const { self, ensemble } = this.#options;
-    const connected = new Set(this.#options.connected());
-    const missing = ensemble.members
-      .filter(({ id }) => id !== self.id && !connected.has(id))
-      .map(({ id, host, electionPort }) => `member ${id} (${host}:${electionPort})`);
-    const voting = voters(ensemble).length;
-    const detail =
-      missing.length === 0
-        ? "all members are connected but have not agreed on a leader yet"
-        : `waiting for ${missing.join(" and ")}`;
-    return `${Math.floor(voting / 2) + 1} of ${voting} voting members are needed: ${detail}`;
+    const leader = ensemble.members.find(({ id }) => id === this.#leader);
+    if (leader === undefined) return this.#noQuorum();
+    const address = `${leader.host}:${leader.quorumPort}`;
+    return leader.id === self.id
+      ? {
+          message: "Not serving: elected leader, waiting for a quorum of followers to sync",
+          reason: "too few followers have connected and caught up",
+          action: `If this lasts, check that the other members can reach ${address}`,
+        }
+      : {
+          message: "Not serving: syncing with the elected leader",
+          reason: "this member has not yet connected to the leader and caught up",
+          action: `If this lasts, check that this member can reach ${address}, and see the leader's log`,
+          fields: { leader: leader.id },
+        };
+  }
+
+  #noQuorum(): ConditionReport {
+    const { self, ensemble } = this.#options;
+    const voting = voters(ensemble);
+    const missing = voting.flatMap((member) => {
+      const silence = member.id === self.id ? undefined : this.#options.silenceOf(member.id);
+      return silence === undefined ? [] : [{ ...member, silence }];
+    });
+    const needed = `${Math.floor(voting.length / 2) + 1} of ${voting.length} voting members are needed`;
+    if (missing.length === 0)
+      return {
+        message: "No quorum",
+        reason: `${needed}: all have responded, but they have not agreed on a leader`,
+        action: "If this lasts, check that all members have the same server.N lines and different myid files",
+      };
+    const names = missing.map(({ id, host, electionPort }) => `member ${id} (${host}:${electionPort})`);
+    return {
+      message: "No quorum",
+      reason: `${needed}: waiting for ${names.join(" and ")}`,
+      action: "Start those members. If they are running, check the network, the firewall and the server.N lines",
+      fields: { missing: missing.map(({ id, silence }) => `member ${id}: ${silence}`) },
+    };
   }
 }

@@ -1,8 +1,10 @@
+import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import { assert } from "../../lib/assert.ts";
 import type { Family } from "../../lib/metrics.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { toHex } from "../protocol/ids.ts";
+import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
 import { LocalCommitter } from "./local-committer.ts";
 import { MemberData } from "./member-data.ts";
 import { memberFamilies } from "./metrics.ts";
@@ -17,8 +19,10 @@ const SERVER_ID = 1;
 export class StandaloneMember {
   readonly #data: MemberData;
   readonly #server: ClientServer;
+  readonly #noPort: Condition;
 
-  private constructor(data: MemberData, server: ClientServer) {
+  private constructor(host: Host, data: MemberData, server: ClientServer) {
+    this.#noPort = new Condition(host, host.log, { lasting: true });
     this.#data = data;
     this.#server = server;
   }
@@ -31,7 +35,7 @@ export class StandaloneMember {
     assert(config.mode === "standalone", "StandaloneMember requires a standalone config");
     const server = new ClientServer(host, config);
     const data = await MemberData.open(host, config, server);
-    const member = new StandaloneMember(data, server);
+    const member = new StandaloneMember(host, data, server);
     try {
       await member.#start(host, config);
       return member;
@@ -53,11 +57,13 @@ export class StandaloneMember {
 
   /** Why the member is not ready for clients; undefined if it is serving. */
   get unready(): string | undefined {
-    return this.#server.role === undefined ? "it is stopping" : undefined;
+    if (this.#server.role === undefined) return "it is stopping";
+    return this.#server.port === undefined ? NO_CLIENT_PORT : undefined;
   }
 
   /** All acknowledged transactions are durable. Sessions survive a restart until they time out. */
   async close(): Promise<void> {
+    this.#noPort.close();
     await this.#server.close();
     await this.#data.close();
   }
@@ -81,7 +87,7 @@ export class StandaloneMember {
       }),
     );
     if (config.clientAddress !== undefined) await this.#server.listen(config.clientAddress);
-    host.log.info("Serving clients", { port: this.#server.port, mode: "standalone" });
+    announceServing(host.log, this.#noPort, this.#server.port, { mode: "standalone" });
     this.#data.startAutopurge();
   }
 }

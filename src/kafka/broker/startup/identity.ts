@@ -1,10 +1,11 @@
 import type { Host } from "../../../host/host.ts";
+import { must } from "../../../lib/assert.ts";
 import { toError } from "../../../lib/error.ts";
 import { randomUuid } from "../../../lib/uuid.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
 import { readDirectoryOwner } from "../../log/files/log-directory.ts";
-import { createOrGetClusterId, generateBrokerId } from "../../znodes/operations.ts";
+import { createOrGetClusterId, generateBrokerId, readClusterId } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 export interface Identity {
@@ -22,15 +23,16 @@ export async function resolveIdentity(
   config: BrokerConfig,
   zookeeper: ZooKeeperSession,
 ): Promise<Identity> {
-  const clusterId = await zookeeper.run(createOrGetClusterId(randomUuid(host.random)));
-
   const { owners, failed } = await readOwners(host, config.logDirs);
+  // A broker that already belongs to a cluster must not found a new one in a ZooKeeper that has lost its data.
+  const isMember = [...owners.values()].some((owner) => owner.clusterId !== undefined);
+  const clusterId = await zookeeper.run(isMember ? readClusterId() : createOrGetClusterId(randomUuid(host.random)));
   const identity = resolveBrokerId(owners, clusterId, config);
   const brokerId =
     identity.kind === "known"
       ? identity.brokerId
       : config.reservedBrokerMaxId + (await zookeeper.run(generateBrokerId()));
-  return { brokerId, clusterId, owners, failedDirectories: failed };
+  return { brokerId, clusterId: must(clusterId, "the cluster id"), owners, failedDirectories: failed };
 }
 
 async function readOwners(

@@ -1,3 +1,4 @@
+import { Condition } from "../../../host/condition.ts";
 import { must } from "../../../lib/assert.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import { writeDirectoryOwner } from "../../log/files/log-directory.ts";
@@ -66,25 +67,29 @@ async function registerWhenFree(
   let until = host.clock.monotonicMs() + waitMs;
   // A new ZooKeeper leader restarts every session's timeout, and its election disconnects every client.
   const unlisten = client.listen({ connected: () => (until = host.clock.monotonicMs() + waitMs) });
+  const taken = new Condition(host, log);
   try {
-    for (let isFirst = true; ; isFirst = false) {
+    for (;;) {
       try {
-        return await zookeeper.run(
+        const epoch = await zookeeper.run(
           registerBroker(registration, host.clock.wallMs(), { id: zookeeper.sessionId, earlier: [] }),
         );
+        taken.end("Broker id is free again", { brokerId: registration.id });
+        return epoch;
       } catch (error) {
         if (errorCode(error) !== "ERR_BROKER_ID_IN_USE" || host.clock.monotonicMs() >= until) throw error;
-        if (isFirst)
-          log.warn("Broker id is already registered; waiting for the other session to expire", {
-            brokerId: registration.id,
-            waitMs,
-            reason: toError(error).message,
-          });
+        taken.holds(() => ({
+          message: "Broker id is already registered; waiting for the other session to expire",
+          reason: toError(error).message,
+          action: "After a crash or a reboot, wait. If another broker has this broker.id, give this one its own",
+          fields: { brokerId: registration.id, waitMs },
+        }));
         await new Promise<void>((resolve) => host.timers.after(REGISTRATION_RETRY_MS, resolve));
       }
     }
   } finally {
     unlisten();
+    taken.close();
   }
 }
 

@@ -1,5 +1,5 @@
+import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
-import type { Logger } from "../../../host/log.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
@@ -27,6 +27,7 @@ export function connectToZooKeeper(host: Host, config: BrokerConfig): ZooKeeperC
     requestsInFlightMax: config.zookeeperMaxInFlightRequests,
   });
   const tasks = new TaskGroup((error) => host.fail(error));
+  const outage = reportOutages(host, config, client);
   client.start();
   let cancelAbandon: (() => void) | undefined;
   return {
@@ -37,6 +38,7 @@ export function connectToZooKeeper(host: Host, config: BrokerConfig): ZooKeeperC
     },
     close: async () => {
       cancelAbandon?.();
+      outage.close();
       await client.close();
       await tasks.settled();
     },
@@ -44,13 +46,13 @@ export function connectToZooKeeper(host: Host, config: BrokerConfig): ZooKeeperC
 }
 
 /** Waits for a session, then creates the chroot and Kafka's persistent paths if they are missing. */
-export async function openSession(
-  host: Host,
-  config: BrokerConfig,
-  client: ZooKeeperClient,
-  log: Logger,
-): Promise<ZooKeeperSession> {
-  await waitUntilConnected(host, config, client, log);
+export async function openSession(config: BrokerConfig, client: ZooKeeperClient): Promise<ZooKeeperSession> {
+  // Apache Kafka would exit after zookeeper.connection.timeout.ms.
+  if (!(await client.whenConnected()))
+    throw new OperationalError(
+      "ERR_ZOOKEEPER",
+      `ZooKeeper at ${config.zookeeperConnect} refused the connection, or the broker was stopped while waiting for it`,
+    );
   const chroot = await client.createChroot();
   if (!chroot.ok) {
     throwIfSessionLost(chroot.code);
@@ -64,23 +66,23 @@ export async function openSession(
   return zookeeper;
 }
 
-/** Logs one warning and keeps waiting, whereas Apache Kafka exits after zookeeper.connection.timeout.ms. */
-async function waitUntilConnected(
-  host: Host,
-  config: BrokerConfig,
-  client: ZooKeeperClient,
-  log: Logger,
-): Promise<void> {
-  const warning = host.timers.after(Math.min(config.zookeeperConnectionTimeoutMs, SILENT_WAIT_MS), () => {
-    log.warn("Waiting for ZooKeeper: no server in zookeeper.connect is serving yet", {
-      connect: config.zookeeperConnect,
-    });
+function reportOutages(host: Host, config: BrokerConfig, client: ZooKeeperClient): Condition {
+  const graceMs = Math.min(config.zookeeperConnectionTimeoutMs, SILENT_WAIT_MS);
+  const outage = new Condition(host, host.log.child("broker"), { graceMs });
+  const begin = (message: string, action: string): void =>
+    outage.holds(() => ({ message, reason: client.failures, action, fields: { connect: config.zookeeperConnect } }));
+  begin(
+    "Waiting for ZooKeeper: no server in zookeeper.connect is serving yet",
+    "Start a majority of the ZooKeeper members. If they are running, see their logs, and check zookeeper.connect and the firewall",
+  );
+  client.listen({
+    connected: () => outage.end("ZooKeeper is available"),
+    disconnected: () =>
+      begin(
+        "Lost the connection to ZooKeeper; leaders, ISRs and topics cannot change until it is back",
+        "Start a majority of the ZooKeeper members. If they are running, see their logs and check the network. " +
+          "If they have lost their data, restore their dataDir",
+      ),
   });
-  const open = await client.whenConnected();
-  warning.cancel();
-  if (!open)
-    throw new OperationalError(
-      "ERR_ZOOKEEPER",
-      `ZooKeeper at ${config.zookeeperConnect} refused the connection, or the broker was stopped while waiting for it`,
-    );
+  return outage;
 }

@@ -1,7 +1,7 @@
 import { OperationalError, errorCode } from "../../../lib/error.ts";
 import type { Disk } from "../../../host/disk.ts";
 import { LeaderEpochs, type LeaderEpochStart } from "./leader-epochs.ts";
-import { LEADER_EPOCH_FILE, partitionName } from "./names.ts";
+import { CLEAN_SHUTDOWN_FILE, LEADER_EPOCH_FILE, partitionName, RECOVERY_POINT_FILE } from "./names.ts";
 
 /**
  * Checkpoints are text files: a line with the version (0), a line with the entry count, then one line per entry.
@@ -52,6 +52,7 @@ function format(lines: readonly string[]): string {
 }
 
 function parse(text: string, fields: number, path: string): string[][] {
+  if (text.includes("\0")) throw broken(path, "it contains zero bytes, as after a power failure or a disk fault");
   const lines = text.split(/\r?\n/);
   if (lines.at(-1) === "") lines.pop();
   const [version, count, ...entries] = lines;
@@ -74,7 +75,11 @@ function wholeNumber(text: string | undefined, path: string): number {
 }
 
 function broken(path: string, why: string): OperationalError {
-  return new OperationalError("ERR_CHECKPOINT", `Malformed checkpoint file ${path}: ${why}`);
+  // Leader epochs are rebuilt only from the segments that are recovered.
+  const action = path.endsWith(LEADER_EPOCH_FILE)
+    ? `Remove it, and also ${CLEAN_SHUTDOWN_FILE} and ${RECOVERY_POINT_FILE} in the log directory, so that the broker rebuilds it from the records`
+    : "Remove it; the broker writes a new one";
+  return new OperationalError("ERR_CHECKPOINT", `Malformed checkpoint file ${path}: ${why}. ${action}`);
 }
 
 /** Returns an empty string if the file does not exist. */

@@ -87,7 +87,8 @@ export class LogDirectory {
     throw new OperationalError(
       "ERR_LOG_DIRECTORY_LOCKED",
       `Another broker is using the log directory ${this.path}: it holds the lock on ${LOCK_FILE}. ` +
-        "Stop it, or set a different log.dirs for this broker",
+        "Stop it, or set a different log.dirs for this broker. If none runs, check that log.dirs does not name " +
+        "the directory twice through a link",
     );
   }
 
@@ -110,7 +111,7 @@ export class LogDirectory {
         return await read(name);
       } catch (error) {
         if (errorCode(error) !== "ERR_CHECKPOINT") throw error;
-        logger.warn("Failed to parse checkpoint file; treating it as empty", { directory: this.path, name, error });
+        logger.warn("Failed to parse checkpoint file; treating it as empty", { directory: this.path, name });
         return new Map();
       }
     };

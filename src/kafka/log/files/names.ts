@@ -18,6 +18,13 @@ export function partitionName(topic: string, partition: number): string {
 
 /** Throws ERR_LOG_DIRECTORY_NAME if the name is not a partition directory's. No other subdirectories are allowed. */
 export function parsePartitionDirectory(name: string, parent: string): PartitionDirectory {
+  // Apache Kafka refuses it too, so accepting it would leave a directory that Apache Kafka cannot take over.
+  if (name === "lost+found")
+    throw new OperationalError(
+      "ERR_LOG_DIRECTORY_NAME",
+      `${parent}/${name} shows that this is the root of a file system, and a log directory may contain only ` +
+        `partition directories. Set log.dirs to a subdirectory such as ${parent}/kafka, and move everything but lost+found into it`,
+    );
   const marked = name.endsWith("-delete") || name.endsWith("-future");
   const kind = MARKED.exec(name)?.[1];
   const plain = marked ? name.slice(0, name.lastIndexOf(".")) : name;

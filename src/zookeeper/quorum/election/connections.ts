@@ -1,4 +1,5 @@
 import type { Timer } from "../../../host/clock.ts";
+import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
 import type { Connection, Listener } from "../../../host/net.ts";
 import { listenWithRetry } from "../../../host/listen-with-retry.ts";
@@ -18,7 +19,7 @@ import { decodeInitialMessage, encodeInitialMessage, FRAME_BYTES_MAX, type Initi
  */
 
 export interface ConnectionsOptions {
-  readonly host: Pick<Host, "net" | "timers" | "log" | "fail">;
+  readonly host: Pick<Host, "clock" | "net" | "timers" | "log" | "fail">;
   readonly id: number;
   /** This member's election address, as advertised to its peers. */
   readonly address: Address;
@@ -45,6 +46,8 @@ interface Peer {
   readonly id: number;
   link: Link | undefined;
   dialling: boolean;
+  /** Why the last dial failed. */
+  failure: string | undefined;
   /** The message waiting for a connection, or for the socket to drain. */
   queued: Buffer | undefined;
   last: Buffer | undefined;
@@ -87,19 +90,30 @@ export class Connections {
     const { host, listenHost, address, bindTries } = this.#options;
     const at = { host: listenHost, port: address.port };
     const accept = (connection: Connection): void => this.#accept(connection);
+    const unbound = new Condition(host, host.log);
     for (let tries = 1; !this.#closed; tries++) {
       try {
         // Only the first attempt waits for the address to come up. If it is still missing, it is misconfigured.
         const listener = await (tries === 1 ? listenWithRetry(host, at, accept) : host.net.listen(at, accept));
+        unbound.end("Bound the election port", { port: address.port });
         if (this.#closed) await listener.close();
         else this.#listener = listener;
         return;
       } catch (error) {
-        if (tries === bindTries) throw error;
-        host.log.warn("Failed to bind the election port, retrying", { port: address.port, error });
+        if (tries === bindTries) {
+          unbound.close();
+          throw error;
+        }
+        unbound.holds(() => ({
+          message: "Failed to bind the election port, retrying",
+          reason: toError(error).message,
+          action: "Check this member's server.N line and myid, and whether another process uses the port",
+          fields: { port: address.port },
+        }));
       }
       await this.#waitToBind();
     }
+    unbound.close();
   }
 
   /** `frame` is a length-prefixed message. The caller must not modify it afterwards. */
@@ -128,6 +142,12 @@ export class Connections {
     return [...this.#peers.values()].filter(({ link }) => link !== undefined).map(({ id }) => id);
   }
 
+  /** Why there is no connection to a peer; undefined if there is one. */
+  failureOf(id: number): string | undefined {
+    const peer = this.#peers.get(id);
+    return peer?.link === undefined ? (peer?.failure ?? "not connected") : undefined;
+  }
+
   /** Stops sending and receiving. A dial in progress completes without effect. */
   async close(): Promise<void> {
     this.#closed = true;
@@ -148,7 +168,7 @@ export class Connections {
   #peer(id: number): Peer | undefined {
     const known = this.#peers.get(id);
     if (known !== undefined || this.#peers.size >= PEERS_MAX) return known;
-    const peer: Peer = { id, link: undefined, dialling: false, queued: undefined, last: undefined };
+    const peer: Peer = { id, link: undefined, dialling: false, failure: undefined, queued: undefined, last: undefined };
     this.#peers.set(id, peer);
     return peer;
   }
@@ -172,13 +192,10 @@ export class Connections {
       let connection: Connection | undefined;
       try {
         connection = await host.net.connect({ ...address, timeoutMs: connectTimeoutMs });
+        peer.failure = undefined;
       } catch (error) {
-        if (!this.#closed)
-          host.log.warn("Failed to connect to a peer's election port", {
-            peer: peer.id,
-            ...address,
-            reason: toError(error).message,
-          });
+        peer.failure = toError(error).message;
+        host.log.debug("Failed to connect to a peer's election port", { peer: peer.id, reason: peer.failure });
       }
       peer.dialling = false;
       if (connection !== undefined) this.#dialled(peer, connection);
@@ -301,6 +318,7 @@ export class Connections {
   #adopt(peer: Peer, link: Link): void {
     const before = peer.link;
     peer.link = link;
+    peer.failure = undefined;
     link.peer = peer;
     link.timer?.cancel();
     this.#unidentified.delete(link);

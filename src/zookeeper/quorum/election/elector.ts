@@ -49,6 +49,8 @@ export class Elector {
   #addresses: ReadonlyMap<number, Address>;
   #config: Buffer;
   readonly #alarm: Alarm;
+  /** The members that have sent a notification since the election began. */
+  readonly #heard = new Set<number>();
   #looking: Looking | undefined;
   #closed = false;
 
@@ -88,9 +90,12 @@ export class Elector {
     return this.#election.round;
   }
 
-  /** The ids of the members with an open election connection. */
-  get connected(): readonly number[] {
-    return this.#connections.connected;
+  /** Why this election has not heard from a member. A connection stays open when the network drops its packets. */
+  silenceOf(id: number): string | undefined {
+    return (
+      this.#connections.failureOf(id) ??
+      (this.#heard.has(id) ? undefined : "no response in this election; it is stalled, or the network is cut")
+    );
   }
 
   /** The result of the last election. `synced` updates its peer epoch. */
@@ -109,6 +114,7 @@ export class Elector {
     if (this.#closed) return Promise.reject(closedError());
     return new Promise((resolve, reject) => {
       this.#looking = { candidacy, resolve, reject };
+      this.#heard.clear();
       this.#begin(candidacy);
     });
   }
@@ -149,6 +155,7 @@ export class Elector {
       return;
     }
     const { state, vote, config } = notification;
+    if (this.#addresses.has(from)) this.#heard.add(from);
     host.log.debug("Received election notification", { from, state, ...vote });
     if (config !== undefined && this.#looking !== undefined && versionOf(config) > this.#ensemble.version)
       onNewerConfig?.(config);

@@ -1,0 +1,120 @@
+import { expect, test } from "vitest";
+import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { LogFolder } from "../../host/log-folder.ts";
+import { startLoadedBroker } from "../../node/kafka-broker.ts";
+import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import { createTopics } from "../protocol/messages/create-topics.ts";
+import { deleteTopics } from "../protocol/messages/delete-topics.ts";
+import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
+
+function logged(brokers: SimulatedBrokers, id: number, pattern: RegExp): string[] {
+  return brokers
+    .node(id)
+    .log.lines()
+    .map((line) => line.replaceAll(/\s+/g, " "))
+    .filter((line) => pattern.test(line));
+}
+
+/** Broker 1, which started first, is the controller. */
+async function create(
+  brokers: SimulatedBrokers,
+  name: string,
+  brokerIds: number[],
+): Promise<string | null | undefined> {
+  const assignments = [{ partitionIndex: 0, brokerIds }];
+  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }];
+  return (await brokers.send(1, createTopics, 4, { topics, timeoutMs: 5000 })).topics[0]?.errorMessage;
+}
+
+test("a running broker reports the loss of ZooKeeper, repeats it, and reports its return", async () => {
+  const brokers = await SimulatedBrokers.start(1);
+  brokers.world.net.isolate(brokers.zookeeperNode);
+  await brokers.world.run({ forMs: 15_000 });
+  expect(logged(brokers, 1, /warn .*Lost the connection to ZooKeeper.*reason: 'zookeeper:2181: /)).toHaveLength(2);
+  brokers.world.net.heal();
+  await brokers.world.run({ forMs: 10_000 });
+  expect(logged(brokers, 1, /ZooKeeper is available/)).toHaveLength(1);
+});
+
+test("an advertised address that the broker cannot reach is reported until it can", async () => {
+  const brokers = new SimulatedBrokers(1, { settings: ["advertised.listeners=PLAINTEXT://client:19092"] });
+  await brokers.start(1);
+  await brokers.world.run({ forMs: 7000 });
+  expect(logged(brokers, 1, /own advertised address.*client:19092.*kafka1:9092.*advertised\.listeners/)).toHaveLength(
+    2,
+  );
+  await brokers.world.settle(
+    brokers.clientNode.host.net.listen({ host: undefined, port: 19092 }, (connection) => connection.destroy()),
+  );
+  await brokers.world.run({ forMs: 6000 });
+  expect(logged(brokers, 1, /can reach its advertised address/)).toHaveLength(1);
+});
+
+test("a deletion and a partition that wait for a broker name it, in the log and to whoever creates the topic", async () => {
+  const brokers = await SimulatedBrokers.start(2);
+  await brokers.world.run({ forMs: 500 });
+  await create(brokers, "t", [1, 2]);
+  await create(brokers, "single", [2]);
+  await brokers.stop(2);
+  await brokers.send(1, deleteTopics, 3, { topicNames: ["t"], timeoutMs: 1000 });
+  expect(await create(brokers, "t", [1])).toMatch(/^topic t is marked for deletion, .* broker 2 is down\. Start/);
+  await brokers.world.run({ forMs: 6000 });
+  expect(logged(brokers, 1, /warn .*Topic deletion is waiting.*'t'.*broker 2 is down/)).toHaveLength(2);
+  expect(logged(brokers, 1, / error /)).toEqual([expect.stringMatching(/no leader.*single-0.*broker 2 is down/)]);
+  brokers.replace(2);
+  await brokers.start(2);
+  await brokers.world.run({ forMs: 2000 });
+  expect(logged(brokers, 1, /deletion is no longer waiting|have a leader again/)).toHaveLength(2);
+  expect(await create(brokers, "t", [1])).toBeNull();
+});
+
+test("topics with one replica get a warning only in a cluster of several brokers", async () => {
+  const brokers = new SimulatedBrokers(2);
+  await brokers.start(1);
+  await create(brokers, "alone", [1]);
+  await brokers.start(2);
+  await brokers.world.run({ forMs: 500 });
+  await create(brokers, "safe", [1, 2]);
+  await create(brokers, "single", [1]);
+  await brokers.send(2, findCoordinator, 0, { key: "g" });
+  await brokers.world.run({ forMs: 500 });
+  expect(logged(brokers, 1, /warn .*only one replica/)).toEqual([
+    expect.stringMatching(/'single'.*--replication-factor 2/),
+    expect.stringMatching(/'__consumer_offsets'.*offsets\.topic\.replication\.factor=2/),
+  ]);
+});
+
+test("a broker names the loss of ZooKeeper's data, and founds no cluster there", async () => {
+  const brokers = await SimulatedBrokers.start(1);
+  const { world } = brokers;
+  await brokers.stop(1);
+  const start = brokers.startOn(brokers.node(1).host, 1, ["zookeeper.connect=zookeeper:2181/empty"]);
+  await expect(world.settle(start)).rejects.toThrow(
+    /has no cluster.*lost its data.*find \/kafka\/ -mindepth 1 -delete$/,
+  );
+  const client = new ZooKeeperClient(brokers.clientNode.host, { connect: "zookeeper:2181", sessionTimeoutMs: 6000 });
+  client.start();
+  expect(await world.settle(client.exists("/empty/cluster/id"))).toMatchObject({ ok: false });
+});
+
+test("through start, failover, restart and stop, brokers log fewer lines than they have partitions", async () => {
+  const brokers = new SimulatedBrokers(3, {
+    settings: ["offsets.topic.num.partitions=50", "offsets.topic.replication.factor=3"],
+    logLinesMax: 1000,
+    startBroker: (host, loaded) =>
+      startLoadedBroker({ ...host, log: new LogFolder(host.timers).over(host.log) }, loaded),
+  });
+  for (const id of brokers.ids) await brokers.start(id);
+  await brokers.world.run({ forMs: 500 });
+  await brokers.send(1, findCoordinator, 0, { key: "g" });
+  await brokers.world.run({ forMs: 1000 });
+  brokers.kill(1);
+  await brokers.world.run({ forMs: 8000 });
+  await brokers.start(1);
+  await brokers.world.run({ forMs: 2000 });
+  for (const id of brokers.ids) await brokers.stop(id);
+  for (const id of brokers.ids) {
+    expect(logged(brokers, id, / (info|warn|error) /).length).toBeLessThan(50);
+    expect(logged(brokers, id, / error /)).toEqual([]);
+  }
+});

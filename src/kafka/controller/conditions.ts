@@ -1,0 +1,102 @@
+import { Condition } from "../../host/condition.ts";
+import type { Host } from "../../host/host.ts";
+import { isBeingReassigned } from "../znodes/topic.ts";
+import { nameOf, type ControllerContext, type Partition } from "./context.ts";
+
+/** Brokers that start together register within this time. */
+const LEADERLESS_GRACE_MS = 2000;
+
+/** Reports what the controller cannot resolve by itself. */
+export class ControllerConditions {
+  readonly #leaderless: Condition;
+  readonly #deletions: Condition;
+
+  constructor(host: Pick<Host, "clock" | "timers" | "log">) {
+    this.#leaderless = new Condition(host, host.log, { graceMs: LEADERLESS_GRACE_MS, level: "error" });
+    this.#deletions = new Condition(host, host.log, { lasting: true });
+  }
+
+  /** Call between events, with undefined if this broker is not the controller. */
+  update(context: ControllerContext | undefined): void {
+    if (context === undefined) {
+      this.#leaderless.end("Partitions without a leader are left to the next controller");
+      this.#deletions.end("Waiting topic deletions are left to the next controller");
+      return;
+    }
+    this.#updateLeaderless(context);
+    this.#updateDeletions(context);
+  }
+
+  close(): void {
+    this.#leaderless.close();
+    this.#deletions.close();
+  }
+
+  #updateLeaderless(context: ControllerContext): void {
+    const partitions = context.partitionsWhere(
+      ({ state, topic }) => (state === "offline" || state === "new") && !context.deletionQueued.has(topic),
+    );
+    if (partitions.length === 0) return this.#leaderless.end("All partitions have a leader again");
+    const absent = absentReplicas(context, partitions, (each) => each.leadership?.isr ?? each.assignment.replicas);
+    this.#leaderless.holds(
+      () => ({
+        message: "Partitions have no leader",
+        reason: absent === undefined ? "the controller failed to elect one" : `no in-sync replica is online: ${absent}`,
+        action: absent === undefined ? "See the controller's earlier errors" : BRING_BACK,
+        fields: { count: partitions.length, partitions: partitions.slice(0, NAMES_MAX).map(nameOf) },
+      }),
+      absent,
+    );
+  }
+
+  #updateDeletions(context: ControllerContext): void {
+    const topics = [...context.deletionIneligible];
+    if (topics.length === 0) return this.#deletions.end("Topic deletion is no longer waiting");
+    const { reason, action } = deletionObstacle(context, topics);
+    this.#deletions.holds(
+      () => ({ message: "Topic deletion is waiting", reason, action, fields: { topics } }),
+      `${reason} ${topics.join()}`,
+    );
+  }
+}
+
+const NAMES_MAX = 1000;
+const BRING_BACK = "Start each broker that is down; for an offline replica, see its broker's log";
+
+/** Why a topic that clients no longer see cannot be created again. Undefined if it is not being deleted. */
+export function explainDeletion(context: ControllerContext, topic: string): string | undefined {
+  if (!context.deletionQueued.has(topic)) return undefined;
+  if (!context.deletionIneligible.has(topic)) return `topic ${topic} is still being deleted: try again shortly`;
+  const { reason, action } = deletionObstacle(context, [topic]);
+  return `topic ${topic} is marked for deletion, which is waiting because ${reason}. ${action}`;
+}
+
+function deletionObstacle(context: ControllerContext, topics: readonly string[]): { reason: string; action: string } {
+  const partitions = topics.flatMap((topic) => context.partitionsOf(topic));
+  const absent = absentReplicas(context, partitions, ({ assignment }) => assignment.replicas);
+  if (absent !== undefined)
+    return {
+      reason: absent,
+      action: `${BRING_BACK}. If a broker is lost, start an empty one with its broker.id`,
+    };
+  return partitions.some(({ assignment }) => isBeingReassigned(assignment))
+    ? { reason: "a partition is being reassigned", action: "Finish or cancel the reassignment" }
+    : {
+        reason: "a broker failed to delete its replica",
+        action: "Find the error in the brokers' logs and restart that broker",
+      };
+}
+
+/** Names the brokers among `replicasOf` whose replicas are not online. */
+function absentReplicas(
+  context: ControllerContext,
+  partitions: readonly Partition[],
+  replicasOf: (partition: Partition) => readonly number[],
+): string | undefined {
+  const absent = new Set(partitions.flatMap((each) => replicasOf(each).filter((id) => !context.isOnline(each, id))));
+  if (absent.size === 0) return undefined;
+  return [...absent]
+    .toSorted((a, b) => a - b)
+    .map((id) => (context.isLive(id) ? `broker ${id} has an offline replica` : `broker ${id} is down`))
+    .join(", ");
+}

@@ -1,0 +1,26 @@
+import type { Partition } from "./context.ts";
+import type { ControllerState } from "./state.ts";
+
+const FACTOR_KEYS: ReadonlyMap<string, string> = new Map([
+  ["__consumer_offsets", "offsets.topic.replication.factor"],
+  ["__transaction_state", "transaction.state.log.replication.factor"],
+]);
+
+/** Warns of new partitions that have one replica although the cluster has brokers for more. */
+export function warnOfSingleReplicas(state: ControllerState, partitions: readonly Partition[]): void {
+  const brokers = state.context.brokers.size;
+  if (brokers < 2) return;
+  const factor = Math.min(3, brokers);
+  const single = partitions.filter(({ assignment }) => assignment.replicas.length === 1);
+  for (const topic of new Set(single.map((partition) => partition.topic))) {
+    const key = FACTOR_KEYS.get(topic);
+    state.log("warn", "Topic has only one replica: it is unavailable while a broker is down, and lost with its disk", {
+      topic,
+      brokers,
+      action:
+        key === undefined
+          ? `Create topics with --replication-factor ${factor}, and set default.replication.factor=${factor} on every broker`
+          : `Set ${key}=${factor} on every broker. It applies only when the topic is created`,
+    });
+  }
+}
