@@ -3,6 +3,7 @@ import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
 import { LogFolder } from "../../host/log-folder.ts";
 import { startLoadedBroker } from "../../node/kafka-broker.ts";
 import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import { toBrokerId } from "../protocol/ids.ts";
 import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteTopics } from "../protocol/messages/delete-topics.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
@@ -21,7 +22,7 @@ async function create(
   name: string,
   brokerIds: number[],
 ): Promise<string | null | undefined> {
-  const assignments = [{ partitionIndex: 0, brokerIds }];
+  const assignments = [{ partitionIndex: 0, brokerIds: brokerIds.map(toBrokerId) }];
   const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }];
   return (await brokers.send(1, createTopics, 4, { topics, timeoutMs: 5000 })).topics[0]?.errorMessage;
 }
@@ -56,7 +57,7 @@ test("a deletion and a partition that wait for a broker name it, in the log and 
   await create(brokers, "t", [1, 2]);
   await create(brokers, "single", [2]);
   await brokers.stop(2);
-  await brokers.send(1, deleteTopics, 3, { topicNames: ["t"], timeoutMs: 1000 });
+  await brokers.send(1, deleteTopics, 3, { topicNames: ["t"], topics: [], timeoutMs: 1000 });
   expect(await create(brokers, "t", [1])).toMatch(/^topic t is marked for deletion, .* broker 2 is down\. Start/);
   await brokers.world.run({ forMs: 6000 });
   expect(logged(brokers, 1, /warn .*Topic deletion is waiting.*'t'.*broker 2 is down/)).toHaveLength(2);
@@ -76,7 +77,7 @@ test("topics with one replica get a warning only in a cluster of several brokers
   await brokers.world.run({ forMs: 500 });
   await create(brokers, "safe", [1, 2]);
   await create(brokers, "single", [1]);
-  await brokers.send(2, findCoordinator, 0, { key: "g" });
+  await brokers.send(2, findCoordinator, 0, { key: "g", coordinatorKeys: [] });
   await brokers.world.run({ forMs: 500 });
   expect(logged(brokers, 1, /warn .*only one replica/)).toEqual([
     expect.stringMatching(/'single'.*--replication-factor 2/),
@@ -106,7 +107,7 @@ test("through start, failover, restart and stop, brokers log fewer lines than th
   });
   for (const id of brokers.ids) await brokers.start(id);
   await brokers.world.run({ forMs: 500 });
-  await brokers.send(1, findCoordinator, 0, { key: "g" });
+  await brokers.send(1, findCoordinator, 0, { key: "g", coordinatorKeys: [] });
   await brokers.world.run({ forMs: 1000 });
   brokers.kill(1);
   await brokers.world.run({ forMs: 8000 });

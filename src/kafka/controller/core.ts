@@ -32,7 +32,7 @@ export function* handleEvent(state: ControllerState, event: ControllerEvent, now
 function* recover(state: ControllerState, event: ControllerEvent, failure: Error): Step<void> {
   // An `expire` or `stop` event follows and cleans up.
   if (failure instanceof SessionLostError) {
-    state.log("warn", "Aborted controller event: the ZooKeeper session ended", { event: event.kind, error: failure });
+    state.log("info", "Aborted controller event: the ZooKeeper session ended", { event: event.kind, error: failure });
     return;
   }
   const moved = failure instanceof ControllerMovedError;

@@ -82,10 +82,18 @@ export function* createOrGetClusterId(proposed: string): Step<string> {
 }
 
 /** Undefined if no broker has ever used this ZooKeeper. */
-export function* readClusterId(): Step<string | undefined> {
+function* readClusterId(): Step<string | undefined> {
   const request = getData(paths.clusterId);
   const found = expectCode(request, yield* sendOne(request), ZkCode.NO_NODE);
   return found.code === ZkCode.OK ? decodeClusterId(found.data) : undefined;
+}
+
+/** Like `readClusterId`, but does not take the word of a member that lags behind. */
+export function* findClusterId(): Step<string | undefined> {
+  const found = yield* readClusterId();
+  if (found !== undefined) return found;
+  yield* sendOne({ op: "sync", path: paths.clusterId });
+  return yield* readClusterId();
 }
 
 /** Returns a unique number, starting at 1: the version of /brokers/seqid after a write. */

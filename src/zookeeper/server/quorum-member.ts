@@ -218,7 +218,8 @@ export class QuorumMember {
       established: (epoch) => this.#serving(epoch, "leader"),
     });
     this.#term = term;
-    this.#host.log.warn("Stopped leading", { reason: await term.run() });
+    const reason = await term.run();
+    this.#host.log[this.#closed ? "info" : "warn"]("Stopped leading", { reason });
   }
 
   async #follow({ leader: leaderId, peerEpoch }: Vote): Promise<void> {
@@ -248,7 +249,7 @@ export class QuorumMember {
     this.#term = term;
     this.#backoffMs = Math.min(Math.max(BACKOFF_MS, 2 * this.#backoffMs), BACKOFF_MS_MAX);
     const { failure, reason } = await term.run();
-    this.#host.log.warn("Stopped following the leader", { leader: leaderId, reason });
+    this.#host.log[this.#closed ? "info" : "warn"]("Stopped following the leader", { leader: leaderId, reason });
     if (failure === "diverged") this.#wantsSnapshot = true;
     if (failure === "reconfigured") throw new OperationalError("ZK_RECONFIGURED", reason);
     if (this.#backoffMs > 0 && !this.#closed) await this.#backOff();

@@ -5,7 +5,7 @@ import { randomUuid } from "../../../lib/uuid.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { resolveBrokerId, type DirectoryOwner } from "../../config/meta-properties.ts";
 import { readDirectoryOwner } from "../../log/files/log-directory.ts";
-import { createOrGetClusterId, generateBrokerId, readClusterId } from "../../znodes/operations.ts";
+import { createOrGetClusterId, findClusterId, generateBrokerId } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 export interface Identity {
@@ -26,7 +26,7 @@ export async function resolveIdentity(
   const { owners, failed } = await readOwners(host, config.logDirs);
   // A broker that already belongs to a cluster must not found a new one in a ZooKeeper that has lost its data.
   const isMember = [...owners.values()].some((owner) => owner.clusterId !== undefined);
-  const clusterId = await zookeeper.run(isMember ? readClusterId() : createOrGetClusterId(randomUuid(host.random)));
+  const clusterId = await zookeeper.run(isMember ? findClusterId() : createOrGetClusterId(randomUuid(host.random)));
   const identity = resolveBrokerId(owners, clusterId, config);
   const brokerId =
     identity.kind === "known"

@@ -22,7 +22,7 @@ export interface TopicAdminOptions {
   /** The topics that the controller knows, including those being deleted. Empty on other brokers. */
   controllerTopics(): Iterable<string>;
   /** On the controller, what the deletion of a topic is waiting for, if it is being deleted. */
-  explainDeletion(topic: string): string | undefined;
+  explainDeletion?(topic: string): string | undefined;
   /** On the controller, waits up to `msMax` for all brokers to receive its queued requests. No wait elsewhere. */
   whenPropagated(msMax: number): Promise<void>;
 }
@@ -109,7 +109,7 @@ export class TopicAdmin {
       plans.map(async (plan) => {
         if (plan.kind !== "refused") return this.#write(plan, options);
         const deletion =
-          plan.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS ? this.#options.explainDeletion(plan.name) : undefined;
+          plan.errorCode === ErrorCode.TOPIC_ALREADY_EXISTS ? this.#options.explainDeletion?.(plan.name) : undefined;
         return failed(plan.name, plan.errorCode, deletion ?? plan.message);
       }),
     );
