@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { expect, test } from "vitest";
-import { readableLine } from "../cluster/node-log.ts";
+import { readableLines } from "../host/log-text.ts";
 import { realLogger } from "../host/real/log.ts";
 import { password } from "../lib/config/key.ts";
 import { ConfigReading } from "../lib/config/read.ts";
@@ -15,7 +15,7 @@ test("a log line keeps its values and has no control characters, as JSON or form
   realLogger({ level: "info", destination: { write: (text) => void (line += text) } }).info("Joined", { group: TEXT });
   expect(line).toMatch(/^[ -~]+\n$/);
   expect(JSON.parse(line)).toMatchObject({ group: TEXT });
-  expect(readableLine(line)).toContain('Joined group="a\\nb\\u001b[2J');
+  expect(readableLines(line)[0]).toContain('Joined group="a\\nb\\u001b[2J');
 });
 
 test.each([

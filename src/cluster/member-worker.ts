@@ -1,11 +1,13 @@
 import process from "node:process";
 import { parentPort, workerData } from "node:worker_threads";
 import { realHost } from "../host/real/host.ts";
+import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, errorText, toError } from "../lib/error.ts";
 import { printable } from "../lib/printable.ts";
 import { observed, type Observed } from "../node/metrics-endpoint.ts";
 import { ObservedMember } from "../node/observed-member.ts";
+import { isNodeCountWarning } from "./layout.ts";
 import type { MemberCommand, MemberThreadOptions, MemberReport } from "./member-thread.ts";
 
 /** The thread of `MemberThread`. It ends with 0 after a stop, with 1 where the member could not start or stop. */
@@ -24,8 +26,8 @@ function fail(thrown: unknown): void {
 }
 
 async function start(): Promise<void> {
-  const host = realHost({ logLevel: "info", dedicatedSyncThread: true });
-  const member = await ObservedMember.start(host, zookeeperProperties);
+  const host = realHost({ logLevel: logLevelOf(process.env), dedicatedSyncThread: true });
+  const member = await ObservedMember.start(host, zookeeperProperties, undefined, isNodeCountWarning);
   let observer: Observed | undefined;
   const observe = async (): Promise<void> => {
     const { unready, families } = await (observer ??= observed(host, "member", () => member.member)).observe();

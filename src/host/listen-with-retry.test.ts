@@ -11,12 +11,13 @@ const node = world.addNode("n1");
 function starting(
   code: string,
   failures: number,
-): Pick<Host, "net" | "timers" | "log"> & { readonly warnings: string[] } {
-  const { net, timers, log } = node.host;
+): Pick<Host, "net" | "clock" | "timers" | "log"> & { readonly warnings: string[] } {
+  const { net, clock, timers, log } = node.host;
   const warnings: string[] = [];
   let binds = 0;
   return {
     warnings,
+    clock,
     timers,
     log: { ...log, warn: (message) => warnings.push(message) },
     net: {
@@ -28,14 +29,14 @@ function starting(
 }
 
 test.each(["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"])(
-  "%s: retries every second until the address is available, and warns once",
+  "%s: retries every second until the address is available, and repeats its warning",
   async (code) => {
     const host = starting(code, 5);
     const beganMs = world.nowMs;
     const listener = await world.settle(listenWithRetry(host, { host: "n1", port: 2181 }, () => undefined));
     expect(listener.port).toBe(2181);
     expect(Math.round((world.nowMs - beganMs) / 1000)).toBe(5);
-    expect(host.warnings).toHaveLength(1);
+    expect(host.warnings).toHaveLength(2);
     await listener.close();
   },
 );

@@ -41,7 +41,7 @@ describe("three members of ours", () => {
     const first = ensemble.member(1);
     await first.start();
     const waits =
-      /"since":"(\d{4}-\d\d-\d\dT[\d:.]+Z)","reason":"2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)","msg":"No quorum"/g;
+      /"since":"(\d{4}-\d\d-\d\dT[\d:.]+Z)","reason":"2 of 3 voting members are needed: waiting for member 2 \(127\.0\.0\.1:\d+\) and member 3 \(127\.0\.0\.1:\d+\)","action":"[^"]+","msg":"No quorum"/g;
     const said = await ensemble.eventually("it has said it twice", () => {
       const lines = [...first.output.matchAll(waits)];
       return lines.length >= 2 && lines;

@@ -78,7 +78,7 @@ describe.skipIf(!maySmallDisk())("a full disk", () => {
     expect(await broker.ended()).toBe(1);
     expect(broker.output).toMatch(
       new RegExp(
-        `Log directory failed; its logs are offline until the broker restarts: ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)`,
+        `"reason":"ENOSPC: [^"]* '${small.path}/[^"]*' \\(the disk is full: free some space\\)".*"msg":"Log directory failed;`,
       ),
     );
     expect(broker.output).toMatch(

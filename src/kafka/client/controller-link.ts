@@ -1,7 +1,7 @@
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
+import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
-import type { Logger } from "../../host/log.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { Api } from "../protocol/api.ts";
 import type { BrokerLink } from "./broker-link.ts";
@@ -18,7 +18,7 @@ export interface BrokerEndpoint {
 type Link = Pick<BrokerLink, "send" | "close">;
 
 export interface ControllerLinkOptions {
-  readonly host: Pick<Host, "timers" | "log">;
+  readonly host: Pick<Host, "clock" | "timers" | "log">;
   /** The controller according to this broker's metadata. */
   endpoint(): BrokerEndpoint | undefined;
   open(endpoint: BrokerEndpoint): Link;
@@ -31,17 +31,15 @@ export interface ControllerLinkOptions {
  */
 export class ControllerLink {
   readonly #options: ControllerLinkOptions;
-  readonly #log: Logger;
+  readonly #unreachable: Condition;
   #last: Promise<unknown> = Promise.resolve();
   #open: { readonly endpoint: BrokerEndpoint; readonly link: Link } | undefined;
   #closed = false;
   #wake: (() => void) | undefined;
-  /** Limits the warning to one per run of consecutive failures. */
-  #warned = false;
 
   constructor(options: ControllerLinkOptions) {
     this.#options = options;
-    this.#log = options.host.log.child("to controller");
+    this.#unreachable = new Condition(options.host, options.host.log.child("to controller"));
   }
 
   /**
@@ -61,6 +59,7 @@ export class ControllerLink {
   /** Rejects the request in flight and all queued requests. */
   close(): void {
     this.#closed = true;
+    this.#unreachable.close();
     this.#open?.link.close();
     this.#wake?.();
   }
@@ -81,7 +80,7 @@ export class ControllerLink {
       if (link !== undefined) {
         const response = await this.#trySend(link, api, version, request);
         if (response !== undefined && !isNotController(response)) {
-          this.#warned = false;
+          this.#unreachable.end("Controller is reachable again");
           return response;
         }
         this.#disconnect();
@@ -114,13 +113,13 @@ export class ControllerLink {
       return await link.send(api, version, request);
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
-      if (!this.#closed && !this.#warned)
-        this.#log.warn("Controller is unreachable, retrying", {
-          api: api.name,
-          controller: this.#open?.endpoint.id,
-          error: toError(thrown),
-        });
-      this.#warned = true;
+      const fields = { api: api.name, controller: this.#open?.endpoint.id };
+      this.#unreachable.holds(() => ({
+        message: "Controller is unreachable, retrying",
+        reason: toError(thrown).message,
+        action: "If that broker is running, check its advertised.listeners and the firewall",
+        fields,
+      }));
       return undefined;
     }
   }

@@ -5,6 +5,7 @@ import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { allowAll, type Authorizer } from "../../network/authorizer.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { checkAdvertised } from "../lifecycle/advertised-check.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
@@ -60,7 +61,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const abort = (): void => void connection.client.close();
   signal?.addEventListener("abort", abort);
   if (signal?.aborted === true) abort();
-  const zookeeper = await openSession(host, options.config, connection.client, log);
+  const zookeeper = await openSession(options.config, connection.client);
 
   const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
   const membership: Membership = { brokerEpoch: -1, controller: undefined };
@@ -135,6 +136,13 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
       .join(", "),
     clusterId,
   });
+  shutdown.add(
+    checkAdvertised(host, log, {
+      advertised: registered.registration.endpoints,
+      bound: listeners.map(({ endpoint, server }) => ({ ...endpoint, port: server.port })),
+      interBrokerListener: context.config.interBrokerListenerName,
+    }),
+  );
   signal?.removeEventListener("abort", abort);
 
   const state = new RunState(context, replicas);

@@ -9,6 +9,7 @@ export function createTopicAdmin({ host, zookeeper, metadata, config, membership
     numPartitions: config.numPartitions,
     replicationFactor: config.defaultReplicationFactor,
     controllerTopics: () => membership.controller?.topics ?? [],
+    explainDeletion: (topic) => membership.controller?.explainDeletion(topic),
     whenPropagated: async (msMax) => membership.controller?.whenPropagated(msMax),
   });
 }
