@@ -1,3 +1,4 @@
+import { Condition, type ConditionReport } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { TaskGroup } from "../../lib/task-group.ts";
@@ -12,9 +13,8 @@ import { planRepair, type RepairPlan } from "./repair-plan.ts";
 import type { RepairLink } from "./repair-source.ts";
 
 const RETRY_MS = 250;
-/** A wait is logged once it has lasted this long, and then at the longer interval. */
-const FIRST_REPORT_MS = 2000;
-const REPORT_MS = 60_000;
+/** A repair that needs no operator ends sooner. */
+const GRACE_MS = 2000;
 /** The controller is notified again at doubling intervals between these two. */
 const NOTIFY_MS_MIN = 1000;
 const NOTIFY_MS_MAX = 60_000;
@@ -58,7 +58,7 @@ interface Repair {
   proposedAt: number;
   notifyAtMs: number;
   notifyEveryMs: number;
-  reportAtMs: number;
+  readonly waiting: Condition;
   wake: () => void;
 }
 
@@ -108,6 +108,7 @@ export class Repairs {
       return ErrorCode.KAFKA_STORAGE_ERROR;
     // The last in-sync replica reports no error: Apache's controller would not elect it again after the repair.
     if (!repair.whole) return isr.includes(brokerId) && isr.length > 1 ? ErrorCode.KAFKA_STORAGE_ERROR : ErrorCode.NONE;
+    repair.waiting.end("Repaired replica is back in service", { partition: name });
     this.cancel(name);
     if (leader < 0 && isr.includes(brokerId))
       this.#options.log.warn(
@@ -122,6 +123,7 @@ export class Repairs {
     const repair = this.#repairs.get(name);
     if (repair === undefined) return;
     this.#repairs.delete(name);
+    repair.waiting.close();
     repair.wake();
     if (this.#repairs.size === 0) this.#options.cluster.closeLinks();
   }
@@ -140,7 +142,7 @@ export class Repairs {
       proposedAt: -1,
       notifyAtMs: this.#nowMs + NOTIFY_MS_MIN,
       notifyEveryMs: NOTIFY_MS_MIN,
-      reportAtMs: this.#nowMs + FIRST_REPORT_MS,
+      waiting: new Condition(this.#options.host, this.#options.log, { graceMs: GRACE_MS }),
       wake: () => undefined,
     };
     this.#repairs.set(log.name, repair);
@@ -171,7 +173,6 @@ export class Repairs {
     if (damage === undefined && !repair.whole) {
       logger.info("Repaired a damaged replica", { partition: log.name, endOffset: log.endOffset });
       Object.assign(repair, { whole: true, notifyAtMs: 0, notifyEveryMs: NOTIFY_MS_MIN });
-      repair.reportAtMs = this.#nowMs + FIRST_REPORT_MS;
     }
     const damagedEnd = (repair.damagedEnd ??= log.endOffset);
     const plan = await this.#plan(log, damage);
@@ -242,20 +243,17 @@ export class Repairs {
   }
 
   #wait(repair: Repair, plan: RepairPlan & { kind: "wait" }, damage: Damage | undefined): Promise<void> {
-    const { host, cluster, log: logger } = this.#options;
+    const { host, cluster } = this.#options;
     if (plan.for === "controller" && this.#nowMs >= repair.notifyAtMs) {
       cluster.notifyController();
       repair.notifyAtMs = this.#nowMs + repair.notifyEveryMs;
       repair.notifyEveryMs = Math.min(2 * repair.notifyEveryMs, NOTIFY_MS_MAX);
     }
-    if (this.#nowMs >= repair.reportAtMs) {
-      repair.reportAtMs = this.#nowMs + REPORT_MS;
-      logger.warn("Damaged replica is waiting", {
-        partition: repair.log.name,
-        lostOffsets: formatRanges(damage?.holes ?? []),
-        ...explanationOf(plan, repair.log),
-      });
-    }
+    repair.waiting.holds(() => ({
+      message: "Damaged replica is waiting",
+      ...explanationOf(plan, repair.log),
+      fields: { partition: repair.log.name, lostOffsets: formatRanges(damage?.holes ?? []) },
+    }));
     return new Promise((resolve) => {
       const timer = host.timers.after(RETRY_MS, resolve);
       repair.wake = () => {
@@ -270,13 +268,22 @@ function acceptLossPath(log: PartitionLog): string {
   return `${log.directory}/${ACCEPT_LOSS_FILE}`;
 }
 
-function explanationOf(plan: RepairPlan & { kind: "wait" }, log: PartitionLog): { waitsFor: string; action: string } {
+function explanationOf(
+  plan: RepairPlan & { kind: "wait" },
+  log: PartitionLog,
+): Pick<ConditionReport, "reason" | "action"> {
   if (plan.for === "replicas")
     return {
-      waitsFor: `brokers ${plan.brokers.join(", ")}, which may have the lost records; the partition is unavailable`,
+      reason: `brokers ${plan.brokers.join(", ")} may have the lost records and do not respond; the partition is unavailable`,
       action: `Start them. To give up those records instead, create the file ${acceptLossPath(log)}`,
     };
   return plan.for === "leader"
-    ? { waitsFor: "a working leader", action: "Start the brokers in the partition's ISR, and check their logs" }
-    : { waitsFor: "the controller", action: "Check that ZooKeeper is available and that a controller is elected" };
+    ? {
+        reason: "the partition has no working leader",
+        action: "Start the brokers in the partition's ISR, and check their logs",
+      }
+    : {
+        reason: "the controller has not acted",
+        action: "Check that ZooKeeper is available and that a controller is elected",
+      };
 }
