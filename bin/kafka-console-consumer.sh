@@ -1,3 +1,3 @@
 #!/bin/sh
 # Prints records of a topic: kafka-console-consumer.sh --help
-exec "$(dirname "$(readlink -f "$0")")/run-class" kafka-console-consumer kafka-console-consumer "$@"
+exec "$(dirname "$(readlink -f "$0")")/run-class" kafka-tools kafka-console-consumer console-consumer "$@"

@@ -1,3 +1,3 @@
 #!/bin/sh
 # Manages topics: kafka-topics.sh --help
-exec "$(dirname "$(readlink -f "$0")")/run-class" kafka-topics kafka-topics "$@"
+exec "$(dirname "$(readlink -f "$0")")/run-class" kafka-tools kafka-topics topics "$@"

@@ -5,7 +5,7 @@ import { perTopic } from "./group-offsets.ts";
 import { isLeaderMoving, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 
 /** A number selects the first record whose timestamp is at or after it, in milliseconds since the epoch. */
-export type OffsetSpec = "earliest" | "latest" | Long;
+export type OffsetSpec = "earliest" | "latest" | "max-timestamp" | Long;
 
 export interface OffsetQuery extends TopicPartition {
   readonly at: OffsetSpec;
@@ -26,10 +26,11 @@ export interface OffsetOptions {
   readonly retryTimeoutMs?: number | undefined;
 }
 
-const LATEST = -1;
-const EARLIEST = -2;
+const SPECIAL_TIMESTAMPS = { latest: -1, earliest: -2, "max-timestamp": -3 } as const;
 /** The first ListOffsets version that returns a single offset with its timestamp. */
 const ONE_OFFSET = 1;
+/** The first version that knows "max-timestamp" (KIP-734). Earlier ones would take its value for a time. */
+const MAX_TIMESTAMP_FROM = 7;
 
 /**
  * Returns offsets in the order of `queries`, sending one request per leader in each round. Partitions whose leader is
@@ -77,14 +78,14 @@ async function queryLeader(
   const topics = perTopic(requested, ({ topic, partition, at }) => ({
     partitionIndex: partition,
     currentLeaderEpoch: client.partition({ topic, partition })?.leaderEpoch ?? -1,
-    timestamp: at === "earliest" ? EARLIEST : at === "latest" ? LATEST : at,
+    timestamp: typeof at === "string" ? SPECIAL_TIMESTAMPS[at] : at,
   }));
   try {
     const { response } = await client.send(
       leader,
       listOffsets,
       () => ({ replicaId: -1, isolationLevel: readCommitted ? 1 : 0, topics }),
-      { versions: { first: ONE_OFFSET } },
+      { versions: { first: requested.some(({ at }) => at === "max-timestamp") ? MAX_TIMESTAMP_FROM : ONE_OFFSET } },
     );
     const reported = new Map(
       response.topics.flatMap(({ name, partitions }) =>

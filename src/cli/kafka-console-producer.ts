@@ -1,4 +1,0 @@
-import { consoleProducer } from "./kafka/console-producer.ts";
-import { runTool } from "./tool-process.ts";
-
-void runTool(consoleProducer);

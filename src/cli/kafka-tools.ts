@@ -1,0 +1,13 @@
+import process from "node:process";
+import { toolNamed, unknownClassMessage } from "./kafka/tools.ts";
+import { processIo } from "./tool-process.ts";
+
+/** Kafka's client scripts as one program. The first argument is a tool's name, or the name of its class. */
+const [name = "", ...argv] = process.argv.slice(2);
+const tool = toolNamed(name);
+if (tool === undefined) {
+  processIo().err(unknownClassMessage(name));
+  process.exitCode = 1;
+} else {
+  void tool.run(argv);
+}

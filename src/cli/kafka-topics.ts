@@ -1,4 +1,0 @@
-import { kafkaTopics } from "./kafka/topics.ts";
-import { runAdminScript } from "./kafka/admin-script.ts";
-
-void runAdminScript(kafkaTopics);

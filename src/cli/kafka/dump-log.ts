@@ -1,0 +1,106 @@
+import { extname } from "node:path";
+import { errorCode, plainMessage, toError } from "../../lib/error.ts";
+import { decodeOffsetsRecord, FIELD_DECODERS, fieldsDecoder, type RecordDecoder } from "../dump/decoders.ts";
+import { dumpOffsetIndex, dumpSnapshot, dumpTimeIndex, dumpTxnIndex, type IndexDump } from "../dump/dump-indexes.ts";
+import { DumpOutput, type Findings } from "../dump/dump-output.ts";
+import { dumpSegment } from "../dump/dump-segment.ts";
+import type { FieldFormatter } from "../print/records.ts";
+import { interruptExitCode, type ToolIo } from "../tool-io.ts";
+import { commaList } from "./cluster-script.ts";
+import type { GivenOptions, OptionSpec } from "./jopt.ts";
+import { ScriptExit, scriptOptions, usage } from "./script.ts";
+
+/** kafka-dump-log.sh. Source: core/…/tools/DumpLogSegments.scala of Apache Kafka 2.7.1. */
+
+const DECODER_HELP = "kafka.serializer.StringDecoder (the default), DefaultDecoder, IntegerDecoder or LongDecoder.";
+
+export const DUMP_LOG_OPTIONS: readonly OptionSpec[] = [
+  {
+    name: "files",
+    arg: "required",
+    requiredUnless: [],
+    help: "Comma-separated .log, .index, .timeindex, .txnindex and .snapshot files.",
+  },
+  { name: "deep-iteration", arg: "none", help: "Print a line for each record, not only for each batch." },
+  { name: "print-data-log", arg: "none", help: "Print each record with its key and value. Any decoder implies this." },
+  { name: "key-decoder-class", arg: "optional", help: DECODER_HELP },
+  { name: "value-decoder-class", arg: "optional", help: DECODER_HELP },
+  { name: "offsets-decoder", arg: "none", help: "Decode the records of __consumer_offsets." },
+  {
+    name: "transaction-log-decoder",
+    arg: "none",
+    refused: "transactions are not implemented",
+    help: "Not supported.",
+  },
+  { name: "verify-index-only", arg: "none", help: "Compare indexes with their log without printing the entries." },
+  { name: "index-sanity-check", arg: "none", help: "Only check the size and the last entry of indexes." },
+  { name: "max-message-size", arg: "required", type: "int", ignored: "silently", help: "No effect." },
+];
+
+/** Exits with 1 if a file or a record can't be read. As with Apache's tool, inconsistencies are only reported. */
+export async function dumpLog(argv: readonly string[], io: ToolIo): Promise<number> {
+  const options = await scriptOptions("kafka-dump-log.sh", DUMP_LOG_OPTIONS, argv, io);
+  if (typeof options === "number") return options;
+  const output = new DumpOutput(io);
+  const dump = fileDumper(options, io, output);
+  const findings: Findings[] = [];
+  try {
+    for (const given of commaList(options.one("files"))) {
+      const path = given.replaceAll(/\/{2,}/g, "/");
+      output.write(`Dumping ${path}\n`);
+      try {
+        findings.push(...(await dump(path)));
+      } catch (error) {
+        if (errorCode(error) === undefined || errorCode(error) === "ERR_STOPPED") throw error;
+        await output.fail(`${path}: ${plainMessage(toError(error))}`);
+      }
+    }
+    await output.flush();
+  } catch (error) {
+    if (errorCode(error) !== "ERR_STOPPED") throw error;
+    if (io.interrupt.aborted) return interruptExitCode(io.interrupt);
+  }
+  for (const line of findings.flatMap(({ lines }) => lines)) io.err(line);
+  return output.failed ? ScriptExit.failed : ScriptExit.ok;
+}
+
+function fileDumper(options: GivenOptions, io: ToolIo, output: DumpOutput): (path: string) => Promise<Findings[]> {
+  const { disk } = io.host;
+  const decoder = decoderOf(options);
+  const deep = decoder !== undefined || options.has("deep-iteration");
+  const unlessSanity: IndexDump = options.has("verify-index-only") ? "verify" : "print";
+  const mode = options.has("index-sanity-check") ? "sanity" : unlessSanity;
+  return async (path) => {
+    switch (extname(path)) {
+      case ".log":
+        return dumpSegment(disk, path, { deep, decoder }, output);
+      case ".index":
+        return dumpOffsetIndex(disk, path, mode, output);
+      case ".timeindex":
+        return dumpTimeIndex(disk, path, mode, output);
+      case ".txnindex":
+        return dumpTxnIndex(disk, path, output);
+      case ".snapshot":
+        return dumpSnapshot(disk, path, output);
+      case "":
+        throw usage("expected a .log, .index, .timeindex, .txnindex or .snapshot file");
+      default:
+        await output.warn(`Ignoring unknown file ${path}`);
+        return [];
+    }
+  };
+}
+
+function decoderOf(options: GivenOptions): RecordDecoder | undefined {
+  if (options.has("offsets-decoder")) return decodeOffsetsRecord;
+  if (!["print-data-log", "key-decoder-class", "value-decoder-class"].some((name) => options.has(name)))
+    return undefined;
+  return fieldsDecoder(fieldDecoder(options, "key-decoder-class"), fieldDecoder(options, "value-decoder-class"));
+}
+
+function fieldDecoder(options: GivenOptions, option: string): FieldFormatter {
+  const name = options.one(option) ?? "kafka.serializer.StringDecoder";
+  const decoder = FIELD_DECODERS.get(name);
+  if (decoder === undefined) throw usage(`--${option} ${name}: Java classes can't be loaded; use ${DECODER_HELP}`);
+  return decoder;
+}

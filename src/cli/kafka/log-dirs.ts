@@ -1,0 +1,72 @@
+import { comparePartitions, partitionName } from "../../admin/partitions.ts";
+import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { describeLogDirs } from "../../kafka/protocol/messages/describe-log-dirs.ts";
+import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { exceptionClass } from "../print/java-errors.ts";
+import { CONNECTION_SPECS, sessionOptions, type Script } from "./admin-script.ts";
+import { commaList, withOptions } from "./cluster-script.ts";
+import { ScriptExit, usage } from "./script.ts";
+
+/** kafka-log-dirs.sh. Source: core/…/admin/LogDirsCommand.scala of Apache Kafka 2.7.1. */
+
+const SCRIPT: Script = {
+  name: "kafka-log-dirs.sh",
+  specs: [
+    ...CONNECTION_SPECS,
+    { name: "describe", arg: "none", requiredUnless: [], help: "Print the brokers' log directories as JSON." },
+    { name: "broker-list", arg: "required", help: "Comma-separated broker ids (default: all live brokers)." },
+    { name: "topic-list", arg: "required", help: "Comma-separated topics (default: all)." },
+  ],
+  check: () => undefined,
+};
+
+export function kafkaLogDirs(argv: readonly string[], io: AdminIo): Promise<number> {
+  return withOptions(SCRIPT, argv, io, async (options) =>
+    withAdmin(io, await sessionOptions(options, io), async ({ client }) => {
+      const live = client.brokerIds.toSorted((a, b) => a - b);
+      const ids = options.has("broker-list") ? brokerIds(options.one("broker-list"), live) : live;
+      const topics = new Set(commaList(options.one("topic-list")));
+      io.out("Querying brokers for log directories information");
+      const brokers = await Promise.all(
+        [...new Set(ids)].map(async (broker) => ({ broker, logDirs: await logDirsOf(client, broker, topics) })),
+      );
+      io.out(`Received log directory information from brokers ${ids.join(",")}`);
+      io.out(JSON.stringify({ version: 1, brokers }));
+      return ScriptExit.ok;
+    }),
+  );
+}
+
+function brokerIds(text: string | undefined, live: readonly number[]): number[] {
+  return commaList(text).map((item) => {
+    if (!/^\+?\d+$/.test(item) || !live.includes(Number(item)))
+      throw usage(`--broker-list: "${item}" is not the id of a live broker; these are ${live.join(", ")}`);
+    return Number(item);
+  });
+}
+
+async function logDirsOf(client: KafkaClient, broker: number, wanted: ReadonlySet<string>): Promise<unknown[]> {
+  const { response } = await client.retry({ again: () => false }, () =>
+    client.send(broker, describeLogDirs, () => ({ topics: null })),
+  );
+  // Before version 3, a broker reports a lack of authorization as an empty list.
+  const code = response.errorCode || (response.results.length === 0 ? ErrorCode.CLUSTER_AUTHORIZATION_FAILED : 0);
+  if (code !== ErrorCode.NONE) throw brokerError(`failed to describe the log directories of broker ${broker}`, code);
+  return response.results.map(({ logDir, errorCode, topics }) => ({
+    logDir,
+    error: errorCode === ErrorCode.NONE ? null : exceptionClass(errorCode),
+    partitions: topics
+      .filter(({ name }) => wanted.size === 0 || wanted.has(name))
+      .flatMap(({ name, partitions }) =>
+        partitions.map((replica) => ({ topic: name, partition: replica.partitionIndex, replica })),
+      )
+      .toSorted(comparePartitions)
+      .map(({ replica, ...at }) => ({
+        partition: partitionName(at),
+        size: replica.partitionSize,
+        offsetLag: replica.offsetLag,
+        isFuture: replica.isFutureKey,
+      })),
+  }));
+}

@@ -1,0 +1,30 @@
+import type { Outcome } from "../../kafka/client/cluster-admin.ts";
+import { ErrorCode, errorName } from "../../kafka/protocol/error-codes.ts";
+
+/** The default messages that Apache's tools print for the errors of elections and deletions. Source: Errors.java. */
+const MESSAGES: ReadonlyMap<number, string> = new Map([
+  [ErrorCode.OFFSET_OUT_OF_RANGE, "The requested offset is not within the range of offsets maintained by the server."],
+  [ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, "This server does not host this topic-partition."],
+  [
+    ErrorCode.LEADER_NOT_AVAILABLE,
+    "There is no leader for this topic-partition as we are in the middle of a leadership election.",
+  ],
+  [ErrorCode.REQUEST_TIMED_OUT, "The request timed out."],
+  [ErrorCode.POLICY_VIOLATION, "Request parameters do not satisfy the configured policy."],
+  [ErrorCode.PREFERRED_LEADER_NOT_AVAILABLE, "The preferred leader was not available."],
+  [ErrorCode.ELIGIBLE_LEADERS_NOT_AVAILABLE, "Eligible topic partition leaders are not available."],
+]);
+
+/** The class of the exception that Apache's client throws for an error code of the admin APIs. */
+export function exceptionClass(code: number): string {
+  const words = code === ErrorCode.REQUEST_TIMED_OUT ? "TIMEOUT" : errorName(code);
+  const name = words
+    .replace(/_(?:EXCEPTION|ERROR|FAILED)$/, "")
+    .split("_")
+    .map((word) => word.charAt(0) + word.slice(1).toLowerCase());
+  return `org.apache.kafka.common.errors.${name.join("")}Exception`;
+}
+
+export function exceptionText({ code, message }: Outcome): string {
+  return `${exceptionClass(code)}: ${message ?? MESSAGES.get(code) ?? errorName(code)}`;
+}

@@ -1,0 +1,33 @@
+import { copyFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { run, temporaryDirectory } from "../support/processes.ts";
+
+const SCRIPT = resolve(import.meta.dirname, "../../bin/kafka-run-class.sh");
+const directory = temporaryDirectory();
+afterAll(() => directory.remove());
+
+test("runs a tool by its class, and lists the classes when given another", async () => {
+  const [known, unknown, none] = await Promise.all([
+    run(SCRIPT, ["kafka.admin.TopicCommand", "--help"]),
+    run(SCRIPT, ["kafka.tools.JmxTool"]),
+    run(SCRIPT, []),
+  ]);
+  expect(known).toMatchObject({ code: 0, stdout: expect.stringContaining("kafka-topics.sh") });
+  expect(unknown).toMatchObject({ code: 1, stdout: "" });
+  expect(unknown.stderr).toMatch(/can't run kafka\.tools\.JmxTool, .*\n {2}kafka\.tools\.DumpLogSegments\n/s);
+  expect(none).toMatchObject({ code: 1, stdout: expect.stringMatching(/^USAGE: /) });
+});
+
+test.each([
+  ["-daemon -name b1 -loggc kafka.Kafka s.properties", "kafka-server-start.sh|-name b1|-daemon|s.properties|"],
+  ["org.apache.zookeeper.server.quorum.QuorumPeerMain z.cfg", "zookeeper-server-start.sh||z.cfg|"],
+  ["org.apache.zookeeper.ZooKeeperMain -server z:1 ls /a_b", "zookeeper-shell.sh||z:1|ls|/a b|"],
+  ["org.apache.zookeeper.ZooKeeperMain", "zookeeper-shell.sh||localhost:2181|"],
+])("passes on the arguments of %s", async (line, expected) => {
+  copyFileSync(SCRIPT, join(directory.path, "kafka-run-class.sh"));
+  const echo = `#!/bin/sh\nprintf '%s|' "\${0##*/}" "\${EXTRA_ARGS:-}" "$@"\n`;
+  writeFileSync(join(directory.path, expected.split("|")[0] ?? ""), echo, { mode: 0o755 });
+  const args = line.split(" ").map((word) => word.replace("_", " "));
+  expect((await run(join(directory.path, "kafka-run-class.sh"), args)).stdout).toBe(expected);
+});
