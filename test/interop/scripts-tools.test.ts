@@ -80,7 +80,7 @@ describe.runIf(classPath !== "")("kafka-dump-log.sh", () => {
 
   test("reports the same inconsistencies", async () => {
     const [theirs, mine] = await same(DUMP, "--files bad/100.log,bad/100.index,bad/100.timeindex --deep-iteration");
-    const findings = theirs.stderr.split("\n").filter((line) => !/^(SLF4J|\[main\])/.test(line));
+    const findings = theirs.stderr.split("\n").filter((line) => !/^(SLF4J|log4j|\[main\])/.test(line));
     expect(sortedLines(mine.stderr)).toEqual(findings.toSorted());
     expect(findings.length).toBeGreaterThan(10);
   });
