@@ -112,7 +112,7 @@ function roomOf(path: string): string {
 
 function importsOf(file: string): string[] {
   const text = readFileSync(join(SRC, file), "utf8");
-  return [...text.matchAll(/(?:from|import)\s+["'](\.{1,2}\/[^"']+)["']/g)].map((match) =>
+  return [...text.matchAll(/(?:from\s+|import[\s(]+)["'](\.{1,2}\/[^"']+)["']/g)].map((match) =>
     relative(SRC, resolve(SRC, dirname(file), match[1] ?? "")),
   );
 }
@@ -191,11 +191,7 @@ test("every file is reached: from the package's entry, a command or a test", () 
     "cli/kafka-server-start.ts",
     "cli/zookeeper-server-start.ts",
     "cli/odradek.ts",
-    "cli/kafka-console-producer.ts",
-    "cli/kafka-console-consumer.ts",
-    "cli/kafka-topics.ts",
-    "cli/kafka-configs.ts",
-    "cli/kafka-consumer-groups.ts",
+    "cli/kafka-tools.ts",
     "cluster/node-process.ts",
     "cluster/member-worker.ts",
   ]);

@@ -56,6 +56,8 @@ export interface ConsumerOptions {
   readonly metadataMaxAgeMs: number;
   /** Whether metadata requests may auto-create topics. */
   readonly createTopics?: boolean;
+  /** Decodes one partition's fetched bytes. Defaults to `readFetched`. */
+  readonly read?: typeof readFetched;
   /** Called for errors that are retried. */
   readonly onRetriableError?: (error: Error) => void;
 }
@@ -564,7 +566,7 @@ export class Consumer {
     } else {
       const aborted = this.#options.readCommitted ? (result.abortedTransactions ?? []) : undefined;
       const bytes = result.records ?? [];
-      const { records, next, leaderEpoch, problem } = readFetched({
+      const { records, next, leaderEpoch, problem } = (this.#options.read ?? readFetched)({
         ...state,
         bytes: bytes.length === 1 ? must(bytes[0], "bytes") : Buffer.concat(bytes),
         from: Number(position),
