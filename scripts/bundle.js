@@ -9,7 +9,7 @@ import { licenseNotices } from "./license-notices.js";
 
 const base = join(import.meta.dirname, "..");
 const outdir = join(base, "dist/bundle");
-const { dependencies } = JSON.parse(readFileSync(join(base, "package.json"), "utf8"));
+const { dependencies, version } = JSON.parse(readFileSync(join(base, "package.json"), "utf8"));
 
 const options = {
   absWorkingDir: base,
@@ -21,7 +21,7 @@ const options = {
   format: "cjs",
   // A script that is run from a code cache cannot use import().
   supported: { "dynamic-import": false },
-  define: { "import.meta.url": "bundleUrl" },
+  define: { "import.meta.url": "bundleUrl", BUNDLED_VERSION: JSON.stringify(version) },
   banner: { js: '"use strict";\nconst bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
   external: Object.keys(dependencies),
   metafile: true,

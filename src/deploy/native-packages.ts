@@ -1,0 +1,105 @@
+import { execFile } from "node:child_process";
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join, relative } from "node:path";
+import { promisify } from "node:util";
+import { extract } from "tar";
+import { toError } from "../lib/error.ts";
+import { checkBinary, tarballError, type Architecture } from "./bare-server.ts";
+
+export interface Manifest {
+  readonly name: string;
+  readonly version: string;
+  readonly engines?: { readonly node?: string };
+  readonly dependencies?: Readonly<Record<string, string>>;
+  readonly optionalDependencies?: Readonly<Record<string, string>>;
+}
+
+const REMEDY = "reinstall the dependencies (npm ci)";
+const FETCH_MS_MAX = 300_000;
+
+export function readManifest(directory: string): Manifest {
+  return JSON.parse(readFileSync(join(directory, "package.json"), "utf8")) as Manifest;
+}
+
+/**
+ * Copies the dependencies of the package in `from` to `to`/node_modules, with the binaries for `architecture` and no
+ * others. npm downloads the binaries that are not installed. Returns each package's licence, by NAME-VERSION.
+ */
+export async function copyDependencies(
+  from: string,
+  to: string,
+  architecture: Architecture,
+): Promise<Map<string, Buffer>> {
+  const licenses = new Map<string, Buffer>();
+
+  async function copyBelow(source: string, target: string, ancestors: readonly string[]): Promise<void> {
+    const { dependencies = {}, optionalDependencies = {} } = readManifest(source);
+    for (const name of Object.keys(dependencies)) {
+      const installed = findPackage(source, name);
+      if (installed === undefined) throw tarballError(`the package ${name} is not installed in ${from}: ${REMEDY}`);
+      if (ancestors.includes(installed)) continue;
+      const copy = join(target, "node_modules", name);
+      copyPackage(installed, copy, architecture);
+      licenses.set(`${name.replace(/^@/, "").replace("/", "-")}-${readManifest(copy).version}`, licenseOf(installed));
+      await copyBelow(installed, copy, [...ancestors, installed]);
+    }
+    // napi-rs publishes a package for each platform, under the licence of the package that lists them.
+    for (const [name, version] of Object.entries(optionalDependencies)) {
+      if (!name.endsWith(`-linux-${architecture}-gnu`)) continue;
+      const [installed, copy] = [findPackage(source, name), join(target, "node_modules", name)];
+      if (installed === undefined) await download(`${name}@${version}`, copy);
+      else copyPackage(installed, copy, architecture);
+    }
+  }
+
+  await copyBelow(from, to, []);
+  for (const name of Object.keys(readManifest(from).dependencies ?? {}))
+    checkBinaries(name, join(to, "node_modules", name), architecture);
+  return licenses;
+}
+
+/** `require.resolve` cannot do this: a package need not export its package.json. */
+function findPackage(dependent: string, name: string): string | undefined {
+  const found = createRequire(join(realpathSync(dependent), "package.json"))
+    .resolve.paths(name)
+    ?.map((modules) => join(modules, name))
+    .find((directory) => existsSync(join(directory, "package.json")));
+  return found === undefined ? undefined : realpathSync(found);
+}
+
+function copyPackage(from: string, to: string, architecture: Architecture): void {
+  const isWanted = (path: string): boolean => {
+    const [top, platform] = relative(from, path).split("/");
+    if (top === "prebuilds") return platform === undefined || platform === `linux-${architecture}`;
+    return top !== "node_modules";
+  };
+  cpSync(from, to, { recursive: true, dereference: true, filter: isWanted });
+}
+
+async function download(specifier: string, to: string): Promise<void> {
+  mkdirSync(to, { recursive: true });
+  const args = ["pack", "--json", "--ignore-scripts", "--prefer-offline", "--pack-destination", to, specifier];
+  await promisify(execFile)("npm", args, { timeout: FETCH_MS_MAX }).catch((error: unknown) => {
+    throw tarballError(`npm cannot download ${specifier}; check its registry: ${toError(error).message}`, error);
+  });
+  for (const name of readdirSync(to)) {
+    await extract({ file: join(to, name), cwd: to, strip: 1, strict: true, preserveOwner: false });
+    rmSync(join(to, name));
+  }
+}
+
+function licenseOf(directory: string): Buffer {
+  const name = readdirSync(directory).find((each) => /^licen[cs]e/i.test(each));
+  if (name === undefined) throw tarballError(`${directory} has no licence file, so it cannot be shipped: ${REMEDY}`);
+  return readFileSync(join(directory, name));
+}
+
+/** Every direct dependency is one because it has native code. */
+function checkBinaries(name: string, directory: string, architecture: Architecture): void {
+  const found = readdirSync(directory, { recursive: true, encoding: "utf8" })
+    .filter((path) => path.endsWith(".node"))
+    .map((path) => checkBinary(readFileSync(join(directory, path)), `${name}/${path}`, REMEDY));
+  if (found.length === 0 || found.some((each) => each !== architecture))
+    throw tarballError(`the package ${name} has no binary for linux-${architecture}: ${REMEDY}`);
+}

@@ -1,0 +1,116 @@
+import { createHash } from "node:crypto";
+import {
+  chmodSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { Script } from "node:vm";
+import { create } from "tar";
+import { tarballError } from "./bare-server.ts";
+import { copyDependencies, readManifest } from "./native-packages.ts";
+import type { Runtime } from "./runtime.ts";
+
+export const TARBALL_BYTES_MAX = 60_000_000;
+
+/** Not all of zookeeper/, which holds a member's data if the package has been run in place. */
+const CONTENTS = ["bin", "config", "systemd", "dist/bundle", "zookeeper/README.md", "LICENSE", "package.json"];
+
+/** Replaces the package's bin/odradek, which needs a `node` on the PATH. bin/run-class finds the runtime by itself. */
+const LAUNCHER = `#!/bin/sh
+base=$(dirname "$(dirname "$(readlink -f "$0")")")
+exec "$base/runtime/bin/node" "$base/dist/bundle/odradek.js" "$@"
+`;
+
+/** V8's magic number and the hash of its version. */
+const CODE_CACHE_TAG_BYTES = 8;
+
+export interface TarballOptions {
+  /** A built checkout or an installed package. */
+  readonly packageRoot: string;
+  readonly runtime: Runtime;
+  /** Receives the tarball and its .sha256 file. */
+  readonly directory: string;
+}
+
+export interface Tarball {
+  readonly path: string;
+  /** Its only top directory: the file's name without .tgz. */
+  readonly name: string;
+  readonly bytes: number;
+  readonly sha256: string;
+}
+
+/** Writes the archive that runs on a server with nothing installed. Throws ERR_TARBALL, and then writes nothing. */
+export async function writeTarball({ packageRoot, runtime, directory }: TarballOptions): Promise<Tarball> {
+  const { version, engines } = readManifest(packageRoot);
+  const oldest = engines?.node?.replace(">=", "") ?? "0";
+  if (runtime.version.localeCompare(oldest, "en", { numeric: true }) < 0)
+    throw tarballError(`Odradek needs Node.js ${oldest} or newer, not ${runtime.version}: give another with --node`);
+
+  const name = `odradek-${version}-linux-${runtime.architecture}`;
+  const staging = mkdtempSync(join(tmpdir(), "odradek-tarball-"));
+  try {
+    await assemble(packageRoot, runtime, join(staging, name));
+    const archive = await pack(staging, name);
+    if (archive.length > TARBALL_BYTES_MAX) {
+      throw tarballError(
+        `${name}.tgz would have ${archive.length} bytes, and the limit is ${TARBALL_BYTES_MAX}: ` +
+          `give an official Node.js archive with --node, and check ${packageRoot} for stray files`,
+      );
+    }
+    const path = join(directory, `${name}.tgz`);
+    const sha256 = createHash("sha256").update(archive).digest("hex");
+    writeFile(path, archive);
+    writeFile(`${path}.sha256`, `${sha256}  ${name}.tgz\n`);
+    return { path, name, bytes: archive.length, sha256 };
+  } finally {
+    rmSync(staging, { recursive: true, force: true });
+  }
+}
+
+async function assemble(from: string, runtime: Runtime, to: string): Promise<void> {
+  const pages = ["", "docs"].flatMap((folder) =>
+    readdirSync(join(from, folder))
+      .filter((name) => (folder === "" ? /^(README|CHANGELOG).*\.md$/ : /\.md$/).test(name))
+      .map((name) => join(folder, name)),
+  );
+  const filter = (path: string): boolean => !path.endsWith(".compiled") || fitsRuntime(path, runtime);
+  for (const path of [...CONTENTS, ...pages]) {
+    if (!existsSync(join(from, path))) throw tarballError(`${join(from, path)} is missing: build the package (npm ci)`);
+    cpSync(join(from, path), join(to, path), { recursive: true, dereference: true, filter });
+  }
+  writeFile(join(to, "bin/odradek"), LAUNCHER, 0o755);
+  writeFile(join(to, "runtime/bin/node"), runtime.binary, 0o755);
+
+  const licenses = await copyDependencies(from, to, runtime.architecture);
+  licenses.set(`node-${runtime.version}`, runtime.license);
+  licenses.set("bundled-libraries", readFileSync(join(from, "dist/bundle/THIRD-PARTY-LICENSES.txt")));
+  for (const [name, text] of licenses) writeFile(join(to, "licenses", `${name}.txt`), text);
+}
+
+/** V8 checks a code cache's version but not its architecture, so none is shipped with another runtime. */
+function fitsRuntime(codeCache: string, runtime: Runtime): boolean {
+  const tag = (cache: Buffer): Buffer => cache.subarray(0, CODE_CACHE_TAG_BYTES);
+  return runtime.isRunning && tag(readFileSync(codeCache)).equals(tag(new Script("").createCachedData()));
+}
+
+/** The files unpack as root's and readable by all, whatever the builder's user and umask. */
+function pack(staging: string, name: string): Promise<Buffer> {
+  for (const path of readdirSync(staging, { recursive: true, encoding: "utf8" }).map((each) => join(staging, each)))
+    chmodSync(path, statSync(path).mode & 0o100 ? 0o755 : 0o644);
+  return create({ cwd: staging, gzip: true, portable: true, strict: true }, [name]).concat();
+}
+
+function writeFile(path: string, content: Buffer | string, mode = 0o644): void {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, content, { mode });
+}
