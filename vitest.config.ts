@@ -21,6 +21,7 @@ const projects = [
   // Two files at a time: half of their time is spent waiting for sessions to expire.
   { ...shared, name: "interop", include: ["test/interop/*.test.ts"], maxWorkers: 2 },
   { ...serial, name: "nemesis", include: ["test/nemesis/*.test.ts"] },
+  { ...serial, name: "servers", include: ["test/servers/*.test.ts"], testTimeout: 180_000, hookTimeout: 600_000 },
   { ...parallel, name: "scenarios", include: ["sim/**/*.test.ts"], exclude: [SEEDS], testTimeout: 600_000 },
   { ...parallel, name: "seeds", include: [SEEDS], testTimeout: 600_000 },
 ];

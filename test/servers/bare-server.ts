@@ -1,0 +1,135 @@
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { eventually, run, ServerProcess, type Finished } from "../support/processes.ts";
+import { succeed } from "./shell.ts";
+
+/** The hierarchies in which systemd tracks processes: one with cgroup v2, and up to two with v1. */
+const HIERARCHIES = ["/sys/fs/cgroup", "/sys/fs/cgroup/systemd", "/sys/fs/cgroup/unified"].filter((path) =>
+  existsSync(join(path, "cgroup.procs")),
+);
+
+/** Runs in a mount namespace of its own, so the overlay goes away with the server. */
+const BOOT = `
+name=$1 root=$2 disk=$3
+shift 3
+for cgroup; do mkdir -p "$cgroup"; echo $$ >"$cgroup/cgroup.procs"; done
+mount -t overlay overlay -o "lowerdir=$root,upperdir=$disk/upper,workdir=$disk/work" "$disk/mount"
+ulimit -n "$(ulimit -Hn)"
+exec systemd-nspawn --quiet --boot --directory="$disk/mount" --machine="$name" --register=no --keep-unit \\
+  --console=pipe --link-journal=no --resolv-conf=off --network-namespace-path="/run/netns/$name"
+`;
+
+export interface BareServerOptions {
+  /** Of its network namespace, its cgroup and its machine. */
+  readonly name: string;
+  readonly address: string;
+  readonly rootFilesystem: string;
+  /** A new directory for what it writes. */
+  readonly disk: string;
+  readonly authorizedKey: string;
+  /** The ssh command, without a destination. */
+  readonly ssh: readonly string[];
+  readonly setLink: (state: "up" | "down") => Promise<unknown>;
+}
+
+/** A systemd container that stands for a server: its own processes, network and disk, reached as root over ssh. */
+export class BareServer {
+  readonly address: string;
+  readonly #options: BareServerOptions;
+  readonly #cgroups: readonly string[];
+  #container: ServerProcess | undefined;
+
+  constructor(options: BareServerOptions) {
+    const { name, address, disk, authorizedKey } = options;
+    this.address = address;
+    this.#options = options;
+    this.#cgroups = HIERARCHIES.map((hierarchy) => join(hierarchy, name));
+    const hostName = `kafka-${address.split(".").at(-1)}`;
+    for (const folder of ["work", "mount"]) mkdirSync(join(disk, folder), { recursive: true });
+    for (const [path, text] of Object.entries({
+      "etc/hostname": `${hostName}\n`,
+      "etc/hosts": `127.0.0.1 localhost\n${address} ${hostName}\n`,
+      "etc/machine-id": `${randomBytes(16).toString("hex")}\n`,
+      "root/.ssh/authorized_keys": authorizedKey,
+    })) {
+      mkdirSync(dirname(join(disk, "upper", path)), { recursive: true, mode: 0o755 });
+      writeFileSync(join(disk, "upper", path), text, { mode: 0o644 });
+    }
+  }
+
+  /** Runs a shell script that stops at its first failing command. */
+  run(script: string, input: string | Buffer = ""): Promise<Finished> {
+    const [program = "", ...args] = this.#ssh(script);
+    return run(program, args, { input, timeoutMs: 90_000 });
+  }
+
+  /** The same, but returns its output and throws if it fails. */
+  succeed(script: string, input: string | Buffer = ""): Promise<string> {
+    return succeed(this.#ssh(script), { input });
+  }
+
+  async write(path: string, content: string | Buffer): Promise<void> {
+    await this.succeed(`cat >'${path}'`, content);
+  }
+
+  /** Powers it on, with the disk that it had, and waits for sshd. */
+  async boot(): Promise<void> {
+    const { name, rootFilesystem, disk } = this.#options;
+    await this.reconnect();
+    // If this process is killed, SIGTERM makes systemd-nspawn power the server off.
+    const launcher = ["--pdeathsig", "TERM", "unshare", "--mount", "sh", "-ec", BOOT, "boot"];
+    const container = new ServerProcess("setpriv", [...launcher, name, rootFilesystem, disk, ...this.#cgroups]);
+    this.#container = container;
+    await eventually(`${this.address} accepts ssh`, async () => {
+      if (!container.running) throw new Error(`${this.address} did not boot:\n${container.output}`);
+      return (await this.run("true")).code === 0;
+    });
+  }
+
+  /** Like a power cut, except that the page cache survives. Peers get no answer, not even a reset. */
+  async kill(): Promise<void> {
+    const container = this.#container;
+    if (container?.running !== true) return;
+    await this.cutOff();
+    // The only child of systemd-nspawn is the server's init, whose death ends all its processes.
+    const { pid } = container.child;
+    for (const init of readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").match(/\d+/g) ?? [pid])
+      process.kill(Number(init), "SIGKILL");
+    await container.ended();
+  }
+
+  /** Runs `systemctl reboot`, waits for sshd, and returns the milliseconds that the shutdown took. */
+  async reboot(): Promise<number> {
+    const begin = performance.now();
+    // The shutdown may close the connection before the command returns.
+    await this.run("systemctl reboot");
+    await eventually(`${this.address} has shut down`, () => this.#container?.running === false, 120_000);
+    const shutdownMs = performance.now() - begin;
+    await this.boot();
+    return shutdownMs;
+  }
+
+  async cutOff(): Promise<void> {
+    await this.#options.setLink("down");
+  }
+
+  async reconnect(): Promise<void> {
+    await this.#options.setLink("up");
+  }
+
+  async remove(): Promise<void> {
+    await this.kill();
+    for (const cgroup of this.#cgroups) if (existsSync(cgroup)) removeCgroup(cgroup);
+  }
+
+  #ssh(script: string): string[] {
+    return [...this.#options.ssh, this.address, `set -e\n${script}`];
+  }
+}
+
+function removeCgroup(path: string): void {
+  for (const entry of readdirSync(path, { withFileTypes: true }))
+    if (entry.isDirectory()) removeCgroup(join(path, entry.name));
+  rmdirSync(path);
+}

@@ -1,0 +1,111 @@
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect } from "vitest";
+import { eventually, run, ServerProcess } from "../support/processes.ts";
+import { ADDRESSES, type ServerRoom } from "./server-room.ts";
+import { succeed } from "./shell.ts";
+
+/** Other people's clients, on the administrator's machine. */
+
+export const BOOTSTRAP = ADDRESSES.map((address) => `${address}:9092`).join();
+export const PARTITIONS = 3;
+/** A broker's ZooKeeper session expires after 18 s, and a follower leaves the ISR after up to 45 s. */
+export const FAILOVER_MS_MAX = 90_000;
+const POLL_MS = 300;
+
+interface Metadata {
+  readonly brokers: readonly unknown[];
+  readonly topics: readonly {
+    readonly topic: string;
+    readonly partitions: readonly { readonly leader: number; readonly isrs: readonly unknown[] }[];
+  }[];
+}
+
+async function ask(room: ServerRoom, ...command: readonly string[]): Promise<string> {
+  const [program, ...args] = room.admin(...command);
+  return (await run(program, args, { timeoutMs: 5000 })).stdout;
+}
+
+/** What one server says about the cluster. */
+async function viewOf(room: ServerRoom, address: string) {
+  const srvr = await ask(room, "bash", "-c", 'exec 3<>"/dev/tcp/$0/2181"; printf srvr >&3; exec cat <&3', address);
+  const listed = await ask(room, "kcat", "-L", "-J", "-m", "2", "-b", `${address}:9092`);
+  const { brokers = [], topics = [] }: Partial<Metadata> = JSON.parse(listed || "{}");
+  return {
+    mode: /^Mode: (\w+)/m.exec(srvr)?.[1],
+    brokers: brokers.length,
+    whole: topics
+      .filter(({ partitions }) => partitions.every(({ leader, isrs }) => leader > 0 && isrs.length === 3))
+      .map(({ topic }) => topic),
+  };
+}
+
+/** Waits until ZooKeeper has a leader and two followers, and every broker sees three in-sync replicas of `topics`. */
+export async function waitForHealth(room: ServerRoom, topics: readonly string[]): Promise<void> {
+  await expect
+    .poll(
+      async () => {
+        const views = await Promise.all(ADDRESSES.map((address) => viewOf(room, address)));
+        return views.toSorted((a, b) => String(a.mode).localeCompare(String(b.mode)));
+      },
+      { timeout: FAILOVER_MS_MAX, interval: POLL_MS },
+    )
+    .toEqual(
+      ["follower", "follower", "leader"].map((mode) => ({
+        mode,
+        brokers: 3,
+        whole: expect.arrayContaining([...topics]),
+      })),
+    );
+}
+
+/** Waits until the broker at `address` lists this many brokers. */
+export async function waitForBrokers(room: ServerRoom, address: string, count: number): Promise<void> {
+  const isReached = async () => (await viewOf(room, address)).brokers === count || sleep(POLL_MS, false);
+  await eventually(`${address} lists ${count} brokers`, isReached, FAILOVER_MS_MAX);
+}
+
+/** A kafkajs producer with acks=all, which writes numbered records to every partition until it is killed. */
+export class Producer {
+  readonly #room: ServerRoom;
+  readonly #topic: string;
+  readonly #process: ServerProcess;
+  /** By partition: `PARTITION OFFSET NUMBER`, as acknowledged. */
+  readonly #acknowledged: string[][] = Array.from({ length: PARTITIONS }, () => []);
+
+  constructor(room: ServerRoom, topic: string) {
+    this.#room = room;
+    this.#topic = topic;
+    const command = [process.execPath, join(import.meta.dirname, "producer.js"), BOOTSTRAP, topic, String(PARTITIONS)];
+    const [program, ...args] = room.admin("setpriv", "--pdeathsig", "KILL", ...command);
+    this.#process = new ServerProcess(program, args, {
+      onLine: (line) => {
+        const [, record, partition] = /^ack ((\d+) .*)/.exec(line) ?? [];
+        if (record !== undefined) this.#acknowledged[Number(partition)]?.push(record);
+      },
+    });
+  }
+
+  /** Waits for 20 more acknowledgements in every partition. */
+  async progress(): Promise<void> {
+    const goals = this.#acknowledged.map(({ length }) => length + 20);
+    const isReached = () => {
+      if (!this.#process.running) throw new Error(`the producer has exited:\n${this.#process.output.slice(-2000)}`);
+      return this.#acknowledged.every(({ length }, partition) => length >= (goals[partition] ?? 0));
+    };
+    await eventually("more records are acknowledged in every partition", isReached, FAILOVER_MS_MAX);
+  }
+
+  /** Stops producing, and checks that every acknowledged record is stored at the offset that was acknowledged. */
+  async expectNothingLost(): Promise<void> {
+    await this.kill();
+    const read = ["kcat", "-C", "-b", BOOTSTRAP, "-t", this.#topic, "-e", "-q", "-f", "%p %o %s\\n"];
+    const stored = new Set((await succeed(this.#room.admin(...read))).split("\n"));
+    expect(this.#acknowledged.flat().length).toBeGreaterThan(100);
+    expect(this.#acknowledged.flat().filter((record) => !stored.has(record))).toEqual([]);
+  }
+
+  async kill(): Promise<void> {
+    await this.#process.stop("SIGKILL");
+  }
+}
