@@ -3,9 +3,7 @@ import { Startup } from "../cluster/startup.ts";
 import { checkSystem } from "../cluster/system.ts";
 import { errorText, OperationalError, toError } from "../lib/error.ts";
 import { printable } from "../lib/printable.ts";
-
-/** As in Kafka's scripts, for any failure to start or run. */
-const EXIT_CODE_FAILED = 1;
+import { failureExitCode } from "./exit-code.ts";
 
 /** A server's arguments, without the two that `run-class -mark` adds to identify it in the process list. */
 export function serverArguments(argv: readonly string[]): readonly string[] {
@@ -55,7 +53,7 @@ function end(signal: NodeJS.Signals): never {
 
 export function fail(thrown: unknown): never {
   console.error(printable(errorText(toError(thrown))));
-  process.exit(EXIT_CODE_FAILED);
+  process.exit(failureExitCode(thrown, process.env));
 }
 
 export function usage(line: string): OperationalError {

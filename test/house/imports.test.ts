@@ -97,6 +97,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
 
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
   cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node"],
+  deploy: ["lib"],
   cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster"],
 };
 

@@ -3,6 +3,7 @@ import { OperationalError, toError } from "../../lib/error.ts";
 import { mergeProperties, parseProperties, type Properties, type Property } from "../../lib/properties.ts";
 import { hideSecrets } from "../../lib/secrets.ts";
 import { readBrokerConfig, type BrokerReading } from "./broker-config.ts";
+import { withReplicationDefaults } from "./replication-defaults.ts";
 
 export interface LoadedBroker extends BrokerReading {
   /** The file merged with the overrides, for `BrokerLayers`. */
@@ -24,7 +25,9 @@ export async function loadBrokerConfig(
       cause: thrown,
     });
   });
-  const properties = mergeProperties(parseProperties(bytes.toString("latin1"), path), overrides);
+  const properties = withReplicationDefaults(
+    mergeProperties(parseProperties(bytes.toString("latin1"), path), overrides),
+  );
   return { static: properties, ...readBrokerConfig(properties, path) };
 }
 

@@ -1,4 +1,4 @@
-import { int, string } from "../../../lib/config/key.ts";
+import { boolean, int, string } from "../../../lib/config/key.ts";
 
 /** Odradek's own configs. Apache's broker does not know them and starts anyway. */
 export const ownKeys = {
@@ -9,5 +9,8 @@ export const ownKeys = {
   }),
   "odradek.metrics.host": string(null, {
     doc: "Host name or address to bind odradek.metrics.port to; all interfaces if unset",
+  }),
+  "odradek.replication.auto": boolean(false, {
+    doc: "Whether unset replication factors and minimum ISR sizes follow the number of servers in zookeeper.connect, up to 3 and 2",
   }),
 };
