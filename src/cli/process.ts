@@ -6,9 +6,7 @@ import { realHost, type RealHost } from "../host/real/host.ts";
 import { isJournal, logLevelOf, logStyleOf } from "../host/real/log-settings.ts";
 import { errorText, OperationalError, toError } from "../lib/error.ts";
 import { printable, type Printable } from "../lib/printable.ts";
-
-/** As in Kafka's scripts, for any failure to start or run. */
-const EXIT_CODE_FAILED = 1;
+import { failureExitCode } from "./exit-code.ts";
 
 /** A server's arguments, without the two that `run-class -mark` adds to identify it in the process list. */
 export function serverArguments(argv: readonly string[]): readonly string[] {
@@ -73,7 +71,7 @@ function end(signal: NodeJS.Signals): never {
 
 export function fail(thrown: unknown): never {
   tell("error", errorText(toError(thrown)));
-  process.exit(EXIT_CODE_FAILED);
+  process.exit(failureExitCode(thrown, process.env));
 }
 
 export function usage(line: string): OperationalError {
