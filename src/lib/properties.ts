@@ -1,5 +1,6 @@
 import { OperationalError } from "./error.ts";
 import { hideSecrets } from "./secrets.ts";
+import { decodeLine, decodeText, textLayout, textLines, type WideEncoding } from "./text-file.ts";
 
 /** A property and its location. `line` counts from 1, and is undefined for properties that are not from a file. */
 export interface Property {
@@ -8,6 +9,14 @@ export interface Property {
   /** The file's path, or another source such as `--override`. */
   readonly origin: string;
   readonly line: number | undefined;
+  /** The value as its writer sees it, if that differs: in the file's encoding, or before variables were resolved. */
+  readonly written?: string;
+  /** The parts of the value that came from config providers. Messages must not show them. */
+  readonly provided?: readonly string[];
+  /** The value is meant exactly as it is, for example because it has escapes that nobody types by accident. */
+  readonly deliberate?: true;
+  /** Set on a file's first property if the way in which the file was saved hides it from Java. */
+  readonly savedWith?: "byte order mark" | WideEncoding;
 }
 
 /** Ordered by first appearance. If a key is repeated, the last value wins. */
@@ -18,8 +27,8 @@ export function placeOf(property: Property): string {
 }
 
 /** `key=value` for a message, without any secret. */
-export function quoteProperty({ key, value }: Property): string {
-  return hideSecrets(`${key}=${value}`);
+export function quoteProperty({ key, value, written = value }: Property): string {
+  return hideSecrets(`${key}=${written}`);
 }
 
 /**
@@ -34,11 +43,33 @@ export function quoteKey({ key, value }: Property, before: readonly string[]): s
 /**
  * Parses java.util.Properties syntax: `key=value`, `key: value` or `key value`; comments after `#` or `!`; line
  * continuation with a trailing backslash; the escapes \t \n \r \f \uXXXX, and \ before any other character. A value's
- * leading whitespace is dropped and its trailing whitespace kept. Java reads these files as ISO 8859-1, so decode them
- * as "latin1" to match Apache. Throws ERR_PROPERTIES for a malformed \u escape.
+ * leading whitespace is dropped and its trailing whitespace kept. Throws ERR_PROPERTIES for a malformed \u escape.
  */
 export function parseProperties(text: string, origin: string): Properties {
-  const lines = text.split(/\r\n|\r|\n/);
+  return parse(text, origin, (line) => line);
+}
+
+/**
+ * Parses a properties file that a user wrote. Values are ISO 8859-1, as in Java, because data is stored under the paths
+ * and names that follow from this reading. Unlike Java, skips a byte order mark and reads UTF-16.
+ */
+export function decodeProperties(bytes: Buffer, origin: string): Properties {
+  const { wide, markBytes } = textLayout(bytes);
+  const properties =
+    wide === undefined
+      ? parse(bytes.toString("latin1", markBytes), origin, decodeLine)
+      : parse(decodeText(bytes), origin, (line) => line);
+  const [first] = properties.values();
+  const savedWith = wide ?? (markBytes > 0 && first?.line === 1 ? "byte order mark" : undefined);
+  if (first !== undefined && savedWith !== undefined) properties.set(first.key, { ...first, savedWith });
+  return properties;
+}
+
+const WINDOWS_PATH = /(?:^|,)\s*"?[a-z]:\\/i;
+
+/** `asWritten` returns a line as its writer sees it. */
+function parse(text: string, origin: string, asWritten: (line: string) => string): Map<string, Property> {
+  const lines = textLines(text);
   const properties = new Map<string, Property>();
   for (let index = 0; index < lines.length; index++) {
     const line = index + 1;
@@ -48,13 +79,28 @@ export function parseProperties(text: string, origin: string): Properties {
       index++;
       logical = logical.slice(0, -1) + withoutIndent(lines[index]);
     }
-    const match = /^((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)$/s.exec(logical);
-    const [key = "", value = ""] = [match?.[1], match?.[2]].map((part = "") =>
-      unescape(part, logical, `${origin}:${line}`),
-    );
-    properties.set(key, { key, value, origin, line });
+    const seen = asWritten(logical);
+    const plain = (part: string): string => unescape(part, seen, `${origin}:${line}`);
+    const [seenKey, seenValue] = splitEntry(seen);
+    const key = plain(seenKey);
+    const value = plain(seen === logical ? seenValue : splitEntry(logical)[1]);
+    const written = WINDOWS_PATH.test(seenValue) ? seenValue : seen === logical ? value : plain(seenValue);
+    const deliberate = written === value && /\\[u#"'$~]/.test(seenValue);
+    properties.set(key, {
+      key,
+      value,
+      origin,
+      line,
+      ...(written !== value && { written }),
+      ...(deliberate && { deliberate }),
+    });
   }
   return properties;
+}
+
+function splitEntry(line: string): [key: string, value: string] {
+  const [, key = "", value = ""] = /^((?:\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)$/s.exec(line) ?? [];
+  return [key, value];
 }
 
 /** `overrides` win, as if their lines followed those of `base`. */
@@ -86,7 +132,8 @@ function unescape(text: string, logicalLine: string, place: string): string {
     if (hex !== undefined && /^[0-9a-fA-F]{4}$/.test(hex)) return String.fromCharCode(Number.parseInt(hex, 16));
     throw new OperationalError(
       "ERR_PROPERTIES",
-      `${place}: \\u must be followed by four hexadecimal digits, not by "${hideSecrets(hex ?? "", [logicalLine])}"`,
+      `${place}: \\u must be followed by four hexadecimal digits, not by "${hideSecrets(hex ?? "", [logicalLine])}"; ` +
+        "write a backslash, as in a Windows path, as \\\\",
     );
   });
 }
@@ -94,10 +141,13 @@ function unescape(text: string, logicalLine: string, place: string): string {
 const named: Readonly<Record<string, string>> = { "\t": "\\t", "\n": "\\n", "\r": "\\r", "\f": "\\f" };
 
 function escape(text: string): string {
-  return text
-    .replace(/[\\=:#!]/g, "\\$&")
-    .replace(
-      /[^\x20-\x7e]/g,
-      (char) => named[char] ?? `\\u${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`,
-    );
+  return escapeNonAscii(text.replace(/[\\=:#!]/g, "\\$&"));
+}
+
+/** Writes all but printable ASCII characters as the escapes of a properties file. */
+export function escapeNonAscii(text: string): string {
+  return text.replace(
+    /[^\x20-\x7e]/g,
+    (char) => named[char] ?? `\\u${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`,
+  );
 }

@@ -3,11 +3,12 @@
 export const hidden = "[hidden]";
 
 /**
- * The end of a secret's name, under any prefix and in any case, followed by what may be its value. Names are matched
- * rather than looked up, because input may be misspelled or meant for a client or for the JVM.
+ * The end of a secret's name, under any prefix and in any case. Names are matched rather than looked up, because input
+ * may be misspelled or meant for a client or for the JVM.
  */
-const SECRET =
-  /(password|passwd|secret|superdigest|jaas[._]config|(?:keystore|master|secret)[._]key|user[._]info)(?![\w.-])(.*)/is;
+const NAME = "(password|passwd|secret|superdigest|jaas[._]config|(?:keystore|master|secret)[._]key|user[._]info)";
+const SECRET = new RegExp(String.raw`${NAME}(?![\w.-])(.*)`, "is");
+const ASSIGNED_SECRET = new RegExp(String.raw`${NAME}\s*=(?!\[hidden\]).*`, "is");
 
 export function mentionsSecret(text: string): boolean {
   return SECRET.test(text);
@@ -20,4 +21,16 @@ export function mentionsSecret(text: string): boolean {
 export function hideSecrets(text: string, before: readonly string[] = []): string {
   if (before.some(mentionsSecret)) return hidden;
   return text.replace(SECRET, (_match, name: string, rest: string) => (rest === "" ? name : `${name}=${hidden}`));
+}
+
+/** For a finished message: cuts it at the first `name=value` of a secret that is not hidden yet. */
+export function hideAssignedSecrets(message: string): string {
+  return message.replace(ASSIGNED_SECRET, `$1=${hidden}`);
+}
+
+/** Hides each word of `values`, in any case, because a message may quote only a part of a value. */
+export function hideWordsOf(message: string, values: readonly string[]): string {
+  const word = /[\p{L}\p{N}]+/gu;
+  const secret = new Set(values.join(" ").toLowerCase().match(word));
+  return message.replace(word, (found) => (secret.has(found.toLowerCase()) ? hidden : found));
 }

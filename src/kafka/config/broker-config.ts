@@ -1,7 +1,10 @@
+import { normalize } from "node:path";
 import type { ConfigValues } from "../../lib/config/key.ts";
+import { isProviderKey, unusableProviders } from "../../lib/config/providers.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
 import { must } from "../../lib/assert.ts";
 import type { Properties } from "../../lib/properties.ts";
+import { repeated } from "../../lib/repeated.ts";
 import type { ApiVersion } from "./api-version.ts";
 import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } from "./api-version.ts";
 import { brokerKeys } from "./broker-keys.ts";
@@ -73,7 +76,9 @@ export interface BrokerReading {
 export function readBrokerConfig(properties: Properties, origin: string, { compactsAll = false } = {}): BrokerReading {
   const reading = new ConfigReading(brokerKeys, properties, {
     origin,
-    accepts: (key) => parseListenerKey(key) !== undefined || Object.hasOwn(ownKeys, key),
+    accepts: (key) => parseListenerKey(key) !== undefined || Object.hasOwn(ownKeys, key) || isProviderKey(key),
+    unknown: (key) => KRAFT_KEYS.get(key) ?? "it is ignored",
+    paths: ["log.dirs", "log.dir"],
   });
   const own = new ConfigReading(ownKeys, properties, { origin, accepts: () => true });
   reading.problems.push(...own.problems);
@@ -95,6 +100,13 @@ export function readBrokerConfig(properties: Properties, origin: string, { compa
   const connectionsMax = listenerConnectionsMax(properties, reading);
   checkNumbers(reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
+  reading.expect(
+    repeated(logDirs.map((directory) => normalize(`${directory}/`))).size === 0,
+    [reading.has("log.dirs") ? "log.dirs" : "log.dir"],
+    "a directory is listed more than once: remove the duplicate",
+  );
+  checkZooKeeper(reading, properties);
+  for (const { property, message } of unusableProviders(properties)) reading.warn(property, message);
   reading.throwIfInvalid();
   const config: BrokerConfig = {
     ...values,
@@ -118,6 +130,32 @@ export function readBrokerConfig(properties: Properties, origin: string, { compa
 }
 
 type Reading = ConfigReading<typeof brokerKeys>;
+
+const KRAFT_ONLY = "it is ignored, since it configures KRaft and this broker uses ZooKeeper";
+const KRAFT_KEYS: ReadonlyMap<string, string> = new Map([
+  ["process.roles", KRAFT_ONLY],
+  ["controller.quorum.voters", KRAFT_ONLY],
+  ["controller.quorum.bootstrap.servers", KRAFT_ONLY],
+  ["controller.listener.names", KRAFT_ONLY],
+  ["node.id", `${KRAFT_ONLY}; the id is set by broker.id`],
+]);
+
+function checkZooKeeper(reading: Reading, properties: Properties): void {
+  const connect = properties.get("zookeeper.connect");
+  const kraft = [...KRAFT_KEYS.keys()].map((key) => properties.get(key)).find((found) => found !== undefined);
+  if (connect === undefined && kraft !== undefined)
+    reading.addProblem(
+      kraft,
+      "this file is for KRaft mode, but this broker uses ZooKeeper: set zookeeper.connect and broker.id, and remove " +
+        "process.roles, node.id, the controller.* keys and the controller's listener",
+    );
+  if (connect !== undefined && /\/.*,/.test(connect.value))
+    reading.warn(
+      connect,
+      "all that follows the first / is one chroot path, so the hosts after it are not used: write the chroot once, " +
+        "after the last host (a cluster that has run keeps its data under the path as it is now)",
+    );
+}
 
 type Listeners = Pick<
   Derived,
@@ -296,7 +334,7 @@ function readPerIpOverrides(reading: Reading): ReadonlyMap<string, number> {
   const { values } = reading;
   const overrides = new Map<string, number>();
   for (const pair of splitList(values.maxConnectionsPerIpOverrides)) {
-    const match = /^\s*([0-9a-zA-Z\-%._:]+)\s*:\s*([0-9]+)$/.exec(pair);
+    const match = /^\s*([0-9a-zA-Z\-%._:]+)\s*:\s*\+?([0-9]+)$/.exec(pair);
     reading.expect(match !== null, ["max.connections.per.ip.overrides"], `${pair} is not address:number`);
     if (match !== null) overrides.set(match[1] ?? "", Number(match[2]));
   }

@@ -153,7 +153,10 @@ function brokerValues(layers: BrokerLayers, name: string): ConfigSynonym[] {
   };
   add(ConfigSource.dynamicBroker, (synonym) => layers.perBroker.get(synonym));
   add(ConfigSource.dynamicDefaultBroker, (synonym) => layers.clusterDefault.get(synonym));
-  add(ConfigSource.staticBroker, (synonym) => layers.static.get(synonym)?.value);
+  add(ConfigSource.staticBroker, (synonym) => {
+    const property = layers.static.get(synonym);
+    return property?.provided === undefined ? property?.value : property.written;
+  });
   add(ConfigSource.default, (synonym) => (isBrokerKey(synonym) ? brokerKeys[synonym].default?.text : undefined));
   const first = values.findIndex((value) => value.name === name);
   return first === -1 ? [] : values.slice(first);

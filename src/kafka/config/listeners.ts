@@ -52,7 +52,7 @@ export function parseEndpoints(
   const endpoints: Endpoint[] = [];
   const problems: string[] = [];
   for (const part of splitList(text)) {
-    const match = /^(.*):\/\/\[?([0-9a-zA-Z\-%._:]*)\]?:([0-9]{1,5})$/.exec(part);
+    const match = /^(.*):\/\/\[?([0-9a-zA-Z\-%._:]*)\]?:([0-9]+)$/.exec(part);
     const listenerName = match?.[1]?.toUpperCase() ?? "";
     const port = Number(match?.[3] ?? Number.NaN);
     const securityProtocol = protocols.get(listenerName);

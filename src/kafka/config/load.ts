@@ -1,22 +1,26 @@
 import type { Disk } from "../../host/disk.ts";
+import { resolveVariables, type ProviderSources } from "../../lib/config/providers.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
-import { mergeProperties, parseProperties, type Properties, type Property } from "../../lib/properties.ts";
+import { decodeProperties, mergeProperties, type Properties, type Property } from "../../lib/properties.ts";
 import { hideSecrets } from "../../lib/secrets.ts";
 import { readBrokerConfig, type BrokerReading } from "./broker-config.ts";
+import { keepStoredSettings } from "./stored-settings.ts";
 
 export interface LoadedBroker extends BrokerReading {
-  /** The file merged with the overrides, for `BrokerLayers`. */
+  /** The file merged with the overrides and with its variables resolved, for `BrokerLayers`. */
   readonly static: Properties;
 }
 
 /**
- * Loads kafka-server-start's server.properties and the arguments after it. Throws ERR_USAGE, ERR_CONFIG_FILE if the
- * file can't be read, ERR_PROPERTIES, or a ConfigError that lists every problem.
+ * Loads kafka-server-start's server.properties and the arguments after it. `environment` is for config providers.
+ * Throws ERR_USAGE, ERR_CONFIG_FILE if the file can't be read, ERR_PROPERTIES, or a ConfigError that lists every
+ * problem.
  */
 export async function loadBrokerConfig(
   disk: Pick<Disk, "readFile">,
   path: string,
   args: readonly string[],
+  environment: ProviderSources["environment"] = {},
 ): Promise<LoadedBroker> {
   const overrides = parseOverrides(args);
   const bytes = await disk.readFile(path).catch((thrown: unknown) => {
@@ -24,24 +28,24 @@ export async function loadBrokerConfig(
       cause: thrown,
     });
   });
-  const properties = mergeProperties(parseProperties(bytes.toString("latin1"), path), overrides);
-  return { static: properties, ...readBrokerConfig(properties, path) };
+  const given = mergeProperties(decodeProperties(bytes, path), overrides);
+  const resolved = await resolveVariables(given, path, { readFile: (file) => disk.readFile(file), environment });
+  const kept = await keepStoredSettings(disk, resolved, given);
+  const { config, warnings } = readBrokerConfig(kept.properties, path);
+  return { static: kept.properties, config, warnings: [...kept.warnings, ...warnings] };
 }
 
 /**
- * Parses any number of `--override key=value` or `--override=key=value`; a key without "=" gets an empty value. Throws
- * ERR_USAGE for anything else. Source: core/src/main/scala/kafka/Kafka.scala.
+ * Parses any number of `--override key=value` or `--override=key=value`, with one dash or two; a key without "=" gets
+ * an empty value. Throws ERR_USAGE for anything else. Source: core/src/main/scala/kafka/Kafka.scala.
  */
 export function parseOverrides(args: readonly string[]): Properties {
   const overrides = new Map<string, Property>();
   for (let index = 0; index < args.length; index++) {
     const arg = args[index] ?? "";
-    const text =
-      arg === "--override"
-        ? args[++index]
-        : arg.startsWith("--override=")
-          ? arg.slice("--override=".length)
-          : undefined;
+    if (arg === "--" && index === args.length - 1) break;
+    const option = /^--?override(?:=(.*))?$/s.exec(arg);
+    const text = option === null ? undefined : (option[1] ?? args[++index]);
     if (text === undefined)
       throw new OperationalError(
         "ERR_USAGE",

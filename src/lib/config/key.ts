@@ -157,11 +157,18 @@ export function double<D extends number | null | Required>(fallback: D, facts: R
     "",
   );
   const parse = (text: string): Setting<number> | undefined => {
-    if (!/^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]+)?[dDfF]?$/.test(text)) return undefined;
-    const value = Number.parseFloat(text);
+    const value = parseDouble(text);
     return value >= min && value <= max ? { value, text: javaDouble(value) } : undefined;
   };
   return configKey<number, D>("double", fallback, `a number${bounds}`, parse, javaDouble, facts);
+}
+
+/** The finite forms of java.lang.Double.parseDouble, such as 5e-1, .5f and 0x1p-1; NaN for anything else. */
+function parseDouble(text: string): number {
+  if (/^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?[df]?$/i.test(text)) return Number.parseFloat(text);
+  const [, sign = "", whole = "", fraction = "", exponent] =
+    /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?p([+-]?\d+)[df]?$/i.exec(text) ?? [];
+  return Number.parseInt(sign + whole + fraction, 16) * 2 ** (Number(exponent) - 4 * fraction.length);
 }
 
 /** As java.lang.Double.toString prints it: 0.5, 1.0, 1.7976931348623157E308. */

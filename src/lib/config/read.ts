@@ -2,9 +2,10 @@ import { OperationalError } from "../error.ts";
 import { joined } from "../printable.ts";
 import type { Properties, Property } from "../properties.ts";
 import { placeOf, quoteKey, quoteProperty } from "../properties.ts";
-import { hidden, mentionsSecret } from "../secrets.ts";
+import { hidden, hideWordsOf, mentionsSecret } from "../secrets.ts";
 import type { ConfigKey, ConfigTable, ConfigValues } from "./key.ts";
 import { camelCase } from "./key.ts";
+import { encodingWarning, likelyMistake, lookalikeIn } from "./mistakes.ts";
 
 /** An error or warning about one or more keys. The message gives the location, the problem and the valid values. */
 export interface ConfigNote {
@@ -29,6 +30,8 @@ export interface ReadOptions {
   readonly accepts?: (key: string) => boolean;
   /** Says what happens to an unknown key, for its warning. Default "it is ignored". */
   readonly unknown?: (key: string) => string;
+  /** The keys whose values name files or directories. */
+  readonly paths?: readonly string[];
 }
 
 /**
@@ -43,11 +46,17 @@ export class ConfigReading<T extends ConfigTable> {
   readonly #table: T;
   readonly #properties: Properties;
   readonly #origin: string;
+  readonly #paths: readonly string[];
 
   constructor(table: T, properties: Properties, options: ReadOptions) {
     this.#table = table;
     this.#properties = properties;
     this.#origin = options.origin;
+    this.#paths = options.paths ?? [];
+    for (const property of properties.values()) {
+      const message = encodingWarning(property);
+      if (message !== undefined) this.warnings.push({ keys: [property.key], message });
+    }
     const values: Record<string, unknown> = {};
     for (const [key, spec] of Object.entries(table)) values[camelCase(key)] = this.#read(key, spec);
     this.#warnOfUnknownKeys(options);
@@ -69,14 +78,14 @@ export class ConfigReading<T extends ConfigTable> {
     const set = keys.flatMap((key) => this.#properties.get(key) ?? []);
     const places = set.map((property) => `${placeOf(property)}: ${this.#quote(property)}`);
     if (places.length === 0) places.push([this.#origin, ...(keys.length === 0 ? [] : [keys.join(", ")])].join(": "));
-    this.problems.push({ keys, message: `${places.join(", ")}: ${safeMessage(message, set)}` });
+    this.problems.push({ keys, message: `${places.join(", ")}: ${this.#explain(message, set)}` });
   }
 
   /** Records a problem with one property, which need not be in the table. */
   addProblem(property: Property, message: string): void {
     this.problems.push({
       keys: [property.key],
-      message: `${placeOf(property)}: ${this.#quote(property)}: ${safeMessage(message, [property])}`,
+      message: `${placeOf(property)}: ${this.#quote(property)}: ${this.#explain(message, [property])}`,
     });
   }
 
@@ -96,7 +105,7 @@ export class ConfigReading<T extends ConfigTable> {
       if (spec.required)
         this.problems.push({
           keys: [key],
-          message: `${this.#origin}: ${key} is missing, expected ${spec.allowed}: ${spec.doc}`,
+          message: `${this.#origin}: ${key} is missing, expected ${spec.allowed}: ${spec.doc}${this.#misspelling(key)}`,
         });
       return spec.default?.value;
     }
@@ -105,7 +114,8 @@ export class ConfigReading<T extends ConfigTable> {
       this.addProblem(property, `expected ${spec.allowed}`);
       return spec.default?.value;
     }
-    if (setting.warning !== undefined) this.warn(property, setting.warning);
+    const notes = [setting.warning, this.#mistake(property)].filter((note) => note !== undefined);
+    if (notes.length > 0) this.warn(property, notes.join("; "));
     if (setting.text !== spec.default?.text) {
       const only =
         spec.default === undefined || spec.default.text === ""
@@ -127,7 +137,8 @@ export class ConfigReading<T extends ConfigTable> {
       }
       const near = nearest(key, Object.keys(this.#table));
       const name = quoteKey(property, before);
-      const hint = near === undefined ? "" : `; did you mean ${near}?`;
+      const cause = (name === key ? lookalikeIn(key) : undefined) ?? (near && `did you mean ${near}?`);
+      const hint = cause === undefined ? "" : `; ${cause}`;
       this.warnings.push({
         keys: [key],
         message: `${placeOf(property)}: unknown key ${name}: ${unknown?.(name) ?? "it is ignored"}${hint}`,
@@ -136,19 +147,54 @@ export class ConfigReading<T extends ConfigTable> {
     }
   }
 
-  #quote(property: Property): string {
-    const secret = Object.entries(this.#table).some(
-      ([name, spec]) => spec.type === "password" && `.${property.key}`.endsWith(`.${name}`),
+  /** Points to the line that was probably meant to set a missing key. */
+  #misspelling(key: string): string {
+    const meant = [...this.#properties.values()].find(
+      (property) =>
+        !Object.hasOwn(this.#table, property.key) &&
+        (property.key.includes(key) || nearest(property.key, [key]) !== undefined),
     );
-    return quoteProperty(secret ? { ...property, value: hidden } : property);
+    return meant === undefined ? "" : `; see ${placeOf(meant)}: ${lookalikeIn(meant.key) ?? "its key is misspelled"}`;
+  }
+
+  #mistake(property: Property): string | undefined {
+    if (this.#isPassword(property)) return undefined;
+    const path = this.#paths.includes(property.key);
+    const mistake = likelyMistake(property, { path });
+    return path && mistake !== undefined ? `${mistake} (and move any data that is already there)` : mistake;
+  }
+
+  /** Adds the likely cause of a problem. */
+  #explain(message: string, about: readonly Property[]): string {
+    const causes = new Set(about.flatMap((property) => this.#mistake(property) ?? []));
+    return [safeMessage(message, about), ...causes].join("; ");
+  }
+
+  #isPassword({ key }: Property): boolean {
+    return Object.entries(this.#table).some(
+      ([name, spec]) => spec.type === "password" && `.${key}`.endsWith(`.${name}`),
+    );
+  }
+
+  #quote(property: Property): string {
+    return quoteProperty(this.#isPassword(property) ? { ...property, written: hidden } : property);
   }
 }
 
 /** A message may repeat parts of a value, and a stray backslash makes the next line's secret part of that value. */
 function safeMessage(message: string, about: readonly Property[]): string {
-  return about.some(({ key, value }) => !mentionsSecret(key) && mentionsSecret(value) && value.includes("="))
-    ? "invalid value, which seems to include a secret: check for a backslash at the end of the line"
-    : message;
+  if (about.some(({ key, value }) => !mentionsSecret(key) && mentionsSecret(value) && value.includes("=")))
+    return "invalid value, which seems to include a secret: check for a backslash at the end of the line";
+  const provided = about.flatMap((property) => property.provided ?? []);
+  return hideWordsOf(about.reduce(asWritten, message), provided);
+}
+
+/** Restores the non-ASCII parts of a value that a message repeats. */
+function asWritten(message: string, { value, written = value }: Property): string {
+  const nonAscii = /\P{ASCII}+/gu;
+  const [read, seen] = [value.match(nonAscii) ?? [], written.match(nonAscii) ?? []];
+  if (read.length !== seen.length) return message;
+  return message.replace(nonAscii, (part) => seen[read.findIndex((whole) => whole.trim() === part.trim())] ?? part);
 }
 
 /** The name that a misspelled key most likely means, if any is close enough. */

@@ -1,3 +1,4 @@
+import { parseAddress } from "../../lib/address.ts";
 import { OperationalError } from "../../lib/error.ts";
 
 export interface ServerAddress {
@@ -22,12 +23,10 @@ export function parseConnectString(text: string): ConnectString {
     .map((server) => server.trim())
     .filter((server) => server !== "")
     .map((server): ServerAddress => {
-      const match = /^(?:\[([^\]]+)\]|([^:]+))(?::(\d+))?$/.exec(server);
-      const host = match?.[1] ?? match?.[2];
-      const port = Number(match?.[3] ?? DEFAULT_PORT);
-      if (host === undefined || port > 65_535)
+      const address = parseAddress(server);
+      if (address === undefined)
         throw new OperationalError("EINVAL", `"${server}" in the ZooKeeper connect string "${text}" is not host:port`);
-      return { host, port };
+      return { host: address.host, port: address.port ?? DEFAULT_PORT };
     });
   if (servers.length === 0)
     throw new OperationalError(

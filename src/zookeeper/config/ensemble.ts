@@ -1,4 +1,3 @@
-import { must } from "../../lib/assert.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
 
 /**
@@ -53,46 +52,39 @@ export function isQuorum(ensemble: Ensemble, ids: ReadonlySet<number>): boolean 
   return won.length > Math.floor(weighted.length / 2);
 }
 
+const HOST = String.raw`(\[[^\]]+\]|[^:;[\]]*)`;
+const PORT = String.raw`(\+?[0-9]+)`;
+/** Java's split drops empty parts at the end, so either half may end in separators. */
+const SERVER_LINE = new RegExp(`^${HOST}:${PORT}:${PORT}(?::([a-zA-Z]+))?:*(?:;(?:${HOST}:)?${PORT}:*)?;*$`);
+
 /**
- * Parses `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`, with IPv6 addresses in brackets. Returns an
- * error message if the text is invalid.
+ * Parses `host:quorumPort:electionPort[:role][;[clientHost:]clientPort]`, with IPv6 addresses in brackets. An empty
+ * host is this machine. Returns an error message if the text is invalid.
  */
 export function parseMember(id: number, text: string): Member | string {
-  const match =
-    /^(?:\[([^\]]+)\]|([^:;[\]]+)):([0-9]+):([0-9]+)(?::([a-zA-Z]+))?(?:;(?:(?:\[([^\]]+)\]|([^:;[\]]+)):)?([0-9]+))?$/.exec(
-      text.trim(),
-    );
+  const match = SERVER_LINE.exec(text.trim());
   if (match === null)
     return "expected host:port:port, optionally followed by :participant or :observer and by ;clientHost:clientPort or ;clientPort";
-  const [
-    ,
-    hostInBrackets,
-    plainHost,
-    quorum,
-    election,
-    roleText = "participant",
-    clientInBrackets,
-    plainClient,
-    clientPort,
-  ] = match;
+  const [, host = "", quorum, election, roleText = "participant", clientHost = "0.0.0.0", clientPort] = match;
   const role = roleText.toLowerCase();
   if (role !== "participant" && role !== "observer")
     return `invalid role ${roleText}: expected participant or observer`;
   const member: Member = {
     id,
-    host: must(hostInBrackets ?? plainHost, "host"),
+    host: hostOf(host),
     quorumPort: Number(quorum),
     electionPort: Number(election),
     role,
-    clientAddress:
-      clientPort === undefined
-        ? undefined
-        : { host: clientInBrackets ?? plainClient ?? "0.0.0.0", port: Number(clientPort) },
+    clientAddress: clientPort === undefined ? undefined : { host: hostOf(clientHost), port: Number(clientPort) },
   };
   if (Math.max(member.quorumPort, member.electionPort, member.clientAddress?.port ?? 0) > 65_535)
     return "ports must be at most 65535";
   if (member.quorumPort === member.electionPort) return "the quorum port and the election port must differ";
   return member;
+}
+
+function hostOf(text: string): string {
+  return text.replace(/^\[(.*)\]$/, "$1") || "localhost";
 }
 
 export function formatMember(member: Member): string {
@@ -145,17 +137,19 @@ export function readEnsemble(properties: Properties): EnsembleReading {
     if (!isEnsembleKey(property.key)) continue;
     const [kind = "", number = ""] = property.key.split(/\.(.*)/s);
     const id = Number(number);
-    const { value } = property;
-    if (!/^[0-9]{1,15}$/.test(number)) {
+    const value = property.value.trim();
+    if (!/^\+?[0-9]{1,15}$/.test(number)) {
       fault(`expected a whole number after ${kind}.`);
     } else if (kind === "server") {
       const member = parseMember(id, value);
       if (typeof member === "string") fault(member);
+      else if (members.some((other) => other.id === id)) fault(`another line also defines server ${id}: remove one`);
       else members.push(member);
     } else if (kind === "group") {
-      if (/^[0-9]{1,15}(:[0-9]{1,15})*$/.test(value)) grouped.set(id, value.split(":").map(Number));
+      if (/^\+?[0-9]{1,15}(:\+?[0-9]{1,15})*:*$/.test(value))
+        grouped.set(id, value.replace(/:+$/, "").split(":").map(Number));
       else fault("expected server ids separated by colons");
-    } else if (/^[0-9]{1,9}$/.test(value)) {
+    } else if (/^\+?[0-9]{1,9}$/.test(value)) {
       weights.set(id, Number(value));
     } else {
       fault("expected a whole number");
@@ -164,12 +158,12 @@ export function readEnsemble(properties: Properties): EnsembleReading {
   members.sort((a, b) => a.id - b.id);
   if (grouped.size === 0 && weights.size === 0) return { ensemble: { members, groups: undefined, version }, problems };
   for (const property of properties.values()) {
-    const group = /^group\.([0-9]+)$/.exec(property.key);
+    const group = /^group\.\+?([0-9]+)$/.exec(property.key);
     const duplicates =
       group === null ? [] : (grouped.get(Number(group[1])) ?? []).filter((id) => countIn(grouped, id) > 1);
     if (duplicates.length > 0)
       problems.push({ property, message: `${duplicates.join(", ")} is in more than one group` });
-    const server = /^server\.([0-9]+)$/.exec(property.key);
+    const server = /^server\.\+?([0-9]+)$/.exec(property.key);
     const member = members.find(({ id }) => server !== null && id === Number(server[1]));
     if (member?.role === "participant" && countIn(grouped, member.id) === 0)
       problems.push({

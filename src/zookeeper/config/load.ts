@@ -1,7 +1,9 @@
 import type { Disk } from "../../host/disk.ts";
+import { likelyMistake } from "../../lib/config/mistakes.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
-import { mergeProperties, parseProperties, type Properties } from "../../lib/properties.ts";
-import { readMemberConfig, type MemberReading } from "./member-config.ts";
+import { decodeProperties, mergeProperties, placeOf, type Properties, type Property } from "../../lib/properties.ts";
+import { decodeText } from "../../lib/text-file.ts";
+import { readMemberConfig, type MemberFiles, type MemberReading } from "./member-config.ts";
 
 /**
  * Loads the config file given to zookeeper-server-start, plus myid and the dynamicConfigFile. Values in the file
@@ -14,18 +16,29 @@ export async function loadMemberConfig(
   options: Properties = new Map(),
 ): Promise<MemberReading> {
   const main = mergeProperties(options, await load(disk, path));
-  const dynamicPath = main.get("dynamicConfigFile")?.value.trim();
-  const dataDir = main.get("dataDir")?.value.trim();
+  const dataDir = main.get("dataDir")?.value.trim() ?? "";
+  const myId = dataDir === "" ? undefined : await readIfExists(disk, `${dataDir}/myid`);
   return readMemberConfig({
     main,
     origin: path,
-    myId:
-      dataDir === undefined || dataDir === ""
-        ? undefined
-        : (await readIfExists(disk, `${dataDir}/myid`))?.toString("latin1"),
-    dynamic:
-      dynamicPath === undefined ? undefined : { lines: await load(disk, dynamicPath), version: versionOf(dynamicPath) },
+    myId: myId === undefined ? undefined : decodeText(myId),
+    dynamic: await loadDynamic(disk, main.get("dynamicConfigFile")),
   });
+}
+
+async function loadDynamic(
+  disk: Pick<Disk, "readFile">,
+  setting: Property | undefined,
+): Promise<MemberFiles["dynamic"]> {
+  if (setting === undefined) return undefined;
+  const path = setting.value.trim();
+  const bytes = await readIfExists(disk, path);
+  if (bytes !== undefined) return { lines: decodeProperties(bytes, path), version: versionOf(path) };
+  const cause = likelyMistake(setting, { path: true }) ?? "correct dynamicConfigFile";
+  throw new OperationalError(
+    "ERR_CONFIG_FILE",
+    `cannot read ${(setting.written ?? path).trim()}: no such file; ${placeOf(setting)}: ${cause}`,
+  );
 }
 
 /** `zoo.cfg.dynamic.100000000` → 0x100000000. */
@@ -37,7 +50,7 @@ function versionOf(path: string): number {
 async function load(disk: Pick<Disk, "readFile">, path: string): Promise<Properties> {
   const bytes = await readIfExists(disk, path);
   if (bytes === undefined) throw new OperationalError("ERR_CONFIG_FILE", `cannot read ${path}: no such file`);
-  return parseProperties(bytes.toString("latin1"), path);
+  return decodeProperties(bytes, path);
 }
 
 async function readIfExists(disk: Pick<Disk, "readFile">, path: string): Promise<Buffer | undefined> {

@@ -2,7 +2,9 @@ import { isWildcardAddress } from "../../host/net.ts";
 import { ConfigReading } from "../../lib/config/read.ts";
 import type { ConfigValues } from "../../lib/config/key.ts";
 import type { Properties } from "../../lib/properties.ts";
+import { textLines } from "../../lib/text-file.ts";
 import { isEnsembleKey, readEnsemble, voters, type Address, type Ensemble, type Member } from "./ensemble.ts";
+import { unusedOptionAdvice } from "./java-options.ts";
 import { memberKeys } from "./member-keys.ts";
 
 type Values = ConfigValues<typeof memberKeys>;
@@ -60,12 +62,25 @@ export interface MemberReading {
  * every problem.
  */
 export function readMemberConfig(files: MemberFiles): MemberReading {
-  const { main, origin, dynamic } = files;
+  const { origin, dynamic } = files;
+  const main = new Map(files.main);
+  // Apache ZooKeeper ignores this line, so existing transaction logs are in dataDir and must not be left behind.
+  const hiddenLogDir = main.get("dataLogDir")?.savedWith === "byte order mark" ? main.get("dataLogDir") : undefined;
+  if (hiddenLogDir !== undefined) main.delete(hiddenLogDir.key);
   const reading: Reading = new ConfigReading(memberKeys, main, {
     origin,
-    accepts: (key) => isEnsembleKey(key) || key === "version",
+    accepts: (key) => isEnsembleKey(key) || key === "version" || key.startsWith("-D"),
     unknown: describeUnknownKey,
+    paths: ["dataDir", "dataLogDir"],
   });
+  if (hiddenLogDir !== undefined)
+    reading.warn(
+      hiddenLogDir,
+      "ignored, as by Apache ZooKeeper, because a byte order mark precedes it: save the file without one, and move " +
+        "any log.* files from version-2 in dataDir to version-2 in dataLogDir",
+    );
+  for (const property of main.values())
+    if (property.key.startsWith("-D")) reading.warn(property, unusedOptionAdvice(property.key));
   const { values } = reading;
   if (dynamic !== undefined) checkDynamic(reading, main, dynamic.lines);
   const { ensemble: read, problems } = readEnsemble(dynamic?.lines ?? main);
@@ -139,7 +154,7 @@ function checkDynamic(reading: Reading, main: Properties, dynamic: Properties): 
 
 function readMyId(reading: Reading, files: MemberFiles, mode: MemberConfig["mode"]): number | undefined {
   const place = `${reading.values.dataDir}/myid`;
-  const text = files.myId?.split(/\r\n|\r|\n/, 1)[0]?.trim();
+  const text = files.myId === undefined ? undefined : textLines(files.myId)[0]?.trim();
   if (text === undefined) {
     reading.expect(
       mode === "standalone",
@@ -148,7 +163,7 @@ function readMyId(reading: Reading, files: MemberFiles, mode: MemberConfig["mode
     );
     return undefined;
   }
-  const valid = /^[0-9]{1,15}$/.test(text);
+  const valid = /^\+?0*[0-9]{1,15}$/.test(text);
   reading.expect(
     valid,
     ["dataDir"],
@@ -202,7 +217,8 @@ function readClientAddress(reading: Reading, self: Member | undefined): Address 
     ["clientPortAddress"],
     "requires clientPort to be set",
   );
-  const own = clientPort === 0 ? undefined : { host: clientPortAddress ?? "0.0.0.0", port: clientPort };
+  const host = clientPortAddress?.replace(/^\[(.*)\]$/, "$1") ?? "0.0.0.0";
+  const own = clientPort === 0 ? undefined : { host, port: clientPort };
   const named = self?.clientAddress;
   if (own === undefined || named === undefined) return named ?? own;
   const same = own.port === named.port && (isWildcardAddress(own.host) || own.host === named.host);

@@ -60,6 +60,28 @@ function strict(fallback: boolean, facts: KeyOptions): ConfigKey<boolean> {
   return configKey<boolean, boolean>("boolean", fallback, "true or false", parse, String, facts);
 }
 
+/** A number that Apache ZooKeeper replaces with the default if it is malformed. Here that produces a warning. */
+function orDefault<T>(spec: ConfigKey<T>): ConfigKey<T> {
+  const { value, text } = spec.default ?? { value: undefined as T, text: "" };
+  const warning = `not a decimal number, so the default${text === "" ? "" : ` ${text}`} is used`;
+  return { ...spec, parse: (given) => (/^\s*[+-]?\d+\s*$/.test(given) ? spec.parse(given) : { value, text, warning }) };
+}
+
+/** Like `orDefault`, for a number read by Java's Integer.getInteger: 0x10 and #10 are hexadecimal, and 010 is octal. */
+function anyRadix<T>(spec: ConfigKey<T>): ConfigKey<T> {
+  const decimal = orDefault(spec);
+  return {
+    ...spec,
+    parse: (given) => {
+      const [, sign = "", hex, octal] = /^([+-]?)(?:(?:0x|#)([\da-f]{1,16})|0([0-7]{1,22}))$/i.exec(given.trim()) ?? [];
+      if (hex !== undefined) return spec.parse(`${sign}${BigInt(`0x${hex}`)}`);
+      if (octal === undefined) return decimal.parse(given);
+      const setting = spec.parse(`${sign}${BigInt(`0o${octal}`)}`);
+      return setting && { ...setting, warning: `a leading 0 makes this an octal number, ${setting.text}` };
+    },
+  };
+}
+
 /**
  * Keys that Apache's config parser handles itself. Source: server/quorum/QuorumPeerConfig.java at release-3.5.9. See
  * ensemble.ts for `server.N`, `group.N` and `weight.N`.
@@ -187,18 +209,24 @@ const fileKeys = {
 
 /** Keys that Apache's config parser passes to the server as the Java system property `zookeeper.<key>`. */
 export const propertyKeys = {
-  globalOutstandingLimit: int(1000, {
-    doc: "Maximum queued requests before a member stops reading from its clients",
-  }),
-  preAllocSize: long(65_536, { min: 0, doc: "Size in KiB by which a transaction log file is preallocated" }),
-  snapCount: int(100_000, {
-    min: 2,
-    doc: "Transactions between snapshots and log rolls; the actual number is random, from half of this value up",
-  }),
+  globalOutstandingLimit: orDefault(
+    int(1000, {
+      doc: "Maximum queued requests before a member stops reading from its clients",
+    }),
+  ),
+  preAllocSize: orDefault(long(65_536, { min: 0, doc: "Size in KiB by which a transaction log file is preallocated" })),
+  snapCount: orDefault(
+    int(100_000, {
+      min: 2,
+      doc: "Transactions between snapshots and log rolls; the actual number is random, from half of this value up",
+    }),
+  ),
   forceSync: lenient(true, { doc: "Whether a transaction is synced to disk before it is acknowledged" }, "yes"),
-  "fsync.warningthresholdms": long(1000, {
-    doc: "Log a warning if syncing the transaction log takes longer than this many ms",
-  }),
+  "fsync.warningthresholdms": anyRadix(
+    long(1000, {
+      doc: "Log a warning if syncing the transaction log takes longer than this many ms",
+    }),
+  ),
   "snapshot.trust.empty": lenient(false, {
     doc: "Whether a member may start from transaction logs without a snapshot",
   }),
@@ -212,16 +240,20 @@ export const propertyKeys = {
     { doc: "Whether the leader serves clients", noEffect: "the leader always serves clients" },
     "yes",
   ),
-  "leader.maxConcurrentSnapshots": int(10, {
-    min: 1,
-    doc: "Maximum snapshots that a leader sends concurrently; other learners wait",
-  }),
-  "leader.maxConcurrentSnapshotTimeout": long(5, {
-    doc: "Maximum time in seconds that a leader tracks a snapshot transfer",
-    noEffect: "a transfer is tracked until it ends or its connection closes",
-  }),
+  "leader.maxConcurrentSnapshots": anyRadix(
+    int(10, {
+      min: 1,
+      doc: "Maximum snapshots that a leader sends concurrently; other learners wait",
+    }),
+  ),
+  "leader.maxConcurrentSnapshotTimeout": anyRadix(
+    long(5, {
+      doc: "Maximum time in seconds that a leader tracks a snapshot transfer",
+      noEffect: "a transfer is tracked until it ends or its connection closes",
+    }),
+  ),
   cnxTimeout: int(5000, { min: 1, doc: "Timeout in ms for connecting to another member's election port" }),
-  electionPortBindRetry: int(3, { doc: "Attempts to bind the election port; 0 means unlimited" }),
+  electionPortBindRetry: anyRadix(int(3, { doc: "Attempts to bind the election port; 0 means unlimited" })),
   tcpKeepAlive: lenient(false, {
     importance: "low",
     doc: "Whether TCP keepalive is enabled on election connections",
@@ -285,52 +317,70 @@ export const propertyKeys = {
     doc: "Whether the HTTP AdminServer runs; it is not implemented yet",
   }),
   "admin.serverAddress": string("0.0.0.0", { doc: "Address of the AdminServer", noEffect: noAdmin }),
-  "admin.serverPort": int(8080, { min: 0, max: 65_535, doc: "Port of the AdminServer", noEffect: noAdmin }),
-  "admin.idleTimeout": int(30_000, { doc: "Idle timeout in ms for AdminServer connections", noEffect: noAdmin }),
+  "admin.serverPort": anyRadix(int(8080, { min: 0, max: 65_535, doc: "Port of the AdminServer", noEffect: noAdmin })),
+  "admin.idleTimeout": anyRadix(
+    int(30_000, { doc: "Idle timeout in ms for AdminServer connections", noEffect: noAdmin }),
+  ),
   "admin.commandURL": string("/commands", { doc: "URL path of the AdminServer's commands", noEffect: noAdmin }),
   serverCnxnFactory: string(null, {
     importance: "low",
     doc: "Java class that accepts client connections",
     noEffect: onlyJvm,
   }),
-  "nio.numSelectorThreads": int(null, { importance: "low", doc: "Number of NIO selector threads", noEffect: oneLoop }),
-  "nio.numWorkerThreads": int(null, {
-    importance: "low",
-    doc: "Number of NIO worker threads",
-    noEffect: oneLoop,
-  }),
-  "nio.directBufferBytes": int(65_536, {
-    importance: "low",
-    doc: "Size of each NIO worker thread's write buffer",
-    noEffect: oneLoop,
-  }),
-  "nio.shutdownTimeout": int(5000, {
-    importance: "low",
-    doc: "Shutdown timeout in ms for NIO worker threads",
-    noEffect: oneLoop,
-  }),
-  "nio.sessionlessCnxnTimeout": int(10_000, {
-    min: 1,
-    doc: "Time in ms after which a connection without a session is closed",
-  }),
-  "commitProcessor.numWorkerThreads": int(null, {
-    importance: "low",
-    doc: "Number of commit processor threads",
-    noEffect: oneLoop,
-  }),
-  "commitProcessor.shutdownTimeout": long(5000, {
-    importance: "low",
-    doc: "Shutdown timeout in ms for commit processor threads",
-    noEffect: oneLoop,
-  }),
+  "nio.numSelectorThreads": anyRadix(
+    int(null, { importance: "low", doc: "Number of NIO selector threads", noEffect: oneLoop }),
+  ),
+  "nio.numWorkerThreads": anyRadix(
+    int(null, {
+      importance: "low",
+      doc: "Number of NIO worker threads",
+      noEffect: oneLoop,
+    }),
+  ),
+  "nio.directBufferBytes": anyRadix(
+    int(65_536, {
+      importance: "low",
+      doc: "Size of each NIO worker thread's write buffer",
+      noEffect: oneLoop,
+    }),
+  ),
+  "nio.shutdownTimeout": anyRadix(
+    int(5000, {
+      importance: "low",
+      doc: "Shutdown timeout in ms for NIO worker threads",
+      noEffect: oneLoop,
+    }),
+  ),
+  "nio.sessionlessCnxnTimeout": anyRadix(
+    int(10_000, {
+      min: 1,
+      doc: "Time in ms after which a connection without a session is closed",
+    }),
+  ),
+  "commitProcessor.numWorkerThreads": anyRadix(
+    int(null, {
+      importance: "low",
+      doc: "Number of commit processor threads",
+      noEffect: oneLoop,
+    }),
+  ),
+  "commitProcessor.shutdownTimeout": anyRadix(
+    long(5000, {
+      importance: "low",
+      doc: "Shutdown timeout in ms for commit processor threads",
+      noEffect: oneLoop,
+    }),
+  ),
   "client.portUnification": lenient(false, {
     doc: "Whether the client port accepts both TLS and plaintext",
     noEffect: noTls,
   }),
-  "jute.maxbuffer.extrasize": int(null, {
-    importance: "low",
-    doc: "Bytes by which a record from disk or from another member may exceed jute.maxbuffer; defaults to jute.maxbuffer",
-  }),
+  "jute.maxbuffer.extrasize": anyRadix(
+    int(null, {
+      importance: "low",
+      doc: "Bytes by which a record from disk or from another member may exceed jute.maxbuffer; defaults to jute.maxbuffer",
+    }),
+  ),
 };
 
 /**
@@ -365,28 +415,34 @@ const metricsKeys = {
  * can be set in the file.
  */
 export const commandLineKeys = {
-  "jute.maxbuffer": int(0xf_ffff, {
-    importance: "high",
-    min: 1,
-    doc: "Maximum request size in bytes, which also limits znode size; Apache ZooKeeper reads it only from -Djute.maxbuffer",
-  }),
+  "jute.maxbuffer": anyRadix(
+    int(0xf_ffff, {
+      importance: "high",
+      min: 1,
+      doc: "Maximum request size in bytes, which also limits znode size; Apache ZooKeeper reads it only from -Djute.maxbuffer",
+    }),
+  ),
   "readonlymode.enabled": lenient(false, {
     doc:
       "Whether a member without a quorum serves reads (not implemented yet: it only enables the isro command); " +
       "Apache ZooKeeper reads it only from -Dreadonlymode.enabled",
   }),
-  "znode.container.checkIntervalMs": int(60_000, {
-    importance: "low",
-    min: 1,
-    doc:
-      "Interval in ms between checks for empty containers and expired TTL znodes; " +
-      "Apache ZooKeeper reads it only from -Dznode.container.checkIntervalMs",
-  }),
-  "znode.container.maxPerMinute": int(10_000, {
-    importance: "low",
-    min: 1,
-    doc: "Maximum container and TTL znodes deleted per minute; Apache ZooKeeper reads it only from -Dznode.container.maxPerMinute",
-  }),
+  "znode.container.checkIntervalMs": anyRadix(
+    int(60_000, {
+      importance: "low",
+      min: 1,
+      doc:
+        "Interval in ms between checks for empty containers and expired TTL znodes; " +
+        "Apache ZooKeeper reads it only from -Dznode.container.checkIntervalMs",
+    }),
+  ),
+  "znode.container.maxPerMinute": anyRadix(
+    int(10_000, {
+      importance: "low",
+      min: 1,
+      doc: "Maximum container and TTL znodes deleted per minute; Apache ZooKeeper reads it only from -Dznode.container.maxPerMinute",
+    }),
+  ),
   "leader.nodelay": lenient(true, {
     importance: "low",
     doc: "Whether the leader's sockets set TCP_NODELAY",
@@ -399,7 +455,7 @@ export const commandLineKeys = {
   }),
 };
 
-const tlsKeys = {
+export const tlsKeys = {
   "ssl.protocol": string("TLSv1.2", { importance: "low", doc: "TLS protocol for client connections", noEffect: noTls }),
   "ssl.enabledProtocols": list(null, {
     importance: "low",

@@ -1,3 +1,4 @@
+import { parseAddress } from "../../../lib/address.ts";
 import { boolean, int, long, password, required, list, string } from "../../../lib/config/key.ts";
 
 const notYet = "not implemented yet";
@@ -12,9 +13,7 @@ function isConnectString(text: string): boolean {
     .split(",")
     .map((member) => member.trim())
     .filter((member) => member !== "");
-  return (
-    members.length > 0 && members.every((member) => /^(\[[0-9a-zA-Z:.%]+\]|[^\s:[\]]+)(:[0-9]{1,5})?$/.test(member))
-  );
+  return members.length > 0 && members.every((member) => parseAddress(member) !== undefined);
 }
 
 /** ZooKeeper, the broker's identity, listeners and connections. */

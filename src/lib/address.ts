@@ -1,0 +1,20 @@
+export interface HostAndPort {
+  /** An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number | undefined;
+}
+
+const PORT_MAX = 65_535;
+const ADDRESS = /^(?:\[([^\]]+)\]|([^\s:[\]]*)|([\da-f]*:[\da-f]*:[\da-f:.]*(?:%[\w.-]+)?)(?=:\d))(?::(\+?\d+)?)?$/i;
+
+/**
+ * Parses `host[:[port]]`; undefined if the text is something else. As in Java, an empty host is this machine, and an
+ * IPv6 address needs no brackets if a port follows.
+ */
+export function parseAddress(text: string): HostAndPort | undefined {
+  const match = ADDRESS.exec(text);
+  if (match === null) return undefined;
+  const port = match[4] === undefined ? undefined : Number(match[4]);
+  if (port !== undefined && port > PORT_MAX) return undefined;
+  return { host: match[1] ?? match[3] ?? (match[2] || "localhost"), port };
+}

@@ -1,0 +1,131 @@
+import { normalize } from "node:path";
+import { errorCode, toError } from "../error.ts";
+import { javaPattern } from "../java-pattern.ts";
+import { parseProperties, placeOf, quoteProperty, type Properties, type Property } from "../properties.ts";
+import { decodeText } from "../text-file.ts";
+import { ConfigError } from "./read.ts";
+
+/**
+ * Config providers (KIP-421): `${name:path:key}` in a value is replaced from a file, a directory or the environment.
+ * Sources: clients/…/common/config/{AbstractConfig,ConfigTransformer}.java and provider/ (the environment: Kafka 3.8).
+ */
+
+export interface ProviderSources {
+  readFile(path: string): Promise<Buffer>;
+  readonly environment: Readonly<Record<string, string | undefined>>;
+}
+
+/** Resolves with undefined if there is no such value. */
+type Provider = (path: string, key: string) => Promise<string | undefined>;
+
+const PACKAGE = "org.apache.kafka.common.config.provider.";
+const VARIABLE = /\$\{([^}:]*):(?:([^}:]*):)?([^}]*)\}/g;
+
+export function isProviderKey(key: string): boolean {
+  return key === "config.providers" || key.startsWith("config.providers.");
+}
+
+/**
+ * Replaces variables once; one without a value stays as written, as in Kafka. Throws a ConfigError, which `origin`
+ * names, if a provider fails.
+ */
+export async function resolveVariables(
+  properties: Properties,
+  origin: string,
+  sources: ProviderSources,
+): Promise<Properties> {
+  const names = new Set(listedProviders(properties));
+  const resolved = new Map(properties);
+  for (const property of properties.values()) {
+    // A path in a variable names an existing file, so it is taken in the encoding that the user sees.
+    const variables = [...(property.written ?? property.value).matchAll(VARIABLE)];
+    const values: (string | undefined)[] = [];
+    for (const [, name = "", path = "", key = ""] of variables) {
+      try {
+        values.push(names.has(name) ? await providerNamed(name, properties, sources)?.(path, key) : undefined);
+      } catch (thrown) {
+        const problem = `config provider ${name} failed: ${toError(thrown).message}`;
+        const message = `${placeOf(property)}: ${quoteProperty(property)}: ${problem}`;
+        throw new ConfigError(origin, [{ keys: [property.key], message }]);
+      }
+    }
+    const provided = values.filter((value) => value !== undefined);
+    if (provided.length === 0) continue;
+    const value = property.value.replace(VARIABLE, (variable) => values.shift() ?? variable);
+    resolved.set(property.key, { ...property, value, written: property.written ?? property.value, provided });
+  }
+  return resolved;
+}
+
+/** The listed providers that can't be used, each with the property to correct. */
+export function unusableProviders(properties: Properties): { readonly property: Property; readonly message: string }[] {
+  const list = properties.get("config.providers");
+  if (list === undefined) return [];
+  const supported = [...PROVIDERS.keys()].join(", ");
+  return listedProviders(properties).flatMap((name) => {
+    const key = `config.providers.${name}.class`;
+    const property = properties.get(key);
+    if (property === undefined) return [{ property: list, message: `${name} has no effect without ${key}` }];
+    const message = `has no effect: Java classes can't be loaded; built in are ${supported}`;
+    return PROVIDERS.has(property.value.trim()) ? [] : [{ property, message }];
+  });
+}
+
+function listedProviders(properties: Properties): string[] {
+  const names = properties.get("config.providers")?.value.split(",") ?? [];
+  return names.map((name) => name.trim()).filter((name) => name !== "");
+}
+
+function providerNamed(name: string, properties: Properties, sources: ProviderSources): Provider | undefined {
+  const setting = (key: string): string | undefined => properties.get(`config.providers.${name}.${key}`)?.value.trim();
+  return PROVIDERS.get(setting("class") ?? "")?.(sources, (key) => setting(`param.${key}`));
+}
+
+type Parameter = (key: string) => string | undefined;
+
+const PROVIDERS: ReadonlyMap<string, (sources: ProviderSources, parameter: Parameter) => Provider> = new Map([
+  [`${PACKAGE}FileConfigProvider`, fileProvider],
+  [`${PACKAGE}DirectoryConfigProvider`, directoryProvider],
+  [`${PACKAGE}EnvVarConfigProvider`, environmentProvider],
+]);
+
+/** Unlike other properties files, Kafka reads these as UTF-8. */
+function fileProvider(sources: ProviderSources, parameter: Parameter): Provider {
+  return async (path, key) => {
+    if (!isAllowed(path, parameter)) return undefined;
+    const text = decodeText(await sources.readFile(path));
+    try {
+      return parseProperties(text, path).get(key)?.value;
+    } catch {
+      // The parser's message would quote the file.
+      throw new Error(`${path} has a \\u without four hexadecimal digits: write a backslash as \\\\`);
+    }
+  };
+}
+
+function directoryProvider(sources: ProviderSources, parameter: Parameter): Provider {
+  return async (path, key) => {
+    if (path === "" || key.includes("/") || !isAllowed(`${path}/${key}`, parameter)) return undefined;
+    try {
+      return decodeText(await sources.readFile(`${path}/${key}`));
+    } catch (error) {
+      if (["ENOENT", "ENOTDIR", "EISDIR"].includes(errorCode(error) ?? "")) return undefined;
+      throw error;
+    }
+  };
+}
+
+function environmentProvider({ environment }: ProviderSources, parameter: Parameter): Provider {
+  const allowed = javaPattern(`^(?:${parameter("allowlist.pattern") ?? ".*"})$`, "allowlist.pattern");
+  return (path, key) =>
+    path === ""
+      ? Promise.resolve(allowed.test(key) && Object.hasOwn(environment, key) ? environment[key] : undefined)
+      : Promise.reject(new Error("an environment variable has no path: write ${provider:VARIABLE}"));
+}
+
+/** Applies `allowed.paths` of Kafka 3.8. */
+function isAllowed(path: string, parameter: Parameter): boolean {
+  const allowed = parameter("allowed.paths") ?? "";
+  if (path === "" || allowed === "") return path !== "";
+  return allowed.split(",").some((root) => normalize(`${path}/`).startsWith(normalize(`${root.trim()}/`)));
+}
