@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { errorCode } from "../lib/error.ts";
-import { formatCsv, parseResetPlan } from "./csv.ts";
+import { formatCsv, formatResetPlan, parseResetPlan } from "./csv.ts";
 
 const codeOf = (task: () => unknown): string | undefined => {
   try {
@@ -34,7 +34,7 @@ test("round-trips plans with and without a group, with carriage returns and empt
     for (const single of [true, false]) expect(parseResetPlan(input, { origin: "f", single })).toEqual(rows);
   }
   expect(parseResetPlan(' t x , 1 ,"2"\n', { origin: "f", single: true })).toEqual([
-    { topic: " t x ", partition: 1, offset: 2 },
+    { topic: "t x", partition: 1, offset: 2 },
   ]);
 });
 
@@ -47,4 +47,40 @@ test("rejects a malformed line with its location", () => {
   expect(parse("t,0,9223372036854775808\n")).toBe("ERR_CSV f:1:");
   expect(parse("t,9007199254740993,0\n")).toBe("ERR_CSV f:1:");
   expect(parse('"t,0,1\n')).toBe("ERR_CSV f:1:");
+});
+
+test.each([
+  ["semicolons", "t;0;1234\r\n"],
+  ["tabs and old line ends", "t\t0\t1234\r\r"],
+  ["Excel's sep line", "sep=|\r\nt|0|1234"],
+  ["empty rows and columns", ",,,,\n \nt,0,1234,,\n,,,,\n"],
+  ["spaces around quotes", '"t" , "0", "1234"'],
+  ["a header", "topic,partition,offset\nt,0,1234"],
+  ["a title, and named columns among others", "Plan, March\n\n;NEW-OFFSET;Note;Topic;Partition\n;1234;x;t;0"],
+  ["thousands separators", 't,0,"1,234"'],
+  ["decimals", "t;0,00;1.234,00"],
+  ["a narrow space", "t;0.0;1\u202f234"],
+])("reads a plan with %s", (_what, text) => {
+  expect(parseResetPlan(text, { origin: "f", single: true })).toEqual([{ topic: "t", partition: 0, offset: 1234 }]);
+});
+
+test("keeps group ids exact, also those that look like a header or contain another delimiter", () => {
+  const plan = ["", " g ", "a;1;2", "a\rb", "group", "订单"].map((group) => ({
+    group,
+    topic: "topic",
+    partition: 0,
+    offset: 1,
+  }));
+  for (const rows of [plan, ...plan.map((row) => [row])])
+    expect(parseResetPlan(formatResetPlan(rows, { single: false }).text, { origin: "f", single: true })).toEqual(rows);
+});
+
+test.each([
+  ["t,0,1\n\nt,1,1.23E+11", 'f:3: "1.23E+11" is not a valid offset'],
+  ["t;0;1.000", 'f:1: "1.000" is not a valid offset'],
+  ["t,0,1.5", 'f:1: "1.5" is not a valid offset'],
+  ["t,0,x\nt,1,5", 'f:1: "x" is not a valid offset'],
+  ["topic,partition,current-offset,new-offset\nt,0,1,2", "f:1: expected one offset column"],
+])("does not guess at %j", (text, message) => {
+  expect(() => parseResetPlan(text, { origin: "f", single: true })).toThrow(message);
 });

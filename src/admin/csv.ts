@@ -1,7 +1,7 @@
 import { OperationalError } from "../lib/error.ts";
 import type { Long } from "../lib/long.ts";
-import { parseLong } from "../lib/long-text.ts";
 import { printable } from "../lib/printable.ts";
+import { parseCsv, parseCsvInteger, type CsvRow } from "./csv-rows.ts";
 
 /** One line of a reset plan. `group` is set if the file has a group column. */
 export interface PlannedOffset {
@@ -72,53 +72,72 @@ function decodeGroup(cell: string): string {
   }
 }
 
+const COLUMNS = ["group", "topic", "partition", "offset"] as const;
+type Column = (typeof COLUMNS)[number];
+
 /**
- * Parses lines of `group,topic,partition,offset`. If `single` is set and the first line has three columns, all lines
- * are `topic,partition,offset`. Throws ERR_CSV with the origin and line number.
+ * Parses rows of `group,topic,partition,offset`. If `single` is set and the first row has three columns, all rows are
+ * `topic,partition,offset`. A header row may name the columns instead, in any order and among others; title rows above
+ * it are skipped. Throws ERR_CSV with the origin and line number.
  */
 export function parseResetPlan(
   text: string,
   { origin, single }: { readonly origin: string; readonly single: boolean },
 ): PlannedOffset[] {
-  const lines = text.split("\n").map((line, index) => ({
-    at: `${origin}:${index + 1}`,
-    cells: cellsOf(line.replace(/\r$/, ""), `${origin}:${index + 1}`),
-  }));
-  const rows = lines.filter(({ cells }) => cells.length > 1 || cells[0] !== "");
-  const threeColumns = single && rows[0]?.cells.length === 3;
-  return rows.map(({ at, cells }) => {
-    const columns = threeColumns ? 3 : 4;
-    if (cells.length !== columns)
+  const all = parseCsv(text, origin, (cells) => isHeader(cells) || isData(cells));
+  const first = all.find(({ cells }) => isHeader(cells) || isData(cells));
+  const header = first !== undefined && isHeader(first.cells) ? first : undefined;
+  const rows = header === undefined ? all : all.slice(all.indexOf(header) + 1);
+  const columns = header?.cells.map(columnNamed) ?? COLUMNS.slice(single && rows[0]?.cells.length === 3 ? 1 : 0);
+  if (header !== undefined) checkHeader(header, columns, single);
+  const needed = columns.findLastIndex((column) => column !== undefined) + 1;
+  return rows.map(({ place, cells }) => {
+    if (cells.length < needed || cells.length > columns.length)
       throw new OperationalError(
         "ERR_CSV",
-        `${at}: expected ${columns} columns (${threeColumns ? "" : "group,"}topic,partition,offset), got ${cells.length}`,
+        `${place}: expected ${columns.length} columns (${(header?.cells ?? columns).join(",")}), got ${cells.length}`,
       );
-    const [offset, partition, topic = "", group] = cells.toReversed();
+    const [group, topic = "", partition = "", offset = ""] = COLUMNS.map((column) => cells[columns.indexOf(column)]);
+    if (topic.trim() === "") throw new OperationalError("ERR_CSV", `${place}: the topic is empty`);
     return {
       ...(group !== undefined && { group: decodeGroup(group) }),
-      topic,
-      partition: Number(wholeNumber(partition, "partition", at)),
-      offset: wholeNumber(offset, "offset", at),
+      topic: topic.trim(),
+      partition: Number(wholeNumber(partition, "partition", place)),
+      offset: wholeNumber(offset, "offset", place),
     };
   });
 }
 
-function wholeNumber(cell: string | undefined, what: "partition" | "offset", at: string): Long {
-  const value = parseLong(cell?.trim() ?? "");
-  if (value === undefined || (what === "partition" && typeof value === "bigint"))
-    throw new OperationalError("ERR_CSV", `${at}: "${cell ?? ""}" is not a valid ${what}`);
-  return value;
+/** Also knows the headings of the tools' own tables, such as NEW-OFFSET. */
+function columnNamed(heading: string): Column | undefined {
+  const name = heading.toLowerCase().replace(/[^a-z]/g, "");
+  const plain = name.replace(/^(?:new|current|consumer)|(?:id|name)$/g, "");
+  return COLUMNS.find((column) => column === plain);
 }
 
-function cellsOf(line: string, at: string): string[] {
-  const cells: string[] = [];
-  for (let rest: string | undefined = line; rest !== undefined;) {
-    const match: RegExpExecArray | null =
-      /^"((?:[^"]|"")*)"(?:,(.*))?$/s.exec(rest) ?? /^([^",]*)(?:,(.*))?$/s.exec(rest);
-    if (match === null)
-      throw new OperationalError("ERR_CSV", `${at}: unclosed quote, or a quote inside an unquoted field`);
-    cells.push((match[1] ?? "").replaceAll('""', '"'));
-    rest = match[2];
+function isHeader(cells: readonly string[]): boolean {
+  const columns = cells.map(columnNamed);
+  return columns.includes("topic") && columns.includes("partition");
+}
+
+function isData(cells: readonly string[]): boolean {
+  return cells.length >= 3 && cells.slice(-2).every((cell) => /^[\p{Zs}'+-]*\d[\d\p{Zs}.,'’E+]*$/u.test(cell));
+}
+
+function checkHeader({ place }: CsvRow, columns: readonly (Column | undefined)[], single: boolean): void {
+  for (const name of COLUMNS) {
+    const count = columns.filter((column) => column === name).length;
+    if (count > 1 || (count === 0 && !(single && name === "group")))
+      throw new OperationalError("ERR_CSV", `${place}: expected one ${name} column in the header, found ${count}`);
   }
-  return cells;
+}
+
+function wholeNumber(cell: string, what: "partition" | "offset", place: string): Long {
+  const value = parseCsvInteger(cell);
+  if (value === undefined || (what === "partition" && typeof value === "bigint"))
+    throw new OperationalError(
+      "ERR_CSV",
+      `${place}: "${cell}" is not a valid ${what}: expected a whole number with all its digits and no separators`,
+    );
+  return value;
 }

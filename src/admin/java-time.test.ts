@@ -58,3 +58,7 @@ test("durations of days and time, with fractions of seconds and signs", () => {
   for (const text of ["P", "PT", "P1DT", "1D", "P1M", "P1Y", "PT1.5H", "PT.5S", "P1D1H", ""])
     expect([text, codeOf(() => parseDuration(text))]).toEqual([text, "ERR_DURATION"]);
 });
+
+test("reads microseconds as a fraction, and skips a zone's name", () => {
+  expect(parseDateTime("2026-01-02T11:04:05.678901+08:00[Asia/Shanghai]")).toBe(Date.UTC(2026, 0, 2, 3, 4, 5, 678));
+});

@@ -1,13 +1,17 @@
 import { resolve } from "node:path";
 import type { Host } from "../host/host.ts";
 import type { Endpoint, KafkaClient } from "../kafka/client/kafka-client.ts";
+import { parseAddress } from "../lib/address.ts";
 import { OperationalError, toError } from "../lib/error.ts";
+import { hidden, hideSecrets } from "../lib/secrets.ts";
 
 const DEFAULT_PORT = 9092;
-const PORT_MAX = 65_535;
+/** What Kafka's clients skip before a host, such as `PLAINTEXT://`. Source: Utils.java, getHost. */
+const PREFIX = /^.*[/@=](?=.*:\d+$)|^\w+:\/\//;
 
 /**
- * Parses `host:port,[::1]:port,...`. Without `defaultPort` every address needs a port, as in Kafka's scripts. Throws
+ * Parses `host:port,[::1]:port,PLAINTEXT://host:port,:port,...`. Without `defaultPort` every address needs a port, as
+ * in Kafka's scripts. Spaces and semicolons separate addresses too, where Kafka would use only the last one. Throws
  * ERR_USAGE naming the option.
  */
 export function parseBootstrap(
@@ -15,16 +19,20 @@ export function parseBootstrap(
   option: string,
   { defaultPort }: { readonly defaultPort?: number } = {},
 ): Endpoint[] {
-  return text.split(",").map((part) => {
-    const [, bracketed, plain, port] = /^(?:\[([^\]]+)\]|([^:[\]]+))(?::(\d+))?$/.exec(part.trim()) ?? [];
-    const host = bracketed ?? plain;
-    const number = port === undefined ? defaultPort : Number(port);
-    if (host === undefined || number === undefined || number < 1 || number > PORT_MAX)
-      throw new OperationalError(
-        "ERR_USAGE",
-        `${option} ${text}: expected a comma-separated list of host:port, got "${part}"`,
-      );
-    return { host, port: number };
+  const invalid = (part: string): OperationalError => {
+    const shown = (given: string): string => hideSecrets(given.replace(/[^/,]*@/g, ""));
+    return new OperationalError(
+      "ERR_USAGE",
+      `${option} ${shown(text)}: expected a comma-separated list of host:port, got "${shown(text) === text ? part : hidden}"`,
+    );
+  };
+  const parts = text.split(/[\s,;，；"']+/).filter((part) => part !== "");
+  if (parts.length === 0) throw invalid(text);
+  return parts.map((part) => {
+    const address = parseAddress(part.replace(PREFIX, ""));
+    const port = address?.port ?? defaultPort;
+    if (address === undefined || port === undefined || port === 0 || /[/=]/.test(address.host)) throw invalid(part);
+    return { host: address.host, port };
   });
 }
 

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
+import { filesDisk } from "../../test/support/files-disk.ts";
 import { World } from "../host/sim/world.ts";
 import { errorCode } from "../lib/error.ts";
-import { parseBootstrap } from "./bootstrap.ts";
-import { ClientConfig, readProperties } from "./client-properties.ts";
+import { endpointText, parseBootstrap } from "./bootstrap.ts";
+import { ClientConfig, readProperties, readTextProperties } from "./client-properties.ts";
 
 const world = new World({ seed: 1 });
 const { disk } = world.addNode("client").host;
@@ -41,11 +42,47 @@ test("parses host:port and bracketed IPv6 addresses; the port is optional only w
   ]);
 });
 
-test.each(["", "a", "a:", "a:0", "a:65536", "a:1,", ":1", "::1", "a:b"])("rejects the bootstrap list %j", (bad) => {
-  expect(() => parseBootstrap(bad, "--bootstrap-server")).toThrow(
-    /^--bootstrap-server .*expected a comma-separated list of host:port/,
-  );
+test.each([
+  ["PLAINTEXT://a:1,SSL://[::1]:2", "a:1 [::1]:2"],
+  [":1", "localhost:1"],
+  ["PLAINTEXT://:1", "localhost:1"],
+  [",a:1,,b:02,", "a:1 b:2"],
+  ["::1:9092,fe80::1%eth0:1", "[::1]:9092 [fe80::1%eth0]:1"],
+  ["a/10.0.0.1:1", "10.0.0.1:1"],
+  ['"a:1 b:2;c:3，d:4"', "a:1 b:2 c:3 d:4"],
+])("accepts the bootstrap list %j", (text, expected) => {
+  expect(parseBootstrap(text, "--bootstrap-server").map(endpointText).join(" ")).toBe(expected);
 });
+
+test("reads client properties as Kafka's clients do, and explains a likely mistake", async () => {
+  const files = {
+    "/c":
+      "\ufeffclient.id=a # mine\nsecurity.protocol=plaintext \nmax.block.ms=9223372036854775807\ngroup.id=${f:/v:g} \n" +
+      "config.providers=f\nconfig.providers.f.class=org.apache.kafka.common.config.provider.FileConfigProvider",
+    "/v": "g=订单",
+    "/r": "key.separator=｜\nparse.key=true # yes",
+  };
+  const sources = (path: string) => ({ disk: { ...disk, ...filesDisk(files) }, file: { option: "--config", path } });
+  const config = new ClientConfig(await readProperties(sources("/c")), ["client.id", "group.id", "max.block.ms"]);
+  expect([config.text("group.id"), config.number("max.block.ms")]).toEqual(["订单", Number.MAX_SAFE_INTEGER]);
+  expect(config.notices).toEqual([
+    expect.stringMatching(/^\/c:1: .*byte order mark/),
+    expect.stringMatching(/^\/c:1: .*a comment behind/),
+  ]);
+  const notices: string[] = [];
+  const text = await readTextProperties(sources("/r"), ["key.separator", "parse.key"], (line) => notices.push(line));
+  expect(text.get("key.separator")).toBe("｜");
+  expect(notices).toEqual([expect.stringMatching(/^\/r:2: .*treated as false; a comment/)]);
+});
+
+test.each(["", "a", "a:", "a:0", "a:65536", ",", "::1", "a:b", "a:1/kafka", "a:1:2"])(
+  "rejects the bootstrap list %j",
+  (bad) => {
+    expect(() => parseBootstrap(bad, "--bootstrap-server")).toThrow(
+      /^--bootstrap-server .*expected a comma-separated list of host:port/,
+    );
+  },
+);
 
 test("rejects invalid or unsupported values with their location, and reports keys that have no effect", () => {
   const settings = (...pairs: readonly string[]): ClientConfig =>

@@ -1,7 +1,11 @@
+import process from "node:process";
 import type { Disk } from "../host/disk.ts";
+import { encodingWarning, likelyMistake } from "../lib/config/mistakes.ts";
+import { isProviderKey, resolveVariables, unusableProviders } from "../lib/config/providers.ts";
 import { errorCode, OperationalError } from "../lib/error.ts";
+import { parseLong } from "../lib/long-text.ts";
 import {
-  parseProperties,
+  decodeProperties,
   placeOf,
   quoteKey,
   quoteProperty,
@@ -28,8 +32,16 @@ export function parsePair(text: string, option: string): Property {
   };
 }
 
-/** Throws ERR_USAGE if the file can't be read. */
-export async function readProperties({ disk, file, pairs }: PropertySources): Promise<Properties> {
+/** Resolves the variables of config providers. Throws ERR_USAGE if the file can't be read, or a ConfigError. */
+export async function readProperties(sources: PropertySources): Promise<Properties> {
+  return resolveVariables(await readLiteralProperties(sources), "the client's configuration", {
+    readFile: (path) => sources.disk.readFile(path),
+    environment: process.env,
+  });
+}
+
+/** For properties that do not configure this client, whose variables are not its own to resolve. */
+export async function readLiteralProperties({ disk, file, pairs }: PropertySources): Promise<Properties> {
   const properties = new Map(file === undefined ? [] : await readFile(disk, file));
   for (const text of pairs?.values ?? []) {
     const property = parsePair(text, pairs?.option ?? "");
@@ -38,12 +50,32 @@ export async function readProperties({ disk, file, pairs }: PropertySources): Pr
   return properties;
 }
 
+/**
+ * The properties of a line reader or a formatter. No data is stored under them, so they are read in the file's own
+ * encoding. Reports keys that are not in `used`, and flags that are neither true nor false.
+ */
+export async function readTextProperties(
+  sources: PropertySources,
+  used: readonly string[],
+  err: (line: string) => void,
+): Promise<ReadonlyMap<string, string>> {
+  const properties = await readLiteralProperties(sources);
+  const keys = [...properties.keys()];
+  for (const [index, property] of [...properties.values()].entries()) {
+    const { key, value, origin } = property;
+    if (!used.includes(key)) err(`${origin} ${quoteKey(property, keys.slice(0, index))} has no effect`);
+    else if (/^(?:print|parse|ignore)\./.test(key) && !/^(?:true|false)$/i.test(value.trim()))
+      err(note(property, `treated as false; ${likelyMistake(property) ?? "expected true or false"}`));
+  }
+  return new Map([...properties].map(([key, { value, written = value }]) => [key, written]));
+}
+
 async function readFile(
   disk: Disk,
   { option, path }: { readonly option: string; readonly path: string },
 ): Promise<Properties> {
   try {
-    return parseProperties((await disk.readFile(path)).toString("latin1"), path);
+    return decodeProperties(await disk.readFile(path), path);
   } catch (error) {
     const code = errorCode(error);
     if (code === undefined || code === "ERR_PROPERTIES") throw error;
@@ -60,7 +92,7 @@ const ALWAYS_KNOWN = ["bootstrap.servers", "security.protocol"];
 
 /**
  * Typed access to a client's properties. Throws ERR_USAGE, with the property's location, for an invalid value and for
- * any security.protocol but PLAINTEXT. `notices` lists the properties that have no effect.
+ * any security.protocol but PLAINTEXT. `notices` lists the properties that have no effect or are probably mistaken.
  */
 export class ClientConfig {
   readonly #properties: Properties;
@@ -70,24 +102,27 @@ export class ClientConfig {
   constructor(properties: Properties, used: readonly string[]) {
     this.#properties = properties;
     const security = properties.get("security.protocol");
-    if (security !== undefined && security.value !== "PLAINTEXT")
+    if (security !== undefined && security.value.trim().toUpperCase() !== "PLAINTEXT")
       throw invalid(security, "only PLAINTEXT is supported");
     const known = new Set([...used, ...ALWAYS_KNOWN]);
-    this.notices = noEffectNotices(properties, known);
+    this.notices = [
+      ...noEffectNotices(properties, known),
+      ...mistakeNotices(properties, used),
+      ...unusableProviders(properties).map(({ property, message }) => note(property, message)),
+    ];
   }
 
   text(key: string): string | undefined {
-    return this.#properties.get(key)?.value;
+    return this.#properties.get(key)?.value.trim();
   }
 
-  /** An integer of at least `min`. */
+  /** A 64-bit integer of at least `min`, reduced to the largest safe integer. */
   number(key: string, min = 0): number | undefined {
     const property = this.#properties.get(key);
     if (property === undefined) return undefined;
-    const value = Number(property.value.trim());
-    if (!/^[+-]?\d+$/.test(property.value.trim()) || !Number.isSafeInteger(value) || value < min)
-      throw invalid(property, `expected an integer of at least ${min}`);
-    return value;
+    const value = parseLong(property.value.trim());
+    if (value === undefined || value < min) throw invalid(property, `expected an integer of at least ${min}`);
+    return Math.min(Number(value), Number.MAX_SAFE_INTEGER);
   }
 
   flag(key: string): boolean | undefined {
@@ -117,11 +152,24 @@ export class ClientConfig {
 function noEffectNotices(properties: Properties, known: ReadonlySet<string>): string[] {
   const keys = [...properties.keys()];
   return [...properties.values()].flatMap((property, index) => {
-    if (known.has(property.key)) return [];
+    if (known.has(property.key) || isProviderKey(property.key)) return [];
     return [`${placeOf(property)}: ${quoteKey(property, keys.slice(0, index))} has no effect`];
   });
 }
 
+/** Warns of how the file was saved, and of values of `keys` that probably don't mean what the file's writer meant. */
+export function mistakeNotices(properties: Properties, keys: readonly string[]): string[] {
+  return [...properties.values()].flatMap((property) => {
+    const mistake = property.line !== undefined && keys.includes(property.key) ? likelyMistake(property) : undefined;
+    return [encodingWarning(property), mistake && note(property, mistake)].filter((notice) => notice !== undefined);
+  });
+}
+
+function note(property: Property, text: string): string {
+  return `${placeOf(property)}: ${quoteProperty(property)}: ${text}`;
+}
+
 function invalid(property: Property, problem: string): OperationalError {
-  return new OperationalError("ERR_USAGE", `${placeOf(property)}: ${quoteProperty(property)}: ${problem}`);
+  const mistake = likelyMistake(property);
+  return new OperationalError("ERR_USAGE", note(property, mistake === undefined ? problem : `${problem}; ${mistake}`));
 }

@@ -43,7 +43,7 @@ class Terminal {
     };
   }
 
-  type(text: string): this {
+  type(text: string | Buffer): this {
     this.#chunks.push(Buffer.from(text));
     this.#wake?.();
     return this;
@@ -91,7 +91,7 @@ async function setUp(count = 1) {
     client,
     settle,
     /** Runs the command to completion and returns its exit code and output. */
-    produce: async (topic: string, text: string, options: Partial<ProduceOptions> = {}) => {
+    produce: async (topic: string, text: string | Buffer, options: Partial<ProduceOptions> = {}) => {
       const terminal = new Terminal(host).type(text).end();
       return {
         code: await settle(produceCommand(topic, { ...produceOptions, ...options }, terminal.io)),
@@ -106,7 +106,7 @@ async function setUp(count = 1) {
         stderr: terminal.stderr,
       };
     },
-    producer: async (text: string, ...argv: readonly string[]) => {
+    producer: async (text: string | Buffer, ...argv: readonly string[]) => {
       const terminal = new Terminal(host).type(text).end();
       return {
         code: await settle(consoleProducer(["--bootstrap-server", bootstrap, ...argv], terminal.io)),
@@ -520,5 +520,20 @@ test("odradek consume --json prints every digit of a timestamp in nanoseconds", 
   const rest = '"timestampType":"CreateTime","key":null,"value":null,"headers":[]';
   expect(printed).toBe(
     timestamps.map((time, at) => `{"topic":"t","partition":0,"offset":${at},"timestamp":${time},${rest}}\n`).join(""),
+  );
+});
+
+test("keys, values and header values pass through all four commands unchanged, in any encoding", async () => {
+  const { produce, consume, producer, consumer } = await setUp();
+  const bytes = String.fromCharCode(...Array.from({ length: 256 }, (_, byte) => byte)).replace(/[\r\n]/g, "");
+  const line = `h:\xb1\xe0\t\xef\xbb\xbf\xff\t${bytes}\n`;
+  await produce("t", Buffer.from(line, "latin1"), { headers: true, keySeparator: "\t" });
+  const properties = (...keys: string[]) => keys.flatMap((key) => ["--property", `${key}=true`]);
+  await producer(Buffer.from(line, "latin1"), "--topic", "t", ...properties("parse.key", "parse.headers"));
+  expect((await consume(["t"], { print: ["headers", "key", "value"] })).printed).toBe(line + line);
+  const argv = ["--topic", "t", "--from-beginning", "--max-messages", "2", ...properties("print.key", "print.headers")];
+  expect((await consumer(...argv)).printed).toBe(line + line);
+  expect((await produce("t", Buffer.from("\ufeffa", "utf16le"))).stderr).toContainEqual(
+    expect.stringContaining("UTF-16"),
   );
 });

@@ -2,6 +2,7 @@ import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import { Producer, type ProducerOptions, type RecordToSend } from "../kafka/client/producer.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { errorCode, toError } from "../lib/error.ts";
+import { textLayout } from "../lib/text-file.ts";
 import { waitForCluster, errorReporter } from "./bootstrap.ts";
 import { splitLines } from "./lines.ts";
 import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
@@ -65,6 +66,7 @@ export async function produce(
     await prompt();
     for await (const line of splitLines(untilAborted(io.input, interrupt))) {
       if (interrupt.aborted) break;
+      if (number === 0) warnOfWideText(line, err);
       let record: LineRecord;
       try {
         record = parseLine(line, ++number, rules);
@@ -91,6 +93,12 @@ export async function produce(
   } finally {
     await client.close();
   }
+}
+
+function warnOfWideText(firstLine: Buffer, err: ToolIo["err"]): void {
+  const { wide, markBytes } = textLayout(firstLine);
+  if (wide !== undefined && markBytes > 0)
+    err(`the input seems to be ${wide}, whose lines can't be told apart byte by byte: convert it with iconv -t UTF-8`);
 }
 
 function failureLine(topic: string, { key, value }: LineRecord, error: Error): string {

@@ -4,7 +4,7 @@ import { DEFAULT_LINE_RULES, parseLine, ruleConflict, type LineRules } from "./r
 
 function shown(line: string, rules: Partial<LineRules>): unknown {
   try {
-    const { key, value, headers } = parseLine(line, 7, { ...DEFAULT_LINE_RULES, ...rules });
+    const { key, value, headers } = parseLine(Buffer.from(line), 7, { ...DEFAULT_LINE_RULES, ...rules });
     return [
       headers.map((header) => `${header.key}=${header.value === null ? "null" : String(header.value)}`).join("&"),
       key === null ? null : String(key),
@@ -54,7 +54,9 @@ test.each<[what: string, line: string, rules: Partial<LineRules>, expected: unkn
 });
 
 test("the error for a malformed line gives its number and text", () => {
-  expect(() => parseLine("no key here", 7, { ...DEFAULT_LINE_RULES, key: true })).toThrow(/line 7 .*no key here/);
+  expect(() => parseLine(Buffer.from("no key here"), 7, { ...DEFAULT_LINE_RULES, key: true })).toThrow(
+    /line 7 .*no key here/,
+  );
 });
 
 test("separators and the null marker must differ, except the key separator and the headers delimiter", () => {

@@ -1,4 +1,5 @@
 import { OperationalError } from "../lib/error.ts";
+import { decodeText } from "../lib/text-file.ts";
 
 /** How a line of text encodes a record: `[headers DELIMITER][key SEPARATOR]value`. */
 export interface LineRules {
@@ -69,53 +70,54 @@ export function ruleConflict({
  * that is missing. Source: core/…/tools/ConsoleProducer.scala, LineMessageReader, of Kafka 3.8 and 2.7.1. Header
  * separators are literal text here, but regular expressions in Kafka.
  */
-export function parseLine(line: string, number: number, rules: LineRules): LineRecord {
+export function parseLine(line: Buffer, number: number, rules: LineRules): LineRecord {
   let rest = line;
-  const part = (wanted: boolean, separator: string, what: string): string | undefined => {
-    if (!wanted) return undefined;
-    const at = rest.indexOf(separator);
-    if (at < 0) {
-      if (rules.lenient) return undefined;
+  const part = (wanted: boolean, separator: string, what: string): Buffer | null => {
+    if (!wanted) return null;
+    const halves = cut(rest, separator);
+    if (halves === undefined) {
+      if (rules.lenient) return null;
       throw new OperationalError(
         "ERR_LINE",
-        `line ${number} has no ${what} (separator ${JSON.stringify(separator)} not found): ${line}`,
+        `line ${number} has no ${what} (separator ${JSON.stringify(separator)} not found): ${decodeText(line)}`,
       );
     }
-    const found = rest.slice(0, at);
-    rest = rest.slice(at + separator.length);
-    return found;
+    rest = halves[1];
+    return unlessNull(halves[0], rules);
   };
   const headers = part(rules.headers, rules.headersDelimiter, "headers");
   const key = part(rules.key, rules.keySeparator, "key");
-  const bytes = (text: string | undefined): Buffer | null =>
-    text === undefined || text === rules.nullMarker ? null : Buffer.from(text);
-  return {
-    headers: headers === undefined || headers === rules.nullMarker ? [] : parseHeaders(headers, number, rules, bytes),
-    key: bytes(key),
-    value: bytes(rest),
-  };
+  return { headers: headers === null ? [] : parseHeaders(headers, number, rules), key, value: unlessNull(rest, rules) };
 }
 
-function parseHeaders(
-  text: string,
-  number: number,
-  { headersSeparator, headersKeySeparator, lenient, nullMarker }: LineRules,
-  bytes: (text: string | undefined) => Buffer | null,
-): LineRecord["headers"] {
-  const pairs = text.split(headersSeparator);
+/** The bytes before and after the first occurrence of the separator, which is encoded as UTF-8. */
+function cut(bytes: Buffer, separator: string): [Buffer, Buffer] | undefined {
+  const at = bytes.indexOf(separator);
+  return at < 0 ? undefined : [bytes.subarray(0, at), bytes.subarray(at + Buffer.byteLength(separator))];
+}
+
+function unlessNull(bytes: Buffer, { nullMarker }: LineRules): Buffer | null {
+  return nullMarker !== undefined && bytes.equals(Buffer.from(nullMarker)) ? null : bytes;
+}
+
+function parseHeaders(bytes: Buffer, number: number, rules: LineRules): LineRecord["headers"] {
+  const { headersSeparator, headersKeySeparator, lenient } = rules;
+  const pairs = bytes
+    .toString("latin1")
+    .split(Buffer.from(headersSeparator).toString("latin1"))
+    .map((pair) => Buffer.from(pair, "latin1"));
   // Like Java's split: trailing empty parts are dropped, but text without a separator is one part, even if empty.
-  if (pairs.length > 1) while (pairs.at(-1) === "") pairs.pop();
+  if (pairs.length > 1) while (pairs.at(-1)?.length === 0) pairs.pop();
+  // A header's key is text in the protocol, so unlike its value it is decoded.
   return pairs.map((pair) => {
-    const at = pair.indexOf(headersKeySeparator);
-    if (at < 0 && !lenient)
-      throw new OperationalError(
-        "ERR_LINE",
-        `line ${number} has a header without ${JSON.stringify(headersKeySeparator)}: ${pair}`,
-      );
-    if (at < 0) return { key: pair, value: null };
-    const key = pair.slice(0, at);
-    if (key === nullMarker)
-      throw new OperationalError("ERR_LINE", `line ${number} has a header whose key is null: ${pair}`);
-    return { key, value: bytes(pair.slice(at + headersKeySeparator.length)) };
+    const invalid = (problem: string): OperationalError =>
+      new OperationalError("ERR_LINE", `line ${number} has a header ${problem}: ${decodeText(pair)}`);
+    const [key, value] = cut(pair, headersKeySeparator) ?? [];
+    if (key === undefined || value === undefined) {
+      if (!lenient) throw invalid(`without ${JSON.stringify(headersKeySeparator)}`);
+      return { key: decodeText(pair), value: null };
+    }
+    if (unlessNull(key, rules) === null) throw invalid("whose key is null");
+    return { key: decodeText(key), value: unlessNull(value, rules) };
   });
 }

@@ -3,6 +3,7 @@ import { realHost } from "../../host/real/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { errorText, OperationalError, toError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
+import { hideAssignedSecrets } from "../../lib/secrets.ts";
 import type { AdminIo, SessionOptions } from "../admin-session.ts";
 import { parseBootstrap } from "../bootstrap.ts";
 import { ClientConfig, readProperties } from "../client-properties.ts";
@@ -47,7 +48,7 @@ export function adminOptions(
 }
 
 export function usageError(name: string, problem: string, err: (line: string) => void): number {
-  err(`${name}: ${problem}`);
+  err(`${name}: ${hideAssignedSecrets(problem)}`);
   err(`Run ${name} --help to list the options`);
   return ScriptExit.failed;
 }
@@ -115,7 +116,7 @@ export function exactlyOne(options: GivenOptions, names: readonly string[]): str
 
 /** Whether the error was caused by the arguments rather than by the cluster. */
 export function isUsageError(error: Error): boolean {
-  return error instanceof OperationalError && (error.code === "ERR_USAGE" || error.code === "ERR_PROPERTIES");
+  return error instanceof OperationalError && ["ERR_USAGE", "ERR_PROPERTIES", "ERR_CONFIG"].includes(error.code);
 }
 
 /** Runs a script in this process. Sets the exit code instead of exiting, so that all output is flushed first. */

@@ -43,7 +43,6 @@ test("prints usage errors to stderr and exits with 1 before sending any request"
     [...BOOTSTRAP, "--topic", "t", "--broker", "1", "--describe"],
     [...BOOTSTRAP, "--entity-type", "broker-loggers", "--describe"],
     ["--zookeeper", "z:2181", ...topic, "--describe"],
-    [...BOOTSTRAP, ...topic, "--alter", "--all", "--add-config", "a=1"],
   ];
   for (const argv of wrong) {
     const io = new PrintedIo(undefined as never);
@@ -80,7 +79,7 @@ test("sets, describes with their sources, and deletes topic configs", async () =
       "\n  segment.bytes=1073741824 sensitive=false synonyms={DEFAULT_CONFIG:log.segment.bytes=1073741824}\n",
     ),
   ]).toEqual([true, true]);
-  expect(await run("--alter", "--topic", "t", "--delete-config", "segment.bytes,retention.ms")).toEqual([
+  expect(await run("--alter", "--topic", "t", "--delete-config", "segment.bytes,retention.ms,")).toEqual([
     1,
     "Invalid config(s): segment.bytes\n",
   ]);

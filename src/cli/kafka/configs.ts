@@ -4,7 +4,7 @@ import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
 import { errorText, toError } from "../../lib/error.ts";
 import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
-import { readProperties } from "../client-properties.ts";
+import { mistakeNotices, readLiteralProperties } from "../client-properties.ts";
 import { configsText, updatedLine } from "../print/configs.ts";
 import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import {
@@ -16,7 +16,7 @@ import {
   usageError,
   type Script,
 } from "./admin-script.ts";
-import { ScriptExit } from "./script.ts";
+import { fileOption, ScriptExit } from "./script.ts";
 
 /** kafka-configs.sh. Source of flags and outputs: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
 
@@ -69,7 +69,7 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
     onlyWith: ["alter"],
     help: "Comma-separated names of configs to remove.",
   },
-  { name: "all", arg: "none", onlyWith: ["describe"], help: "Also show static and default configs." },
+  { name: "all", arg: "none", usedWith: ["describe"], help: "Also show static and default configs." },
   { name: "force", arg: "none", ignored: true, help: "No effect." },
   ...["user", "client", "ip", "client-metrics"].map((name): OptionSpec => ({
     name,
@@ -172,15 +172,14 @@ function description(options: GivenOptions, { out }: AdminIo): (admin: Admin) =>
   };
 }
 
-async function alteration(options: GivenOptions, { host, out }: AdminIo): Promise<(admin: Admin) => Promise<void>> {
+async function alteration(
+  options: GivenOptions,
+  { host, out, err }: AdminIo,
+): Promise<(admin: Admin) => Promise<void>> {
   const { type, name = "" } = checked(options);
-  const path = options.one("add-config-file");
-  const fromFile =
-    path === undefined
-      ? []
-      : [...(await readProperties({ disk: host.disk, file: { option: "--add-config-file", path } })).values()].map(
-          ({ key, value }) => [key, value] as const,
-        );
+  const properties = await readLiteralProperties({ disk: host.disk, file: fileOption(options, "add-config-file") });
+  for (const notice of mistakeNotices(properties, [...properties.keys()])) err(notice);
+  const fromFile = [...properties.values()].map(({ key, value }) => [key, value] as const);
   const added = options.one("add-config");
   const set = new Map([...fromFile, ...(added === undefined ? [] : parseConfigs(added, "--add-config"))]);
   const unset = options.all("delete-config").map((key) => key.trim());

@@ -2,7 +2,7 @@ import { rangeAssignor, roundRobinAssignor, type Assignor } from "../../kafka/cl
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { javaPattern } from "../../lib/java-pattern.ts";
 import { parseBootstrap } from "../bootstrap.ts";
-import { ClientConfig, readProperties } from "../client-properties.ts";
+import { ClientConfig, readLiteralProperties, readProperties, readTextProperties } from "../client-properties.ts";
 import { consume, type ConsumeRequest } from "../consume.ts";
 import { deserializerNamed } from "../deserializers.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat, type FieldFormatter } from "../print/records.ts";
@@ -153,7 +153,7 @@ async function sourceOf(options: GivenOptions, settings: ClientConfig, io: ToolI
   const included = options.has("include") ? "include" : "whitelist";
   const pattern = options.one(included);
   if (topic === undefined && pattern === undefined) throw usage("--topic or --include is required");
-  const groupId = await groupOf(options, io);
+  const groupId = await groupOf(options, settings, io);
   const partition = options.number("partition");
   if (topic !== undefined && partition !== undefined) {
     if (groupId !== undefined) throw usage("--partition can't be used with a group: the group assigns partitions");
@@ -190,20 +190,13 @@ function assignorsOf(text: string): Assignor[] | undefined {
 }
 
 /** The group id from the options and properties, or undefined if none is given. */
-async function groupOf(options: GivenOptions, io: ToolIo): Promise<string | undefined> {
-  const named = async (
-    file: ReturnType<typeof fileOption>,
-    pairs?: ReturnType<typeof pairOption>,
-  ): Promise<string | undefined> => (await readProperties({ disk: io.host.disk, file, pairs })).get("group.id")?.value;
-  const groups = new Set(
-    [
-      options.one("group"),
-      await named(undefined, pairOption(options, "consumer-property")),
-      await named(fileOption(options, "consumer.config")),
-    ].filter((group) => group !== undefined),
-  );
+async function groupOf(options: GivenOptions, settings: ClientConfig, io: ToolIo): Promise<string | undefined> {
+  const inFile = await readLiteralProperties({ disk: io.host.disk, file: fileOption(options, "consumer.config") });
+  const inPairs = await readLiteralProperties({ disk: io.host.disk, pairs: pairOption(options, "consumer-property") });
+  const given = [options.one("group"), inPairs.get("group.id")?.value.trim(), inFile.get("group.id")?.value.trim()];
+  const groups = new Set(given.filter((group) => group !== undefined));
   if (groups.size > 1) throw usage(`conflicting group ids: ${[...groups].join(", ")}`);
-  return [...groups][0];
+  return options.one("group") ?? settings.text("group.id");
 }
 
 function offsetOf(options: GivenOptions): number | "earliest" | "latest" {
@@ -237,19 +230,17 @@ async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: Con
       `--formatter ${named}: Java classes can't be loaded; the built-in formatters are ` +
         "kafka.tools.DefaultMessageFormatter, LoggingMessageFormatter and NoOpMessageFormatter",
     );
-  const properties = await readProperties({
-    disk: io.host.disk,
-    file: fileOption(options, "formatter-config"),
-    pairs: pairOption(options, "property"),
-  });
-  for (const { key, origin } of properties.values())
-    if (!FORMAT_PROPERTIES.includes(key)) io.err(`${origin} ${key} has no effect`);
+  const properties = await readTextProperties(
+    { disk: io.host.disk, file: fileOption(options, "formatter-config"), pairs: pairOption(options, "property") },
+    FORMAT_PROPERTIES,
+    io.err,
+  );
   const bytes = (key: string, otherwise: Buffer): Buffer => {
-    const text = properties.get(key)?.value;
+    const text = properties.get(key);
     return text === undefined ? otherwise : Buffer.from(text);
   };
   const deserializer = (key: string, option?: string): FieldFormatter | undefined => {
-    const className = (option === undefined ? undefined : options.one(option)) || properties.get(key)?.value;
+    const className = (option === undefined ? undefined : options.one(option)) || properties.get(key)?.trim();
     if (className === undefined) return undefined;
     const show = deserializerNamed(className);
     if (show === undefined)
@@ -261,7 +252,7 @@ async function formatOf(options: GivenOptions, io: ToolIo): Promise<(record: Con
   };
   const printed = PRINTED.map((field) => [
     field,
-    (properties.get(`print.${field}`)?.value.trim().toLowerCase() ?? String(field === "value")) === "true",
+    (properties.get(`print.${field}`)?.trim().toLowerCase() ?? String(field === "value")) === "true",
   ]);
   const format: RecordFormat = {
     ...DEFAULT_FORMAT,

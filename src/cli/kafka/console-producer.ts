@@ -1,6 +1,5 @@
-import { hideSecrets } from "../../lib/secrets.ts";
 import { parseBootstrap } from "../bootstrap.ts";
-import { ClientConfig, readProperties } from "../client-properties.ts";
+import { ClientConfig, readProperties, readTextProperties } from "../client-properties.ts";
 import { CODECS, produce, type ProduceRequest } from "../produce.ts";
 import { DEFAULT_LINE_RULES, ruleConflict, type LineRules } from "../record-line.ts";
 import { interruptExitCode, type ToolIo } from "../tool-io.ts";
@@ -153,6 +152,8 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequ
     PRODUCER_PROPERTIES,
   );
   for (const notice of settings.notices) io.err(notice);
+  if (!options.has("compression-codec") && (settings.text("compression.type") ?? "none") !== "none")
+    io.err("compression.type has no effect, as in Apache's tool: use --compression-codec");
   const sync = options.has("sync");
   /** A command-line option overrides the producer config. */
   const numberOption = (option: string, key: string, otherwise: number): number => {
@@ -222,14 +223,12 @@ async function rulesOf(options: GivenOptions, io: ToolIo): Promise<LineRules> {
     throw usage(
       `--line-reader ${reader}: Java classes can't be loaded; omit the option to use the built-in line reader`,
     );
-  const properties = await readProperties({
-    disk: io.host.disk,
-    file: fileOption(options, "reader-config"),
-    pairs: pairOption(options, "property"),
-  });
-  for (const { key, origin } of properties.values())
-    if (!READER_PROPERTIES.includes(key)) io.err(`${origin} ${hideSecrets(key)} has no effect`);
-  const text = (key: string): string | undefined => properties.get(key)?.value;
+  const properties = await readTextProperties(
+    { disk: io.host.disk, file: fileOption(options, "reader-config"), pairs: pairOption(options, "property") },
+    READER_PROPERTIES,
+    io.err,
+  );
+  const text = (key: string): string | undefined => properties.get(key);
   const flag = (key: string): boolean => text(key)?.trim().toLowerCase() === "true";
   const rules: LineRules = {
     key: flag("parse.key"),

@@ -97,13 +97,11 @@ test("prints usage errors to stderr and exits with 1 before sending any request"
     [...BOOTSTRAP, "--describe", "--group", "g", "--members", "--offsets"],
     [...BOOTSTRAP, "--describe", "--group", "g", "--state", "Stable"],
     [...BOOTSTRAP, "--list", "--state", "nosuch"],
-    [...BOOTSTRAP, "--list", "--members"],
     [...BOOTSTRAP, "--delete", "--group", "g", "--topic", "t"],
     [...BOOTSTRAP, "--delete-offsets", "--group", "g"],
     [...BOOTSTRAP, ...reset, "--topic", "t"],
     [...BOOTSTRAP, ...reset, "--to-earliest"],
     [...BOOTSTRAP, ...reset, "--to-earliest", "--to-latest", "--topic", "t"],
-    [...BOOTSTRAP, ...reset, "--to-earliest", "--topic", "t", "--all-topics"],
     [...BOOTSTRAP, ...reset, "--to-earliest", "--topic", "t", "--dry-run", "--execute"],
     [...BOOTSTRAP, ...reset, "--to-offset", "9223372036854775808", "--topic", "t"],
   ];
@@ -377,4 +375,13 @@ test("prints, exports and imports 64-bit offsets exactly", async () => {
   const consumer = await join("g", "c");
   await settle(consumer.poll(2000));
   expect(consumer.position({ topic: "t", partition: 0 })).toBe(RECORDS);
+});
+
+test("ignores, with a notice, the options that Apache's tool ignores", async () => {
+  const { run } = await setUp();
+  const listed = await run("--list", "--all-groups", "--verbose");
+  expect([listed.out, listed.err]).toEqual([
+    "g\n",
+    expect.stringContaining("--verbose has no effect without --describe"),
+  ]);
 });

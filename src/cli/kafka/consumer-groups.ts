@@ -15,6 +15,7 @@ import {
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
 import { errorCode, errorText, OperationalError, toError } from "../../lib/error.ts";
 import { formatted, type Formatted } from "../../lib/printable.ts";
+import { decodeText } from "../../lib/text-file.ts";
 import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../reset-scenario.ts";
 import {
@@ -55,28 +56,28 @@ export const GROUPS_SPECS: readonly OptionSpec[] = [
   { name: "reset-offsets", arg: "none", help: "Reset the offsets of groups that have no active members." },
   { name: "delete-offsets", arg: "none", help: "Delete a group's committed offsets for the given topics." },
   { name: "group", arg: "required", list: true, help: "Group id; repeatable." },
-  { name: "all-groups", arg: "none", onlyWith: ["describe", "delete", "reset-offsets"], help: "Select all groups." },
+  { name: "all-groups", arg: "none", usedWith: ["describe", "delete", "reset-offsets"], help: "Select all groups." },
   { name: "topic", arg: "required", list: true, help: "A topic, or only some partitions (topic:0,1); repeatable." },
   {
     name: "all-topics",
     arg: "none",
-    onlyWith: ["reset-offsets"],
+    usedWith: ["reset-offsets"],
     help: "Reset every partition with a committed offset.",
   },
   {
     name: "state",
     arg: "optional",
-    onlyWith: ["describe", "list"],
+    usedWith: ["describe", "list"],
     help:
       "With --describe, show each group's state. With --list, also show states; an optional " +
       "comma-separated value lists only groups in those states.",
   },
-  { name: "members", arg: "none", onlyWith: ["describe"], help: "Show each group's members." },
-  { name: "offsets", arg: "none", onlyWith: ["describe"], help: "Show committed offsets (the default)." },
+  { name: "members", arg: "none", usedWith: ["describe"], help: "Show each group's members." },
+  { name: "offsets", arg: "none", usedWith: ["describe"], help: "Show committed offsets (the default)." },
   {
     name: "verbose",
     arg: "none",
-    onlyWith: ["describe"],
+    usedWith: ["describe"],
     help: "With --members, show each member's assigned partitions.",
   },
   {
@@ -85,33 +86,33 @@ export const GROUPS_SPECS: readonly OptionSpec[] = [
     type: "long",
     help: "Milliseconds to wait for the cluster (default: 5000).",
   },
-  { name: "to-offset", arg: "required", type: "long", onlyWith: ["reset-offsets"], help: "Reset to this offset." },
+  { name: "to-offset", arg: "required", type: "long", usedWith: ["reset-offsets"], help: "Reset to this offset." },
   {
     name: "shift-by",
     arg: "required",
     type: "long",
-    onlyWith: ["reset-offsets"],
+    usedWith: ["reset-offsets"],
     help: "Move the committed offset by this amount, which may be negative.",
   },
   {
     name: "to-datetime",
     arg: "required",
-    onlyWith: ["reset-offsets"],
+    usedWith: ["reset-offsets"],
     help: "Reset to the first record at or after this time, e.g. 2026-11-22T14:05:00.000",
   },
   {
     name: "by-duration",
     arg: "required",
-    onlyWith: ["reset-offsets"],
+    usedWith: ["reset-offsets"],
     help: "Reset to this long ago, e.g. P7D or PT1H30M",
   },
-  { name: "to-earliest", arg: "none", onlyWith: ["reset-offsets"], help: "Reset to the earliest offset." },
-  { name: "to-latest", arg: "none", onlyWith: ["reset-offsets"], help: "Reset to the log end offset." },
-  { name: "to-current", arg: "none", onlyWith: ["reset-offsets"], help: "Keep the committed offset." },
+  { name: "to-earliest", arg: "none", usedWith: ["reset-offsets"], help: "Reset to the earliest offset." },
+  { name: "to-latest", arg: "none", usedWith: ["reset-offsets"], help: "Reset to the log end offset." },
+  { name: "to-current", arg: "none", usedWith: ["reset-offsets"], help: "Keep the committed offset." },
   {
     name: "from-file",
     arg: "required",
-    onlyWith: ["reset-offsets"],
+    usedWith: ["reset-offsets"],
     help: "Reset to the offsets in a CSV file, in the format that --export prints.",
   },
   { name: "dry-run", arg: "none", help: "Print the new offsets without committing them (the default)." },
@@ -138,7 +139,6 @@ function check(options: GivenOptions): string | undefined {
     const scoped = ["topic", "all-topics"].filter((scope) => options.has(scope));
     const wrong = exactlyOne(options, SCENARIOS) ?? conflict(options, "dry-run", ["execute"]);
     if (wrong !== undefined) return wrong;
-    if (scoped.length > 1) return "--topic and --all-topics can't be used together";
     if (scoped.length === 0 && !options.has("from-file")) return "--reset-offsets requires --topic or --all-topics";
   }
   return options.has("topic") ? conflict(options, "list", ["topic"]) : undefined;
@@ -189,7 +189,8 @@ function listing(options: GivenOptions, { out }: AdminIo): (admin: Admin) => Pro
     };
   }
   const text = options.one("state");
-  const states = text === undefined || text === "" ? [] : parseGroupStates(text.split(","), "--state");
+  const states =
+    text === undefined || text === "" ? [] : parseGroupStates(text.replace(/,+$/, "").split(","), "--state");
   return async (admin) =>
     printText(
       out,
@@ -252,13 +253,14 @@ function deletionProblem(error: string, group: string): string {
   }
 }
 
-async function scopeOf(options: GivenOptions, { host }: AdminIo): Promise<ResetScope> {
+async function scopeOf(options: GivenOptions, { host, err }: AdminIo): Promise<ResetScope> {
+  if (options.has("all-topics") && options.has("topic")) err("--topic has no effect with --all-topics");
   const path = options.one("from-file");
   if (path === undefined)
     return options.has("all-topics") ? { kind: "committed" } : { kind: "topics", topics: options.all("topic") };
   let text: string;
   try {
-    text = (await host.disk.readFile(path)).toString("utf8");
+    text = decodeText(await host.disk.readFile(path));
   } catch (error) {
     throw new OperationalError(
       errorCode(error) ?? "ERR_FILE",

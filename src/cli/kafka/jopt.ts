@@ -1,7 +1,7 @@
 import { Command, CommanderError } from "commander";
 import { must } from "../../lib/assert.ts";
 import { parseLong } from "../../lib/long-text.ts";
-import { hideSecrets } from "../../lib/secrets.ts";
+import { hideAssignedSecrets, hideSecrets, mentionsSecret } from "../../lib/secrets.ts";
 
 /** An option of one of Kafka's scripts, named without dashes. `--help` and `--version` are added to every script. */
 export interface OptionSpec {
@@ -16,6 +16,8 @@ export interface OptionSpec {
   readonly split?: boolean;
   /** Valid only together with one of these options. */
   readonly onlyWith?: readonly string[];
+  /** Ignored, with a notice, unless one of these options is given. */
+  readonly usedWith?: readonly string[];
   /** Required, unless one of these options is given. */
   readonly requiredUnless?: readonly string[];
   /**
@@ -99,15 +101,23 @@ export function parseArguments(tool: string, specs: readonly OptionSpec[], argv:
     if (error instanceof CommanderError)
       return {
         kind: "invalid",
-        message: hideSecrets(error.message.replace(/^error: /, "").replace("\n(Did you mean", " (Did you mean")),
+        message: commanderMessage(error, argv),
       };
     throw error;
   }
-  const options = new GivenOptions(given.flatMap((option) => split(option, known)));
+  const unused = specs.filter(
+    ({ name, usedWith }) =>
+      given.some((option) => option.name === name) &&
+      usedWith !== undefined &&
+      !given.some((option) => usedWith.includes(option.name)),
+  );
+  const options = new GivenOptions(
+    given.filter(({ name }) => !unused.some((spec) => spec.name === name)).flatMap((option) => split(option, known)),
+  );
   if (options.has("help")) return { kind: "help", text: command.helpInformation() };
   if (options.has("version")) return { kind: "version" };
   const [wrong] = usageErrors(specs, options, given);
-  if (wrong !== undefined) return { kind: "invalid", message: wrong };
+  if (wrong !== undefined) return { kind: "invalid", message: hideAssignedSecrets(wrong) };
   const ignored = specs
     .filter((spec) => spec.ignored === true && options.has(spec.name))
     .map(({ name }) => `--${name} has no effect`);
@@ -116,9 +126,18 @@ export function parseArguments(tool: string, specs: readonly OptionSpec[], argv:
     options,
     notices: [
       ...ignored,
+      ...unused.map(({ name, usedWith = [] }) => `--${name} has no effect without --${usedWith.join(" or --")}`),
       ...(command.args.length > 0 ? [`ignored: ${hideSecrets(command.args.join(" "), argv)}`] : []),
     ],
   };
+}
+
+/** The shell splits an unquoted secret into words, so an unknown option that follows one may be part of it. */
+function commanderMessage({ code, message }: CommanderError, argv: readonly string[]): string {
+  const before = argv[argv.findIndex((word) => message.includes(`'${word}'`)) - 1] ?? "";
+  if (code === "commander.unknownOption" && mentionsSecret(before) && before.includes("="))
+    return "unknown option after a secret: put quotes around a value that contains spaces";
+  return hideSecrets(message.replace(/^error: /, "").replace("\n(Did you mean", " (Did you mean"));
 }
 
 const ARGUMENT: Readonly<Record<OptionSpec["arg"], string>> = { none: "", required: " <value>", optional: " [value]" };
@@ -149,9 +168,9 @@ function normalized(argv: readonly string[], known: ReadonlyMap<string, OptionSp
 }
 
 function split({ name, value }: GivenOption, known: ReadonlyMap<string, OptionSpec>): GivenOption[] {
-  return value !== undefined && known.get(name)?.split === true
-    ? value.split(",").map((part) => ({ name, value: part }))
-    : [{ name, value }];
+  if (value === undefined || known.get(name)?.split !== true) return [{ name, value }];
+  const parts = value.split(",").filter((part) => part !== "");
+  return parts.length === 0 ? [{ name, value: undefined }] : parts.map((part) => ({ name, value: part }));
 }
 
 function* usageErrors(

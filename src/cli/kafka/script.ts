@@ -1,5 +1,6 @@
 import { OperationalError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
+import { hideAssignedSecrets } from "../../lib/secrets.ts";
 import type { ToolIo } from "../tool-io.ts";
 import { parseArguments, type GivenOptions, type OptionSpec } from "./jopt.ts";
 import { VERSION_LINE } from "./version.ts";
@@ -35,7 +36,7 @@ export async function scriptOptions(
 }
 
 export function usage(problem: string): OperationalError {
-  return new OperationalError("ERR_USAGE", problem);
+  return new OperationalError("ERR_USAGE", hideAssignedSecrets(problem));
 }
 
 /** The file named by an option, if given. */

@@ -190,3 +190,13 @@ test("reports unreachable brokers and exits with 1", async () => {
     ),
   ]);
 });
+
+test("alters a topic's configs with --zookeeper", async () => {
+  const { brokers, run } = await setUp(1);
+  await run("--create", "--topic", "t", "--config", "segment.ms=7000");
+  const io = new PrintedIo(brokers.clientNode.host);
+  const argv = `--zookeeper zookeeper:2181 --alter --topic t --config retention.ms=5000 --delete-config segment.ms`;
+  expect(await brokers.world.settle(kafkaTopics(argv.split(" "), io))).toBe(0);
+  expect(io.stdout).toBe("Updated config for topic t.\n");
+  expect((await run("--describe", "--topic", "t"))[1]).toContain("Configs: retention.ms=5000\n");
+});

@@ -12,8 +12,7 @@ import {
 } from "../../admin/topics.ts";
 import { throwIfFailed, type Admin } from "../../admin/admin.ts";
 import { ZERO_UUID } from "../../codec/model.ts";
-import type { TopicDescription } from "../../kafka/client/cluster-admin.ts";
-import { must } from "../../lib/assert.ts";
+import type { ConfigChange, TopicDescription } from "../../kafka/client/cluster-admin.ts";
 import { errorText, OperationalError, toError } from "../../lib/error.ts";
 import { printText, withAdmin, type AdminIo } from "../admin-session.ts";
 import { collisionWarning, partitionLine, topicLine, topicList } from "../print/topics.ts";
@@ -73,15 +72,15 @@ export const TOPICS_SPECS: readonly OptionSpec[] = [
     name: "config",
     arg: "required",
     list: true,
-    onlyWith: ["create"],
-    help: "Topic config, as name=value; repeatable. Use kafka-configs.sh to change it later.",
+    onlyWith: ["create", "alter"],
+    help: "Topic config, as name=value; repeatable. With --alter, it requires --zookeeper.",
   },
   {
     name: "delete-config",
     arg: "required",
     list: true,
-    refused: "use kafka-configs.sh to remove configs",
-    help: "Not supported.",
+    onlyWith: ["alter"],
+    help: "Topic config to remove; repeatable. Requires --zookeeper.",
   },
   {
     name: "under-replicated-partitions",
@@ -137,13 +136,22 @@ function check(options: GivenOptions): string | undefined {
     (options.has("describe") && options.has("if-exists") && !options.has("topic") && !options.has("topic-id")
       ? "--if-exists requires --topic"
       : undefined) ??
-    (options.has("alter") && !options.has("partitions") ? "--alter requires --partitions" : undefined) ??
+    (altersConfigs(options) && !options.has("zookeeper")
+      ? "--config and --delete-config can't be used with --alter and --bootstrap-server: use kafka-configs.sh"
+      : undefined) ??
+    (options.has("alter") && !options.has("partitions") && !altersConfigs(options)
+      ? "--alter requires --partitions"
+      : undefined) ??
     (options.has("create")
       ? conflict(options, "replica-assignment", ["partitions", "replication-factor"])
       : undefined) ??
     conflict(options, "topic-id", ["topic"]) ??
     (reports.length > 1 ? `--${reports.join(" and --")} can't be used together` : undefined)
   );
+}
+
+function altersConfigs(options: GivenOptions): boolean {
+  return options.has("alter") && (options.has("config") || options.has("delete-config"));
 }
 
 const SCRIPT: Script = { name: "kafka-topics.sh", specs: TOPICS_SPECS, check };
@@ -197,11 +205,19 @@ function actionOf(options: GivenOptions, io: AdminIo): (admin: Admin) => Promise
     };
   }
   if (options.has("alter")) {
-    const count = must(options.number("partitions"), "--partitions");
+    const count = options.number("partitions");
+    const changes: ConfigChange[] = [
+      ...[...configs].map(([name, value]) => ({ kind: "set" as const, name, value })),
+      ...options.all("delete-config").map((name) => ({ kind: "delete" as const, name: name.trim() })),
+    ];
     return async (admin) => {
-      for (const outcome of (
-        await addPartitions(admin.cluster, await selectExisting(admin), { count, assignment })
-      ).values())
+      const topics = await selectExisting(admin);
+      for (const { name } of changes.length === 0 ? [] : topics) {
+        throwIfFailed(await admin.cluster.alterConfigs({ type: "topic", name }, changes));
+        out(`Updated config for topic ${name}.`);
+      }
+      if (count === undefined) return;
+      for (const outcome of (await addPartitions(admin.cluster, topics, { count, assignment })).values())
         throwIfFailed(outcome);
     };
   }

@@ -13,6 +13,7 @@ import {
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { decodeText } from "../../lib/text-file.ts";
 import { exactJson } from "../../lib/long-text.ts";
 import { printText, type AdminIo } from "../admin-session.ts";
 import { resetScenario, SCENARIO_FLAGS } from "../reset-scenario.ts";
@@ -173,7 +174,7 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
     try {
       return {
         kind: "plan",
-        plan: parseResetPlan((await host.disk.readFile(fromFile)).toString("utf8"), { origin: fromFile, single: true }),
+        plan: parseResetPlan(decodeText(await host.disk.readFile(fromFile)), { origin: fromFile, single: true }),
       };
     } catch (error) {
       if (errorCode(error) === undefined || errorCode(error) === "ERR_CSV") throw error;

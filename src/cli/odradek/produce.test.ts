@@ -3,8 +3,8 @@ import { parseLine } from "../record-line.ts";
 import { lineRules } from "./produce.ts";
 
 test.each([",", ":", "\t"])("--null %j works when no separator in use equals it", (marker) => {
-  expect(parseLine(marker, 1, lineRules({ null: marker })).value).toBeNull();
-  expect(parseLine(`k=${marker}`, 1, lineRules({ null: marker, keySeparator: "=" }))).toEqual({
+  expect(parseLine(Buffer.from(marker), 1, lineRules({ null: marker })).value).toBeNull();
+  expect(parseLine(Buffer.from(`k=${marker}`), 1, lineRules({ null: marker, keySeparator: "=" }))).toEqual({
     headers: [],
     key: Buffer.from("k"),
     value: null,
