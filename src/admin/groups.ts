@@ -350,8 +350,8 @@ async function resolvePartitions(
   for (const text of texts) {
     const [topic = "", numbers] = text.split(":");
     if (numbers === undefined) whole.push(topic);
-    for (const number of numbers?.split(",") ?? []) {
-      if (!/^\d+$/.test(number))
+    for (const number of numbers?.replace(/,+$/, "").split(",") ?? []) {
+      if (!/^\+?\d+$/.test(number))
         throw new OperationalError("ERR_USAGE", `--topic ${text}: "${number}" is not a partition number`);
       found.set(`${topic}-${Number(number)}`, { topic, partition: Number(number) });
     }

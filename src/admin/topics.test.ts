@@ -54,7 +54,8 @@ test("parses replica assignments and configs, and rejects invalid ones", () => {
     [0, 1],
     [2, 0],
   ]);
-  for (const bad of ["0:0", "0:1,2", "a", "1:", "-1"])
+  expect(parseReplicaAssignment("+1:,2,", "--replica-assignment")).toEqual([[1], [2]]);
+  for (const bad of ["0:0", "0:1,2", "a", "1::2", "-1"])
     expect([bad, codeOf(() => parseReplicaAssignment(bad, "--replica-assignment"))]).toEqual([bad, "ERR_USAGE"]);
   expect([...parseTopicConfigs(["a = b", "c=d="], "--config")]).toEqual([
     ["a", "b"],

@@ -152,12 +152,18 @@ export async function addPartitions(
 export function parseReplicaAssignment(text: string, option: string): number[][] {
   const invalid = (problem: string): OperationalError =>
     new OperationalError("ERR_USAGE", `${option} ${text}: ${problem}`);
-  const partitions = text.split(",").map((replicas) =>
-    replicas.split(":").map((id) => {
-      if (!/^\s*\d+\s*$/.test(id)) throw invalid(`"${id}" is not a broker id`);
-      return Number(id);
-    }),
-  );
+  const partitions = text
+    .replace(/,+$/, "")
+    .split(",")
+    .map((replicas) =>
+      replicas
+        .replace(/:+$/, "")
+        .split(":")
+        .map((id) => {
+          if (!/^\s*\+?\d+\s*$/.test(id)) throw invalid(`"${id}" is not a broker id`);
+          return Number(id);
+        }),
+    );
   for (const [index, replicas] of partitions.entries()) {
     if (new Set(replicas).size < replicas.length) throw invalid(`partition ${index} lists a broker twice`);
     if (replicas.length !== partitions[0]?.length)

@@ -1,12 +1,17 @@
 import process from "node:process";
 import { realHost } from "../host/real/host.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
+import { VERSION_LINE } from "./kafka/version.ts";
 import { fail, runServer, serverArguments, usage, warnOfJavaSettings } from "./process.ts";
 
 /** kafka-server-start.sh server.properties [--override property=value]... */
 const [configPath, ...args] = serverArguments(process.argv);
-if (configPath === undefined)
+if (configPath === undefined || process.argv.includes("--help"))
   fail(usage("kafka-server-start.sh [-daemon] server.properties [--override property=value]..."));
+if (process.argv.includes("--version")) {
+  console.log(VERSION_LINE);
+  process.exit(0);
+}
 warnOfJavaSettings();
 const host = realHost({ logLevel: "info" });
 void runServer((signal) => ObservedBroker.start(host, configPath, args, [], signal));

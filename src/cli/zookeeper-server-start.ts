@@ -3,17 +3,17 @@ import { realHost } from "../host/real/host.ts";
 import { printable } from "../lib/printable.ts";
 import { quoteProperty } from "../lib/properties.ts";
 import { ObservedMember } from "../node/observed-member.ts";
+import { memberArguments } from "../zookeeper/config/arguments.ts";
 import { readJavaOptions } from "../zookeeper/config/java-options.ts";
-import { fail, runServer, serverArguments, usage, warnOfJavaSettings } from "./process.ts";
+import { runServer, serverArguments, warnOfJavaSettings } from "./process.ts";
 
 /** zookeeper-server-start.sh zookeeper.properties */
-const [configPath] = serverArguments(process.argv);
-if (configPath === undefined) fail(usage("zookeeper-server-start.sh [-daemon] zookeeper.properties"));
 const options = readJavaOptions(process.env);
 for (const option of options.values()) console.error(printable(`${quoteProperty(option)}, from ${option.origin}`));
 warnOfJavaSettings(new Set(Array.from(options.values(), ({ origin }) => origin)));
 const host = realHost({ logLevel: "info" });
 void runServer(async () => {
-  const member = await ObservedMember.start(host, configPath, options);
+  const given = memberArguments(serverArguments(process.argv), options);
+  const member = await ObservedMember.start(host, given.path, given.options);
   return { stop: () => member.close() };
 });

@@ -10,7 +10,8 @@ import { realDisk } from "../host/real/disk.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 import { must } from "../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import { parseProperties, placeOf, quoteProperty, type Properties } from "../lib/properties.ts";
+import { decodeProperties, placeOf, quoteProperty, type Properties } from "../lib/properties.ts";
+import { decodeText } from "../lib/text-file.ts";
 import { loadMemberConfig } from "../zookeeper/config/load.ts";
 import type { MemberConfig } from "../zookeeper/config/member-config.ts";
 import {
@@ -208,7 +209,7 @@ async function createFile(disk: Disk, path: string, text: string): Promise<void>
 
 async function readText(path: string): Promise<string | undefined> {
   try {
-    return (await realDisk.readFile(path)).toString("utf8");
+    return decodeText(await realDisk.readFile(path));
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
     throw new OperationalError("ERR_CLUSTER_DIRECTORY", `${path} cannot be read: ${toError(error).message}`, {
@@ -232,7 +233,7 @@ async function readNode(clusterDirectory: string, id: number): Promise<ReadNode>
   const memberFile = `${directory}/config/zookeeper.properties`;
   const brokerFile = `${directory}/config/server.properties`;
   const member = (await loadMemberConfig(realDisk, memberFile)).config;
-  const memberProperties = parseProperties((await realDisk.readFile(memberFile)).toString("latin1"), memberFile);
+  const memberProperties = decodeProperties(await realDisk.readFile(memberFile), memberFile);
   return {
     id,
     directory,
@@ -240,7 +241,7 @@ async function readNode(clusterDirectory: string, id: number): Promise<ReadNode>
     member,
     memberProperties,
     brokerFile,
-    broker: await loadBrokerConfig(realDisk, brokerFile, []),
+    broker: await loadBrokerConfig(realDisk, brokerFile, [], process.env),
   };
 }
 

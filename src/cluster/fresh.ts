@@ -2,8 +2,9 @@ import { realpath } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { FileLock } from "../host/disk.ts";
 import { realDisk } from "../host/real/disk.ts";
+import { resolveVariables } from "../lib/config/providers.ts";
 import { errorCode, OperationalError, toError } from "../lib/error.ts";
-import { parseProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/properties.ts";
+import { decodeProperties, placeOf, quoteProperty, type Properties, type Property } from "../lib/properties.ts";
 
 /**
  * Resets a node directory: removes all broker and ZooKeeper data, and keeps config and myid. Returns the removed paths.
@@ -59,7 +60,8 @@ const META_PROPERTIES_FILE = "meta.properties";
 
 async function readProperties(path: string): Promise<Properties | undefined> {
   try {
-    return parseProperties((await realDisk.readFile(path)).toString("latin1"), path);
+    const sources = { readFile: (file: string) => realDisk.readFile(file), environment: process.env };
+    return await resolveVariables(decodeProperties(await realDisk.readFile(path), path), path, sources);
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
     throw new OperationalError("ERR_FRESH", `${path} cannot be read: ${toError(error).message}`, { cause: error });

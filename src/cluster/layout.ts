@@ -177,7 +177,7 @@ function peerHost(plan: ClusterPlan): string {
 /** Escapes a value for java.util.Properties, leaving colons and equals signs readable. */
 function setting(key: string, value: string): string {
   const escaped = value
-    .replaceAll("\\", "\\\\")
+    .replace(/[\\#$"]/g, "\\$&")
     .replace(/[^\x20-\x7e]/g, (char) => `\\u${char.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0")}`);
   return `${key}=${escaped.replace(/^ /, "\\ ")}`;
 }

@@ -23,7 +23,7 @@ export class ObservedBroker {
     otherComponents: readonly Observed[] = [],
     signal?: AbortSignal,
   ): Promise<ObservedBroker> {
-    const loaded = await loadBrokerConfig(host.disk, configPath, args);
+    const loaded = await loadBrokerConfig(host.disk, configPath, args, host.environment);
     const { metricsAddress } = loaded.config;
     let broker: Broker | undefined;
     const endpoint =

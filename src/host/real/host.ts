@@ -27,6 +27,7 @@ export interface RealHostOptions {
 export interface RealHost extends Host {
   /** Durations of this host's callbacks. Empty until `begin` is called. */
   readonly callbacks: CallbackTimes;
+  readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
 /** Creates the host backed by this machine. */
@@ -35,6 +36,7 @@ export function realHost(options: RealHostOptions): RealHost {
   const callbacks = new CallbackTimes();
   return {
     callbacks,
+    environment: process.env,
     clock: realClock,
     timers: realTimers(callbacks.enter),
     net: createNetwork(callbacks.enter, new ConnectionLimit(log.child("network"))),
