@@ -1,5 +1,6 @@
 import type { Disk } from "../../host/disk.ts";
 import { errorCode } from "../../lib/error.ts";
+import { decodeText } from "../../lib/text-file.ts";
 import { usage } from "./script.ts";
 
 /** A file that an option names. */
@@ -25,5 +26,5 @@ export async function readUserFile(disk: Disk, { option, path }: UserFile, bytes
 
 /** Reads a text file that a user wrote. Throws like `readUserFile`. */
 export async function readUserText(disk: Disk, file: UserFile): Promise<string> {
-  return new TextDecoder().decode(await readUserFile(disk, file, TEXT_BYTES_MAX));
+  return decodeText(await readUserFile(disk, file, TEXT_BYTES_MAX));
 }

@@ -31,6 +31,7 @@ export interface RealHostOptions {
 export interface RealHost extends Host {
   /** Durations of this host's callbacks. Empty until `begin` is called. */
   readonly callbacks: CallbackTimes;
+  readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
 /** Creates the host backed by this machine. */
@@ -42,6 +43,7 @@ export function realHost(options: RealHostOptions): RealHost {
   const log = options.foldsLogLines === true && level !== "debug" ? folding(lines, timers) : lines;
   return {
     callbacks,
+    environment: process.env,
     clock: realClock,
     timers,
     net: createNetwork(callbacks.enter, new ConnectionLimit(log.child("network"))),
