@@ -1,8 +1,8 @@
 import process from "node:process";
-import type { Disk } from "../host/disk.ts";
+import { USER_FILE_BYTES_MAX, type Disk } from "../host/disk.ts";
 import { encodingWarning, likelyMistake } from "../lib/config/mistakes.ts";
 import { isProviderKey, resolveVariables, unusableProviders } from "../lib/config/providers.ts";
-import { errorCode, OperationalError } from "../lib/error.ts";
+import { OperationalError } from "../lib/error.ts";
 import { parseLong } from "../lib/long-text.ts";
 import {
   decodeProperties,
@@ -12,6 +12,7 @@ import {
   type Properties,
   type Property,
 } from "../lib/properties.ts";
+import { readUserFile } from "./user-file.ts";
 
 export interface PropertySources {
   readonly disk: Disk;
@@ -35,14 +36,16 @@ export function parsePair(text: string, option: string): Property {
 /** Resolves the variables of config providers. Throws ERR_USAGE if the file can't be read, or a ConfigError. */
 export async function readProperties(sources: PropertySources): Promise<Properties> {
   return resolveVariables(await readLiteralProperties(sources), "the client's configuration", {
-    readFile: (path) => sources.disk.readFile(path),
+    readFile: (path) => sources.disk.readFile(path, USER_FILE_BYTES_MAX),
     environment: process.env,
   });
 }
 
 /** For properties that do not configure this client, whose variables are not its own to resolve. */
 export async function readLiteralProperties({ disk, file, pairs }: PropertySources): Promise<Properties> {
-  const properties = new Map(file === undefined ? [] : await readFile(disk, file));
+  const properties = new Map(
+    file === undefined ? [] : decodeProperties(await readUserFile(disk, file, USER_FILE_BYTES_MAX), file.path),
+  );
   for (const text of pairs?.values ?? []) {
     const property = parsePair(text, pairs?.option ?? "");
     properties.set(property.key, property);
@@ -68,23 +71,6 @@ export async function readTextProperties(
       err(note(property, `treated as false; ${likelyMistake(property) ?? "expected true or false"}`));
   }
   return new Map([...properties].map(([key, { value, written = value }]) => [key, written]));
-}
-
-async function readFile(
-  disk: Disk,
-  { option, path }: { readonly option: string; readonly path: string },
-): Promise<Properties> {
-  try {
-    return decodeProperties(await disk.readFile(path), path);
-  } catch (error) {
-    const code = errorCode(error);
-    if (code === undefined || code === "ERR_PROPERTIES") throw error;
-    throw new OperationalError(
-      "ERR_USAGE",
-      `${option}: ${path} ${code === "ENOENT" ? "does not exist" : `can't be read (${code})`}`,
-      { cause: error },
-    );
-  }
 }
 
 /** Keys that never get a "no effect" notice: the command line overrides the first, and the second is always checked. */

@@ -1,5 +1,6 @@
 import { realpath } from "node:fs/promises";
 import { resolve } from "node:path";
+import { USER_FILE_BYTES_MAX } from "../host/disk.ts";
 import type { FileLock } from "../host/disk.ts";
 import { realDisk } from "../host/real/disk.ts";
 import { resolveVariables } from "../lib/config/providers.ts";
@@ -60,8 +61,15 @@ const META_PROPERTIES_FILE = "meta.properties";
 
 async function readProperties(path: string): Promise<Properties | undefined> {
   try {
-    const sources = { readFile: (file: string) => realDisk.readFile(file), environment: process.env };
-    return await resolveVariables(decodeProperties(await realDisk.readFile(path), path), path, sources);
+    const sources = {
+      readFile: (file: string) => realDisk.readFile(file, USER_FILE_BYTES_MAX),
+      environment: process.env,
+    };
+    return await resolveVariables(
+      decodeProperties(await realDisk.readFile(path, USER_FILE_BYTES_MAX), path),
+      path,
+      sources,
+    );
   } catch (error) {
     if (errorCode(error) === "ENOENT" || errorCode(error) === "ENOTDIR") return undefined;
     throw new OperationalError("ERR_FRESH", `${path} cannot be read: ${toError(error).message}`, { cause: error });

@@ -1,3 +1,5 @@
+import { OperationalError } from "../lib/error.ts";
+
 /**
  * File system access. The synchronous methods are for short appends to the page cache, for rolling a file during an
  * append, and for startup. Use the asynchronous ones for cold or large I/O.
@@ -6,8 +8,8 @@
 export interface Disk {
   open(path: string, mode: OpenMode): Promise<File>;
   openSync(path: string, mode: OpenMode): File;
-  /** Reads the whole file. Rejects with ENOENT if it does not exist. */
-  readFile(path: string): Promise<Buffer>;
+  /** Reads the whole file. Rejects with ENOENT if it does not exist, and with EFBIG if it exceeds `bytesMax`. */
+  readFile(path: string, bytesMax?: number): Promise<Buffer>;
   /** Lists entries in no particular order. Rejects with ENOENT if the directory does not exist. */
   readDirectory(path: string): Promise<DirectoryEntry[]>;
   /** Returns undefined if the path does not exist. */
@@ -81,4 +83,13 @@ export interface File {
   dataSync(): Promise<void>;
   close(): Promise<void>;
   closeSync(): void;
+}
+
+/** The limit for the text files that users write: configuration, CSV and JSON. */
+export const USER_FILE_BYTES_MAX = 64 * 1024 * 1024;
+
+/** Returns the content of the file at `path`, or throws EFBIG. */
+export function withinLimit(content: Buffer, path: string, bytesMax = Infinity): Buffer {
+  if (content.length <= bytesMax) return content;
+  throw new OperationalError("EFBIG", `${path} is larger than the limit of ${bytesMax} bytes. Check the path`);
 }

@@ -34,7 +34,7 @@ export class FileCache {
     return {
       open: (path, mode) => new CachedFile(descriptors, disk, path, mode).open(),
       openSync: (path, mode) => new CachedFile(descriptors, disk, path, mode).openSync(),
-      readFile: (path) => descriptors.borrow(() => disk.readFile(path)),
+      readFile: (path, bytesMax) => descriptors.borrow(() => disk.readFile(path, bytesMax)),
       readDirectory: (path) => descriptors.borrow(() => disk.readDirectory(path)),
       syncDirectory: (path) => descriptors.borrow(() => disk.syncDirectory(path)),
       async rename(from, to) {

@@ -13,6 +13,7 @@ import {
   type ResetScope,
 } from "../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
+import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { errorCode, errorText, OperationalError, toError } from "../../lib/error.ts";
 import { formatted, type Formatted } from "../../lib/printable.ts";
 import { decodeText } from "../../lib/text-file.ts";
@@ -260,7 +261,7 @@ async function scopeOf(options: GivenOptions, { host, err }: AdminIo): Promise<R
     return options.has("all-topics") ? { kind: "committed" } : { kind: "topics", topics: options.all("topic") };
   let text: string;
   try {
-    text = decodeText(await host.disk.readFile(path));
+    text = decodeText(await host.disk.readFile(path, USER_FILE_BYTES_MAX));
   } catch (error) {
     throw new OperationalError(
       errorCode(error) ?? "ERR_FILE",

@@ -3,7 +3,7 @@ import type { Disk } from "../../host/disk.ts";
 import type { TopicPartition } from "../../kafka/client/kafka-client.ts";
 import { toError } from "../../lib/error.ts";
 import { usage } from "./script.ts";
-import { readUserText, type UserFile } from "./user-file.ts";
+import { readUserText, type UserFile } from "../user-file.ts";
 
 /** The JSON files that list partitions. Every function throws ERR_USAGE, with the file's name and the entry's place. */
 

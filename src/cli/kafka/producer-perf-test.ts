@@ -14,7 +14,7 @@ import { exactlyOne } from "./admin-script.ts";
 import { fromArgparse } from "./argparse.ts";
 import type { GivenOptions, OptionSpec } from "./jopt.ts";
 import { fileOption, pairOption, ScriptExit, scriptOptions, usage } from "./script.ts";
-import { readUserFile } from "./user-file.ts";
+import { readUserFile } from "../user-file.ts";
 
 /** kafka-producer-perf-test.sh. Source: tools/…/ProducerPerformance.java of Apache Kafka 2.7.1. */
 

@@ -11,6 +11,7 @@ import {
   type ResetScope,
 } from "../../admin/groups.ts";
 import { warningText, type ResetScenario } from "../../admin/reset-plan.ts";
+import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
 import { must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { decodeText } from "../../lib/text-file.ts";
@@ -174,7 +175,10 @@ async function scopeOf({ topic, allTopics, fromFile }: ResetGroupOptions, { host
     try {
       return {
         kind: "plan",
-        plan: parseResetPlan(decodeText(await host.disk.readFile(fromFile)), { origin: fromFile, single: true }),
+        plan: parseResetPlan(decodeText(await host.disk.readFile(fromFile, USER_FILE_BYTES_MAX)), {
+          origin: fromFile,
+          single: true,
+        }),
       };
     } catch (error) {
       if (errorCode(error) === undefined || errorCode(error) === "ERR_CSV") throw error;

@@ -1,9 +1,18 @@
 import fs from "node:fs";
 import { constants, type Dirent } from "node:fs";
 import { dirname, join } from "node:path";
+import { buffer } from "node:stream/consumers";
 import { assert } from "../../lib/assert.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import type { DirectoryEntry, Disk, File, FileLock, FileStat, OpenMode } from "../disk.ts";
+import {
+  withinLimit,
+  type DirectoryEntry,
+  type Disk,
+  type File,
+  type FileLock,
+  type FileStat,
+  type OpenMode,
+} from "../disk.ts";
 import { tryLock } from "./file-lock.ts";
 import type { DataSync } from "./sync-thread.ts";
 
@@ -18,7 +27,11 @@ const OPEN_FLAGS: Readonly<Record<OpenMode, number>> = {
 };
 
 const pathOperations: Omit<Disk, "open" | "openSync"> = {
-  readFile: (path) => fs.promises.readFile(path),
+  async readFile(path, bytesMax) {
+    if (bytesMax === undefined) return fs.promises.readFile(path);
+    // A pipe or a device has no size to check beforehand.
+    return withinLimit(await buffer(fs.createReadStream(path, { end: bytesMax })), path, bytesMax);
+  },
   async readDirectory(path) {
     const entries = await fs.promises.readdir(path, { withFileTypes: true });
     // Follow symlinks: a partition directory may be on another disk.

@@ -71,6 +71,9 @@ describe("files", () => {
     ];
     await Promise.all(done);
     expect((await host.disk.readFile(file.path)).toString()).toBe("12x");
+    expect((await host.disk.readFile(file.path, 3)).toString()).toBe("12x");
+    for (const path of [file.path, "/dev/zero"])
+      await expect(host.disk.readFile(path, 2)).rejects.toThrow(`${path} is larger than the limit of 2 bytes`);
     await file.close();
   });
 

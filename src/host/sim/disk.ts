@@ -1,7 +1,15 @@
 import { assert } from "../../lib/assert.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import type { Prng } from "../../lib/prng.ts";
-import type { DirectoryEntry, Disk, File, FileLock, FileStat, OpenMode } from "../disk.ts";
+import {
+  withinLimit,
+  type DirectoryEntry,
+  type Disk,
+  type File,
+  type FileLock,
+  type FileStat,
+  type OpenMode,
+} from "../disk.ts";
 import { drawDelayUs } from "./fabric.ts";
 import { diskError, FileSystem, type FileNode } from "./file-system.ts";
 import { never, type Life } from "./life.ts";
@@ -140,8 +148,8 @@ export class LifeDisk implements Disk {
     return this.now("open", path, () => this.#open(path, mode));
   }
 
-  readFile(path: string): Promise<Buffer> {
-    return this.later("read", path, () => contentOf(this.#disk.files.file(path)));
+  readFile(path: string, bytesMax?: number): Promise<Buffer> {
+    return this.later("read", path, () => withinLimit(contentOf(this.#disk.files.file(path)), path, bytesMax));
   }
 
   readDirectory(path: string): Promise<DirectoryEntry[]> {

@@ -1,4 +1,4 @@
-import type { Disk } from "../../host/disk.ts";
+import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { resolveVariables, type ProviderSources } from "../../lib/config/providers.ts";
 import { OperationalError, toError } from "../../lib/error.ts";
 import { decodeProperties, mergeProperties, type Properties, type Property } from "../../lib/properties.ts";
@@ -24,13 +24,16 @@ export async function loadBrokerConfig(
   environment: ProviderSources["environment"] = {},
 ): Promise<LoadedBroker> {
   const overrides = parseOverrides(args);
-  const bytes = await disk.readFile(path).catch((thrown: unknown) => {
+  const bytes = await disk.readFile(path, USER_FILE_BYTES_MAX).catch((thrown: unknown) => {
     throw new OperationalError("ERR_CONFIG_FILE", `${path} can't be read: ${toError(thrown).message}`, {
       cause: thrown,
     });
   });
   const given = mergeProperties(decodeProperties(bytes, path), overrides);
-  const resolved = await resolveVariables(given, path, { readFile: (file) => disk.readFile(file), environment });
+  const resolved = await resolveVariables(given, path, {
+    readFile: (file) => disk.readFile(file, USER_FILE_BYTES_MAX),
+    environment,
+  });
   const kept = await keepStoredSettings(disk, resolved, given);
   const properties = withReplicationDefaults(kept.properties);
   const { config, warnings } = readBrokerConfig(properties, path);

@@ -1,4 +1,4 @@
-import type { Disk } from "../../host/disk.ts";
+import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
 import { likelyMistake } from "../../lib/config/mistakes.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { decodeProperties, mergeProperties, placeOf, type Properties, type Property } from "../../lib/properties.ts";
@@ -55,7 +55,7 @@ async function load(disk: Pick<Disk, "readFile">, path: string): Promise<Propert
 
 async function readIfExists(disk: Pick<Disk, "readFile">, path: string): Promise<Buffer | undefined> {
   try {
-    return await disk.readFile(path);
+    return await disk.readFile(path, USER_FILE_BYTES_MAX);
   } catch (thrown) {
     if (errorCode(thrown) === "ENOENT") return undefined;
     throw new OperationalError("ERR_CONFIG_FILE", `cannot read ${path}: ${toError(thrown).message}`, {
