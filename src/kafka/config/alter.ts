@@ -1,7 +1,6 @@
 import type { ConfigKey } from "../../lib/config/key.ts";
 import { repeated } from "../../lib/repeated.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { isInternalTopic } from "../protocol/internal-topics.ts";
 import type { BrokerConfig } from "./broker-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { validateDynamic, type BrokerLayers, type DynamicScope } from "./dynamic.ts";
@@ -27,35 +26,21 @@ export type AlterOutcome =
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly message: string };
 
 /** Validates the configs of a new topic (kafka/zk/AdminZkClient.scala, validateTopicCreate). */
-export function createTopicConfigs(entries: readonly NamedValue[], topic: string): AlterOutcome {
-  return rejectCompaction(
-    withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_CONFIG)),
-    true,
-    topic,
-  );
+export function createTopicConfigs(entries: readonly NamedValue[]): AlterOutcome {
+  return withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_CONFIG));
 }
 
 /** AlterConfigs replaces all of the topic's configs. */
-export function alterTopicConfigs(entries: readonly NamedValue[], topic: string): AlterOutcome {
-  return rejectCompaction(
-    withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)),
-    true,
-    topic,
-  );
+export function alterTopicConfigs(entries: readonly NamedValue[]): AlterOutcome {
+  return withValues(entries, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST));
 }
 
 /** IncrementalAlterConfigs changes some of the topic's configs and keeps the others. */
 export function changeTopicConfigs(
   current: ReadonlyMap<string, string>,
   changes: readonly ConfigChange[],
-  topic: string,
 ): AlterOutcome {
-  const wanted = changes.some(({ name }) => name === "cleanup.policy");
-  return rejectCompaction(
-    withChanges(current, changes, topicKeys, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST)),
-    wanted,
-    topic,
-  );
+  return withChanges(current, changes, topicKeys, (settings) => checkTopic(settings, ErrorCode.INVALID_REQUEST));
 }
 
 export interface BrokerTarget {
@@ -149,21 +134,6 @@ function checkTopic(settings: ReadonlyMap<string, string>, badValue: ErrorCode):
   if (least > most)
     return refused(ErrorCode.INVALID_CONFIG, `min.compaction.lag.ms=${least} is above max.compaction.lag.ms=${most}`);
   return { kind: "settings", settings };
-}
-
-/**
- * `wanted` means that the request itself sets the policy. A compacted topic that another broker created can still have
- * its other configs changed.
- */
-function rejectCompaction(outcome: AlterOutcome, wanted: boolean, topic: string): AlterOutcome {
-  if (outcome.kind === "refused" || !wanted || isInternalTopic(topic)) return outcome;
-  const policy = outcome.settings.get("cleanup.policy") ?? "";
-  if (topicKeys["cleanup.policy"].parse(policy)?.value.includes("compact") !== true) return outcome;
-  return refused(
-    ErrorCode.INVALID_CONFIG,
-    `cleanup.policy=${policy}: compaction is only supported for internal topics so far, so topic ${topic} ` +
-      "would grow without bound; use delete",
-  );
 }
 
 function lag(settings: ReadonlyMap<string, string>, name: "min.compaction.lag.ms" | "max.compaction.lag.ms"): bigint {

@@ -70,7 +70,7 @@ export interface BrokerReading {
  * Runs the checks of Kafka 2.7.1 (KafkaConfig.scala, validateValues) and throws a ConfigError that lists every problem.
  * `origin` names the configuration in messages, and is usually the file's path.
  */
-export function readBrokerConfig(properties: Properties, origin: string, { compactsAll = false } = {}): BrokerReading {
+export function readBrokerConfig(properties: Properties, origin: string): BrokerReading {
   const reading = new ConfigReading(brokerKeys, properties, {
     origin,
     accepts: (key) => parseListenerKey(key) !== undefined || Object.hasOwn(ownKeys, key),
@@ -89,7 +89,7 @@ export function readBrokerConfig(properties: Properties, origin: string, { compa
       `this broker always uses protocol ${latestApiVersion}: it can't share a cluster with brokers older than Kafka 2.7`,
     );
   }
-  const topicDefaults = readTopicDefaults(reading, interBrokerProtocolVersion, compactsAll);
+  const topicDefaults = readTopicDefaults(reading, interBrokerProtocolVersion);
   const maxConnectionsPerIpOverrides = readPerIpOverrides(reading);
   const logDirs = splitList(values.logDirs ?? values.logDir);
   const connectionsMax = listenerConnectionsMax(properties, reading);
@@ -231,11 +231,7 @@ function readListeners(reading: Reading): Listeners {
 const minuteMs = 60_000;
 const hourMs = 60 * minuteMs;
 
-function readTopicDefaults(
-  reading: Reading,
-  interBrokerProtocolVersion: ApiVersion,
-  compactsAll: boolean,
-): TopicConfig {
+function readTopicDefaults(reading: Reading, interBrokerProtocolVersion: ApiVersion): TopicConfig {
   const { values } = reading;
   const segmentMs = values.logRollMs ?? values.logRollHours * hourMs;
   const segmentJitterMs = values.logRollJitterMs ?? values.logRollJitterHours * hourMs;
@@ -250,11 +246,6 @@ function readTopicDefaults(
     retentionMs !== 0,
     ["log.retention.ms", "log.retention.minutes", "log.retention.hours"],
     "expected at least 1, or -1 to keep records forever",
-  );
-  reading.expect(
-    compactsAll || !values.logCleanupPolicy.includes("compact"),
-    ["log.cleanup.policy"],
-    "compaction is only supported for internal topics so far, so every other topic would grow without bound; use delete",
   );
   const messageFormatVersion = must(parseApiVersion(values.logMessageFormatVersion), "log.message.format.version");
   reading.expect(

@@ -243,32 +243,26 @@ function outcome(result: AlterOutcome): unknown {
 
 describe("changing topics", () => {
   test("AlterConfigs replaces all configs", () => {
-    expect(outcome(alterTopicConfigs([{ name: "retention.ms", value: "1" }], "t"))).toEqual({ "retention.ms": "1" });
+    expect(outcome(alterTopicConfigs([{ name: "retention.ms", value: "1" }]))).toEqual({ "retention.ms": "1" });
   });
 
   test("an unknown name is INVALID_CONFIG, a bad value INVALID_CONFIG at creation and INVALID_REQUEST later", () => {
     const unknown = [{ name: "retention", value: "1" }];
-    expect(outcome(createTopicConfigs(unknown, "t"))).toEqual([
-      ErrorCode.INVALID_CONFIG,
-      "unknown topic config retention",
-    ]);
-    expect(outcome(alterTopicConfigs(unknown, "t"))).toEqual([
-      ErrorCode.INVALID_CONFIG,
-      "unknown topic config retention",
-    ]);
+    expect(outcome(createTopicConfigs(unknown))).toEqual([ErrorCode.INVALID_CONFIG, "unknown topic config retention"]);
+    expect(outcome(alterTopicConfigs(unknown))).toEqual([ErrorCode.INVALID_CONFIG, "unknown topic config retention"]);
     const bad = [{ name: "min.insync.replicas", value: "0" }];
-    expect(outcome(createTopicConfigs(bad, "t"))).toEqual([
+    expect(outcome(createTopicConfigs(bad))).toEqual([
       ErrorCode.INVALID_CONFIG,
       "min.insync.replicas=0: expected a whole number from 1 to 2147483647",
     ]);
-    expect(outcome(alterTopicConfigs(bad, "t"))).toEqual([
+    expect(outcome(alterTopicConfigs(bad))).toEqual([
       ErrorCode.INVALID_REQUEST,
       "min.insync.replicas=0: expected a whole number from 1 to 2147483647",
     ]);
   });
 
   test("a null value is INVALID_REQUEST, and a minimum compaction lag above the maximum is INVALID_CONFIG", () => {
-    expect(outcome(createTopicConfigs([{ name: "retention.ms", value: null }], "t"))).toEqual([
+    expect(outcome(createTopicConfigs([{ name: "retention.ms", value: null }]))).toEqual([
       ErrorCode.INVALID_REQUEST,
       "retention.ms has no value",
     ]);
@@ -276,7 +270,7 @@ describe("changing topics", () => {
       { name: "min.compaction.lag.ms", value: "9223372036854775807" },
       { name: "max.compaction.lag.ms", value: "9223372036854775806" },
     ];
-    expect(outcome(alterTopicConfigs(lags, "t"))).toEqual([
+    expect(outcome(alterTopicConfigs(lags))).toEqual([
       ErrorCode.INVALID_CONFIG,
       "min.compaction.lag.ms=9223372036854775807 is above max.compaction.lag.ms=9223372036854775806",
     ]);
@@ -294,7 +288,7 @@ describe("changing topics", () => {
       { name: "cleanup.policy", value: "compact", configOperation: ConfigOperation.append },
       { name: "follower.replication.throttled.replicas", value: "0:1,9:9", configOperation: ConfigOperation.subtract },
     ];
-    expect(outcome(changeTopicConfigs(current, changes, "__consumer_offsets"))).toEqual({
+    expect(outcome(changeTopicConfigs(current, changes))).toEqual({
       "retention.ms": "3",
       "cleanup.policy": "delete,compact",
       "follower.replication.throttled.replicas": "0:2,0:1",
@@ -334,46 +328,14 @@ describe("changing topics", () => {
     ],
   ] as const)("a change that %s is refused", (_what, changes, code, message) => {
     const list = changes.map(([name, value, configOperation]) => ({ name, value, configOperation }));
-    expect(outcome(changeTopicConfigs(new Map(), list, "t"))).toEqual([code, message]);
+    expect(outcome(changeTopicConfigs(new Map(), list))).toEqual([code, message]);
   });
 });
 
-describe("compaction", () => {
-  const policy = (value: string): { name: string; value: string; configOperation: number }[] => [
-    { name: "cleanup.policy", value, configOperation: ConfigOperation.set },
-  ];
-
-  test.each(["compact", "delete,compact", " compact , delete "])(
-    "cleanup.policy=%s is rejected except for internal topics",
-    (value) => {
-      for (const topic of ["t", "__consumer_offsets_", "consumer_offsets"]) {
-        for (const result of [
-          createTopicConfigs(policy(value), topic),
-          alterTopicConfigs(policy(value), topic),
-          changeTopicConfigs(new Map(), policy(value), topic),
-        ]) {
-          expect(outcome(result)).toEqual([
-            ErrorCode.INVALID_CONFIG,
-            `cleanup.policy=${value}: compaction is only supported for internal topics so far, so topic ` +
-              `${topic} would grow without bound; use delete`,
-          ]);
-        }
-      }
-      for (const topic of ["__consumer_offsets", "__transaction_state"])
-        expect(createTopicConfigs(policy(value), topic).kind).toBe("settings");
-    },
-  );
-
-  test("an already compacted topic can have other configs changed, and can switch to delete", () => {
-    const current = new Map([["cleanup.policy", "compact"]]);
-    expect(
-      outcome(
-        changeTopicConfigs(current, [{ name: "retention.ms", value: "1", configOperation: ConfigOperation.set }], "t"),
-      ),
-    ).toEqual({ "cleanup.policy": "compact", "retention.ms": "1" });
-    expect(outcome(changeTopicConfigs(current, policy("delete"), "t"))).toEqual({ "cleanup.policy": "delete" });
-    expect(outcome(createTopicConfigs(policy("delete"), "t"))).toEqual({ "cleanup.policy": "delete" });
-  });
+test.each(["compact", "delete,compact", " compact , delete "])("any topic may have cleanup.policy=%s", (value) => {
+  const policy = [{ name: "cleanup.policy", value, configOperation: ConfigOperation.set }];
+  for (const result of [createTopicConfigs(policy), alterTopicConfigs(policy), changeTopicConfigs(new Map(), policy)])
+    expect(outcome(result)).toEqual({ "cleanup.policy": value });
 });
 
 describe("changing brokers", () => {

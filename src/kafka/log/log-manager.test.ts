@@ -553,7 +553,7 @@ describe("compaction", () => {
     ioBufferLoadFactor: 0.9,
     ioBufferBytes: 65_536,
   };
-  const compacting = { cleaner: cleanerConfig, isCompacted: (topic: string): boolean => topic.startsWith("__") };
+  const compacting = { cleaner: cleanerConfig };
   const config: Partial<LogConfig> = { segmentBytes: 500, cleanupPolicy: ["compact"] };
   const CLEANED = "/d/cleaner-offset-checkpoint";
 
@@ -565,19 +565,15 @@ describe("compaction", () => {
     return log;
   }
 
-  test("cleans only the allowed topics, checkpoints its progress, and resumes after a shutdown or a kill", async () => {
+  test("cleans a log, checkpoints its progress, and resumes after a shutdown or a kill", async () => {
     const machine = new Machine({ config });
     let manager = await machine.open(compacting);
     manager.start();
-    const [mine, other] = [await filled(machine, manager, "__x"), await filled(machine, manager, "other")];
+    const mine = await filled(machine, manager, "__x");
     const size = mine.sizeBytes;
     await machine.run(5000);
     const cleanedTo = mine.segments.at(-1)?.baseOffset ?? 0;
-    expect([mine.sizeBytes < size / 2, other.sizeBytes, machine.text(CLEANED)]).toEqual([
-      true,
-      size,
-      `0\n1\n__x 0 ${cleanedTo}\n`,
-    ]);
+    expect([mine.sizeBytes < size / 2, machine.text(CLEANED)]).toEqual([true, `0\n1\n__x 0 ${cleanedTo}\n`]);
     for (const stop of [() => machine.settle(manager.close()), () => Promise.resolve(machine.kill())]) {
       await stop();
       manager = await machine.open(compacting);
@@ -588,7 +584,7 @@ describe("compaction", () => {
 
   test("does not run if disabled, or for a topic with cleanup.policy=delete", async () => {
     const off = new Machine({ config });
-    const manager = await off.open({ isCompacted: () => true });
+    const manager = await off.open();
     manager.start();
     const log = await filled(off, manager, "__x");
     const size = log.sizeBytes;

@@ -56,8 +56,6 @@ export interface LogManagerOptions {
   readonly openSegmentBytesMax: number;
   /** Undefined disables compaction. */
   readonly cleaner: CleanerConfig | undefined;
-  /** Whether the topic may be compacted, provided that its cleanup.policy includes compact. */
-  readonly isCompacted: (topic: string) => boolean;
   /** Called when a log directory fails after startup. `partitions` names the logs that went offline. */
   onDirectoryFailed(directory: string, error: Error, partitions: readonly string[]): void;
 }
@@ -76,7 +74,6 @@ export const logManagerDefaults = {
   tailBytesMax: 32 * 1024 * 1024,
   openSegmentBytesMax: 64 * 1024 * 1024,
   cleaner: undefined,
-  isCompacted: () => false,
 } as const;
 
 /** Loads, creates and deletes a broker's logs, and runs their periodic tasks. Source: kafka.log.LogManager. */
@@ -323,7 +320,7 @@ export class LogManager {
   *#compactedLogs(): Iterable<PartitionLog> {
     for (const log of this.#logs.values()) {
       if (this.#damage.has(log) || this.#repairing.has(log.name)) continue;
-      if (log.config.cleanupPolicy.includes("compact") && this.#options.isCompacted(log.topic)) yield log;
+      if (log.config.cleanupPolicy.includes("compact")) yield log;
     }
   }
 

@@ -90,7 +90,6 @@ test("compaction on a real disk keeps each key's last record and the segment's m
   const cleaner = { backoffMs: 15_000, dedupeBufferBytes: 1024 * 1024, ioBufferLoadFactor: 0.9, ioBufferBytes: 65_536 };
   const compacted: Partial<LogManagerOptions> = {
     cleaner,
-    isCompacted: () => true,
     configOf: () => ({ ...defaultLogConfig, segmentBytes: 100_000, cleanupPolicy: ["compact"], fileDeleteDelayMs: 0 }),
   };
   const first = await open(compacted);

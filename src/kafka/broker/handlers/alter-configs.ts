@@ -22,7 +22,7 @@ export function alterConfigsRoute(admin: ConfigAdmin): Route {
       for (const { resourceType, resourceName, configs } of uniqueResources(resources)) {
         const rules = {
           replaces: true,
-          topic: (_: unknown, topic: string) => alterTopicConfigs(configs, topic),
+          topic: () => alterTopicConfigs(configs),
           broker: (target: Parameters<typeof alterBrokerConfigs>[1]) => alterBrokerConfigs(configs, target),
         };
         const outcome = rejection ?? (await admin.change({ resourceType, resourceName }, rules, validateOnly));

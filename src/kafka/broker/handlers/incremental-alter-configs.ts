@@ -58,7 +58,7 @@ function change(
 ): Promise<ResourceProblem> {
   const rules = {
     replaces: false,
-    topic: (current: ReadonlyMap<string, string>, topic: string) => changeTopicConfigs(current, configs, topic),
+    topic: (current: ReadonlyMap<string, string>) => changeTopicConfigs(current, configs),
     broker: (target: Parameters<typeof changeBrokerConfigs>[1]) => changeBrokerConfigs(configs, target),
   };
   return admin.change({ resourceType, resourceName }, rules, validateOnly);

@@ -65,10 +65,7 @@ export class BrokerSettings {
     const layers =
       scope === "broker" ? { ...this.#layers, perBroker: accepted } : { ...this.#layers, clusterDefault: accepted };
     try {
-      // Accept a compaction policy that another broker has allowed: deleting that data by age instead would lose it.
-      this.#config = readBrokerConfig(effectiveProperties(layers), "the broker's configuration", {
-        compactsAll: true,
-      }).config;
+      this.#config = readBrokerConfig(effectiveProperties(layers), "the broker's configuration").config;
       this.#layers = layers;
     } catch (error) {
       this.#log.error("Failed to apply dynamic broker config", {

@@ -21,7 +21,7 @@ export interface ConfigAdminOptions {
 export interface ConfigRules {
   /** True if the current config is discarded, in which case it need not be readable. */
   readonly replaces: boolean;
-  topic(current: EntityConfig, topic: string): AlterOutcome;
+  topic(current: EntityConfig): AlterOutcome;
   broker(target: BrokerTarget): AlterOutcome;
 }
 
@@ -58,7 +58,7 @@ export class ConfigAdmin {
           errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
           errorMessage: `topic ${resourceName} does not exist`,
         };
-      return write({ type: "topics", name: resourceName }, (current) => rules.topic(current, resourceName));
+      return write({ type: "topics", name: resourceName }, (current) => rules.topic(current));
     }
     if (resourceName === "")
       return write({ type: "brokers", name: defaultEntity }, (current) =>

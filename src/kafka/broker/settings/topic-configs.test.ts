@@ -30,21 +30,6 @@ function setUp() {
   return { zk, zookeeper, configs, set, write, lines: () => node.log.lines() };
 }
 
-test("warns once about a compacted topic that another broker created", async () => {
-  const { zookeeper, configs, set, lines } = setUp();
-  set("t", { "cleanup.policy": "compact" });
-  set("u", { "cleanup.policy": "compact,delete" });
-  set("__consumer_offsets", { "cleanup.policy": "compact" });
-  set("v", { "cleanup.policy": "delete" });
-  await configs.loadAll(zookeeper);
-  await configs.load(zookeeper, ["t", "u", "v", "__consumer_offsets", "w"]);
-  expect(configs.of("t").cleanupPolicy).toEqual(["compact"]);
-  expect(lines().map((line) => /not compacted.*topic: '(\S+)', cleanupPolicy: '(\S+)'/.exec(line)?.slice(1))).toEqual([
-    ["t", "compact"],
-    ["u", "compact,delete"],
-  ]);
-});
-
 test("warns once that a topic with an old message.format.version is stored in format 2", async () => {
   const { zookeeper, configs, set, lines } = setUp();
   set("t", { "message.format.version": "0.10.0" });

@@ -3,7 +3,6 @@ import { errorCode, toError } from "../../../lib/error.ts";
 import { recordVersion } from "../../config/api-version.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { withOverrides, type TopicConfig } from "../../config/topic-config.ts";
-import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { decodeConfig, type EntityConfig } from "../../znodes/config.ts";
 import { paths } from "../../znodes/paths.ts";
 import { sendAfterSync, expectCode, getData, listChildren, ZkCode, type Step } from "../../znodes/requests.ts";
@@ -71,16 +70,6 @@ export class TopicConfigs {
     );
     for (const problem of ignored) this.#log.warn("Ignoring invalid topic config", { topic, problem });
     const known = this.#effective.get(topic);
-    if (
-      !isInternalTopic(topic) &&
-      config.cleanupPolicy.includes("compact") &&
-      known?.cleanupPolicy.includes("compact") !== true
-    ) {
-      this.#log.warn(
-        "Topic is not compacted despite its cleanup.policy; with compact alone its log grows without bound",
-        { topic, cleanupPolicy: config.cleanupPolicy.join(",") },
-      );
-    }
     if (
       overrides.has("message.format.version") &&
       recordVersion(config.messageFormatVersion) < 2 &&

@@ -1,6 +1,5 @@
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogManager, logManagerDefaults } from "../../log/log-manager.ts";
-import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { announceLogDirFailure } from "../../znodes/operations.ts";
 import type { StartupContext } from "./context.ts";
 
@@ -53,7 +52,6 @@ export async function openStorage(context: StartupContext, options: StorageOptio
           },
         }
       : undefined,
-    isCompacted: isInternalTopic,
     onDirectoryFailed: (_directory, _error, partitions) => {
       for (const listener of listeners) listener(partitions);
       // Before registration no report is needed: the controller sees the failure in the responses to its first requests.

@@ -95,11 +95,8 @@ export class TopicAdmin {
       validateOnly: options.validateOnly,
       random: host.random,
       mayCreate: () => true,
-      problemOf: (config, topic) => {
-        const outcome = createTopicConfigs(
-          Array.from(config, ([name, value]) => ({ name, value })),
-          topic,
-        );
+      problemOf: (config) => {
+        const outcome = createTopicConfigs(Array.from(config, ([name, value]) => ({ name, value })));
         return outcome.kind === "refused" ? outcome.message : undefined;
       },
     });
