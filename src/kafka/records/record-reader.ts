@@ -82,6 +82,21 @@ export class RecordReader {
       : (this.#appendTime ?? batchMaxTimestamp(this.#buffer, this.#messageAt));
   }
 
+  /** The key's position in `buffer`. */
+  get keyAt(): number {
+    return this.#v2 ? this.#cursor.keyAt : this.#fields.keyAt;
+  }
+
+  /** Negative for a null key. */
+  get keyLength(): number {
+    return this.#v2 ? this.#cursor.keyLength : this.#fields.keyLength;
+  }
+
+  /** Negative for a null value. */
+  get valueLength(): number {
+    return this.#v2 ? this.#cursor.valueLength : this.#fields.valueLength;
+  }
+
   /** Null, or a view of its bytes. */
   key(): Buffer | null {
     return this.#v2 ? this.#cursor.key() : view(this.#buffer, this.#fields.keyAt, this.#fields.keyLength);

@@ -1,31 +1,29 @@
 import {
-  isBatchChecksumValid,
-  batchCodec,
+  batchBaseOffset,
   batchIsControl,
   batchLastOffset,
   batchMagic,
   batchProducerEpoch,
   batchProducerId,
-  declaredBatchSize,
+  batchRecordCount,
 } from "../../records/batch.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
-import { compressedPayload, RecordReader } from "../../records/record-reader.ts";
+import { fitsSegment } from "../indexes/offset-index.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
 import { RecordWorkError } from "../work/record-work.ts";
-import type { KeyMap } from "./key-map.ts";
+import type { KeyMap, KeyMapLimits } from "./key-map.ts";
+import type { Pacer } from "./pacer.ts";
+import { PassEnded, uncleanable, type PassOutcome } from "./pass-outcome.ts";
+import { PassReader, unreadable } from "./pass-reader.ts";
+import { emptyBatch } from "./retain.ts";
 import { groupSegments } from "./segment-groups.ts";
 import { CleanedTransactions } from "./transactions.ts";
 
-const WINDOW_BYTES_MIN = 1024;
-/** The pass lets the event loop run after this many bytes of records. Each record adds the cost of hashing a key. */
-const STEP_BYTES = 2 * 1024 * 1024;
-const RECORD_COST_BYTES = 1024;
-
 export interface PassOptions {
   readonly log: PartitionLog;
-  /** Must be empty. */
   readonly map: KeyMap;
+  readonly mapLimits: KeyMapLimits;
+  readonly pacer: Pacer;
   /** Keys are unique below this offset. */
   readonly firstDirty: number;
   /** A segment's base offset. Everything below it is durable, replicated and outside any open transaction. */
@@ -37,33 +35,6 @@ export interface PassOptions {
   readonly aborted: () => boolean;
 }
 
-export type PassOutcome =
-  | {
-      readonly kind: "cleaned";
-      /** Keys are now unique below this offset. */
-      readonly endOffset: number;
-      /** Size of the cleaned segments before the pass. */
-      readonly bytesBefore: number;
-      readonly bytesAfter: number;
-    }
-  /** The log was truncated or abandoned, or an abort was requested. The cleaner checkpoint does not move. */
-  | { readonly kind: "aborted" }
-  | { readonly kind: "uncleanable"; readonly problem: string };
-
-/** Thrown to end a pass from inside its nested loops. */
-class PassEnded extends Error {
-  override readonly name = "PassEnded";
-  readonly outcome: PassOutcome;
-
-  constructor(outcome: PassOutcome) {
-    super(outcome.kind);
-    this.outcome = outcome;
-  }
-}
-
-/** Returns true to stop the scan. */
-type Visitor = (buffer: Buffer, at: number, size: number) => Promise<boolean>;
-
 /**
  * One compaction pass over a log. Records the last offset of every key in the dirty section, then copies the segments
  * from the start of the log without superseded records, merging adjacent segments, and swaps the copies in. I/O errors
@@ -72,16 +43,16 @@ type Visitor = (buffer: Buffer, at: number, size: number) => Promise<boolean>;
 export class CleanerPass {
   readonly #options: PassOptions;
   readonly #log: PartitionLog;
-  readonly #reader = new RecordReader();
-  readonly #window: Buffer;
-  #stepBytes = 0;
+  readonly #reader: PassReader;
+  /** For each record of the current batch, 1 if it is kept. */
+  #flags = Buffer.allocUnsafe(64);
   #bytesBefore = 0;
   #bytesAfter = 0;
 
   constructor(options: PassOptions) {
     this.#options = options;
     this.#log = options.log;
-    this.#window = Buffer.allocUnsafeSlow(Math.max(WINDOW_BYTES_MIN, options.windowBytes));
+    this.#reader = new PassReader({ ...options, checkAborted: this.#checkAborted });
   }
 
   async run(): Promise<PassOutcome> {
@@ -96,20 +67,19 @@ export class CleanerPass {
   }
 
   async #run(): Promise<PassOutcome> {
-    const { firstDirty, firstUncleanable } = this.#options;
+    const { firstUncleanable, map, mapLimits, pacer } = this.#options;
+    for (const steps = map.reset(mapLimits); steps.next().done !== true;) if (pacer.mustPause) await pacer.pause();
     const endOffset = await this.#fillMap();
-    if (endOffset <= firstDirty)
-      throw uncleanable(`the keys of the batch at offset ${firstDirty} do not fit in log.cleaner.dedupe.buffer.size`);
     const horizonMs = await this.#deleteHorizon();
     const sized = [];
     for (const segment of this.#log.segments.filter((one) => one.baseOffset < endOffset)) {
       this.#checkAborted();
       const { offsets, times } = await segment.indexBytes();
+      if (pacer.mustPause) await pacer.pause();
       sized.push({ segment, offsetIndexBytes: offsets, timeIndexBytes: times });
     }
     this.#checkAborted();
-    // Includes transactions beyond `endOffset`, because the last segment is copied in full.
-    const transactions = new CleanedTransactions(this.#log.abortedTransactions(0, firstUncleanable));
+    const transactions = new CleanedTransactions();
     const { segmentBytes, segmentIndexBytes } = this.#log.config;
     for (const group of groupSegments(sized, {
       logBytes: segmentBytes,
@@ -125,70 +95,39 @@ export class CleanerPass {
   }
 
   /** Call after each await and before opening a file, because an abandoned log's files are already closed. */
-  #checkAborted(): void {
-    if (this.#options.aborted() || !this.#log.isOpen || this.#log.truncations !== this.#options.truncations)
-      throw new PassEnded({ kind: "aborted" });
-  }
+  readonly #checkAborted = (): void => {
+    const log = this.#log;
+    const changed = log.truncations !== this.#options.truncations || !log.config.cleanupPolicy.includes("compact");
+    if (this.#options.aborted() || !log.isOpen || changed) throw new PassEnded({ kind: "aborted" });
+  };
 
   /** Adds the keys of the dirty section to the map until it is full. Returns the end offset of the mapped range. */
   async #fillMap(): Promise<number> {
     const { firstDirty, firstUncleanable, map } = this.#options;
     const { segments } = this.#log;
-    const transactions = new CleanedTransactions(this.#log.abortedTransactions(firstDirty, firstUncleanable));
-    let endOffset = firstDirty;
+    const transactions = new CleanedTransactions();
+    let endOffset = firstUncleanable;
     for (const [index, segment] of segments.entries()) {
       const next = segments[index + 1]?.baseOffset ?? firstUncleanable;
       if (next <= firstDirty || segment.baseOffset >= firstUncleanable) continue;
-      const full = await this.#walk(segment, firstDirty, async (buffer, at, size) => {
-        const lastOffset = batchLastOffset(buffer, at);
-        if (batchIsControl(buffer, at)) transactions.onMarker(buffer, at, size);
-        else if (
-          transactions.onBatch(buffer, at) === "keep" &&
-          lastOffset >= firstDirty &&
-          !(await this.#mapKeys(buffer, at, size, map))
-        )
-          return true;
-        endOffset = Math.max(endOffset, lastOffset + 1);
-        return false;
+      transactions.startSegment(this.#log.abortedTransactions(segment.baseOffset, next));
+      const full = await this.#reader.batches(segment, firstDirty, async (buffer, at, size) => {
+        if (batchIsControl(buffer, at)) {
+          transactions.onMarker(buffer, at, size);
+          return false;
+        }
+        if (transactions.onBatch(buffer, at) === "discard" || batchLastOffset(buffer, at) < firstDirty) return false;
+        return !(await this.#reader.records(buffer, at, size, (record) => {
+          if (record.keyLength < 0 || record.offset < firstDirty || map.put(record, record.offset)) return true;
+          endOffset = record.offset;
+          return false;
+        }));
       });
-      if (full) return endOffset;
-      // The segment may end with an offset gap.
-      endOffset = Math.max(endOffset, next);
+      if (!full) continue;
+      if (map.size > 0) break;
+      throw uncleanable("no key fits in log.cleaner.dedupe.buffer.size at this log.cleaner.io.buffer.load.factor");
     }
     return endOffset;
-  }
-
-  /** Returns false if the map is full. */
-  #mapKeys(buffer: Buffer, at: number, size: number, map: KeyMap): Promise<boolean> {
-    return this.#everyRecord(buffer, at, size, (record) => {
-      const key = record.key();
-      return key === null || record.offset < this.#options.firstDirty || map.put(key, record.offset);
-    });
-  }
-
-  /** Visits the batch's records until `visit` returns false, and returns whether it never did. */
-  async #everyRecord(
-    buffer: Buffer,
-    at: number,
-    size: number,
-    visit: (record: RecordReader) => boolean,
-  ): Promise<boolean> {
-    const { work } = this.#log;
-    const reader = this.#reader;
-    const bytes = compressedPayload(buffer, at, size);
-    const decompressed =
-      bytes && (await work.run("decompress", { codec: batchCodec(buffer, at), bytes, magic: batchMagic(buffer, at) }));
-    reader.open(buffer, at, size, DECOMPRESSED_BYTES_MAX, decompressed?.result);
-    while (reader.next()) {
-      if (!visit(reader)) return false;
-      this.#stepBytes += RECORD_COST_BYTES + reader.recordEnd - reader.recordAt;
-      if (this.#stepBytes < STEP_BYTES) continue;
-      this.#stepBytes = 0;
-      await work.pause();
-      this.#checkAborted();
-    }
-    if (reader.problem !== undefined) throw corruptBatch(buffer, at, reader.problem.message);
-    return true;
   }
 
   /** Tombstones and transaction markers in segments last modified at or before this time may be removed. */
@@ -225,68 +164,83 @@ export class CleanerPass {
   }
 
   async #copy(source: Segment, cleaned: Segment, rules: CopyRules): Promise<void> {
+    const { pacer, firstUncleanable } = this.#options;
+    const next = this.#log.segments.find((one) => one.baseOffset > source.baseOffset)?.baseOffset ?? firstUncleanable;
+    rules.transactions.startSegment(this.#log.abortedTransactions(source.baseOffset, next));
     let kept: Buffer[] = [];
-    await this.#walk(
+    await this.#reader.batches(
       source,
       source.baseOffset,
       async (buffer, at, size) => {
         const bytes = await this.#retained(buffer, at, size, cleaned, rules);
-        if (bytes !== undefined) kept.push(bytes);
+        if (bytes === undefined) return false;
+        if (!fitsSegment(cleaned.baseOffset, batchLastOffset(bytes, 0)))
+          throw uncleanable(`segment ${source.baseOffset} has offsets that are too far from its base offset to index`);
+        cleaned.trackBatch(bytes, 0, bytes.length);
+        append(kept, bytes);
         return false;
       },
       async () => {
-        const position = cleaned.sizeBytes;
-        for (const bytes of kept) cleaned.trackBatch(bytes, 0, bytes.length);
-        if (kept.length > 0) await cleaned.file.write(kept, position);
+        if (kept.length === 0) return;
+        const position = cleaned.writtenBytes;
+        await cleaned.file.write(kept, position);
         cleaned.markWritten(cleaned.sizeBytes);
         kept = [];
+        await pacer.transferred(cleaned.sizeBytes - position, this.#checkAborted);
       },
     );
   }
 
+  /** What remains of the batch, if anything. */
   async #retained(
     buffer: Buffer,
     at: number,
     size: number,
     cleaned: Segment,
-    { endOffset, transactions, retainTombstones }: CopyRules,
+    rules: CopyRules,
   ): Promise<Buffer | undefined> {
     const control = batchIsControl(buffer, at);
     let discard: boolean;
     if (control) {
-      const marker = transactions.onMarker(buffer, at, size);
+      const marker = rules.transactions.onMarker(buffer, at, size);
       if (marker.kind === "retained" && marker.aborted !== undefined) cleaned.addAbortedTxn(marker.aborted);
-      discard = marker.kind === "removable" && !retainTombstones;
+      discard = marker.kind === "removable" && !rules.retainTombstones;
     } else {
-      discard = transactions.onBatch(buffer, at) === "discard";
+      discard = rules.transactions.onBatch(buffer, at) === "discard";
     }
-    const retainEmpty = this.#isLastOfProducer(buffer, at, control);
-    if (discard && !retainEmpty) return undefined;
-    const { map } = this.#options;
-    const keep = (record: RecordReader): boolean => {
-      if (discard || control || record.offset >= endOffset) return !discard;
-      const key = record.key();
-      return key !== null && record.offset >= map.get(key) && (retainTombstones || record.value() !== null);
-    };
-    let flags = Buffer.allocUnsafe(64);
+    const v2 = batchMagic(buffer, at) >= 2;
+    if (!discard && !(v2 && batchRecordCount(buffer, at) === 0)) {
+      const unmapped = control || (v2 && batchBaseOffset(buffer, at) >= rules.endOffset);
+      const bytes = unmapped ? buffer.subarray(at, at + size) : await this.#filter(buffer, at, size, rules);
+      if (bytes !== undefined) return bytes;
+    }
+    // Without the log's last batch, readers would never reach the end offset.
+    const isLast = batchLastOffset(buffer, at) + 1 >= this.#log.highWatermark;
+    return v2 && (isLast || this.#isLastOfProducer(buffer, at, control)) ? emptyBatch(buffer, at) : undefined;
+  }
+
+  /** The batch without its superseded records, keyless records and expired tombstones. Undefined if none is left. */
+  async #filter(buffer: Buffer, at: number, size: number, rules: CopyRules): Promise<Buffer | undefined> {
+    const { map, pacer } = this.#options;
+    const { endOffset, retainTombstones } = rules;
     let count = 0;
     let keptCount = 0;
-    await this.#everyRecord(buffer, at, size, (record) => {
-      if (count === flags.length) flags = Buffer.concat([flags], 2 * count);
-      const flag = keep(record) ? 1 : 0;
-      flags[count++] = flag;
-      keptCount += flag;
+    await this.#reader.records(buffer, at, size, (record) => {
+      const { offset } = record;
+      const keep =
+        offset >= endOffset ||
+        (record.keyLength >= 0 && (retainTombstones || record.valueLength >= 0) && offset >= map.get(record));
+      if (count === this.#flags.length) this.#flags = Buffer.concat([this.#flags], 2 * count);
+      this.#flags[count++] = keep ? 1 : 0;
+      if (keep) keptCount++;
       return true;
     });
+    if (keptCount === 0) return undefined;
     const batch = buffer.subarray(at, at + size);
-    if (keptCount === 0 && !retainEmpty) return undefined;
-    if (keptCount === count && count > 0) return batch;
-    const { bytes, problem } = await this.#log.work.run("retain", {
-      batch,
-      keep: flags.subarray(0, count),
-      retainEmpty,
-    });
-    if (problem !== undefined) throw corruptBatch(buffer, at, problem);
+    if (keptCount === count) return batch;
+    if (pacer.mustPause) await pacer.pause();
+    const { bytes, problem } = await this.#log.work.run("retain", { batch, keep: this.#flags.subarray(0, count) });
+    if (problem !== undefined) throw unreadable(buffer, at, problem);
     return bytes;
   }
 
@@ -299,39 +253,6 @@ export class CleanerPass {
       ? control && batchProducerEpoch(buffer, at) === producer.epoch
       : batchLastOffset(buffer, at) === last.lastOffset;
   }
-
-  /**
-   * Visits the segment's batches, starting at or before the one that contains `offset`. Returns true if the visitor
-   * stopped the scan.
-   */
-  #walk(segment: Segment, offset: number, visit: Visitor, afterWindow?: () => Promise<void>): Promise<boolean> {
-    this.#checkAborted();
-    return segment.use(async (file) => {
-      const end = segment.writtenBytes;
-      let window = this.#window;
-      for (let position = segment.offsetIndex.positionFor(offset); position < end;) {
-        const filled = await file.read(window.subarray(0, Math.min(window.length, end - position)), position);
-        this.#checkAborted();
-        let at = 0;
-        let size = declaredBatchSize(window, 0, filled);
-        for (; size > 0 && size <= filled - at; size = declaredBatchSize(window, at, filled)) {
-          if (!isBatchChecksumValid(window, at, size)) throw corruptBatch(window, at, "checksum mismatch");
-          const stop = await visit(window, at, size);
-          this.#checkAborted();
-          if (stop) return true;
-          at += size;
-        }
-        if (size < 0 || size > end - position - at)
-          throw uncleanable(`segment ${segment.baseOffset} has no complete batch at position ${position + at}`);
-        if (at === 0 && size === 0)
-          throw uncleanable(`segment ${segment.baseOffset} is truncated at position ${position}`);
-        await afterWindow?.();
-        if (at === 0) window = Buffer.allocUnsafeSlow(size);
-        position += at;
-      }
-      return false;
-    });
-  }
 }
 
 interface CopyRules {
@@ -341,10 +262,10 @@ interface CopyRules {
   readonly retainTombstones: boolean;
 }
 
-function corruptBatch(buffer: Buffer, at: number, problem: string): PassEnded {
-  return uncleanable(`the batch that ends at offset ${batchLastOffset(buffer, at)} is corrupt: ${problem}`);
-}
-
-function uncleanable(problem: string): PassEnded {
-  return new PassEnded({ kind: "uncleanable", problem });
+/** Joins adjacent views of one buffer, because a write of thousands of small buffers is slow. */
+function append(chunks: Buffer[], bytes: Buffer): void {
+  const last = chunks.at(-1);
+  if (last?.buffer === bytes.buffer && last.byteOffset + last.length === bytes.byteOffset)
+    chunks[chunks.length - 1] = Buffer.from(last.buffer, last.byteOffset, last.length + bytes.length);
+  else chunks.push(bytes);
 }

@@ -1,5 +1,6 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import {
+  Codec,
   batchBaseOffset,
   batchIsControl,
   batchLastOffset,
@@ -8,6 +9,8 @@ import {
 } from "../../records/batch.ts";
 import { buildBatch } from "../../records/build.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
+import { createLog } from "../recovery/open-log.ts";
+import { LogCleaner } from "./cleaner.ts";
 import { CleanerFixture } from "./testing.ts";
 
 const HOUR_MS = 3600_000;
@@ -107,6 +110,23 @@ describe("compaction", () => {
     expect([await offsetsOf(fixture, "a"), (await fixture.lastValues()).has("a")]).toEqual([[], false]);
   });
 
+  test("keeps the log's last batch, empty if necessary, so that readers reach the end offset", async () => {
+    const fixture = new CleanerFixture();
+    fixture.put(["a=1"]);
+    const keyless = buildBatch([{ key: null, value: Buffer.from("x"), timestamp: 1 }], { baseOffset: 1 });
+    fixture.log.appendAsFollower(keyless, () => undefined);
+    fixture.put([`b=${"x".repeat(450)}`]);
+    await fixture.settle(fixture.log.truncateTo(2));
+    await fixture.ready();
+    expect([await fixture.clean(), await batchesOf(fixture)]).toEqual([
+      true,
+      [
+        [0, 0, 1],
+        [1, 1, 0],
+      ],
+    ]);
+  });
+
   test("preserves segment modification times, so that tombstones eventually expire", async () => {
     const fixture = new CleanerFixture({ segmentBytes: 400 });
     fixture.put(["a=1"]);
@@ -132,6 +152,77 @@ describe("compaction", () => {
     expect(ends.at(-1)).toBe(fixture.log.segments.at(-1)?.baseOffset);
     expect(await fixture.lastValues()).toEqual(before);
     expect((await offsetsOf(fixture, "a")).length).toBe(1);
+  });
+});
+
+describe("the cleaner's limits", () => {
+  test("ten times more keys than fit in the key map are compacted, even if one batch has more than fit", async () => {
+    const fixture = new CleanerFixture(
+      { segmentBytes: 4000 },
+      { cleanerConfig: { dedupeBufferBytes: 24 * 40, ioBufferLoadFactor: 0.5 } },
+    );
+    const keys = Array.from({ length: 200 }, (_, index) => `k${index}`);
+    for (const codec of [Codec.none, Codec.lz4, Codec.none]) {
+      const texts = keys.map((key) => `${key}=${fixture.log.endOffset}`);
+      for (let at = 0; at < texts.length; at += 50) fixture.put(texts.slice(at, at + 50), { codec });
+    }
+    await fixture.roll();
+    let passes = 0;
+    for (; await fixture.clean(); passes++) expect(fixture.cleaner.lastPass.mapUtilization).toBeLessThanOrEqual(0.5);
+    expect(passes).toBeGreaterThanOrEqual(30);
+    expect(await offsetsOf(fixture, ...keys)).toEqual(keys.map((_, index) => 400 + index));
+  });
+
+  test.each([Codec.none, Codec.gzip])(
+    "batches larger than the I/O buffer are cleaned, with codec %d",
+    async (codec) => {
+      const fixture = new CleanerFixture({ segmentBytes: 60_000 }, { cleanerConfig: { ioBufferBytes: 0 } });
+      const value = (bytes: number): string => fixture.node.host.random.bytes(bytes).toString("hex");
+      for (const bytes of [10, 2000, 10, 6000, 600])
+        fixture.put([`a=${value(bytes)}`, `only-${fixture.log.endOffset}=${value(bytes)}`], { codec });
+      await fixture.roll();
+      const before = await fixture.lastValues();
+      expect([await fixture.clean(), await offsetsOf(fixture, "a")]).toEqual([true, [8]]);
+      expect(await fixture.lastValues()).toEqual(before);
+    },
+  );
+
+  test("reads and writes keep to the rate limit, and closing the cleaner does not wait for it", async () => {
+    const throttled = async (ioBytesPerSecondMax: number): Promise<CleanerFixture> => {
+      const fixture = new CleanerFixture({}, { cleanerConfig: { ioBytesPerSecondMax } });
+      for (let round = 0; round < 40; round++) fixture.put([`k${round}=${"x".repeat(60)}`]);
+      await fixture.ready();
+      return fixture;
+    };
+    const fixture = await throttled(1000);
+    const bytes = fixture.log.sizeBytes - (fixture.log.segments.at(-1)?.sizeBytes ?? 0);
+    await fixture.clean();
+    // Every byte is read twice and written once.
+    expect(fixture.cleaner.ioBytes).toBe(3 * bytes);
+    expect(fixture.cleaner.lastPass.elapsedMs / (3 * bytes)).toBeCloseTo(1, 0.5);
+    const slow = await throttled(1);
+    slow.cleaner.start();
+    await slow.run(5000);
+    let closed = false;
+    void slow.cleaner.close().then(() => (closed = true));
+    await slow.run(500);
+    expect([closed, slow.node.log.lines().at(-1)]).toEqual([true, expect.stringContaining("Aborted log compaction")]);
+  });
+
+  test("a large batch is recompressed on a thread, and the walk over its records lets the event loop run", async () => {
+    const fixture = new CleanerFixture({ segmentBytes: 200_000 }, { cleanerConfig: { ioBufferBytes: 1_000_000 } });
+    const texts = Array.from({ length: 20_000 }, (_, index) => `k${index % 15_000}=${index}`);
+    fixture.put(texts, { codec: Codec.gzip });
+    await fixture.roll();
+    const { clock, timers, threads } = fixture.node.host;
+    // Simulated work takes no time, so each reading of this clock stands for a millisecond of it.
+    let readings = 0;
+    const jobs = vi.spyOn(threads, "run");
+    const pauses = vi.spyOn(timers, "soon");
+    vi.spyOn(clock, "monotonicMs").mockImplementation(() => readings++);
+    expect(await fixture.clean()).toBe(true);
+    expect(jobs.mock.calls.map(([, input]) => (input as { name: string }).name)).toContain("retain");
+    expect(pauses.mock.calls.length).toBeGreaterThan((2 * texts.length) / 200);
   });
 });
 
@@ -318,12 +409,57 @@ describe("an uncleanable log", () => {
       fixture.log.isOpen,
       fixture.firstDirty,
       [...fixture.files().keys()].filter((file) => file.endsWith(".cleaned")),
-    ]).toEqual([true, undefined, []]);
+    ]).toEqual([true, 0, []]);
     fixture.put(["b=1"]);
   });
 
-  test("with a batch whose keys do not fit in the key map names the config to raise", async () => {
-    const fixture = new CleanerFixture({}, { cleanerConfig: { dedupeBufferBytes: 24 * 4 } });
+  test("with a damaged offset, which no checksum covers, is left as it is and reported for repair", async () => {
+    for (const [at, bit] of [
+      [3, 1],
+      [7, 2],
+    ] as const) {
+      const fixture = new CleanerFixture();
+      for (let round = 0; round < 12; round++) fixture.put([`a=${round}${"x".repeat(60)}`]);
+      await fixture.ready();
+      const reported: number[] = [];
+      fixture.log.onCorrupt = (baseOffset) => reported.push(baseOffset);
+      const name = "00000000000000000000.log";
+      const bytes = Buffer.from(fixture.content(name));
+      bytes[at] = (bytes[at] ?? 0) ^ bit;
+      fixture.write(name, bytes);
+      expect([await fixture.clean(), reported, fixture.content(name).equals(bytes)]).toEqual([false, [0], true]);
+    }
+  });
+
+  test("does not delay the other logs, and is counted with its dirty bytes", async () => {
+    const fixture = new CleanerFixture();
+    const { log: broken, logDirectory, node } = fixture;
+    const fill = async (): Promise<number> => {
+      for (let round = 0; round < 12; round++) fixture.put([`a=${round}${"x".repeat(60)}`]);
+      await fixture.ready();
+      return fixture.log.sizeBytes - (fixture.log.segments.at(-1)?.sizeBytes ?? 0);
+    };
+    const dirtyBytes = await fill();
+    fixture.write("00000000000000000000.log", Buffer.alloc(broken.segments[0]?.sizeBytes ?? 0, 7));
+    const place = { topic: "u", partition: 0, logDirectory, name: "u-0" };
+    fixture.log = createLog(fixture.context, { ...place, config: broken.config });
+    await fill();
+    const checkpoint = new Map<string, number>();
+    const cleaner = new LogCleaner({
+      host: node.host,
+      logs: () => [broken, fixture.log],
+      firstDirty: ({ name }) => checkpoint.get(name),
+      setFirstDirty: ({ name }, offset) => checkpoint.set(name, offset),
+      cleanerConfig: fixture.cleanerConfig,
+    });
+    cleaner.start();
+    await fixture.run(1.9 * fixture.cleanerConfig.backoffMs);
+    expect(Object.fromEntries(checkpoint)).toEqual({ "t-0": 0, "u-0": fixture.log.segments.at(-1)?.baseOffset });
+    expect(cleaner.uncleanable.map((one) => [one.log.name, one.dirtyBytes])).toEqual([["t-0", dirtyBytes]]);
+  });
+
+  test("with a key map that holds no key names the config to raise", async () => {
+    const fixture = new CleanerFixture({}, { cleanerConfig: { dedupeBufferBytes: 24 } });
     fixture.put(["a=1", "b=1", "c=1", "d=1", "e=1"]);
     await fixture.roll();
     expect(await fixture.clean()).toBe(false);
@@ -480,10 +616,11 @@ describe("a segment swap", () => {
     expect([[...(await fixture.lastValues()).keys()], log.segments[0] === sources[0]]).toEqual([fold, true]);
   });
 
-  test("is aborted by abort() or by closing the cleaner, and leaves no files", async () => {
+  test("is aborted by abort(), by closing the cleaner or by a change of cleanup.policy, and leaves no files", async () => {
     for (const end of [
       (fixture: CleanerFixture) => fixture.cleaner.abort(fixture.log.name),
       (fixture: CleanerFixture) => void fixture.cleaner.close(),
+      ({ log }: CleanerFixture) => void (log.config = { ...log.config, cleanupPolicy: ["delete"] }),
     ]) {
       const fixture = await dirty();
       const before = fixture.node.disk.calls;
@@ -491,7 +628,7 @@ describe("a segment swap", () => {
         if (call.index === before + 15) end(fixture);
         return undefined;
       };
-      expect([await fixture.clean(), fixture.firstDirty]).toEqual([false, undefined]);
+      expect([await fixture.clean(), fixture.firstDirty]).toEqual([false, 0]);
       expect(fixture.node.log.lines().join("\n")).toContain("Aborted log compaction");
       expect([...fixture.files().keys()].filter((file) => file.endsWith(".cleaned"))).toEqual([]);
     }

@@ -4,22 +4,44 @@ import { TaskGroup } from "../../../lib/task-group.ts";
 import { NO_TIMESTAMP } from "../../records/batch.ts";
 import type { PartitionLog } from "../log.ts";
 import type { Segment } from "../segments/segment.ts";
-import { CleanerPass, type PassOutcome } from "./cleaner-pass.ts";
+import { CleanerPass } from "./cleaner-pass.ts";
+import { SECRET_BYTES } from "./key-hash.ts";
 import { KeyMap } from "./key-map.ts";
+import { Pacer } from "./pacer.ts";
+import type { PassOutcome } from "./pass-outcome.ts";
 
 /** The longest delay that a timer supports. */
 const DELAY_MS_MAX = 2 ** 31 - 1;
 
-/** The log.cleaner.* broker configs. */
+/** The log.cleaner.* broker configs. They are read on each use, so they may change. */
 export interface CleanerConfig {
   readonly backoffMs: number;
   readonly dedupeBufferBytes: number;
   readonly ioBufferLoadFactor: number;
   readonly ioBufferBytes: number;
+  /** For reads and writes together. No limit if it is absent, or 0 or less. */
+  readonly ioBytesPerSecondMax?: number;
+}
+
+/** What the last search for a log to clean found. */
+export interface SearchStats {
+  /** On the monotonic clock. */
+  readonly startedMs: number;
+  readonly dirtyRatioMax: number;
+  /** The longest that a record has waited beyond max.compaction.lag.ms. */
+  readonly delayMsMax: number;
+}
+
+/** Describes the last completed pass. */
+export interface PassStats {
+  readonly elapsedMs: number;
+  readonly mapUtilization: number;
+  /** The fraction of the cleaned bytes that was kept. */
+  readonly recopyRatio: number;
 }
 
 export interface LogCleanerOptions {
-  readonly host: Pick<Host, "clock" | "timers" | "log" | "fail">;
+  readonly host: Pick<Host, "clock" | "timers" | "random" | "log" | "fail">;
   /** The logs to compact. */
   readonly logs: () => Iterable<PartitionLog>;
   /** The checkpointed offset below which keys are unique, or undefined if there is none. */
@@ -35,6 +57,9 @@ interface Candidate {
   readonly truncations: number;
   /** Dirty bytes as a fraction of clean plus dirty bytes. */
   readonly ratio: number;
+  readonly dirtyBytes: number;
+  /** How long its oldest dirty record has waited beyond max.compaction.lag.ms. */
+  readonly delayMs: number;
 }
 
 interface Running {
@@ -44,11 +69,15 @@ interface Running {
 
 /** Compacts logs, the dirtiest first and one at a time. Source: kafka.log.LogCleaner, LogCleanerManager. */
 export class LogCleaner {
+  lastSearch: SearchStats;
+  lastPass: PassStats = { elapsedMs: 0, mapUtilization: 0, recopyRatio: 0 };
   readonly #options: LogCleanerOptions;
   readonly #tasks: TaskGroup;
-  readonly #map: KeyMap;
-  /** Logs that could not be cleaned. They are skipped until the broker restarts. */
-  readonly #uncleanable = new WeakSet<PartitionLog>();
+  readonly #pacer: Pacer;
+  /** Shared by consecutive passes, and released when there is nothing to clean. */
+  #map: KeyMap | undefined;
+  /** Logs that could not be cleaned, with their dirty bytes. They are skipped until a repair or a restart. */
+  readonly #uncleanable = new WeakMap<PartitionLog, number>();
   #running: Running | undefined;
   #timer: Timer | undefined;
   #closed = false;
@@ -56,10 +85,23 @@ export class LogCleaner {
   constructor(options: LogCleanerOptions) {
     this.#options = options;
     this.#tasks = new TaskGroup((error) => options.host.fail(error));
-    this.#map = new KeyMap(options.cleanerConfig.dedupeBufferBytes, options.cleanerConfig.ioBufferLoadFactor);
+    this.#pacer = new Pacer(options.host, () => options.cleanerConfig.ioBytesPerSecondMax ?? 0);
+    this.lastSearch = { startedMs: options.host.clock.monotonicMs(), dirtyRatioMax: 0, delayMsMax: 0 };
   }
 
-  /** Checks for work after every backoff interval, and immediately after a completed pass. */
+  /** Bytes read and written since the broker started. */
+  get ioBytes(): number {
+    return this.#pacer.ioBytes;
+  }
+
+  get uncleanable(): { readonly log: PartitionLog; readonly dirtyBytes: number }[] {
+    return [...this.#options.logs()].flatMap((log) => {
+      const dirtyBytes = this.#uncleanable.get(log);
+      return dirtyBytes === undefined ? [] : { log, dirtyBytes };
+    });
+  }
+
+  /** Checks for work after every backoff interval, and immediately after a pass that was not aborted. */
   start(): void {
     this.#wait(this.#options.cleanerConfig.backoffMs);
   }
@@ -68,8 +110,8 @@ export class LogCleaner {
     if (this.#closed) return;
     this.#timer = this.#options.host.timers.after(Math.min(delayMs, DELAY_MS_MAX), () => {
       this.#tasks.run(async () => {
-        const cleaned = await this.cleanOnce();
-        this.#wait(cleaned ? 0 : this.#options.cleanerConfig.backoffMs);
+        const outcome = await this.#cleanDirtiest();
+        this.#wait(outcome === undefined || outcome.kind === "aborted" ? this.#options.cleanerConfig.backoffMs : 0);
       });
     });
   }
@@ -89,34 +131,58 @@ export class LogCleaner {
 
   /** Runs one pass over the dirtiest eligible log. Returns false if there is none or the pass did not complete. */
   async cleanOnce(): Promise<boolean> {
+    return (await this.#cleanDirtiest())?.kind === "cleaned";
+  }
+
+  async #cleanDirtiest(): Promise<PassOutcome | undefined> {
     const candidate = await this.#dirtiest();
-    if (candidate === undefined || this.#closed) return false;
+    if (candidate === undefined || this.#closed) {
+      this.#map = undefined;
+      return undefined;
+    }
+    const { host, cleanerConfig: config } = this.#options;
     const { log, firstDirty, firstUncleanable, truncations } = candidate;
+    // Recovery takes a checkpoint entry as the sign that a log may have gaps, even if this pass does not complete.
+    if (this.#options.firstDirty(log) === undefined) this.#options.setFirstDirty(log, firstDirty);
     const running: Running = { name: log.name, aborted: false };
     this.#running = running;
-    const windowBytes = this.#options.cleanerConfig.ioBufferBytes / 2;
+    const startedMs = host.clock.monotonicMs();
+    const map = (this.#map ??= new KeyMap(host.random.bytes(SECRET_BYTES)));
     const pass = new CleanerPass({
       log,
-      map: this.#map,
+      map,
+      mapLimits: {
+        bytesMax: config.dedupeBufferBytes,
+        loadFactor: config.ioBufferLoadFactor,
+        keysMax: firstUncleanable - firstDirty,
+      },
+      pacer: this.#pacer,
       firstDirty,
       firstUncleanable,
       truncations,
-      windowBytes,
+      windowBytes: Math.floor(config.ioBufferBytes / 2),
       aborted: () => running.aborted,
     });
     const outcome = (await log.guarded(() => pass.run())) ?? { kind: "aborted" };
     this.#running = undefined;
-    this.#map.clear();
-    this.#settle(log, firstDirty, outcome);
-    return outcome.kind === "cleaned";
+    if (outcome.kind === "cleaned") {
+      this.lastPass = {
+        elapsedMs: host.clock.monotonicMs() - startedMs,
+        mapUtilization: map.utilization,
+        recopyRatio: outcome.bytesAfter / Math.max(1, outcome.bytesBefore),
+      };
+    }
+    this.#settle(candidate, outcome);
+    return outcome;
   }
 
-  #settle(log: PartitionLog, firstDirty: number, outcome: PassOutcome): void {
+  #settle({ log, firstDirty, dirtyBytes, truncations }: Candidate, outcome: PassOutcome): void {
     const logger = this.#options.host.log;
     switch (outcome.kind) {
       case "cleaned": {
         const { endOffset, bytesBefore, bytesAfter } = outcome;
-        this.#options.setFirstDirty(log, endOffset);
+        // After a truncation, other records may take the offsets that were cleaned.
+        if (log.truncations === truncations) this.#options.setFirstDirty(log, endOffset);
         logger.info("Compacted log", {
           log: log.name,
           firstDirty,
@@ -124,6 +190,7 @@ export class LogCleaner {
           bytesBefore,
           bytesAfter,
           shrunk: bytesAfter < bytesBefore,
+          elapsedMs: Math.round(this.lastPass.elapsedMs),
         });
         break;
       }
@@ -131,27 +198,39 @@ export class LogCleaner {
         logger.info("Aborted log compaction", { log: log.name, firstDirty });
         break;
       case "uncleanable":
-        this.#uncleanable.add(log);
-        logger.error("Failed to compact log; it will grow uncompacted until the broker restarts", {
+        this.#uncleanable.set(log, dirtyBytes);
+        logger.error("Failed to compact log; it will grow uncompacted until it is repaired or the broker restarts", {
           log: log.name,
           directory: log.directory,
           problem: outcome.problem,
         });
+        if (outcome.damagedSegment !== undefined) log.onCorrupt?.(outcome.damagedSegment);
         break;
     }
   }
 
   async #dirtiest(): Promise<Candidate | undefined> {
+    const stats = { startedMs: this.#options.host.clock.monotonicMs(), dirtyRatioMax: 0, delayMsMax: 0 };
     let best: Candidate | undefined;
+    this.#pacer.resumed();
     for (const log of this.#options.logs()) {
-      if (this.#uncleanable.has(log)) continue;
       const candidate = await log.guarded(() => this.#candidate(log));
-      if (candidate !== undefined && candidate.ratio > (best?.ratio ?? -1)) best = candidate;
+      if (this.#pacer.mustPause) await this.#pacer.pause();
+      if (this.#uncleanable.has(log)) {
+        this.#uncleanable.set(log, candidate?.dirtyBytes ?? 0);
+      } else if (candidate !== undefined) {
+        const { ratio, delayMs } = candidate;
+        stats.dirtyRatioMax = Math.max(stats.dirtyRatioMax, ratio);
+        stats.delayMsMax = Math.max(stats.delayMsMax, delayMs);
+        const isDue = ratio > log.config.minCleanableDirtyRatio || delayMs > 0;
+        if (isDue && ratio > (best?.ratio ?? -1)) best = candidate;
+      }
     }
+    this.lastSearch = stats;
     return best;
   }
 
-  /** Returns undefined if the log does not need cleaning. */
+  /** Returns undefined if the log has nothing that could be cleaned. */
   async #candidate(log: PartitionLog): Promise<Candidate | undefined> {
     const { truncations } = log;
     const firstDirty = this.#firstDirty(log);
@@ -164,9 +243,8 @@ export class LogCleaner {
     const cleanBytes = sizeOf(log.segments.filter((segment) => segment.baseOffset < firstDirty));
     if (firstUncleanable <= firstDirty || dirtyBytes === 0) return undefined;
     const ratio = dirtyBytes / (cleanBytes + dirtyBytes);
-    return ratio > log.config.minCleanableDirtyRatio || (await this.#isOverdue(log, cleanable))
-      ? { log, firstDirty, firstUncleanable, truncations, ratio }
-      : undefined;
+    const delayMs = await this.#delayMs(log, cleanable);
+    return { log, firstDirty, firstUncleanable, truncations, ratio, dirtyBytes, delayMs };
   }
 
   /** The checkpointed offset, or the log start offset if the checkpoint is missing or outside the log's range. */
@@ -191,17 +269,16 @@ export class LogCleaner {
     return limit;
   }
 
-  /**
-   * Whether a record has been uncompacted for over max.compaction.lag.ms. A segment's age is that of its first batch.
-   */
-  async #isOverdue(log: PartitionLog, cleanable: readonly Segment[]): Promise<boolean> {
-    const oldestMs = this.#options.host.clock.wallMs() - log.config.maxCompactionLagMs;
-    if (oldestMs <= 0) return false;
+  /** How long the segments have waited beyond max.compaction.lag.ms. A segment's age is that of its first batch. */
+  async #delayMs(log: PartitionLog, cleanable: readonly Segment[]): Promise<number> {
+    const dueMs = this.#options.host.clock.wallMs() - log.config.maxCompactionLagMs;
+    if (dueMs <= 0) return 0;
+    let delayMs = 0;
     for (const segment of cleanable) {
       if (segment.firstTimestamp === NO_TIMESTAMP) await segment.loadFirstTimestamp();
-      if (segment.firstTimestamp > 0 && segment.firstTimestamp < oldestMs) return true;
+      if (segment.firstTimestamp > 0) delayMs = Math.max(delayMs, dueMs - Number(segment.firstTimestamp));
     }
-    return false;
+    return delayMs;
   }
 }
 

@@ -1,13 +1,21 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../../lib/prng.ts";
-import { KeyMap } from "./key-map.ts";
+import { KeyHash, SECRET_BYTES } from "./key-hash.ts";
+import { KeyMap, type Keyed } from "./key-map.ts";
 
-const key = (number: number): Buffer => Buffer.from(`key-${number}`);
+const secret = Buffer.from(Array.from({ length: SECRET_BYTES }, (_, index) => 37 * index + 11));
+const keyed = (buffer: Buffer): Keyed => ({ buffer, keyAt: 0, keyLength: buffer.length });
+const key = (number: number): Keyed => keyed(Buffer.from(`key-${number}`));
+
+function emptyMap(bytesMax: number, loadFactor: number, map = new KeyMap(secret)): KeyMap {
+  Array.from(map.reset({ bytesMax, loadFactor, keysMax: 40_000 }));
+  return map;
+}
 
 describe("the key map", () => {
-  test("behaves like a Map while it grows and after it is cleared", () => {
+  test("behaves like a Map before and after a reset", () => {
     const prng = new Prng(1);
-    const map = new KeyMap(8 * 1024 * 1024, 0.9);
+    const map = emptyMap(8 * 1024 * 1024, 0.9);
     for (let round = 0; round < 2; round++) {
       const model = new Map<number, number>();
       for (let offset = 0; offset < 40_000; offset++) {
@@ -20,13 +28,13 @@ describe("the key map", () => {
         (number) => map.get(key(number)) !== (model.get(number) ?? -1),
       );
       expect(wrong).toEqual([]);
-      map.clear();
+      emptyMap(8 * 1024 * 1024, 0.9, map);
       expect([map.size, map.get(key(1))]).toEqual([0, -1]);
     }
   });
 
   test("rejects new keys at its load factor, but keeps and updates existing ones", () => {
-    const map = new KeyMap(24 * 100, 0.9);
+    const map = emptyMap(24 * 100, 0.9);
     for (let number = 0; number < 90; number++) expect(map.put(key(number), number)).toBe(true);
     expect([map.put(key(90), 90), map.size]).toEqual([false, 90]);
     expect(map.put(key(3), 100)).toBe(true);
@@ -34,16 +42,36 @@ describe("the key map", () => {
   });
 
   test("leaves one slot empty at any load factor, so that probing terminates", () => {
-    const map = new KeyMap(24 * 10, 1);
+    const map = emptyMap(24 * 10, 1);
     let taken = 0;
     while (map.put(key(taken), taken)) taken++;
     expect([taken, map.get(key(1000))]).toEqual([9, -1]);
   });
 
   test("accepts binary and empty keys", () => {
-    const map = new KeyMap(1024, 0.9);
-    map.put(Buffer.alloc(0), 5);
-    map.put(Buffer.from([0]), 6);
-    expect([map.get(Buffer.alloc(0)), map.get(Buffer.from([0])), map.get(Buffer.from([0, 0]))]).toEqual([5, 6, -1]);
+    const map = emptyMap(1024, 0.9);
+    map.put(keyed(Buffer.alloc(0)), 5);
+    map.put(keyed(Buffer.from([0])), 6);
+    expect([
+      map.get(keyed(Buffer.alloc(0))),
+      map.get(keyed(Buffer.from([0]))),
+      map.get(keyed(Buffer.from([0, 0]))),
+    ]).toEqual([5, 6, -1]);
   });
+});
+
+test("each word of a key's hash depends on the key's length and every bit of it, on the secret, and on nothing else", () => {
+  const hashOf = (bytes: Buffer, around = 0, hash = new KeyHash(secret)): number[] => {
+    hash.compute(Buffer.concat([Buffer.alloc(3, around), bytes, Buffer.alloc(20, around)]), 3, 3 + bytes.length);
+    return [...hash.words];
+  };
+  const words: number[] = [];
+  for (let length = 0; length <= 33; length++) {
+    const zeros = Buffer.alloc(length);
+    expect(hashOf(zeros, 0xff)).toEqual(hashOf(zeros));
+    words.push(...hashOf(zeros), ...hashOf(zeros, 0, new KeyHash(Buffer.from(secret.toReversed()))));
+    for (let bit = 0; bit < 8 * length; bit++)
+      words.push(...hashOf(Buffer.from(zeros).fill(1 << (bit % 8), bit >> 3, (bit >> 3) + 1)));
+  }
+  expect(new Set(words).size).toBe(words.length);
 });

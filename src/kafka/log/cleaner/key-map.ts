@@ -1,105 +1,107 @@
-import { createHash } from "node:crypto";
-import { assert } from "../../../lib/assert.ts";
+import type { RecordReader } from "../../records/record-reader.ts";
+import { KeyHash } from "./key-hash.ts";
 
-const HASH_WORDS = 4;
-/** An MD5 hash and an offset. */
+/** A hash and an offset. */
 const SLOT_BYTES = 24;
-const START_BYTES = 64 * 1024;
-const EMPTY = -1;
+const SLOT_WORDS = SLOT_BYTES / 4;
+const SLOT_DOUBLES = SLOT_BYTES / 8;
+/** As in Kafka, whatever log.cleaner.dedupe.buffer.size says. */
+const BYTES_MAX = 2 ** 31 - 1;
+const CLEAR_STEP_WORDS = 64 * 1024;
+
+/** The key is buffer[keyAt, keyAt + keyLength). */
+export type Keyed = Pick<RecordReader, "buffer" | "keyAt" | "keyLength">;
+
+export interface KeyMapLimits {
+  readonly bytesMax: number;
+  readonly loadFactor: number;
+  /** An upper bound for the number of keys, so that a small log needs only a small table. */
+  readonly keysMax: number;
+}
 
 /**
- * Maps each key to its last offset. Keys are identified by their MD5 hash, so colliding keys count as one. Uses open
- * addressing over typed arrays, which double in size up to `bytesMax`. Source: kafka.log.SkimpyOffsetMap.
+ * Maps each key, identified by its hash, to its last offset. Uses open addressing in one table that never grows during
+ * a pass, because rehashing would hold the event loop and exceed the memory limit. Source: kafka.log.SkimpyOffsetMap.
  */
 export class KeyMap {
-  readonly #slotsMax: number;
-  readonly #loadFactor: number;
-  #hashes = new Int32Array(0);
-  #offsets = new Float64Array(0);
+  readonly #hash: KeyHash;
+  /** Two views of the table. A slot ends with its offset plus one, so that a slot of zeros is empty. */
+  #words = new Int32Array(0);
+  #doubles = new Float64Array(0);
+  #slots = 0;
   #size = 0;
+  #sizeMax = 0;
+  #slotsMax = 1;
 
-  constructor(bytesMax: number, loadFactor: number) {
-    this.#slotsMax = Math.max(1, Math.floor(bytesMax / SLOT_BYTES));
-    this.#loadFactor = loadFactor;
-    this.clear();
+  constructor(secret: Buffer) {
+    this.#hash = new KeyHash(secret);
   }
 
   get size(): number {
     return this.#size;
   }
 
-  /** Removes all entries and releases the memory. */
-  clear(): void {
-    this.#allocate(Math.min(this.#slotsMax, Math.floor(START_BYTES / SLOT_BYTES)));
-    this.#size = 0;
+  /** The fraction of the allowed memory that holds keys. */
+  get utilization(): number {
+    return this.#size / this.#slotsMax;
   }
 
-  #allocate(slots: number): void {
-    this.#hashes = new Int32Array(slots * HASH_WORDS);
-    this.#offsets = new Float64Array(slots).fill(EMPTY);
+  /** Empties the map, in steps between which the caller may pause. Reuses the table if its size allows. */
+  *reset({ bytesMax, loadFactor, keysMax }: KeyMapLimits): Generator<void> {
+    const slotsMax = Math.max(1, Math.floor(Math.min(bytesMax, BYTES_MAX) / SLOT_BYTES));
+    // Probing is short in a table that is at most half full.
+    const slots = Math.min(slotsMax, Math.ceil((keysMax + 1) / (loadFactor > 0 ? Math.min(loadFactor, 0.5) : 0.5)));
+    const allocated = this.#words.length / SLOT_WORDS;
+    if (slots > allocated || allocated > slotsMax) {
+      const table = new ArrayBuffer(slots * SLOT_BYTES);
+      this.#words = new Int32Array(table);
+      this.#doubles = new Float64Array(table);
+    } else {
+      for (let at = 0; at < slots * SLOT_WORDS; at += CLEAR_STEP_WORDS) {
+        this.#words.fill(0, at, at + CLEAR_STEP_WORDS);
+        yield;
+      }
+    }
+    this.#slots = slots;
+    this.#slotsMax = slotsMax;
+    this.#size = 0;
+    // One slot always stays empty, so that probing terminates.
+    this.#sizeMax = Math.min(Math.floor(slots * loadFactor), slots - 1);
   }
 
   /** Sets or replaces the key's offset. Returns false if the key is new and the map is full. */
-  put(key: Buffer, offset: number): boolean {
-    assert(offset >= 0, `cannot add negative offset ${offset} to the key map`);
-    const hash = hashOf(key);
-    let slot = this.#slotOf(hash, 0);
-    if (this.#offsets[slot] === EMPTY) {
-      if (this.#size >= this.#sizeMax) {
-        if (!this.#grow()) return false;
-        slot = this.#slotOf(hash, 0);
-      }
+  put(key: Keyed, offset: number): boolean {
+    const slot = this.#slotOf(key);
+    if (this.#offsetIn(slot) < 0) {
+      if (this.#size >= this.#sizeMax) return false;
       this.#size++;
-      this.#hashes.set(hash, slot * HASH_WORDS);
+      const { words } = this.#hash;
+      for (let word = 0; word < words.length; word++) this.#words[slot * SLOT_WORDS + word] = words[word] as number;
     }
-    this.#offsets[slot] = offset;
+    this.#doubles[slot * SLOT_DOUBLES + 2] = offset + 1;
     return true;
   }
 
   /** Returns -1 if the key is absent. */
-  get(key: Buffer): number {
-    return this.#offsets[this.#slotOf(hashOf(key), 0)] as number;
+  get(key: Keyed): number {
+    return this.#offsetIn(this.#slotOf(key));
   }
 
-  /** One slot always stays empty, so that probing terminates. */
-  get #sizeMax(): number {
-    const slots = this.#offsets.length;
-    return Math.min(Math.floor(slots * this.#loadFactor), slots - 1);
+  #offsetIn(slot: number): number {
+    return (this.#doubles[slot * SLOT_DOUBLES + 2] as number) - 1;
   }
 
-  #grow(): boolean {
-    const hashes = this.#hashes;
-    const offsets = this.#offsets;
-    if (offsets.length === this.#slotsMax) return false;
-    this.#allocate(Math.min(2 * offsets.length, this.#slotsMax));
-    for (let from = 0; from < offsets.length; from++) {
-      if (offsets[from] === EMPTY) continue;
-      const slot = this.#slotOf(hashes, from * HASH_WORDS);
-      this.#hashes.set(hashes.subarray(from * HASH_WORDS, (from + 1) * HASH_WORDS), slot * HASH_WORDS);
-      this.#offsets[slot] = offsets[from] as number;
-    }
-    return this.#size < this.#sizeMax;
-  }
-
-  /** The slot that holds the hash in words[at…], or the empty slot where it belongs. */
-  #slotOf(words: Int32Array, at: number): number {
-    const hashes = this.#hashes;
-    const slots = this.#offsets.length;
-    for (let slot = ((words[at] as number) >>> 0) % slots; ; slot = slot + 1 === slots ? 0 : slot + 1) {
-      if (this.#offsets[slot] === EMPTY) return slot;
-      const place = slot * HASH_WORDS;
-      if (
-        hashes[place] === words[at] &&
-        hashes[place + 1] === words[at + 1] &&
-        hashes[place + 2] === words[at + 2] &&
-        hashes[place + 3] === words[at + 3]
-      )
+  /** The slot that holds the key, or the empty slot where it belongs. */
+  #slotOf({ buffer, keyAt, keyLength }: Keyed): number {
+    this.#hash.compute(buffer, keyAt, keyAt + keyLength);
+    const hash = this.#hash.words;
+    const words = this.#words;
+    const slots = this.#slots;
+    for (let slot = ((hash[0] as number) >>> 1) % slots; ; slot = slot + 1 === slots ? 0 : slot + 1) {
+      const at = slot * SLOT_WORDS;
+      if (words[at] === hash[0] && words[at + 1] === hash[1] && words[at + 2] === hash[2] && words[at + 3] === hash[3])
         return slot;
+      if (this.#offsetIn(slot) < 0) return slot;
     }
   }
-}
-
-function hashOf(key: Buffer): Int32Array {
-  const digest = createHash("md5").update(key).digest();
-  return Int32Array.of(digest.readInt32LE(0), digest.readInt32LE(4), digest.readInt32LE(8), digest.readInt32LE(12));
 }

@@ -26,7 +26,7 @@ import { legacyMessage } from "../../records/legacy.ts";
 import { compress } from "../../records/compression.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
-import { retainRecords } from "./retain.ts";
+import { emptyBatch, retainRecords } from "./retain.ts";
 import { packed } from "./testing.ts";
 
 interface Seen {
@@ -46,11 +46,10 @@ function read(bytes: Buffer): Seen[] {
 }
 
 /** Filters the batch, embedded among other bytes, down to the records at these offsets. */
-function retained(batch: Buffer, offsets: readonly number[], retainEmpty = false): Buffer | undefined {
+function retained(batch: Buffer, offsets: readonly number[]): Buffer | undefined {
   const around = Buffer.concat([Buffer.alloc(7, 1), batch, Buffer.alloc(9, 2)]);
   const result = retainRecords(new RecordReader(), around, 7, batch.length, {
     keep: (record) => offsets.includes(record.offset),
-    retainEmpty,
   });
   expect(result.problem).toBeUndefined();
   if (result.bytes !== undefined) {
@@ -119,9 +118,9 @@ for (const codec of [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd
       ]);
     });
 
-    test("is dropped if no record is kept, or becomes a readable empty batch with retainEmpty", () => {
+    test("is dropped if no record is kept, and can be reduced to a readable empty batch", () => {
       expect(retained(batch, [])).toBeUndefined();
-      const empty = retained(batch, [], true) ?? Buffer.alloc(0);
+      const empty = emptyBatch(batch, 0);
       expect([
         empty.length,
         batchRecordCount(empty, 0),
@@ -138,7 +137,7 @@ for (const codec of [Codec.none, Codec.gzip, Codec.snappy, Codec.lz4, Codec.zstd
         batchIsTransactional(empty, 0),
         batchLeaderEpoch(empty, 0),
       ]).toEqual([12, 3, 2 ** 31 - 2, 1, true, 7]);
-      expect(retained(empty, [], true)?.equals(empty)).toBe(true);
+      expect(emptyBatch(empty, 0).equals(empty)).toBe(true);
       expect(retained(empty, [])).toBeUndefined();
     });
 
@@ -230,6 +229,6 @@ describe("v0 and v1 messages", () => {
 test("an unreadable batch yields a problem and no bytes", () => {
   const batch = buildBatch(records, options);
   batch.writeInt32BE(5, 57);
-  const result = retainRecords(new RecordReader(), batch, 0, batch.length, { keep: () => true, retainEmpty: true });
+  const result = retainRecords(new RecordReader(), batch, 0, batch.length, { keep: () => true });
   expect([result.bytes, typeof result.problem]).toEqual([undefined, "string"]);
 });

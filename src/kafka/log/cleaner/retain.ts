@@ -26,8 +26,6 @@ import type { RecordReader } from "../../records/record-reader.ts";
 export interface RecordFilter {
   /** Whether to keep the reader's current record. */
   keep(record: RecordReader): boolean;
-  /** If no record is kept, emit an empty batch that preserves the producer's state (v2 only). */
-  readonly retainEmpty: boolean;
 }
 
 export interface Retained {
@@ -70,7 +68,7 @@ export function retainRecords(
     maxTimestamp = maxLong(maxTimestamp, reader.timestamp);
   }
   if (reader.problem !== undefined) return { bytes: undefined, problem: reader.problem.message };
-  if (count === 0) return retention.retainEmpty ? { bytes: emptyBatch(batch, at), problem: undefined } : NOTHING;
+  if (count === 0) return NOTHING;
   if (all) return { bytes: batch.subarray(at, at + size), problem: undefined };
   const kept = room.subarray(0, keptBytes);
   const bytes =
@@ -109,8 +107,8 @@ function batchOf(batch: Buffer, at: number, kept: Buffer, recordCount: number, m
   return bytes;
 }
 
-/** As DefaultRecordBatch.writeEmptyHeader: no codec, no first timestamp. */
-function emptyBatch(batch: Buffer, at: number): Buffer {
+/** A v2 batch's header alone, as DefaultRecordBatch.writeEmptyHeader writes it: no codec, no first timestamp. */
+export function emptyBatch(batch: Buffer, at: number): Buffer {
   const bytes = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   writeBatchHeader(bytes, 0, bytes.length, { ...headerOf(batch, at), codec: Codec.none, firstTimestamp: NO_TIMESTAMP });
   return bytes;

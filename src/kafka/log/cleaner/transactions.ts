@@ -14,14 +14,15 @@ interface Ongoing {
  */
 export class CleanedTransactions {
   /** Sorted by first offset. Those before `#next` have begun. */
-  readonly #aborted: readonly AbortedTxn[];
+  #aborted: readonly AbortedTxn[] = [];
   #next = 0;
   readonly #ongoingAborted = new Map<number, Ongoing>();
   /** Producers with a non-aborted batch since their last marker. */
   readonly #ongoingCommitted = new Set<number>();
 
-  /** `aborted` lists all aborted transactions that overlap the scanned range. */
-  constructor(aborted: readonly AbortedTxn[]) {
+  /** `aborted` lists all aborted transactions that overlap the segment that is scanned next. */
+  startSegment(aborted: readonly AbortedTxn[]): void {
+    this.#next = 0;
     this.#aborted = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset);
   }
 

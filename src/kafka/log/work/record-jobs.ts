@@ -27,6 +27,9 @@ function job<Input, Output extends Limited>(definition: Job<Input, Output>): Job
   return definition;
 }
 
+/** Copying a record costs as much as this many more bytes of input. */
+const RECORD_COPY_COST_BYTES = 64;
+
 const table = {
   /** Validates produced records, and rewrites them if their format or codec is not the one to store. */
   produce: job({
@@ -76,17 +79,14 @@ const table = {
 
   /** Rewrites a batch without the records whose byte in `keep` is 0. */
   retain: job({
-    run(
-      { batch, keep, retainEmpty }: { batch: Buffer; keep: Buffer; retainEmpty: boolean },
-      decompressedBytesMax,
-    ): Retained & Limited {
+    run({ batch, keep }: { batch: Buffer; keep: Buffer }, decompressedBytesMax): Retained & Limited {
       const reader = new RecordReader();
       let index = 0;
-      const filter = { keep: () => keep[index++] === 1, retainEmpty };
+      const filter = { keep: () => keep[index++] === 1 };
       const retained = retainRecords(reader, batch, 0, batch.length, filter, decompressedBytesMax);
       return { kind: "retained", ...retained, ...(reader.problem?.kind === "too large" && { overLimit: true }) };
     },
-    inputBytes: ({ batch }) => batch.length,
+    inputBytes: ({ batch, keep }) => batch.length + keep.length * RECORD_COPY_COST_BYTES,
     isSlow: ({ batch }) => batchCodec(batch, 0) !== Codec.none,
   }),
 };

@@ -58,11 +58,6 @@ export class RecordWork {
     });
   }
 
-  /** Resolves in the event loop's next turn. For callers that walk many records themselves. */
-  pause(): Promise<void> {
-    return new Promise((resolve) => this.#host.timers.soon(resolve));
-  }
-
   /** Fails the jobs that have not started. */
   close(): void {
     this.#closed = true;

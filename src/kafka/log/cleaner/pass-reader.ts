@@ -1,0 +1,125 @@
+import {
+  batchBaseOffset,
+  batchCodec,
+  batchLastOffset,
+  batchMagic,
+  declaredBatchSize,
+  isBatchChecksumValid,
+} from "../../records/batch.ts";
+import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
+import { compressedPayload, RecordReader } from "../../records/record-reader.ts";
+import type { PartitionLog } from "../log.ts";
+import type { Segment } from "../segments/segment.ts";
+import type { Pacer } from "./pacer.ts";
+import { PassEnded, uncleanable } from "./pass-outcome.ts";
+
+const WINDOW_BYTES_MIN = 1024;
+/** The clock is read after this many bytes of records. Each record adds the cost of a lookup in the key map. */
+const STEP_BYTES = 64 * 1024;
+const RECORD_COST_BYTES = 2048;
+
+export interface PassReaderOptions {
+  readonly log: PartitionLog;
+  readonly pacer: Pacer;
+  readonly windowBytes: number;
+  /** Throws if the pass must end. */
+  readonly checkAborted: () => void;
+}
+
+/** Returns true to stop the scan. */
+type Visitor = (buffer: Buffer, at: number, size: number) => Promise<boolean>;
+
+/**
+ * Reads batches and records for one pass, at the pacer's speed. Every batch is verified before it is visited: a rewrite
+ * would give damaged records a valid checksum, and a damaged key or offset could erase other records.
+ */
+export class PassReader {
+  readonly #options: PassReaderOptions;
+  readonly #records = new RecordReader();
+  readonly #window: Buffer;
+  #stepBytes = 0;
+
+  constructor(options: PassReaderOptions) {
+    this.#options = options;
+    this.#window = Buffer.allocUnsafeSlow(Math.max(WINDOW_BYTES_MIN, options.windowBytes));
+  }
+
+  /**
+   * Visits the segment's batches, starting at or before the one that contains `offset`. Their bytes stay valid until
+   * `afterWindow` ends. Returns true if the visitor stopped the scan.
+   */
+  batches(segment: Segment, offset: number, visit: Visitor, afterWindow?: () => Promise<void>): Promise<boolean> {
+    const { log, pacer, checkAborted } = this.#options;
+    checkAborted();
+    const offsetLimit = log.segments.find((one) => one.baseOffset > segment.baseOffset)?.baseOffset ?? Infinity;
+    return segment.use(async (file) => {
+      const end = segment.writtenBytes;
+      let window = this.#window;
+      let nextOffset = segment.baseOffset;
+      for (let position = segment.offsetIndex.positionFor(offset); position < end;) {
+        const filled = await file.read(window.subarray(0, Math.min(window.length, end - position)), position);
+        await pacer.transferred(filled, checkAborted);
+        let at = 0;
+        let size = declaredBatchSize(window, 0, filled);
+        for (; size > 0 && size <= filled - at; size = declaredBatchSize(window, at, filled)) {
+          if (!isBatchChecksumValid(window, at, size)) throw damaged(segment, position + at, "has a wrong checksum");
+          // The checksum does not cover the base offset. Gaps are normal, so only the order can be checked.
+          if (batchBaseOffset(window, at) < nextOffset || batchLastOffset(window, at) >= offsetLimit)
+            throw damaged(segment, position + at, "has an offset that is out of order");
+          nextOffset = batchLastOffset(window, at) + 1;
+          const stop = await visit(window, at, size);
+          if (pacer.mustPause) await pacer.pause();
+          checkAborted();
+          if (stop) return true;
+          at += size;
+        }
+        if (size < 0 || size > end - position - at || (at === 0 && filled < window.length))
+          throw damaged(segment, position + at, "is incomplete");
+        await afterWindow?.();
+        if (size > window.length) window = Buffer.allocUnsafeSlow(size);
+        position += at;
+      }
+      return false;
+    });
+  }
+
+  /** Visits the batch's records until `visit` returns false, and returns whether it never did. */
+  async records(buffer: Buffer, at: number, size: number, visit: (record: RecordReader) => boolean): Promise<boolean> {
+    const { log, pacer, checkAborted } = this.#options;
+    const bytes = compressedPayload(buffer, at, size);
+    const decompressed =
+      bytes &&
+      (await log.work.run("decompress", { codec: batchCodec(buffer, at), bytes, magic: batchMagic(buffer, at) }));
+    this.#records.open(buffer, at, size, DECOMPRESSED_BYTES_MAX, decompressed?.result);
+    let step = this.#step(visit);
+    for (; step === "paused"; step = this.#step(visit)) {
+      await pacer.pause();
+      checkAborted();
+    }
+    const { problem } = this.#records;
+    if (problem !== undefined) throw unreadable(buffer, at, problem.message);
+    return step === "ended";
+  }
+
+  #step(visit: (record: RecordReader) => boolean): "ended" | "stopped" | "paused" {
+    const records = this.#records;
+    while (records.next()) {
+      if (!visit(records)) return "stopped";
+      this.#stepBytes += RECORD_COST_BYTES + records.recordEnd - records.recordAt;
+      if (this.#stepBytes < STEP_BYTES) continue;
+      this.#stepBytes = 0;
+      if (this.#options.pacer.mustPause) return "paused";
+    }
+    return "ended";
+  }
+}
+
+/** The batch has a valid checksum, so every replica has the same bytes. */
+export function unreadable(buffer: Buffer, at: number, problem: string): PassEnded {
+  return uncleanable(`the batch that ends at offset ${batchLastOffset(buffer, at)} is corrupt: ${problem}`);
+}
+
+function damaged({ baseOffset }: Segment, position: number, what: string): PassEnded {
+  const problem = `the batch at position ${position} of segment ${baseOffset} ${what}`;
+  return new PassEnded({ kind: "uncleanable", problem, damagedSegment: baseOffset });
+}
