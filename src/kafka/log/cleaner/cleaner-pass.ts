@@ -19,6 +19,9 @@ import { emptyBatch } from "./retain.ts";
 import { groupSegments } from "./segment-groups.ts";
 import { CleanedTransactions } from "./transactions.ts";
 
+/** The fast path does not pause, so it leaves out batches with more records. */
+const FLAGS_AT_ONCE_MAX = 256 * 1024;
+
 export interface PassOptions {
   readonly log: PartitionLog;
   readonly map: KeyMap;
@@ -44,8 +47,10 @@ export class CleanerPass {
   readonly #options: PassOptions;
   readonly #log: PartitionLog;
   readonly #reader: PassReader;
-  /** For each record of the current batch, 1 if it is kept. */
+  /** Reused for the `Flags` of each batch. */
   #flags = Buffer.allocUnsafe(64);
+  /** Whether the records of every mapped batch ascend within its offsets. Some brokers did not check that. */
+  #ordered = true;
   #bytesBefore = 0;
   #bytesAfter = 0;
 
@@ -117,9 +122,14 @@ export class CleanerPass {
           return false;
         }
         if (transactions.onBatch(buffer, at) === "discard" || batchLastOffset(buffer, at) < firstDirty) return false;
+        const lastOffset = batchLastOffset(buffer, at);
+        let previous = batchMagic(buffer, at) >= 2 ? batchBaseOffset(buffer, at) - 1 : -1;
         return !(await this.#reader.records(buffer, at, size, (record) => {
-          if (record.keyLength < 0 || record.offset < firstDirty || map.put(record, record.offset)) return true;
-          endOffset = record.offset;
+          const { offset } = record;
+          if (offset <= previous || offset > lastOffset) this.#ordered = false;
+          previous = offset;
+          if (record.keyLength < 0 || offset < firstDirty || map.put(record, offset)) return true;
+          endOffset = offset;
           return false;
         }));
       });
@@ -221,7 +231,33 @@ export class CleanerPass {
 
   /** The batch without its superseded records, keyless records and expired tombstones. Undefined if none is left. */
   async #filter(buffer: Buffer, at: number, size: number, rules: CopyRules): Promise<Buffer | undefined> {
-    const { map, pacer } = this.#options;
+    const { pacer } = this.#options;
+    const { keep, keptCount } =
+      this.#flagByOffset(buffer, at, rules) ?? (await this.#flagByKey(buffer, at, size, rules));
+    if (keptCount === 0) return undefined;
+    const batch = buffer.subarray(at, at + size);
+    if (keptCount === keep.length) return batch;
+    if (pacer.mustPause) await pacer.pause();
+    const { bytes, problem } = await this.#log.work.run("retain", { batch, keep });
+    if (problem !== undefined) throw unreadable(buffer, at, problem);
+    return bytes;
+  }
+
+  /** The fast path, for a batch without gaps whose keys were all mapped. Returns undefined for any other. */
+  #flagByOffset(buffer: Buffer, at: number, { endOffset, retainTombstones }: CopyRules): Flags | undefined {
+    if (!this.#ordered || !retainTombstones || batchMagic(buffer, at) < 2) return undefined;
+    const baseOffset = batchBaseOffset(buffer, at);
+    const count = batchLastOffset(buffer, at) + 1 - baseOffset;
+    if (count !== batchRecordCount(buffer, at) || count > FLAGS_AT_ONCE_MAX || baseOffset + count > endOffset)
+      return undefined;
+    if (count > this.#flags.length) this.#flags = Buffer.allocUnsafe(2 * count);
+    const keep = this.#flags.subarray(0, count);
+    const keptCount = this.#options.map.flagLastOffsets(baseOffset, keep);
+    return keptCount === undefined ? undefined : { keep, keptCount };
+  }
+
+  async #flagByKey(buffer: Buffer, at: number, size: number, rules: CopyRules): Promise<Flags> {
+    const { map } = this.#options;
     const { endOffset, retainTombstones } = rules;
     let count = 0;
     let keptCount = 0;
@@ -235,13 +271,7 @@ export class CleanerPass {
       if (keep) keptCount++;
       return true;
     });
-    if (keptCount === 0) return undefined;
-    const batch = buffer.subarray(at, at + size);
-    if (keptCount === count) return batch;
-    if (pacer.mustPause) await pacer.pause();
-    const { bytes, problem } = await this.#log.work.run("retain", { batch, keep: this.#flags.subarray(0, count) });
-    if (problem !== undefined) throw unreadable(buffer, at, problem);
-    return bytes;
+    return { keep: this.#flags.subarray(0, count), keptCount };
   }
 
   /** A producer's last batch preserves its sequence number. If it has no batch, its last marker preserves its epoch. */
@@ -253,6 +283,12 @@ export class CleanerPass {
       ? control && batchProducerEpoch(buffer, at) === producer.epoch
       : batchLastOffset(buffer, at) === last.lastOffset;
   }
+}
+
+interface Flags {
+  /** For each record of a batch, 1 if it is kept. */
+  readonly keep: Buffer;
+  readonly keptCount: number;
 }
 
 interface CopyRules {

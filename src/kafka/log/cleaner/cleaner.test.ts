@@ -7,6 +7,7 @@ import {
   batchRecordCount,
   wholeBatchSize,
 } from "../../records/batch.ts";
+import { BatchBuilder } from "../../records/batch-builder.ts";
 import { buildBatch } from "../../records/build.ts";
 import { buildEndTxnMarker } from "../../records/control.ts";
 import { createLog } from "../recovery/open-log.ts";
@@ -125,6 +126,16 @@ describe("compaction", () => {
         [1, 1, 0],
       ],
     ]);
+  });
+
+  test("keeps the records of a batch in which another broker accepted equal offsets", async () => {
+    const fixture = new CleanerFixture();
+    const builder = new BatchBuilder(Codec.none);
+    for (const [index, delta] of [0, 0, 2].entries()) builder.add(delta, 1, Buffer.from(`k${index}`), Buffer.from("x"));
+    fixture.log.appendAsFollower(builder.finish({}), () => undefined);
+    await fixture.roll();
+    const before = await fixture.stored();
+    expect([await fixture.clean(), await fixture.stored()]).toEqual([true, before]);
   });
 
   test("preserves segment modification times, so that tombstones eventually expire", async () => {

@@ -154,7 +154,8 @@ export class LogCleaner {
       mapLimits: {
         bytesMax: config.dedupeBufferBytes,
         loadFactor: config.ioBufferLoadFactor,
-        keysMax: firstUncleanable - firstDirty,
+        firstOffset: firstDirty,
+        endOffset: firstUncleanable,
       },
       pacer: this.#pacer,
       firstDirty,

@@ -8,7 +8,7 @@ const keyed = (buffer: Buffer): Keyed => ({ buffer, keyAt: 0, keyLength: buffer.
 const key = (number: number): Keyed => keyed(Buffer.from(`key-${number}`));
 
 function emptyMap(bytesMax: number, loadFactor: number, map = new KeyMap(secret)): KeyMap {
-  Array.from(map.reset({ bytesMax, loadFactor, keysMax: 40_000 }));
+  Array.from(map.reset({ bytesMax, loadFactor, firstOffset: 0, endOffset: 40_000 }));
   return map;
 }
 
@@ -28,6 +28,10 @@ describe("the key map", () => {
         (number) => map.get(key(number)) !== (model.get(number) ?? -1),
       );
       expect(wrong).toEqual([]);
+      const flags = new Uint8Array(39_997);
+      const last = [...model.values()].filter((offset) => offset >= 3).toSorted((a, b) => a - b);
+      expect([map.flagLastOffsets(3, flags), map.flagLastOffsets(4, flags)]).toEqual([last.length, undefined]);
+      expect([...flags.keys()].filter((index) => flags[index] === 1).map((index) => index + 3)).toEqual(last);
       emptyMap(8 * 1024 * 1024, 0.9, map);
       expect([map.size, map.get(key(1))]).toEqual([0, -1]);
     }

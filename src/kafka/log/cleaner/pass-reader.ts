@@ -5,6 +5,7 @@ import {
   batchMagic,
   declaredBatchSize,
   isBatchChecksumValid,
+  wholeBatchSize,
 } from "../../records/batch.ts";
 import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
 import { compressedPayload, RecordReader } from "../../records/record-reader.ts";
@@ -36,12 +37,14 @@ type Visitor = (buffer: Buffer, at: number, size: number) => Promise<boolean>;
 export class PassReader {
   readonly #options: PassReaderOptions;
   readonly #records = new RecordReader();
-  readonly #window: Buffer;
+  /** One is visited while the next read fills the other. */
+  readonly #windows: readonly [Buffer, Buffer];
   #stepBytes = 0;
 
   constructor(options: PassReaderOptions) {
     this.#options = options;
-    this.#window = Buffer.allocUnsafeSlow(Math.max(WINDOW_BYTES_MIN, options.windowBytes));
+    const bytes = Math.max(WINDOW_BYTES_MIN, options.windowBytes);
+    this.#windows = [Buffer.allocUnsafeSlow(bytes), Buffer.allocUnsafeSlow(bytes)];
   }
 
   /**
@@ -54,32 +57,48 @@ export class PassReader {
     const offsetLimit = log.segments.find((one) => one.baseOffset > segment.baseOffset)?.baseOffset ?? Infinity;
     return segment.use(async (file) => {
       const end = segment.writtenBytes;
-      let window = this.#window;
+      let reads = 0;
+      const read = async (position: number, bytesMin: number): Promise<Buffer> => {
+        const own = this.#windows[reads++ % 2] as Buffer;
+        const into = bytesMin > own.length ? Buffer.allocUnsafeSlow(bytesMin) : own;
+        return into.subarray(0, await file.read(into.subarray(0, Math.min(into.length, end - position)), position));
+      };
       let nextOffset = segment.baseOffset;
-      for (let position = segment.offsetIndex.positionFor(offset); position < end;) {
-        const filled = await file.read(window.subarray(0, Math.min(window.length, end - position)), position);
-        await pacer.transferred(filled, checkAborted);
-        let at = 0;
-        let size = declaredBatchSize(window, 0, filled);
-        for (; size > 0 && size <= filled - at; size = declaredBatchSize(window, at, filled)) {
-          if (!isBatchChecksumValid(window, at, size)) throw damaged(segment, position + at, "has a wrong checksum");
-          // The checksum does not cover the base offset. Gaps are normal, so only the order can be checked.
-          if (batchBaseOffset(window, at) < nextOffset || batchLastOffset(window, at) >= offsetLimit)
-            throw damaged(segment, position + at, "has an offset that is out of order");
-          nextOffset = batchLastOffset(window, at) + 1;
-          const stop = await visit(window, at, size);
-          if (pacer.mustPause) await pacer.pause();
-          checkAborted();
-          if (stop) return true;
-          at += size;
+      let position = segment.offsetIndex.positionFor(offset);
+      let ahead = position < end ? read(position, 0) : undefined;
+      try {
+        for (let bytesMin = 0; ahead !== undefined;) {
+          const window = await ahead;
+          await pacer.transferred(window.length, checkAborted);
+          const whole = wholeBatchesBytes(window);
+          const nextSize = declaredBatchSize(window, whole, window.length);
+          const stuck = whole === 0 && (nextSize === 0 || nextSize === bytesMin);
+          const incomplete = stuck || nextSize < 0 || nextSize > end - position - whole;
+          bytesMin = nextSize;
+          ahead = incomplete || position + whole === end ? undefined : read(position + whole, bytesMin);
+          // An error is thrown where the read is awaited.
+          ahead?.catch(() => undefined);
+          for (let at = 0; at < whole;) {
+            const size = declaredBatchSize(window, at, whole);
+            if (!isBatchChecksumValid(window, at, size)) throw damaged(segment, position + at, "has a wrong checksum");
+            // The checksum does not cover the base offset. Gaps are normal, so only the order can be checked.
+            if (batchBaseOffset(window, at) < nextOffset || batchLastOffset(window, at) >= offsetLimit)
+              throw damaged(segment, position + at, "has an offset that is out of order");
+            nextOffset = batchLastOffset(window, at) + 1;
+            const stop = await visit(window, at, size);
+            if (pacer.mustPause) await pacer.pause();
+            checkAborted();
+            if (stop) return true;
+            at += size;
+          }
+          position += whole;
+          if (incomplete) throw damaged(segment, position, "is incomplete");
+          await afterWindow?.();
         }
-        if (size < 0 || size > end - position - at || (at === 0 && filled < window.length))
-          throw damaged(segment, position + at, "is incomplete");
-        await afterWindow?.();
-        if (size > window.length) window = Buffer.allocUnsafeSlow(size);
-        position += at;
+        return false;
+      } finally {
+        await ahead;
       }
-      return false;
     });
   }
 
@@ -111,6 +130,14 @@ export class PassReader {
       if (this.#options.pacer.mustPause) return "paused";
     }
     return "ended";
+  }
+}
+
+function wholeBatchesBytes(bytes: Buffer): number {
+  for (let at = 0; ;) {
+    const size = wholeBatchSize(bytes, at, bytes.length);
+    if (size <= 0) return at;
+    at += size;
   }
 }
 

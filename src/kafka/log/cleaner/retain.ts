@@ -35,6 +35,9 @@ export interface Retained {
   readonly problem: string | undefined;
 }
 
+const SCRATCH_BYTES = 256 * 1024;
+let scratch: Buffer | undefined;
+
 const NOTHING: Retained = { bytes: undefined, problem: undefined };
 
 /**
@@ -56,7 +59,7 @@ export function retainRecords(
   let lastOffset = 0;
   let maxTimestamp: Long = NO_TIMESTAMP;
   reader.open(batch, at, size, decompressedBytesMax);
-  const room = Buffer.allocUnsafe(Math.max(size, reader.decompressedBytes));
+  const room = roomFor(Math.max(size, reader.decompressedBytes));
   while (reader.next()) {
     if (!retention.keep(reader)) {
       all = false;
@@ -76,6 +79,11 @@ export function retainRecords(
       ? wrapperOf(batch, at, kept, lastOffset, maxTimestamp)
       : batchOf(batch, at, kept, count, maxTimestamp);
   return { bytes, problem: undefined };
+}
+
+/** Valid until the next call. A new buffer for every batch would cause frequent full garbage collections. */
+function roomFor(bytes: number): Buffer {
+  return bytes > SCRATCH_BYTES ? Buffer.allocUnsafe(bytes) : (scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES));
 }
 
 function headerOf(batch: Buffer, at: number): BatchHeader {
