@@ -1,4 +1,5 @@
 import type { Case } from "../case.ts";
+import { compactionCases } from "./compaction.ts";
 import { consumeCases } from "./consume.ts";
 import { failoverCase } from "./failover.ts";
 import { growthCases } from "./growth.ts";
@@ -16,6 +17,7 @@ export const allCases: readonly Case[] = [
   startCase,
   ...loopCases,
   ...produceCases,
+  ...compactionCases,
   ...consumeCases,
   ...latencyCases,
   ...groupCases,
