@@ -3,6 +3,8 @@ import { family, labels, single, summary, type Family, type Histogram, type Samp
 import type { ControllerContext, Partition as ControlledPartition } from "../controller/context.ts";
 import type { Controller } from "../controller/controller.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
+import { cleanerFamilies } from "../log/cleaner/metrics.ts";
+import type { LogManager } from "../log/log-manager.ts";
 import type { LogLatencies } from "../log/log-latencies.ts";
 import type { ApiMetrics, RequestMetrics } from "../network/request-metrics.ts";
 import type { Partition } from "../replication/partition.ts";
@@ -17,6 +19,7 @@ export interface BrokerSources {
   readonly replicas: Pick<ReplicaManager, "partitions" | "offlineCount" | "traffic" | "repairs">;
   readonly inSyncMin: InSyncMin;
   readonly logLatencies: LogLatencies;
+  readonly logs: Pick<LogManager, "cleaner" | "directories">;
   readonly offlineLogDirectories: () => number;
   readonly controller: Pick<Controller, "active" | "context">;
   readonly groups: Pick<GroupCoordinator, "list">;
@@ -77,6 +80,7 @@ export function brokerFamilies(sources: BrokerSources): readonly Family[] {
     ...replicaFamilies(sources),
     ...partitionFamilies(sources),
     ...logFamilies(sources),
+    ...cleanerFamilies(sources.logs, sources.clock),
     ...controllerFamilies(sources),
     ...serverFamilies(sources),
   ];

@@ -302,7 +302,8 @@ export class LogManager {
     if (this.#logs.get(old.name) !== old) return log.abandon();
     log.config = this.#options.configOf(log.topic);
     this.#logs.set(log.name, this.#watchTruncation(log));
-    log.onTruncated?.(log.segments.at(-1)?.baseOffset ?? 0);
+    // Records from another replica may be superseded here, so the whole log must be compacted again.
+    log.onTruncated?.(log.startOffset);
     // The log may be shorter now, and a stale recovery point would mark the next writes as flushed.
     await directory.saveCheckpoints();
   }
@@ -310,7 +311,10 @@ export class LogManager {
   async #open(options: Omit<OpenLogOptions, "config">): Promise<PartitionLog> {
     let damage: Damage | undefined;
     const config = this.#options.configOf(options.topic);
-    const log = await openLog(this.#context, { ...options, config, onDamage: (found) => (damage = found) });
+    const { cleanerOffsets } = this.#directories.find((one) => one.path === options.logDirectory) ?? {};
+    const wasCompacted = (cleanerOffsets?.get(options.name) ?? -1) >= options.startOffset;
+    const onDamage = (found: Damage): void => void (damage = found);
+    const log = await openLog(this.#context, { ...options, config, wasCompacted, onDamage });
     if (damage !== undefined) this.#damage.set(log, damage);
     return log;
   }

@@ -584,6 +584,7 @@ export class PartitionLog {
           isOpen: () => this.isOpen,
           swap: () => {
             segments.replace(sources, cleaned);
+            this.#appender.tail.dropBefore((segments.after(cleaned) ?? segments.active).baseOffset);
             this.#deleter.scheduleDeletion(sources, this.config.fileDeleteDelayMs);
           },
         });

@@ -149,6 +149,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     replicas,
     inSyncMin: replication.inSyncMin,
     logLatencies: logs.times,
+    logs,
     offlineLogDirectories: () => logs.directories.filter((directory) => directory.failure !== undefined).length,
     controller,
     groups,

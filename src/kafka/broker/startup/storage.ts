@@ -1,6 +1,7 @@
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { LogManager, logManagerDefaults } from "../../log/log-manager.ts";
 import { announceLogDirFailure } from "../../znodes/operations.ts";
+import { cleanerConfig } from "../settings/cleaner-config.ts";
 import type { StartupContext } from "./context.ts";
 
 export interface StorageOptions {
@@ -40,18 +41,7 @@ export async function openStorage(context: StartupContext, options: StorageOptio
     startOffsetCheckpointMs: config.logFlushStartOffsetCheckpointIntervalMs,
     highWatermarkCheckpointMs: config.replicaHighWatermarkCheckpointIntervalMs,
     producerExpirationMs: config.transactionalIdExpirationMs,
-    cleaner: config.logCleanerEnable
-      ? {
-          get backoffMs() {
-            return settings.config.logCleanerBackoffMs;
-          },
-          dedupeBufferBytes: config.logCleanerDedupeBufferSize,
-          ioBufferLoadFactor: config.logCleanerIoBufferLoadFactor,
-          get ioBufferBytes() {
-            return settings.config.logCleanerIoBufferSize;
-          },
-        }
-      : undefined,
+    cleaner: cleanerConfig(settings),
     onDirectoryFailed: (_directory, _error, partitions) => {
       for (const listener of listeners) listener(partitions);
       // Before registration no report is needed: the controller sees the failure in the responses to its first requests.

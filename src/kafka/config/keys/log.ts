@@ -82,12 +82,11 @@ export const logKeys = {
   }),
   "log.cleaner.io.max.bytes.per.second": double(Number.MAX_VALUE, {
     update: "cluster-wide",
-    doc: "Rate limit for compaction reads and writes, in bytes per second",
-    noEffect: "the cleaner is not throttled, but yields to other work after every read",
+    doc: "Rate limit for compaction reads and writes, in bytes per second; 0 means no limit",
   }),
   "log.cleaner.dedupe.buffer.size": long(134_217_728, {
     update: "cluster-wide",
-    doc: "Memory for compaction's key map, in bytes",
+    doc: "Memory for compaction's key map, in bytes: 24 for each key, and at most 2 GiB",
   }),
   "log.cleaner.io.buffer.size": int(524_288, {
     update: "cluster-wide",

@@ -182,6 +182,15 @@ export class TailCache {
     if (this.#entries.length === this.#head) this.startOffset = offset;
   }
 
+  /** Drops the written entries that have a batch below `offset`. */
+  dropBefore(offset: number): void {
+    for (;;) {
+      const oldest = this.#entries[this.#head];
+      if (oldest === undefined || oldest.unwritten || batchLastOffset(oldest.bytes, 0) >= offset) return;
+      this.dropOldest(oldest);
+    }
+  }
+
   dropOldest(entry: TailEntry): void {
     assert(this.#entries[this.#head] === entry, "the evicted entry must be the oldest in its tail cache");
     this.#head++;

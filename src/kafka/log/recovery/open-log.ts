@@ -58,6 +58,8 @@ export interface OpenLogOptions extends NewLogOptions {
   readonly recoveryPoint: number;
   readonly startOffset: number;
   readonly highWatermark: number;
+  /** The log has compacted segments, and so gaps, whatever its cleanup.policy is now. */
+  readonly wasCompacted?: boolean;
   /** Called before the log is returned if it has lost records. It must then be repaired before it is used. */
   readonly onDamage?: (damage: Damage) => void;
 }
@@ -118,6 +120,10 @@ export async function openLog(context: LogContext, options: OpenLogOptions): Pro
     }
   }
   throw new OperationalError("EIO", `${directory} has new corrupt batches each time it is read. Replace the disk`);
+}
+
+function isCompacted({ config, wasCompacted }: OpenLogOptions): boolean {
+  return wasCompacted === true || config.cleanupPolicy.includes("compact");
 }
 
 /** Everything below was flushed or committed. */
@@ -222,11 +228,11 @@ class LogLoader {
   }
 
   async #salvage(marked: Damage, missing: DamageFile["missing"]): Promise<Damage> {
-    const { clean, recoveryPoint, startOffset, config, recoveries } = this.#options;
+    const { clean, recoveryPoint, startOffset, recoveries } = this.#options;
     const directory = this.#directory.path;
     const damage = clean ? marked : { ...marked, recoverFrom: Math.min(marked.recoverFrom, recoveryPoint) };
     const epochs = await readLeaderEpochs(this.#context.disk, directory);
-    const compacted = config.cleanupPolicy.includes("compact");
+    const compacted = isCompacted(this.#options);
     return recoveries.run(() => salvage(this.#context, { directory, damage, missing, epochs, startOffset, compacted }));
   }
 
@@ -392,7 +398,7 @@ class LogLoader {
   ): Promise<void> {
     const { sizeBytes, baseOffset } = segment;
     const salvaged = baseOffset >= this.salvagedFrom;
-    const allowsGaps = salvaged || this.#options.config.cleanupPolicy.includes("compact");
+    const allowsGaps = salvaged || isCompacted(this.#options);
     let endOffset = baseOffset;
     segment.startRecovery();
     await segment.use(async (file) => {
