@@ -59,8 +59,6 @@ export interface LogManagerOptions {
   readonly openSegmentBytesMax: number;
   /** Undefined disables compaction. */
   readonly cleaner: CleanerConfig | undefined;
-  /** Whether the topic may be compacted, provided that its cleanup.policy includes compact. */
-  readonly isCompacted: (topic: string) => boolean;
   /** Called when a log directory fails after startup. `partitions` names the logs that went offline. */
   onDirectoryFailed(directory: string, error: Error, partitions: readonly string[]): void;
 }
@@ -79,7 +77,6 @@ export const logManagerDefaults = {
   tailBytesMax: 32 * 1024 * 1024,
   openSegmentBytesMax: 64 * 1024 * 1024,
   cleaner: undefined,
-  isCompacted: () => false,
 } as const;
 
 /** Loads, creates and deletes a broker's logs, and runs their periodic tasks. Source: kafka.log.LogManager. */
@@ -317,7 +314,8 @@ export class LogManager {
     if (this.#logs.get(old.name) !== old) return log.abandon();
     log.config = this.#options.configOf(log.topic);
     this.#logs.set(log.name, this.#watchTruncation(log));
-    log.onTruncated?.(log.segments.at(-1)?.baseOffset ?? 0);
+    // Records from another replica may be superseded here, so the whole log must be compacted again.
+    log.onTruncated?.(log.startOffset);
     // The log may be shorter now, and a stale recovery point would mark the next writes as flushed.
     await directory.saveCheckpoints();
   }
@@ -325,7 +323,10 @@ export class LogManager {
   async #open(options: Omit<OpenLogOptions, "config">): Promise<PartitionLog> {
     let damage: Damage | undefined;
     const config = this.#options.configOf(options.topic);
-    const log = await openLog(this.#context, { ...options, config, onDamage: (found) => (damage = found) });
+    const { cleanerOffsets } = this.#directories.find((one) => one.path === options.logDirectory) ?? {};
+    const wasCompacted = (cleanerOffsets?.get(options.name) ?? -1) >= options.startOffset;
+    const onDamage = (found: Damage): void => void (damage = found);
+    const log = await openLog(this.#context, { ...options, config, wasCompacted, onDamage });
     if (damage !== undefined) this.#damage.set(log, damage);
     return log;
   }
@@ -335,7 +336,7 @@ export class LogManager {
   *#compactedLogs(): Iterable<PartitionLog> {
     for (const log of this.#logs.values()) {
       if (this.#damage.has(log) || this.#repairing.has(log.name)) continue;
-      if (log.config.cleanupPolicy.includes("compact") && this.#options.isCompacted(log.topic)) yield log;
+      if (log.config.cleanupPolicy.includes("compact")) yield log;
     }
   }
 

@@ -26,8 +26,6 @@ import type { RecordReader } from "../../records/record-reader.ts";
 export interface RecordFilter {
   /** Whether to keep the reader's current record. */
   keep(record: RecordReader): boolean;
-  /** If no record is kept, emit an empty batch that preserves the producer's state (v2 only). */
-  readonly retainEmpty: boolean;
 }
 
 export interface Retained {
@@ -36,6 +34,9 @@ export interface Retained {
   /** Why the batch can't be read. */
   readonly problem: string | undefined;
 }
+
+const SCRATCH_BYTES = 256 * 1024;
+let scratch: Buffer | undefined;
 
 const NOTHING: Retained = { bytes: undefined, problem: undefined };
 
@@ -58,7 +59,7 @@ export function retainRecords(
   let lastOffset = 0;
   let maxTimestamp: Long = NO_TIMESTAMP;
   reader.open(batch, at, size, decompressedBytesMax);
-  const room = Buffer.allocUnsafe(Math.max(size, reader.decompressedBytes));
+  const room = roomFor(Math.max(size, reader.decompressedBytes));
   while (reader.next()) {
     if (!retention.keep(reader)) {
       all = false;
@@ -70,7 +71,7 @@ export function retainRecords(
     maxTimestamp = maxLong(maxTimestamp, reader.timestamp);
   }
   if (reader.problem !== undefined) return { bytes: undefined, problem: reader.problem.message };
-  if (count === 0) return retention.retainEmpty ? { bytes: emptyBatch(batch, at), problem: undefined } : NOTHING;
+  if (count === 0) return NOTHING;
   if (all) return { bytes: batch.subarray(at, at + size), problem: undefined };
   const kept = room.subarray(0, keptBytes);
   const bytes =
@@ -78,6 +79,11 @@ export function retainRecords(
       ? wrapperOf(batch, at, kept, lastOffset, maxTimestamp)
       : batchOf(batch, at, kept, count, maxTimestamp);
   return { bytes, problem: undefined };
+}
+
+/** Valid until the next call. A new buffer for every batch would cause frequent full garbage collections. */
+function roomFor(bytes: number): Buffer {
+  return bytes > SCRATCH_BYTES ? Buffer.allocUnsafe(bytes) : (scratch ??= Buffer.allocUnsafeSlow(SCRATCH_BYTES));
 }
 
 function headerOf(batch: Buffer, at: number): BatchHeader {
@@ -109,8 +115,8 @@ function batchOf(batch: Buffer, at: number, kept: Buffer, recordCount: number, m
   return bytes;
 }
 
-/** As DefaultRecordBatch.writeEmptyHeader: no codec, no first timestamp. */
-function emptyBatch(batch: Buffer, at: number): Buffer {
+/** A v2 batch's header alone, as DefaultRecordBatch.writeEmptyHeader writes it: no codec, no first timestamp. */
+export function emptyBatch(batch: Buffer, at: number): Buffer {
   const bytes = Buffer.allocUnsafe(BATCH_HEADER_BYTES);
   writeBatchHeader(bytes, 0, bytes.length, { ...headerOf(batch, at), codec: Codec.none, firstTimestamp: NO_TIMESTAMP });
   return bytes;
