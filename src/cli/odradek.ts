@@ -5,7 +5,10 @@ import { errorCode, errorText, toError } from "../lib/error.ts";
 import { multiline } from "../lib/printable.ts";
 import { hideSecrets } from "../lib/secrets.ts";
 import type { AdminIo } from "./admin-session.ts";
+import { installationDirectory } from "./doctor/node-files.ts";
+import { positive } from "./odradek/cluster-command.ts";
 import { addConsume } from "./odradek/consume.ts";
+import { doctor } from "./odradek/doctor.ts";
 import { down } from "./odradek/down.ts";
 import { fresh } from "./odradek/fresh.ts";
 import { addGroups } from "./odradek/groups.ts";
@@ -13,15 +16,20 @@ import { ExitCode } from "./odradek/io.ts";
 import { logs, type LogsOptions } from "./odradek/logs.ts";
 import { addProduce } from "./odradek/produce.ts";
 import { status } from "./odradek/status.ts";
+import { addSubjectOptions, subjectOptions } from "./odradek/subject.ts";
 import { addTopics } from "./odradek/topics.ts";
 import { up, upDetached, type UpOptions } from "./odradek/up.ts";
+import { zkTarget } from "./odradek/zk.ts";
 import type { ToolRun } from "./tool-io.ts";
 import { processIo, withToolIo } from "./tool-process.ts";
 import { VERSION } from "./version.ts";
+import { SESSION_TIMEOUT_MS } from "./zookeeper/arguments.ts";
+import { runShellProcess } from "./zookeeper/terminal.ts";
 
 /** The odradek command: runs a local cluster, and administers any cluster. */
 
 const DEFAULT_DIRECTORY = "./odradek-data";
+const RESPONSE_TIMEOUT_MS = 2000;
 
 const io = processIo();
 
@@ -78,12 +86,21 @@ program
   .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
   .action((options: { dir: string }) => setExitCode(down(options, io)));
 
-program
-  .command("status")
-  .description("show the nodes, the controller, the ZooKeeper leader and unhealthy partitions")
-  .option("--dir <directory>", "the cluster's directory", DEFAULT_DIRECTORY)
-  .option("--json", "print one JSON object")
-  .action((options: { dir: string; json?: boolean }) => setExitCode(status(options, io)));
+/** Runs a command that administers a cluster. */
+const administering = (run: (adminIo: AdminIo) => Promise<number>): Promise<void> =>
+  setExitCode(run({ ...io, host: realHost({ logLevel: "silent" }) }));
+
+for (const [name, description, run] of [
+  ["status", "show the members, the brokers, the controller and unhealthy partitions of any cluster", status],
+  ["doctor", "check a node's files and its cluster, and print each finding with its fix", doctor],
+] as const) {
+  addSubjectOptions(program.command(name).description(description), DEFAULT_DIRECTORY)
+    .option("--timeout <ms>", "how long to wait for each response", positive, RESPONSE_TIMEOUT_MS)
+    .option("--json", "print one JSON object")
+    .action((_options, command: Command) =>
+      administering((adminIo) => run(subjectOptions(command, installationDirectory()), adminIo)),
+    );
+}
 
 program
   .command("logs [node]")
@@ -104,11 +121,25 @@ const streaming = async (run: ToolRun): Promise<void> => process.exit(await with
 addProduce(program, DEFAULT_DIRECTORY, streaming);
 addConsume(program, DEFAULT_DIRECTORY, streaming);
 
-/** Runs a command that administers a cluster. */
-const administering = (run: (adminIo: AdminIo) => Promise<number>): Promise<void> =>
-  setExitCode(run({ ...io, host: realHost({ logLevel: "silent" }) }));
 addTopics(program, DEFAULT_DIRECTORY, administering);
 addGroups(program, DEFAULT_DIRECTORY, administering);
+
+program
+  .command("zk [command...]")
+  .description("run one command of ZooKeeper's shell, such as ls /brokers/ids, or open the shell")
+  .option(
+    "--zookeeper <host:port,.../chroot>",
+    "members to connect to (default: the cluster in --dir, or this server's)",
+  )
+  .option("--dir <directory>", "a local cluster, or a node's directory", DEFAULT_DIRECTORY)
+  // The shell's commands have options of their own.
+  .allowUnknownOption()
+  .action((words: string[], _options, command: Command) =>
+    administering(async ({ host }) => {
+      const target = await zkTarget(words, subjectOptions(command, installationDirectory()), host);
+      return runShellProcess({ ...target, sessionTimeoutMs: SESSION_TIMEOUT_MS, banner: false });
+    }),
+  );
 
 program.parseAsync().catch((thrown: unknown) => {
   if (thrown instanceof CommanderError) {

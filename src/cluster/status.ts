@@ -1,12 +1,12 @@
 import type { Host } from "../host/host.ts";
-import { fourLetterWord } from "./four-letter-word.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
+import { memberState, type MemberMode } from "../zookeeper/client/four-letter-word.ts";
 
 export interface NodeStatus {
   readonly id: number;
   readonly pid: number | undefined;
   /** Its ZooKeeper member's role; undefined if it does not respond or has no quorum. */
-  readonly member: "leader" | "follower" | "observer" | "standalone" | undefined;
+  readonly member: MemberMode | undefined;
   /** Whether its broker is in the cluster's metadata. */
   readonly broker: boolean;
   readonly controller: boolean;
@@ -40,12 +40,14 @@ export async function clusterStatus(
   host: Host,
   nodes: readonly ReachableNode[],
   pids: Readonly<Record<string, number>>,
+  timeoutMs = TIMEOUT_MS,
 ): Promise<ClusterStatus> {
   const [members, cluster] = await Promise.all([
-    Promise.all(nodes.map(({ zookeeper }) => memberMode(host, zookeeper))),
+    Promise.all(nodes.map(({ zookeeper }) => memberMode(host, zookeeper, timeoutMs))),
     fetchBrokerStatus(
       host,
       nodes.map(({ kafka }) => kafka),
+      timeoutMs,
     ),
   ]);
   return {
@@ -65,18 +67,17 @@ export async function clusterStatus(
   };
 }
 
-async function memberMode(host: Host, at: Endpoint): Promise<NodeStatus["member"]> {
-  const answer = await fourLetterWord(host, at, "srvr", TIMEOUT_MS).catch(() => "");
-  const mode = /^Mode: (\w+)$/m.exec(answer)?.[1];
-  return mode === "leader" || mode === "follower" || mode === "observer" || mode === "standalone" ? mode : undefined;
+async function memberMode(host: Host, at: Endpoint, timeoutMs: number): Promise<NodeStatus["member"]> {
+  const state = await memberState(host, at, timeoutMs);
+  return state.kind === "serving" ? state.mode : undefined;
 }
 
-async function fetchBrokerStatus(host: Host, bootstrap: readonly Endpoint[]) {
+async function fetchBrokerStatus(host: Host, bootstrap: readonly Endpoint[], timeoutMs: number) {
   const client = new KafkaClient({
     host,
     bootstrap,
     clientId: "odradek",
-    requestTimeoutMs: TIMEOUT_MS,
+    requestTimeoutMs: timeoutMs,
     random: host.random,
   });
   try {

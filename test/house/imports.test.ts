@@ -93,7 +93,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "zookeeper/client",
   ],
 
-  admin: ["lib", "host", "codec", "kafka/protocol", "kafka/client", "zookeeper/client"],
+  admin: ["lib", "host", "codec", "kafka/protocol", "kafka/client", "kafka/znodes", "zookeeper/client"],
 
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
   cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node"],
@@ -190,6 +190,8 @@ test("every file is reached: from the package's entry, a command or a test", () 
   const entries = new Set([
     "cli/kafka-server-start.ts",
     "cli/zookeeper-server-start.ts",
+    "cli/zookeeper-server-control.ts",
+    "cli/zookeeper-shell.ts",
     "cli/odradek.ts",
     "cli/kafka-console-producer.ts",
     "cli/kafka-console-consumer.ts",

@@ -1,21 +1,102 @@
-import { resolve } from "node:path";
+import {
+  isOffline,
+  isUnderReplicated,
+  isUp,
+  partitionsWhere,
+  type BrokerFacts,
+  type ClusterFacts,
+} from "../../admin/doctor/facts.ts";
+import { isHealthy as isSurveyHealthy, surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
+import { addressText, memberText, portErrorText } from "../../admin/doctor/wording.ts";
 import { existingCluster } from "../../cluster/cluster-directory.ts";
 import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.ts";
 import { clusterStatus, isHealthy, type ClusterStatus } from "../../cluster/status.ts";
-import { realHost } from "../../host/real/host.ts";
-import { tableLines } from "../print/table.ts";
-import { ExitCode, type CommandIo } from "./io.ts";
+import type { AdminIo } from "../admin-session.ts";
+import { loadNode } from "../doctor/node-files.ts";
+import { MISSING, tableLines } from "../print/table.ts";
+import { ExitCode } from "./io.ts";
+import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
+
+export interface StatusOptions extends SubjectOptions {
+  readonly json?: boolean;
+  readonly timeout: number;
+}
 
 /** Exits with 1 if the cluster is not healthy. */
-export async function status(
-  options: { readonly dir: string; readonly json?: boolean },
-  io: CommandIo,
-): Promise<number> {
-  const directory = resolve(options.dir);
-  const host = realHost({ logLevel: "silent" });
+export async function status(options: StatusOptions, io: AdminIo): Promise<number> {
+  const subject = await subjectOf(options, io.host);
+  if (subject.kind === "local") return localStatus(subject.directory, options, io);
+  if (subject.kind === "remote") return surveyedStatus(subject.target, options, io);
+  const node = await loadNode(io.host, subject.files);
+  const target = requireTarget(node);
+  for (const error of [node.broker, node.member].flatMap((file) => file?.errors ?? [])) io.err(error);
+  return surveyedStatus(target, options, io);
+}
+
+async function surveyedStatus(target: ClusterTarget, options: StatusOptions, io: AdminIo): Promise<number> {
+  const cluster = await surveyCluster(io.host, target, { timeoutMs: options.timeout, thorough: false });
+  const { topics } = cluster;
+  const healthy = isSurveyHealthy(cluster);
+  const underReplicated = topics && partitionsWhere(topics, isUnderReplicated);
+  const offline = topics && partitionsWhere(topics, isOffline);
+  const members = cluster.members.map(({ id, address, state }) => ({
+    id: id ?? null,
+    address: addressText(address),
+    mode: state.kind === "serving" ? state.mode : null,
+    error: state.kind === "serving" ? null : memberText(state),
+  }));
+  const brokers = cluster.brokers.map((broker) => ({
+    id: broker.id,
+    address: broker.advertised === undefined ? null : addressText(broker.advertised.address),
+    up: isUp(broker),
+    controller: broker.id === cluster.controllerId,
+    error: brokerError(broker),
+  }));
+  if (options.json === true) {
+    const partitionLists = { underReplicated: underReplicated ?? null, offline: offline ?? null };
+    io.out(JSON.stringify({ healthy, clusterId: cluster.clusterId ?? null, members, brokers, ...partitionLists }));
+  } else {
+    const rows = [
+      ...members.map(({ id, address, mode, error }) => [
+        "zookeeper",
+        String(id ?? MISSING),
+        address,
+        mode ?? `down: ${error}`,
+      ]),
+      ...brokers.map(({ id, address, controller, error }) => [
+        "broker",
+        String(id),
+        address ?? MISSING,
+        error === null ? (controller ? "up, controller" : "up") : `down: ${error}`,
+      ]),
+    ];
+    if (rows.length > 0) for (const line of table(["SERVICE", "ID", "ADDRESS", "STATE"], rows)) io.out(line);
+    for (const line of partitionLines({ underReplicated, offline })) io.out(line);
+  }
+  if (!healthy) for (const line of hints(cluster)) io.err(line);
+  return healthy ? ExitCode.ok : ExitCode.failed;
+}
+
+function brokerError({ registered, advertised }: BrokerFacts): string | null {
+  if (advertised?.error !== undefined) return portErrorText(advertised.error);
+  return registered ? null : "not registered in ZooKeeper";
+}
+
+function hints({ bootstrap, topics, controllerId }: ClusterFacts): string[] {
+  const failed = bootstrap.flatMap(({ address, error }) =>
+    topics !== undefined || error === undefined ? [] : `${addressText(address)}: ${portErrorText(error)}`,
+  );
+  return [
+    ...failed,
+    ...(topics !== undefined && controllerId === undefined ? ["the cluster has no controller"] : []),
+    "not healthy: odradek doctor, with the same options, shows the causes and their fixes",
+  ];
+}
+
+async function localStatus(directory: string, options: StatusOptions, io: AdminIo): Promise<number> {
   const { nodes } = await existingCluster(directory);
   const running = await runningCluster(directory);
-  const told = await clusterStatus(host, nodes, running?.nodes ?? {});
+  const told = await clusterStatus(io.host, nodes, running?.nodes ?? {}, options.timeout);
   if (options.json === true)
     io.out(JSON.stringify({ healthy: isHealthy(told), supervisor: running?.pid ?? null, ...told }));
   else for (const line of lines(told)) io.out(line);
@@ -31,18 +112,19 @@ function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
     member ?? "down",
     broker ? (controller ? "up, controller" : "up") : "down",
   ]);
-  return [
-    ...tableLines(COLUMNS, rows),
-    ...partitions("under-replicated", underReplicated),
-    ...partitions("without a leader", offline),
-  ];
+  return [...table(["NODE", "PROCESS", "ZOOKEEPER", "BROKER"], rows), ...partitionLines({ underReplicated, offline })];
 }
 
-const COLUMNS = ["NODE", "PROCESS", "ZOOKEEPER", "BROKER"].map((title) => ({
-  title,
-  width: title.length,
-  grows: true,
-}));
+function table(titles: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  return tableLines(
+    titles.map((title) => ({ title, width: title.length, grows: true })),
+    rows,
+  );
+}
+
+function partitionLines({ underReplicated, offline }: Omit<ClusterStatus, "nodes">): string[] {
+  return [...partitions("under-replicated", underReplicated), ...partitions("without a leader", offline)];
+}
 
 const SHOWN_MAX = 20;
 

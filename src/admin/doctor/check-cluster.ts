@@ -1,0 +1,206 @@
+import {
+  isOffline,
+  isRunning,
+  isUnderReplicated,
+  partitionsWhere,
+  sameAddress,
+  type BrokerFacts,
+  type ClusterFacts,
+  type Facts,
+  type MemberFacts,
+  type TopicFacts,
+} from "./facts.ts";
+import { portFix, problem, servicesOf, warning, type Finding } from "./finding.ts";
+import { addressText, counted, memberText, portErrorText, shellWord, someOf } from "./wording.ts";
+
+/** The checks of a running cluster, as seen from this machine. */
+export function checkCluster(facts: Facts): Finding[] {
+  const { cluster, nodes } = facts;
+  if (cluster === undefined) return [];
+  const ownMemberRuns = nodes.some(({ member }) =>
+    ["serving", "waiting"].includes(member?.settings?.state?.kind ?? ""),
+  );
+  if (!isRunning(cluster) && !ownMemberRuns) return notRunning(facts, cluster);
+  return [
+    ...cluster.members.flatMap(checkMember),
+    ...checkOwnMembers(facts, cluster),
+    ...checkOneEnsemble(cluster),
+    ...checkPeerPorts(cluster),
+    ...cluster.brokers.flatMap((broker) => checkBroker(broker, facts)),
+    ...checkController(facts, cluster),
+  ];
+}
+
+function notRunning(facts: Facts, { bootstrap, members }: ClusterFacts): Finding[] {
+  if (facts.nodes.length === 0) {
+    const tried = [
+      ...bootstrap.map(({ address, error = "" }) => `${addressText(address)}: ${portErrorText(error)}`),
+      ...members.map(({ address, state }) => `${addressText(address)}: ${memberText(state)}`),
+    ];
+    const fix = "Check the address, that the cluster runs, and that no firewall blocks the port.";
+    return [problem("unreachable", `The cluster cannot be reached (${tried.join("; ")}).`, fix)];
+  }
+  const units = servicesOf(facts).flatMap((service) => service.units?.slice(0, 1) ?? []);
+  const message = "No member and no broker responds, so only the files were checked.";
+  if (units.some(({ activeState }) => activeState === "active" || activeState === "activating")) {
+    const logs = `journalctl ${units.map(({ name }) => `-u ${shellWord(name)}`).join(" ")} -n 20`;
+    return [problem("unreachable", message, "systemd has started this node. Read why it does not serve:", logs)];
+  }
+  if (units.length > 0) {
+    const start = `systemctl start ${units.map(({ name }) => shellWord(name)).join(" ")}`;
+    return [warning("not-running", message, "Start this node, and run the doctor again:", start)];
+  }
+  const how = facts.nodes.some(({ isLocal }) => isLocal) ? " with odradek up" : "";
+  return [warning("not-running", message, `Start the cluster${how}, and run the doctor again.`)];
+}
+
+function checkMember({ id, address, state }: MemberFacts): Finding[] {
+  const name = `ZooKeeper member ${id === undefined ? "" : `${id} `}at ${addressText(address)}`;
+  if (state.kind === "serving") return [];
+  if (state.kind === "waiting")
+    return [
+      problem(
+        "no-quorum",
+        `${name} runs, but is not part of a quorum.`,
+        "More than half of the members must run and reach each other on their quorum and election ports. If they " +
+          "do run, compare their server lines and myid files: run the doctor on each server.",
+      ),
+    ];
+  const start = `Start it: "systemctl start zookeeper" on ${address.host}. If it runs, compare its clientPort with this address.`;
+  const fix = portFix(address, state.kind === "silent" ? "ERR_NOT_A_MEMBER" : state.code, start);
+  return [problem("member-down", `${name} is down: ${memberText(state)}.`, fix)];
+}
+
+/** A node's own member need not be among those that its broker uses. */
+function checkOwnMembers({ nodes }: Facts, { members }: ClusterFacts): Finding[] {
+  if (members.some(({ state }) => state.kind !== "serving")) return [];
+  return nodes.flatMap(({ member }) => {
+    const { myId, client, state } = member?.settings ?? {};
+    return client === undefined || state === undefined ? [] : checkMember({ id: myId, address: client, state });
+  });
+}
+
+function checkOneEnsemble({ members }: ClusterFacts): Finding[] {
+  const heads = members.filter(
+    ({ state }) => state.kind === "serving" && ["leader", "standalone"].includes(state.mode),
+  );
+  const isAlone = ({ state }: MemberFacts): boolean => state.kind === "serving" && state.mode === "standalone";
+  if (heads.length < 2 && !(members.length > 1 && heads.some(isAlone))) return [];
+  const modes = heads.map(({ address, state }) => `${addressText(address)} is ${memberText(state)}`);
+  return [
+    problem(
+      "separate-ensembles",
+      `The members do not form one ensemble: ${modes.join(", ")}. Brokers see different data on each.`,
+      "Give every member the same server.N lines and its own myid. Stop all brokers and members, and keep the " +
+        "version-2 directories only on the member that has the cluster's data. Then start the members.",
+    ),
+  ];
+}
+
+function checkPeerPorts({ members, ensemble }: ClusterFacts): Finding[] {
+  const allRun = members.every(({ state }) => state.kind === "serving" || state.kind === "waiting");
+  return ensemble.flatMap(({ id, ports }) => {
+    const state = members.find((member) => member.id === id)?.state;
+    // A member that is down has been reported already.
+    const runs = state === undefined ? allRun : state.kind === "serving" || state.kind === "waiting";
+    if (ports === undefined || !runs) return [];
+    const leads = state?.kind === "serving" && state.mode === "leader";
+    return Object.entries(ports).flatMap(([kind, { address, error }]) => {
+      // Only the leader listens on its quorum port. A refusal shows that no firewall drops the connection.
+      if (error === undefined || (kind === "quorum" && !leads && error === "ECONNREFUSED")) return [];
+      return problem(
+        `${kind}-port-unreachable`,
+        `The ${kind} port of server.${id}, ${addressText(address)}, cannot be reached: ${portErrorText(error)}.`,
+        portFix(
+          address,
+          error,
+          `Check that member ${id} runs with the same server.${id} line, that this host name is not a loopback ` +
+            `address in its /etc/hosts, and that its firewall allows TCP port ${address.port}.`,
+        ),
+      );
+    });
+  });
+}
+
+function checkBroker({ id, registered, advertised, otherListeners }: BrokerFacts, { nodes }: Facts): Finding[] {
+  const own = nodes.find(({ broker }) => broker?.settings?.id === id)?.broker;
+  if (!registered) {
+    if (advertised !== undefined && advertised.error === undefined) {
+      const message = `Broker ${id} runs at ${addressText(advertised.address)}, but is not registered in ZooKeeper.`;
+      return [problem("broker-unregistered", message, "Run the doctor on its server, which may not reach ZooKeeper.")];
+    }
+    const unit = own?.units?.[0]?.name;
+    if (unit !== undefined) {
+      const commands = [`systemctl start ${shellWord(unit)}`, `journalctl -u ${shellWord(unit)} -n 20`];
+      const fix = "Start it. It needs a ZooKeeper quorum, and its log says what else it waits for:";
+      return [problem("broker-down", `Broker ${id}, this server's, is down.`, fix, ...commands)];
+    }
+    const fix = `Start it. If its server is lost, set up a new one with broker.id=${id} and empty data directories.`;
+    return [problem("broker-down", `Broker ${id} is down.`, fix)];
+  }
+  return [advertised, ...otherListeners].flatMap((port) => {
+    if (port?.error === undefined) return [];
+    const { address, error } = port;
+    // The check of the node's own addresses reports these.
+    const isReported = own?.settings?.advertised.some(
+      (at) => at.error !== undefined && sameAddress(at.address, address),
+    );
+    if (isReported === true && own?.settings?.listeners.some((at) => at.error === undefined) === true) return [];
+    // A further listener may be meant for another network.
+    return (port === advertised ? problem : warning)(
+      "advertised-unreachable",
+      `Broker ${id} advertises ${addressText(address)}, which cannot be reached from here: ${portErrorText(error)}.`,
+      portFix(
+        address,
+        error,
+        "If it has just stopped, start it. Otherwise correct its advertised.listeners and restart it.",
+      ),
+    );
+  });
+}
+
+function checkController({ nodes }: Facts, { brokers, topics, controllerId, registry }: ClusterFacts): Finding[] {
+  if (brokers.length === 0 && registry !== undefined) {
+    const fix = "Start the brokers. If they run, use the chroot path of their zookeeper.connect.";
+    const expectsBrokers = nodes.length === 0 || nodes.some(({ broker }) => broker !== undefined);
+    return [(expectsBrokers ? problem : warning)("no-brokers", "No broker is registered in ZooKeeper.", fix)];
+  }
+  if (topics === undefined || controllerId !== undefined) return [];
+  const fix = "The brokers elect one as soon as ZooKeeper has a quorum. If it has one, read the brokers' logs.";
+  return [problem("no-controller", "The cluster has no controller.", fix)];
+}
+
+export function checkPartitions({ cluster }: Facts): Finding[] {
+  const topics = cluster?.topics ?? [];
+  type Test = Parameters<typeof partitionsWhere>[1];
+  const isBelowMinimum: Test = (partition, { minInsyncReplicas = 1 }) =>
+    !isOffline(partition) && isUnderReplicated(partition) && partition.isr.length < minInsyncReplicas;
+  const report = (code: string, what: string, holds: Test): Finding[] => {
+    const names = partitionsWhere(topics, holds);
+    if (names.length === 0) return [];
+    const missing = missingBrokers(topics, holds);
+    const fix = `Start ${missing.length === 1 ? "broker" : "brokers"} ${missing.join(", ")}. A broker that has just started needs time to catch up; if it does not, run the doctor on its server.`;
+    return [problem(code, `${counted(names.length, "partition")} ${what}: ${someOf(names)}.`, fix)];
+  };
+  return [
+    ...report("offline-partitions", "without a leader", isOffline),
+    ...report("below-min-isr", "below min.insync.replicas, where writes with acks=all fail", isBelowMinimum),
+    ...report(
+      "under-replicated",
+      "under-replicated",
+      (partition, topic) => isUnderReplicated(partition) && !isOffline(partition) && !isBelowMinimum(partition, topic),
+    ),
+  ];
+}
+
+/** Without a leader, the last in-sync replicas are the ones that are needed. */
+function missingBrokers(topics: readonly TopicFacts[], holds: Parameters<typeof partitionsWhere>[1]): number[] {
+  const ids = topics.flatMap((topic) =>
+    topic.partitions
+      .filter((partition) => holds(partition, topic))
+      .flatMap(({ leader, replicas, isr }) =>
+        leader < 0 && isr.length > 0 ? isr : replicas.filter((id) => !isr.includes(id)),
+      ),
+  );
+  return [...new Set(ids)].toSorted((a, b) => a - b);
+}

@@ -1,0 +1,173 @@
+import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import type { Facts, ReplicationKey, ReplicationSettings, TopicFacts } from "./facts.ts";
+import { problem, warning, type Finding } from "./finding.ts";
+import { counted, shellWord, someOf } from "./wording.ts";
+
+const OFFSETS_TOPIC = "__consumer_offsets";
+const TRANSACTIONS_TOPIC = "__transaction_state";
+
+interface Size {
+  /** The brokers that the cluster knows; undefined if no broker responds. */
+  readonly known: number | undefined;
+  /** At least one for each member that zookeeper.connect names, as on servers that run both. */
+  readonly planned: number;
+}
+
+/** Replication factors and min.insync.replicas, of the brokers' settings and of existing topics. */
+export function checkReplication(facts: Facts): Finding[] {
+  const { nodes, cluster } = facts;
+  const known = cluster?.topics === undefined ? undefined : cluster.brokers.length;
+  const members = nodes.map(({ broker }) =>
+    broker?.settings === undefined ? 0 : parseConnectString(broker.settings.zookeeperConnect).servers.length,
+  );
+  const size = { known, planned: known !== undefined && known > 1 ? known : Math.max(1, ...members) };
+  const topics = cluster?.topics ?? [];
+  // Brokers with the same mistake share one finding.
+  const merged = new Map<string, { finding: Finding; places: string[] }>();
+  for (const [place, settings] of settingsByPlace(facts)) {
+    for (const finding of checkSettings(settings, size, topics)) {
+      const entry = merged.get(finding.message) ?? { finding, places: [] };
+      entry.places.push(place);
+      merged.set(finding.message, entry);
+    }
+  }
+  return [
+    ...Array.from(merged.values(), ({ finding, places }) => ({
+      ...finding,
+      message: `${finding.message} Found in: ${someOf(places)}.`,
+    })),
+    ...checkTopics(topics, known ?? 0),
+  ];
+}
+
+function settingsByPlace({ nodes, cluster }: Facts): [string, ReplicationSettings][] {
+  const running = cluster?.brokers ?? [];
+  const files = nodes.flatMap(({ broker }): [string, ReplicationSettings][] => {
+    if (broker?.settings === undefined) return [];
+    const { id, replication } = broker.settings;
+    return [[broker.file, { ...replication, ...running.find((other) => other.id === id)?.dynamicSettings }]];
+  });
+  return [
+    ...files,
+    ...running.map(({ id, settings }): [string, ReplicationSettings] => [`running broker ${id}`, settings]),
+  ];
+}
+
+const FACTORS = [
+  { key: "default.replication.factor", topic: undefined, holds: "an automatically created topic" },
+  { key: "offsets.topic.replication.factor", topic: OFFSETS_TOPIC, holds: "the offsets of consumer groups" },
+  { key: "transaction.state.log.replication.factor", topic: TRANSACTIONS_TOPIC, holds: "the state of transactions" },
+] as const;
+
+function setEverywhere(key: ReplicationKey, value: number): string {
+  return `Set ${key}=${value} in server.properties on every server, and restart the brokers one at a time.`;
+}
+
+function checkSettings(
+  settings: ReplicationSettings,
+  { known, planned }: Size,
+  topics: readonly TopicFacts[],
+): Finding[] {
+  const findings: Finding[] = [];
+  const advised = Math.min(3, planned);
+  for (const { key, topic, holds } of FACTORS) {
+    const factor = settings[key];
+    // Once an internal topic exists, its own replicas count.
+    if (factor === undefined || topics.some(({ name }) => name === topic)) continue;
+    if (factor === 1 && planned > 1) {
+      const message = `${key} is 1, so the loss of one server can lose ${holds}.`;
+      findings.push(warning("replication-factor-one", message, setEverywhere(key, advised)));
+    } else if (known !== undefined && factor > known)
+      findings.push(
+        // Many clusters never use transactions.
+        (topic === TRANSACTIONS_TOPIC ? warning : problem)(
+          "replication-factor-too-high",
+          `${key} is ${factor}, but the cluster has ${counted(known, "broker")}, so it cannot store ${holds}.`,
+          `Start ${counted(factor - known, "more broker")}. If there are no more: ${setEverywhere(key, known)}`,
+        ),
+      );
+  }
+  const minimum = settings["min.insync.replicas"];
+  for (const [factorKey, minimumKey] of [
+    ["default.replication.factor", "min.insync.replicas"],
+    ["offsets.topic.replication.factor", "min.insync.replicas"],
+    ["transaction.state.log.replication.factor", "transaction.state.log.min.isr"],
+  ] as const) {
+    const [factor, needed] = [settings[factorKey], settings[minimumKey]];
+    if (factor === undefined || needed === undefined || needed < Math.max(2, factor)) continue;
+    const fix =
+      advised > needed ? setEverywhere(factorKey, advised) : setEverywhere(minimumKey, Math.max(1, factor - 1));
+    const shown = `${minimumKey} is ${needed} and ${factorKey} is ${factor}, so writes with acks=all fail`;
+    findings.push(
+      needed > factor
+        ? problem("min-isr-too-high", `${shown}.`, fix)
+        : warning("min-isr-no-margin", `${shown} whenever one replica is down.`, fix),
+    );
+  }
+  if (minimum === 1 && planned >= 3)
+    findings.push(
+      warning(
+        "min-isr-one",
+        "min.insync.replicas is 1, so a write with acks=all may be acknowledged with a single copy.",
+        `${setEverywhere("min.insync.replicas", 2)} First make sure that default.replication.factor is 3, and that ` +
+          "each topic with fewer replicas has its own min.insync.replicas=1.",
+      ),
+    );
+  return findings;
+}
+
+function factorOf({ partitions }: TopicFacts): number {
+  return partitions.reduce((least, { replicas }) => Math.min(least, replicas.length), Infinity);
+}
+
+function checkTopics(topics: readonly TopicFacts[], brokers: number): Finding[] {
+  const findings: Finding[] = [];
+  const advised = Math.min(3, brokers);
+  const single = brokers > 1 ? topics.filter((topic) => factorOf(topic) === 1).map(({ name }) => name) : [];
+  const ordinary = single.filter((name) => name !== OFFSETS_TOPIC && name !== TRANSACTIONS_TOPIC);
+  if (ordinary.length > 0)
+    findings.push(
+      warning(
+        "single-replica-topics",
+        `${counted(ordinary.length, "topic")} with one replica, which is lost with its server: ${someOf(ordinary)}.`,
+        `Create a new topic with --replication-factor ${advised} and move the clients to it. Under an Apache ` +
+          "controller, kafka-reassign-partitions.sh can add replicas instead.",
+      ),
+    );
+  for (const { key, topic, holds } of FACTORS) {
+    if (topic === undefined || !single.includes(topic)) continue;
+    findings.push(
+      warning(
+        "single-replica-internal-topic",
+        `${topic} has one replica, so the loss of one server can lose ${holds}.`,
+        `${setEverywhere(key, advised)} Then stop the clients and delete the topic, which is created again on demand. ` +
+          (topic === OFFSETS_TOPIC
+            ? "That deletes all committed offsets: first save them with kafka-consumer-groups.sh --reset-offsets " +
+              "--group GROUP --all-topics --to-current --export, and restore them with --from-file and --execute."
+            : "No transaction may be open at that time."),
+        `odradek topics delete ${topic}`,
+      ),
+    );
+  }
+  const lower = (topic: TopicFacts): string =>
+    "kafka-configs.sh --bootstrap-server BROKER --alter " +
+    `--topic ${shellWord(topic.name)} --add-config min.insync.replicas=${Math.max(1, factorOf(topic) - 1)}`;
+  const report = (make: typeof problem, code: string, what: string, found: readonly TopicFacts[]): void => {
+    if (found.length === 0) return;
+    const message = `${counted(found.length, "topic")} with ${what}: ${someOf(found.map(({ name }) => name))}.`;
+    findings.push(make(code, message, "Lower it for each topic, as in:", ...found.slice(0, 1).map(lower)));
+  };
+  report(
+    problem,
+    "topic-min-isr-too-high",
+    "fewer replicas than min.insync.replicas, where writes with acks=all fail",
+    topics.filter((topic) => (topic.minInsyncReplicas ?? 0) > factorOf(topic)),
+  );
+  report(
+    warning,
+    "topic-min-isr-no-margin",
+    "min.insync.replicas equal to the replicas, where writes with acks=all fail whenever one is down",
+    topics.filter((topic) => factorOf(topic) > 1 && topic.minInsyncReplicas === factorOf(topic)),
+  );
+  return findings;
+}

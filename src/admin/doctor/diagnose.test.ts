@@ -1,0 +1,246 @@
+import { expect, test } from "vitest";
+import { diagnose } from "./diagnose.ts";
+import type { Facts } from "./facts.ts";
+
+type Mutable<T> = { -readonly [K in keyof T]: Mutable<T[K]> };
+
+const GIB = 1024 ** 3;
+const at = (id: number, port: number) => ({ host: `10.0.0.${id}`, port });
+const open = (id: number, port: number) => ({ address: at(id, port), error: undefined as string | undefined });
+
+/** The first of three healthy servers. */
+function healthy() {
+  const ids = [1, 2, 3];
+  const lines = ids.map((id) => ({
+    id,
+    host: `10.0.0.${id}`,
+    quorumPort: 2888,
+    electionPort: 3888,
+    clientPort: undefined,
+  }));
+  const replication = {
+    "default.replication.factor": 3,
+    "min.insync.replicas": 2,
+    "offsets.topic.replication.factor": 3,
+  };
+  const service = (name: string, key: string, path: string) => ({
+    errors: [],
+    warnings: [],
+    directories: [
+      {
+        key,
+        path,
+        exists: true,
+        isTemporary: false,
+        deniedUser: undefined,
+        space: { device: 1, freeBytes: 50 * GIB, totalBytes: 100 * GIB },
+      },
+    ],
+    units: [{ name, fileState: "enabled", activeState: "active", needsReload: false, openFileLimit: 100_000 }],
+    openFileLimit: 1024,
+  });
+  const facts: Mutable<Facts> = {
+    nodes: [
+      {
+        isLocal: false,
+        directory: "/opt/kafka",
+        member: {
+          ...service("zookeeper.service", "dataDir", "/opt/kafka/zookeeper"),
+          role: "member",
+          file: "/opt/kafka/config/zookeeper.properties",
+          settings: {
+            myId: 1,
+            dataDir: "/opt/kafka/zookeeper",
+            servers: lines.map((line) => ({ ...line, isOwn: line.id === 1 })),
+            listensOnAll: false,
+            client: { host: "localhost", port: 2181, isOwn: true },
+            state: { kind: "serving", mode: "follower" },
+          },
+        },
+        broker: {
+          ...service("kafka.service", "log.dirs", "/opt/kafka/logs"),
+          role: "broker",
+          file: "/opt/kafka/config/server.properties",
+          settings: {
+            id: 1,
+            listeners: [{ ...open(1, 9092), isOwn: true }],
+            advertised: [open(1, 9092)],
+            metrics: undefined,
+            zookeeperConnect: "10.0.0.1:2181,10.0.0.2:2181,10.0.0.3:2181",
+            replication: { ...replication },
+            owners: [{ directory: "/opt/kafka/logs", brokerId: 1, clusterId: "abc" }],
+          },
+        },
+      },
+    ],
+    cluster: {
+      members: ids.map((id) => ({
+        id,
+        address: at(id, 2181),
+        state: { kind: "serving", mode: id === 3 ? "leader" : "follower" },
+      })),
+      ensemble: lines.map((line) => ({
+        ...line,
+        ports: {
+          election: open(line.id, 3888),
+          quorum: { ...open(line.id, 2888), error: line.id === 3 ? undefined : "ECONNREFUSED" },
+        },
+      })),
+      registry: { clusterId: "abc", brokerIds: ids },
+      bootstrap: [open(1, 9092)],
+      brokers: ids.map((id) => ({
+        id,
+        registered: true,
+        advertised: open(id, 9092),
+        otherListeners: [],
+        settings: { ...replication },
+        dynamicSettings: {},
+      })),
+      clusterId: "abc",
+      controllerId: 1,
+      topics: [{ name: "t", minInsyncReplicas: 2, partitions: [{ index: 0, leader: 1, replicas: ids, isr: ids }] }],
+    },
+  };
+  const [member, broker, cluster] = [facts.nodes[0]!.member!, facts.nodes[0]!.broker!, facts.cluster!];
+  return { facts, cluster, member, broker, zk: member.settings!, kafka: broker.settings! };
+}
+
+type Change = (server: ReturnType<typeof healthy>) => unknown;
+
+function findingsAfter(change: Change) {
+  const server = healthy();
+  change(server);
+  return diagnose(server.facts).flatMap(({ findings }) => findings);
+}
+
+const stop: Change = ({ cluster, zk }) => {
+  zk.state = { kind: "unreachable", code: "ECONNREFUSED" };
+  for (const member of cluster.members) member.state = zk.state;
+  Object.assign(cluster, { topics: undefined, registry: undefined, brokers: [] });
+};
+
+test.each<[string, Change]>([
+  ["a healthy server", () => undefined],
+  ["a large disk that is nearly full", (s) => (s.broker.directories[0]!.space!.totalBytes = 10_000 * GIB)],
+  [
+    "an unused second unit",
+    (s) => s.broker.units!.push({ ...s.broker.units![0]!, fileState: "disabled", activeState: "inactive" }),
+  ],
+  [
+    "a forwarded server address",
+    (s) =>
+      Object.assign(s.zk, { listensOnAll: true }, { servers: s.zk.servers.map((line) => ({ ...line, isOwn: false })) }),
+  ],
+  [
+    "a value in the file that a dynamic config overrides",
+    (s) => {
+      s.kafka.replication["min.insync.replicas"] = 1;
+      s.cluster.brokers[0]!.dynamicSettings = { "min.insync.replicas": 2 };
+    },
+  ],
+])("finds nothing wrong with %s", (_name, change) => {
+  expect(findingsAfter(change)).toEqual([]);
+});
+
+test.each<[string, string, Change]>([
+  ["problem wrong-myid", "echo 1 > /opt/kafka/zookeeper/myid", (s) => (s.zk.myId = 2)],
+  ["problem foreign-server-line", "quorumListenOnAllIPs=true", (s) => (s.zk.servers[0]!.isOwn = false)],
+  ["warning ensemble-differs", "same server lines", (s) => s.zk.servers.pop()],
+  ["problem foreign-log-directory", "odradek fresh /opt/kafka --yes", (s) => (s.kafka.owners[0]!.brokerId = 2)],
+  ["problem other-cluster", "Correct zookeeper.connect", (s) => (s.cluster.registry!.clusterId = undefined)],
+  ["problem broker-id-in-use", "broker.id=4", (s) => (s.cluster.brokers[0]!.advertised = open(9, 9092))],
+  ["problem foreign-listener", "hostname -I", (s) => (s.kafka.listeners[0]!.isOwn = false)],
+  ["problem foreign-listener", "clientPortAddress", (s) => (s.zk.client!.isOwn = false)],
+  ["problem address-in-use", "advertised.listeners", (s) => (s.kafka.advertised = [open(2, 9092)])],
+  ["problem advertised-loopback", "advertised.listeners", (s) => (s.kafka.advertised[0]!.address.host = "localhost")],
+  ["problem advertised-unreachable", "allow TCP port 9092", (s) => (s.kafka.advertised[0]!.error = "ETIMEDOUT")],
+  ["problem advertised-unreachable", "/etc/hosts", (s) => (s.cluster.brokers[1]!.advertised!.error = "ENOTFOUND")],
+  [
+    "warning advertised-unreachable",
+    "port 9093",
+    (s) => s.cluster.brokers[1]!.otherListeners.push({ ...open(2, 9093), error: "ETIMEDOUT" }),
+  ],
+  ["problem port-taken", "ss -ltnp", (s) => (s.cluster.bootstrap[0]!.error = "ERR_NOT_A_BROKER")],
+  [
+    "warning metrics-unreachable",
+    "odradek.metrics.port",
+    (s) => (s.kafka.metrics = { ...open(1, 9404), error: "ECONNREFUSED" }),
+  ],
+  [
+    "warning single-member-connect",
+    "=10.0.0.1:2181,10.0.0.2:2181,10.0.0.3:2181/k ",
+    (s) => (s.kafka.zookeeperConnect = "localhost/k"),
+  ],
+  ["problem no-quorum", "More than half", (s) => (s.cluster.members[1]!.state = { kind: "waiting" })],
+  [
+    "problem separate-ensembles",
+    "same server.N lines",
+    (s) => (s.cluster.members[1]!.state = { kind: "serving", mode: "standalone" }),
+  ],
+  [
+    "problem election-port-unreachable",
+    "port 3888",
+    (s) => (s.cluster.ensemble[1]!.ports!.election.error = "ECONNREFUSED"),
+  ],
+  ["problem quorum-port-unreachable", "port 2888", (s) => (s.cluster.ensemble[1]!.ports!.quorum.error = "ETIMEDOUT")],
+  [
+    "problem quorum-port-unreachable",
+    "port 2888",
+    (s) => (s.cluster.ensemble[2]!.ports!.quorum.error = "ECONNREFUSED"),
+  ],
+  ["problem broker-unregistered", "ZooKeeper", (s) => (s.cluster.brokers[1]!.registered = false)],
+  ["problem no-controller", "quorum", (s) => (s.cluster.controllerId = undefined)],
+  [
+    "problem offline-partitions",
+    "Start broker 2.",
+    (s) => Object.assign(s.cluster.topics![0]!.partitions[0]!, { leader: -1, isr: [2] }),
+  ],
+  ["problem below-min-isr", "Start brokers 2, 3.", (s) => (s.cluster.topics![0]!.partitions[0]!.isr = [1])],
+  [
+    "problem replication-factor-too-high",
+    "Start 1 more broker",
+    (s) => (s.kafka.replication["offsets.topic.replication.factor"] = 4),
+  ],
+  [
+    "warning min-isr-no-margin",
+    "default.replication.factor=3",
+    (s) => (s.kafka.replication["default.replication.factor"] = 2),
+  ],
+  ["warning topic-min-isr-no-margin", "min.insync.replicas=2", (s) => (s.cluster.topics![0]!.minInsyncReplicas = 3)],
+  ["problem temporary-directory", "move the directory", (s) => (s.member.directories[0]!.isTemporary = true)],
+  [
+    "problem directory-not-writable",
+    "chown -R kafka: /opt/kafka/logs",
+    (s) => (s.broker.directories[0]!.deniedUser = "kafka"),
+  ],
+  ["warning disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 5 * GIB)],
+  ["problem disk-space", "retention", (s) => (s.broker.directories[0]!.space!.freeBytes = 1000)],
+  ["warning open-file-limit", "kafka.service.d", (s) => (s.broker.units![0]!.openFileLimit = 4096)],
+  ["warning open-file-limit", "limits.conf", (s) => (s.broker.units = undefined)],
+  ["problem unit-not-enabled", "systemctl enable kafka.service", (s) => (s.broker.units![0]!.fileState = "disabled")],
+  ["problem unit-not-enabled", "WantedBy", (s) => (s.broker.units![0]!.fileState = "static")],
+  ["problem unit-failed", "journalctl -u kafka.service", (s) => (s.broker.units![0]!.activeState = "failed")],
+  ["warning unit-changed", "daemon-reload", (s) => (s.broker.units![0]!.needsReload = true)],
+  ["warning no-unit", "kafka.service", (s) => Object.assign(s.broker, { units: [], openFileLimit: 100_000 })],
+  ["problem unreachable", "journalctl -u zookeeper.service -u kafka.service", stop],
+  [
+    "warning not-running",
+    "systemctl start zookeeper.service kafka.service",
+    (s) => {
+      stop(s);
+      for (const { units } of [s.member, s.broker]) units![0]!.activeState = "inactive";
+    },
+  ],
+  [
+    "problem member-down",
+    "systemctl start zookeeper",
+    (s) => {
+      s.cluster.members[1]!.state = { kind: "unreachable", code: "ECONNREFUSED" };
+      s.cluster.ensemble[1]!.ports!.election.error = "ECONNREFUSED";
+    },
+  ],
+])("one fault gives one finding: %s (%s)", (expected, advice, change) => {
+  const findings = findingsAfter(change);
+  expect(findings.map(({ severity, code }) => `${severity} ${code}`)).toEqual([expected]);
+  expect(findings.flatMap(({ fix, commands }) => [fix, ...commands]).join("\n")).toContain(advice);
+});

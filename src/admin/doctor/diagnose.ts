@@ -1,0 +1,77 @@
+import { checkCluster, checkPartitions } from "./check-cluster.ts";
+import { checkIds } from "./check-ids.ts";
+import { checkDisks, checkFiles, checkLimits, checkUnits } from "./check-machine.ts";
+import { checkAddresses } from "./check-addresses.ts";
+import { checkReplication } from "./check-replication.ts";
+import type { Facts } from "./facts.ts";
+import { servicesOf, type Finding } from "./finding.ts";
+
+export interface CheckResult {
+  readonly name: string;
+  readonly title: string;
+  /** Why the check could not be made. */
+  readonly skipped: string | undefined;
+  /** Problems first. */
+  readonly findings: readonly Finding[];
+}
+
+interface Check {
+  readonly name: string;
+  readonly title: string;
+  readonly skip: (facts: Facts) => string | undefined;
+  readonly run: (facts: Facts) => readonly Finding[];
+}
+
+function needsFiles({ nodes }: Facts): string | undefined {
+  return nodes.length === 0 ? "needs a node's files" : undefined;
+}
+
+function needsSettings(facts: Facts): string | undefined {
+  const isValid = servicesOf(facts).some(({ settings }) => settings !== undefined);
+  return needsFiles(facts) ?? (isValid ? undefined : "needs valid files");
+}
+
+function needsBroker({ cluster }: Facts): string | undefined {
+  return cluster?.topics === undefined ? "no broker responds" : undefined;
+}
+
+const CHECKS: readonly Check[] = [
+  { name: "files", title: "Config files", skip: needsFiles, run: checkFiles },
+  { name: "ids", title: "Ids", skip: needsSettings, run: checkIds },
+  { name: "addresses", title: "Addresses", skip: needsSettings, run: checkAddresses },
+  { name: "disks", title: "Data directories", skip: needsSettings, run: checkDisks },
+  { name: "limits", title: "Limits", skip: needsFiles, run: checkLimits },
+  {
+    name: "units",
+    title: "systemd units",
+    skip: (facts) =>
+      needsFiles(facts) ??
+      (servicesOf(facts).some(({ units }) => units !== undefined) ? undefined : "not under systemd"),
+    run: checkUnits,
+  },
+  {
+    name: "cluster",
+    title: "Members, brokers and ports",
+    skip: ({ cluster }) => (cluster === undefined ? "needs valid files" : undefined),
+    run: checkCluster,
+  },
+  {
+    name: "replication",
+    title: "Replication settings",
+    skip: (facts) =>
+      facts.nodes.some(({ broker }) => broker?.settings !== undefined) ? undefined : needsBroker(facts),
+    run: checkReplication,
+  },
+  { name: "partitions", title: "Partitions", skip: needsBroker, run: checkPartitions },
+];
+
+/** Judges the facts, without any I/O. */
+export function diagnose(facts: Facts): CheckResult[] {
+  return CHECKS.map(({ name, title, skip, run }) => {
+    const skipped = skip(facts);
+    // The nodes of a local cluster share a machine, and so some of their findings.
+    const distinct = new Map((skipped === undefined ? run(facts) : []).map((finding) => [finding.message, finding]));
+    const findings = [...distinct.values()].toSorted((a, b) => a.severity.localeCompare(b.severity));
+    return { name, title, skipped, findings };
+  });
+}

@@ -1,0 +1,44 @@
+import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { Facts, ServiceFacts } from "./facts.ts";
+
+/** A problem keeps something from working or will lose data. A warning is a risk. */
+export type Severity = "problem" | "warning";
+
+export interface Finding {
+  readonly severity: Severity;
+  /** A stable name of the finding's kind, for programs. */
+  readonly code: string;
+  readonly message: string;
+  readonly fix: string;
+  /** Shell commands that are part of the fix. */
+  readonly commands: readonly string[];
+}
+
+const finding =
+  (severity: Severity) =>
+  (code: string, message: string, fix: string, ...commands: string[]): Finding => ({
+    severity,
+    code,
+    message,
+    fix,
+    commands,
+  });
+
+export const problem: ReturnType<typeof finding> = finding("problem");
+export const warning: ReturnType<typeof finding> = finding("warning");
+
+export function servicesOf({ nodes }: Facts): ServiceFacts<unknown>[] {
+  return nodes.flatMap(({ member, broker }) => [member, broker].filter((service) => service !== undefined));
+}
+
+export const ROLE_NAMES = { member: "ZooKeeper member", broker: "broker" } as const;
+
+/** What to do about a port that cannot be reached. `ifRefused` is for a machine that responds. */
+export function portFix({ host, port }: Endpoint, code: string, ifRefused: string): string {
+  if (code === "ECONNREFUSED") return ifRefused;
+  if (code === "ENOTFOUND" || code === "EAI_AGAIN")
+    return `Correct the name ${host}, or add it to DNS or to /etc/hosts on every server and client.`;
+  if (code.startsWith("ERR_"))
+    return `Correct the address, or stop the program that holds the port. On ${host}, "ss -ltnp sport = :${port}" names it.`;
+  return `Check that ${host} is the right address and is up, and allow TCP port ${port} in its firewall and security group.`;
+}

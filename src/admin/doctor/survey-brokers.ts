@@ -1,0 +1,108 @@
+import type { Host } from "../../host/host.ts";
+import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/cluster-admin.ts";
+import { KafkaClient, type ClusterMetadata, type Endpoint } from "../../kafka/client/kafka-client.ts";
+import { errorCode } from "../../lib/error.ts";
+import { REPLICATION_KEYS, type PortFacts, type ReplicationSettings, type TopicFacts } from "./facts.ts";
+import { addressText } from "./wording.ts";
+
+/** Opens a connection and closes it again. Never rejects. */
+export async function probePort(host: Host, at: Endpoint, timeoutMs: number): Promise<PortFacts> {
+  const address = { host: at.host, port: at.port };
+  try {
+    const connection = await host.net.connect({ ...address, timeoutMs });
+    connection.start({ data: () => undefined, close: () => undefined });
+    connection.destroy();
+    return { address, error: undefined };
+  } catch (error) {
+    return { address, error: errorCode(error) ?? "EIO" };
+  }
+}
+
+export interface BrokerResponse extends PortFacts {
+  /** Without topics. */
+  readonly metadata: ClusterMetadata | undefined;
+}
+
+/** Asks particular addresses, each once, where a KafkaClient would ask any broker. No method rejects. */
+export class BrokerProbes {
+  readonly #host: Host;
+  readonly #timeoutMs: number;
+  readonly #responses = new Map<string, Promise<BrokerResponse>>();
+  readonly #configs = new Map<number, Promise<readonly DescribedConfig[]>>();
+
+  constructor(host: Host, timeoutMs: number) {
+    this.#host = host;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  ask(at: Endpoint): Promise<BrokerResponse> {
+    const response = this.#responses.get(addressText(at)) ?? this.#ask(at);
+    this.#responses.set(addressText(at), response);
+    return response;
+  }
+
+  configs(at: Endpoint, id: number): Promise<readonly DescribedConfig[]> {
+    const configs =
+      this.#configs.get(id) ??
+      this.#with(at, (client) =>
+        new ClusterAdmin(client).describeConfigs([{ type: "broker", name: String(id) }], { synonyms: false }),
+      ).then((results) => results?.[0]?.entries ?? []);
+    this.#configs.set(id, configs);
+    return configs;
+  }
+
+  topics(at: Endpoint, { withConfigs }: { readonly withConfigs: boolean }): Promise<TopicFacts[] | undefined> {
+    return this.#with(at, async (client) => {
+      const { topics } = await client.metadata(null);
+      const resources = withConfigs ? topics.map(({ name }) => ({ type: "topic" as const, name: name ?? "" })) : [];
+      const configs = await new ClusterAdmin(client).describeConfigs(resources, { synonyms: false }).catch(() => []);
+      return topics
+        .map(({ name, partitions }, index) => ({
+          name: name ?? "",
+          minInsyncReplicas: replicationSettings(configs[index]?.entries ?? [])["min.insync.replicas"],
+          partitions: partitions
+            .map(({ partitionIndex, leaderId, replicaNodes, isrNodes }) => ({
+              index: partitionIndex,
+              leader: leaderId,
+              replicas: replicaNodes,
+              isr: isrNodes,
+            }))
+            .toSorted((a, b) => a.index - b.index),
+        }))
+        .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    });
+  }
+
+  async #ask(at: Endpoint): Promise<BrokerResponse> {
+    const port = await probePort(this.#host, at, this.#timeoutMs);
+    if (port.error !== undefined) return { ...port, metadata: undefined };
+    const metadata = await this.#with(at, (client) => client.metadata([]));
+    return { ...port, metadata, error: metadata === undefined ? "ERR_NOT_A_BROKER" : undefined };
+  }
+
+  async #with<T>(at: Endpoint, work: (client: KafkaClient) => Promise<T>): Promise<T | undefined> {
+    const client = new KafkaClient({
+      host: this.#host,
+      bootstrap: [at],
+      clientId: "odradek",
+      requestTimeoutMs: this.#timeoutMs,
+      retryTimeoutMs: this.#timeoutMs,
+      random: this.#host.random,
+    });
+    try {
+      return await work(client);
+    } catch {
+      return undefined;
+    } finally {
+      await client.close();
+    }
+  }
+}
+
+export function replicationSettings(configs: readonly DescribedConfig[]): ReplicationSettings {
+  return Object.fromEntries(
+    configs
+      .filter(({ name, value }) => value !== null && REPLICATION_KEYS.some((key) => key === name))
+      .map(({ name, value }) => [name, Number(value)]),
+  );
+}

@@ -1,0 +1,69 @@
+import type { Host } from "../../host/host.ts";
+import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { decodeBrokerRegistration, type BrokerRegistration } from "../../kafka/znodes/broker.ts";
+import { decodeClusterId } from "../../kafka/znodes/cluster.ts";
+import { paths } from "../../kafka/znodes/paths.ts";
+import { errorCode } from "../../lib/error.ts";
+import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import { ErrorCode } from "../../zookeeper/client/vocabulary.ts";
+import type { ServerLine } from "./facts.ts";
+import { addressText } from "./wording.ts";
+
+export interface Znodes {
+  readonly clusterId: string | undefined;
+  readonly brokers: readonly BrokerRegistration[];
+  /** Empty for a standalone member. */
+  readonly servers: readonly ServerLine[];
+}
+
+/** Reads what ZooKeeper knows of the cluster. Resolves with undefined if it can't be read in time. */
+export async function readZnodes(
+  host: Host,
+  members: readonly Endpoint[],
+  { chroot, timeoutMs }: { readonly chroot: string; readonly timeoutMs: number },
+): Promise<Znodes | undefined> {
+  if (members.length === 0) return undefined;
+  // The session has no chroot, because the ensemble's configuration is outside it.
+  const client = new ZooKeeperClient(host, {
+    connect: members.map(addressText).join(","),
+    sessionTimeoutMs: 2 * timeoutMs,
+  });
+  const limit = host.timers.after(2 * timeoutMs, () => void client.abandon());
+  const read = async <T>(path: string, decode: (data: Buffer | null) => T): Promise<T | undefined> => {
+    const node = await client.getData(path);
+    try {
+      return node.ok ? decode(node.value.data) : undefined;
+    } catch (error) {
+      if (errorCode(error) === "ERR_ZNODE") return undefined;
+      throw error;
+    }
+  };
+  try {
+    client.start();
+    const listed = await client.getChildren(chroot + paths.brokerIds);
+    if (!listed.ok && listed.code !== ErrorCode.noNode) return undefined;
+    const ids = listed.ok ? listed.value.children.filter((name) => /^\d+$/.test(name)).map(Number) : [];
+    const [clusterId, servers = [], brokers] = await Promise.all([
+      read(chroot + paths.clusterId, decodeClusterId),
+      read("/zookeeper/config", (data) => serverLines(data?.toString() ?? "")),
+      Promise.all(ids.map((id) => read(chroot + paths.broker(id), (data) => decodeBrokerRegistration(id, data)))),
+    ]);
+    if (client.state !== "connected") return undefined;
+    return { clusterId, servers, brokers: brokers.filter((broker) => broker !== undefined) };
+  } finally {
+    limit.cancel();
+    await client.close();
+  }
+}
+
+/** Members write these lines in one form: `server.1=host:2888:3888:participant[;host:2181]`. */
+function serverLines(text: string): ServerLine[] {
+  const lines = text.matchAll(/^server\.(\d+)=\[?(.+?)\]?:(\d+):(\d+):(?:participant|observer)(?:;.*:(\d+))?$/gm);
+  return Array.from(lines, ([, id, host = "", quorumPort, electionPort, clientPort]) => ({
+    id: Number(id),
+    host,
+    quorumPort: Number(quorumPort),
+    electionPort: Number(electionPort),
+    clientPort: clientPort === undefined ? undefined : Number(clientPort),
+  })).toSorted((a, b) => a.id - b.id);
+}

@@ -1,0 +1,211 @@
+import type { Host } from "../../host/host.ts";
+import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
+import { memberState } from "../../zookeeper/client/four-letter-word.ts";
+import {
+  isLoopback,
+  isOffline,
+  isUnderReplicated,
+  isUp,
+  partitionsWhere,
+  sameAddress,
+  type BrokerFacts,
+  type ClusterFacts,
+  type MemberFacts,
+  type PortFacts,
+  type ServerLine,
+} from "./facts.ts";
+import { BrokerProbes, probePort, replicationSettings, type BrokerResponse } from "./survey-brokers.ts";
+import { readZnodes, type Znodes } from "./survey-zookeeper.ts";
+import { addressText } from "./wording.ts";
+
+/** What is known of a cluster beforehand. One broker or one member is enough to find the rest. */
+export interface ClusterTarget {
+  readonly bootstrap: readonly Endpoint[];
+  readonly zookeeper: ConnectString | undefined;
+  /** The server lines of a node's file. */
+  readonly servers?: readonly ServerLine[];
+  /** Brokers that ought to run, whether or not the cluster knows them. */
+  readonly brokerIds?: readonly number[];
+}
+
+export interface SurveyOptions {
+  /** For each connection and each request. */
+  readonly timeoutMs: number;
+  /** Also tries the quorum and election ports, which members may log, and reads the topics' configs. */
+  readonly thorough: boolean;
+}
+
+/** Gathers the state of any Kafka cluster over its wire protocols. It changes nothing, and never rejects. */
+export async function surveyCluster(host: Host, target: ClusterTarget, options: SurveyOptions): Promise<ClusterFacts> {
+  const { timeoutMs, thorough } = options;
+  const probes = new BrokerProbes(host, timeoutMs);
+  const states = new Map<string, Promise<MemberFacts["state"]>>();
+  const askMembers = (addresses: readonly Endpoint[]): Promise<Omit<MemberFacts, "id">[]> =>
+    Promise.all(
+      addresses.map(async (address) => {
+        const state = states.get(addressText(address)) ?? memberState(host, address, timeoutMs);
+        states.set(addressText(address), state);
+        return { address, state: await state };
+      }),
+    );
+  const askZooKeeper = async (connect: ConnectString | undefined): Promise<Znodes | undefined> => {
+    const serving = (await askMembers(connect?.servers ?? [])).filter(({ state }) => state.kind === "serving");
+    const addresses = serving.map(({ address }) => address);
+    return readZnodes(host, addresses, { chroot: connect?.chroot ?? "", timeoutMs });
+  };
+  const askBrokers = (addresses: readonly Endpoint[]): Promise<BrokerResponse[]> =>
+    Promise.all(addresses.map((address) => probes.ask(address)));
+
+  const [bootstrap, given] = await Promise.all([askBrokers(target.bootstrap), askZooKeeper(target.zookeeper)]);
+  const source =
+    informed(bootstrap, given) ?? informed(await askBrokers(given?.brokers.flatMap(plaintextAddress) ?? []), given);
+  const metadata = source?.metadata;
+  const [topics, ofBrokers] = await Promise.all([
+    source && probes.topics(source.address, { withConfigs: thorough }),
+    brokersConnect(probes, metadata),
+  ]);
+  const znodes = target.zookeeper === undefined ? await askZooKeeper(ofBrokers) : given;
+  const servers = znodes !== undefined && znodes.servers.length > 0 ? znodes.servers : (target.servers ?? []);
+  const ids = new Set([
+    ...(target.brokerIds ?? []),
+    ...(znodes?.brokers.map(({ id }) => id) ?? []),
+    ...(metadata?.brokers.map(({ nodeId }) => nodeId) ?? []),
+    ...(topics?.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)) ?? []),
+  ]);
+  const probe = (at: Endpoint): Promise<PortFacts> => probePort(host, at, timeoutMs);
+  const [members, ensemble, brokers] = await Promise.all([
+    askMembers(memberAddresses(target.zookeeper, ofBrokers, servers)),
+    Promise.all(
+      servers.map(async (line) => {
+        if (!thorough) return { ...line, ports: undefined };
+        const at = (port: number): Promise<PortFacts> => probe({ host: line.host, port });
+        const [quorum, election] = await Promise.all([at(line.quorumPort), at(line.electionPort)]);
+        return { ...line, ports: { quorum, election } };
+      }),
+    ),
+    Promise.all([...ids].toSorted((a, b) => a - b).map((id) => surveyBroker(id, { probes, probe, metadata, znodes }))),
+  ]);
+  return {
+    members: members.map((member) => ({ id: idOf(member.address, servers), ...member })),
+    ensemble,
+    registry: znodes && { clusterId: znodes.clusterId, brokerIds: znodes.brokers.map(({ id }) => id) },
+    bootstrap: bootstrap.map(({ address, error }) => ({ address, error })),
+    brokers,
+    clusterId: metadata?.clusterId ?? znodes?.clusterId,
+    controllerId: metadata === undefined || metadata.controllerId < 0 ? undefined : metadata.controllerId,
+    topics,
+  };
+}
+
+export function isHealthy({ members, brokers, controllerId, topics }: ClusterFacts): boolean {
+  return (
+    members.every(({ state }) => state.kind === "serving") &&
+    brokers.every(isUp) &&
+    controllerId !== undefined &&
+    topics !== undefined &&
+    partitionsWhere(topics, (partition) => isUnderReplicated(partition) || isOffline(partition)).length === 0
+  );
+}
+
+/** The response to rely on. A broker that has lost ZooKeeper still responds, with what it last knew. */
+function informed(responses: readonly BrokerResponse[], znodes: Znodes | undefined): BrokerResponse | undefined {
+  const usable = responses.filter(({ metadata }) => metadata !== undefined && !isOtherCluster(metadata, znodes));
+  return usable.find(({ metadata }) => metadata?.brokers.length === znodes?.brokers.length) ?? usable[0];
+}
+
+function isOtherCluster(
+  { clusterId }: ClusterMetadata,
+  known: { clusterId: string | null | undefined } | undefined,
+): boolean {
+  return clusterId !== null && clusterId !== (known?.clusterId ?? clusterId);
+}
+
+function plaintextAddress({ endpoints }: BrokerRegistration): Endpoint[] {
+  return endpoints.filter(({ securityProtocol }) => securityProtocol === "PLAINTEXT").slice(0, 1);
+}
+
+/** The longest zookeeper.connect among the brokers. A loopback address in it means that broker's machine. */
+async function brokersConnect(
+  probes: BrokerProbes,
+  metadata: ClusterMetadata | undefined,
+): Promise<ConnectString | undefined> {
+  const found = await Promise.all(
+    (metadata?.brokers ?? []).map(async (broker): Promise<ConnectString[]> => {
+      if ((await probes.ask(broker)).error !== undefined) return [];
+      const text = (await probes.configs(broker, broker.nodeId)).find(
+        ({ name }) => name === "zookeeper.connect",
+      )?.value;
+      try {
+        const { servers, chroot } = parseConnectString(text ?? "");
+        const isRemote = (at: Endpoint): boolean => isLoopback(at.host) && !isLoopback(broker.host);
+        return [{ chroot, servers: servers.map((at) => (isRemote(at) ? { host: broker.host, port: at.port } : at)) }];
+      } catch (error) {
+        if (error instanceof OperationalError) return [];
+        throw error;
+      }
+    }),
+  );
+  return found.flat().toSorted((a, b) => b.servers.length - a.servers.length)[0];
+}
+
+/**
+ * The client addresses of all members. Lists are not merged, because one member may have a name in one list and an
+ * address in another. Server lines rarely hold a client port, so they are the last resort.
+ */
+function memberAddresses(
+  given: ConnectString | undefined,
+  ofBrokers: ConnectString | undefined,
+  servers: readonly ServerLine[],
+): readonly Endpoint[] {
+  const [listed = []] = [given?.servers ?? [], ofBrokers?.servers ?? []].toSorted((a, b) => b.length - a.length);
+  const [first] = listed;
+  if (first === undefined || listed.length >= servers.length) return listed;
+  const guessed = servers.map(({ host, clientPort }) => ({
+    host,
+    port: clientPort ?? (listed.find((at) => at.host === host) ?? first).port,
+  }));
+  return new Set(guessed.map(addressText)).size === guessed.length ? guessed : listed;
+}
+
+function idOf({ host, port }: Endpoint, servers: readonly ServerLine[]): number | undefined {
+  const fitting = servers.filter((line) => line.host === host && (line.clientPort ?? port) === port);
+  return fitting.length === 1 ? fitting[0]?.id : undefined;
+}
+
+interface BrokerSources {
+  readonly probes: BrokerProbes;
+  readonly probe: (at: Endpoint) => Promise<PortFacts>;
+  readonly metadata: ClusterMetadata | undefined;
+  readonly znodes: Znodes | undefined;
+}
+
+async function surveyBroker(id: number, { probes, probe, metadata, znodes }: BrokerSources): Promise<BrokerFacts> {
+  const registration = znodes?.brokers.find((broker) => broker.id === id);
+  const listed = metadata?.brokers.find(({ nodeId }) => nodeId === id);
+  const plaintext = listed ?? (registration && plaintextAddress(registration)[0]);
+  const first = plaintext ?? registration?.endpoints[0];
+  const others = registration?.endpoints.filter((at) => first === undefined || !sameAddress(at, first)) ?? [];
+  const ask = async (at: Endpoint): Promise<PortFacts> => {
+    const { address, error, metadata: own } = await probes.ask(at);
+    return {
+      address,
+      error: own !== undefined && isOtherCluster(own, metadata ?? znodes) ? "ERR_OTHER_CLUSTER" : error,
+    };
+  };
+  const [advertised, otherListeners] = await Promise.all([
+    plaintext === undefined ? first && probe(first) : ask(plaintext),
+    Promise.all(others.map(probe)),
+  ]);
+  const configs = plaintext !== undefined && advertised?.error === undefined ? await probes.configs(plaintext, id) : [];
+  return {
+    id,
+    registered: (znodes === undefined ? listed : registration) !== undefined,
+    advertised,
+    otherListeners,
+    settings: replicationSettings(configs),
+    dynamicSettings: replicationSettings(configs.filter(({ source }) => source.startsWith("DYNAMIC_"))),
+  };
+}

@@ -1,0 +1,43 @@
+import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
+
+export function addressText({ host, port }: Endpoint): string {
+  return `${host.includes(":") ? `[${host}]` : host}:${port}`;
+}
+
+const ERROR_TEXTS: Readonly<Record<string, string>> = {
+  ECONNREFUSED: "connection refused",
+  ETIMEDOUT: "no response",
+  EHOSTUNREACH: "no route to the host",
+  ENETUNREACH: "no route to the network",
+  ENOTFOUND: "unknown host name",
+  EAI_AGAIN: "the host name cannot be resolved",
+  ERR_NOT_A_BROKER: "the port is open, but no broker responds",
+  ERR_OTHER_CLUSTER: "a broker of another cluster responds",
+};
+
+export function portErrorText(code: string): string {
+  return ERROR_TEXTS[code] ?? code;
+}
+
+export function memberText(state: MemberState): string {
+  if (state.kind === "serving") return state.mode;
+  if (state.kind === "unreachable") return portErrorText(state.code);
+  return state.kind === "waiting" ? "running without a quorum" : "the port is open, but no member responds";
+}
+
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? "" : "s"}`;
+}
+
+const NAMES_SHOWN_MAX = 5;
+
+export function someOf(names: readonly (string | number)[]): string {
+  const more = names.length - NAMES_SHOWN_MAX;
+  return names.slice(0, NAMES_SHOWN_MAX).join(", ") + (more > 0 ? ` and ${more} more` : "");
+}
+
+/** Quotes text as a single shell word. */
+export function shellWord(text: string): string {
+  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`;
+}

@@ -1,0 +1,147 @@
+import { dirname, resolve } from "node:path";
+import type { BrokerSettings, MemberSettings, NodeFacts, Role, ServiceFacts } from "../../admin/doctor/facts.ts";
+import { probePort } from "../../admin/doctor/survey-brokers.ts";
+import type { Host } from "../../host/host.ts";
+import { isWildcardAddress } from "../../host/net.ts";
+import { openFileLimit } from "../../host/real/descriptors.ts";
+import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
+import { parseMetaProperties } from "../../kafka/config/meta-properties.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+import { memberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
+import { directoryFacts } from "./directories.ts";
+import { localAddress, serverLinesOf, type LoadedFile, type LoadedNode } from "./node-files.ts";
+import { unitsOf, type Unit } from "./systemd.ts";
+
+export interface Machine {
+  readonly host: Host;
+  readonly timeoutMs: number;
+  /** Undefined without systemd. */
+  readonly units: readonly Unit[] | undefined;
+}
+
+/** Gathers what this machine knows of a node. It changes nothing. */
+export async function nodeFacts(machine: Machine, node: LoadedNode, isLocal: boolean): Promise<NodeFacts> {
+  const [member, broker] = await Promise.all([
+    node.member && serviceFacts(machine, "member", node.member, memberDirectories, memberSettings),
+    node.broker && serviceFacts(machine, "broker", node.broker, brokerDirectories, brokerSettings),
+  ]);
+  const home = dirname(dirname(broker?.file ?? "/"));
+  const holdsAll =
+    broker?.file === `${home}/config/server.properties` &&
+    [...broker.directories, ...(member?.directories ?? [])].every(({ path }) => path.startsWith(`${home}/`));
+  return { isLocal, directory: holdsAll ? home : undefined, member, broker };
+}
+
+type Directory = readonly [key: string, path: string];
+
+interface Context extends Machine {
+  /** Resolves a path as the server would. */
+  readonly absolute: (path: string) => string;
+  readonly errors: string[];
+}
+
+async function serviceFacts<Config, Settings>(
+  machine: Machine,
+  role: Role,
+  { file, config, errors, warnings }: LoadedFile<Config>,
+  directoriesOf: (config: Config) => Directory[],
+  settingsOf: (config: Config, context: Context) => Promise<Settings>,
+): Promise<ServiceFacts<Settings>> {
+  const units = machine.units && (await unitsOf(machine.units, file));
+  const unit = units?.find(({ activeState }) => activeState === "active") ?? units?.[0];
+  const absolute = (path: string): string => resolve(unit?.workingDirectory ?? ".", path);
+  const context = { ...machine, absolute, errors: [...errors] };
+  const directories = config === undefined ? [] : directoriesOf(config);
+  return {
+    role,
+    file,
+    settings: config === undefined ? undefined : await settingsOf(config, context),
+    errors: context.errors,
+    warnings,
+    directories: await Promise.all(directories.map(([key, path]) => directoryFacts(key, absolute(path), unit?.user))),
+    units,
+    openFileLimit: openFileLimit(),
+  };
+}
+
+function memberDirectories({ dataDir, dataLogDir }: MemberConfig): Directory[] {
+  return Object.entries(dataLogDir === dataDir ? { dataDir } : { dataDir, dataLogDir });
+}
+
+function brokerDirectories({ logDirs }: BrokerConfig): Directory[] {
+  return logDirs.map((path) => ["log.dirs", path]);
+}
+
+/** Whether a server could listen on this address. */
+async function isOwnAddress({ net }: Host, host: string): Promise<boolean> {
+  if (host === "" || isWildcardAddress(host)) return true;
+  try {
+    await (await net.listen({ host, port: 0 }, (connection) => connection.destroy())).close();
+    return true;
+  } catch (error) {
+    return !["EADDRNOTAVAIL", "ENOTFOUND", "EAI_AGAIN"].includes(errorCode(error) ?? "");
+  }
+}
+
+async function memberSettings(config: MemberConfig, { host, timeoutMs, absolute }: Context): Promise<MemberSettings> {
+  const address = config.clientAddress;
+  const client = address && { ...localAddress(address), isOwn: await isOwnAddress(host, address.host) };
+  return {
+    myId: config.myId,
+    dataDir: absolute(config.dataDir),
+    servers: await Promise.all(
+      serverLinesOf(config).map(async (line) => ({ ...line, isOwn: await isOwnAddress(host, line.host) })),
+    ),
+    listensOnAll: config.quorumListenOnAllIPs,
+    client,
+    state: client && (await memberState(host, localAddress(client), timeoutMs)),
+  };
+}
+
+async function brokerSettings(config: BrokerConfig, context: Context): Promise<BrokerSettings> {
+  const { host, timeoutMs } = context;
+  const { metricsAddress } = config;
+  const [listeners, advertised, metrics, owners] = await Promise.all([
+    Promise.all(
+      config.listeners.map(async (at) => ({
+        ...(await probePort(host, localAddress(at), timeoutMs)),
+        isOwn: await isOwnAddress(host, at.host),
+      })),
+    ),
+    Promise.all(
+      config.advertisedListeners
+        .filter(({ port }) => port !== 0)
+        .map((at) => probePort(host, { host: at.host === "" ? host.hostName : at.host, port: at.port }, timeoutMs)),
+    ),
+    metricsAddress &&
+      probePort(host, localAddress({ host: metricsAddress.host ?? "", port: metricsAddress.port }), timeoutMs),
+    Promise.all(config.logDirs.map((path) => ownerOf(context.absolute(path), context))),
+  ]);
+  return {
+    id: config.brokerId >= 0 ? config.brokerId : owners.flat()[0]?.brokerId,
+    listeners,
+    advertised,
+    metrics,
+    zookeeperConnect: config.zookeeperConnect,
+    replication: {
+      "default.replication.factor": config.defaultReplicationFactor,
+      "min.insync.replicas": config.minInsyncReplicas,
+      "offsets.topic.replication.factor": config.offsetsTopicReplicationFactor,
+      "transaction.state.log.replication.factor": config.transactionStateLogReplicationFactor,
+      "transaction.state.log.min.isr": config.transactionStateLogMinIsr,
+    },
+    owners: owners.flat(),
+  };
+}
+
+async function ownerOf(directory: string, { host, errors }: Context): Promise<BrokerSettings["owners"]> {
+  const path = `${directory}/meta.properties`;
+  try {
+    return [{ directory, ...parseMetaProperties((await host.disk.readFile(path)).toString("latin1"), path) }];
+  } catch (error) {
+    // A directory that no broker has used has no such file.
+    if (error instanceof OperationalError && error.code === "ERR_META_PROPERTIES") errors.push(error.message);
+    return [];
+  }
+}

@@ -1,0 +1,55 @@
+import type { CheckResult } from "../../admin/doctor/diagnose.ts";
+import { isRunning, isUp, type Facts } from "../../admin/doctor/facts.ts";
+import { servicesOf, type Finding, type Severity } from "../../admin/doctor/finding.ts";
+import { counted } from "../../admin/doctor/wording.ts";
+
+const WIDTH = 100;
+const MARGIN = " ".repeat(9);
+const LABELS: Readonly<Record<Severity, string>> = { problem: "PROBLEM", warning: "warning" };
+
+/** What was looked at, a line for each check with its findings below it, and the totals. */
+export function reportLines(facts: Facts, checks: readonly CheckResult[]): string[] {
+  const labelled = (label: string, text: string): string => label.padEnd(MARGIN.length) + text;
+  const lines = servicesOf(facts).map(({ file }, index) => labelled(index === 0 ? "Files" : "", file));
+  if (facts.cluster !== undefined && isRunning(facts.cluster)) {
+    const { members, brokers, topics } = facts.cluster;
+    const parts = [
+      `${members.filter(({ state }) => state.kind === "serving").length} of ${counted(members.length, "member")} serving`,
+      `${brokers.filter(isUp).length} of ${counted(brokers.length, "broker")} up`,
+      ...(topics === undefined ? [] : [counted(topics.length, "topic")]),
+    ];
+    lines.push(labelled("Cluster", parts.join(", ")));
+  }
+  if (lines.length > 0) lines.push("");
+  for (const { title, skipped, findings } of checks) {
+    const [worst] = findings;
+    if (skipped !== undefined) lines.push(labelled("skipped", `${title}: ${skipped}`));
+    else lines.push(labelled(worst === undefined ? "ok" : LABELS[worst.severity], title));
+    lines.push(...findings.flatMap((finding) => findingLines(finding, worst?.severity)));
+  }
+  const count = (severity: Severity): number =>
+    checks.flatMap(({ findings }) => findings).filter((finding) => finding.severity === severity).length;
+  const problems = count("problem") === 0 ? "No problems" : counted(count("problem"), "problem");
+  if (lines.at(-1) !== "") lines.push("");
+  return [...lines, `${problems}${count("warning") === 0 ? "" : `, ${counted(count("warning"), "warning")}`}.`];
+}
+
+function findingLines({ severity, message, fix, commands }: Finding, worst: Severity | undefined): string[] {
+  return [
+    ...wrap(severity === worst ? message : `Warning: ${message}`, `${MARGIN}- `),
+    ...wrap(`Fix: ${fix}`, `${MARGIN}  `),
+    ...commands.map((command) => `${MARGIN}    ${command}`),
+    "",
+  ];
+}
+
+/** Text in quotes, which may be a command to copy, stays on one line. */
+function wrap(text: string, firstPrefix: string): string[] {
+  const lines: string[] = [];
+  for (const [word] of text.matchAll(/(?:"[^"]*"|[^ ])+/g)) {
+    const last = lines.at(-1);
+    if (last !== undefined && last.length + word.length < WIDTH) lines.splice(-1, 1, `${last} ${word}`);
+    else lines.push((last === undefined ? firstPrefix : " ".repeat(firstPrefix.length)) + word);
+  }
+  return lines;
+}

@@ -1,0 +1,100 @@
+import { resolve } from "node:path";
+import type { Command } from "commander";
+import type { ClusterTarget } from "../../admin/doctor/survey.ts";
+import { holdsCluster } from "../../cluster/cluster-directory.ts";
+import type { Host } from "../../host/host.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { joined } from "../../lib/printable.ts";
+import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
+import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
+import { filesIn, loadNode, targetOf, withoutSamples, type LoadedNode, type NodeFiles } from "../doctor/node-files.ts";
+
+/** The options that say which cluster `status`, `doctor` and `zk` look at. */
+export interface SubjectOptions extends BootstrapOptions {
+  readonly zookeeper?: string | undefined;
+  readonly serverConfig?: string | undefined;
+  readonly zookeeperConfig?: string | undefined;
+  /** Where to look if --dir has its default and holds no cluster. */
+  readonly installation?: string | undefined;
+}
+
+export type Subject =
+  | { readonly kind: "local"; readonly directory: string }
+  | { readonly kind: "node"; readonly files: NodeFiles }
+  | { readonly kind: "remote"; readonly target: ClusterTarget };
+
+export function addSubjectOptions(command: Command, directory: string): Command {
+  return command
+    .option("--dir <directory>", "a local cluster, or a node's directory; by default also this installation", directory)
+    .option("--bootstrap <host:port,...>", "brokers of any cluster")
+    .option("--bootstrap-server <host:port,...>", "same as --bootstrap")
+    .option("--zookeeper <host:port,.../chroot>", "ZooKeeper members of any cluster")
+    .option("--server-config <file>", "a node's server.properties")
+    .option("--zookeeper-config <file>", "a node's zookeeper.properties");
+}
+
+/** The command's options, with `installation` unless --dir was given. */
+export function subjectOptions<T extends SubjectOptions>(command: Command, installation: string): T {
+  const isDefault = command.getOptionValueSource("dir") === "default";
+  return { ...command.opts<T>(), installation: isDefault ? installation : undefined };
+}
+
+/** Throws ERR_USAGE for options that exclude each other, and ERR_CLUSTER_DIRECTORY if there is nothing to look at. */
+export async function subjectOf(options: SubjectOptions, host: Host): Promise<Subject> {
+  const { zookeeper, serverConfig, zookeeperConfig } = options;
+  const hasBootstrap = (options.bootstrap ?? options.bootstrapServer) !== undefined;
+  const hasFiles = (serverConfig ?? zookeeperConfig) !== undefined;
+  if (hasBootstrap || zookeeper !== undefined) {
+    if (hasFiles) throw new OperationalError("ERR_USAGE", "give either a node's files, or --bootstrap and --zookeeper");
+    const bootstrap = hasBootstrap ? await bootstrapOf(options) : [];
+    return {
+      kind: "remote",
+      target: { bootstrap, zookeeper: zookeeper === undefined ? undefined : connectOf(zookeeper) },
+    };
+  }
+  if (hasFiles) {
+    const absolute = (path: string | undefined): string | undefined => (path === undefined ? path : resolve(path));
+    return { kind: "node", files: { server: absolute(serverConfig), zookeeper: absolute(zookeeperConfig) } };
+  }
+  const subject = await subjectInDirectory(options, host);
+  if (subject !== undefined) return subject;
+  const directory = resolve(options.dir);
+  throw new OperationalError(
+    "ERR_CLUSTER_DIRECTORY",
+    `there is no cluster in ${directory}: start one with odradek up --dir ${directory}, or name another with --dir, ` +
+      "--bootstrap, --zookeeper or --server-config",
+  );
+}
+
+/** The local cluster or the node in --dir, or else the node that this installation has been set up as. */
+export async function subjectInDirectory(
+  { dir, installation }: SubjectOptions,
+  host: Host,
+): Promise<Subject | undefined> {
+  const directory = resolve(dir);
+  if (await holdsCluster(directory)) return { kind: "local", directory };
+  const found = filesIn(installation ?? directory);
+  if (found === undefined) return undefined;
+  const { broker, member } = withoutSamples(await loadNode(host, found));
+  if (broker !== undefined || member !== undefined)
+    return { kind: "node", files: { server: broker?.file, zookeeper: member?.file } };
+  return installation === undefined ? { kind: "node", files: found } : undefined;
+}
+
+function connectOf(text: string): ConnectString {
+  try {
+    return parseConnectString(text);
+  } catch (error) {
+    throw error instanceof OperationalError
+      ? new OperationalError("ERR_USAGE", `--zookeeper: ${error.message}`)
+      : error;
+  }
+}
+
+/** How to reach a node's cluster. Throws ERR_CONFIG if its files are too wrong to tell. */
+export function requireTarget(node: LoadedNode): ClusterTarget {
+  const target = targetOf([node]);
+  if (target !== undefined) return target;
+  const errors = [...(node.broker?.errors ?? []), ...(node.member?.errors ?? [])];
+  throw new OperationalError("ERR_CONFIG", joined(["the node's files name no usable address:", ...errors], "\n  "));
+}

@@ -1,0 +1,24 @@
+import { addressText } from "../../admin/doctor/wording.ts";
+import type { Host } from "../../host/host.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
+import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
+
+export interface ZkTarget {
+  readonly connect: string;
+  readonly words: readonly string[];
+}
+
+/** The members that `odradek zk` connects to, and its command. As in zookeeper-shell.sh, an address may come first. */
+export async function zkTarget(words: readonly string[], options: SubjectOptions, host: Host): Promise<ZkTarget> {
+  const [first = "", ...rest] = words;
+  if (options.zookeeper === undefined && /[:.]/.test(first)) return { connect: first, words: rest };
+  const subject = await subjectOf(options, host);
+  const files =
+    subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
+  const nodes = await Promise.all(files.map((of) => loadNode(host, of)));
+  const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
+  if (target?.zookeeper === undefined) throw new OperationalError("ERR_USAGE", "name the members with --zookeeper");
+  const { servers, chroot } = target.zookeeper;
+  return { connect: servers.map(addressText).join(",") + chroot, words };
+}

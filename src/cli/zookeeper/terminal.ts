@@ -1,0 +1,97 @@
+import process from "node:process";
+import { clearLine, createInterface, cursorTo, type CompleterResult, type Interface } from "node:readline";
+import { isatty } from "node:tty";
+import { realHost } from "../../host/real/host.ts";
+import { toError } from "../../lib/error.ts";
+import { multiline, printable } from "../../lib/printable.ts";
+import { processIo } from "../tool-process.ts";
+import type { ShellArguments } from "./arguments.ts";
+import { Shell, type ShellOptions } from "./shell.ts";
+
+const HISTORY_LINES_MAX = 1000;
+
+/** Runs one command, or those on standard input, and resolves with the exit code of the last. */
+export async function runShellProcess(options: ShellArguments & ShellOptions): Promise<number> {
+  const io = processIo();
+  const interactive = isatty(0) && isatty(1);
+  /** Set while the prompt is shown. */
+  let prompting: Interface | undefined;
+  const prompt = (terminal: Interface): void => {
+    terminal.setPrompt(printable(shell.prompt));
+    terminal.prompt(true);
+  };
+  const shell: Shell = new Shell(realHost({ logLevel: "silent" }), options, {
+    out: (line) => {
+      if (prompting === undefined) return io.out(line);
+      // An event is printed above the line that is being typed.
+      clearLine(process.stdout, 0);
+      cursorTo(process.stdout, 0);
+      io.out(line);
+      prompt(prompting);
+    },
+    err: io.err,
+    bytes: (data) => {
+      if (isatty(1)) io.out(multiline(data.toString()));
+      else process.stdout.write(Buffer.concat([data, Buffer.from("\n")]));
+    },
+  });
+  try {
+    if (options.words.length > 0) {
+      await shell.run(options.words);
+      return shell.exitCode;
+    }
+    if (options.banner) {
+      io.out("Welcome to ZooKeeper!");
+      io.out(`JLine support is ${interactive ? "enabled" : "disabled"}`);
+    }
+    await shell.settle();
+    const lines = interactive ? openTerminal(shell) : createInterface({ input: process.stdin, crlfDelay: Infinity });
+    const input = { open: true };
+    lines.on("close", () => (input.open = false));
+    const ask = (): void => {
+      prompting = interactive && input.open ? lines : undefined;
+      if (prompting !== undefined) prompt(prompting);
+    };
+    ask();
+    for await (const line of lines) {
+      prompting = undefined;
+      await shell.runLine(line);
+      if (shell.hasQuit) break;
+      ask();
+    }
+    if (prompting !== undefined) process.stdout.write("\n");
+    prompting = undefined;
+    lines.close();
+    // An open pipe would keep the process alive after `quit`.
+    process.stdin.destroy();
+    return shell.exitCode;
+  } finally {
+    await shell.close();
+  }
+}
+
+function openTerminal(shell: Shell): Interface {
+  const terminal = createInterface({
+    input: process.stdin,
+    output: process.stdout,
+    historySize: HISTORY_LINES_MAX,
+    completer: (line: string, done: (error: Error | null, result?: CompleterResult) => void) => {
+      shell.complete(line).then(
+        ([candidates, word]) => done(null, [candidates.map(printable), word]),
+        (error: unknown) => done(toError(error)),
+      );
+    },
+  });
+  // Ctrl-C discards what has been typed. On an empty line it ends the shell, even in the middle of a command.
+  terminal.on("SIGINT", () => {
+    if (terminal.line === "") {
+      terminal.close();
+      process.stdout.write("\n");
+      void shell.close().then(() => process.exit(130));
+    } else {
+      terminal.write(null, { ctrl: true, name: "e" });
+      terminal.write(null, { ctrl: true, name: "u" });
+    }
+  });
+  return terminal;
+}

@@ -1,0 +1,62 @@
+import type { Host } from "../../host/host.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+
+/** Far more than any response that is read here; another program on the port may send without end. */
+const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
+
+/** Sends a four-letter word to a ZooKeeper member, and reads the response until the connection closes. */
+export async function fourLetterWord(
+  host: Host,
+  at: { readonly host: string; readonly port: number },
+  word: string,
+  timeoutMs: number,
+): Promise<string> {
+  const connection = await host.net.connect({ ...at, timeoutMs });
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    const timer = host.timers.after(timeoutMs, () => connection.destroy());
+    connection.start({
+      data: (chunk) => {
+        chunks.push(chunk);
+        bytes += chunk.length;
+        if (bytes > RESPONSE_BYTES_MAX) connection.destroy();
+      },
+      close: (error) => {
+        timer.cancel();
+        if (error === undefined && chunks.length > 0) resolve(Buffer.concat(chunks).toString("utf8"));
+        else
+          reject(error ?? new OperationalError("ERR_NO_ANSWER", `no response to ${word} from ${at.host}:${at.port}`));
+      },
+    });
+    connection.write(Buffer.from(word, "latin1"));
+  });
+}
+
+const MODES = ["leader", "follower", "observer", "standalone"] as const;
+export type MemberMode = (typeof MODES)[number];
+
+export type MemberState =
+  | { readonly kind: "serving"; readonly mode: MemberMode }
+  /** It runs, but is not part of a quorum. */
+  | { readonly kind: "waiting" }
+  /** The port is open, but no member responds on it. */
+  | { readonly kind: "silent" }
+  | { readonly kind: "unreachable"; readonly code: string };
+
+/** Asks with `srvr`, which members allow by default. Never rejects. */
+export async function memberState(
+  host: Host,
+  at: { readonly host: string; readonly port: number },
+  timeoutMs: number,
+): Promise<MemberState> {
+  try {
+    const response = await fourLetterWord(host, at, "srvr", timeoutMs);
+    const mode = MODES.find((known) => known === /^Mode: (\S+)$/m.exec(response)?.[1]);
+    if (mode !== undefined) return { kind: "serving", mode };
+    return { kind: /not currently serving|^Mode: read-only$/m.test(response) ? "waiting" : "silent" };
+  } catch (error) {
+    const code = errorCode(error) ?? "EIO";
+    return ["ERR_NO_ANSWER", "ECONNRESET", "EPIPE"].includes(code) ? { kind: "silent" } : { kind: "unreachable", code };
+  }
+}
