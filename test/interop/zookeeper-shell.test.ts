@@ -60,7 +60,7 @@ create -t soon /a/ttl
 create -e -t 5 /a/ttl
 create /a/中文 你好
 create /a/acl x world:anyone:crx,ip:127.0.0.1:cdrwa
-create /a/acl2 x nonsense
+create /a/acl2 x nonsense,unknown:x:r
 create /a/empty/deep
 create
 create -x /a
@@ -75,7 +75,7 @@ get /a/
 get /a//b
 get /a/../b
 get /a/.
-get -s /zookeeper/quota
+get -s /zookeeper
 ls /a
 ls -s /a
 ls -R /a
@@ -115,7 +115,9 @@ removewatches /a
 sync /
 printwatches
 setquota -n 5 /a/empty
-setquota -b 100 /a/empty
+setquota -b 100 /a/child
+listquota /a/child
+delquota /a/child
 listquota /a/empty
 delquota -n /a/empty
 listquota /a/empty

@@ -26,8 +26,6 @@ function configureBroker(...extra: string[]): void {
     `log.dirs=${home}/logs`,
     `zookeeper.connect=127.0.0.1:${clientPort}/kafka`,
     "offsets.topic.replication.factor=1",
-    "transaction.state.log.replication.factor=1",
-    "transaction.state.log.min.isr=1",
   ];
   writeFileSync(join(home, "config/server.properties"), [...lines, ...extra].join("\n"));
 }
@@ -59,7 +57,7 @@ test("doctor checks the files of a node that does not run", async () => {
   configureBroker("num.partitions=many");
   writeFileSync(zooKeeperFile, `${memberLines}no.such.key=1\n`);
   expect(await findings()).toMatchObject([
-    { code: "config-error", message: expect.stringContaining("server.properties:8: num.partitions=many") },
+    { code: "config-error", message: expect.stringContaining("server.properties:6: num.partitions=many") },
     { code: "config-warning", message: expect.stringContaining("zookeeper.properties:4") },
     { code: "not-running" },
   ]);
@@ -100,12 +98,14 @@ test("the commands find the node's cluster by themselves", async () => {
     stderr: "",
   });
   expect(await odradek(`zk 127.0.0.1:${clientPort} stat /brokers`)).toMatchObject({ code: 1 });
-  expect(await findings()).toEqual([]);
+  const transactions = { severity: "warning", message: expect.stringMatching(/^transaction.state.log.replication/) };
+  expect(await findings()).toMatchObject([transactions]);
   configureBroker("broker.id=2");
   expect(await findings()).toMatchObject([
     { code: "foreign-log-directory", fix: expect.stringContaining(`odradek fresh ${home} --yes`) },
     { code: "address-in-use" },
     { code: "broker-down" },
+    transactions,
   ]);
   await broker.stop();
 });

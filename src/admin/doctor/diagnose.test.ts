@@ -86,7 +86,7 @@ function healthy() {
           quorum: { ...open(line.id, 2888), error: line.id === 3 ? undefined : "ECONNREFUSED" },
         },
       })),
-      registry: { clusterId: "abc", brokerIds: ids },
+      registry: { clusterId: "abc" },
       bootstrap: [open(1, 9092)],
       brokers: ids.map((id) => ({
         id,

@@ -38,7 +38,7 @@ export interface ClusterFacts {
   /** The running ensemble's server lines, or else those of the node's file. */
   readonly ensemble: readonly PeerFacts[];
   /** Kafka's znodes; undefined if there was no session. */
-  readonly registry: { readonly clusterId: string | undefined; readonly brokerIds: readonly number[] } | undefined;
+  readonly registry: { readonly clusterId: string | undefined } | undefined;
   /** The addresses that the survey began with. */
   readonly bootstrap: readonly PortFacts[];
   /** Those that are registered or hold a replica, by ascending id. */

@@ -91,7 +91,7 @@ export async function surveyCluster(host: Host, target: ClusterTarget, options: 
   return {
     members: members.map((member) => ({ id: idOf(member.address, servers), ...member })),
     ensemble,
-    registry: znodes && { clusterId: znodes.clusterId, brokerIds: znodes.brokers.map(({ id }) => id) },
+    registry: znodes && { clusterId: znodes.clusterId },
     bootstrap: bootstrap.map(({ address, error }) => ({ address, error })),
     brokers,
     clusterId: metadata?.clusterId ?? znodes?.clusterId,

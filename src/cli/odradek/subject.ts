@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import type { ClusterTarget } from "../../admin/doctor/survey.ts";
@@ -72,7 +73,8 @@ export async function subjectInDirectory(
   host: Host,
 ): Promise<Subject | undefined> {
   const directory = resolve(dir);
-  if (await holdsCluster(directory)) return { kind: "local", directory };
+  // The working directory may be one that this user cannot read, as after sudo -u.
+  if (existsSync(directory) && (await holdsCluster(directory))) return { kind: "local", directory };
   const found = filesIn(installation ?? directory);
   if (found === undefined) return undefined;
   const { broker, member } = withoutSamples(await loadNode(host, found));

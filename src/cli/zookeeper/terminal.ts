@@ -1,8 +1,8 @@
 import process from "node:process";
-import { clearLine, createInterface, cursorTo, type CompleterResult, type Interface } from "node:readline";
+import { clearLine, cursorTo, type CompleterResult } from "node:readline";
+import { createInterface, type Interface } from "node:readline/promises";
 import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
-import { toError } from "../../lib/error.ts";
 import { multiline, printable } from "../../lib/printable.ts";
 import { processIo } from "../tool-process.ts";
 import type { ShellArguments } from "./arguments.ts";
@@ -75,11 +75,9 @@ function openTerminal(shell: Shell): Interface {
     input: process.stdin,
     output: process.stdout,
     historySize: HISTORY_LINES_MAX,
-    completer: (line: string, done: (error: Error | null, result?: CompleterResult) => void) => {
-      shell.complete(line).then(
-        ([candidates, word]) => done(null, [candidates.map(printable), word]),
-        (error: unknown) => done(toError(error)),
-      );
+    completer: async (line: string): Promise<CompleterResult> => {
+      const [candidates, word] = await shell.complete(line);
+      return [candidates.map(printable), word];
     },
   });
   // Ctrl-C discards what has been typed. On an empty line it ends the shell, even in the middle of a command.
