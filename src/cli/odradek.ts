@@ -19,7 +19,7 @@ import { status } from "./odradek/status.ts";
 import { addSubjectOptions, subjectOptions } from "./odradek/subject.ts";
 import { addTopics } from "./odradek/topics.ts";
 import { up, upDetached, type UpOptions } from "./odradek/up.ts";
-import { zkTarget } from "./odradek/zk.ts";
+import { withSeparator, zkTarget } from "./odradek/zk.ts";
 import type { ToolRun } from "./tool-io.ts";
 import { processIo, withToolIo } from "./tool-process.ts";
 import { VERSION } from "./version.ts";
@@ -136,7 +136,8 @@ program
   .allowUnknownOption()
   .action((words: string[], _options, command: Command) =>
     administering(async ({ host }) => {
-      const target = await zkTarget(words, subjectOptions(command, installationDirectory()), host);
+      const options = subjectOptions(command, installationDirectory());
+      const target = await zkTarget(withSeparator(words, process.argv), options, host);
       return runShellProcess({ ...target, sessionTimeoutMs: SESSION_TIMEOUT_MS, banner: false });
     }),
   );

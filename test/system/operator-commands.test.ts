@@ -97,6 +97,8 @@ test("the commands find the node's cluster by themselves", async () => {
     stdout: "/brokers/ids\n/brokers/ids/1\n",
     stderr: "",
   });
+  expect(await odradek("zk create /negative -- -1")).toMatchObject({ code: 0 });
+  expect(await odradek("zk get /negative")).toMatchObject({ stdout: "-1\n" });
   expect(await odradek(`zk 127.0.0.1:${clientPort} stat /brokers`)).toMatchObject({ code: 1 });
   const transactions = { severity: "warning", message: expect.stringMatching(/^transaction.state.log.replication/) };
   expect(await findings()).toMatchObject([transactions]);

@@ -7,7 +7,7 @@ const OFFSETS_TOPIC = "__consumer_offsets";
 const TRANSACTIONS_TOPIC = "__transaction_state";
 
 interface Size {
-  /** The brokers that the cluster knows; undefined if no broker responds. */
+  /** The brokers that are registered or hold a replica; undefined if no broker responds. */
   readonly known: number | undefined;
   /** At least one for each member that zookeeper.connect names, as on servers that run both. */
   readonly planned: number;
@@ -16,12 +16,17 @@ interface Size {
 /** Replication factors and min.insync.replicas, of the brokers' settings and of existing topics. */
 export function checkReplication(facts: Facts): Finding[] {
   const { nodes, cluster } = facts;
-  const known = cluster?.topics === undefined ? undefined : cluster.brokers.length;
+  const topics = cluster?.topics ?? [];
+  // A broker.id that only a file mentions may be a mistake.
+  const ids = new Set([
+    ...(cluster?.brokers.filter(({ registered }) => registered).map(({ id }) => id) ?? []),
+    ...topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)),
+  ]);
+  const known = cluster?.topics === undefined ? undefined : Math.max(1, ids.size);
   const members = nodes.map(({ broker }) =>
     broker?.settings === undefined ? 0 : parseConnectString(broker.settings.zookeeperConnect).servers.length,
   );
   const size = { known, planned: known !== undefined && known > 1 ? known : Math.max(1, ...members) };
-  const topics = cluster?.topics ?? [];
   // Brokers with the same mistake share one finding.
   const merged = new Map<string, { finding: Finding; places: string[] }>();
   for (const [place, settings] of settingsByPlace(facts)) {

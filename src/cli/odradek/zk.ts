@@ -22,3 +22,11 @@ export async function zkTarget(words: readonly string[], options: SubjectOptions
   const { servers, chroot } = target.zookeeper;
   return { connect: servers.map(addressText).join(",") + chroot, words };
 }
+
+/** Puts back the `--` that Commander drops, which the shell needs in `set /a -- -1`. */
+export function withSeparator(words: readonly string[], argv: readonly string[]): readonly string[] {
+  if (!argv.includes("--")) return words;
+  const tail = argv.slice(argv.indexOf("--"));
+  const at = words.length - tail.length + 1;
+  return at <= 0 || words[at - 1] === "--" ? words : [...words.slice(0, at), ...tail];
+}
