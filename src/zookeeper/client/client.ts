@@ -53,6 +53,8 @@ export interface ZooKeeperClientOptions {
   readonly requestsInFlightMax?: number;
   /** Digest credentials, sent on each new connection. */
   readonly digest?: { readonly user: string; readonly password: string } | undefined;
+  /** If false, requests fail with ConnectionLoss when their connection breaks, instead of being sent again. */
+  readonly resend?: boolean;
 }
 
 export type SessionState = "connecting" | "connected" | "authFailed" | "closed";
@@ -119,6 +121,7 @@ export class ZooKeeperClient {
   readonly #tasks: TaskGroup;
   readonly #listeners = new Set<SessionListener>();
   readonly #watches = new WatchTable();
+  readonly #authPackets: Buffer[] = [];
   /** The entries from index #next onwards are waiting to be sent. */
   #queue: PendingRequest[] = [];
   #next = 0;
@@ -324,6 +327,28 @@ export class ZooKeeperClient {
     });
   }
 
+  /** Sends a request that has no method here. `encode` receives the path with the chroot. */
+  send<T>(
+    type: OpCode,
+    path: string,
+    encode: (path: string) => Buffer,
+    decode: (reader: Reader) => T,
+  ): Promise<Outcome<T>> {
+    return this.#request(type, encode(this.#full(path)), decode);
+  }
+
+  /** Adds credentials to this connection and to later ones. */
+  addAuth(scheme: string, auth: Buffer | null): void {
+    const frame = packet(Xid.auth, OpCode.auth, authPacket.encode({ type: 0, scheme, auth }));
+    this.#authPackets.push(frame);
+    if (this.#state === "connected") this.#link?.send(frame);
+  }
+
+  /** Drops the watches that such an event would fire, without telling the server. Returns whether there were any. */
+  forgetWatches(type: EventType, path: string): boolean {
+    return this.#watches.take(type, this.#full(path)).length > 0;
+  }
+
   /** Creates the chroot path and any missing parents. */
   async createChroot(): Promise<Outcome<void>> {
     const names = this.#address.chroot.split("/").slice(1);
@@ -459,6 +484,8 @@ export class ZooKeeperClient {
     });
     this.#link = undefined;
     this.#beginWaiting();
+    if (this.#options.resend === false)
+      for (const request of this.#takePending()) request.fail(ErrorCode.connectionLoss);
     this.#queue = this.#takePending();
     if (this.#state === "connected") {
       this.#state = "connecting";
@@ -519,6 +546,7 @@ export class ZooKeeperClient {
           authPacket.encode({ type: 0, scheme: "digest", auth: Buffer.from(`${digest.user}:${digest.password}`) }),
         ),
       );
+    for (const auth of this.#authPackets) link.send(auth);
     for (const body of this.#watchPackets()) link.send(packet(Xid.setWatches, OpCode.setWatches, body));
     this.#notify((listener) =>
       listener.connected?.(this.#session ?? { id: NO_SESSION, password: Buffer.alloc(0) }, resumed),
