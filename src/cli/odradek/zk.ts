@@ -1,0 +1,32 @@
+import { addressText } from "../../admin/doctor/wording.ts";
+import type { Host } from "../../host/host.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
+import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
+
+export interface ZkTarget {
+  readonly connect: string;
+  readonly words: readonly string[];
+}
+
+/** The members that `odradek zk` connects to, and its command. As in zookeeper-shell.sh, an address may come first. */
+export async function zkTarget(words: readonly string[], options: SubjectOptions, host: Host): Promise<ZkTarget> {
+  const [first = "", ...rest] = words;
+  if (options.zookeeper === undefined && /[:.]/.test(first)) return { connect: first, words: rest };
+  const subject = await subjectOf(options, host);
+  const files =
+    subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
+  const nodes = await Promise.all(files.map((of) => loadNode(host, of)));
+  const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
+  if (target?.zookeeper === undefined) throw new OperationalError("ERR_USAGE", "name the members with --zookeeper");
+  const { servers, chroot } = target.zookeeper;
+  return { connect: servers.map(addressText).join(",") + chroot, words };
+}
+
+/** Puts back the `--` that Commander drops, which the shell needs in `set /a -- -1`. */
+export function withSeparator(words: readonly string[], argv: readonly string[]): readonly string[] {
+  if (!argv.includes("--")) return words;
+  const tail = argv.slice(argv.indexOf("--"));
+  const at = words.length - tail.length + 1;
+  return at <= 0 || words[at - 1] === "--" ? words : [...words.slice(0, at), ...tail];
+}
