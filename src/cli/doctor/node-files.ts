@@ -67,7 +67,7 @@ export async function loadNode(
 ): Promise<LoadedNode> {
   return {
     broker: await loadFile(server, async (file) => {
-      const loaded = await loadBrokerConfig(disk, file, overrides);
+      const loaded = await loadBrokerConfig(disk, file, overrides, process.env);
       parseConnectString(loaded.config.zookeeperConnect);
       return loaded;
     }),

@@ -1,6 +1,7 @@
-import { readFile } from "node:fs/promises";
+import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
+import { realDisk } from "../../host/real/disk.ts";
 import { plainMessage, toError } from "../../lib/error.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { decodeProperties } from "../../lib/properties.ts";
 import { OpCode } from "../../zookeeper/protocol/op-codes.ts";
 import { getDataResponse, readRequest, reconfigRequest } from "../../zookeeper/protocol/records.ts";
 import { CONFIG_PATH } from "../../zookeeper/tree/paths.ts";
@@ -76,7 +77,7 @@ async function reconfig(call: Invocation): Promise<void> {
 
 async function membersIn(file: string): Promise<string> {
   try {
-    const properties = parseProperties(await readFile(file, "latin1"), file);
+    const properties = decodeProperties(await realDisk.readFile(file, USER_FILE_BYTES_MAX), file);
     return Array.from(properties.values(), ({ key, value }) => `${key}=${value.trim()}`).join(",");
   } catch (error) {
     throw new ShellError(`Error processing ${file}: ${plainMessage(toError(error))}`);

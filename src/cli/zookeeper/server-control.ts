@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isWildcardAddress } from "../../host/net.ts";
 import { errorCode, errorText, toError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
-import { parseProperties } from "../../lib/properties.ts";
+import { decodeProperties } from "../../lib/properties.ts";
 import { memberState, type MemberState } from "../../zookeeper/client/four-letter-word.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
@@ -158,7 +158,7 @@ async function dataDirOf(options: ControlOptions, io: AdminIo): Promise<string> 
     return (await load(options, io)).dataDir;
   } catch (error) {
     if (errorCode(error) !== "ERR_CONFIG") throw error;
-    const dataDir = parseProperties(readFileSync(options.configPath, "utf8"), options.configPath).get("dataDir");
+    const dataDir = decodeProperties(readFileSync(options.configPath), options.configPath).get("dataDir");
     if (dataDir === undefined) throw error;
     return dataDir.value.trim();
   }
