@@ -1,4 +1,6 @@
 import type { Api } from "./api.ts";
+import { addOffsetsToTxn } from "./messages/add-offsets-to-txn.ts";
+import { addPartitionsToTxn } from "./messages/add-partitions-to-txn.ts";
 import { alterConfigs } from "./messages/alter-configs.ts";
 import { alterIsr } from "./messages/alter-isr.ts";
 import { apiVersions } from "./messages/api-versions.ts";
@@ -15,7 +17,10 @@ import { describeCluster } from "./messages/describe-cluster.ts";
 import { describeConfigs } from "./messages/describe-configs.ts";
 import { describeGroups } from "./messages/describe-groups.ts";
 import { describeLogDirs } from "./messages/describe-log-dirs.ts";
+import { describeProducers } from "./messages/describe-producers.ts";
+import { describeTransactions } from "./messages/describe-transactions.ts";
 import { electLeaders } from "./messages/elect-leaders.ts";
+import { endTxn } from "./messages/end-txn.ts";
 import { fetch } from "./messages/fetch.ts";
 import { findCoordinator } from "./messages/find-coordinator.ts";
 import { heartbeat } from "./messages/heartbeat.ts";
@@ -27,6 +32,7 @@ import { leaveGroup } from "./messages/leave-group.ts";
 import { listGroups } from "./messages/list-groups.ts";
 import { listOffsets } from "./messages/list-offsets.ts";
 import { listPartitionReassignments } from "./messages/list-partition-reassignments.ts";
+import { listTransactions } from "./messages/list-transactions.ts";
 import { metadata } from "./messages/metadata.ts";
 import { offsetCommit } from "./messages/offset-commit.ts";
 import { offsetDelete } from "./messages/offset-delete.ts";
@@ -35,7 +41,9 @@ import { offsetForLeaderEpoch } from "./messages/offset-for-leader-epoch.ts";
 import { produce } from "./messages/produce.ts";
 import { stopReplica } from "./messages/stop-replica.ts";
 import { syncGroup } from "./messages/sync-group.ts";
+import { txnOffsetCommit } from "./messages/txn-offset-commit.ts";
 import { updateMetadata } from "./messages/update-metadata.ts";
+import { writeTxnMarkers } from "./messages/write-txn-markers.ts";
 
 /** Every API whose messages are declared. */
 export const apis = {
@@ -62,6 +70,11 @@ export const apis = {
   deleteRecords,
   initProducerId,
   offsetForLeaderEpoch,
+  addPartitionsToTxn,
+  addOffsetsToTxn,
+  endTxn,
+  writeTxnMarkers,
+  txnOffsetCommit,
   describeAcls,
   createAcls,
   deleteAcls,
@@ -76,4 +89,7 @@ export const apis = {
   offsetDelete,
   alterIsr,
   describeCluster,
+  describeProducers,
+  describeTransactions,
+  listTransactions,
 } as const satisfies Record<string, Api>;
