@@ -1,6 +1,7 @@
 import type { Logger } from "../../host/log.ts";
 import type { Family } from "../../lib/metrics.ts";
 import type { GroupCoordinator } from "../coordinators/group/group-coordinator.ts";
+import type { TransactionView } from "../coordinators/transaction/transaction-coordinator.ts";
 import type { Partition } from "../replication/partition.ts";
 import { ShutdownSteps } from "./startup/shutdown-steps.ts";
 import { startBroker, type BrokerOptions, type StartedBroker } from "./startup/start.ts";
@@ -46,6 +47,10 @@ export class Broker {
   /** For inspection only. */
   get groups(): GroupCoordinator {
     return this.#parts.groups;
+  }
+
+  get transactions(): TransactionView {
+    return this.#parts.transactions.view;
   }
 
   /**

@@ -1,12 +1,14 @@
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import { must } from "../../lib/assert.ts";
-import { errorCode, toError } from "../../lib/error.ts";
+import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import { javaAbs, javaHash } from "../../lib/java-hash.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { PartitionLog } from "../log/log.ts";
 import { errorName } from "../protocol/error-codes.ts";
-import { wholeBatchSize } from "../records/batch.ts";
+import { batchCodec, batchMagic, wholeBatchSize } from "../records/batch.ts";
+import type { Decompressed } from "../records/compression.ts";
+import { compressedPayload } from "../records/record-reader.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
 
 /**
@@ -19,8 +21,11 @@ export function partitionForKey(key: string, partitionCount: number): number {
 
 /** Rebuilds a coordinator's state from one partition's log. */
 export interface PartitionLoader {
-  /** Called for each batch, in log order. The batch is the `size` bytes at position `at`. */
-  batch(bytes: Buffer, at: number, size: number): void;
+  /**
+   * Called for each batch, in log order. The batch is the `size` bytes at position `at`. If it is compressed,
+   * `decompressed` is for `RecordReader.open`.
+   */
+  batch(bytes: Buffer, at: number, size: number, decompressed?: Decompressed): void;
 }
 
 /**
@@ -171,36 +176,34 @@ export class InternalTopic<Loader extends PartitionLoader> {
     const { partition } = term;
     const loader = this.#listener.createLoader();
     const found = this.#options.replicas().find(this.#options.topic, partition);
-    const failure = typeof found === "number" ? errorName(found) : await this.#read(found.log, loader, term);
+    let failure = typeof found === "number" ? errorName(found) : undefined;
+    try {
+      // Nothing may be awaited between the last look at the log end offset and `loaded`: a transaction marker that is
+      // appended in between would be missed.
+      const log = typeof found === "number" ? undefined : found.log;
+      for (let offset = log?.startOffset ?? 0; log !== undefined && this.#isCurrent(term) && offset < log.endOffset;)
+        offset = await this.#read(log, offset, loader);
+    } catch (thrown) {
+      if (errorCode(thrown) === undefined) throw thrown;
+      if (errorCode(thrown) === "ERR_STOPPING") return this.#listener.loadAborted(partition);
+      failure = toError(thrown).message;
+    }
     if (this.#isCurrent(term)) this.#listener.loaded(partition, term.epoch, loader, failure);
     else this.#listener.loadAborted(partition);
   }
 
-  /** Reads until the log end offset or the end of the term. Returns the error message if a read fails. */
-  async #read(log: PartitionLog, loader: Loader, term: LeadershipTerm): Promise<string | undefined> {
-    try {
-      for (let offset = log.startOffset; this.#isCurrent(term) && offset < log.endOffset;) {
-        const read = await log.read({
-          offset,
-          maxBytes: this.#options.loadBytes,
-          maxOffset: log.endOffset,
-          minOneMessage: true,
-        });
-        if (read.kind === "refused") return read.message;
-        // Compaction may have removed every record between here and the log end offset.
-        if (read.bytes === 0) break;
-        await this.#feed(loader, read.chunks);
-        offset = read.nextOffset;
-      }
-      return undefined;
-    } catch (thrown) {
-      if (errorCode(thrown) === undefined) throw thrown;
-      return toError(thrown).message;
-    }
+  /** Loads the batches of one read, and returns the offset to continue at. */
+  async #read(log: PartitionLog, offset: number, loader: Loader): Promise<number> {
+    const maxOffset = log.endOffset;
+    const read = await log.read({ offset, maxBytes: this.#options.loadBytes, maxOffset, minOneMessage: true });
+    if (read.kind === "refused") throw new OperationalError(errorName(read.error), read.message);
+    await this.#feed(log, loader, read.chunks);
+    // Compaction may have removed every record between here and the log end offset.
+    return read.bytes === 0 ? maxOffset : read.nextOffset;
   }
 
   /** Passes the batches to the loader, yielding regularly so that a large load does not delay requests. */
-  async #feed(loader: Loader, chunks: readonly Buffer[]): Promise<void> {
+  async #feed(log: PartitionLog, loader: Loader, chunks: readonly Buffer[]): Promise<void> {
     let stepBytes = 0;
     for (const chunk of chunks) {
       for (
@@ -208,9 +211,12 @@ export class InternalTopic<Loader extends PartitionLoader> {
         size > 0;
         size = wholeBatchSize(chunk, at, chunk.length)
       ) {
-        loader.batch(chunk, at, size);
+        const bytes = compressedPayload(chunk, at, size);
+        const job = bytes && { codec: batchCodec(chunk, at), bytes, magic: batchMagic(chunk, at) };
+        const decompressed = job && (await log.work.run("decompress", job)).result;
+        loader.batch(chunk, at, size, decompressed);
         at += size;
-        stepBytes += size;
+        stepBytes += typeof decompressed === "object" ? decompressed.length : size;
         if (stepBytes < LOAD_STEP_BYTES) continue;
         stepBytes = 0;
         await this.#nextTurn();

@@ -190,6 +190,11 @@ export class PartitionLog {
     return this.#appender.producers.producers;
   }
 
+  /** -1 if no marker of the producer has been appended since the log was opened or truncated. */
+  lastMarkerOffset(producerId: number): number {
+    return this.#appender.producers.lastMarkerOffset(producerId);
+  }
+
   /** The I/O error that failed the log. */
   get failure(): Error | undefined {
     return this.#failure;

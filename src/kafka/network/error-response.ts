@@ -8,7 +8,7 @@ import { closeConnection, type Reply } from "./request.ts";
 /** A response with only the fields that say which topic, partition or other item each entry is about. */
 type Outline<T> = T extends readonly (infer Item)[]
   ? readonly Outline<Item>[]
-  : T extends string | number
+  : T extends string | number | bigint
     ? T
     : { readonly [K in keyof T]?: Outline<T[K]> };
 
@@ -23,6 +23,17 @@ function topicsOf(request: {
     topics: request.topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex })),
+    })),
+  };
+}
+
+function indexedTopicsOf(request: {
+  readonly topics: readonly { name: string; partitionIndexes: readonly number[] }[];
+}): ReturnType<typeof topicsOf> {
+  return {
+    topics: request.topics.map(({ name, partitionIndexes }) => ({
+      name,
+      partitions: partitionIndexes.map((partitionIndex) => ({ partitionIndex })),
     })),
   };
 }
@@ -104,6 +115,18 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
       partitions: partitions.map(({ partition }) => ({ partition })),
     })),
   }),
+  addPartitionsToTxn: ({ v3AndBelowTopics }) => ({
+    resultsByTopicV3AndBelow: v3AndBelowTopics.map(({ name, partitions }) => ({
+      name,
+      resultsByPartition: partitions.map((partitionIndex) => ({ partitionIndex })),
+    })),
+  }),
+  addOffsetsToTxn: noItems,
+  endTxn: noItems,
+  writeTxnMarkers: ({ markers }) => ({
+    markers: markers.map((marker) => ({ producerId: marker.producerId, ...indexedTopicsOf(marker) })),
+  }),
+  txnOffsetCommit: topicsOf,
   describeAcls: noItems,
   createAcls: ({ creations }) => ({ results: creations.map(noItems) }),
   deleteAcls: ({ filters }) => ({ filterResults: filters.map(noItems) }),
@@ -123,6 +146,11 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
   offsetDelete: noItems,
   alterIsr: noItems,
   describeCluster: noItems,
+  describeProducers: indexedTopicsOf,
+  describeTransactions: ({ transactionalIds }) => ({
+    transactionStates: transactionalIds.map((transactionalId) => ({ transactionalId })),
+  }),
+  listTransactions: noItems,
 };
 
 const outlinerByKey = new Map(
@@ -145,7 +173,7 @@ function complete(fields: Fields, outline: Struct, code: ErrorCode): Struct {
   const valueOf = (name: string, field: Field): unknown => {
     const { type } = field;
     const given = outline[name];
-    if (name === "errorCode") return code;
+    if (name === "errorCode" || name === "partitionErrorCode") return code;
     // Without a message, clients print their own text for the code.
     if (name === "errorMessage") return null;
     if (given === undefined) return isUnknownNumber(name, field) ? -1 : defaultOf(field);

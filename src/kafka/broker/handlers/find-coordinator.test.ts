@@ -1,11 +1,7 @@
 import { expect, test } from "vitest";
 import { OperationalError } from "../../../lib/error.ts";
-import { ZooKeeperModel } from "../../controller/testing/zookeeper-model.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { findCoordinator } from "../../protocol/messages/find-coordinator.ts";
-import { createPersistentPaths } from "../../znodes/operations.ts";
-import { paths } from "../../znodes/paths.ts";
-import { create, type Step } from "../../znodes/requests.ts";
 import { metadataOf, Served, updateCache } from "../testing/served.ts";
 import { findCoordinatorRoute } from "./find-coordinator.ts";
 
@@ -15,24 +11,20 @@ const TRANSACTIONS = "__transaction_state";
 const BROKERS = [{ id: 1 }, { id: 2 }, { id: 3, listener: "EXTERNAL" }];
 
 async function setUp(topics: Readonly<Record<string, readonly number[]>>, partitions = 3) {
-  const zk = new ZooKeeperModel();
-  const zookeeper = {
-    run: <T>(step: Step<T>): Promise<T> => {
-      for (let result = step.next(); ;) {
-        if (result.done === true) return Promise.resolve(result.value);
-        result = step.next(result.value.map((request) => zk.apply(request)));
-      }
-    },
-  };
-  await zookeeper.run(createPersistentPaths());
   const metadata = metadataOf(BROKERS, topics);
   const topic = { requested: 0, response: (): Promise<ErrorCode> => Promise.resolve(ErrorCode.NONE) };
+  const transactionTopic = {
+    name: TRANSACTIONS,
+    ensure: () => Promise.resolve(metadata.hasTopic(TRANSACTIONS) ? ErrorCode.NONE : ErrorCode.INVALID_REPLICATION_FACTOR),
+    partitionCountForRouting: () => Promise.resolve(9),
+  };
   const offsetsTopic = {
+    name: OFFSETS,
     ensure: () => {
       topic.requested++;
       return topic.response();
     },
-    partitionCount: () => Promise.resolve(partitions),
+    partitionCountForRouting: () => Promise.resolve(partitions),
   };
   const created = { waits: 0, response: (): boolean => false };
   const topicsCreated = {
@@ -42,11 +34,11 @@ async function setUp(topics: Readonly<Record<string, readonly number[]>>, partit
     },
   };
   const served = await Served.start([
-    findCoordinatorRoute({ brokerId: 1, metadata, topics: topicsCreated, offsetsTopic, zookeeper }),
+    findCoordinatorRoute({ metadata, topics: topicsCreated, offsetsTopic, transactionTopic }),
   ]);
   const ask = (version: number, key: string, keyType = 0) =>
     served.send(findCoordinator, version, { key, keyType, coordinatorKeys: [key] });
-  return { zk, metadata, topic, created, served, ask };
+  return { metadata, topic, created, served, ask };
 }
 
 const nobody = { nodeId: -1, host: "", port: -1 };
@@ -141,22 +133,13 @@ test("returns a retriable error without ZooKeeper, and UNKNOWN_SERVER_ERROR on a
   expect(await ask(1, "a")).toMatchObject({ errorCode: ErrorCode.UNKNOWN_SERVER_ERROR });
 });
 
-test("returns the transaction topic's leader if that topic exists, and otherwise this broker", async () => {
-  const { ask, zk, topic, metadata } = await setUp({});
-  expect(await ask(2, "a", 1)).toMatchObject({ errorCode: 0, nodeId: 1, host: "host1" });
-  expect(zk.children(paths.topics)).toEqual([]);
+test("returns the leader of a transactional id's partition once the transaction topic exists", async () => {
+  const { ask, topic, metadata } = await setUp({});
+  expect(await ask(2, "a", 1)).toMatchObject({
+    errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
+    errorMessage: "__transaction_state cannot be created yet",
+  });
   updateCache(metadata, BROKERS, { [TRANSACTIONS]: [1, 1, 1, 1, 1, 1, 1, 2] });
-  zk.apply(
-    create(
-      paths.topic(TRANSACTIONS),
-      Buffer.from(
-        JSON.stringify({
-          version: 1,
-          partitions: Object.fromEntries(Array.from({ length: 9 }, (_, index) => [index, [1]])),
-        }),
-      ),
-    ),
-  );
   expect(await ask(2, "a", 1)).toMatchObject({ errorCode: 0, nodeId: 2 });
   expect(await ask(4, "a", 1)).toMatchObject({ coordinators: [{ errorCode: 0, nodeId: 2 }] });
   expect(topic.requested).toBe(0);

@@ -1,24 +1,22 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { groupPartition } from "../../coordinators/group/group-core.ts";
+import { partitionForKey } from "../../coordinators/internal-topic.ts";
 import { onGroup, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import { findCoordinator, type findCoordinatorResponse } from "../../protocol/messages/find-coordinator.ts";
-import { countPartitions } from "../../znodes/operations.ts";
-import { isOutage, type ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
-import type { OffsetsTopic } from "../topics/offsets-topic.ts";
+import type { CoordinatorTopic } from "../topics/coordinator-topic.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 
+type FoundTopic = Pick<CoordinatorTopic, "name" | "ensure" | "partitionCountForRouting">;
+
 export interface FindCoordinatorServices {
-  readonly brokerId: number;
   readonly metadata: MetadataCache;
   readonly topics: Pick<TopicAdmin, "whenCreated">;
-  readonly offsetsTopic: Pick<OffsetsTopic, "ensure" | "partitionCount">;
-  readonly zookeeper: Pick<ZooKeeperSession, "run">;
+  readonly offsetsTopic: FoundTopic;
+  readonly transactionTopic: FoundTopic;
 }
 
 type Coordinator = Input<typeof findCoordinatorResponse>["coordinators"][number];
@@ -29,12 +27,12 @@ interface Partitioned {
   readonly partitions: number;
 }
 
-/** Where to find a coordinator: by partition, at one fixed broker, or nowhere, with the error. */
-type Location = Partitioned | { readonly nodeId: number } | { readonly errorCode: ErrorCode; readonly message: string };
+/** Where to find a coordinator: by partition, or nowhere, with the error. */
+type Location = Partitioned | { readonly errorCode: ErrorCode; readonly message: string };
 
 const KEYS_FROM = 4;
 /**
- * How long a request waits for the offsets topic to be created before the client has to retry. Many clients wait a
+ * How long a request waits for an internal topic to be created before the client has to retry. Many clients wait a
  * second before they do.
  */
 const CREATION_WAIT_MS_MAX = 1000;
@@ -43,10 +41,8 @@ const TRANSACTION = 1;
 
 /**
  * FindCoordinator, versions 0 to 5; from version 4 on for several keys at once (KIP-699).
- * A group's coordinator is the leader of its partition of the offsets topic. If that topic is missing, the request
- * creates it and waits for it.
- * The transaction state topic is never created here, since there is no transaction coordinator. If another broker has
- * created it, the partition's leader is returned. Otherwise this broker is, and it rejects the InitProducerId.
+ * The coordinator of a group or transactional id is the leader of its partition of the internal topic. If that topic is
+ * missing, the request creates it and waits for it.
  * Source: KafkaApis.handleFindCoordinatorRequest (2.7.1 and 3.8.0).
  */
 export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
@@ -56,10 +52,7 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     const location = await locationOf(request.keyType);
     const locate = (key: string): Coordinator => {
       if ("errorCode" in location) return noCoordinator(key, location.errorCode, location.message);
-      const { nodeId, what } =
-        "nodeId" in location
-          ? { ...location, what: `broker ${location.nodeId} is not known` }
-          : leaderFor(key, location);
+      const { nodeId, what } = leaderFor(key, location);
       const at = endpointOf(metadata, context.listenerName, nodeId);
       if (at === undefined)
         return noCoordinator(key, ErrorCode.COORDINATOR_NOT_AVAILABLE, `${what} on listener ${context.listenerName}`);
@@ -73,7 +66,7 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     key: string,
     { topic, partitions }: Partitioned,
   ): { readonly nodeId: number; readonly what: string } {
-    const partition = groupPartition(key, partitions);
+    const partition = partitionForKey(key, partitions);
     return {
       nodeId: metadata.partition(topic, partition)?.leader ?? -1,
       what: `partition ${partition} of ${topic} has no leader`,
@@ -82,8 +75,8 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
 
   async function locationOf(keyType: number): Promise<Location> {
     try {
-      if (keyType === GROUP) return await groupLocation();
-      if (keyType === TRANSACTION) return await transactionLocation();
+      if (keyType === GROUP) return await locationIn(services.offsetsTopic);
+      if (keyType === TRANSACTION) return await locationIn(services.transactionTopic);
     } catch (error) {
       // ZooKeeper is unreachable; clients retry on this error.
       if (error instanceof OperationalError)
@@ -96,43 +89,16 @@ export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
     };
   }
 
-  async function groupLocation(): Promise<Location> {
-    const error = await services.offsetsTopic.ensure();
+  async function locationIn(topic: FoundTopic): Promise<Location> {
+    const error = await topic.ensure();
     const created =
       error === ErrorCode.NONE ||
       (error === ErrorCode.LEADER_NOT_AVAILABLE &&
-        (await services.topics.whenCreated(GROUP_METADATA_TOPIC, 1, CREATION_WAIT_MS_MAX)));
-    if (created) {
-      const partitions = await services.offsetsTopic
-        .partitionCount({ unlessStalled: true })
-        .catch(countInMetadata(GROUP_METADATA_TOPIC));
-      return { topic: GROUP_METADATA_TOPIC, partitions };
-    }
+        (await services.topics.whenCreated(topic.name, 1, CREATION_WAIT_MS_MAX)));
+    if (created) return { topic: topic.name, partitions: await topic.partitionCountForRouting() };
     return {
       errorCode: ErrorCode.COORDINATOR_NOT_AVAILABLE,
-      message:
-        error === ErrorCode.LEADER_NOT_AVAILABLE
-          ? `${GROUP_METADATA_TOPIC} is being created`
-          : `${GROUP_METADATA_TOPIC} cannot be created yet`,
-    };
-  }
-
-  async function transactionLocation(): Promise<Location> {
-    const partitions = metadata.hasTopic(TRANSACTION_STATE_TOPIC)
-      ? await services.zookeeper
-          .run(countPartitions(TRANSACTION_STATE_TOPIC), { unlessStalled: true })
-          .catch(countInMetadata(TRANSACTION_STATE_TOPIC))
-      : undefined;
-    if (partitions !== undefined && partitions > 0) return { topic: TRANSACTION_STATE_TOPIC, partitions };
-    return { nodeId: services.brokerId };
-  }
-
-  /** The fallback while ZooKeeper is down. If the metadata is incomplete, the client gets NOT_COORDINATOR and retries. */
-  function countInMetadata(topic: string): (error: unknown) => number {
-    return (error) => {
-      const count = metadata.partitions(topic).length;
-      if (!isOutage(error) || count === 0) throw error;
-      return count;
+      message: `${topic.name} ${error === ErrorCode.LEADER_NOT_AVAILABLE ? "is being created" : "cannot be created yet"}`,
     };
   }
 }

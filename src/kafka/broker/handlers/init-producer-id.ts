@@ -1,42 +1,49 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import { errorCode as codeOf } from "../../../lib/error.ts";
+import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
+import type { Producer } from "../../coordinators/transaction/types.ts";
 import { onCluster, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import { initProducerId } from "../../protocol/messages/init-producer-id.ts";
-import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { fencedFor } from "../producers/old-clients.ts";
 import type { ProducerIds } from "../producers/producer-ids.ts";
 
+type Request = Decoded<typeof initProducerId.request>;
+
+const PRODUCER_FENCED_FROM = 4;
+
 /**
- * InitProducerId, versions 0 to 5, for idempotent producers: returns a new id with epoch 0 and stores nothing.
- * Not implemented: transactional ids. They are rejected, with a fatal error unless another broker has created
- * `__transaction_state`, because clients would otherwise retry forever.
+ * InitProducerId, versions 0 to 5. An idempotent producer gets a new id with epoch 0, and nothing is stored. A
+ * transactional one gets its id with a new epoch, once any transaction of its predecessor has been aborted.
  * Source: TransactionCoordinator.handleInitProducerId.
  */
-export function initProducerIdRoute(producerIds: ProducerIds, metadata: Pick<MetadataCache, "hasTopic">): Route {
-  const failed = (errorCode: number) => ({ errorCode, producerId: -1, producerEpoch: -1 });
-  return route(initProducerId, requiredActions, async (request) => {
-    if (request.transactionalId === "") return failed(ErrorCode.INVALID_REQUEST);
-    if ((request.producerId === -1) !== (request.producerEpoch === -1)) return failed(ErrorCode.INVALID_REQUEST);
-    if (request.transactionalId !== null)
-      return failed(
-        metadata.hasTopic(TRANSACTION_STATE_TOPIC)
-          ? ErrorCode.COORDINATOR_NOT_AVAILABLE
-          : ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-      );
-    try {
-      return { errorCode: ErrorCode.NONE, producerId: await producerIds.next(), producerEpoch: 0 };
-    } catch (error) {
+export function initProducerIdRoute(producerIds: ProducerIds, transactions: TransactionCoordinator): Route {
+  return route(initProducerId, requiredActions, async (request, { apiVersion }) => {
+    const result = await init(request).catch((error: unknown) => {
       // New ids need ZooKeeper, so the client must retry. On COORDINATOR_NOT_AVAILABLE the Java client would first look
       // for a coordinator, which an idempotent producer does not have.
-      if (codeOf(error)?.startsWith("ERR_ZOOKEEPER") === true) return failed(ErrorCode.COORDINATOR_LOAD_IN_PROGRESS);
+      if (codeOf(error)?.startsWith("ERR_ZOOKEEPER") === true) return ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
       throw error;
-    }
+    });
+    return typeof result === "number"
+      ? { errorCode: fencedFor(apiVersion >= PRODUCER_FENCED_FROM, result), producerId: -1, producerEpoch: -1 }
+      : { errorCode: ErrorCode.NONE, producerId: result.producerId, producerEpoch: result.producerEpoch };
   });
+
+  async function init({
+    transactionalId,
+    transactionTimeoutMs,
+    producerId,
+    producerEpoch,
+  }: Request): Promise<Producer | ErrorCode> {
+    if ((producerId === -1) !== (producerEpoch === -1)) return ErrorCode.INVALID_REQUEST;
+    if (transactionalId === null) return { producerId: await producerIds.next(), producerEpoch: 0 };
+    const current = producerId === -1 ? undefined : { producerId, producerEpoch };
+    return transactions.initProducer({ transactionalId, timeoutMs: transactionTimeoutMs, current });
+  }
 }
 
-function requiredActions(request: Decoded<typeof initProducerId.request>): Action[] {
-  const { transactionalId } = request;
+function requiredActions({ transactionalId }: Request): Action[] {
   return [transactionalId === null ? onCluster("IdempotentWrite") : onTransactionalId("Write", transactionalId)];
 }

@@ -37,6 +37,7 @@ async function setUp(autoCreateTopics: boolean) {
         created.push(topic);
         return Promise.resolve(ErrorCode.NONE);
       },
+      transactionTopic: { ensure: () => Promise.resolve(ErrorCode.INVALID_REPLICATION_FACTOR) },
       offsetsTopic: {
         ensure: () => {
           offsetsTopic.requested++;
@@ -98,10 +99,10 @@ describe("the offsets topic", () => {
   });
 });
 
-test("never creates the transaction topic, and creates others only if broker and client both allow it", async () => {
+test("leaves the transaction topic to its own creation, and creates others only if broker and client both allow it", async () => {
   const { ask, created } = await setUp(true);
   expect(await ask(9, [TRANSACTIONS])).toEqual([
-    { name: TRANSACTIONS, errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: true, partitions: 0 },
+    { name: TRANSACTIONS, errorCode: ErrorCode.INVALID_REPLICATION_FACTOR, isInternal: true, partitions: 0 },
   ]);
   expect(await ask(9, ["t"], false)).toEqual([
     { name: "t", errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, isInternal: false, partitions: 0 },

@@ -7,7 +7,7 @@ import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../protocol/internal-t
 import { metadata, metadataResponse } from "../../protocol/messages/metadata.ts";
 import { authorizedClusterOperations, authorizedOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
 import type { MetadataCache, PartitionMetadata } from "../metadata/metadata-cache.ts";
-import type { OffsetsTopic } from "../topics/offsets-topic.ts";
+import type { CoordinatorTopic } from "../topics/coordinator-topic.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import { createTopicAction } from "./create-topics.ts";
 
@@ -18,7 +18,8 @@ export interface MetadataServices {
   readonly autoCreateTopics: boolean;
   /** Creates a topic with the broker's defaults. Resolves with the error code. */
   createTopic(topic: string): Promise<number>;
-  readonly offsetsTopic: Pick<OffsetsTopic, "ensure">;
+  readonly offsetsTopic: Pick<CoordinatorTopic, "ensure">;
+  readonly transactionTopic: Pick<CoordinatorTopic, "ensure">;
 }
 
 type Request = Decoded<typeof metadata.request>;
@@ -36,8 +37,7 @@ const CACHED_RESPONSES_MAX = 8;
 /**
  * Metadata, versions 0 to 12. Returns the live brokers' endpoints for the request's listener, and topics with their
  * partitions and, from version 10, their ids. A topic being created is LEADER_NOT_AVAILABLE without partitions.
- * The offsets topic is created whenever it is named, even if automatic creation is off. The transaction state topic is
- * never created, since there is no transaction coordinator.
+ * An internal topic is created whenever it is named, even if automatic creation is off.
  * Source: KafkaApis.handleTopicMetadataRequest (2.7.1 and 3.8.0), MetadataCache.getPartitionMetadata.
  */
 export function metadataRoute(services: MetadataServices): Route {
@@ -127,11 +127,13 @@ export function metadataRoute(services: MetadataServices): Route {
     if (cache.hasTopic(name)) return knownTopic(name, context);
     const autoCreates = mayCreate && services.autoCreateTopics;
     if (autoCreates) requireAuthorized(context, () => [createTopicAction(name)]);
-    if (name === GROUP_METADATA_TOPIC) {
-      const outcome = await services.offsetsTopic.ensure();
+    if (isInternalTopic(name)) {
+      const outcome = await (
+        name === GROUP_METADATA_TOPIC ? services.offsetsTopic : services.transactionTopic
+      ).ensure();
       return outcome === ErrorCode.NONE ? knownTopic(name, context) : failedTopic(name, outcome);
     }
-    if (!autoCreates || isInternalTopic(name)) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+    if (!autoCreates) return failedTopic(name, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
     const error = await services.createTopic(name);
     return failedTopic(
       name,

@@ -1,4 +1,4 @@
-import type { Decoded } from "../../../codec/schema.ts";
+import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
 import { OperationalError } from "../../../lib/error.ts";
@@ -28,46 +28,10 @@ const UNSET = -1;
  * Source: KafkaApis.handleOffsetCommitRequest, KafkaZkClient.setOrCreateConsumerOffset.
  */
 export function offsetCommitRoute(services: OffsetCommitServices): Route {
-  return route(offsetCommit, requiredActions, async (request, { apiVersion }) => {
-    const errors = new Map<string, ErrorCode>();
-    const known = new Map<string, CommitPartition>();
-    for (const { name, partitions } of request.topics) {
-      for (const {
-        partitionIndex,
-        committedOffset,
-        committedLeaderEpoch,
-        commitTimestamp,
-        committedMetadata,
-      } of partitions) {
-        const key = keyOf(name, partitionIndex);
-        if (services.metadata.partition(name, partitionIndex) === undefined)
-          errors.set(key, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-        else {
-          known.set(key, {
-            topic: name,
-            partition: partitionIndex,
-            offset: committedOffset,
-            leaderEpoch: committedLeaderEpoch,
-            metadata: committedMetadata ?? "",
-            commitWallMs: commitTimestamp === UNSET ? undefined : commitTimestamp,
-          });
-        }
-      }
-    }
-    const partitions = [...known.values()];
-    const outcomes =
-      partitions.length === 0 ? [] : await (apiVersion === 0 ? store(request.groupId, partitions) : commit(partitions));
-    for (const [index, key] of [...known.keys()].entries())
-      errors.set(key, outcomes[index] ?? ErrorCode.UNKNOWN_SERVER_ERROR);
-    return {
-      topics: request.topics.map(({ name, partitions: named }) => ({
-        name,
-        partitions: named.map(({ partitionIndex }) => ({
-          partitionIndex,
-          errorCode: errors.get(keyOf(name, partitionIndex)) ?? ErrorCode.UNKNOWN_SERVER_ERROR,
-        })),
-      })),
-    };
+  return route(offsetCommit, requiredActions, (request, { apiVersion }) => {
+    return commitKnownPartitions(services.metadata, request.topics, (wanted) =>
+      apiVersion === 0 ? store(request.groupId, wanted) : commit(wanted),
+    );
 
     function commit(wanted: readonly CommitPartition[]): Promise<readonly ErrorCode[]> {
       return services.groups.commit({
@@ -95,6 +59,46 @@ export function offsetCommitRoute(services: OffsetCommitServices): Route {
       }),
     );
   }
+}
+
+type RequestedPartition = Decoded<typeof offsetCommit.request>["topics"][number]["partitions"][number];
+
+interface RequestedTopic {
+  readonly name: string;
+  readonly partitions: readonly (Omit<RequestedPartition, "commitTimestamp"> & Partial<RequestedPartition>)[];
+}
+
+/** Passes the known partitions to `commit`, each once, and builds the response from its error codes. */
+export async function commitKnownPartitions(
+  metadata: MetadataCache,
+  topics: readonly RequestedTopic[],
+  commit: (partitions: readonly CommitPartition[]) => Promise<readonly ErrorCode[]>,
+): Promise<Input<typeof offsetCommit.response>> {
+  const known = new Map<string, CommitPartition>();
+  for (const { name, partitions } of topics) {
+    for (const { partitionIndex, commitTimestamp, ...committed } of partitions) {
+      if (metadata.partition(name, partitionIndex) === undefined) continue;
+      known.set(keyOf(name, partitionIndex), {
+        topic: name,
+        partition: partitionIndex,
+        offset: committed.committedOffset,
+        leaderEpoch: committed.committedLeaderEpoch,
+        metadata: committed.committedMetadata ?? "",
+        commitWallMs: commitTimestamp === UNSET ? undefined : commitTimestamp,
+      });
+    }
+  }
+  const outcomes = known.size === 0 ? [] : await commit([...known.values()]);
+  const errors = new Map(Array.from(known.keys(), (key, at) => [key, outcomes[at] ?? ErrorCode.UNKNOWN_SERVER_ERROR]));
+  return {
+    topics: topics.map(({ name, partitions }) => ({
+      name,
+      partitions: partitions.map(({ partitionIndex }) => ({
+        partitionIndex,
+        errorCode: errors.get(keyOf(name, partitionIndex)) ?? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,
+      })),
+    })),
+  };
 }
 
 function keyOf(topic: string, partition: number): string {

@@ -20,6 +20,8 @@ import {
 } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import type { PartitionVerifier } from "../producers/partition-verifier.ts";
+import { TransactionalProduce } from "../producers/transactional-produce.ts";
 
 export interface ProduceServices {
   readonly metadata: MetadataCache;
@@ -28,6 +30,7 @@ export interface ProduceServices {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly work: RecordWork;
+  readonly verifier: Pick<PartitionVerifier, "verify" | "keepsOrder">;
 }
 
 type PartitionResponse = Input<typeof produceResponse>["responses"][number]["partitionResponses"][number];
@@ -46,8 +49,8 @@ const BATCHES_FROM = 3;
 /**
  * Produce, versions 0 to 11. From version 3 on a connection's requests are pipelined
  * (docs/design/pipelined-produce.md). Its batches are validated and appended one at a time, in the order of arrival:
- * normally before the handler returns, but when one has to wait for RecordWork, all later ones wait behind it.
- * Not implemented: transactional batches, since there is no transaction coordinator.
+ * normally before the handler returns, but when one has to wait for RecordWork or for the verification of its
+ * transaction, all later ones wait behind it.
  * Source: KafkaApis.handleProduceRequest, ReplicaManager.appendRecords.
  */
 export function produceRoute(services: ProduceServices): Route {
@@ -96,8 +99,8 @@ class Appends {
   readonly #targets: readonly Target[];
   /** One for each target that has been handled. */
   readonly #outcomes: (Produced | Promise<Produced>)[] = [];
-  /** In Kafka this fails every partition of the request. */
-  readonly #lacksTransactionalId: boolean;
+  /** Undefined if the request has no transactional batch. */
+  readonly #transaction: TransactionalProduce | undefined;
   #recordErrorsLeft = RECORD_ERRORS_MAX;
 
   constructor(services: ProduceServices, request: Request, context: RequestContext) {
@@ -109,11 +112,7 @@ class Appends {
       for (const { index, records } of partitionData)
         targets.push({ topic: name, index, records: records?.[0] ?? null });
     this.#targets = targets;
-    this.#lacksTransactionalId =
-      request.transactionalId === null &&
-      targets.some(
-        ({ records }) => records !== null && records.length >= BATCH_HEADER_BYTES && batchIsTransactional(records, 0),
-      );
+    this.#transaction = TransactionalProduce.of(services, request.transactionalId, context.apiVersion, targets);
   }
 
   /** Appends every batch. Returns undefined if that is already done, without waiting. */
@@ -156,23 +155,19 @@ class Appends {
       const validated = partition.isLeader
         ? work.run("produce", { records, rules: produceRules(partition.log.config, "client"), wallMs: clock.wallMs() })
         : undefined;
-      if (validated instanceof Promise) return validated.then((result) => this.#append(partition, records, result));
-      this.#append(partition, records, validated);
+      if (validated instanceof Promise)
+        return validated.then((result) => this.#verifyAndAppend(partition, records, result));
+      const verifying = this.#verifyAndAppend(partition, records, validated);
+      if (verifying !== undefined) return verifying;
     }
   }
 
   /** Returns the failure instead if the batch is refused without looking at its records. */
   #partitionOf({ topic, index, records }: Target): Partition | Produced {
     const { metadata, replicas } = this.#services;
-    const { transactionalId, acks } = this.#request;
-    if (this.#lacksTransactionalId)
-      return failedProduce(
-        ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-        "A transactional batch needs a transactional id.",
-      );
+    const { acks } = this.#request;
+    if (this.#transaction?.failure !== undefined) return this.#transaction.failure;
     if (metadata.partition(topic, index) === undefined) return failedProduce(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
-    if (transactionalId !== null)
-      return failedProduce(ErrorCode.INVALID_TXN_STATE, "Transactions are not supported yet.");
     if (records === null)
       return failedProduce(ErrorCode.INVALID_RECORD, "The request holds no records for the partition.");
     const malformed = checkProduceFormat(records, this.#context.apiVersion);
@@ -184,11 +179,19 @@ class Appends {
     return typeof found === "number" ? failedProduce(found) : found;
   }
 
+  #verifyAndAppend(partition: Partition, records: Buffer, validated: Validated | undefined): Promise<void> | undefined {
+    const verifying = validated?.kind === "batch" ? this.#transaction?.verify(partition, records) : undefined;
+    if (verifying !== undefined) return verifying.then(() => this.#append(partition, records, validated));
+    this.#append(partition, records, validated);
+    return undefined;
+  }
+
   #append(partition: Partition, records: Buffer, validated: Validated | undefined): void {
     const { inSyncMin, timers } = this.#services;
     const { acks, timeoutMs } = this.#request;
     const options: ProduceOptions = { acks: acks as ProduceOptions["acks"], timeoutMs, origin: "client" };
-    const outcome = produceTo(partition, records, options, inSyncMin, timers, validated);
+    const refusal = validated?.kind === "batch" ? this.#transaction?.refusalOf(partition, records) : undefined;
+    const outcome = refusal ?? produceTo(partition, records, options, inSyncMin, timers, validated);
     if (outcome instanceof Promise || outcome.recordErrors.length === 0) {
       this.#outcomes.push(outcome);
       return;

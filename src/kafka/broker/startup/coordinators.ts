@@ -1,14 +1,28 @@
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { GroupCoordinator, type GroupConfig } from "../../coordinators/group/group-coordinator.ts";
-import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
-import { OffsetsTopic } from "../topics/offsets-topic.ts";
+import {
+  TransactionCoordinator,
+  type TransactionConfig,
+} from "../../coordinators/transaction/transaction-coordinator.ts";
+import { MarkerSender } from "../producers/marker-sender.ts";
+import { MarkerWriter } from "../producers/marker-writer.ts";
+import { PartitionVerifier } from "../producers/partition-verifier.ts";
+import { ProducerIds } from "../producers/producer-ids.ts";
+import { CoordinatorTopic, offsetsTopicSpec, transactionTopicSpec } from "../topics/coordinator-topic.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
 import type { Replication } from "./replication.ts";
 
 export interface Coordinators {
   readonly groups: GroupCoordinator;
-  readonly offsetsTopic: OffsetsTopic;
+  readonly offsetsTopic: CoordinatorTopic;
+  readonly transactions: TransactionCoordinator;
+  readonly transactionTopic: CoordinatorTopic;
+  readonly producerIds: ProducerIds;
+  readonly markerWriter: MarkerWriter;
+  readonly verifier: PartitionVerifier;
+  start(): void;
+  close(): Promise<void>;
 }
 
 /** Creates the coordinators and subscribes each to the leadership of its internal topic. The caller starts them. */
@@ -17,9 +31,9 @@ export function createCoordinators(
   replication: Replication,
   topics: TopicAdmin,
 ): Coordinators {
-  const { host, log, zookeeper, config, metadata } = context;
+  const { host, log, brokerId, zookeeper, config, metadata } = context;
   const { replicas, inSyncMin } = replication;
-  const offsetsTopic = new OffsetsTopic({ zookeeper, metadata, topics, config, log });
+  const offsetsTopic = new CoordinatorTopic({ zookeeper, metadata, topics, spec: offsetsTopicSpec(config), log });
   const groups = new GroupCoordinator({
     host,
     config: groupConfigOf(config),
@@ -27,10 +41,62 @@ export function createCoordinators(
     inSyncMin,
     partitionCount: () => offsetsTopic.partitionCount(),
   });
-  replication.onLeadershipChange(GROUP_METADATA_TOPIC, (partition, leaderEpoch) =>
-    groups.onRole(partition, leaderEpoch),
+  replication.onLeadershipChange(offsetsTopic.name, (partition, leaderEpoch) => groups.onRole(partition, leaderEpoch));
+
+  const { requestTimeoutMs, interBrokerListenerName: listenerName } = config;
+  const peers = { host, brokerId, metadata, listenerName, requestTimeoutMs };
+  const producerIds = new ProducerIds(zookeeper, brokerId);
+  const markerWriter = new MarkerWriter({ host, replicas, inSyncMin, groups, timeoutMs: requestTimeoutMs });
+  const markerSender = new MarkerSender({ peers, writer: markerWriter, zookeeper });
+  const transactionTopic = new CoordinatorTopic({
+    zookeeper,
+    metadata,
+    topics,
+    spec: transactionTopicSpec(config),
+    log,
+  });
+  const transactions = new TransactionCoordinator({
+    host,
+    config: transactionConfigOf(config),
+    replicas,
+    inSyncMin,
+    partitionCount: () => transactionTopic.partitionCount(),
+    newProducerId: () => producerIds.next(),
+    sendMarkers: (marker, partitions) => markerSender.send(marker, partitions),
+  });
+  replication.onLeadershipChange(transactionTopic.name, (partition, leaderEpoch) =>
+    transactions.onRole(partition, leaderEpoch),
   );
-  return { groups, offsetsTopic };
+  const verifier = new PartitionVerifier({ peers, transactions, topic: transactionTopic });
+
+  return {
+    groups,
+    offsetsTopic,
+    transactions,
+    transactionTopic,
+    producerIds,
+    markerWriter,
+    verifier,
+    start: () => {
+      groups.start();
+      transactions.start();
+    },
+    close: async () => {
+      verifier.close();
+      markerSender.close();
+      await Promise.all([transactions.close(), groups.close()]);
+    },
+  };
+}
+
+function transactionConfigOf(config: BrokerConfig): TransactionConfig {
+  return {
+    rules: { timeoutMsMax: config.transactionMaxTimeoutMs, idExpirationMs: config.transactionalIdExpirationMs },
+    appendTimeoutMs: config.requestTimeoutMs,
+    loadBytes: config.transactionStateLogLoadBufferSize,
+    timeoutCheckMs: config.transactionAbortTimedOutTransactionCleanupIntervalMs,
+    expiryCheckMs: config.transactionRemoveExpiredTransactionCleanupIntervalMs,
+  };
 }
 
 function groupConfigOf(config: BrokerConfig): GroupConfig {

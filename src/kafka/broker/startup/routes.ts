@@ -5,6 +5,8 @@ import { paths } from "../../znodes/paths.ts";
 import { listChildren } from "../../znodes/requests.ts";
 import { FetchSessions } from "../fetch/fetch-sessions.ts";
 import { aclRoutes } from "../handlers/acls.ts";
+import { addOffsetsToTxnRoute } from "../handlers/add-offsets-to-txn.ts";
+import { addPartitionsToTxnRoute } from "../handlers/add-partitions-to-txn.ts";
 import { alterConfigsRoute } from "../handlers/alter-configs.ts";
 import { apiVersionsRoute } from "../handlers/api-versions.ts";
 import { clusterControlRoutes } from "../handlers/cluster-control.ts";
@@ -18,7 +20,10 @@ import { describeClusterRoute } from "../handlers/describe-cluster.ts";
 import { describeConfigsRoute } from "../handlers/describe-configs.ts";
 import { describeGroupsRoute } from "../handlers/describe-groups.ts";
 import { describeLogDirsRoute } from "../handlers/describe-log-dirs.ts";
+import { describeProducersRoute } from "../handlers/describe-producers.ts";
+import { describeTransactionsRoute } from "../handlers/describe-transactions.ts";
 import { electLeadersRoute } from "../handlers/elect-leaders.ts";
+import { endTxnRoute } from "../handlers/end-txn.ts";
 import { fetchRoute } from "../handlers/fetch.ts";
 import { findCoordinatorRoute } from "../handlers/find-coordinator.ts";
 import { heartbeatRoute } from "../handlers/heartbeat.ts";
@@ -28,6 +33,7 @@ import { joinGroupRoute } from "../handlers/join-group.ts";
 import { leaveGroupRoute } from "../handlers/leave-group.ts";
 import { listGroupsRoute } from "../handlers/list-groups.ts";
 import { listOffsetsRoute } from "../handlers/list-offsets.ts";
+import { listTransactionsRoute } from "../handlers/list-transactions.ts";
 import { metadataRoute } from "../handlers/metadata.ts";
 import { offsetCommitRoute } from "../handlers/offset-commit.ts";
 import { offsetDeleteRoute } from "../handlers/offset-delete.ts";
@@ -35,10 +41,11 @@ import { offsetFetchRoute } from "../handlers/offset-fetch.ts";
 import { offsetForLeaderEpochRoute } from "../handlers/offset-for-leader-epoch.ts";
 import { produceRoute } from "../handlers/produce.ts";
 import { syncGroupRoute } from "../handlers/sync-group.ts";
+import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
+import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
 import { MissedDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
-import { ProducerIds } from "../producers/producer-ids.ts";
 import { ConfigAdmin } from "../settings/config-admin.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
 import type { StartupContext } from "./context.ts";
@@ -81,6 +88,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
       ...dataRoutes(context, services, topicIds),
       ...adminRoutes(context, services, topicIds),
       ...groupRoutes(context, services),
+      ...transactionRoutes(context, services),
     ],
     {
       metadata,
@@ -132,13 +140,11 @@ function controlRoutes(
 }
 
 function dataRoutes(context: StartupContext, services: RouteServices, topicIds: TopicIds): Route[] {
-  const { host, brokerId, clusterId, zookeeper, config, topicConfigs, metadata } = context;
+  const { host, clusterId, config, topicConfigs, metadata } = context;
   const { topics } = services;
   const { work } = services.logs;
   const { replicas, inSyncMin } = services.replication;
-  const { offsetsTopic } = services.coordinators;
-  const producerIds = new ProducerIds(zookeeper, brokerId);
-  producerIds.reserve();
+  const { offsetsTopic, transactionTopic, verifier } = services.coordinators;
   return [
     metadataRoute({
       clusterId,
@@ -147,9 +153,10 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
       autoCreateTopics: config.autoCreateTopicsEnable,
       createTopic: (topic) => topics.createWithDefaults(topic),
       offsetsTopic,
+      transactionTopic,
     }),
     describeClusterRoute({ clusterId, metadata }),
-    produceRoute({ metadata, replicas, clock: host.clock, timers: host.timers, inSyncMin, work }),
+    produceRoute({ metadata, replicas, clock: host.clock, timers: host.timers, inSyncMin, work, verifier }),
     fetchRoute({
       metadata,
       replicas,
@@ -164,7 +171,6 @@ function dataRoutes(context: StartupContext, services: RouteServices, topicIds: 
     }),
     listOffsetsRoute(replicas),
     offsetForLeaderEpochRoute(replicas),
-    initProducerIdRoute(producerIds, metadata),
   ];
 }
 
@@ -189,11 +195,11 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
 }
 
 function groupRoutes(
-  { brokerId, zookeeper, config, metadata }: StartupContext,
-  { topics, coordinators: { groups, offsetsTopic } }: RouteServices,
+  { zookeeper, config, metadata }: StartupContext,
+  { topics, coordinators: { groups, offsetsTopic, transactionTopic } }: RouteServices,
 ): Route[] {
   return [
-    findCoordinatorRoute({ brokerId, metadata, topics, offsetsTopic, zookeeper }),
+    findCoordinatorRoute({ metadata, topics, offsetsTopic, transactionTopic }),
     joinGroupRoute(groups),
     syncGroupRoute(groups),
     heartbeatRoute(groups),
@@ -204,5 +210,21 @@ function groupRoutes(
     describeGroupsRoute(groups),
     listGroupsRoute(groups),
     deleteGroupsRoute(groups),
+  ];
+}
+
+function transactionRoutes({ host, metadata }: StartupContext, { replication, coordinators }: RouteServices): Route[] {
+  const { transactions, groups, offsetsTopic, producerIds, markerWriter, verifier } = coordinators;
+  producerIds.reserve();
+  return [
+    initProducerIdRoute(producerIds, transactions),
+    addPartitionsToTxnRoute(transactions, metadata),
+    addOffsetsToTxnRoute(transactions, offsetsTopic),
+    endTxnRoute(transactions),
+    writeTxnMarkersRoute(markerWriter),
+    txnOffsetCommitRoute({ groups, metadata, verifier }),
+    describeProducersRoute(replication.replicas),
+    describeTransactionsRoute(transactions),
+    listTransactionsRoute(transactions, host.clock),
   ];
 }

@@ -3,12 +3,14 @@ import type { Family } from "../../../lib/metrics.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
+import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { allowAll, type Authorizer } from "../../network/authorizer.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
 import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
 import { brokerFamilies } from "../metrics.ts";
+import { transactionFamilies } from "../transaction-metrics.ts";
 import { createConfigWatcher, loadConfigs } from "./configs.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { createController } from "./controller.ts";
@@ -42,6 +44,7 @@ export interface StartedBroker {
   readonly listeners: readonly BoundListener[];
   readonly replicas: ReplicaManager;
   readonly groups: GroupCoordinator;
+  readonly transactions: TransactionCoordinator;
   readonly families: readonly Family[];
   readonly state: RunState;
   unready(): string | undefined;
@@ -92,7 +95,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const { replicas } = replication;
   const topics = createTopicAdmin(context);
   const coordinators = createCoordinators(context, replication, topics);
-  const { groups } = coordinators;
+  const { groups, transactions, verifier } = coordinators;
 
   const routes = await createRoutes(context, { logs, replication, coordinators, topics });
   shutdown.add(() => routes.close());
@@ -122,9 +125,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   configWatcher.start();
 
   replicas.start();
-  groups.start();
+  coordinators.start();
   // These close before the listeners do, so that waiting requests still get their error responses.
-  shutdown.add(() => groups.close());
+  shutdown.add(() => coordinators.close());
   shutdown.add(() => logs.work.close());
 
   for (const { server } of listeners) server.process();
@@ -154,6 +157,14 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     groups,
     connections: () => listeners.map(({ endpoint, server }) => [endpoint.listenerName, server.connectionCount]),
     state: () => state.code,
-  });
-  return { brokerId, clusterId, listeners, replicas, groups, families, state, unready };
+  }).concat(
+    transactionFamilies({
+      clock: host.clock,
+      transactions,
+      verifier,
+      replicas,
+      timeoutMsMax: context.config.transactionMaxTimeoutMs,
+    }),
+  );
+  return { brokerId, clusterId, listeners, replicas, groups, transactions, families, state, unready };
 }

@@ -1,6 +1,5 @@
 import { boolean, className, int, long, longMax, oneOf, short } from "../../../lib/config/key.ts";
 
-const noTransactions = "transactions are not supported yet";
 const noQuotas = "quotas are not supported yet";
 
 /** Groups and their offsets. */
@@ -80,49 +79,41 @@ export const transactionKeys = {
     importance: "high",
     min: 1,
     doc: "Maximum transaction timeout a producer may request",
-    noEffect: noTransactions,
   }),
   "transaction.state.log.min.isr": int(2, {
     importance: "high",
     min: 1,
     doc: "The min.insync.replicas of the transaction state topic",
-    noEffect: noTransactions,
   }),
   "transaction.state.log.load.buffer.size": int(5_242_880, {
     importance: "high",
     min: 1,
     doc: "Bytes per read when loading the transaction state topic",
-    noEffect: noTransactions,
   }),
   "transaction.state.log.replication.factor": short(3, {
     importance: "high",
     min: 1,
     doc: "Replication factor of the transaction state topic",
-    noEffect: noTransactions,
   }),
   "transaction.state.log.num.partitions": int(50, {
     importance: "high",
     min: 1,
     doc: "Number of partitions of the transaction state topic",
-    noEffect: noTransactions,
   }),
   "transaction.state.log.segment.bytes": int(104_857_600, {
     importance: "high",
     min: 1,
     doc: "Segment size of the transaction state topic",
-    noEffect: noTransactions,
   }),
   "transaction.abort.timed.out.transaction.cleanup.interval.ms": int(10_000, {
     importance: "low",
     min: 1,
     doc: "Interval between checks for timed-out transactions",
-    noEffect: noTransactions,
   }),
   "transaction.remove.expired.transaction.cleanup.interval.ms": int(3_600_000, {
     importance: "low",
     min: 1,
     doc: "Interval between checks for expired transactional ids",
-    noEffect: noTransactions,
   }),
 };
 

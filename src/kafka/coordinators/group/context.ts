@@ -1,8 +1,8 @@
 import type { LogFields } from "../../../host/log.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
-import { Deadlines } from "./deadlines.ts";
+import { Deadlines } from "../deadlines.ts";
 import type { Group } from "./group.ts";
-import type { OffsetEntry } from "./group-offsets.ts";
+import type { OffsetEntry, StagedOffset } from "./group-offsets.ts";
 import { noBytes, type Member } from "./member.ts";
 import type {
   CommittedOffset,
@@ -10,6 +10,7 @@ import type {
   GroupProtocol,
   JoinResult,
   Now,
+  OffsetProducer,
   StoredRecord,
   SyncResult,
 } from "./types.ts";
@@ -61,6 +62,14 @@ export type PendingAppend =
       readonly values: readonly CommittedOffset[];
       /** One per partition of the request: the validation error, or NONE if it waits for the append. */
       readonly errors: ErrorCode[];
+    }
+  | {
+      readonly kind: "transactional commit";
+      readonly group: Group;
+      readonly ticket: number;
+      readonly producerId: number;
+      readonly offsets: readonly StagedOffset[];
+      readonly errors: ErrorCode[];
     };
 
 /** State shared by the core's modules: the effect queue, the deadlines and the pending appends. */
@@ -84,9 +93,19 @@ export class GroupContext {
     return this.#nextToken++;
   }
 
-  append(partition: number, records: readonly StoredRecord[], token: number, purpose: PendingAppend): void {
+  append(
+    partition: number,
+    records: readonly StoredRecord[],
+    token: number,
+    purpose: PendingAppend,
+    producer?: OffsetProducer,
+  ): void {
     this.#appends.set(token, purpose);
-    this.effects.push({ kind: "append", partition, records, acks: "required", token });
+    this.effects.push({ kind: "append", partition, records, acks: "required", token, ...(producer && { producer }) });
+  }
+
+  pendingAppend(token: number): PendingAppend | undefined {
+    return this.#appends.get(token);
   }
 
   /** Removes and returns the pending append. The driver reports each token's outcome once. */

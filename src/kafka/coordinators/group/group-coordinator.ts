@@ -8,6 +8,7 @@ import { randomUuidText } from "../../../lib/uuid.ts";
 import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC } from "../../protocol/internal-topics.ts";
 import { buildBatch } from "../../records/build.ts";
+import type { Partition } from "../../replication/partition.ts";
 import { produceTo, type InSyncMin } from "../../replication/produce.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
@@ -21,6 +22,7 @@ import type {
   JoinResult,
   MemberRef,
   Now,
+  OffsetProducer,
   StoredRecord,
   SyncRequest,
   SyncResult,
@@ -143,6 +145,19 @@ export class GroupCoordinator {
     );
   }
 
+  /** Call in the same turn as the marker's append. */
+  endTransaction(partition: number, producerId: number, committed: boolean): void {
+    this.#run(() => this.#core.endTransaction(partition, producerId, committed));
+  }
+
+  /** The partition that a commit for the group would be appended to now, or the error that it would get. */
+  partitionOf(groupId: string): Partition | ErrorCode {
+    const home = this.#core.partitionOf(groupId);
+    if (typeof home === "number") return home;
+    const found = this.#options.replicas().find(GROUP_METADATA_TOPIC, home.partition);
+    return typeof found === "number" ? ErrorCode.NOT_COORDINATOR : found;
+  }
+
   heartbeat(member: MemberRef): ErrorCode {
     return this.#run((now) => this.#core.heartbeat(member, now));
   }
@@ -223,7 +238,7 @@ export class GroupCoordinator {
         this.#respond(effect);
         break;
       case "append":
-        this.#append(effect.partition, effect.records, effect.acks, effect.token);
+        this.#append(effect);
         break;
       case "log":
         this.#log[effect.level](effect.message, effect.fields);
@@ -243,11 +258,12 @@ export class GroupCoordinator {
     else assert(false, `a group request waiting for a "${waiting.kind}" effect got "${effect.kind}"`);
   }
 
-  #append(partition: number, records: readonly StoredRecord[], acks: "required" | "none", token: number): void {
+  #append({ partition, records, acks, token, producer }: Extract<GroupEffect, { readonly kind: "append" }>): void {
     const { host, config, inSyncMin } = this.#options;
     const found = this.#options.replicas().find(GROUP_METADATA_TOPIC, partition);
-    const batch = this.#batchOf(records);
+    const batch = this.#batchOf(records, producer);
     if (typeof found === "number" || batch === undefined) {
+      if (producer !== undefined) this.#core.staged(token, undefined);
       this.#appended(partition, token, typeof found === "number" ? found : ErrorCode.RECORD_LIST_TOO_LARGE, -1);
       return;
     }
@@ -256,7 +272,9 @@ export class GroupCoordinator {
       timeoutMs: config.commitTimeoutMs,
       origin: "coordinator",
     } as const;
+    const { endOffset } = found.log;
     const outcome = produceTo(found, batch, waits, inSyncMin, host.timers);
+    if (producer !== undefined) this.#core.staged(token, found.log.endOffset > endOffset ? endOffset : undefined);
     if (!(outcome instanceof Promise)) {
       this.#appended(partition, token, outcome.error, outcome.baseOffset);
       return;
@@ -268,7 +286,7 @@ export class GroupCoordinator {
   }
 
   /** Returns undefined if a record cannot be encoded. */
-  #batchOf(records: readonly StoredRecord[]): Buffer | undefined {
+  #batchOf(records: readonly StoredRecord[], producer: OffsetProducer | undefined): Buffer | undefined {
     const timestamp = this.#options.host.clock.wallMs();
     const encoded = [];
     for (const record of records) {
@@ -276,7 +294,10 @@ export class GroupCoordinator {
       if (bytes === undefined) return undefined;
       encoded.push({ key: bytes.key, value: bytes.value, timestamp });
     }
-    return buildBatch(encoded, { codec: this.#options.config.codec });
+    const { codec } = this.#options.config;
+    if (producer === undefined) return buildBatch(encoded, { codec });
+    const { producerId, producerEpoch } = producer;
+    return buildBatch(encoded, { codec, producerId, producerEpoch, baseSequence: 0, transactional: true });
   }
 
   #appended(partition: number, token: number, error: ErrorCode, baseOffset: number): void {

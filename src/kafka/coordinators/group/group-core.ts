@@ -184,11 +184,38 @@ export class GroupCore {
     const home = this.#partitionOrError(groupId, "any");
     if (typeof home === "number") return rejectCommit(this.#context, request, ticket, home);
     const known = home.groups.get(groupId);
-    if (known === undefined && generation >= 0)
+    if (known === undefined && generation >= 0 && request.producer === undefined)
       return rejectCommit(this.#context, request, ticket, ErrorCode.ILLEGAL_GENERATION);
     const group = known ?? newGroup(groupId, home, now);
     commitOffsets(this.#context, group, request, ticket, now);
-    if (known === undefined) this.#dropIfUnused(group);
+    // A transactional commit leaves the group unused until `staged`.
+    if (known === undefined && this.effects.at(-1)?.kind !== "append") this.#dropIfUnused(group);
+  }
+
+  /**
+   * Reports that a transactional commit is in the local log, or with undefined that it was refused. Its offsets belong
+   * to the transaction even if their replication fails, because the next coordinator may load them.
+   */
+  staged(token: number, appendedOffset: number | undefined): void {
+    const append = this.#context.pendingAppend(token);
+    assert(append?.kind === "transactional commit", `append ${token} is not a pending transactional commit`);
+    const { group, producerId, offsets } = append;
+    if (appendedOffset === undefined) this.#dropIfUnused(group);
+    else for (const offset of offsets) group.offsets.stage(producerId, { ...offset, appendedOffset });
+  }
+
+  /** Applies a marker that was just appended to a partition of the offsets topic. A running load reads it itself. */
+  endTransaction(partition: number, producerId: number, committed: boolean): void {
+    for (const group of this.#partitions.get(partition)?.groups.values() ?? []) {
+      if (!group.offsets.transactional.has(producerId)) continue;
+      group.offsets.endTransaction(producerId, committed);
+      this.#dropIfUnused(group);
+    }
+  }
+
+  /** The loaded partition of the offsets topic that stores the group, or the error to respond with. */
+  partitionOf(groupId: string): { readonly partition: number } | ErrorCode {
+    return this.#partitionOrError(groupId, "any");
   }
 
   /** Returns offsets in request order, or all committed offsets if `wanted` is null. */
@@ -289,7 +316,8 @@ export class GroupCore {
     const context = this.#context;
     const append = context.takeAppend(token);
     assert(append !== undefined, `append ${token} is not pending`);
-    if (append.kind === "commit") return onCommitStored(context, append, error, baseOffset);
+    if (append.kind === "commit" || append.kind === "transactional commit")
+      return onCommitStored(context, append, error, baseOffset);
     const { group } = append.kind === "replacement" ? append.replacement : append;
     const clientError = groupAppendError(error);
     if (error !== ErrorCode.NONE)

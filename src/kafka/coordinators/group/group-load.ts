@@ -1,5 +1,5 @@
 import { batchBaseOffset, batchIsControl, batchIsTransactional, batchProducerId } from "../../records/batch.ts";
-import { DECOMPRESSED_BYTES_MAX } from "../../records/compression.ts";
+import { DECOMPRESSED_BYTES_MAX, type Decompressed } from "../../records/compression.ts";
 import { readEndTxnMarker } from "../../records/control.ts";
 import { RecordReader } from "../../records/record-reader.ts";
 import type { PartitionLoader } from "../internal-topic.ts";
@@ -35,14 +35,14 @@ export class GroupLoad implements PartitionLoader {
   firstProblem: string | undefined;
 
   /** Replays the batch of `size` bytes at position `at`. */
-  batch(bytes: Buffer, at: number, size: number): void {
+  batch(bytes: Buffer, at: number, size: number, decompressed?: Decompressed): void {
     if (batchIsControl(bytes, at)) {
       this.#endTransaction(bytes, at, size);
       return;
     }
     const producerId = batchIsTransactional(bytes, at) ? batchProducerId(bytes, at) : undefined;
     const records = this.#records;
-    records.open(bytes, at, size, DECOMPRESSED_BYTES_MAX);
+    records.open(bytes, at, size, DECOMPRESSED_BYTES_MAX, decompressed);
     let baseOffset: number | undefined;
     while (records.next()) {
       baseOffset ??= records.offset;

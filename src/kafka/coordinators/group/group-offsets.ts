@@ -1,4 +1,4 @@
-import type { CommittedOffset, LoadedGroup, TopicPartition } from "./types.ts";
+import type { CommittedOffset, LoadedGroup, LoadedOffset, TopicPartition } from "./types.ts";
 
 /** A group's offset state for one topic partition. */
 export interface OffsetEntry extends TopicPartition {
@@ -13,6 +13,8 @@ export interface OffsetEntry extends TopicPartition {
   lastIndex: number;
 }
 
+export type StagedOffset = Omit<LoadedOffset, "appendedOffset">;
+
 export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
 
 /**
@@ -22,8 +24,8 @@ export type PartitionsByTopic = ReadonlyMap<string, ReadonlySet<number>>;
  */
 export class GroupOffsets {
   readonly #topics = new Map<string, Map<number, OffsetEntry>>();
-  /** Offsets of open transactions, by producer id. */
-  readonly transactional = new Map<number, OffsetEntry[]>();
+  /** Offsets of open transactions, by producer id and then by `keyOf`. */
+  readonly transactional = new Map<number, Map<string, LoadedOffset>>();
   #size = 0;
 
   get isEmpty(): boolean {
@@ -36,10 +38,24 @@ export class GroupOffsets {
       entry.committed = committed;
       entry.appendedOffset = appendedOffset;
     }
-    for (const { producerId, topic, partition, committed, appendedOffset } of loaded.transactional) {
-      const open = this.transactional.get(producerId) ?? [];
-      open.push({ ...newEntry(topic, partition), committed, appendedOffset });
-      this.transactional.set(producerId, open);
+    for (const { producerId, ...offset } of loaded.transactional) this.stage(producerId, offset);
+  }
+
+  /** Adds an offset to the producer's open transaction. */
+  stage(producerId: number, offset: LoadedOffset): void {
+    const open = this.transactional.get(producerId) ?? new Map<string, LoadedOffset>();
+    this.transactional.set(producerId, open.set(keyOf(offset.topic, offset.partition), offset));
+  }
+
+  /** A committed transaction's offsets take effect, except where the log has a later commit. */
+  endTransaction(producerId: number, isCommitted: boolean): void {
+    const open = isCommitted ? this.transactional.get(producerId) : undefined;
+    this.transactional.delete(producerId);
+    for (const { topic, partition, committed, appendedOffset } of open?.values() ?? []) {
+      const entry = this.entry(topic, partition);
+      if (entry.appendedOffset > appendedOffset) continue;
+      entry.committed = committed;
+      entry.appendedOffset = appendedOffset;
     }
   }
 
@@ -84,10 +100,8 @@ export class GroupOffsets {
   /** Removes these partitions' offsets and returns the committed and pending entries that were removed. */
   removeAll(gone: PartitionsByTopic): OffsetEntry[] {
     for (const [producerId, open] of this.transactional) {
-      const kept = open.filter((entry) => gone.get(entry.topic)?.has(entry.partition) !== true);
-      if (kept.length === open.length) continue;
-      if (kept.length === 0) this.transactional.delete(producerId);
-      else this.transactional.set(producerId, kept);
+      for (const [key, { topic, partition }] of open) if (gone.get(topic)?.has(partition) === true) open.delete(key);
+      if (open.size === 0) this.transactional.delete(producerId);
     }
     const removed: OffsetEntry[] = [];
     // This runs for every group when topics are deleted, so iterate over the smaller map.
@@ -121,10 +135,13 @@ export class GroupOffsets {
   }
 
   #isInTransaction(topic: string, partition: number): boolean {
-    for (const open of this.transactional.values())
-      if (open.some((entry) => entry.topic === topic && entry.partition === partition)) return true;
+    for (const open of this.transactional.values()) if (open.has(keyOf(topic, partition))) return true;
     return false;
   }
+}
+
+function keyOf(topic: string, partition: number): string {
+  return `${partition}/${topic}`;
 }
 
 function newEntry(topic: string, partition: number): OffsetEntry {

@@ -1,8 +1,5 @@
 import { array, bytes, int32, long, message, string, timestamp } from "../../../codec/notation.ts";
-import { Reader } from "../../../codec/reader.ts";
-import type { Decoded, Input, Schema } from "../../../codec/schema.ts";
-import type { Fields } from "../../../codec/model.ts";
-import { Writer } from "../../../codec/writer.ts";
+import { decode, encode, fits, type EncodedRecord } from "../record-codec.ts";
 import type { CommittedOffset, StoredGroup, StoredRecord } from "./types.ts";
 
 /**
@@ -70,14 +67,6 @@ const GROUP_VALUE_VERSION = 3;
 const OFFSET_VALUE_VERSION = { expiring: 1, plain: 3 } as const;
 /** Marks a missing timestamp. */
 const NO_TIME = -1;
-/** The largest length that fits an int16 prefix. */
-const STRING_BYTES_MAX = 0x7fff;
-
-export interface EncodedRecord {
-  readonly key: Buffer;
-  /** Null: a tombstone. */
-  readonly value: Buffer | null;
-}
 
 /** Returns undefined if a string exceeds the format's limit of 32767 UTF-8 bytes, which newer requests allow. */
 export function encodeRecord(record: StoredRecord): EncodedRecord | undefined {
@@ -148,10 +137,6 @@ function stringsOf(record: StoredRecord): (string | null)[] {
   ];
 }
 
-function fits(text: string | null): boolean {
-  return text === null || 3 * text.length <= STRING_BYTES_MAX || Buffer.byteLength(text) <= STRING_BYTES_MAX;
-}
-
 /** Returns `unknown` for an unsupported version or corrupt data. The result shares no memory with the input. */
 export function decodeRecord(
   key: Buffer,
@@ -208,24 +193,4 @@ function decodeGroup(key: Buffer, value: Buffer | null): ReturnType<typeof decod
 
 function unknown(reason: string): { readonly kind: "unknown"; readonly reason: string } {
   return { kind: "unknown", reason };
-}
-
-function encode<F extends Fields>(schema: Schema<F>, fields: Input<Schema<F>>, version: number): Buffer {
-  const writer = new Writer();
-  writer.int16(version);
-  schema.write(writer, fields, version);
-  return writer.finishBuffer();
-}
-
-/** Returns a description of the problem if the bytes cannot be decoded. */
-function decode<F extends Fields>(
-  schema: Schema<F>,
-  encoded: Buffer,
-): { readonly version: number; readonly fields: Decoded<Schema<F>> } | string {
-  const reader = new Reader(encoded);
-  const version = reader.int16();
-  if (reader.bad) return "corrupt";
-  if (version < schema.versions.first || version > schema.versions.last) return `of unknown version ${version}`;
-  const fields = schema.read(reader, version);
-  return reader.bad ? "corrupt" : { version, fields };
 }

@@ -1,6 +1,6 @@
 import { assert, must } from "../../../lib/assert.ts";
 import { subscribedTopics } from "../../protocol/consumer-protocol.ts";
-import type { DeadlineHandle } from "./deadlines.ts";
+import type { DeadlineHandle } from "../deadlines.ts";
 import { GroupOffsets } from "./group-offsets.ts";
 import type { Member } from "./member.ts";
 import type { GroupProtocol, JoinResult, StoredGroup } from "./types.ts";

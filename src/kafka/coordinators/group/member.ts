@@ -1,5 +1,5 @@
 import { must } from "../../../lib/assert.ts";
-import type { DeadlineHandle } from "./deadlines.ts";
+import type { DeadlineHandle } from "../deadlines.ts";
 import type { GroupProtocol, StoredMember } from "./types.ts";
 
 export const noBytes = Buffer.alloc(0);

@@ -4,8 +4,8 @@ import { errorName, ErrorCode } from "../../protocol/error-codes.ts";
 import { commitAppendError } from "./append-errors.ts";
 import { checkMember, type PendingAppend, type GroupContext } from "./context.ts";
 import type { Group } from "./group.ts";
-import type { OffsetEntry } from "./group-offsets.ts";
-import type { CommitRequest, CommittedOffset, FetchedOffset, Now, StoredRecord } from "./types.ts";
+import type { OffsetEntry, StagedOffset } from "./group-offsets.ts";
+import type { CommitRequest, CommittedOffset, FetchedOffset, Now, OffsetProducer, StoredRecord } from "./types.ts";
 
 /**
  * Handles OffsetCommit once the group is looked up.
@@ -23,6 +23,10 @@ export function commitOffsets(
     rejectCommit(context, request, ticket, error);
     return;
   }
+  if (request.producer !== undefined) {
+    storeInTransaction(context, group, request, request.producer, ticket, now);
+    return;
+  }
   const member = group.members.get(request.memberId);
   if (member !== undefined) context.restartSession(group, member, now);
   store(context, group, request, ticket, now);
@@ -32,16 +36,22 @@ export function rejectCommit(context: GroupContext, request: CommitRequest, tick
   context.effects.push({ kind: "committed", ticket, errors: request.partitions.map(() => error) });
 }
 
-/** An empty group accepts any commit with a negative generation. Source: GroupCoordinator.validateOffsetCommit. */
-function check(context: GroupContext, group: Group, { generation, memberId, instanceId }: CommitRequest): ErrorCode {
+/**
+ * An empty group accepts any commit with a negative generation, and every group accepts a transactional commit that
+ * names no member. Source: GroupCoordinator.validateOffsetCommit.
+ */
+function check(context: GroupContext, group: Group, request: CommitRequest): ErrorCode {
+  const { generation, memberId, instanceId } = request;
+  const isTransactional = request.producer !== undefined;
   if (generation < 0 && group.state === "Empty") return ErrorCode.NONE;
-  if (generation < 0 && memberId === "" && instanceId === null) return ErrorCode.UNKNOWN_MEMBER_ID;
-  const error = checkMember(context, group, memberId, instanceId, "OffsetCommit");
+  if (generation < 0 && memberId === "" && instanceId === null)
+    return isTransactional ? ErrorCode.NONE : ErrorCode.UNKNOWN_MEMBER_ID;
+  const error = checkMember(context, group, memberId, instanceId, isTransactional ? "TxnOffsetCommit" : "OffsetCommit");
   if (error !== ErrorCode.NONE) return error;
   if (generation !== group.generation) return ErrorCode.ILLEGAL_GENERATION;
   // In PreparingRebalance members still commit for the old generation; in CompletingRebalance they have no assignment
   // to commit for.
-  return group.state === "CompletingRebalance" ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
+  return group.state === "CompletingRebalance" && !isTransactional ? ErrorCode.REBALANCE_IN_PROGRESS : ErrorCode.NONE;
 }
 
 function store(context: GroupContext, group: Group, request: CommitRequest, ticket: number, now: Now): void {
@@ -83,6 +93,38 @@ function store(context: GroupContext, group: Group, request: CommitRequest, tick
   context.append(group.home.partition, records, token, { kind: "commit", group, ticket, entries, values, errors });
 }
 
+/** The offsets are staged once the driver has appended them, and take effect with the transaction's commit marker. */
+function storeInTransaction(
+  context: GroupContext,
+  group: Group,
+  request: CommitRequest,
+  producer: OffsetProducer,
+  ticket: number,
+  now: Now,
+): void {
+  const offsets: StagedOffset[] = [];
+  const errors = request.partitions.map(({ topic, partition, offset, leaderEpoch, metadata }): ErrorCode => {
+    if (metadata.length > context.rules.offsetMetadataCharsMax) return ErrorCode.OFFSET_METADATA_TOO_LARGE;
+    const committed = { offset, leaderEpoch, metadata, commitWallMs: now.wallMs, expireWallMs: undefined };
+    offsets.push({ topic, partition, committed });
+    return ErrorCode.NONE;
+  });
+  if (offsets.length === 0) {
+    context.effects.push({ kind: "committed", ticket, errors });
+    return;
+  }
+  const records = offsets.map(({ topic, partition, committed }): StoredRecord => ({
+    kind: "offset",
+    groupId: group.id,
+    topic,
+    partition,
+    value: committed,
+  }));
+  const { producerId } = producer;
+  const purpose = { kind: "transactional commit", group, ticket, producerId, offsets, errors } as const;
+  context.append(group.home.partition, records, context.newToken(), purpose, producer);
+}
+
 /** Stops at Long.MAX_VALUE. Kafka's sum wraps around, so the longest retention times expire at once there. */
 function expiryTime({ wallMs }: Now, retentionMs: Long): Long {
   const sum = addLongs(wallMs, retentionMs);
@@ -91,14 +133,15 @@ function expiryTime({ wallMs }: Now, retentionMs: Long): Long {
 
 export function onCommitStored(
   context: GroupContext,
-  commit: Extract<PendingAppend, { kind: "commit" }>,
+  commit: Extract<PendingAppend, { kind: "commit" | "transactional commit" }>,
   error: ErrorCode,
   baseOffset: number,
 ): void {
-  const { group, ticket, entries, values, errors } = commit;
+  const { group, ticket, errors } = commit;
   const failed = error !== ErrorCode.NONE;
-  for (const [at, entry] of entries.entries())
-    group.offsets.settle(entry, must(values[at], "offset"), failed ? undefined : baseOffset);
+  if (commit.kind === "commit")
+    for (const [at, entry] of commit.entries.entries())
+      group.offsets.settle(entry, must(commit.values[at], "offset"), failed ? undefined : baseOffset);
   if (failed) {
     const clientError = commitAppendError(error);
     context.log("info", "Failed to commit offsets", {

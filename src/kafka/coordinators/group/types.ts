@@ -94,6 +94,13 @@ export interface CommitRequest extends MemberRef {
   /** Undefined means the broker's offsets.retention.minutes. */
   readonly retentionMs: Long | undefined;
   readonly partitions: readonly CommitPartition[];
+  /** Set if the offsets belong to this producer's transaction. */
+  readonly producer?: OffsetProducer;
+}
+
+export interface OffsetProducer {
+  readonly producerId: number;
+  readonly producerEpoch: number;
 }
 
 export interface FetchedOffset extends TopicPartition {
@@ -179,6 +186,8 @@ export type GroupEffect =
       readonly records: readonly StoredRecord[];
       readonly acks: "required" | "none";
       readonly token: number;
+      /** Makes the batch transactional. The driver then calls `staged` in the same turn, before `appended`. */
+      readonly producer?: OffsetProducer;
     }
   | {
       readonly kind: "log";

@@ -55,9 +55,9 @@ export class TxnIndex {
    * searched, because every transaction below the bound was complete by this point.
    */
   collect(fetchOffset: number, upperBound: number, found: AbortedTxn[]): boolean {
-    for (let slot = 0; slot < this.table.count; slot++) {
+    for (let slot = this.#firstEndingFrom(fetchOffset); slot < this.table.count; slot++) {
       const txn = this.entry(slot);
-      if (txn.lastOffset >= fetchOffset && txn.firstOffset < upperBound) found.push(txn);
+      if (txn.firstOffset < upperBound) found.push(txn);
       if (txn.lastStableOffset >= upperBound) return true;
     }
     return false;
@@ -79,6 +79,17 @@ export class TxnIndex {
       lastOffset: this.#lastOffset(slot),
       lastStableOffset: readInt64(bytes, at + 26),
     };
+  }
+
+  /** The first slot whose marker is at or above `offset`. */
+  #firstEndingFrom(offset: number): number {
+    let low = 0;
+    for (let high = this.table.count; low < high;) {
+      const middle = (low + high) >>> 1;
+      if (this.#lastOffset(middle) < offset) low = middle + 1;
+      else high = middle;
+    }
+    return low;
   }
 
   #lastOffset(slot: number): number {

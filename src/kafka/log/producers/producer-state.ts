@@ -79,11 +79,17 @@ export class ProducerState {
   readonly #open = new Map<number, OpenTxn>();
   /** Completed transactions whose marker is not yet below the high watermark, in marker order. */
   #unreplicated: UnreplicatedTxn[] = [];
+  /** The offset of each producer's last marker, if it was applied since the last reset. */
+  readonly #lastMarkers = new Map<number, number>();
   /** The state reflects all batches below this offset. */
   endOffset = 0;
 
   get producers(): ReadonlyMap<number, ProducerEntry> {
     return this.#producers;
+  }
+
+  lastMarkerOffset(producerId: number): number {
+    return this.#lastMarkers.get(producerId) ?? NO_OFFSET;
   }
 
   get isEmpty(): boolean {
@@ -158,6 +164,7 @@ export class ProducerState {
     entry.coordinatorEpoch = marker.coordinatorEpoch;
     entry.lastTimestamp = marker.timestamp;
     this.#open.delete(firstOffset);
+    this.#lastMarkers.set(producerId, offset);
     this.#unreplicated.push({ firstOffset, lastOffset: offset });
     const [oldestOpen] = this.#open.keys();
     return {
@@ -215,7 +222,9 @@ export class ProducerState {
   /** Drops producers that have no open transaction and have been idle for `expirationMs`. */
   expire(wallMs: number, expirationMs: number): void {
     for (const entry of this.#producers.values()) {
-      if (isExpired(entry, wallMs, expirationMs)) this.#producers.delete(entry.producerId);
+      if (!isExpired(entry, wallMs, expirationMs)) continue;
+      this.#producers.delete(entry.producerId);
+      this.#lastMarkers.delete(entry.producerId);
     }
   }
 
@@ -223,6 +232,7 @@ export class ProducerState {
   reset(offset: number, entries: Iterable<ProducerEntry> = []): void {
     this.#producers.clear();
     this.#open.clear();
+    this.#lastMarkers.clear();
     this.#unreplicated = [];
     this.endOffset = offset;
     const open: OpenTxn[] = [];

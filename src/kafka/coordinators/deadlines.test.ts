@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Prng } from "../../../lib/prng.ts";
+import { Prng } from "../../lib/prng.ts";
 import { Deadlines, type DeadlineHandle } from "./deadlines.ts";
 
 test("deadlines fire in time order, ties in the order they were set, and cancelled ones never", () => {

@@ -1,4 +1,4 @@
-import { Heap } from "../../../lib/heap.ts";
+import { Heap } from "../../lib/heap.ts";
 
 /** What the owner of a deadline keeps in order to cancel it. */
 export interface DeadlineHandle {

@@ -7,7 +7,7 @@ import { createPersistentPaths } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { create, setData, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import { OffsetsTopic } from "./offsets-topic.ts";
+import { CoordinatorTopic, offsetsTopicSpec } from "./coordinator-topic.ts";
 import { metadataOf, updateCache, type TestBroker } from "../testing/served.ts";
 import { TopicAdmin } from "./topic-admin.ts";
 
@@ -49,7 +49,7 @@ async function setUp(
     offsetsTopicReplicationFactor: config.replicas ?? 2,
     offsetsTopicSegmentBytes: 4096,
   };
-  const offsetsTopic = new OffsetsTopic({ zookeeper, metadata, topics, config: sizes, log: host.log });
+  const offsetsTopic = new CoordinatorTopic({ zookeeper, metadata, topics, spec: offsetsTopicSpec(sizes), log: host.log });
   const lines = (): string[] => node.log.lines().filter((line) => line.includes(OFFSETS));
   return { zk, state, metadata, offsetsTopic, lines };
 }

@@ -1,0 +1,81 @@
+import type { Decoded, Input } from "../../../codec/schema.ts";
+import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
+import type { VerifyRequest } from "../../coordinators/transaction/types.ts";
+import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
+import { route, type Route } from "../../network/request.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { isInternalTopic } from "../../protocol/internal-topics.ts";
+import { addPartitionsToTxn, LAST_CLIENT_VERSION } from "../../protocol/messages/add-partitions-to-txn.ts";
+import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { abortableFor, fencedFor } from "../producers/old-clients.ts";
+
+type Request = Decoded<typeof addPartitionsToTxn.request>;
+type Transaction = Request["transactions"][number];
+type TopicResults = Input<typeof addPartitionsToTxn.response>["resultsByTopicV3AndBelow"];
+
+const PRODUCER_FENCED_FROM = 2;
+const ABORTABLE_FROM = 5;
+
+/**
+ * AddPartitionsToTxn, versions 0 to 5. Adds all partitions or none: if one is unknown or internal, the others get
+ * OPERATION_NOT_ATTEMPTED. From version 4 on a broker sends several transactions, usually only to verify them.
+ * Source: KafkaApis.handleAddPartitionsToTxnRequest (2.7.1 and 3.8.0).
+ */
+export function addPartitionsToTxnRoute(transactions: TransactionCoordinator, metadata: MetadataCache): Route {
+  return route(addPartitionsToTxn, requiredActions, async (request, { apiVersion }) => {
+    const empty = { errorCode: ErrorCode.NONE, resultsByTransaction: [], resultsByTopicV3AndBelow: [] };
+    if (apiVersion <= LAST_CLIENT_VERSION)
+      return { ...empty, resultsByTopicV3AndBelow: await resultsOf(onlyTransaction(request), apiVersion) };
+    const results = request.transactions.map(async (transaction) => ({
+      transactionalId: transaction.transactionalId,
+      topicResults: await resultsOf(transaction, apiVersion),
+    }));
+    return { ...empty, resultsByTransaction: await Promise.all(results) };
+  });
+
+  async function resultsOf(transaction: Transaction, apiVersion: number): Promise<TopicResults> {
+    const { topics, verifyOnly } = transaction;
+    const partitions = topics.flatMap((topic) =>
+      topic.partitions.map((partition) => ({ topic: topic.name, partition })),
+    );
+    const request = { ...transaction, partitions };
+    const errors = verifyOnly ? transactions.view.verify(request) : await add(request, apiVersion);
+    let next = 0;
+    return topics.map((topic) => ({
+      name: topic.name,
+      resultsByPartition: topic.partitions.map((partitionIndex) => {
+        const error = abortableFor(apiVersion >= ABORTABLE_FROM, errors[next++] ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+        return { partitionIndex, partitionErrorCode: fencedFor(apiVersion >= PRODUCER_FENCED_FROM, error) };
+      }),
+    }));
+  }
+
+  async function add(request: VerifyRequest, apiVersion: number): Promise<ErrorCode[]> {
+    const errors = request.partitions.map(({ topic, partition }): ErrorCode => {
+      if (isInternalTopic(topic) && apiVersion <= LAST_CLIENT_VERSION) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+      return metadata.partition(topic, partition) === undefined
+        ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
+        : ErrorCode.OPERATION_NOT_ATTEMPTED;
+    });
+    if (errors.some((error) => error !== ErrorCode.OPERATION_NOT_ATTEMPTED)) return errors;
+    return errors.fill(await transactions.addPartitions(request));
+  }
+}
+
+function onlyTransaction(request: Request): Transaction {
+  return {
+    transactionalId: request.v3AndBelowTransactionalId,
+    producerId: request.v3AndBelowProducerId,
+    producerEpoch: request.v3AndBelowProducerEpoch,
+    verifyOnly: false,
+    topics: request.v3AndBelowTopics,
+  };
+}
+
+function requiredActions(request: Request, apiVersion: number): Action[] {
+  if (apiVersion > LAST_CLIENT_VERSION) return [onCluster("ClusterAction")];
+  return [
+    onTransactionalId("Write", request.v3AndBelowTransactionalId),
+    ...request.v3AndBelowTopics.map(({ name }) => onTopic("Write", name)),
+  ];
+}

@@ -1,0 +1,34 @@
+import type { Clock } from "../../../host/clock.ts";
+import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
+import { TRANSACTION_STATES } from "../../coordinators/transaction/types.ts";
+import { isAuthorized, onTransactionalId } from "../../network/authorizer.ts";
+import { route, type Route } from "../../network/request.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { listTransactions } from "../../protocol/messages/list-transactions.ts";
+
+/** Kafka has two more states, in which no id is ever listed. */
+const KNOWN_STATES = new Set<string>([...TRANSACTION_STATES, "Dead", "PrepareEpochFence"]);
+
+/**
+ * ListTransactions, versions 0 and 1 (KIP-664, KIP-994): this coordinator's transactional ids that pass all filters and
+ * that the client may describe. Source: TransactionStateManager.listTransactionStates at 3.8.0.
+ */
+export function listTransactionsRoute(transactions: TransactionCoordinator, clock: Clock): Route {
+  return route(listTransactions, "none", ({ stateFilters, producerIdFilters, durationFilter }, context) => {
+    const { view } = transactions;
+    if (view.isLoading)
+      return { errorCode: ErrorCode.COORDINATOR_LOAD_IN_PROGRESS, unknownStateFilters: [], transactionStates: [] };
+    const states = new Set(stateFilters);
+    const producerIds = new Set(producerIdFilters);
+    const startedBefore = durationFilter < 0 ? Infinity : clock.wallMs() - durationFilter;
+    const transactionStates = [];
+    for (const [transactionalId, { state, producerId, startWallMs }] of view.transactions()) {
+      if (states.size > 0 && !states.has(state)) continue;
+      if (producerIds.size > 0 && !producerIds.has(producerId)) continue;
+      if (startWallMs < startedBefore && isAuthorized(context, onTransactionalId("Describe", transactionalId)))
+        transactionStates.push({ transactionalId, producerId, transactionState: state });
+    }
+    const unknownStateFilters = [...states].filter((state) => !KNOWN_STATES.has(state));
+    return { errorCode: ErrorCode.NONE, unknownStateFilters, transactionStates };
+  });
+}

@@ -1,0 +1,42 @@
+import type { Decoded } from "../../../codec/schema.ts";
+import { onCluster } from "../../network/authorizer.ts";
+import { route, type Route } from "../../network/request.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.ts";
+import type { MarkerWriter } from "../producers/marker-writer.ts";
+
+type RequestedMarker = Decoded<typeof writeTxnMarkers.request>["markers"][number];
+
+/**
+ * WriteTxnMarkers, versions 0 and 1, from a coordinator or from a tool that aborts a hanging transaction.
+ * Source: KafkaApis.handleWriteTxnMarkersRequest.
+ */
+export function writeTxnMarkersRoute(writer: MarkerWriter): Route {
+  return route(
+    writeTxnMarkers,
+    () => [{ ...onCluster("ClusterAction"), impliedBy: onCluster("Alter") }],
+    async (request) => ({
+      markers: await all(request.markers, async (marker) => ({
+        producerId: marker.producerId,
+        topics: await all(marker.topics, async ({ name, partitionIndexes }) => ({
+          name,
+          partitions: await all(partitionIndexes, async (partitionIndex) => ({
+            partitionIndex,
+            errorCode: await write(marker, name, partitionIndex),
+          })),
+        })),
+      })),
+    }),
+  );
+
+  async function write(marker: RequestedMarker, topic: string, partition: number): Promise<ErrorCode> {
+    const { producerId, producerEpoch, transactionResult: committed, coordinatorEpoch } = marker;
+    if (typeof producerId !== "number" || producerId < 0) return ErrorCode.INVALID_PRODUCER_ID_MAPPING;
+    if (producerEpoch < 0) return ErrorCode.INVALID_PRODUCER_EPOCH;
+    return writer.write({ producerId, producerEpoch, committed, coordinatorEpoch }, topic, partition);
+  }
+}
+
+function all<T, R>(items: readonly T[], start: (item: T) => Promise<R>): Promise<R[]> {
+  return Promise.all(items.map(start));
+}

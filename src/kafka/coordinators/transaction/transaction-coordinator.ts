@@ -1,0 +1,268 @@
+import { Alarm } from "../../../host/alarm.ts";
+import type { Timer } from "../../../host/clock.ts";
+import type { Host } from "../../../host/host.ts";
+import type { Logger } from "../../../host/log.ts";
+import { assert, assertNever, must } from "../../../lib/assert.ts";
+import { TaskGroup } from "../../../lib/task-group.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
+import { buildBatch } from "../../records/build.ts";
+import { produceTo, type InSyncMin } from "../../replication/produce.ts";
+import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { InternalTopic, type InternalTopicListener } from "../internal-topic.ts";
+import { TransactionCore, type TransactionRules } from "./transaction-core.ts";
+import { TransactionLoad } from "./transaction-load.ts";
+import { encodeTransaction } from "./transaction-records.ts";
+import type {
+  AddRequest,
+  EndRequest,
+  InitRequest,
+  Marker,
+  MarkerResult,
+  Now,
+  Producer,
+  TopicPartition,
+  TransactionEffect,
+  TransactionRequest,
+  TransactionResult,
+} from "./types.ts";
+
+export interface TransactionConfig {
+  readonly rules: TransactionRules;
+  /** request.timeout.ms */
+  readonly appendTimeoutMs: number;
+  /** transaction.state.log.load.buffer.size */
+  readonly loadBytes: number;
+  /** transaction.abort.timed.out.transaction.cleanup.interval.ms */
+  readonly timeoutCheckMs: number;
+  /** transaction.remove.expired.transaction.cleanup.interval.ms */
+  readonly expiryCheckMs: number;
+}
+
+export interface TransactionCoordinatorOptions {
+  readonly host: Host;
+  readonly config: TransactionConfig;
+  readonly inSyncMin: InSyncMin;
+  readonly replicas: Pick<ReplicaManager, "find">;
+  /** See `InternalTopicOptions`. */
+  partitionCount(): Promise<number>;
+  /** Rejects if ZooKeeper is needed and unavailable. */
+  newProducerId(): Promise<number>;
+  /** Tries once to write the marker to each partition. Each promise has the results of some of them. */
+  sendMarkers(marker: Marker, partitions: readonly TopicPartition[]): readonly Promise<readonly MarkerResult[]>[];
+}
+
+export type TransactionView = Pick<
+  TransactionCore,
+  "verify" | "describe" | "transactions" | "isLoading" | "idCount" | "retrying" | "counts"
+>;
+
+/** The driver of `TransactionCore`: applies its effects, supplies the current time and fires its deadlines. */
+export class TransactionCoordinator {
+  readonly #options: TransactionCoordinatorOptions;
+  readonly #log: Logger;
+  /** Not awaited by `close`: appends and markers end when replication closes, and their outcomes are then ignored. */
+  readonly #tasks: TaskGroup;
+  readonly #topic: InternalTopic<TransactionLoad>;
+  readonly #alarm: Alarm;
+  #alarmAtMs: number | undefined;
+  /** Until the partition count is known, a placeholder that owns no partition and so returns NOT_COORDINATOR. */
+  #core: TransactionCore;
+  readonly #waiting = new Map<number, (result: TransactionResult) => void>();
+  #lastTicket = 0;
+  #isApplyingEffects = false;
+  readonly #checkTimers = new Map<string, Timer>();
+  #closed = false;
+
+  constructor(options: TransactionCoordinatorOptions) {
+    const { host, config } = options;
+    this.#options = options;
+    this.#log = host.log.child("transactions");
+    this.#tasks = new TaskGroup((error) => host.fail(error));
+    this.#topic = new InternalTopic({
+      host,
+      topic: TRANSACTION_STATE_TOPIC,
+      loadBytes: config.loadBytes,
+      listener: this.#topicListener(),
+      replicas: () => options.replicas,
+      partitionCount: () => options.partitionCount(),
+    });
+    this.#core = new TransactionCore({ rules: config.rules, partitionCount: 1 });
+    this.#alarm = new Alarm(host, () => {
+      this.#alarmAtMs = undefined;
+      this.#run((now) => this.#core.expire(now));
+    });
+  }
+
+  /** The queries that change nothing. */
+  get view(): TransactionView {
+    return this.#core;
+  }
+
+  /** Starts the periodic checks for timed-out transactions and expired ids. */
+  start(): void {
+    this.#schedule("abortTimedOut", this.#options.config.timeoutCheckMs);
+    this.#schedule("expireIds", this.#options.config.expiryCheckMs);
+  }
+
+  /** Unloads all transactions and fails waiting requests with NOT_COORDINATOR. */
+  async close(): Promise<void> {
+    this.#closed = true;
+    for (const timer of this.#checkTimers.values()) timer.cancel();
+    await this.#topic.close();
+    this.#alarm.set(undefined);
+    assert(this.#waiting.size === 0, `${this.#waiting.size} transaction requests are still waiting after close`);
+  }
+
+  /** Call in the same turn as the role change. `leaderEpoch` is undefined if this broker is not the leader. */
+  onRole(partition: number, leaderEpoch: number | undefined): void {
+    this.#topic.onRole(partition, leaderEpoch);
+  }
+
+  // ---- requests
+
+  /** Rejects like `newProducerId`. */
+  async initProducer(request: Omit<InitRequest, "kind">): Promise<Producer | ErrorCode> {
+    let result = await this.#submit({ ...request, kind: "init" });
+    while (result === "needs producer id")
+      result = await this.#submit({ ...request, kind: "init", unusedProducerId: await this.#options.newProducerId() });
+    return result;
+  }
+
+  async addPartitions(request: Omit<AddRequest, "kind">): Promise<ErrorCode> {
+    return errorOf(await this.#submit({ ...request, kind: "add" }));
+  }
+
+  /** Resolves once the outcome is replicated, which is before the markers are written. */
+  async endTransaction(request: Omit<EndRequest, "kind">): Promise<ErrorCode> {
+    return errorOf(await this.#submit({ ...request, kind: "end" }));
+  }
+
+  #submit(request: TransactionRequest): Promise<TransactionResult> {
+    const ticket = ++this.#lastTicket;
+    return new Promise((settle) => {
+      this.#waiting.set(ticket, settle);
+      this.#run((now) => this.#core.submit(request, ticket, now));
+    });
+  }
+
+  // ---- effects
+
+  /** Feeds the core an input and applies its effects. An append that completes at once adds more during the loop. */
+  #run(input: (now: Now) => void): void {
+    const { clock } = this.#options.host;
+    input({ ms: clock.monotonicMs(), wallMs: clock.wallMs() });
+    if (this.#isApplyingEffects) return;
+    this.#isApplyingEffects = true;
+    const { effects } = this.#core;
+    for (const effect of effects) this.#apply(effect);
+    effects.length = 0;
+    this.#isApplyingEffects = false;
+    // An alarm that is early does no harm, and leaving it saves a timer for each held request.
+    const deadlineMs = this.#core.nextDeadlineMs;
+    if (this.#closed || deadlineMs === undefined || deadlineMs >= (this.#alarmAtMs ?? Infinity)) return;
+    this.#alarmAtMs = deadlineMs;
+    this.#alarm.set(deadlineMs);
+  }
+
+  #apply(effect: TransactionEffect): void {
+    switch (effect.kind) {
+      case "respond":
+        must(this.#waiting.get(effect.ticket), "a waiting transaction request")(effect.result);
+        this.#waiting.delete(effect.ticket);
+        break;
+      case "append":
+        this.#append(effect);
+        break;
+      case "markers":
+        for (const sent of this.#options.sendMarkers(effect.marker, effect.partitions))
+          this.#tasks.run(async () => {
+            const results = await sent;
+            this.#run((now) => this.#core.markersWritten(effect.token, results, now));
+          });
+        break;
+      case "log":
+        this.#log[effect.level](effect.message, effect.fields);
+        break;
+      default:
+        assertNever(effect);
+    }
+  }
+
+  #append({ partition, records, token }: Extract<TransactionEffect, { kind: "append" }>): void {
+    const { host, config, replicas, inSyncMin } = this.#options;
+    const report = (error: ErrorCode): void => {
+      if (token !== undefined) this.#run((now) => this.#core.appended(token, error, now));
+    };
+    const found = replicas.find(TRANSACTION_STATE_TOPIC, partition);
+    if (typeof found === "number") return report(found);
+    const timestamp = host.clock.wallMs();
+    const batch = buildBatch(records.map((record) => ({ ...encodeTransaction(record), timestamp })));
+    const waits = {
+      acks: token === undefined ? 0 : -1,
+      timeoutMs: config.appendTimeoutMs,
+      origin: "coordinator",
+    } as const;
+    const outcome = produceTo(found, batch, waits, inSyncMin, host.timers);
+    if (outcome instanceof Promise) this.#tasks.run(async () => report((await outcome).error));
+    else report(outcome.error);
+  }
+
+  // ---- ownership and checks
+
+  #topicListener(): InternalTopicListener<TransactionLoad> {
+    return {
+      partitionCountKnown: (partitionCount) => {
+        this.#core = new TransactionCore({ rules: this.#options.config.rules, partitionCount });
+      },
+      partitionCountFailed: (error) =>
+        this.#log.warn(
+          "Failed to look up the partition count of __transaction_state; serving no transactions until a retry succeeds",
+          { error },
+        ),
+      elected: (partition, leaderEpoch) => this.#core.loading(partition, leaderEpoch),
+      epochChanged: (partition, leaderEpoch) => this.#core.newEpoch(partition, leaderEpoch),
+      resigned: (partition) => this.#run(() => this.#core.unloaded(partition)),
+      createLoader: () => new TransactionLoad(),
+      loaded: (partition, _leaderEpoch, load, failure) => this.#loaded(partition, load, failure),
+      loadAborted: (partition) => this.#log.info("Aborted loading transactions", { partition }),
+    };
+  }
+
+  #loaded(partition: number, load: TransactionLoad, failure: string | undefined): void {
+    // Part of the log could show an old transaction as ending, and its markers would then end a newer one.
+    if (failure !== undefined) {
+      this.#log.error("Failed to load transactions; they are unavailable until the partition has a new leader", {
+        partition,
+        failure,
+      });
+      return;
+    }
+    if (load.problems > 0)
+      this.#log.warn("Skipped unreadable records while loading transactions", {
+        partition,
+        records: load.problems,
+        first: load.firstProblem,
+      });
+    this.#run(() => this.#core.loaded(partition, load.transactions));
+  }
+
+  /** Runs the check every `intervalMs`, on one partition per event loop turn. */
+  #schedule(check: "abortTimedOut" | "expireIds", intervalMs: number): void {
+    const { timers } = this.#options.host;
+    const next = ([partition, ...rest]: readonly number[]): void => {
+      if (this.#closed) return;
+      if (partition === undefined) return this.#schedule(check, intervalMs);
+      this.#run((now) => this.#core[check](partition, now));
+      timers.soon(() => next(rest));
+    };
+    this.#checkTimers.set(
+      check,
+      timers.after(intervalMs, () => next(this.#core.ownedPartitions)),
+    );
+  }
+}
+
+function errorOf(result: TransactionResult): ErrorCode {
+  return typeof result === "number" ? result : ErrorCode.NONE;
+}

@@ -1,0 +1,526 @@
+import type { LogFields } from "../../../host/log.ts";
+import { assert, assertNever, must } from "../../../lib/assert.ts";
+import { ErrorCode, errorName } from "../../protocol/error-codes.ts";
+import { Deadlines, type DeadlineHandle } from "../deadlines.ts";
+import { partitionForKey } from "../internal-topic.ts";
+import { fits } from "../record-codec.ts";
+import {
+  addPartitions,
+  checkProducer,
+  completed,
+  endTransaction,
+  fenced,
+  includes,
+  initProducer,
+  isEnding,
+  isOpen,
+  type Transition,
+} from "./transitions.ts";
+import type {
+  ClaimedProducer,
+  MarkerResult,
+  Now,
+  StoredTransaction,
+  TopicPartition,
+  TransactionEffect,
+  TransactionRecord,
+  TransactionRequest,
+  TransactionResult,
+  VerifyRequest,
+} from "./types.ts";
+
+export interface TransactionRules {
+  /** transaction.max.timeout.ms */
+  readonly timeoutMsMax: number;
+  /** transactional.id.expiration.ms */
+  readonly idExpirationMs: number;
+}
+
+/** A partition of `__transaction_state` that this broker leads. */
+interface Home {
+  readonly partition: number;
+  /** The leader epoch, which is the coordinator epoch in markers. */
+  epoch: number;
+  isLoaded: boolean;
+  readonly entries: Map<string, Entry>;
+  /** The entries whose transaction is ongoing or ending. */
+  readonly open: Set<Entry>;
+}
+
+/** One transactional id. */
+interface Entry {
+  readonly id: string;
+  readonly home: Home;
+  /** Undefined until the id's first record is replicated. */
+  value: StoredTransaction | undefined;
+  /** See `initProducer`. The record format has no room for it, so a new coordinator does not know it. */
+  bumpedBy: ClaimedProducer | undefined;
+  write: Write | undefined;
+  markers: Markers | undefined;
+  /** Requests that wait for `write` or `markers`, oldest first. */
+  held: Held[];
+}
+
+interface Write {
+  readonly token: number;
+  readonly value: StoredTransaction;
+  readonly bumpedBy: ClaimedProducer | undefined;
+  ticket: number | undefined;
+  /** The record may be in the log, where the next coordinator would find it. The write is retried until it succeeds. */
+  mayBeInLog: boolean;
+  failures: number;
+}
+
+interface Markers {
+  readonly token: number;
+  readonly remaining: Map<string, Set<number>>;
+  failures: number;
+}
+
+interface Held {
+  readonly request: TransactionRequest;
+  readonly ticket: number;
+  deadline: DeadlineHandle | undefined;
+}
+
+type DeadlineEvent =
+  | { readonly kind: "held"; readonly entry: Entry; readonly held: Held }
+  | { readonly kind: "write"; readonly token: number }
+  | { readonly kind: "markers"; readonly token: number; readonly partitions: readonly TopicPartition[] };
+
+/** How long a request waits for the previous change of its id before it gets CONCURRENT_TRANSACTIONS. */
+export const HOLD_MS_MAX = 1000;
+/** A producer has one request at a time, so more than a few come only from competing producers. */
+const HELD_REQUESTS_MAX = 16;
+const RETRY_STEP_MS = 20;
+const RETRY_MS_MAX = 500;
+/** Markers are expected to fail during an election, so only this many failures are worth a warning. */
+const MARKER_FAILURES_WARNED = 50;
+/** Roughly the size of a batch of tombstones. */
+const TOMBSTONE_CHARS_MAX = 32 * 1024;
+
+/** Append errors after which the log is unchanged. */
+const REFUSALS = new Set<ErrorCode>([
+  ErrorCode.NOT_ENOUGH_REPLICAS,
+  ErrorCode.MESSAGE_TOO_LARGE,
+  ErrorCode.RECORD_LIST_TOO_LARGE,
+]);
+
+/** Marker results after which the partition cannot hold an open transaction of this producer epoch. */
+const MARKER_DONE = new Set<ErrorCode>([
+  ErrorCode.NONE,
+  ErrorCode.INVALID_PRODUCER_EPOCH,
+  ErrorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
+  ErrorCode.UNSUPPORTED_VERSION,
+]);
+
+/**
+ * The transaction coordinator's state machine for the `__transaction_state` partitions that this broker leads. Like
+ * `GroupCore` it does no I/O and reads no clock: inputs add to `effects`, and each ticket is settled exactly once.
+ * No success is reported and no marker is sent before the state that it rests on is replicated.
+ * Source: core/src/main/scala/kafka/coordinator/transaction at 2.7.1.
+ */
+export class TransactionCore {
+  /** In order; emptied by the driver. */
+  readonly effects: TransactionEffect[] = [];
+  readonly counts = { committed: 0, aborted: 0, timedOut: 0 };
+  readonly #rules: TransactionRules;
+  readonly #partitionCount: number;
+  readonly #homes = new Map<number, Home>();
+  readonly #deadlines = new Deadlines<DeadlineEvent>();
+  /** The entry of each write and each set of markers in progress. */
+  readonly #byToken = new Map<number, Entry>();
+  #lastToken = 0;
+
+  constructor(options: { rules: TransactionRules; partitionCount: number }) {
+    this.#rules = options.rules;
+    this.#partitionCount = options.partitionCount;
+  }
+
+  // ---- ownership
+
+  loading(partition: number, epoch: number): void {
+    assert(!this.#homes.has(partition), `transaction state partition ${partition} is owned already`);
+    this.#homes.set(partition, { partition, epoch, isLoaded: false, entries: new Map(), open: new Set() });
+  }
+
+  /** This broker stays the leader in a new epoch. */
+  newEpoch(partition: number, epoch: number): void {
+    this.#home(partition).epoch = epoch;
+  }
+
+  loaded(partition: number, transactions: ReadonlyMap<string, StoredTransaction>): void {
+    const home = this.#home(partition);
+    home.isLoaded = true;
+    for (const [id, value] of transactions) {
+      const entry = newEntry(id, home);
+      home.entries.set(id, entry);
+      this.#set(entry, value);
+      // The end of a new leader's log may not be replicated yet. Acting on a commit that the next leader does not know
+      // would commit some partitions and abort the others, so the record is written again first.
+      if (isOpen(value)) this.#write(entry, { value, bumpedBy: undefined, ticket: undefined, mayBeInLog: true });
+    }
+    this.#log("info", "Loaded transactions", {
+      partition,
+      epoch: home.epoch,
+      ids: transactions.size,
+      open: home.open.size,
+    });
+  }
+
+  /** This broker no longer leads the partition. Waiting requests get NOT_COORDINATOR. */
+  unloaded(partition: number): void {
+    const home = this.#home(partition);
+    this.#homes.delete(partition);
+    for (const [token, entry] of this.#byToken) {
+      if (entry.home !== home) continue;
+      this.#byToken.delete(token);
+      this.#failWaiting(entry, ErrorCode.NOT_COORDINATOR);
+    }
+    this.#log("info", "Unloaded transactions", { partition, epoch: home.epoch, ids: home.entries.size });
+  }
+
+  get ownedPartitions(): readonly number[] {
+    return [...this.#homes.values()].filter((home) => home.isLoaded).map((home) => home.partition);
+  }
+
+  get isLoading(): boolean {
+    return [...this.#homes.values()].some((home) => !home.isLoaded);
+  }
+
+  // ---- requests
+
+  submit(request: TransactionRequest, ticket: number, now: Now): void {
+    const { transactionalId: id } = request;
+    const isBadTimeout =
+      request.kind === "init" && (request.timeoutMs <= 0 || request.timeoutMs > this.#rules.timeoutMsMax);
+    const home = this.#homeOrError(id);
+    if (isBadTimeout && home !== ErrorCode.INVALID_REQUEST)
+      this.#respond(ticket, ErrorCode.INVALID_TRANSACTION_TIMEOUT);
+    else if (typeof home === "number") this.#respond(ticket, home);
+    else this.#handle(home.entries.get(id) ?? newEntry(id, home), { request, ticket, deadline: undefined }, now);
+  }
+
+  /** Whether each partition is in the producer's ongoing transaction (KIP-890). Never waits and changes nothing. */
+  verify(request: VerifyRequest): ErrorCode[] {
+    const all = (error: ErrorCode): ErrorCode[] => request.partitions.map(() => error);
+    const home = this.#homeOrError(request.transactionalId);
+    if (typeof home === "number") return all(home);
+    const { value, write } = home.entries.get(request.transactionalId) ?? {};
+    const error = checkProducer(value, request);
+    if (value === undefined || error !== ErrorCode.NONE) return all(error);
+    if (isEnding(value) || write?.value === value) return all(ErrorCode.CONCURRENT_TRANSACTIONS);
+    return request.partitions.map((partition) =>
+      value.state === "Ongoing" && includes(value, partition) ? ErrorCode.NONE : ErrorCode.TRANSACTION_ABORTABLE,
+    );
+  }
+
+  /** While a transaction is ending, its partitions are those that still lack a marker. */
+  describe(id: string): StoredTransaction | ErrorCode {
+    const home = this.#homeOrError(id);
+    if (typeof home === "number") return home;
+    const { value, markers } = home.entries.get(id) ?? {};
+    if (value === undefined) return ErrorCode.TRANSACTIONAL_ID_NOT_FOUND;
+    return markers === undefined ? value : { ...value, partitions: markers.remaining };
+  }
+
+  /** All loaded ids, or only those whose transaction is ongoing or ending. */
+  *transactions(which: "all" | "open" = "all"): Generator<readonly [id: string, value: StoredTransaction], void> {
+    for (const home of this.#homes.values())
+      for (const { id, value } of which === "all" ? home.entries.values() : home.open)
+        if (value !== undefined) yield [id, value];
+  }
+
+  get idCount(): number {
+    return [...this.#homes.values()].reduce((sum, home) => sum + home.entries.size, 0);
+  }
+
+  /** The number of transactions whose state record or markers have failed and are being retried. */
+  retrying(what: "write" | "markers"): number {
+    return [...this.#byToken.values()].filter((entry) => (entry[what]?.failures ?? 0) > 0).length;
+  }
+
+  #handle(entry: Entry, held: Held, now: Now): void {
+    const { request, ticket } = held;
+    const transition = decide(entry, request, now.wallMs);
+    if (transition.kind === "wait" || transition.kind === "fence") this.#hold(entry, held, now);
+    else this.#deadlines.cancel(held.deadline);
+    if (transition.kind === "wait") return;
+    if (transition.kind === "respond") return this.#respond(ticket, transition.result);
+    const { value } = transition;
+    const bumpedBy = request.kind === "init" ? request.current : entry.bumpedBy;
+    if (transition.kind === "fence") this.#log("info", "Aborting a transaction to fence its producer", fieldsOf(entry));
+    entry.home.entries.set(entry.id, entry);
+    this.#write(entry, {
+      value,
+      bumpedBy,
+      ticket: transition.kind === "write" ? ticket : undefined,
+      mayBeInLog: false,
+    });
+  }
+
+  /** Kafka responds with CONCURRENT_TRANSACTIONS at once, which costs every busy producer a backoff per transaction. */
+  #hold(entry: Entry, held: Held, now: Now): void {
+    if (entry.held.length >= HELD_REQUESTS_MAX) return this.#respond(held.ticket, ErrorCode.CONCURRENT_TRANSACTIONS);
+    held.deadline ??= this.#deadlines.set(now.ms + HOLD_MS_MAX, { kind: "held", entry, held });
+    entry.held.push(held);
+  }
+
+  #resumeHeld(entry: Entry, now: Now): void {
+    for (const held of entry.held.splice(0)) this.#handle(entry, held, now);
+  }
+
+  #failWaiting(entry: Entry, error: ErrorCode): void {
+    const { write } = entry;
+    if (write?.ticket !== undefined) {
+      this.#respond(write.ticket, error);
+      write.ticket = undefined;
+    }
+    for (const { ticket, deadline } of entry.held.splice(0)) {
+      this.#deadlines.cancel(deadline);
+      this.#respond(ticket, error);
+    }
+  }
+
+  // ---- the state log
+
+  #write(entry: Entry, write: Omit<Write, "token" | "failures">): void {
+    const token = this.#newToken(entry);
+    entry.write = { ...write, token, failures: 0 };
+    this.#append(entry, write.value, token);
+  }
+
+  #append({ id, home }: Entry, value: StoredTransaction, token: number | undefined): void {
+    this.effects.push({ kind: "append", partition: home.partition, records: [{ transactionalId: id, value }], token });
+  }
+
+  /** Reports the outcome of an append. Ignored if the partition has been unloaded since. */
+  appended(token: number, error: ErrorCode, now: Now): void {
+    const entry = this.#byToken.get(token);
+    if (entry === undefined) return;
+    const write = must(entry.write, "the write of a pending append");
+    if (error !== ErrorCode.NONE) return this.#appendFailed(entry, write, error, now);
+    this.#byToken.delete(token);
+    entry.write = undefined;
+    entry.bumpedBy = write.bumpedBy;
+    this.#set(entry, write.value);
+    if (write.ticket !== undefined) this.#respond(write.ticket, write.value);
+    if (isEnding(write.value)) this.#startMarkers(entry, write.value, now);
+    this.#resumeHeld(entry, now);
+  }
+
+  #appendFailed(entry: Entry, write: Write, error: ErrorCode, now: Now): void {
+    if (write.failures++ === 0)
+      this.#log("warn", "Failed to store transaction state", { ...fieldsOf(entry), error: errorName(error) });
+    this.#failWaiting(entry, clientError(error));
+    write.mayBeInLog ||= !REFUSALS.has(error);
+    if (write.mayBeInLog) {
+      this.#deadlines.set(now.ms + backoffMs(write.failures), { kind: "write", token: write.token });
+      return;
+    }
+    this.#byToken.delete(write.token);
+    entry.write = undefined;
+    if (entry.value === undefined) entry.home.entries.delete(entry.id);
+  }
+
+  #set(entry: Entry, value: StoredTransaction): void {
+    entry.value = value;
+    if (isOpen(value)) entry.home.open.add(entry);
+    else entry.home.open.delete(entry);
+  }
+
+  // ---- markers
+
+  #startMarkers(entry: Entry, value: StoredTransaction, now: Now): void {
+    const remaining = new Map<string, Set<number>>();
+    const partitions: TopicPartition[] = [];
+    for (const [topic, numbers] of value.partitions) {
+      if (numbers.size > 0) remaining.set(topic, new Set(numbers));
+      for (const partition of numbers) partitions.push({ topic, partition });
+    }
+    if (partitions.length === 0) return this.#complete(entry, now);
+    const token = this.#newToken(entry);
+    entry.markers = { token, remaining, failures: 0 };
+    this.#sendMarkers(entry, token, partitions);
+  }
+
+  #sendMarkers(entry: Entry, token: number, partitions: readonly TopicPartition[]): void {
+    const { producerId, producerEpoch, state } = must(entry.value, "an ending transaction");
+    const marker = {
+      producerId,
+      producerEpoch,
+      committed: state === "PrepareCommit",
+      coordinatorEpoch: entry.home.epoch,
+    };
+    this.effects.push({ kind: "markers", marker, partitions, token });
+  }
+
+  /** Reports some of the results of a "markers" effect. Ignored if the partition has been unloaded since. */
+  markersWritten(token: number, results: readonly MarkerResult[], now: Now): void {
+    const entry = this.#byToken.get(token);
+    if (entry === undefined) return;
+    const markers = must(entry.markers, "the markers of an ending transaction");
+    const failed: MarkerResult[] = [];
+    for (const result of results) {
+      const numbers = markers.remaining.get(result.topic);
+      if (!MARKER_DONE.has(result.error)) failed.push(result);
+      else if (numbers?.delete(result.partition) === true && numbers.size === 0) markers.remaining.delete(result.topic);
+    }
+    const [first] = failed;
+    if (first !== undefined) {
+      if (++markers.failures === MARKER_FAILURES_WARNED)
+        this.#log("warn", "Failed to write a transaction marker; retrying", {
+          ...fieldsOf(entry),
+          target: `${first.topic}-${first.partition}`,
+          error: errorName(first.error),
+        });
+      this.#deadlines.set(now.ms + backoffMs(markers.failures), { kind: "markers", token, partitions: failed });
+    }
+    if (markers.remaining.size > 0) return;
+    this.#byToken.delete(token);
+    entry.markers = undefined;
+    this.#complete(entry, now);
+    this.#resumeHeld(entry, now);
+  }
+
+  /**
+   * Nothing waits for this record to be replicated. The next transaction's record follows it in the log, so if it is
+   * lost, no later transaction has begun, and the next coordinator can safely write the same markers again.
+   */
+  #complete(entry: Entry, now: Now): void {
+    const value = completed(must(entry.value, "an ending transaction"), now.wallMs);
+    this.counts[value.state === "CompleteCommit" ? "committed" : "aborted"]++;
+    this.#set(entry, value);
+    this.#append(entry, value, undefined);
+  }
+
+  // ---- time
+
+  get nextDeadlineMs(): number | undefined {
+    return this.#deadlines.nextMs;
+  }
+
+  expire(now: Now): void {
+    for (let event = this.#deadlines.take(now.ms); event !== undefined; event = this.#deadlines.take(now.ms)) {
+      if (event.kind === "held") {
+        const { entry, held } = event;
+        entry.held = entry.held.filter((other) => other !== held);
+        this.#respond(held.ticket, ErrorCode.CONCURRENT_TRANSACTIONS);
+        continue;
+      }
+      const entry = this.#byToken.get(event.token);
+      if (entry === undefined) continue;
+      if (event.kind === "markers") this.#sendMarkers(entry, event.token, event.partitions);
+      else this.#append(entry, must(entry.write, "the write to retry").value, event.token);
+    }
+  }
+
+  /** Aborts the partition's transactions that have exceeded their timeout, and fences their producers. */
+  abortTimedOut(partition: number, { wallMs }: Now): void {
+    for (const entry of this.#homes.get(partition)?.open ?? []) {
+      const { value, write } = entry;
+      if (write !== undefined || value?.state !== "Ongoing" || value.startWallMs + value.timeoutMs >= wallMs) continue;
+      this.counts.timedOut++;
+      this.#log("info", "Aborting a transaction that timed out", { ...fieldsOf(entry), timeoutMs: value.timeoutMs });
+      this.#write(entry, { value: fenced(value, wallMs), bumpedBy: undefined, ticket: undefined, mayBeInLog: false });
+    }
+  }
+
+  /** Forgets the partition's idle ids. If a tombstone is lost, the next coordinator expires the id again. */
+  expireIds(partition: number, { wallMs }: Now): void {
+    const home = this.#homes.get(partition);
+    if (home === undefined) return;
+    const before = home.entries.size;
+    let records: TransactionRecord[] = [];
+    let chars = Infinity;
+    for (const { id, value, write } of home.entries.values()) {
+      if (write !== undefined || value === undefined || isOpen(value)) continue;
+      if (value.updateWallMs + this.#rules.idExpirationMs > wallMs) continue;
+      home.entries.delete(id);
+      if (chars >= TOMBSTONE_CHARS_MAX) {
+        chars = 0;
+        records = [];
+        this.effects.push({ kind: "append", partition, records, token: undefined });
+      }
+      records.push({ transactionalId: id, value: null });
+      chars += id.length;
+    }
+    const ids = before - home.entries.size;
+    if (ids > 0) this.#log("info", "Removed expired transactional ids", { partition, ids });
+  }
+
+  // ---- shared
+
+  #home(partition: number): Home {
+    return must(this.#homes.get(partition), `transaction state partition ${partition}`);
+  }
+
+  #homeOrError(id: string): Home | ErrorCode {
+    if (id === "" || !fits(id)) return ErrorCode.INVALID_REQUEST;
+    const home = this.#homes.get(partitionForKey(id, this.#partitionCount));
+    if (home === undefined) return ErrorCode.NOT_COORDINATOR;
+    return home.isLoaded ? home : ErrorCode.COORDINATOR_LOAD_IN_PROGRESS;
+  }
+
+  #newToken(entry: Entry): number {
+    this.#byToken.set(++this.#lastToken, entry);
+    return this.#lastToken;
+  }
+
+  #respond(ticket: number, result: TransactionResult): void {
+    this.effects.push({ kind: "respond", ticket, result });
+  }
+
+  #log(level: "info" | "warn", message: string, fields: LogFields): void {
+    this.effects.push({ kind: "log", level, message, fields });
+  }
+}
+
+function newEntry(id: string, home: Home): Entry {
+  return { id, home, value: undefined, bumpedBy: undefined, write: undefined, markers: undefined, held: [] };
+}
+
+function decide({ value, bumpedBy, write }: Entry, request: TransactionRequest, wallMs: number): Transition {
+  const error = request.kind === "init" ? ErrorCode.NONE : checkProducer(value, request);
+  if (error !== ErrorCode.NONE) return { kind: "respond", result: error };
+  if (write !== undefined) return { kind: "wait" };
+  switch (request.kind) {
+    case "init":
+      return initProducer(value, bumpedBy, request, wallMs);
+    case "add":
+      return addPartitions(must(value, "a checked producer's state"), request, wallMs);
+    case "end":
+      return endTransaction(must(value, "a checked producer's state"), request, wallMs);
+    default:
+      return assertNever(request);
+  }
+}
+
+/** Source: TransactionStateManager.appendTransactionToLog. */
+function clientError(error: ErrorCode): ErrorCode {
+  switch (error) {
+    case ErrorCode.UNKNOWN_TOPIC_OR_PARTITION:
+    case ErrorCode.NOT_ENOUGH_REPLICAS:
+    case ErrorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    case ErrorCode.REQUEST_TIMED_OUT:
+      return ErrorCode.COORDINATOR_NOT_AVAILABLE;
+    case ErrorCode.NOT_LEADER_OR_FOLLOWER:
+    case ErrorCode.KAFKA_STORAGE_ERROR:
+      return ErrorCode.NOT_COORDINATOR;
+    default:
+      return ErrorCode.UNKNOWN_SERVER_ERROR;
+  }
+}
+
+function backoffMs(failures: number): number {
+  return Math.min(failures * RETRY_STEP_MS, RETRY_MS_MAX);
+}
+
+function fieldsOf({ id, home, value }: Entry): LogFields {
+  return {
+    transactionalId: id,
+    partition: home.partition,
+    producerId: value?.producerId,
+    producerEpoch: value?.producerEpoch,
+  };
+}

@@ -1,0 +1,106 @@
+import type { LogFields } from "../../../host/log.ts";
+import type { Long } from "../../../lib/long.ts";
+import type { ErrorCode } from "../../protocol/error-codes.ts";
+import type { TopicPartition } from "../group/types.ts";
+
+/** Inputs and outputs of the transaction coordinator's core, independent of the wire and disk formats. */
+
+export type { Now, TopicPartition } from "../group/types.ts";
+
+/** The states that are stored, in the order of their codes. Source: TransactionState in TransactionMetadata.scala. */
+export const TRANSACTION_STATES = [
+  "Empty",
+  "Ongoing",
+  "PrepareCommit",
+  "PrepareAbort",
+  "CompleteCommit",
+  "CompleteAbort",
+] as const;
+
+export type TransactionState = (typeof TRANSACTION_STATES)[number];
+
+export interface Producer {
+  readonly producerId: number;
+  readonly producerEpoch: number;
+}
+
+/** A producer as a request names it. The id may be one that no broker can have issued. */
+export interface ClaimedProducer {
+  readonly producerId: Long;
+  readonly producerEpoch: number;
+}
+
+/** The state of a transactional id: the value of its record in `__transaction_state`. */
+export interface StoredTransaction extends Producer {
+  readonly state: TransactionState;
+  readonly timeoutMs: number;
+  /** Partition numbers by topic. */
+  readonly partitions: ReadonlyMap<string, ReadonlySet<number>>;
+  readonly updateWallMs: number;
+  /** -1 before the producer's first transaction. */
+  readonly startWallMs: number;
+}
+
+/** A null value is a tombstone. */
+export interface TransactionRecord {
+  readonly transactionalId: string;
+  readonly value: StoredTransaction | null;
+}
+
+export interface InitRequest {
+  readonly kind: "init";
+  readonly transactionalId: string;
+  readonly timeoutMs: number;
+  /** Set by a producer that bumps its own epoch (KIP-360). */
+  readonly current: ClaimedProducer | undefined;
+  /** An unused producer id. The driver supplies one after the result "needs producer id". */
+  readonly unusedProducerId?: number;
+}
+
+export interface AddRequest extends ClaimedProducer {
+  readonly kind: "add";
+  readonly transactionalId: string;
+  readonly partitions: readonly TopicPartition[];
+}
+
+export interface EndRequest extends ClaimedProducer {
+  readonly kind: "end";
+  readonly transactionalId: string;
+  readonly committed: boolean;
+}
+
+export type TransactionRequest = InitRequest | AddRequest | EndRequest;
+
+export type VerifyRequest = Omit<AddRequest, "kind">;
+
+/** The producer to continue as, or an error other than NONE. */
+export type TransactionResult = Producer | ErrorCode | "needs producer id";
+
+export interface Marker extends Producer {
+  readonly committed: boolean;
+  readonly coordinatorEpoch: number;
+}
+
+export interface MarkerResult extends TopicPartition {
+  /** NONE also for a partition that has been deleted. */
+  readonly error: ErrorCode;
+}
+
+/** Actions for the driver to perform, in order. A ticket identifies a waiting request. */
+export type TransactionEffect =
+  | { readonly kind: "respond"; readonly ticket: number; readonly result: TransactionResult }
+  /** With a token, the driver reports once whether all in-sync replicas have the records. */
+  | {
+      readonly kind: "append";
+      readonly partition: number;
+      readonly records: readonly TransactionRecord[];
+      readonly token: number | undefined;
+    }
+  /** The driver makes one attempt, and reports each partition's result once, in any number of calls. */
+  | {
+      readonly kind: "markers";
+      readonly marker: Marker;
+      readonly partitions: readonly TopicPartition[];
+      readonly token: number;
+    }
+  | { readonly kind: "log"; readonly level: "info" | "warn"; readonly message: string; readonly fields: LogFields };
