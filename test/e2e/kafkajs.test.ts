@@ -1,6 +1,7 @@
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { CompressionTypes, Kafka, logLevel, type Admin } from "kafkajs";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { CompressionTypes, Kafka, logLevel, type Admin, type Producer } from "kafkajs";
 import { startOdradekBroker, type OdradekBroker } from "../support/odradek-broker.ts";
+import { eventually } from "../support/processes.ts";
 import { startOurZooKeeper, type OurZooKeeper } from "../support/zookeeper-member.ts";
 
 describe("kafkajs on our broker on our ZooKeeper member", () => {
@@ -11,7 +12,17 @@ describe("kafkajs on our broker on our ZooKeeper member", () => {
 
   beforeAll(async () => {
     zookeeper = await startOurZooKeeper();
-    broker = await startOdradekBroker({ brokerId: 7, zookeeper: `127.0.0.1:${zookeeper.port}` });
+    broker = await startOdradekBroker({
+      brokerId: 7,
+      zookeeper: `127.0.0.1:${zookeeper.port}`,
+      settings: {
+        "offsets.topic.replication.factor": "1",
+        "offsets.topic.num.partitions": "1",
+        "transaction.state.log.replication.factor": "1",
+        "transaction.state.log.num.partitions": "1",
+        "group.initial.rebalance.delay.ms": "0",
+      },
+    });
     kafka = new Kafka({ brokers: [broker.bootstrap], logLevel: logLevel.NOTHING });
     admin = kafka.admin();
     await admin.connect();
@@ -68,6 +79,46 @@ describe("kafkajs on our broker on our ZooKeeper member", () => {
     });
     await producer.disconnect();
     expect(await offsets("produced")).toEqual(["0-1", "0-100"]);
+  });
+
+  test("transactions commit, abort and fence", async () => {
+    const topic = "transactional";
+    await admin.createTopics({ topics: [{ topic }] });
+    const start = async () => {
+      const producer = kafka.producer({ transactionalId: "x", maxInFlightRequests: 1 });
+      await producer.connect();
+      onTestFinished(() => producer.disconnect());
+      return producer;
+    };
+    const begin = async (producer: Producer, value: string, offset: string) => {
+      const transaction = await producer.transaction();
+      await transaction.send({ topic, messages: [{ value }] });
+      await transaction.sendOffsets({
+        consumerGroupId: "offsets",
+        topics: [{ topic, partitions: [{ partition: 0, offset }] }],
+      });
+      return transaction;
+    };
+    const first = await start();
+    await (await begin(first, "committed", "1")).commit();
+    await (await begin(first, "aborted", "2")).abort();
+    const fenced = await begin(first, "fenced", "3");
+    const last = await (await start()).transaction();
+    await expect(fenced.commit()).rejects.toMatchObject({ type: "INVALID_PRODUCER_EPOCH" });
+    await last.send({ topic, messages: [{ value: "last" }] });
+    await last.commit();
+    expect(await admin.fetchOffsets({ groupId: "offsets", topics: [topic] })).toMatchObject([
+      { partitions: [{ offset: "1" }] },
+    ]);
+
+    const values: string[] = [];
+    const consumer = kafka.consumer({ groupId: "reader", readUncommitted: false, maxWaitTimeInMs: 50 });
+    await consumer.connect();
+    onTestFinished(() => consumer.disconnect());
+    await consumer.subscribe({ topic, fromBeginning: true });
+    await consumer.run({ eachMessage: async ({ message }) => void values.push(String(message.value)) });
+    await eventually("the last record is read", () => values.includes("last"));
+    expect(values).toEqual(["committed", "last"]);
   });
 
   test("the cluster is described", async () => {

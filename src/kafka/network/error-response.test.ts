@@ -36,7 +36,7 @@ function zeroes(fields: Fields): Struct {
 function errorCodes(fields: Fields, value: Struct, version: number): unknown[] {
   return Object.entries(fields).flatMap(([name, { type, versions }]) => {
     if (!covers(versions, version)) return [];
-    if (name === "errorCode") return [value[name]];
+    if (name === "errorCode" || name === "partitionErrorCode") return [value[name]];
     if (type.kind !== "array" || type.element.kind !== "struct") return [];
     const { element } = type;
     return ((value[name] ?? []) as Struct[]).flatMap((item) => errorCodes(element.fields, item, version));

@@ -15,7 +15,8 @@ async function setUp(topics: Readonly<Record<string, readonly number[]>>, partit
   const topic = { requested: 0, response: (): Promise<ErrorCode> => Promise.resolve(ErrorCode.NONE) };
   const transactionTopic = {
     name: TRANSACTIONS,
-    ensure: () => Promise.resolve(metadata.hasTopic(TRANSACTIONS) ? ErrorCode.NONE : ErrorCode.INVALID_REPLICATION_FACTOR),
+    ensure: () =>
+      Promise.resolve(metadata.hasTopic(TRANSACTIONS) ? ErrorCode.NONE : ErrorCode.INVALID_REPLICATION_FACTOR),
     partitionCountForRouting: () => Promise.resolve(9),
   };
   const offsetsTopic = {

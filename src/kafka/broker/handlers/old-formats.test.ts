@@ -20,6 +20,7 @@ import { RecordWork } from "../../log/work/record-work.ts";
 import { FetchSessions } from "../fetch/fetch-sessions.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
+import type { PartitionVerifier } from "../producers/partition-verifier.ts";
 import { fetchRoute } from "./fetch.ts";
 import { produceRoute } from "./produce.ts";
 
@@ -47,7 +48,7 @@ class Fixture {
       buffers: host.buffers,
     };
     const routes = [
-      produceRoute({ ...shared, inSyncMin: () => 1 }),
+      produceRoute({ ...shared, inSyncMin: () => 1, verifier: {} as PartitionVerifier }),
       fetchRoute({
         ...shared,
         sessions: new FetchSessions({ slots: 10, random: host.random }),

@@ -117,7 +117,13 @@ const configResources = [
 const alterConfigs = { resources: configResources, validateOnly: false };
 const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 };
 const transaction = { transactionalId: "x", producerId: 7, producerEpoch: 0 };
-const addPartitions = { transactions: [], v3AndBelowTransactionalId: "x", v3AndBelowProducerId: 7, v3AndBelowProducerEpoch: 0, v3AndBelowTopics: topicT };
+const addPartitions = {
+  transactions: [],
+  v3AndBelowTransactionalId: "x",
+  v3AndBelowProducerId: 7,
+  v3AndBelowProducerEpoch: 0,
+  v3AndBelowTopics: topicT,
+};
 const anyAcl = {
   resourceTypeFilter: 1,
   resourceNameFilter: null,
@@ -201,7 +207,14 @@ const CASES: readonly Case[] = [
   needs(apis.addOffsetsToTxn, 3, { ...transaction, groupId: "g" }, "Write TransactionalId:x", "Read Group:g"),
   needs(apis.endTxn, 3, { ...transaction, committed: true }, "Write TransactionalId:x"),
   needs(apis.writeTxnMarkers, 0, { markers: [] }, "Alter Cluster", "ClusterAction Cluster"),
-  needs(apis.txnOffsetCommit, 3, { ...transaction, groupId: "g", topics: topicT }, "Write TransactionalId:x", "Read Group:g", "Read Topic:t"),
+  needs(
+    apis.txnOffsetCommit,
+    3,
+    { ...transaction, groupId: "g", topics: topicT },
+    "Write TransactionalId:x",
+    "Read Group:g",
+    "Read Topic:t",
+  ),
   needs(apis.describeProducers, 0, { topics: offsetsOfT }, "Read Topic:t"),
   needs(apis.describeTransactions, 0, { transactionalIds: ["x"] }, "Describe TransactionalId:x"),
   needs(apis.listTransactions, 0, { stateFilters: [], producerIdFilters: [] }),

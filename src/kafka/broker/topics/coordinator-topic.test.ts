@@ -49,7 +49,13 @@ async function setUp(
     offsetsTopicReplicationFactor: config.replicas ?? 2,
     offsetsTopicSegmentBytes: 4096,
   };
-  const offsetsTopic = new CoordinatorTopic({ zookeeper, metadata, topics, spec: offsetsTopicSpec(sizes), log: host.log });
+  const offsetsTopic = new CoordinatorTopic({
+    zookeeper,
+    metadata,
+    topics,
+    spec: offsetsTopicSpec(sizes),
+    log: host.log,
+  });
   const lines = (): string[] => node.log.lines().filter((line) => line.includes(OFFSETS));
   return { zk, state, metadata, offsetsTopic, lines };
 }
