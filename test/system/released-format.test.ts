@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { freePlace, odradek, up } from "../support/local-cluster.ts";
 import { zookeeper } from "../support/node-zookeeper-client.ts";
@@ -10,7 +11,7 @@ import { run, temporaryDirectory } from "../support/processes.ts";
  * fixtures/format-1.tgz is a cluster directory written by release 0.1.0, with what that release printed about it. Nodes
  * 1 and 2 stopped cleanly and node 3 was killed. Never regenerate it: a new format gets a fixture of its own.
  */
-test("opens a cluster directory of format 1 with its records, offsets, configuration and znodes", async () => {
+test("opens a cluster directory of format 1 with its records, offsets, configuration and znodes, and takes transactions", async () => {
   const [unpacked, place] = [temporaryDirectory(), await freePlace()];
   onTestFinished(() => [unpacked, place].forEach((each) => each.remove()));
   const fixture = join(packageRoot, "test/fixtures/format-1.tgz");
@@ -52,4 +53,17 @@ test("opens a cluster directory of format 1 with its records, offsets, configura
     client.getData("/application", undefined, (error, bytes) => resolve(error ?? bytes)),
   );
   expect(String(data)).toBe("kept");
+
+  const kafka = new Kafka({
+    brokers: [`127.0.0.1:${place.kafkaPort}`],
+    logLevel: logLevel.NOTHING,
+    retry: { retries: 10 },
+  });
+  const producer = kafka.producer({ transactionalId: "upgraded", maxInFlightRequests: 1 });
+  await producer.connect();
+  onTestFinished(() => producer.disconnect());
+  const transaction = await producer.transaction();
+  await transaction.send({ topic: "orders", messages: [{ value: "in a transaction" }] });
+  await transaction.commit();
+  expect(await printed("consume", "orders", "--from-beginning", "--max", "106")).toContain("in a transaction");
 });

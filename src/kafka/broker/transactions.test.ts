@@ -1,5 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { renderMetrics } from "../../lib/metrics.ts";
+import { BrokerConnection } from "../client/broker-connection.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
@@ -45,6 +46,18 @@ test("commits and aborts across brokers, and a producer that begins at once is n
   }
   expect(cluster.leader(STATE).log.config).toMatchObject({ cleanupPolicy: ["compact"] });
   expect(cluster.leader(STATE).replicaCount).toBe(3);
+});
+
+test("two brokers, configured as by `odradek up`, keep taking transactions when one stops", async () => {
+  const cluster = await TransactionCluster.start(2, ["transaction.state.log.min.isr=1"]);
+  await cluster.createTopic("t", [1, 2]);
+  const producer = await cluster.init();
+  await cluster.write(producer, "t", 0, "v");
+  await cluster.brokers.stop(cluster.leaderId(STATE));
+  await cluster.ready();
+  expect(await cluster.end(producer, true)).toBe("NONE");
+  await cluster.until(() => cluster.state() === "CompleteCommit");
+  expect(await cluster.read("t")).toEqual(["v"]);
 });
 
 test("a new producer aborts its predecessor's transaction and fences it", async () => {
@@ -284,6 +297,27 @@ describe("failover", () => {
     await cluster.until(() => cluster.replica(leader, "t")?.log.lastStableOffset === 2);
     expect(await cluster.read("t", leader)).toEqual(["kept"]);
     expect(cluster.replica(leader, "t")?.log.producers.has(second.producerId)).toBe(false);
+  });
+
+  test("a coordinator's marker is dropped if it arrives after its retry", async () => {
+    const cluster = await oneBroker();
+    const { world, clientNode } = cluster.brokers;
+    const options = {
+      host: "kafka1",
+      port: 9092,
+      clientId: "broker-2-txn-marker-sender",
+      connectTimeoutMs: 1000,
+      requestTimeoutMs: 1000,
+    };
+    const connect = () => world.settle(BrokerConnection.connect(clientNode.host, options));
+    const [abandoned, current] = [await connect(), await connect()];
+    const topics = [{ name: "t", partitionIndexes: [0] }];
+    const markers = [{ producerId: 7, producerEpoch: 0, transactionResult: true, coordinatorEpoch: 0, topics }];
+    await world.settle(current.send(apis.writeTxnMarkers, 0, { markers }));
+    await expect(world.settle(abandoned.send(apis.writeTxnMarkers, 0, { markers }))).rejects.toMatchObject({
+      code: "ECONNRESET",
+    });
+    expect(cluster.leader("t").log.endOffset).toBe(1);
   });
 
   test("markers skip a deleted topic", async () => {

@@ -176,20 +176,25 @@ export class InternalTopic<Loader extends PartitionLoader> {
     const { partition } = term;
     const loader = this.#listener.createLoader();
     const found = this.#options.replicas().find(this.#options.topic, partition);
-    let failure = typeof found === "number" ? errorName(found) : undefined;
+    if (typeof found === "number") return this.#finishLoad(term, loader, errorName(found));
+    const { log } = found;
+    let failure: string | undefined;
     try {
       // Nothing may be awaited between the last look at the log end offset and `loaded`: a transaction marker that is
       // appended in between would be missed.
-      const log = typeof found === "number" ? undefined : found.log;
-      for (let offset = log?.startOffset ?? 0; log !== undefined && this.#isCurrent(term) && offset < log.endOffset;)
+      for (let offset = log.startOffset; this.#isCurrent(term) && offset < log.endOffset;)
         offset = await this.#read(log, offset, loader);
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
       if (errorCode(thrown) === "ERR_STOPPING") return this.#listener.loadAborted(partition);
       failure = toError(thrown).message;
     }
-    if (this.#isCurrent(term)) this.#listener.loaded(partition, term.epoch, loader, failure);
-    else this.#listener.loadAborted(partition);
+    this.#finishLoad(term, loader, failure);
+  }
+
+  #finishLoad(term: LeadershipTerm, loader: Loader, failure: string | undefined): void {
+    if (this.#isCurrent(term)) this.#listener.loaded(term.partition, term.epoch, loader, failure);
+    else this.#listener.loadAborted(term.partition);
   }
 
   /** Loads the batches of one read, and returns the offset to continue at. */

@@ -1,5 +1,6 @@
 import { onCluster } from "../../network/authorizer.ts";
-import { closeConnection, route, type RequestContext, type Route } from "../../network/request.ts";
+import { BrokerConnections } from "../../network/broker-connections.ts";
+import { closeConnection, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { leaderAndIsr } from "../../protocol/messages/leader-and-isr.ts";
 import { stopReplica } from "../../protocol/messages/stop-replica.ts";
@@ -25,30 +26,15 @@ export interface ClusterControlServices {
 const UNKNOWN_BROKER_EPOCH = -1;
 
 /**
- * Detects late requests. A controller that times out resends its request over a new connection, and the original may
- * arrive afterwards. Applying it would undo what came in between, leaving stale metadata for good or deleting a replica
- * that was recreated. The controller no longer waits for its response. Kafka 2.7.1 applies such requests.
- */
-class ControllerConnections {
-  /** The newest connection used, by listener and controller. */
-  readonly #newest = new Map<string, number>();
-
-  isLate(controllerId: number, { listenerName, connectionNumber }: RequestContext): boolean {
-    const key = `${listenerName}/${controllerId}`;
-    if (connectionNumber < (this.#newest.get(key) ?? -1)) return true;
-    this.#newest.set(key, connectionNumber);
-    return false;
-  }
-}
-
-/**
  * Requests from the controller. Kafka 2.7.1 has LeaderAndIsr 0 to 4, StopReplica 0 to 3 and UpdateMetadata 0 to 6; only
  * the versions that inter.broker.protocol.version 2.7 uses are served: 4, 3 and 6.
  * Source: KafkaApis.handleLeaderAndIsrRequest, handleStopReplicaRequest, handleUpdateMetadataRequest.
  */
 export function clusterControlRoutes(services: ClusterControlServices): Route[] {
   const { metadata, replicas } = services;
-  const connections = new ControllerConnections();
+  // Applying a late request would undo what came in between, leaving stale metadata for good or deleting a replica that
+  // was recreated.
+  const connections = new BrokerConnections();
   let seenEpoch = UNKNOWN_BROKER_EPOCH;
   let seenControllerEpoch = 0;
   const isStale = (epoch: number): boolean => epoch !== UNKNOWN_BROKER_EPOCH && epoch < services.brokerEpoch();

@@ -1,32 +1,42 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import { onCluster } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { BrokerConnections } from "../../network/broker-connections.ts";
+import { closeConnection, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.ts";
 import type { MarkerWriter } from "../producers/marker-writer.ts";
 
 type RequestedMarker = Decoded<typeof writeTxnMarkers.request>["markers"][number];
 
+/** The client id of a coordinator, here and in Kafka. */
+const COORDINATOR = /^broker-(\d{1,10})-txn-marker-sender$/;
+
 /**
  * WriteTxnMarkers, versions 0 and 1, from a coordinator or from a tool that aborts a hanging transaction.
  * Source: KafkaApis.handleWriteTxnMarkersRequest.
  */
 export function writeTxnMarkersRoute(writer: MarkerWriter): Route {
+  const connections = new BrokerConnections();
   return route(
     writeTxnMarkers,
     () => [{ ...onCluster("ClusterAction"), impliedBy: onCluster("Alter") }],
-    async (request) => ({
-      markers: await all(request.markers, async (marker) => ({
-        producerId: marker.producerId,
-        topics: await all(marker.topics, async ({ name, partitionIndexes }) => ({
-          name,
-          partitions: await all(partitionIndexes, async (partitionIndex) => ({
-            partitionIndex,
-            errorCode: await write(marker, name, partitionIndex),
+    async (request, context) => {
+      // A producer's transactions share an epoch, so a late copy of a marker would end the next one.
+      const sender = COORDINATOR.exec(context.clientId ?? "")?.[1];
+      if (sender !== undefined && connections.isLate(Number(sender), context)) return closeConnection;
+      return {
+        markers: await all(request.markers, async (marker) => ({
+          producerId: marker.producerId,
+          topics: await all(marker.topics, async ({ name, partitionIndexes }) => ({
+            name,
+            partitions: await all(partitionIndexes, async (partitionIndex) => ({
+              partitionIndex,
+              errorCode: await write(marker, name, partitionIndex),
+            })),
           })),
         })),
-      })),
-    }),
+      };
+    },
   );
 
   async function write(marker: RequestedMarker, topic: string, partition: number): Promise<ErrorCode> {
