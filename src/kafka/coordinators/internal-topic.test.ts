@@ -1,8 +1,10 @@
 import { expect, test } from "vitest";
+import { must } from "../../lib/assert.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
-import { batchBaseOffset } from "../records/batch.ts";
+import { batchBaseOffset, Codec } from "../records/batch.ts";
 import { buildBatch } from "../records/build.ts";
+import type { Decompressed } from "../records/compression.ts";
 import { produceTo } from "../replication/produce.ts";
 import { PartitionBench } from "../replication/testing/partition-bench.ts";
 import { InternalTopic, partitionForKey, type PartitionLoader } from "./internal-topic.ts";
@@ -10,10 +12,11 @@ import { InternalTopic, partitionForKey, type PartitionLoader } from "./internal
 const TOPIC = "__transaction_state";
 
 class OffsetCollector implements PartitionLoader {
-  readonly offsets: number[] = [];
+  readonly offsets: string[] = [];
 
-  batch(bytes: Buffer, at: number): void {
-    this.offsets.push(batchBaseOffset(bytes, at));
+  batch(bytes: Buffer, at: number, _size: number, decompressed?: Decompressed): void {
+    const offset = batchBaseOffset(bytes, at);
+    this.offsets.push(Buffer.isBuffer(decompressed) ? `${offset} of ${decompressed.length >> 20} MiB` : `${offset}`);
   }
 }
 
@@ -136,4 +139,19 @@ test("close resigns everywhere, drops queued loads and ignores later roles", asy
   topic.onRole(0, 2);
   await bench.run(100);
   expect(calls).toEqual(["elected 0 in 1", "elected 1 in 1", "resigned 0", "resigned 1", "aborted 0"]);
+});
+
+test("a load includes batches that are appended meanwhile, and hands over compressed ones decompressed", async () => {
+  const { bench, topic, calls } = await setUpWithCount();
+  const { clock, timers } = bench.node.host;
+  topic.onRole(0, 1);
+  await loadStarted();
+  const record = { key: Buffer.from("d"), value: Buffer.alloc(2 << 20), timestamp: clock.wallMs() };
+  const partition = must(bench.partitions.get(`${TOPIC}-0`), "partition 0");
+  const options = { acks: 1, timeoutMs: 1000, origin: "coordinator" } as const;
+  await bench.settle(
+    Promise.resolve(produceTo(partition, buildBatch([record], { codec: Codec.gzip }), options, () => 1, timers)),
+  );
+  await bench.run(1000);
+  expect(calls).toEqual(["elected 0 in 1", "loaded 0 in 1: 0,1,2,3 of 2 MiB"]);
 });

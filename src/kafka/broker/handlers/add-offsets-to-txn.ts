@@ -19,7 +19,7 @@ export function addOffsetsToTxnRoute(transactions: TransactionCoordinator, offse
     addOffsetsToTxn,
     ({ transactionalId, groupId }) => [onTransactionalId("Write", transactionalId), onGroup("Read", groupId)],
     async (request, { apiVersion }) => {
-      // A count from incomplete metadata would add the wrong partition, so there is no fallback while ZooKeeper is down.
+      // A count from incomplete metadata would add the wrong partition, so there is no fallback on it here.
       const count = await offsetsTopic.partitionCount({ unlessStalled: true }).catch((error: unknown) => {
         if (errorCode(error) === undefined) throw error;
       });

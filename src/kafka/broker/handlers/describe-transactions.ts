@@ -17,8 +17,8 @@ const NOTHING = {
 };
 
 /**
- * DescribeTransactions, version 0 (KIP-664). Omits the topics that the client may not describe. An id that is named more
- * than once is described once. Source: KafkaApis.handleDescribeTransactionsRequest at 3.8.0.
+ * DescribeTransactions, version 0 (KIP-664). Omits the topics that the client may not describe. An id that is named
+ * more than once is described once. Source: KafkaApis.handleDescribeTransactionsRequest at 3.8.0.
  */
 export function describeTransactionsRoute(transactions: TransactionCoordinator): Route {
   return route(

@@ -16,7 +16,7 @@ export interface MarkerWriterOptions {
   readonly timeoutMs: number;
 }
 
-/** Appends transaction markers to the partitions that this broker leads. Source: KafkaApis.handleWriteTxnMarkersRequest. */
+/** Appends markers to the partitions that this broker leads. Source: KafkaApis.handleWriteTxnMarkersRequest. */
 export class MarkerWriter {
   readonly #options: MarkerWriterOptions;
 

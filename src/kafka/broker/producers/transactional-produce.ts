@@ -30,7 +30,7 @@ interface Target<Records = Buffer | null> {
 
 const ABORTABLE_FROM = 11;
 
-/** The checks on the transactional batches of one Produce request. Source: ReplicaManager.handleProduceAppend at 3.8.0. */
+/** Checks the transactional batches of a Produce request. Source: ReplicaManager.handleProduceAppend at 3.8.0. */
 export class TransactionalProduce {
   /** Fails every partition of the request. */
   readonly failure: Produced | undefined;
