@@ -4,7 +4,13 @@ import { BrokerConnection } from "../client/broker-connection.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { toBrokerId } from "../protocol/ids.ts";
-import { OFFSETS, produceErrors, produceRequest, STATE, TransactionCluster } from "./testing/transaction-cluster.ts";
+import {
+  OFFSETS,
+  produceErrors,
+  produceRequest,
+  STATE,
+  TransactionCluster,
+} from "../../../test/support/transaction-cluster.ts";
 
 /** Tests transactions with complete brokers on simulated machines. */
 

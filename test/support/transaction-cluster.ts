@@ -1,14 +1,14 @@
-import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
-import type { Decoded, Input } from "../../../codec/schema.ts";
-import { must } from "../../../lib/assert.ts";
-import { readFetched } from "../../client/fetched-batches.ts";
-import type { Producer } from "../../coordinators/transaction/types.ts";
-import type { Api } from "../../protocol/api.ts";
-import { apis } from "../../protocol/apis.ts";
-import { errorName } from "../../protocol/error-codes.ts";
-import { toBrokerId } from "../../protocol/ids.ts";
-import { buildBatch } from "../../records/build.ts";
-import type { Partition } from "../../replication/partition.ts";
+import { SimulatedBrokers } from "./simulated-brokers.ts";
+import type { Decoded, Input } from "../../src/codec/schema.ts";
+import { must } from "../../src/lib/assert.ts";
+import { readFetched } from "../../src/kafka/client/fetched-batches.ts";
+import type { Producer } from "../../src/kafka/coordinators/transaction/types.ts";
+import type { Api } from "../../src/kafka/protocol/api.ts";
+import { apis } from "../../src/kafka/protocol/apis.ts";
+import { errorName } from "../../src/kafka/protocol/error-codes.ts";
+import { toBrokerId } from "../../src/kafka/protocol/ids.ts";
+import { buildBatch } from "../../src/kafka/records/build.ts";
+import type { Partition } from "../../src/kafka/replication/partition.ts";
 
 export const STATE = "__transaction_state";
 export const OFFSETS = "__consumer_offsets";
