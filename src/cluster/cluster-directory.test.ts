@@ -96,7 +96,7 @@ describe("a new directory", () => {
   });
 
   test.each([1, 2, 3, 4])(
-    "of %i nodes has files that warn of nothing but transactions, which are still to come",
+    "of %i nodes has files that warn of nothing",
     async (nodes) => {
       for (const node of (await openCluster(newPath(), { nodes })).nodes) {
         expect(
@@ -105,7 +105,7 @@ describe("a new directory", () => {
           ),
         ).toEqual([]);
         const { warnings } = await loadBrokerConfig(realDisk, node.serverProperties, []);
-        expect(warnings.filter((warning) => !warning.includes("transaction.state.log"))).toEqual([]);
+        expect(warnings).toEqual([]);
       }
     },
   );

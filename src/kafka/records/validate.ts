@@ -278,7 +278,11 @@ function checkHeader(records: Buffer, rules: ProduceRules): Refusal | undefined 
   if (codec > Codec.zstd) return refused(ErrorCode.INVALID_RECORD, `Unknown compression codec ${codec}.`);
   const count = batchRecordCount(records, 0);
   const producerId = batchProducerId(records, 0);
-  if (!Number.isSafeInteger(producerId)) return refused(ErrorCode.INVALID_RECORD, "The producer id exceeds 2^53.");
+  if (!Number.isSafeInteger(producerId))
+    return refused(
+      ErrorCode.INVALID_RECORD,
+      "The producer id is outside the supported range, up to 2^53 - 1. Use an id from InitProducerId.",
+    );
   if (rules.origin !== "client") return undefined;
   if (count <= 0 || count !== batchLastOffsetDelta(records, 0) + 1) {
     return refused(
