@@ -1,4 +1,4 @@
-import { must } from "../../lib/assert.ts";
+import { assert, must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -9,7 +9,7 @@ import { fetch } from "../protocol/messages/fetch.ts";
 import type { Assignor } from "./assignors.ts";
 import { readFetched, type ConsumedRecord } from "./fetched-batches.ts";
 import { GroupMember, type Assignment } from "./group-member.ts";
-import { perTopic } from "./group-offsets.ts";
+import { perTopic, type GroupMetadata } from "./group-offsets.ts";
 import { isLeaderMoving, brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetSpec } from "./partition-offsets.ts";
 
@@ -47,6 +47,7 @@ export interface ConsumerOptions {
   readonly source: ConsumerSource;
   /** Where to start if there is no offset or it is out of range. With "none", `poll` rejects. */
   readonly reset: "earliest" | "latest" | "none";
+  /** Skips aborted records, stops at open transactions, and waits for offsets that a transaction is committing. */
   readonly readCommitted: boolean;
   readonly fetchBytesMin: number;
   readonly fetchBytesMax: number;
@@ -145,6 +146,24 @@ export class Consumer {
   /** The currently assigned partitions. */
   get assignment(): readonly TopicPartition[] {
     return [...this.#partitions.values()].map(({ topic, partition }) => ({ topic, partition }));
+  }
+
+  /**
+   * For `TransactionalProducer.sendOffsets`; undefined without an assignment. Read it right after the transaction's
+   * first poll, so that the coordinator refuses the offsets if the group has rebalanced since.
+   */
+  get groupMetadata(): GroupMetadata | undefined {
+    const { source } = this.#options;
+    if (source.kind !== "group" || this.#assignment === undefined) return undefined;
+    const { memberId, generation } = this.#assignment;
+    return { groupId: source.groupId, memberId, generation, instanceId: source.instanceId };
+  }
+
+  /** Goes back to the group's committed offsets, as is needed after an aborted transaction. */
+  rewind(): void {
+    assert(this.#member !== undefined, "only a group member has committed offsets");
+    this.#consumed.clear();
+    for (const owned of this.assignment) this.#assign(owned, "committed");
   }
 
   /** The next offset to be returned; undefined if it is not yet known or the partition is not assigned. */
@@ -417,7 +436,9 @@ export class Consumer {
   async #resolvePositions(unpositioned: readonly PartitionState[]): Promise<void> {
     const byGroup = unpositioned.filter(({ start }) => start === "committed");
     if (byGroup.length > 0) {
-      const committed = await must(this.#member, "member").committed(byGroup);
+      const committed = await must(this.#member, "member").committed(byGroup, {
+        requireStable: this.#options.readCommitted,
+      });
       for (const { topic, partition, offset, leaderEpoch } of committed) {
         const state = byGroup.find((other) => other.topic === topic && other.partition === partition);
         if (state === undefined) continue;

@@ -151,8 +151,8 @@ export class GroupMember {
   }
 
   /** The committed offsets of the given partitions; -1 where there is none. */
-  committed(partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
-    return fetchOffsets(this.#client, this.#options.groupId, partitions, { channel: this.#channel });
+  committed(partitions: readonly TopicPartition[], { requireStable = false } = {}): Promise<PartitionOffset[]> {
+    return fetchOffsets(this.#client, this.#options.groupId, partitions, { channel: this.#channel, requireStable });
   }
 
   /** Makes a single attempt; if it fails, the session times out instead. A static member sends nothing (KIP-345). */

@@ -32,6 +32,18 @@ export interface Committer {
   readonly instanceId?: string | undefined;
 }
 
+/** A group member, as a transaction names it when it commits offsets. */
+export interface GroupMetadata extends Committer {
+  readonly groupId: string;
+}
+
+export interface FetchOffsetsOptions extends RetryOptions {
+  /** Rejects with UNSTABLE_OFFSET_COMMIT while a transaction that commits one of the offsets is open (KIP-447). */
+  readonly requireStable?: boolean;
+}
+
+/** The first OffsetFetch version that has `requireStable`. */
+const STABLE_FROM = 7;
 /** The first OffsetFetch version that takes a list of groups. */
 const SEVERAL_GROUPS = 8;
 /** The first OffsetFetch version in which a null topic list means all topics. */
@@ -53,12 +65,7 @@ export async function commitOffsets(
       generationIdOrMemberEpoch: generation,
       memberId,
       groupInstanceId: instanceId ?? null,
-      topics: perTopic(offsets, ({ partition, offset, leaderEpoch = -1, metadata = "" }) => ({
-        partitionIndex: partition,
-        committedOffset: offset,
-        committedLeaderEpoch: leaderEpoch,
-        committedMetadata: metadata,
-      })),
+      topics: offsetsPerTopic(offsets),
     }),
     // Search all partitions, since unknown ones carry their own error instead of the coordinator's.
     ({ topics }) =>
@@ -81,8 +88,9 @@ export async function fetchOffsets(
   client: KafkaClient,
   groupId: string,
   wanted: readonly TopicPartition[] | null,
-  options: RetryOptions = {},
+  { requireStable = false, ...options }: FetchOffsetsOptions = {},
 ): Promise<PartitionOffset[]> {
+  const first = Math.max(options.versions?.first ?? 0, requireStable ? STABLE_FROM : NULL_IS_ALL);
   const topics =
     wanted === null
       ? null
@@ -95,11 +103,11 @@ export async function fetchOffsets(
     offsetFetch,
     (apiVersion) =>
       apiVersion >= SEVERAL_GROUPS
-        ? { groupId: "", topics: [], groups: [{ groupId, topics }] }
-        : { groupId, topics, groups: [] },
+        ? { groupId: "", topics: [], groups: [{ groupId, topics }], requireStable }
+        : { groupId, topics, groups: [], requireStable },
     (body, apiVersion) =>
       apiVersion >= SEVERAL_GROUPS ? (body.groups[0]?.errorCode ?? ErrorCode.NONE) : body.errorCode,
-    { ...options, versions: { ...options.versions, first: Math.max(options.versions?.first ?? 0, NULL_IS_ALL) } },
+    { ...options, versions: { ...options.versions, first } },
   );
   const result = version >= SEVERAL_GROUPS ? must(response.groups[0], "the result for the group") : response;
   if (result.errorCode !== ErrorCode.NONE)
@@ -119,6 +127,24 @@ export async function fetchOffsets(
     }
   }
   return found;
+}
+
+/** The `topics` field of OffsetCommit and TxnOffsetCommit. */
+export function offsetsPerTopic(offsets: readonly OffsetToCommit[]): {
+  name: string;
+  partitions: {
+    partitionIndex: number;
+    committedOffset: Long;
+    committedLeaderEpoch: number;
+    committedMetadata: string;
+  }[];
+}[] {
+  return perTopic(offsets, ({ partition, offset, leaderEpoch = -1, metadata = "" }) => ({
+    partitionIndex: partition,
+    committedOffset: offset,
+    committedLeaderEpoch: leaderEpoch,
+    committedMetadata: metadata,
+  }));
 }
 
 export function perTopic<P extends TopicPartition, T>(

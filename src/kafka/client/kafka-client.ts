@@ -38,6 +38,7 @@ export interface SendOptions {
 
 export interface RetryOptions extends SendOptions {
   readonly retryTimeoutMs?: number;
+  readonly firstBackoffMs?: number;
 }
 
 export interface RetryPolicy<T> {
@@ -47,6 +48,8 @@ export interface RetryPolicy<T> {
   /** Called before retrying after a rejection. Defaults to `onAgain`. */
   readonly onFailure?: () => void;
   readonly retryTimeoutMs?: number | undefined;
+  /** Shortens the first backoff. Each later one doubles, up to the usual length. */
+  readonly firstBackoffMs?: number | undefined;
 }
 
 export interface TopicPartition {
@@ -63,6 +66,9 @@ export interface KnownPartition {
   readonly replicas: readonly number[];
   readonly isr: readonly number[];
 }
+
+/** What a coordinator is looked up by: a group ID or a transactional ID. */
+export type CoordinatorKey = string | { readonly transactionalId: string };
 
 export type ClusterMetadata = Decoded<typeof metadataApi.response>;
 
@@ -190,6 +196,7 @@ export class KafkaClient {
         again: (result) => LEADER_ELSEWHERE.has(codeOf(result.response)),
         onAgain: () => this.#staleTopics.add(at.topic),
         retryTimeoutMs: options.retryTimeoutMs,
+        firstBackoffMs: options.firstBackoffMs,
       },
       async () => {
         const { leader, leaderEpoch } = await this.#leaderOf(at);
@@ -198,9 +205,9 @@ export class KafkaClient {
     );
   }
 
-  /** Like `sendToLeader`, for a group's coordinator. */
+  /** Like `sendToLeader`, for a group or transaction coordinator. */
   sendToCoordinator<A extends Api>(
-    group: string,
+    key: CoordinatorKey,
     api: A,
     request: (version: number) => Input<A["request"]>,
     codeOf: (response: Decoded<A["response"]>, version: number) => number,
@@ -208,12 +215,17 @@ export class KafkaClient {
   ): Promise<VersionedResponse<A>> {
     const again = ({ response, version }: VersionedResponse<A>): boolean => {
       const code = codeOf(response, version);
-      this.forgetCoordinatorIfMoved(group, code);
-      return isCoordinatorMoving(code);
+      this.forgetCoordinatorIfMoved(key, code);
+      return isCoordinatorMoving(code) || code === ErrorCode.CONCURRENT_TRANSACTIONS;
     };
     return this.retry(
-      { again, onFailure: () => this.forgetCoordinator(group), retryTimeoutMs: options.retryTimeoutMs },
-      async () => this.send(await this.coordinatorOf(group), api, request, options),
+      {
+        again,
+        onFailure: () => this.forgetCoordinator(key),
+        retryTimeoutMs: options.retryTimeoutMs,
+        firstBackoffMs: options.firstBackoffMs,
+      },
+      async () => this.send(await this.coordinatorOf(key), api, request, options),
     );
   }
 
@@ -224,12 +236,13 @@ export class KafkaClient {
       onAgain,
       onFailure = onAgain,
       retryTimeoutMs = this.#options.retryTimeoutMs ?? 2 * this.#options.requestTimeoutMs,
+      firstBackoffMs = RETRY_MS,
     }: RetryPolicy<T>,
     attempt: () => Promise<T>,
   ): Promise<T> {
     const { clock } = this.host;
     const untilMs = clock.monotonicMs() + retryTimeoutMs;
-    for (;;) {
+    for (let backoffMs = firstBackoffMs; ; backoffMs = Math.min(2 * backoffMs, RETRY_MS)) {
       try {
         const result = await attempt();
         if (!again(result) || clock.monotonicMs() + RETRY_MS >= untilMs) return result;
@@ -238,7 +251,7 @@ export class KafkaClient {
         if (!this.isRetriable(error) || clock.monotonicMs() + RETRY_MS >= untilMs) throw error;
         onFailure?.();
       }
-      await this.pause(RETRY_MS);
+      await this.pause(backoffMs);
     }
   }
 
@@ -276,27 +289,29 @@ export class KafkaClient {
   }
 
   /** Rejects if there is no coordinator yet (COORDINATOR_NOT_AVAILABLE) or the lookup returns another error. */
-  async coordinatorOf(group: string): Promise<number> {
-    const known = this.#coordinators.get(group);
+  async coordinatorOf(key: CoordinatorKey): Promise<number> {
+    const name = describeKey(key);
+    const known = this.#coordinators.get(name);
     if (known !== undefined) return known;
+    const [id, keyType] = typeof key === "string" ? [key, GROUP_KEY] : [key.transactionalId, TRANSACTION_KEY];
     const { version, response } = await this.send("any", findCoordinator, (apiVersion) =>
-      apiVersion >= BATCHED ? { key: "", coordinatorKeys: [group] } : { key: group, coordinatorKeys: [] },
+      apiVersion >= BATCHED ? { key: "", keyType, coordinatorKeys: [id] } : { key: id, keyType, coordinatorKeys: [] },
     );
     const reported = version >= BATCHED ? must(response.coordinators[0], "coordinator") : response;
     if (reported.errorCode !== ErrorCode.NONE)
-      throw brokerError(`failed to find the coordinator of group ${group}`, reported.errorCode, reported.errorMessage);
-    this.#coordinators.set(group, reported.nodeId);
+      throw brokerError(`failed to find the coordinator of ${name}`, reported.errorCode, reported.errorMessage);
+    this.#coordinators.set(name, reported.nodeId);
     this.#brokers.set(reported.nodeId, { host: reported.host, port: reported.port });
     return reported.nodeId;
   }
 
-  forgetCoordinator(group: string): void {
-    this.#coordinators.delete(group);
+  forgetCoordinator(key: CoordinatorKey): void {
+    this.#coordinators.delete(describeKey(key));
   }
 
   /** Drops the cached coordinator if the error code shows that it has moved. */
-  forgetCoordinatorIfMoved(group: string, code: number): void {
-    if (COORDINATOR_ELSEWHERE.has(code)) this.forgetCoordinator(group);
+  forgetCoordinatorIfMoved(key: CoordinatorKey, code: number): void {
+    if (COORDINATOR_ELSEWHERE.has(code)) this.forgetCoordinator(key);
   }
 
   /** Rejects (ECONNABORTED) when the client is closed. */
@@ -479,6 +494,9 @@ export class KafkaClient {
 const NULL_IS_ALL = 1;
 /** The first FindCoordinator version that takes a list of keys. */
 const BATCHED = 4;
+/** FindCoordinator's key types. */
+const GROUP_KEY = 0;
+const TRANSACTION_KEY = 1;
 
 /** Converts a protocol error code into an error whose `code` is the error code's name. */
 export function brokerError(what: string, code: number, message?: string | null): OperationalError {
@@ -487,6 +505,10 @@ export function brokerError(what: string, code: number, message?: string | null)
     `${what}: the broker returned ${errorName(code)}` +
       (message === undefined || message === null || message === "" ? "" : ` (${message})`),
   );
+}
+
+function describeKey(key: CoordinatorKey): string {
+  return typeof key === "string" ? `group ${key}` : `transactional ID ${key.transactionalId}`;
 }
 
 function nameOf({ host, port }: Endpoint): string {

@@ -107,9 +107,18 @@ interface Topic {
 }
 
 /** The producer ID and epoch written into batches. */
-interface Identity {
+export interface Identity {
   readonly producerId: number;
   readonly producerEpoch: number;
+}
+
+/** What a producer needs to write its batches in transactions. */
+export interface TransactionLink {
+  readonly transactionalId: string;
+  /** Adds the partition to the open transaction. Returns the same object for as long as the epoch lasts. */
+  enlist(partition: TopicPartition): Promise<Identity>;
+  /** Whether the open transaction can no longer commit, so that retries are pointless. */
+  isDoomed(): boolean;
 }
 
 const NO_IDENTITY: Identity = { producerId: NO_PRODUCER_ID, producerEpoch: NO_PRODUCER_EPOCH };
@@ -129,6 +138,12 @@ const IDENTITY_LOST = new Set<number>([
   ErrorCode.UNKNOWN_PRODUCER_ID,
   ErrorCode.INVALID_PRODUCER_EPOCH,
 ]);
+/** Retriable errors that are not about the leader. The last two come from verifying a transaction (KIP-890). */
+const RETRIABLE = new Set<number>([
+  ErrorCode.CORRUPT_MESSAGE,
+  ErrorCode.NETWORK_EXCEPTION,
+  ErrorCode.CONCURRENT_TRANSACTIONS,
+]);
 /** The batch may have been written despite these errors. */
 const UNCERTAIN = new Set<number>([
   ErrorCode.REQUEST_TIMED_OUT,
@@ -139,13 +154,14 @@ const UNCERTAIN = new Set<number>([
 
 /**
  * Sends records to their partition leaders in batches. Each partition has one batch in flight at a time, which
- * preserves order. Without idempotence, a batch whose response was lost may be written twice. Not implemented:
- * transactions, several batches in flight per partition.
+ * preserves order. Without idempotence, a batch whose response was lost may be written twice. For transactions, use
+ * `TransactionalProducer`. Not implemented: several batches in flight per partition.
  * Source: clients/…/producer/{KafkaProducer,internals/{RecordAccumulator,Sender}}.java.
  */
 export class Producer {
   readonly #client: KafkaClient;
   readonly #options: ProducerOptions;
+  readonly #transaction: TransactionLink | undefined;
   readonly #topics = new Map<string, Topic>();
   readonly #queues = new Map<string, Queue>();
   readonly #tasks: TaskGroup;
@@ -162,10 +178,11 @@ export class Producer {
   #flushing = 0;
   #closed = false;
 
-  constructor(client: KafkaClient, options: ProducerOptions) {
+  constructor(client: KafkaClient, options: ProducerOptions, transaction?: TransactionLink) {
     assert(!options.idempotent || options.acks === -1, "an idempotent producer needs acks -1");
     this.#client = client;
     this.#options = options;
+    this.#transaction = transaction;
     this.#idempotent = options.idempotent;
     this.#tasks = new TaskGroup((error) => client.host.fail(error));
   }
@@ -403,8 +420,7 @@ export class Producer {
         error = brokerError(`failed to write a batch to ${queue.topic}-${queue.partition}`, code, message);
         uncertain ||= UNCERTAIN.has(code);
         if (IDENTITY_LOST.has(code) && this.#idempotent) this.#forgetIdentity(queue);
-        else if (!isLeaderMoving(code) && code !== ErrorCode.CORRUPT_MESSAGE)
-          return this.#failBatch(queue, batch, error, uncertain);
+        else if (!isLeaderMoving(code) && !RETRIABLE.has(code)) return this.#failBatch(queue, batch, error, uncertain);
       } catch (thrown) {
         if (errorCode(thrown) === undefined) throw thrown;
         error = toError(thrown);
@@ -415,7 +431,8 @@ export class Producer {
           errorCode(thrown) !== "LEADER_NOT_AVAILABLE";
         if (!client.isRetriable(thrown)) return this.#failBatch(queue, batch, error, uncertain);
       }
-      if (attempt >= retries) return this.#failBatch(queue, batch, error, uncertain);
+      if (attempt >= retries || this.#transaction?.isDoomed() === true)
+        return this.#failBatch(queue, batch, error, uncertain);
       onRetriableError?.(error);
     }
   }
@@ -428,15 +445,19 @@ export class Producer {
     const client = this.#client;
     const { leader = -1 } = client.partition(queue) ?? {};
     if (leader < 0) return { code: ErrorCode.LEADER_NOT_AVAILABLE, offset: -1, message: null };
-    if (this.#idempotent) await this.#identify(queue);
+    const transaction = this.#transaction;
+    if (transaction !== undefined) {
+      const identity = await transaction.enlist(queue);
+      if (identity !== queue.identity) [queue.identity, queue.sequence] = [identity, 0];
+    } else if (this.#idempotent) await this.#identify(queue);
     const { producerId, producerEpoch } = queue.identity;
     const baseSequence = producerId === NO_PRODUCER_ID ? NO_SEQUENCE : queue.sequence;
     const records = buildBatch(
       batch.records.map(({ record }) => record),
-      { codec, producerId, producerEpoch, baseSequence },
+      { codec, producerId, producerEpoch, baseSequence, transactional: transaction !== undefined },
     );
     const request = {
-      transactionalId: null,
+      transactionalId: transaction?.transactionalId ?? null,
       acks,
       timeoutMs: requestTimeoutMs,
       topicData: [{ name: queue.topic, partitionData: [{ index: queue.partition, records: [records] }] }],
