@@ -53,6 +53,8 @@ export interface ConsumerOptions {
   readonly fetchBytesMax: number;
   readonly fetchWaitMs: number;
   readonly partitionBytesMax: number;
+  /** How long a fetch may take beyond `fetchWaitMs`. Defaults to 30 s. */
+  readonly requestTimeoutMs?: number;
   /** The metadata refresh interval. */
   readonly metadataMaxAgeMs: number;
   /** Whether metadata requests may auto-create topics. */
@@ -86,8 +88,7 @@ const CHECK_INTERVAL_MS = 1000;
 /** Needs v2 record batches, and validates positions by leader epoch (KIP-595). Later versions use topic IDs. */
 const FETCH_VERSIONS = { first: 4, last: 12 } as const;
 const CHANNEL = "fetch";
-/** Added to the fetch wait time to get the request timeout. */
-const FETCH_GRACE_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 
 /** Commit and heartbeat errors after which the member must rejoin. */
 const REJOIN: ReadonlySet<string> = new Set(["REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID"]);
@@ -501,6 +502,7 @@ export class Consumer {
       fetchBytesMax: maxBytes,
       fetchWaitMs: maxWaitMs,
       partitionBytesMax,
+      requestTimeoutMs = REQUEST_TIMEOUT_MS,
     } = this.#options;
     const requested = states.map((state) => ({
       state,
@@ -528,7 +530,7 @@ export class Consumer {
       };
       const { response } = await this.#client.send(leader, fetch, () => request, {
         channel: CHANNEL,
-        timeoutMs: maxWaitMs + FETCH_GRACE_MS,
+        timeoutMs: maxWaitMs + requestTimeoutMs,
         versions: FETCH_VERSIONS,
       });
       if (response.errorCode !== ErrorCode.NONE)
