@@ -19,6 +19,7 @@ export interface Scenario {
     | "damage-scenarios"
     | "ensemble-scenarios"
     | "kafka-incidents"
+    | "transaction-scenarios"
     | "zookeeper-incidents";
   /** The start of its title, unique in the file. */
   readonly title: string;

@@ -3,9 +3,10 @@ import { Prng } from "../src/lib/prng.ts";
 import type { ClusterShape } from "./kafka/cluster-world.ts";
 import { draw as drawRecords } from "./kafka/draw.ts";
 import * as broker from "./kafka/faults.ts";
-import { drawGroups, GROUP_TARGETS } from "./kafka/group-draw.ts";
+import { drawGroups, GROUP_TARGETS, TOMBSTONES_STAY_MS } from "./kafka/group-draw.ts";
 import type { GroupsDraw } from "./kafka/groups-work.ts";
 import type { RecordsDraw } from "./kafka/records-work.ts";
+import { drawTransactions, type TransactionsDraw } from "./kafka/transaction-draw.ts";
 import { drawPlan, type Fault } from "./trouble.ts";
 import { draw as drawMembers, type Draw as MembersDraw } from "./zookeeper/draw.ts";
 import * as member from "./zookeeper/faults.ts";
@@ -33,6 +34,7 @@ export interface NodesDraw {
   readonly lost: number | undefined;
   readonly records: RecordsDraw;
   readonly groups: GroupsDraw;
+  readonly transactions: TransactionsDraw;
   readonly znodes: Pick<MembersDraw, "clients" | "ballast" | "tickMs" | "syncLimit" | "world">;
 }
 
@@ -55,14 +57,19 @@ export function drawNodes(seed: string): NodesDraw {
     disk: { ...records.world.disk, ...members.world.disk },
   };
   const crews = busy === "groups" ? groups.crews.slice(0, 2) : [draws.pick(groups.crews)];
+  const transactions = drawTransactions(seed);
+  // A replica that is away for longer than tombstones stay also misses the markers of the offsets that copiers commit.
+  const tombstonesStay = transactions.copiers > 0;
   return {
     shape: {
       ...groups.shape,
       whole: true,
       // The sizes of what is written enter the hash, which must not depend on a compressor's version.
-      brokerSettings: groups.shape.brokerSettings.filter(
-        (line) => !line.startsWith("offsets.topic.compression.codec="),
-      ),
+      brokerSettings: [
+        ...groups.shape.brokerSettings.filter((line) => !line.startsWith("offsets.topic.compression.codec=")),
+        ...transactions.brokerSettings,
+        ...(tombstonesStay ? [`log.cleaner.delete.retention.ms=${TOMBSTONES_STAY_MS}`] : []),
+      ],
       brokers,
       members: brokers,
       memberSettings: [...members.settings, "maxSessionTimeout=20000"],
@@ -82,7 +89,9 @@ export function drawNodes(seed: string): NodesDraw {
       producers: { ...groups.producers, pauseMsMax: busy === "groups" ? 1000 : 2500 },
       crews: crews.map((crew) => ({ ...crew, members: draws.between(2, 3) })),
       visitorPauseMsMax: busy === "groups" ? groups.visitorPauseMsMax : 1000,
+      tombstonesGoSoon: groups.tombstonesGoSoon && !tombstonesStay,
     },
+    transactions,
     znodes: { ...members, clients, world },
   };
 }

@@ -7,6 +7,7 @@ import { BrokerTrouble, type BrokerFault } from "./kafka/faults.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
 import { Stage } from "./kafka/stage.ts";
+import { TRANSACTION_TOPICS, TransactionsWork, type TransactionsOutcome } from "./kafka/transactions-work.ts";
 import { drawNodes, drawRounds, isMemberFault, type FaultKind, type NodesDraw, type NodesFault } from "./nodes-draw.ts";
 import { partOf, planEndMs } from "./trouble.ts";
 import { ClientTap } from "./zookeeper/client-tap.ts";
@@ -17,9 +18,9 @@ import { ZnodesWork, type ZnodesOutcome } from "./zookeeper/znodes-work.ts";
 
 /**
  * Whole nodes, each a ZooKeeper member and a broker in one process on one machine, on the simulated host, with clients
- * of both kinds: producers, readers, groups of consumers, and clients of the ensemble. Rounds of faults, each followed
- * by healing and convergence; in the end everything that anybody saw is held against what is on the disks. What
- * brokers say to members is judged by the same rules as what other clients of the ensemble say.
+ * of both kinds: producers, readers, groups of consumers, transactions, and clients of the ensemble. Rounds of faults,
+ * each followed by healing and convergence; in the end everything that anybody saw is held against what is on the
+ * disks. What brokers say to members is judged by the same rules as what other clients of the ensemble say.
  */
 
 export interface Outcome {
@@ -32,6 +33,7 @@ export interface Outcome {
   readonly faults: Readonly<Record<string, number>>;
   readonly records: RecordsOutcome;
   readonly groups: GroupsOutcome;
+  readonly transactions: TransactionsOutcome;
   readonly znodes: ZnodesOutcome;
   /** Records acknowledged and read, offset commits, and calls of the ensemble's clients. */
   readonly operationsPerSecond: number;
@@ -53,6 +55,7 @@ class Run {
   readonly #stage: Stage;
   readonly #records: RecordsWork;
   readonly #groups: GroupsWork;
+  readonly #transactions: TransactionsWork;
   readonly #znodes: ZnodesWork;
   readonly #onSync: ((begin: SyncBegin) => void)[] = [];
   readonly #happened = new Map<string, number>();
@@ -63,7 +66,7 @@ class Run {
     const rounds = drawRounds(seed, this.#minutes);
     const plan = partOf(rounds.flat(), options);
     this.#rounds = rounds.map((_, index) => plan.filter(({ round = 0 }) => round === index));
-    const topics = [...RECORD_TOPICS, ...GROUP_TOPICS];
+    const topics = [...RECORD_TOPICS, ...GROUP_TOPICS, ...TRANSACTION_TOPICS];
     this.#stage = new Stage({
       seed,
       ...drawn,
@@ -79,6 +82,7 @@ class Run {
     };
     this.#records = new RecordsWork(this.#stage, drawn.records);
     this.#groups = new GroupsWork(this.#stage, drawn.groups);
+    this.#transactions = new TransactionsWork(this.#stage, drawn.transactions);
     this.#znodes = new ZnodesWork({
       world,
       tap: must(tap, "tap"),
@@ -95,8 +99,10 @@ class Run {
     this.#znodes.start();
     await this.#records.makeTopics();
     await this.#groups.prepare();
+    await this.#transactions.prepare();
     this.#records.start();
     this.#groups.start();
+    this.#transactions.start();
     if (this.#draw.lost !== undefined) await this.#replace(this.#draw.lost);
     let rounds = 0;
     for (const plan of this.#rounds) {
@@ -106,6 +112,7 @@ class Run {
       rounds += 1;
     }
     this.#groups.windDown();
+    this.#transactions.windDown();
     await this.#records.rest();
     await this.#znodes.alive(this.#znodes.calm(() => this.#endGroups()));
     await world.run({ untilMs: RUN_MS_MIN });
@@ -114,6 +121,7 @@ class Run {
   }
 
   async #endGroups(): Promise<void> {
+    await this.#transactions.finish();
     await this.#groups.comeTogether();
     await this.#stage.convergence.quiet();
     await this.#groups.leave();
@@ -169,6 +177,7 @@ class Run {
     await convergence.agreed({ preferred: true });
     await this.#znodes.alive(this.#znodes.converge());
     await this.#records.progress();
+    await this.#transactions.progress();
   }
 
   #memberScene(): MemberScene {
@@ -196,6 +205,7 @@ class Run {
     const { world, convergence, judgeClient } = this.#stage;
     const [starts, znodes] = [convergence.starts(), convergence.znodes()];
     this.#records.check(convergence.checkLogs(znodes, starts));
+    this.#transactions.checkReplicas();
     this.#stage.endLooking();
     await world.settle(judgeClient.close());
     await convergence.stopAll();
@@ -219,6 +229,7 @@ class Run {
       faults: Object.fromEntries(this.#happened),
       records,
       groups,
+      transactions: this.#transactions.outcome,
       znodes: members,
       operationsPerSecond: Math.round(operations / (world.nowMs / 1000)),
     };

@@ -5,7 +5,7 @@ import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { GROUP_METADATA_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import { BATCH_HEADER_BYTES } from "../../src/kafka/records/batch.ts";
 import { Violation } from "../zookeeper/violation.ts";
-import { endOf, isCompacted, type StoredLog } from "./stored-logs.ts";
+import { endOf, isOffsetsLog, type StoredLog } from "./stored-logs.ts";
 
 /** What a replica's bytes of a partition of the offsets topic say, one line for each group and offset, in order. */
 export function fold(log: StoredLog): ReadonlyMap<string, string> {
@@ -47,7 +47,7 @@ export function checkReplicas(
   replicas: readonly ReadonlyMap<string, StoredLog>[],
   { deletionsMayBeMissed = false }: { readonly deletionsMayBeMissed?: boolean } = {},
 ): void {
-  const names = new Set(replicas.flatMap((logs) => [...logs.keys()].filter(isCompacted)));
+  const names = new Set(replicas.flatMap((logs) => [...logs.keys()].filter(isOffsetsLog)));
   for (const name of names) {
     const [first, ...others] = replicas.flatMap((logs) => logs.get(name) ?? []);
     if (first === undefined) continue;
@@ -72,7 +72,7 @@ export function uncompacted(
   segmentBytes: number,
 ): string | undefined {
   for (const log of replicas.flatMap((logs) => [...logs.values()])) {
-    if (!isCompacted(log.name)) continue;
+    if (!isOffsetsLog(log.name)) continue;
     const live = [...fold(log)].reduce((sum, [key, line]) => sum + BATCH_HEADER_BYTES + key.length + line.length, 0);
     if (log.bytes.length > 4 * live + 3 * segmentBytes)
       return `${log.broker} has ${log.bytes.length} bytes of ${log.name}, of which about ${live} live`;

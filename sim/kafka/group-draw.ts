@@ -19,7 +19,7 @@ export interface GroupDraw extends Pick<Draw, "shape" | "world" | "synced" | "ki
 }
 
 /** Longer than any run. */
-const TOMBSTONES_STAY_MS = 86_400_000;
+export const TOMBSTONES_STAY_MS = 86_400_000;
 
 export const SHARED_TOPIC = "shared";
 export const PASSING_TOPIC = "passing";

@@ -19,8 +19,9 @@ import { GroupVisitor, SimpleCommitter } from "./group-visitors.ts";
 import { Crew, passing, type Ledger } from "./group-workload.ts";
 import { IdempotentProducer } from "./producers.ts";
 import type { Stage } from "./stage.ts";
-import { isCompacted, storedLogs, type StoredLog } from "./stored-logs.ts";
+import { isOffsetsLog, storedLogs, type StoredLog } from "./stored-logs.ts";
 import { makeTopic, removeTopic } from "./topic-churn.ts";
+import { COPIERS_GROUP } from "./transaction-workload.ts";
 
 export type GroupsDraw = Omit<GroupDraw, "shape" | "world" | "kinds" | "plan" | "synced">;
 
@@ -376,7 +377,9 @@ export class GroupsWork {
     for (const { options } of crews)
       if (!names.includes(options.group))
         throw new Violation("every group is listed", `${options.group} is not among ${names.join()}`);
-    for (const group of [...names, SIMPLE, BRIEF]) await this.#stage.world.settle(fetchOffsets(client, group, null));
+    // The history does not know the copiers' commits.
+    for (const group of [...names.filter((name) => name !== COPIERS_GROUP), SIMPLE, BRIEF])
+      await this.#stage.world.settle(fetchOffsets(client, group, null));
     await this.#stage.world.settle(client.close());
   }
 
@@ -439,5 +442,5 @@ export class GroupsWork {
 }
 
 function offsetsLogs(node: SimNode): Map<string, StoredLog> {
-  return storedLogs(filesOfNode(node), isCompacted);
+  return storedLogs(filesOfNode(node), isOffsetsLog);
 }

@@ -8,9 +8,10 @@ import {
   partitionName,
   segmentFileName,
 } from "../../src/kafka/log/files/names.ts";
-import { GROUP_METADATA_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../src/kafka/protocol/internal-topics.ts";
 import {
   batchBaseOffset,
+  batchIsControl,
   isBatchChecksumValid,
   batchLastOffset,
   batchLeaderEpoch,
@@ -51,8 +52,15 @@ export function partitionDirectories(files: StoredFiles): string[] {
     .map(({ name }) => name);
 }
 
+/** The name that workloads and scenarios give to a compacted topic. */
+export const COMPACTED_TOPIC = "table";
+
 /** Each replica compacts such a log by itself, at times of its own. */
 export function isCompacted(name: string): boolean {
+  return [GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC, COMPACTED_TOPIC].some((topic) => name.startsWith(`${topic}-`));
+}
+
+export function isOffsetsLog(name: string): boolean {
   return name.startsWith(`${GROUP_METADATA_TOPIC}-`);
 }
 
@@ -139,11 +147,12 @@ export function epochEndsOf(log: StoredLog): Map<number, number> {
   return new Map(log.batches.map(({ leaderEpoch, lastOffset }) => [leaderEpoch, lastOffset + 1]));
 }
 
-/** Each record's identity, by offset. */
+/** Each data record's identity, by offset. */
 export function recordsOf(log: StoredLog): Map<number, string> {
   const records = new Map<number, string>();
   const cursor = new RecordCursor();
   for (const { at, size, firstOffset } of log.batches) {
+    if (batchIsControl(log.bytes, at)) continue;
     cursor.open(log.bytes, at, size);
     while (cursor.next())
       records.set(
