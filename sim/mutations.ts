@@ -40,6 +40,9 @@ export const SEEDS_MAX = 100;
 const PARTITION = "kafka/replication/partition.ts";
 const LEADER_STATE = "kafka/replication/leader-state.ts";
 const FETCHER = "kafka/replication/fetcher-core.ts";
+const TRANSITIONS = "kafka/coordinators/transaction/transitions.ts";
+const TRANSACTION_CORE = "kafka/coordinators/transaction/transaction-core.ts";
+const CLEANER_PASS = "kafka/log/cleaner/cleaner-pass.ts";
 const LEADER = "zookeeper/quorum/zab/leader-core.ts";
 const LEARNER = "zookeeper/quorum/zab/learner-core.ts";
 
@@ -303,6 +306,99 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "return ErrorCode.FENCED_INSTANCE_ID;",
     replace: "return ErrorCode.NONE;",
     by: "nodes",
+  },
+  // Transactions
+  {
+    name: "read_committed reads open transactions",
+    file: "kafka/log/log.ts",
+    find: "Math.min(this.#firstUnstableOffset, this.#highWatermark)",
+    replace: "this.#highWatermark",
+    by: { file: "transaction-scenarios", title: "read_committed skips" },
+  },
+  {
+    name: "a fetch lists no aborted transactions",
+    file: "kafka/replication/fetch.ts",
+    find: 'options.bound === "lastStableOffset" ? aborted : null',
+    replace: 'options.bound === "lastStableOffset" ? [] : null',
+    by: "nodes",
+  },
+  {
+    name: "a fenced producer may end its successor's transaction",
+    file: TRANSITIONS,
+    find: "stored.producerEpoch === claimed.producerEpoch && claimed",
+    replace: "claimed",
+    by: { file: "transaction-scenarios", title: "a successor aborts" },
+  },
+  {
+    name: "a transaction forgets its earlier partitions",
+    file: TRANSITIONS,
+    find: "if (isOngoing) for (const",
+    replace: "if (false) for (const",
+    by: { file: "transaction-scenarios", title: "a new coordinator finishes" },
+  },
+  {
+    name: "a new coordinator does not finish transactions",
+    file: TRANSACTION_CORE,
+    find: "if (isOpen(value)) this.#write(",
+    replace: "if (false) this.#write(",
+    by: { file: "transaction-scenarios", title: "a new coordinator finishes" },
+  },
+  {
+    name: "transactions never time out",
+    file: TRANSACTION_CORE,
+    find: "value.startWallMs + value.timeoutMs >= wallMs",
+    replace: "true",
+    by: { file: "transaction-scenarios", title: "a transaction that times out" },
+  },
+  {
+    name: "a leader does not verify a transaction's first batch",
+    file: "kafka/broker/producers/partition-verifier.ts",
+    find: "known.epoch === producerEpoch && known.currentTxnFirstOffset < 0",
+    replace: "false",
+    by: { file: "transaction-scenarios", title: "a batch that arrives after" },
+  },
+  {
+    name: "an aborted transaction commits its offsets",
+    file: "kafka/coordinators/group/group-offsets.ts",
+    find: "isCommitted ? this.transactional.get(producerId) : undefined",
+    replace: "this.transactional.get(producerId)",
+    by: { file: "transaction-scenarios", title: "offsets are unstable" },
+  },
+  {
+    name: "OffsetFetch ignores open transactions",
+    file: "kafka/coordinators/group/offset-commits.ts",
+    find: "if (requireStable &&",
+    replace: "if (false &&",
+    by: { file: "transaction-scenarios", title: "offsets are unstable" },
+  },
+  // Compaction
+  {
+    name: "compaction lets an aborted record supersede a committed one",
+    file: CLEANER_PASS,
+    find: 'transactions.onBatch(buffer, at) === "discard" || batchLastOffset',
+    replace: "batchLastOffset",
+    by: "nodes",
+  },
+  {
+    name: "compaction goes past the last stable offset",
+    file: "kafka/log/log.ts",
+    find: "Math.min(this.recoveryPoint, this.lastStableOffset,",
+    replace: "Math.min(this.recoveryPoint, this.#highWatermark,",
+    by: { file: "transaction-scenarios", title: "neither an open" },
+  },
+  {
+    name: "compaction keeps aborted records",
+    file: CLEANER_PASS,
+    find: 'discard = rules.transactions.onBatch(buffer, at) === "discard";',
+    replace: 'discard = rules.transactions.onBatch(buffer, at) === "discard" && false;',
+    by: { file: "transaction-scenarios", title: "neither an open" },
+  },
+  {
+    name: "compaction removes the marker of a live record",
+    file: CLEANER_PASS,
+    find: 'marker.kind === "removable" && !rules',
+    replace: "!rules",
+    by: { file: "transaction-scenarios", title: "compaction removes tombstones" },
   },
   // Zab
   {

@@ -14,6 +14,9 @@ test.each(SEEDS)(
     expect(Object.values(outcome.faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
     expect(outcome.records.acknowledged).toBeGreaterThan(100);
     expect(outcome.groups.commits).toBeGreaterThan(20);
+    expect(outcome.transactions.committed).toBeGreaterThan(5);
+    expect(outcome.transactions.aborted).toBeGreaterThan(0);
+    expect(outcome.transactions.cleanings).toBeGreaterThan(0);
     expect(outcome.znodes.transactions).toBeGreaterThan(200);
     outcomes.push(outcome);
   },
@@ -29,5 +32,8 @@ test("the seeds differ, and keep their clusters busy", () => {
   expect(
     outcomes.reduce((sum, { operationsPerSecond }) => sum + operationsPerSecond, 0) / SEEDS.length,
   ).toBeGreaterThan(100);
+  const incidents = outcomes.flatMap(({ transactions }) => Object.keys(transactions.counts));
+  expect(incidents).toEqual(expect.arrayContaining(["abort", "crash", "zombie", "stall", "PRODUCER_FENCED"]));
+  expect(outcomes.some(({ transactions }) => transactions.copied > 0)).toBe(true);
   expect(new Set(outcomes.map(({ hash }) => hash)).size).toBe(SEEDS.length);
 });

@@ -7,7 +7,12 @@ import { BrokerTrouble, type BrokerFault } from "./kafka/faults.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
 import { Stage } from "./kafka/stage.ts";
-import { TRANSACTION_TOPICS, TransactionsWork, type TransactionsOutcome } from "./kafka/transactions-work.ts";
+import {
+  TRANSACTION_AMBUSHES,
+  TRANSACTION_TOPICS,
+  TransactionsWork,
+  type TransactionsOutcome,
+} from "./kafka/transactions-work.ts";
 import { drawNodes, drawRounds, isMemberFault, type FaultKind, type NodesDraw, type NodesFault } from "./nodes-draw.ts";
 import { partOf, planEndMs } from "./trouble.ts";
 import { ClientTap } from "./zookeeper/client-tap.ts";
@@ -154,10 +159,11 @@ class Run {
       this.#stage.scene({
         leader: () => this.#records.leader,
         coordinator: () => this.#groups.coordinator,
-        ambushes: GROUP_AMBUSHES,
+        ambushes: [...GROUP_AMBUSHES, ...TRANSACTION_AMBUSHES],
       }),
     );
     const members = new MemberTrouble(this.#memberScene());
+    this.#transactions.expectFaults(plan.map(({ atMs }) => startMs + atMs));
     brokers.begin(
       plan.filter((fault): fault is BrokerFault => !isMemberFault(fault)),
       startMs,

@@ -51,6 +51,8 @@ export interface WorkerOptions {
   readonly transactionalId: string;
   readonly transactionTimeoutMs: number;
   readonly pauseMsMax: number;
+  /** The time until the next planned fault; Infinity if there is none. */
+  readonly nextFaultInMs: () => number;
   /** One transaction in this many has an incident. */
   readonly incidentOneIn: number;
   /** Hears of each incident and each error code. */
@@ -104,7 +106,7 @@ abstract class Worker {
   protected abstract nextJob(instance: Instance): Promise<Job | undefined>;
 
   async #live(initialized: () => void): Promise<void> {
-    const { newClient, transactionalId, transactionTimeoutMs, draws, pauseMsMax } = this.options;
+    const { newClient, transactionalId, transactionTimeoutMs, draws } = this.options;
     const client = newClient();
     const producer = transactionalProducer(client, transactionalId, transactionTimeoutMs);
     const instance: Instance = { client, producer, consumer: undefined, replaced: false };
@@ -117,7 +119,7 @@ abstract class Worker {
     let healthy = true;
     while (healthy && !this.#stopped && !instance.replaced) {
       healthy = await this.#succeeds(this.#transact(instance));
-      if (healthy) await this.#pause(draws.below(pauseMsMax));
+      if (healthy) await this.#think();
     }
     await instance.consumer?.close();
     await client.close();
@@ -143,9 +145,10 @@ abstract class Worker {
       () => send(job.writes.slice(1)),
       () => this.#succeeds(job.finish?.(transaction)),
     ];
-    const incidentAfter = draws.below(steps.length);
+    const [thinkAfter, incidentAfter] = [draws.below(steps.length + 1), draws.below(steps.length)];
     for (const [index, step] of steps.entries()) {
       await step();
+      if (index === thinkAfter) await this.#think();
       if (incident === undefined || index !== incidentAfter) continue;
       count(incident);
       await this.#suffer(incident, instance);
@@ -191,6 +194,14 @@ abstract class Worker {
       this.options.count(code);
       return false;
     }
+  }
+
+  /** A pause that often ends just before a fault, so that the few requests of a run meet as many faults as they can. */
+  #think(): Promise<void> {
+    const { draws, pauseMsMax, nextFaultInMs } = this.options;
+    const beforeFaultMs = nextFaultInMs() - draws.below(draws.pick([3000, 10_000, 50_000])) / 1000;
+    const pauseMs = draws.below(pauseMsMax);
+    return this.#pause(beforeFaultMs > 0 ? Math.min(pauseMs, beforeFaultMs) : pauseMs);
   }
 
   #pause(ms: number): Promise<void> {

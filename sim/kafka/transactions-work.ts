@@ -35,6 +35,13 @@ const PARTITIONS: readonly TopicPartition[] = [...LEDGER, COPIES, TABLE];
 const OWN_TOPICS = [...new Set(PARTITIONS.map(({ topic }) => topic))];
 export const TRANSACTION_TOPICS: readonly string[] = [...OWN_TOPICS, TRANSACTION_STATE_TOPIC];
 
+/** Log messages at which a transaction coordinator may be killed. */
+export const TRANSACTION_AMBUSHES: readonly string[] = [
+  "Loaded transactions",
+  "Aborting a transaction to fence its producer",
+  "Aborting a transaction that timed out",
+];
+
 const TOPIC_RESOURCE = 2;
 const SET = 0;
 const FILLER_PAUSE_MS = 400;
@@ -54,6 +61,7 @@ export class TransactionsWork {
   /** What the reader got, by partition name and offset. It reads an offset again after a leader has lost its tail. */
   readonly #read = new Map(PARTITIONS.map((at) => [nameOf(at), new Map<number, ConsumedRecord>()]));
   readonly #counts = new Map<string, number>();
+  #faultsAtMs: readonly number[] = [];
   #clients = 0;
   #cleanings = 0;
   #writing = true;
@@ -67,6 +75,7 @@ export class TransactionsWork {
     this.#client = this.#newClient(stage.clientNode(1));
     this.#reader = committedConsumer(this.#client, { kind: "topics", topics: OWN_TOPICS }, draw.readerBytesMax);
     this.#plain = idempotentProducer(this.#client);
+    const { world } = stage;
     const options = (role: string, index: number) => {
       const node = stage.clientNode(index);
       const transactionalId = `${role}${index}`;
@@ -74,8 +83,9 @@ export class TransactionsWork {
         ...draw,
         transactionalId,
         host: node.host,
-        draws: stage.world.prng(`transactions/${transactionalId}`),
+        draws: world.prng(`transactions/${transactionalId}`),
         history: this.#history,
+        nextFaultInMs: () => (this.#faultsAtMs.find((atMs) => atMs > world.nowMs) ?? Infinity) - world.nowMs,
         newClient: () => this.#newClient(node),
         count: (what: string) => void this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1),
       };
@@ -118,7 +128,7 @@ export class TransactionsWork {
     this.#tasks.run(async () => {
       while (this.#writing) {
         await this.#writePlain(row(draws, { mayDelete: false }));
-        await this.#client.pause(draws.below(3 * this.#draw.pauseMsMax));
+        await this.#client.pause(draws.below(4 * this.#draw.pauseMsMax));
       }
     });
     this.#tasks.run(async () => {
@@ -129,6 +139,11 @@ export class TransactionsWork {
         }
       }
     });
+  }
+
+  /** The times of the coming faults, in order. */
+  expectFaults(atMs: readonly number[]): void {
+    this.#faultsAtMs = atMs;
   }
 
   /** After healing: transactions commit again, and those that are open now end. */
