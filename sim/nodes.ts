@@ -119,17 +119,17 @@ class Run {
     this.#groups.windDown();
     this.#transactions.windDown();
     await this.#records.rest();
-    await this.#znodes.alive(this.#znodes.calm(() => this.#endGroups()));
+    await this.#znodes.alive(this.#znodes.calm(() => this.#endWorkloads()));
     await world.run({ untilMs: RUN_MS_MIN });
     await convergence.quiet();
     return this.#lastLook(rounds);
   }
 
-  async #endGroups(): Promise<void> {
-    await this.#transactions.finish();
-    await this.#groups.comeTogether();
+  async #endWorkloads(): Promise<void> {
+    await this.#groups.comeTogether(() => this.#transactions.finish());
     await this.#stage.convergence.quiet();
     await this.#groups.leave();
+    await this.#transactions.compact();
   }
 
   /**

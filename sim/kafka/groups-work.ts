@@ -187,8 +187,8 @@ export class GroupsWork {
     ]);
   }
 
-  /** After `windDown`: groups become stable, stay so, and read everything. */
-  async comeTogether(): Promise<void> {
+  /** After `windDown`: groups become stable, stay so, and read everything. `meanwhile` runs while they stay so. */
+  async comeTogether(meanwhile?: () => Promise<void>): Promise<void> {
     const { convergence } = this.#stage;
     const lasting = this.#crews.slice(0, -1);
     await convergence.within(
@@ -213,11 +213,10 @@ export class GroupsWork {
       () => "a producer",
     );
     // Whatever timer was forgotten has fired by then.
-    await this.#stage.world.run({
-      forMs:
-        Math.max(...lasting.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs])) +
-        RETRY_MS,
-    });
+    const timeouts = lasting.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs]);
+    const untilMs = this.#stage.world.nowMs + Math.max(...timeouts) + RETRY_MS;
+    await meanwhile?.();
+    await this.#stage.world.run({ untilMs });
     for (const [index, crew] of lasting.entries()) {
       const now = crew.consumers.map(({ assignment }) => assignment?.generation).join();
       if (now !== generations[index])

@@ -103,7 +103,7 @@ export class TransactionsWork {
       "cleanup.policy": this.#draw.cleanupPolicy,
       "segment.bytes": String(this.#draw.segmentBytes),
       "min.cleanable.dirty.ratio": "0.01",
-      // A replica that is away for longer misses tombstones and markers, as in Kafka. See `#compact`.
+      // A replica that is away for longer misses tombstones and markers, as in Kafka. See `compact`.
       "delete.retention.ms": "86400000",
     };
     const topics = OWN_TOPICS.map((name) =>
@@ -165,7 +165,7 @@ export class TransactionsWork {
     this.#woundDown = Promise.all([this.#abandon(), ...this.#writers.map((writer) => writer.stop())]);
   }
 
-  /** After `windDown`: everything is copied, read and compacted, and is checked on every replica. */
+  /** After `windDown`: everything is copied and read. */
   async finish(): Promise<void> {
     const { convergence } = this.#stage;
     await convergence.within("writers stop", must(this.#woundDown, "winding down"), () => "a writer");
@@ -176,7 +176,27 @@ export class TransactionsWork {
     await convergence.within("the reader stops", this.#tasks.settled(), () => "the reader or the plain producer");
     await convergence.within("the reader stops", this.#reader.close(), () => "the reader");
     for (const at of PARTITIONS) this.#check("the reader", at, [...must(this.#read.get(nameOf(at)), "read").values()]);
-    await this.#compact();
+  }
+
+  /** Now that no replica lags, tombstones and markers may be removed. Filler records keep the cleaner going. */
+  async compact(): Promise<void> {
+    const { convergence, cluster } = this.#stage;
+    const { endOffset } = convergence.leaderOf(TABLE.topic, TABLE.partition).log;
+    const configs = [{ name: "delete.retention.ms", configOperation: SET, value: "0" }];
+    const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: TABLE.topic, configs }];
+    const garbage = (): string | undefined => garbageIn(cluster, TABLE, endOffset);
+    const fill = async (): Promise<void> => {
+      const { response } = await this.#client.send("any", incrementalAlterConfigs, () => ({
+        resources,
+        validateOnly: false,
+      }));
+      if (response.responses[0]?.errorCode !== 0) throw new Violation("topics", JSON.stringify(response));
+      for (let count = 0; count < 3 || garbage() !== undefined; count++) {
+        await this.#writePlain({ ...TABLE, key: "filler", valueBytes: this.#draw.segmentBytes / 2 });
+        await this.#client.pause(FILLER_PAUSE_MS);
+      }
+    };
+    await convergence.within("compaction removes aborted and superseded records", fill(), () => garbage() ?? "a write");
     await convergence.within("the client closes", this.#client.close(), () => "a connection");
   }
 
@@ -229,27 +249,6 @@ export class TransactionsWork {
     );
     const offsets = fetchOffsets(this.#client, COPIERS_GROUP, LEDGER, { requireStable: true });
     for (const found of await this.#stage.world.settle(offsets)) this.#history.checkOffset(found, Number(found.offset));
-  }
-
-  /** Now that no replica lags, tombstones and markers may be removed. Filler records keep the cleaner going. */
-  async #compact(): Promise<void> {
-    const { convergence, cluster } = this.#stage;
-    const { endOffset } = convergence.leaderOf(TABLE.topic, TABLE.partition).log;
-    const configs = [{ name: "delete.retention.ms", configOperation: SET, value: "0" }];
-    const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: TABLE.topic, configs }];
-    const garbage = (): string | undefined => garbageIn(cluster, TABLE, endOffset);
-    const fill = async (): Promise<void> => {
-      const { response } = await this.#client.send("any", incrementalAlterConfigs, () => ({
-        resources,
-        validateOnly: false,
-      }));
-      if (response.responses[0]?.errorCode !== 0) throw new Violation("topics", JSON.stringify(response));
-      for (let count = 0; count < 3 || garbage() !== undefined; count++) {
-        await this.#writePlain({ ...TABLE, key: "filler", valueBytes: this.#draw.segmentBytes / 2 });
-        await this.#client.pause(FILLER_PAUSE_MS);
-      }
-    };
-    await convergence.within("compaction removes aborted and superseded records", fill(), () => garbage() ?? "a write");
   }
 
   async #writePlain(write: Write): Promise<void> {
