@@ -300,6 +300,7 @@ test("compaction removes tombstones and spent markers, and keeps the marker of a
     await c.fill();
     await c.fill();
     expect(c.stored()).toEqual([["kept=1"], ["kept=1"], ["kept=1"]]);
+    expect(await c.read(COMPACTED_TOPIC)).toEqual(["kept=1"]);
     const { bytes, batches } = must(storedLogs(filesOfNode(s.cluster.node(1))).get(`${COMPACTED_TOPIC}-0`), "log");
     const markers = batches.filter(({ at }) => batchIsControl(bytes, at) && batchRecordCount(bytes, at) > 0);
     // The last marker ends the empty batch that holds the producer's sequence number.

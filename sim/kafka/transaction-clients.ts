@@ -53,7 +53,7 @@ export function committedConsumer(client: KafkaClient, source: ConsumerSource, p
     readCommitted: true,
     fetchBytesMin: 1,
     fetchBytesMax: 1_000_000,
-    fetchWaitMs: 1000,
+    fetchWaitMs: 2000,
     partitionBytesMax,
     requestTimeoutMs: TIMEOUT_MS,
     metadataMaxAgeMs: 60_000,

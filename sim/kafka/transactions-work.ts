@@ -197,6 +197,7 @@ export class TransactionsWork {
       }
     };
     await convergence.within("compaction removes aborted and superseded records", fill(), () => garbage() ?? "a write");
+    await convergence.within("a compacted topic can be read", this.#readTable(), () => "a new reader");
     await convergence.within("the client closes", this.#client.close(), () => "a connection");
   }
 
@@ -249,6 +250,15 @@ export class TransactionsWork {
     );
     const offsets = fetchOffsets(this.#client, COPIERS_GROUP, LEDGER, { requireStable: true });
     for (const found of await this.#stage.world.settle(offsets)) this.#history.checkOffset(found, Number(found.offset));
+  }
+
+  async #readTable(): Promise<void> {
+    const { endOffset } = this.#stage.convergence.leaderOf(TABLE.topic, TABLE.partition).log;
+    const reader = committedConsumer(this.#client, { kind: "partitions", partitions: [TABLE] });
+    const records: ConsumedRecord[] = [];
+    while ((reader.position(TABLE) ?? 0) < endOffset) records.push(...(await reader.poll(1000)));
+    await reader.close();
+    this.#check("a new reader", TABLE, records);
   }
 
   async #writePlain(write: Write): Promise<void> {
