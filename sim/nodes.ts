@@ -7,6 +7,12 @@ import { BrokerTrouble, type BrokerFault } from "./kafka/faults.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
 import { Stage } from "./kafka/stage.ts";
+import {
+  TRANSACTION_AMBUSHES,
+  TRANSACTION_TOPICS,
+  TransactionsWork,
+  type TransactionsOutcome,
+} from "./kafka/transactions-work.ts";
 import { drawNodes, drawRounds, isMemberFault, type FaultKind, type NodesDraw, type NodesFault } from "./nodes-draw.ts";
 import { partOf, planEndMs } from "./trouble.ts";
 import { ClientTap } from "./zookeeper/client-tap.ts";
@@ -17,9 +23,9 @@ import { ZnodesWork, type ZnodesOutcome } from "./zookeeper/znodes-work.ts";
 
 /**
  * Whole nodes, each a ZooKeeper member and a broker in one process on one machine, on the simulated host, with clients
- * of both kinds: producers, readers, groups of consumers, and clients of the ensemble. Rounds of faults, each followed
- * by healing and convergence; in the end everything that anybody saw is held against what is on the disks. What
- * brokers say to members is judged by the same rules as what other clients of the ensemble say.
+ * of both kinds: producers, readers, groups of consumers, transactions, and clients of the ensemble. Rounds of faults,
+ * each followed by healing and convergence; in the end everything that anybody saw is held against what is on the
+ * disks. What brokers say to members is judged by the same rules as what other clients of the ensemble say.
  */
 
 export interface Outcome {
@@ -32,6 +38,7 @@ export interface Outcome {
   readonly faults: Readonly<Record<string, number>>;
   readonly records: RecordsOutcome;
   readonly groups: GroupsOutcome;
+  readonly transactions: TransactionsOutcome;
   readonly znodes: ZnodesOutcome;
   /** Records acknowledged and read, offset commits, and calls of the ensemble's clients. */
   readonly operationsPerSecond: number;
@@ -53,6 +60,7 @@ class Run {
   readonly #stage: Stage;
   readonly #records: RecordsWork;
   readonly #groups: GroupsWork;
+  readonly #transactions: TransactionsWork;
   readonly #znodes: ZnodesWork;
   readonly #onSync: ((begin: SyncBegin) => void)[] = [];
   readonly #happened = new Map<string, number>();
@@ -63,7 +71,7 @@ class Run {
     const rounds = drawRounds(seed, this.#minutes);
     const plan = partOf(rounds.flat(), options);
     this.#rounds = rounds.map((_, index) => plan.filter(({ round = 0 }) => round === index));
-    const topics = [...RECORD_TOPICS, ...GROUP_TOPICS];
+    const topics = [...RECORD_TOPICS, ...GROUP_TOPICS, ...TRANSACTION_TOPICS];
     this.#stage = new Stage({
       seed,
       ...drawn,
@@ -79,6 +87,7 @@ class Run {
     };
     this.#records = new RecordsWork(this.#stage, drawn.records);
     this.#groups = new GroupsWork(this.#stage, drawn.groups);
+    this.#transactions = new TransactionsWork(this.#stage, drawn.transactions);
     this.#znodes = new ZnodesWork({
       world,
       tap: must(tap, "tap"),
@@ -95,8 +104,10 @@ class Run {
     this.#znodes.start();
     await this.#records.makeTopics();
     await this.#groups.prepare();
+    await this.#transactions.prepare();
     this.#records.start();
     this.#groups.start();
+    this.#transactions.start();
     if (this.#draw.lost !== undefined) await this.#replace(this.#draw.lost);
     let rounds = 0;
     for (const plan of this.#rounds) {
@@ -106,17 +117,19 @@ class Run {
       rounds += 1;
     }
     this.#groups.windDown();
+    this.#transactions.windDown();
     await this.#records.rest();
-    await this.#znodes.alive(this.#znodes.calm(() => this.#endGroups()));
+    await this.#znodes.alive(this.#znodes.calm(() => this.#endWorkloads()));
     await world.run({ untilMs: RUN_MS_MIN });
     await convergence.quiet();
     return this.#lastLook(rounds);
   }
 
-  async #endGroups(): Promise<void> {
-    await this.#groups.comeTogether();
+  async #endWorkloads(): Promise<void> {
+    await this.#groups.comeTogether(() => this.#transactions.finish());
     await this.#stage.convergence.quiet();
     await this.#groups.leave();
+    await this.#transactions.compact();
   }
 
   /**
@@ -146,10 +159,11 @@ class Run {
       this.#stage.scene({
         leader: () => this.#records.leader,
         coordinator: () => this.#groups.coordinator,
-        ambushes: GROUP_AMBUSHES,
+        ambushes: [...GROUP_AMBUSHES, ...TRANSACTION_AMBUSHES],
       }),
     );
     const members = new MemberTrouble(this.#memberScene());
+    this.#transactions.expectFaults(plan.map(({ atMs }) => startMs + atMs));
     brokers.begin(
       plan.filter((fault): fault is BrokerFault => !isMemberFault(fault)),
       startMs,
@@ -169,6 +183,7 @@ class Run {
     await convergence.agreed({ preferred: true });
     await this.#znodes.alive(this.#znodes.converge());
     await this.#records.progress();
+    await this.#transactions.progress();
   }
 
   #memberScene(): MemberScene {
@@ -196,6 +211,7 @@ class Run {
     const { world, convergence, judgeClient } = this.#stage;
     const [starts, znodes] = [convergence.starts(), convergence.znodes()];
     this.#records.check(convergence.checkLogs(znodes, starts));
+    this.#transactions.checkReplicas();
     this.#stage.endLooking();
     await world.settle(judgeClient.close());
     await convergence.stopAll();
@@ -219,6 +235,7 @@ class Run {
       faults: Object.fromEntries(this.#happened),
       records,
       groups,
+      transactions: this.#transactions.outcome,
       znodes: members,
       operationsPerSecond: Math.round(operations / (world.nowMs / 1000)),
     };

@@ -19,8 +19,9 @@ import { GroupVisitor, SimpleCommitter } from "./group-visitors.ts";
 import { Crew, passing, type Ledger } from "./group-workload.ts";
 import { IdempotentProducer } from "./producers.ts";
 import type { Stage } from "./stage.ts";
-import { isCompacted, storedLogs, type StoredLog } from "./stored-logs.ts";
+import { isOffsetsLog, storedLogs, type StoredLog } from "./stored-logs.ts";
 import { makeTopic, removeTopic } from "./topic-churn.ts";
+import { COPIERS_GROUP } from "./transaction-workload.ts";
 
 export type GroupsDraw = Omit<GroupDraw, "shape" | "world" | "kinds" | "plan" | "synced">;
 
@@ -186,8 +187,8 @@ export class GroupsWork {
     ]);
   }
 
-  /** After `windDown`: groups become stable, stay so, and read everything. */
-  async comeTogether(): Promise<void> {
+  /** After `windDown`: groups become stable, stay so, and read everything. `meanwhile` runs while they stay so. */
+  async comeTogether(meanwhile?: () => Promise<void>): Promise<void> {
     const { convergence } = this.#stage;
     const lasting = this.#crews.slice(0, -1);
     await convergence.within(
@@ -212,11 +213,10 @@ export class GroupsWork {
       () => "a producer",
     );
     // Whatever timer was forgotten has fired by then.
-    await this.#stage.world.run({
-      forMs:
-        Math.max(...lasting.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs])) +
-        RETRY_MS,
-    });
+    const timeouts = lasting.flatMap(({ options }) => [options.sessionTimeoutMs, options.rebalanceTimeoutMs]);
+    const untilMs = this.#stage.world.nowMs + Math.max(...timeouts) + RETRY_MS;
+    await meanwhile?.();
+    await this.#stage.world.run({ untilMs });
     for (const [index, crew] of lasting.entries()) {
       const now = crew.consumers.map(({ assignment }) => assignment?.generation).join();
       if (now !== generations[index])
@@ -376,7 +376,9 @@ export class GroupsWork {
     for (const { options } of crews)
       if (!names.includes(options.group))
         throw new Violation("every group is listed", `${options.group} is not among ${names.join()}`);
-    for (const group of [...names, SIMPLE, BRIEF]) await this.#stage.world.settle(fetchOffsets(client, group, null));
+    // The history does not know the copiers' commits.
+    for (const group of [...names.filter((name) => name !== COPIERS_GROUP), SIMPLE, BRIEF])
+      await this.#stage.world.settle(fetchOffsets(client, group, null));
     await this.#stage.world.settle(client.close());
   }
 
@@ -439,5 +441,5 @@ export class GroupsWork {
 }
 
 function offsetsLogs(node: SimNode): Map<string, StoredLog> {
-  return storedLogs(filesOfNode(node), isCompacted);
+  return storedLogs(filesOfNode(node), isOffsetsLog);
 }

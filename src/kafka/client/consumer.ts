@@ -1,4 +1,4 @@
-import { must } from "../../lib/assert.ts";
+import { assert, must } from "../../lib/assert.ts";
 import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { Long } from "../../lib/long.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
@@ -9,7 +9,7 @@ import { fetch } from "../protocol/messages/fetch.ts";
 import type { Assignor } from "./assignors.ts";
 import { readFetched, type ConsumedRecord } from "./fetched-batches.ts";
 import { GroupMember, type Assignment } from "./group-member.ts";
-import { perTopic } from "./group-offsets.ts";
+import { perTopic, type GroupMetadata } from "./group-offsets.ts";
 import { isLeaderMoving, brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetSpec } from "./partition-offsets.ts";
 
@@ -47,11 +47,14 @@ export interface ConsumerOptions {
   readonly source: ConsumerSource;
   /** Where to start if there is no offset or it is out of range. With "none", `poll` rejects. */
   readonly reset: "earliest" | "latest" | "none";
+  /** Skips aborted records, stops at open transactions, and waits for offsets that a transaction is committing. */
   readonly readCommitted: boolean;
   readonly fetchBytesMin: number;
   readonly fetchBytesMax: number;
   readonly fetchWaitMs: number;
   readonly partitionBytesMax: number;
+  /** How long a fetch may take beyond `fetchWaitMs`. Defaults to 30 s. */
+  readonly requestTimeoutMs?: number;
   /** The metadata refresh interval. */
   readonly metadataMaxAgeMs: number;
   /** Whether metadata requests may auto-create topics. */
@@ -87,8 +90,7 @@ const CHECK_INTERVAL_MS = 1000;
 /** Needs v2 record batches, and validates positions by leader epoch (KIP-595). Later versions use topic IDs. */
 const FETCH_VERSIONS = { first: 4, last: 12 } as const;
 const CHANNEL = "fetch";
-/** Added to the fetch wait time to get the request timeout. */
-const FETCH_GRACE_MS = 30_000;
+const REQUEST_TIMEOUT_MS = 30_000;
 
 /** Commit and heartbeat errors after which the member must rejoin. */
 const REJOIN: ReadonlySet<string> = new Set(["REBALANCE_IN_PROGRESS", "ILLEGAL_GENERATION", "UNKNOWN_MEMBER_ID"]);
@@ -147,6 +149,24 @@ export class Consumer {
   /** The currently assigned partitions. */
   get assignment(): readonly TopicPartition[] {
     return [...this.#partitions.values()].map(({ topic, partition }) => ({ topic, partition }));
+  }
+
+  /**
+   * For `TransactionalProducer.sendOffsets`; undefined without an assignment. Read it right after the transaction's
+   * first poll, so that the coordinator refuses the offsets if the group has rebalanced since.
+   */
+  get groupMetadata(): GroupMetadata | undefined {
+    const { source } = this.#options;
+    if (source.kind !== "group" || this.#assignment === undefined) return undefined;
+    const { memberId, generation } = this.#assignment;
+    return { groupId: source.groupId, memberId, generation, instanceId: source.instanceId };
+  }
+
+  /** Goes back to the group's committed offsets, as is needed after an aborted transaction. */
+  rewind(): void {
+    assert(this.#member !== undefined, "only a group member has committed offsets");
+    this.#consumed.clear();
+    for (const owned of this.assignment) this.#assign(owned, "committed");
   }
 
   /** The next offset to be returned; undefined if it is not yet known or the partition is not assigned. */
@@ -419,7 +439,9 @@ export class Consumer {
   async #resolvePositions(unpositioned: readonly PartitionState[]): Promise<void> {
     const byGroup = unpositioned.filter(({ start }) => start === "committed");
     if (byGroup.length > 0) {
-      const committed = await must(this.#member, "member").committed(byGroup);
+      const committed = await must(this.#member, "member").committed(byGroup, {
+        requireStable: this.#options.readCommitted,
+      });
       for (const { topic, partition, offset, leaderEpoch } of committed) {
         const state = byGroup.find((other) => other.topic === topic && other.partition === partition);
         if (state === undefined) continue;
@@ -482,6 +504,7 @@ export class Consumer {
       fetchBytesMax: maxBytes,
       fetchWaitMs: maxWaitMs,
       partitionBytesMax,
+      requestTimeoutMs = REQUEST_TIMEOUT_MS,
     } = this.#options;
     const requested = states.map((state) => ({
       state,
@@ -509,7 +532,7 @@ export class Consumer {
       };
       const { response } = await this.#client.send(leader, fetch, () => request, {
         channel: CHANNEL,
-        timeoutMs: maxWaitMs + FETCH_GRACE_MS,
+        timeoutMs: maxWaitMs + requestTimeoutMs,
         versions: FETCH_VERSIONS,
       });
       if (response.errorCode !== ErrorCode.NONE)
