@@ -95,20 +95,17 @@ describe("a new directory", () => {
     });
   });
 
-  test.each([1, 2, 3, 4])(
-    "of %i nodes has files that warn of nothing",
-    async (nodes) => {
-      for (const node of (await openCluster(newPath(), { nodes })).nodes) {
-        expect(
-          (await loadMemberConfig(realDisk, node.zookeeperProperties)).warnings.filter(
-            (warning) => !isNodeCountWarning(warning),
-          ),
-        ).toEqual([]);
-        const { warnings } = await loadBrokerConfig(realDisk, node.serverProperties, []);
-        expect(warnings).toEqual([]);
-      }
-    },
-  );
+  test.each([1, 2, 3, 4])("of %i nodes has files that warn of nothing", async (nodes) => {
+    for (const node of (await openCluster(newPath(), { nodes })).nodes) {
+      expect(
+        (await loadMemberConfig(realDisk, node.zookeeperProperties)).warnings.filter(
+          (warning) => !isNodeCountWarning(warning),
+        ),
+      ).toEqual([]);
+      const { warnings } = await loadBrokerConfig(realDisk, node.serverProperties, []);
+      expect(warnings).toEqual([]);
+    }
+  });
 
   test("may exist with only the supervisor's own files", async () => {
     const path = newPath();

@@ -67,6 +67,7 @@ describe.runIf(classPath !== "")("kafka-dump-log.sh", () => {
     [0, `--files ${GOOD},zeroed/100.snapshot,meta.properties`],
     [0, `--files ${GOOD} --print-data-log --verify-index-only`],
     [0, "--files offsets/0.log --offsets-decoder"],
+    [0, "--files transactions/0.log --transaction-log-decoder"],
     [
       0,
       "--files numbers/0.log --key-decoder-class kafka.serializer.IntegerDecoder --value-decoder-class kafka.serializer.LongDecoder",

@@ -1,5 +1,6 @@
 import { encodeRecord } from "../../src/kafka/coordinators/group/group-records.ts";
 import type { StoredRecord } from "../../src/kafka/coordinators/group/types.ts";
+import { encodeTransaction } from "../../src/kafka/coordinators/transaction/transaction-records.ts";
 import { TxnIndex } from "../../src/kafka/log/indexes/txn-index.ts";
 import { encodeSnapshot } from "../../src/kafka/log/producers/producer-snapshot.ts";
 import { encodeAssignment } from "../../src/kafka/protocol/consumer-protocol.ts";
@@ -84,6 +85,16 @@ function offsetsLog(): Buffer {
   return buildBatch(records.map((record) => ({ ...must(encodeRecord(record), "record"), timestamp: 9 })));
 }
 
+function transactionLog(): Buffer {
+  const stored = { producerId: 7, producerEpoch: 1, timeoutMs: 60_000, updateWallMs: 9, startWallMs: 8 };
+  const values = [
+    { ...stored, state: "Empty", partitions: new Map() },
+    { ...stored, state: "Ongoing", partitions: new Map([["t", new Set([3])]]) },
+    null,
+  ] as const;
+  return buildBatch(values.map((value) => ({ ...encodeTransaction({ transactionalId: "tx", value }), timestamp: 9 })));
+}
+
 /** Files of every kind that kafka-dump-log.sh reads, by relative path. */
 export function segmentSamples(): ReadonlyMap<string, Buffer> {
   const producer = { producerId: 7, producerEpoch: 1, transactional: true };
@@ -127,6 +138,7 @@ export function segmentSamples(): ReadonlyMap<string, Buffer> {
       ]),
     ],
     ["offsets/0.log", offsetsLog()],
+    ["transactions/0.log", transactionLog()],
     ["numbers/0.log", buildBatch([{ key: entries(-5), value: number, timestamp: 9 }])],
     ["bad/100.log", Buffer.concat([first, flipped, batch(110), batch(112).subarray(0, 40)])],
     ["bad/100.index", entries(2, first.length)],

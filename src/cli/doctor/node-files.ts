@@ -2,7 +2,6 @@ import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import process from "node:process";
-import process from "node:process";
 import { fileURLToPath } from "node:url";
 import type { ServerLine } from "../../admin/doctor/facts.ts";
 import type { ClusterTarget } from "../../admin/doctor/survey.ts";

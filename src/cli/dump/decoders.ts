@@ -1,5 +1,6 @@
 import { decodeRecord } from "../../kafka/coordinators/group/group-records.ts";
 import type { StoredGroup } from "../../kafka/coordinators/group/types.ts";
+import { decodeTransaction } from "../../kafka/coordinators/transaction/transaction-records.ts";
 import { decodeAssignment } from "../../kafka/protocol/consumer-protocol.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { javaHashMapOrder } from "../../lib/java-hash.ts";
@@ -54,6 +55,23 @@ export function decodeOffsetsRecord(key: Buffer | null, value: Buffer | null): D
       };
     }
   }
+}
+
+/** Decodes a record of `__transaction_state`. Source: TransactionLog.formatRecordKeyAndValue. */
+export function decodeTransactionRecord(key: Buffer | null, value: Buffer | null): DecodedRecord {
+  const record = decodeTransaction(key ?? Buffer.alloc(0), value);
+  if (typeof record === "string")
+    throw new OperationalError("ERR_FORMAT", `not a record of __transaction_state: ${record}`);
+  const keyText = `transaction_metadata::transactionalId=${record.transactionalId}`;
+  if (record.value === null) return { key: keyText, payload: DELETED };
+  const { producerId, producerEpoch, state, partitions, updateWallMs, timeoutMs } = record.value;
+  const names = [...partitions].flatMap(([topic, numbers]) => Array.from(numbers, (number) => `${topic}-${number}`));
+  return {
+    key: keyText,
+    payload:
+      `producerId:${producerId},producerEpoch:${producerEpoch},state=${state},partitions=[${names.join(",")}],` +
+      `txnLastUpdateTimestamp=${updateWallMs},txnTimeoutMs=${timeoutMs}`,
+  };
 }
 
 function groupText({ protocolType, protocolName, generation, members }: StoredGroup): string {

@@ -1,6 +1,12 @@
 import { extname } from "node:path";
 import { errorCode, plainMessage, toError } from "../../lib/error.ts";
-import { decodeOffsetsRecord, FIELD_DECODERS, fieldsDecoder, type RecordDecoder } from "../dump/decoders.ts";
+import {
+  decodeOffsetsRecord,
+  decodeTransactionRecord,
+  FIELD_DECODERS,
+  fieldsDecoder,
+  type RecordDecoder,
+} from "../dump/decoders.ts";
 import { dumpOffsetIndex, dumpSnapshot, dumpTimeIndex, dumpTxnIndex, type IndexDump } from "../dump/dump-indexes.ts";
 import { DumpOutput, type Findings } from "../dump/dump-output.ts";
 import { dumpSegment } from "../dump/dump-segment.ts";
@@ -29,8 +35,7 @@ export const DUMP_LOG_OPTIONS: readonly OptionSpec[] = [
   {
     name: "transaction-log-decoder",
     arg: "none",
-    refused: "transactions are not implemented",
-    help: "Not supported.",
+    help: "Decode the records of __transaction_state.",
   },
   { name: "verify-index-only", arg: "none", help: "Compare indexes with their log without printing the entries." },
   { name: "index-sanity-check", arg: "none", help: "Only check the size and the last entry of indexes." },
@@ -93,6 +98,7 @@ function fileDumper(options: GivenOptions, io: ToolIo, output: DumpOutput): (pat
 
 function decoderOf(options: GivenOptions): RecordDecoder | undefined {
   if (options.has("offsets-decoder")) return decodeOffsetsRecord;
+  if (options.has("transaction-log-decoder")) return decodeTransactionRecord;
   if (!["print-data-log", "key-decoder-class", "value-decoder-class"].some((name) => options.has(name)))
     return undefined;
   return fieldsDecoder(fieldDecoder(options, "key-decoder-class"), fieldDecoder(options, "value-decoder-class"));

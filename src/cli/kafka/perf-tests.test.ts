@@ -86,6 +86,22 @@ test("an idempotent run writes every record once although a leader dies", async 
   expect([code, stderr === "", sum(await endOffsets("t"))]).toEqual([0, false, 600]);
 });
 
+test("commits transactions of the given duration", async () => {
+  const settings = ["num.partitions=1", "replication.factor=1", "min.isr=1"].map(
+    (line) => `transaction.state.log.${line}`,
+  );
+  const { run, endOffsets } = await setUp(1, settings);
+  const line = `--topic t --num-records 40 --record-size 1 --throughput 20 --transaction-duration-ms 700 ${PROPS}`;
+  expect(await run(producerPerfTest, line)).toMatchObject({ code: 0, stderr: "" });
+  // Three transactions, each with a marker in both partitions.
+  expect(sum(await endOffsets("t"))).toBe(46);
+  const { stdout } = await run(
+    consoleConsumer,
+    `${SERVER} --topic t --from-beginning --timeout-ms 2000 --isolation-level read_committed`,
+  );
+  expect(stdout).toMatch(/^([A-Z]\n){40}$/);
+});
+
 test("fails without a result if records can't be delivered, and stops when interrupted", async () => {
   const { brokers, host, run } = await setUp(1, ["message.max.bytes=1000"]);
   const line = (more: string): string => `--topic t --num-records 100 --throughput 10 ${more}`;

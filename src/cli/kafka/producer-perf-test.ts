@@ -5,7 +5,7 @@ import { javaPattern } from "../../lib/java-pattern.ts";
 import { errorReporter, parseBootstrap, waitForCluster } from "../bootstrap.ts";
 import { ClientConfig, readProperties } from "../client-properties.ts";
 import { LoadProducer, RECORD_OVERHEAD_BYTES, type LoadSettings } from "../perf/load-producer.ts";
-import { awaitTopic, newProducerIdentity, produceLoad, type Load } from "../perf/produce-load.ts";
+import { awaitTopic, initTransactions, newProducerIdentity, produceLoad, type Load } from "../perf/produce-load.ts";
 import { ProduceStats } from "../perf/produce-stats.ts";
 import { metricsTable, Report } from "../perf/report.ts";
 import { CODECS } from "../produce.ts";
@@ -39,7 +39,12 @@ export const PRODUCER_PERF_OPTIONS: readonly OptionSpec[] = [
   { name: "producer.config", arg: "required", help: "Properties file with producer configs." },
   { name: "print-metrics", arg: "none", help: "Print the producer's metrics at the end." },
   { name: "transactional-id", arg: "required", help: "Transactional id, used only with --transaction-duration-ms." },
-  { name: "transaction-duration-ms", arg: "required", type: "long", help: "Only 0 is supported: no transactions." },
+  {
+    name: "transaction-duration-ms",
+    arg: "required",
+    type: "long",
+    help: "Commit a transaction every this many milliseconds (default: 0, no transactions).",
+  },
 ];
 
 const PRODUCER_PROPERTIES = [
@@ -57,8 +62,10 @@ const PRODUCER_PROPERTIES = [
   "request.timeout.ms",
   "retries",
   "retry.backoff.ms",
+  "transaction.timeout.ms",
 ];
 
+const DEFAULT_TRANSACTIONAL_ID = "performance-producer-default-transactional-id";
 const ACKS = { all: -1, "-1": -1, "0": 0, "1": 1 } as const;
 /** Brokers remember this many batches of each producer. */
 const IDEMPOTENT_IN_FLIGHT_MAX = 5;
@@ -69,8 +76,6 @@ export async function producerPerfTest(argv: readonly string[], io: ToolIo): Pro
   const words = argv.length === 0 ? ["--help"] : fromArgparse(PRODUCER_PERF_OPTIONS, argv);
   const options = await scriptOptions("kafka-producer-perf-test.sh", PRODUCER_PERF_OPTIONS, words, io);
   if (typeof options === "number") return options;
-  if ((options.number("transaction-duration-ms") ?? 0) > 0)
-    throw usage("--transaction-duration-ms: transactions are not implemented");
   const { host } = io;
   const config = new ClientConfig(
     await readProperties({
@@ -95,17 +100,25 @@ export async function producerPerfTest(argv: readonly string[], io: ToolIo): Pro
   const measure = async (load: Load): Promise<number> => {
     await waitForCluster(client, bootstrap, blockMs, io.err);
     await awaitTopic(client, settings.topic, blockMs);
-    const identity = config.flag("enable.idempotence") === true ? await newProducerIdentity(client) : undefined;
+    const transactions = await initTransactions(client, settings, {
+      durationMs: options.number("transaction-duration-ms") ?? 0,
+      timeoutMs: config.number("transaction.timeout.ms", 1) ?? 60_000,
+    });
+    const identity =
+      transactions === undefined && config.flag("enable.idempotence") === true
+        ? await newProducerIdentity(client)
+        : undefined;
     const nowMs = (): number => Math.floor(host.clock.monotonicMs());
     const stats = new ProduceStats(nowMs());
-    producer = new LoadProducer(client, settings, identity, {
+    producer = new LoadProducer(client, settings, {
       acknowledged: (batch) => {
         const line = stats.acknowledged(batch, nowMs());
         if (line !== undefined) report.print(line);
       },
       retrying: errorReporter(host, io.err),
     });
-    await produceLoad(host, producer, load);
+    if (identity !== undefined) producer.identify(identity);
+    await produceLoad(host, producer, load, transactions);
     report.print(stats.summary(nowMs()));
     if (options.has("print-metrics"))
       report.print(
@@ -131,16 +144,18 @@ export async function producerPerfTest(argv: readonly string[], io: ToolIo): Pro
 
 /** The defaults are those of Apache Kafka 2.7.1's producer. */
 function settingsOf(options: GivenOptions, config: ClientConfig): LoadSettings {
-  const idempotent = config.flag("enable.idempotence") === true;
+  const transactional = (options.number("transaction-duration-ms") ?? 0) > 0;
+  const idempotent = transactional || config.flag("enable.idempotence") === true;
   const acks = ACKS[config.word("acks", ["all", "-1", "0", "1"]) ?? (idempotent ? "all" : "1")];
   const inFlightMax = config.number("max.in.flight.requests.per.connection", 1) ?? 5;
   if (idempotent && (acks !== -1 || inFlightMax > IDEMPOTENT_IN_FLIGHT_MAX))
     throw usage(
-      "enable.idempotence requires acks=all, and max.in.flight.requests.per.connection of at most " +
+      "enable.idempotence, which transactions imply, requires acks=all and max.in.flight.requests.per.connection of at most " +
         `${IDEMPOTENT_IN_FLIGHT_MAX}`,
     );
   return {
     topic: options.one("topic") ?? "",
+    transactionalId: transactional ? (options.one("transactional-id") ?? DEFAULT_TRANSACTIONAL_ID) : null,
     acks,
     codec: CODECS.get(config.word("compression.type", [...CODECS.keys()]) ?? "none") ?? Codec.none,
     lingerMs: config.number("linger.ms") ?? 0,

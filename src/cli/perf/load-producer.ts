@@ -19,6 +19,7 @@ import { LoadEncoder, type LoadBatch } from "./load-batch.ts";
 /** The producer configs of the same meaning. */
 export interface LoadSettings {
   readonly topic: string;
+  readonly transactionalId: string | null;
   readonly acks: -1 | 0 | 1;
   readonly codec: number;
   readonly lingerMs: number;
@@ -83,7 +84,6 @@ export class LoadProducer {
 
   readonly #client: KafkaClient;
   readonly #settings: LoadSettings;
-  readonly #identity: ProducerIdentity | undefined;
   readonly #observer: LoadObserver;
   readonly #encoder: LoadEncoder;
   readonly #tasks = new TaskGroup((error) => this.#fail(error));
@@ -92,6 +92,7 @@ export class LoadProducer {
   /** The only batch that still takes records. It is the last in its partition's queue. */
   #open: LoadBatch | undefined;
   #openBytesMax = 0;
+  #identity: ProducerIdentity | undefined;
   #fillAt = 0;
   #drainAt = 0;
   #batchCount = 0;
@@ -102,17 +103,11 @@ export class LoadProducer {
   #failure: Error | undefined;
   #wake: (() => void) | undefined;
 
-  /** The client must know the topic's partitions. An identity makes the producer idempotent. */
-  constructor(
-    client: KafkaClient,
-    settings: LoadSettings,
-    identity: ProducerIdentity | undefined,
-    observer: LoadObserver,
-  ) {
+  /** The client must know the topic's partitions. */
+  constructor(client: KafkaClient, settings: LoadSettings, observer: LoadObserver) {
     const { clock, random } = client.host;
     this.#client = client;
     this.#settings = settings;
-    this.#identity = identity;
     this.#observer = observer;
     this.#encoder = new LoadEncoder(settings.codec, clock.wallMs() - Math.floor(clock.monotonicMs()));
     this.#partitions = client.partitionsOf(settings.topic).map((index) => ({
@@ -129,6 +124,14 @@ export class LoadProducer {
   /** Whether the buffer has room for another batch. */
   get hasRoom(): boolean {
     return this.#reservedBytes < this.#settings.bufferBytes;
+  }
+
+  /** Makes the producer idempotent. Call it only while no batch is pending. */
+  identify(identity: ProducerIdentity): void {
+    const { producerId, producerEpoch } = this.#identity ?? {};
+    if (producerId === identity.producerId && producerEpoch === identity.producerEpoch) return;
+    this.#identity = identity;
+    for (const partition of this.#partitions) [partition.nextSequence, partition.healthy] = [0, false];
   }
 
   /** Adds a record to the open batch. Returns false if there is none, or if the record does not fit. */
@@ -267,12 +270,12 @@ export class LoadProducer {
 
   /** Returns the error code of each partition. */
   async #produce(leader: number, sending: Sending): Promise<Map<number, number>> {
-    const { topic, acks, codec, requestTimeoutMs: timeoutMs } = this.#settings;
+    const { topic, transactionalId, acks, codec, requestTimeoutMs: timeoutMs } = this.#settings;
     const partitionData = sending.map(([partition, batch]) => ({
       index: partition.index,
       records: [this.#encode(partition, batch)],
     }));
-    const request = { transactionalId: null, acks, timeoutMs, topicData: [{ name: topic, partitionData }] };
+    const request = { transactionalId, acks, timeoutMs, topicData: [{ name: topic, partitionData }] };
     const options = { channel: CHANNEL, versions: { first: codec === Codec.zstd ? ZSTD_FROM : BATCHES_FROM } };
     this.requestCount++;
     if (acks !== 0) {
@@ -295,7 +298,7 @@ export class LoadProducer {
       producerId: this.#identity?.producerId ?? NO_PRODUCER_ID,
       producerEpoch: this.#identity?.producerEpoch ?? NO_PRODUCER_EPOCH,
       baseSequence: this.#identity === undefined ? NO_SEQUENCE : batch.sequence,
-      transactional: false,
+      transactional: this.#settings.transactionalId !== null,
     });
   }
 

@@ -166,6 +166,13 @@ export class TransactionalProducer {
     }
   }
 
+  /** Adds partitions to the transaction, for a caller that writes to them itself with the returned identity. */
+  async addPartitions(partitions: readonly TopicPartition[]): Promise<Identity> {
+    const { identity } = this.#open("add partitions");
+    await Promise.all(partitions.map((partition) => this.#enlist(partition)));
+    return identity;
+  }
+
   /** The offsets become the group's committed offsets if the transaction commits. A failure dooms the transaction. */
   async sendOffsets(offsets: readonly OffsetToCommit[], group: GroupMetadata): Promise<void> {
     const transaction = this.#open("send offsets");
