@@ -33,6 +33,13 @@ async function unitState(server: BareServer, unit: string): Promise<Record<strin
   return Object.fromEntries(shown.match(/.+/g)?.map((line) => line.split("=")) ?? []);
 }
 
+async function doctor(server: BareServer) {
+  const { code, stdout } = await server.run("/opt/kafka/bin/odradek doctor --json");
+  return { code, findings: JSON.parse(stdout).findings };
+}
+
+const warningsOf = (server: BareServer) => server.succeed("journalctl -q -b -p warning -u zookeeper -u kafka");
+
 async function stopCleanly(server: BareServer): Promise<void> {
   const begin = performance.now();
   await server.succeed("systemctl stop kafka zookeeper");
@@ -112,8 +119,9 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
     await first.write("/opt/kafka/config/server.properties", SERVER_PROPERTIES);
     await first.write("/etc/systemd/system/kafka.service", KAFKA_UNIT);
     await first.succeed("systemctl daemon-reload; systemctl restart kafka");
-    await expect.poll(() => first.succeed("journalctl -u zookeeper"), POLL).toContain(second.address);
-    await expect.poll(() => first.succeed("journalctl -u kafka"), POLL).toContain("ZooKeeper");
+    await expect.poll(() => warningsOf(first), POLL).toContain(second.address);
+    await expect.poll(() => warningsOf(first), POLL).toContain("Waiting for ZooKeeper");
+    expect((await first.run("odradek status")).code).toBe(1);
   });
 
   test("steps 7 and 8: its copies form a cluster with it, and nothing restarts", async () => {
@@ -133,7 +141,15 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
     for (const unit of SERVICES) expect(await unitState(first, unit)).toMatchObject({ NRestarts: "0" });
   });
 
-  test("with what the guide forgets, it takes records", async () => {
+  test("the doctor names what the guide forgets", async () => {
+    const { code, findings } = await doctor(first);
+    expect(code).toBe(1);
+    const advice = JSON.stringify(findings);
+    for (const fix of ["systemctl enable", "default.replication.factor"]) expect(advice).toContain(fix);
+    await expect.poll(async () => (await first.run("odradek status")).code, POLL).toBe(0);
+  });
+
+  test("with that, it takes records", async () => {
     await onAll((server) => server.succeed("systemctl enable zookeeper kafka"));
     await second.succeed(`/opt/kafka/bin/kafka-topics.sh --bootstrap-server ${BOOTSTRAP} --create --topic orders \\
       --partitions ${PARTITIONS} --replication-factor 3 --config min.insync.replicas=2`);
@@ -155,8 +171,11 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
     await third.cutOff();
     await waitForBrokers(room, first.address, 2);
     await producer.progress();
+    expect(JSON.stringify(await doctor(first))).toContain(third.address);
     await third.reconnect();
     await waitForHealth(room, TOPICS);
+    expect(await warningsOf(third)).toContain("No quorum");
+    expect(await warningsOf(third)).toContain("Lost the connection to ZooKeeper");
   });
 
   test("a server reboots", async () => {
@@ -189,6 +208,14 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
 
   test("no acknowledged record was lost", async () => {
     await producer.expectNothingLost();
+  });
+
+  test("the journals are readable, without stack traces or a line per partition", async () => {
+    for (const server of room.servers) {
+      const journal = await server.succeed("journalctl -q -o cat -u zookeeper -u kafka");
+      expect(journal).not.toMatch(/^\{|^\s+at /m);
+      expect(journal.match(/__consumer_offsets-\d+/g)?.length ?? 0).toBeLessThan(1000);
+    }
   });
 
   test.each(SERVICES)("the shipped %s unit is valid, and confines its process", async (unit) => {
