@@ -388,9 +388,9 @@ export const MUTATIONS: readonly Mutation[] = [
   },
   {
     name: "compaction keeps aborted records",
-    file: CLEANER_PASS,
-    find: 'discard = rules.transactions.onBatch(buffer, at) === "discard";',
-    replace: 'discard = rules.transactions.onBatch(buffer, at) === "discard" && false;',
+    file: "kafka/log/cleaner/transactions.ts",
+    find: 'return "discard";',
+    replace: 'return "keep";',
     by: { file: "transaction-scenarios", title: "neither an open" },
   },
   {
