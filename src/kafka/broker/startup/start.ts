@@ -160,6 +160,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     replicas,
     inSyncMin: replication.inSyncMin,
     logLatencies: logs.times,
+    logs,
     offlineLogDirectories: () => logs.directories.filter((directory) => directory.failure !== undefined).length,
     controller,
     groups,
