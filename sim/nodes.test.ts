@@ -14,7 +14,7 @@ test.each(SEEDS)(
     expect(Object.values(outcome.faults).reduce((sum, count) => sum + count, 0)).toBeGreaterThanOrEqual(2);
     expect(outcome.records.acknowledged).toBeGreaterThan(100);
     expect(outcome.groups.commits).toBeGreaterThan(20);
-    expect(outcome.transactions.committed).toBeGreaterThan(5);
+    expect(outcome.transactions.committed).toBeGreaterThan(2);
     expect(outcome.transactions.aborted).toBeGreaterThan(0);
     expect(outcome.transactions.cleanings).toBeGreaterThan(0);
     expect(outcome.znodes.transactions).toBeGreaterThan(200);

@@ -102,7 +102,9 @@ function recordOf(topic: string, text: string) {
 }
 
 function textsOf(records: readonly { key: Buffer | null; value: Buffer | null }[]): string[] {
-  return records.map(({ key, value }) => `${String(key)}=${String(value ?? "")}`).filter((one) => !/^filler/.test(one));
+  return records
+    .map(({ key, value }) => `${String(key)}=${String(value ?? "")}`)
+    .filter((one) => !one.startsWith("filler"));
 }
 
 function play(topics: readonly string[], script: (s: Scenario, clients: Clients) => Promise<void>): Promise<void> {
