@@ -47,7 +47,7 @@ Generated from the tables in src/kafka/config and src/zookeeper/config by \`npm 
 
 Both files are read as Apache Kafka 2.7.1 and Apache ZooKeeper 3.5.9 read them: names, types, defaults and limits are theirs.
 All errors in a file are reported together, each with file, line, key, value and the allowed values. An unknown key is
-named in a warning and otherwise ignored.
+named in a warning and otherwise ignored. [Input files](input-files.md) covers encodings, likely mistakes and variables.
 
 - **no effect**: the key is read, checked and described, but nothing acts on it; a warning says so when it is set to something
   other than its default.
