@@ -122,6 +122,7 @@ describe.runIf(lacking === undefined)("three bare servers", () => {
     await expect.poll(() => warningsOf(first), POLL).toContain(second.address);
     await expect.poll(() => warningsOf(first), POLL).toContain("Waiting for ZooKeeper");
     expect((await first.run("odradek status")).code).toBe(1);
+    expect((await doctor(first)).findings).toContainEqual(expect.objectContaining({ code: "broker-waiting" }));
   });
 
   test("steps 7 and 8: its copies form a cluster with it, and nothing restarts", async () => {

@@ -129,7 +129,12 @@ function checkBroker({ id, registered, advertised, otherListeners }: BrokerFacts
       const message = `Broker ${id} runs at ${addressText(advertised.address)}, but is not registered in ZooKeeper.`;
       return [problem("broker-unregistered", message, "Run the doctor on its server, which may not reach ZooKeeper.")];
     }
-    const unit = own?.units?.[0]?.name;
+    const { name: unit, activeState } = own?.units?.[0] ?? {};
+    if (unit !== undefined && activeState === "active") {
+      const message = `Broker ${id}, this server's, runs but has not joined the cluster.`;
+      const fix = "It needs a ZooKeeper quorum, and its log says what else it waits for:";
+      return [problem("broker-waiting", message, fix, `journalctl -u ${shellWord(unit)} -n 20`)];
+    }
     if (unit !== undefined) {
       const commands = [`systemctl start ${shellWord(unit)}`, `journalctl -u ${shellWord(unit)} -n 20`];
       const fix = "Start it. It needs a ZooKeeper quorum, and its log says what else it waits for:";

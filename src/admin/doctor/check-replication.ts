@@ -105,7 +105,7 @@ function checkSettings(
     const shown = `${minimumKey} is ${needed} and ${factorKey} is ${factor}, so writes with acks=all fail`;
     findings.push(
       needed > factor
-        ? problem("min-isr-too-high", `${shown}.`, fix)
+        ? problem("min-isr-too-high", `${shown} whenever one replica is down, and always on Apache Kafka 2.7.1.`, fix)
         : warning("min-isr-no-margin", `${shown} whenever one replica is down.`, fix),
     );
   }
@@ -165,7 +165,7 @@ function checkTopics(topics: readonly TopicFacts[], brokers: number): Finding[] 
   report(
     problem,
     "topic-min-isr-too-high",
-    "fewer replicas than min.insync.replicas, where writes with acks=all fail",
+    "fewer replicas than min.insync.replicas, where acks=all cannot make that many copies (and fails on Apache Kafka 2.7.1)",
     topics.filter((topic) => (topic.minInsyncReplicas ?? 0) > factorOf(topic)),
   );
   report(
