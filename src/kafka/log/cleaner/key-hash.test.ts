@@ -3,9 +3,9 @@ import { KeyHash } from "./key-hash.ts";
 
 /** Multiplies by two in GF(2^128), which is how Chaskey derives its subkeys. */
 function doubled(key: Buffer): Buffer {
-  const value = BigInt(`0x${Buffer.from(key).reverse().toString("hex")}`);
+  const value = BigInt(`0x${Buffer.from(key.toReversed()).toString("hex")}`);
   const result = BigInt.asUintN(128, value << 1n) ^ (value >> 127n === 1n ? 0x87n : 0n);
-  return Buffer.from(result.toString(16).padStart(32, "0"), "hex").reverse();
+  return Buffer.from(Buffer.from(result.toString(16).padStart(32, "0"), "hex").toReversed());
 }
 
 test.each([
