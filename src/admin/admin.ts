@@ -1,6 +1,7 @@
 import { ClusterAdmin, outcomeText, type Outcome } from "../kafka/client/cluster-admin.ts";
 import { GroupAdmin } from "../kafka/client/group-admin.ts";
 import type { KafkaClient } from "../kafka/client/kafka-client.ts";
+import { TransactionAdmin } from "../kafka/client/transaction-admin.ts";
 import { ErrorCode, errorName } from "../kafka/protocol/error-codes.ts";
 import { OperationalError } from "../lib/error.ts";
 
@@ -9,11 +10,17 @@ export interface Admin {
   readonly client: KafkaClient;
   readonly cluster: ClusterAdmin;
   readonly groups: GroupAdmin;
+  readonly transactions: TransactionAdmin;
 }
 
 /** `changeTimeoutMs` is how long the cluster may take to apply one change. */
 export function adminOf(client: KafkaClient, changeTimeoutMs: number): Admin {
-  return { client, cluster: new ClusterAdmin(client, { timeoutMs: changeTimeoutMs }), groups: new GroupAdmin(client) };
+  return {
+    client,
+    cluster: new ClusterAdmin(client, { timeoutMs: changeTimeoutMs }),
+    groups: new GroupAdmin(client),
+    transactions: new TransactionAdmin(client),
+  };
 }
 
 /** Throws if the outcome is an error, with the error code's name as `code` and the broker's text as the message. */

@@ -18,6 +18,7 @@ import { addProduce } from "./odradek/produce.ts";
 import { status } from "./odradek/status.ts";
 import { addSubjectOptions, subjectOptions } from "./odradek/subject.ts";
 import { addTopics } from "./odradek/topics.ts";
+import { addTransactions } from "./odradek/transactions.ts";
 import { up, upDetached, type UpOptions } from "./odradek/up.ts";
 import { withSeparator, zkTarget } from "./odradek/zk.ts";
 import type { ToolRun } from "./tool-io.ts";
@@ -123,6 +124,7 @@ addConsume(program, DEFAULT_DIRECTORY, streaming);
 
 addTopics(program, DEFAULT_DIRECTORY, administering);
 addGroups(program, DEFAULT_DIRECTORY, administering);
+addTransactions(program, DEFAULT_DIRECTORY, administering);
 
 program
   .command("zk [command...]")

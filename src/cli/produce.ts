@@ -1,10 +1,12 @@
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import { Producer, type ProducerOptions, type RecordToSend } from "../kafka/client/producer.ts";
+import { TransactionalProducer } from "../kafka/client/transactional-producer.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { textLayout } from "../lib/text-file.ts";
 import { waitForCluster, errorReporter } from "./bootstrap.ts";
 import { splitLines } from "./lines.ts";
+import { endTransaction } from "./produce-transaction.ts";
 import { parseLine, type LineRecord, type LineRules } from "./record-line.ts";
 import { unlessAborted, untilAborted, type ToolIo } from "./tool-io.ts";
 
@@ -17,6 +19,8 @@ export interface ProduceRequest {
   readonly sync: boolean;
   /** `metadataTimeoutMs` also limits the wait for the first broker to respond. */
   readonly producer: Omit<ProducerOptions, "onRetriableError">;
+  /** Send all records in one transaction. The outcome is `input` only if it was committed. */
+  readonly transaction?: { readonly transactionalId: string; readonly transactionTimeoutMs: number } | undefined;
 }
 
 export interface ProduceOutcome {
@@ -31,13 +35,11 @@ export const CODECS: ReadonlyMap<string, number> = new Map(Object.entries(Codec)
 const PROMPT = Buffer.from(">");
 
 /**
- * Sends each input line as a record. However it stops, all lines read until then are sent. Errors are printed to `err`.
- * Rejects with ERR_UNREACHABLE if no broker responds.
+ * Sends each input line as a record. Outside a transaction, all lines read are sent however it stops. Errors are printed
+ * to `err`. Rejects with ERR_UNREACHABLE if no broker responds, or if a transaction cannot begin with the reason.
  */
-export async function produce(
-  { bootstrap, clientId, topic, rules, sync, producer: options }: ProduceRequest,
-  io: ToolIo,
-): Promise<ProduceOutcome> {
+export async function produce(request: ProduceRequest, io: ToolIo): Promise<ProduceOutcome> {
+  const { bootstrap, clientId, producer: options, transaction } = request;
   const { host, interrupt, err } = io;
   const client = new KafkaClient({
     host,
@@ -52,47 +54,80 @@ export async function produce(
       interrupt,
     );
     if (reached === undefined) return { ended: "interrupt", failed: 0 };
-    const producer = new Producer(client, { ...options, onRetriableError: errorReporter(host, err) });
-    let failed = 0;
-    const fail = (record: LineRecord, thrown: unknown): void => {
-      failed++;
-      err(failureLine(topic, record, toError(thrown)));
-    };
-    const prompt = async (): Promise<void> => {
-      if (io.interactive) await io.output.write(PROMPT);
-    };
-    let ended: ProduceOutcome["ended"] = "input";
-    let number = 0;
-    await prompt();
-    for await (const line of splitLines(untilAborted(io.input, interrupt))) {
-      if (interrupt.aborted) break;
-      if (number === 0) warnOfWideText(line, err);
-      let record: LineRecord;
-      try {
-        record = parseLine(line, ++number, rules);
-      } catch (error) {
-        if (errorCode(error) !== "ERR_LINE") throw error;
-        err(toError(error).message);
-        ended = "failure";
-        break;
-      }
-      const toSend: RecordToSend = { topic, ...record };
-      const sent = producer.send(toSend).then(
-        () => true,
-        (error: unknown) => fail(record, error),
-      );
-      if (sync && (await sent) !== true) {
-        ended = "failure";
-        break;
-      }
-      if (producer.bufferFull) await producer.drained();
-      await prompt();
+    const settings = { ...options, onRetriableError: errorReporter(host, err) };
+    if (transaction === undefined) {
+      const producer = new Producer(client, settings);
+      const sent = await sendLines(producer, request, io);
+      await producer.close();
+      return { ended: interrupt.aborted ? "interrupt" : sent.ended, failed: sent.failed };
     }
-    await producer.close();
-    return { ended: interrupt.aborted ? "interrupt" : ended, failed };
+    const producer = new TransactionalProducer(client, { ...settings, ...transaction });
+    const begun = await unlessAborted(
+      producer
+        .init()
+        .then(() => producer.begin())
+        .then(() => true),
+      interrupt,
+    );
+    if (begun === undefined) return { ended: "interrupt", failed: 0 };
+    const sent = await sendLines(producer, request, io).catch(async (error: unknown) => {
+      await endTransaction(producer, false, io);
+      throw error;
+    });
+    const committed = await endTransaction(producer, sent.ended === "input", io);
+    return { ended: committed ? "input" : interrupt.aborted ? "interrupt" : "failure", failed: sent.failed };
   } finally {
     await client.close();
   }
+}
+
+/** Resolves when it stops reading. The result's `failed` goes on counting until all records have completed. */
+async function sendLines(
+  producer: Pick<Producer, "send" | "bufferFull" | "drained">,
+  { topic, rules, sync, transaction }: ProduceRequest,
+  io: ToolIo,
+): Promise<ProduceOutcome> {
+  const { interrupt, err } = io;
+  const outcome: { ended: ProduceOutcome["ended"]; failed: number } = { ended: "input", failed: 0 };
+  const doomed = new AbortController();
+  const stop = AbortSignal.any([interrupt, doomed.signal]);
+  const fail = (record: LineRecord, thrown: unknown): void => {
+    outcome.failed++;
+    // In a transaction, all later records fail because of the first.
+    if (doomed.signal.aborted || errorCode(thrown) === "ERR_TRANSACTION_ABORTED") return;
+    err(failureLine(topic, record, toError(thrown)));
+    if (transaction !== undefined) doomed.abort();
+  };
+  const prompt = async (): Promise<void> => {
+    if (io.interactive) await io.output.write(PROMPT);
+  };
+  let number = 0;
+  await prompt();
+  for await (const line of splitLines(untilAborted(io.input, stop))) {
+    if (stop.aborted) break;
+    if (number === 0) warnOfWideText(line, err);
+    let record: LineRecord;
+    try {
+      record = parseLine(line, ++number, rules);
+    } catch (error) {
+      if (errorCode(error) !== "ERR_LINE") throw error;
+      err(toError(error).message);
+      outcome.ended = "failure";
+      break;
+    }
+    const toSend: RecordToSend = { topic, ...record };
+    const sent = producer.send(toSend).then(
+      () => true,
+      (error: unknown) => fail(record, error),
+    );
+    if (sync && (await sent) !== true) {
+      outcome.ended = "failure";
+      break;
+    }
+    if (producer.bufferFull) await producer.drained();
+    await prompt();
+  }
+  return outcome;
 }
 
 function warnOfWideText(firstLine: Buffer, err: ToolIo["err"]): void {

@@ -95,6 +95,11 @@ export const TOOLS: readonly Tool[] = [
     classes: ["kafka.admin.TopicCommand", "org.apache.kafka.tools.TopicCommand"],
     run: admin(async () => (await import("./topics.ts")).kafkaTopics),
   },
+  {
+    name: "transactions",
+    classes: ["org.apache.kafka.tools.TransactionsCommand"],
+    run: admin(async () => (await import("./transactions.ts")).kafkaTransactions),
+  },
 ];
 
 /** The classes that kafka-run-class.sh passes to other programs. */

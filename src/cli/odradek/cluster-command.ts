@@ -4,7 +4,7 @@ import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
 
-/** Options shared by the `topics` and `groups` subcommands. */
+/** Options shared by the `topics`, `groups` and `transactions` subcommands. */
 export interface ClusterOptions extends BootstrapOptions {
   readonly json?: boolean;
   readonly timeout: number;

@@ -1,4 +1,4 @@
-import { InvalidArgumentError, type Command } from "commander";
+import { InvalidArgumentError, Option, type Command } from "commander";
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
@@ -14,6 +14,7 @@ export interface ConsumeOptions extends BootstrapOptions {
   readonly fromBeginning?: boolean;
   readonly partition?: number;
   readonly offset?: number;
+  readonly isolation?: "read_uncommitted" | "read_committed";
   readonly max?: number;
   readonly timeout?: number;
   readonly print: readonly Field[];
@@ -37,7 +38,7 @@ export async function consumeCommand(topics: readonly string[], options: Consume
       consumer: {
         source: sourceOf(topics, options),
         reset: options.fromBeginning === true ? "earliest" : "latest",
-        readCommitted: false,
+        readCommitted: options.isolation === "read_committed",
         fetchBytesMin: 1,
         fetchBytesMax: 52_428_800,
         fetchWaitMs: 500,
@@ -113,7 +114,7 @@ function jsonLine({ topic, partition, offset, timestamp, timestampType, key, val
   return Buffer.from(`${place.slice(0, -1)},"timestamp":${timestamp < 0 ? null : timestamp},${content.slice(1)}\n`);
 }
 
-function wholeNumber(text: string): number {
+export function wholeNumber(text: string): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
     throw new InvalidArgumentError("expected a non-negative integer.");
@@ -136,6 +137,11 @@ export function addConsume(program: Command, directory: string, run: (command: T
     .option("--from-beginning", "start at the earliest offset, unless the group has a committed one")
     .option("--partition <n>", "read only this partition", wholeNumber)
     .option("--offset <n>", "start at this offset (requires --partition)", wholeNumber)
+    .addOption(
+      new Option("--isolation <level>", "read_committed skips aborted records and waits for open transactions")
+        .choices(["read_uncommitted", "read_committed"])
+        .default("read_uncommitted"),
+    )
     .option("--max <n>", "exit after this many records", wholeNumber)
     .option("--timeout <ms>", "exit if no record arrives for this long", milliseconds)
     .option("--print <fields>", `comma-separated fields to print: ${FIELDS.join(",")}`, fields, ["value"] as Field[])

@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { OperationalError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
-import { CODECS, produce } from "../produce.ts";
+import { CODECS, produce, type ProduceRequest } from "../produce.ts";
 import { DEFAULT_LINE_RULES, type LineRules } from "../record-line.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../tool-io.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
@@ -15,15 +15,18 @@ export interface ProduceOptions extends BootstrapOptions {
   readonly compression: string;
   readonly acks: string;
   readonly sync?: boolean;
+  readonly transactionalId?: string;
+  readonly transactionTimeout?: number;
 }
 
 const ACKS: Readonly<Record<string, -1 | 0 | 1>> = { all: -1, 0: 0, 1: 1 };
 
-/** Sends each input line as a record. Exits with 0 only if every record was acknowledged. */
+/** Sends each input line as a record. Exits with 0 only if every record was acknowledged, and committed if asked. */
 export async function produceCommand(topic: string, options: ProduceOptions, io: ToolIo): Promise<number> {
   const { sync = false, timeout } = options;
   const rules = lineRules(options);
   const acks = ACKS[options.acks] ?? -1;
+  const transaction = transactionOf(options);
   const { ended, failed } = await produce(
     {
       bootstrap: await bootstrapOf(options),
@@ -31,6 +34,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
       topic,
       rules,
       sync,
+      transaction,
       producer: {
         acks,
         codec: CODECS.get(options.compression) ?? 0,
@@ -50,6 +54,21 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   );
   if (ended === "interrupt") return interruptExitCode(io.interrupt);
   return ended === "failure" || failed > 0 ? ExitCode.failed : ExitCode.ok;
+}
+
+function transactionOf({ transactionalId, transactionTimeout, acks }: ProduceOptions): ProduceRequest["transaction"] {
+  const usage = (problem: string): OperationalError => new OperationalError("ERR_USAGE", problem);
+  if (transactionalId === undefined) {
+    if (transactionTimeout !== undefined) throw usage("--transaction-timeout requires --transactional-id");
+    return undefined;
+  }
+  if (transactionalId === "" || Buffer.byteLength(transactionalId) > ID_BYTES_MAX)
+    throw usage(`--transactional-id must have 1 to ${ID_BYTES_MAX} bytes`);
+  if (acks !== "all") throw usage("--transactional-id requires --acks all");
+  const transactionTimeoutMs = transactionTimeout ?? TRANSACTION_TIMEOUT_MS;
+  if (transactionTimeoutMs > TRANSACTION_TIMEOUT_MS_MAX)
+    throw usage(`--transaction-timeout must be at most ${TRANSACTION_TIMEOUT_MS_MAX}`);
+  return { transactionalId, transactionTimeoutMs };
 }
 
 /** Throws ERR_USAGE if the flags would make lines ambiguous. Unlike Kafka's script, ignores separators not in use. */
@@ -76,6 +95,10 @@ export function lineRules({
 
 const LINGER_MS = 20;
 const RETRY_MS = 250;
+const TRANSACTION_TIMEOUT_MS = 60_000;
+/** The limits of the protocol's fields. Brokers have a lower one for the timeout: transaction.max.timeout.ms. */
+const TRANSACTION_TIMEOUT_MS_MAX = 0x7fff_ffff;
+const ID_BYTES_MAX = 0x7fff;
 
 export function milliseconds(text: string): number {
   const value = Number(text);
@@ -99,5 +122,11 @@ export function addProduce(program: Command, directory: string, run: (command: T
         .default("all"),
     )
     .option("--sync", "send one record at a time and stop at the first failure")
+    .option("--transactional-id <id>", "send all input in one transaction, which an error or a signal aborts")
+    .option(
+      "--transaction-timeout <ms>",
+      `how long the transaction may stay open (default: ${TRANSACTION_TIMEOUT_MS})`,
+      milliseconds,
+    )
     .action((topic: string, options: ProduceOptions) => run((io) => produceCommand(topic, options, io)));
 }
