@@ -33,7 +33,7 @@ export function createCoordinators(
 ): Coordinators {
   const { host, log, brokerId, zookeeper, config, metadata } = context;
   const { replicas, inSyncMin } = replication;
-  const offsetsTopic = new CoordinatorTopic({ zookeeper, metadata, topics, spec: offsetsTopicSpec(config), log });
+  const offsetsTopic = new CoordinatorTopic({ host, zookeeper, metadata, topics, spec: offsetsTopicSpec(config), log });
   const groups = new GroupCoordinator({
     host,
     config: groupConfigOf(config),
@@ -49,6 +49,7 @@ export function createCoordinators(
   const markerWriter = new MarkerWriter({ host, replicas, inSyncMin, groups, timeoutMs: requestTimeoutMs });
   const markerSender = new MarkerSender({ peers, writer: markerWriter, zookeeper });
   const transactionTopic = new CoordinatorTopic({
+    host,
     zookeeper,
     metadata,
     topics,
@@ -82,6 +83,8 @@ export function createCoordinators(
       transactions.start();
     },
     close: async () => {
+      offsetsTopic.close();
+      transactionTopic.close();
       verifier.close();
       markerSender.close();
       await Promise.all([transactions.close(), groups.close()]);

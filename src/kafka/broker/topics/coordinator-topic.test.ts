@@ -17,7 +17,8 @@ async function setUp(
   brokers: readonly TestBroker[],
   config: { readonly partitions?: number; readonly replicas?: number } = {},
 ) {
-  const node = new World({ seed: 5 }).addNode("one");
+  const world = new World({ seed: 5 });
+  const node = world.addNode("one");
   const { host } = node;
   const zk = new ZooKeeperModel();
   const state = { requests: 0, lost: false };
@@ -50,6 +51,7 @@ async function setUp(
     offsetsTopicSegmentBytes: 4096,
   };
   const offsetsTopic = new CoordinatorTopic({
+    host,
     zookeeper,
     metadata,
     topics,
@@ -57,7 +59,7 @@ async function setUp(
     log: host.log,
   });
   const lines = (): string[] => node.log.lines().filter((line) => line.includes(OFFSETS));
-  return { zk, state, metadata, offsetsTopic, lines };
+  return { world, zk, state, metadata, offsetsTopic, lines };
 }
 
 const THREE: readonly TestBroker[] = [{ id: 1 }, { id: 2 }, { id: 3 }];
@@ -99,14 +101,27 @@ test("leaves the config of a topic that another broker created unchanged", async
   expect(String(zk.data(paths.config("topics", OFFSETS)))).toBe("theirs");
 });
 
-test("creates nothing with too few brokers, and warns only once", async () => {
+test("creates nothing with too few brokers, and warns once for all requests", async () => {
   const { zk, offsetsTopic, metadata, lines } = await setUp([{ id: 1 }]);
   for (let time = 0; time < 3; time++) expect(await offsetsTopic.ensure()).toBe(ErrorCode.INVALID_REPLICATION_FACTOR);
   expect(zk.children(paths.topics)).toEqual([]);
   expect(lines().filter((line) => /Cannot create.*liveBrokers: 1, replicationFactor: 2/.test(line)).length).toBe(1);
   updateCache(metadata, THREE, {});
+  expect(lines().at(-1)).toContain("Enough brokers are alive");
   expect(await offsetsTopic.ensure()).toBe(ErrorCode.LEADER_NOT_AVAILABLE);
   expect(zk.children(paths.topics)).toEqual([OFFSETS]);
+});
+
+test.each(["exists", "closed"])("repeats the warning, with reason and action, until: %s", async (end) => {
+  const { world, offsetsTopic, metadata, lines } = await setUp([{ id: 1 }]);
+  await offsetsTopic.ensure();
+  await world.run({ forMs: 16_000 });
+  const warning = expect.stringMatching(/Cannot create.*reason.*fewer brokers.*action.*start more brokers/);
+  expect(lines()).toEqual([warning, warning, warning]);
+  if (end === "closed") offsetsTopic.close();
+  else updateCache(metadata, [{ id: 1 }], { [OFFSETS]: [1] });
+  await world.run({ forMs: 100_000 });
+  expect(lines().slice(3)).toEqual(end === "closed" ? [] : [expect.stringContaining("topic exists")]);
 });
 
 test("uses racks if every broker has one, and ignores them otherwise", async () => {

@@ -1,3 +1,5 @@
+import { Condition } from "../../../host/condition.ts";
+import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
@@ -14,10 +16,18 @@ export interface CoordinatorTopicSpec {
   readonly replicationFactor: number;
   readonly configs: Readonly<Record<string, string>>;
   readonly creatingMessage: string;
-  readonly tooFewBrokersMessage: string;
+  /** The condition of having fewer live brokers than replicas, and the two ways in which it ends. */
+  readonly tooFewBrokers: {
+    readonly message: string;
+    readonly reason: string;
+    readonly action: string;
+    readonly existsMessage: string;
+    readonly enoughMessage: string;
+  };
 }
 
 export interface CoordinatorTopicOptions {
+  readonly host: Pick<Host, "clock" | "timers">;
   readonly zookeeper: Pick<ZooKeeperSession, "run">;
   readonly metadata: MetadataCache;
   readonly topics: Pick<TopicAdmin, "autoCreate">;
@@ -42,9 +52,13 @@ export function offsetsTopicSpec(
       "cleanup.policy": "compact",
     },
     creatingMessage: "Creating the __consumer_offsets topic",
-    tooFewBrokersMessage:
-      "Cannot create __consumer_offsets: fewer live brokers than offsets.topic.replication.factor; " +
-      "groups are unavailable until more brokers start",
+    tooFewBrokers: {
+      message: "Cannot create __consumer_offsets; groups are unavailable",
+      reason: "fewer brokers are alive than offsets.topic.replication.factor",
+      action: "start more brokers, or lower offsets.topic.replication.factor and restart this broker",
+      existsMessage: "The __consumer_offsets topic exists",
+      enoughMessage: "Enough brokers are alive to create __consumer_offsets",
+    },
   };
 }
 
@@ -62,9 +76,15 @@ export function transactionTopicSpec(config: BrokerConfig): CoordinatorTopicSpec
       "unclean.leader.election.enable": "false",
     },
     creatingMessage: "Creating the __transaction_state topic",
-    tooFewBrokersMessage:
-      "Cannot create __transaction_state: fewer live brokers than transaction.state.log.replication.factor; " +
-      "transactions are unavailable until more brokers start",
+    tooFewBrokers: {
+      message: "Cannot create __transaction_state; transactions are unavailable",
+      reason: "fewer brokers are alive than transaction.state.log.replication.factor",
+      action:
+        "start more brokers, or lower transaction.state.log.replication.factor and transaction.state.log.min.isr " +
+        "and restart this broker",
+      existsMessage: "The __transaction_state topic exists",
+      enoughMessage: "Enough brokers are alive to create __transaction_state",
+    },
   };
 }
 
@@ -75,13 +95,15 @@ export function transactionTopicSpec(config: BrokerConfig): CoordinatorTopicSpec
 export class CoordinatorTopic {
   readonly name: string;
   readonly #options: CoordinatorTopicOptions;
+  readonly #tooFewBrokers: Condition;
   #count: number | undefined;
   #creation: Promise<ErrorCode> | undefined;
-  #warned = false;
+  #isWatching = false;
 
   constructor(options: CoordinatorTopicOptions) {
     this.name = options.spec.name;
     this.#options = options;
+    this.#tooFewBrokers = new Condition(options.host, options.log, { lasting: true });
   }
 
   /**
@@ -119,13 +141,35 @@ export class CoordinatorTopic {
     return this.#creation;
   }
 
+  close(): void {
+    this.#tooFewBrokers.close();
+  }
+
+  /** Also ends once there are enough brokers, because the topic is not created until a client asks again. */
+  #reportTooFewBrokers(): void {
+    if (this.#isWatching) return;
+    this.#isWatching = true;
+    const { metadata, spec } = this.#options;
+    const { replicationFactor } = spec;
+    const { existsMessage, enoughMessage, ...report } = spec.tooFewBrokers;
+    this.#tooFewBrokers.holds(() => ({
+      ...report,
+      fields: { liveBrokers: metadata.brokers.length, replicationFactor },
+    }));
+    metadata.watch(() => {
+      const exists = metadata.hasTopic(this.name);
+      if (!exists && metadata.brokers.length < replicationFactor) return false;
+      this.#tooFewBrokers.end(exists ? existsMessage : enoughMessage);
+      this.#isWatching = false;
+      return true;
+    });
+  }
+
   async #create(): Promise<ErrorCode> {
     const { metadata, topics, spec, log } = this.#options;
     const { name, numPartitions, replicationFactor } = spec;
-    const live = metadata.brokers.length;
-    if (live < replicationFactor) {
-      if (!this.#warned) log.warn(spec.tooFewBrokersMessage, { liveBrokers: live, replicationFactor });
-      this.#warned = true;
+    if (metadata.brokers.length < replicationFactor) {
+      this.#reportTooFewBrokers();
       return ErrorCode.INVALID_REPLICATION_FACTOR;
     }
     const configs = Object.entries(spec.configs).map(([key, value]) => ({ name: key, value }));
