@@ -35,8 +35,8 @@ export const CODECS: ReadonlyMap<string, number> = new Map(Object.entries(Codec)
 const PROMPT = Buffer.from(">");
 
 /**
- * Sends each input line as a record. Outside a transaction, all lines read are sent however it stops. Errors are printed
- * to `err`. Rejects with ERR_UNREACHABLE if no broker responds, or if a transaction cannot begin with the reason.
+ * Sends each input line as a record. Outside a transaction, all lines read are sent however it stops. Errors are
+ * printed to `err`. Rejects with ERR_UNREACHABLE if no broker responds, and also if the transaction cannot begin.
  */
 export async function produce(request: ProduceRequest, io: ToolIo): Promise<ProduceOutcome> {
   const { bootstrap, clientId, producer: options, transaction } = request;

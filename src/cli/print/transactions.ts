@@ -84,8 +84,8 @@ export function abortPlanLines({ fence, marker }: AbortPlan): string[] {
   }
   if (marker !== null)
     lines.push(
-      `write an abort marker to ${partitionName(marker)} for the hanging transaction of producer ${marker.producerId} ` +
-        `(epoch ${marker.producerEpoch}) that starts at offset ${marker.startOffset}`,
+      `write an abort marker to ${partitionName(marker)} for the hanging transaction of producer ` +
+        `${marker.producerId} (epoch ${marker.producerEpoch}) that starts at offset ${marker.startOffset}`,
     );
   return lines;
 }
