@@ -9,6 +9,7 @@ export type Driver =
   | "consume"
   | "latency"
   | "group"
+  | "transactions"
   | "usable"
   | "mock"
   | "connections"
