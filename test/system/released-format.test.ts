@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Kafka, logLevel } from "kafkajs";
 import { expect, onTestFinished, test } from "vitest";
 import { freePlace, odradek, up } from "../support/local-cluster.ts";
 import { zookeeper } from "../support/node-zookeeper-client.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { run, temporaryDirectory } from "../support/processes.ts";
+import { Driver, KAFKAJS } from "../support/transactions/driver.ts";
 
 /**
  * fixtures/format-1.tgz is a cluster directory written by release 0.1.0, with what that release printed about it. Nodes
@@ -20,6 +20,7 @@ test("opens a cluster directory of format 1 with its records, offsets, configura
     code: 0,
   });
   const ports = [9092, 2181, 2888, 3888].flatMap((first) => [first, first + 1, first + 2]);
+  const configuration = new Map<string, string>();
   for (const node of [1, 2, 3]) {
     for (const name of ["server", "zookeeper"]) {
       const path = join(place.directory, `node-${node}/config/${name}.properties`);
@@ -27,6 +28,7 @@ test("opens a cluster directory of format 1 with its records, offsets, configura
         ports.includes(Number(number)) ? String(place.kafkaPort + ports.indexOf(Number(number))) : number,
       );
       writeFileSync(path, text.replaceAll("@DIRECTORY@", place.directory));
+      configuration.set(path, readFileSync(path, "utf8"));
     }
   }
 
@@ -54,16 +56,18 @@ test("opens a cluster directory of format 1 with its records, offsets, configura
   );
   expect(String(data)).toBe("kept");
 
-  const kafka = new Kafka({
-    brokers: [`127.0.0.1:${place.kafkaPort}`],
-    logLevel: logLevel.NOTHING,
-    retry: { retries: 10 },
-  });
-  const producer = kafka.producer({ transactionalId: "upgraded", maxInFlightRequests: 1 });
-  await producer.connect();
-  onTestFinished(() => producer.disconnect());
-  const transaction = await producer.transaction();
-  await transaction.send({ topic: "orders", messages: [{ value: "in a transaction" }] });
-  await transaction.commit();
-  expect(await printed("consume", "orders", "--from-beginning", "--max", "106")).toContain("in a transaction");
+  const bootstrap = `127.0.0.1:${place.kafkaPort}`;
+  const driver = new Driver(KAFKAJS, bootstrap);
+  onTestFinished(() => driver.kill());
+  await driver.call("init", "producer", "upgraded");
+  for (const outcome of ["abort", "commit"] as const) {
+    await driver.call("begin", "producer");
+    await driver.call("send", "producer", "orders", outcome);
+    await driver.call(outcome, "producer");
+  }
+  const consumer = `--bootstrap-server ${bootstrap} --topic orders --from-beginning --isolation-level read_committed`;
+  const args = [...consumer.split(" "), "--max-messages", String(records.length + 3)];
+  const { stdout } = await run(join(packageRoot, "bin/kafka-console-consumer.sh"), args);
+  expect(stdout.match(/^(abort|commit)$/gm)).toEqual(["commit", "commit", "commit"]);
+  for (const [path, text] of configuration) expect(readFileSync(path, "utf8")).toBe(text);
 });

@@ -27,7 +27,9 @@ const commands = {
     transactions.set(name, await producers.get(name).transaction());
   },
   async send(name, topic, value) {
-    await transactions.get(name).send({ topic, messages: PARTITIONS.map((partition) => ({ partition, value })) });
+    // One leader at a time: when kafkajs retries one leader's request, it repeats those still in flight to the others
+    // under new sequence numbers, which duplicates their records.
+    for (const partition of PARTITIONS) await transactions.get(name).send({ topic, messages: [{ partition, value }] });
   },
   async offset(name, consumerGroupId, topic, offset) {
     const topics = [{ topic, partitions: [{ partition: 0, offset }] }];

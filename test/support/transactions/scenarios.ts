@@ -12,6 +12,7 @@ export const TRANSACTION_SETTINGS: Settings = {
   "transaction.state.log.num.partitions": PARTITIONS,
   "group.initial.rebalance.delay.ms": 0,
   "leader.imbalance.check.interval.seconds": 1,
+  "leader.imbalance.per.broker.percentage": 0,
 };
 
 const KEY_TYPES = { group: 0, transaction: 1 };
