@@ -35,6 +35,13 @@ const PARTITIONS: readonly TopicPartition[] = [...LEDGER, COPIES, TABLE];
 const OWN_TOPICS = [...new Set(PARTITIONS.map(({ topic }) => topic))];
 export const TRANSACTION_TOPICS: readonly string[] = [...OWN_TOPICS, TRANSACTION_STATE_TOPIC];
 
+/** Log messages at which a transaction coordinator may be killed. */
+export const TRANSACTION_AMBUSHES: readonly string[] = [
+  "Loaded transactions",
+  "Aborting a transaction to fence its producer",
+  "Aborting a transaction that timed out",
+];
+
 const TOPIC_RESOURCE = 2;
 const SET = 0;
 const FILLER_PAUSE_MS = 400;
@@ -54,6 +61,7 @@ export class TransactionsWork {
   /** What the reader got, by partition name and offset. It reads an offset again after a leader has lost its tail. */
   readonly #read = new Map(PARTITIONS.map((at) => [nameOf(at), new Map<number, ConsumedRecord>()]));
   readonly #counts = new Map<string, number>();
+  #faultsAtMs: readonly number[] = [];
   #clients = 0;
   #cleanings = 0;
   #writing = true;
@@ -67,6 +75,7 @@ export class TransactionsWork {
     this.#client = this.#newClient(stage.clientNode(1));
     this.#reader = committedConsumer(this.#client, { kind: "topics", topics: OWN_TOPICS }, draw.readerBytesMax);
     this.#plain = idempotentProducer(this.#client);
+    const { world } = stage;
     const options = (role: string, index: number) => {
       const node = stage.clientNode(index);
       const transactionalId = `${role}${index}`;
@@ -74,8 +83,9 @@ export class TransactionsWork {
         ...draw,
         transactionalId,
         host: node.host,
-        draws: stage.world.prng(`transactions/${transactionalId}`),
+        draws: world.prng(`transactions/${transactionalId}`),
         history: this.#history,
+        nextFaultInMs: () => (this.#faultsAtMs.find((atMs) => atMs > world.nowMs) ?? Infinity) - world.nowMs,
         newClient: () => this.#newClient(node),
         count: (what: string) => void this.#counts.set(what, (this.#counts.get(what) ?? 0) + 1),
       };
@@ -93,7 +103,7 @@ export class TransactionsWork {
       "cleanup.policy": this.#draw.cleanupPolicy,
       "segment.bytes": String(this.#draw.segmentBytes),
       "min.cleanable.dirty.ratio": "0.01",
-      // A replica that is away for longer misses tombstones and markers, as in Kafka. See `#compact`.
+      // A replica that is away for longer misses tombstones and markers, as in Kafka. See `compact`.
       "delete.retention.ms": "86400000",
     };
     const topics = OWN_TOPICS.map((name) =>
@@ -118,7 +128,7 @@ export class TransactionsWork {
     this.#tasks.run(async () => {
       while (this.#writing) {
         await this.#writePlain(row(draws, { mayDelete: false }));
-        await this.#client.pause(draws.below(3 * this.#draw.pauseMsMax));
+        await this.#client.pause(draws.below(4 * this.#draw.pauseMsMax));
       }
     });
     this.#tasks.run(async () => {
@@ -129,6 +139,11 @@ export class TransactionsWork {
         }
       }
     });
+  }
+
+  /** The times of the coming faults, in order. */
+  expectFaults(atMs: readonly number[]): void {
+    this.#faultsAtMs = atMs;
   }
 
   /** After healing: transactions commit again, and those that are open now end. */
@@ -150,7 +165,7 @@ export class TransactionsWork {
     this.#woundDown = Promise.all([this.#abandon(), ...this.#writers.map((writer) => writer.stop())]);
   }
 
-  /** After `windDown`: everything is copied, read and compacted, and is checked on every replica. */
+  /** After `windDown`: everything is copied and read. */
   async finish(): Promise<void> {
     const { convergence } = this.#stage;
     await convergence.within("writers stop", must(this.#woundDown, "winding down"), () => "a writer");
@@ -161,7 +176,28 @@ export class TransactionsWork {
     await convergence.within("the reader stops", this.#tasks.settled(), () => "the reader or the plain producer");
     await convergence.within("the reader stops", this.#reader.close(), () => "the reader");
     for (const at of PARTITIONS) this.#check("the reader", at, [...must(this.#read.get(nameOf(at)), "read").values()]);
-    await this.#compact();
+  }
+
+  /** Now that no replica lags, tombstones and markers may be removed. Filler records keep the cleaner going. */
+  async compact(): Promise<void> {
+    const { convergence, cluster } = this.#stage;
+    const { endOffset } = convergence.leaderOf(TABLE.topic, TABLE.partition).log;
+    const configs = [{ name: "delete.retention.ms", configOperation: SET, value: "0" }];
+    const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: TABLE.topic, configs }];
+    const garbage = (): string | undefined => garbageIn(cluster, TABLE, endOffset);
+    const fill = async (): Promise<void> => {
+      const { response } = await this.#client.send("any", incrementalAlterConfigs, () => ({
+        resources,
+        validateOnly: false,
+      }));
+      if (response.responses[0]?.errorCode !== 0) throw new Violation("topics", JSON.stringify(response));
+      for (let count = 0; count < 3 || garbage() !== undefined; count++) {
+        await this.#writePlain({ ...TABLE, key: "filler", valueBytes: this.#draw.segmentBytes / 2 });
+        await this.#client.pause(FILLER_PAUSE_MS);
+      }
+    };
+    await convergence.within("compaction removes aborted and superseded records", fill(), () => garbage() ?? "a write");
+    await convergence.within("a compacted topic can be read", this.#readTable(), () => "a new reader");
     await convergence.within("the client closes", this.#client.close(), () => "a connection");
   }
 
@@ -216,25 +252,13 @@ export class TransactionsWork {
     for (const found of await this.#stage.world.settle(offsets)) this.#history.checkOffset(found, Number(found.offset));
   }
 
-  /** Now that no replica lags, tombstones and markers may be removed. Filler records keep the cleaner going. */
-  async #compact(): Promise<void> {
-    const { convergence, cluster } = this.#stage;
-    const { endOffset } = convergence.leaderOf(TABLE.topic, TABLE.partition).log;
-    const configs = [{ name: "delete.retention.ms", configOperation: SET, value: "0" }];
-    const resources = [{ resourceType: TOPIC_RESOURCE, resourceName: TABLE.topic, configs }];
-    const garbage = (): string | undefined => garbageIn(cluster, TABLE, endOffset);
-    const fill = async (): Promise<void> => {
-      const { response } = await this.#client.send("any", incrementalAlterConfigs, () => ({
-        resources,
-        validateOnly: false,
-      }));
-      if (response.responses[0]?.errorCode !== 0) throw new Violation("topics", JSON.stringify(response));
-      for (let count = 0; count < 3 || garbage() !== undefined; count++) {
-        await this.#writePlain({ ...TABLE, key: "filler", valueBytes: this.#draw.segmentBytes / 2 });
-        await this.#client.pause(FILLER_PAUSE_MS);
-      }
-    };
-    await convergence.within("compaction removes aborted and superseded records", fill(), () => garbage() ?? "a write");
+  async #readTable(): Promise<void> {
+    const { endOffset } = this.#stage.convergence.leaderOf(TABLE.topic, TABLE.partition).log;
+    const reader = committedConsumer(this.#client, { kind: "partitions", partitions: [TABLE] });
+    const records: ConsumedRecord[] = [];
+    while ((reader.position(TABLE) ?? 0) < endOffset) records.push(...(await reader.poll(1000)));
+    await reader.close();
+    this.#check("a new reader", TABLE, records);
   }
 
   async #writePlain(write: Write): Promise<void> {
