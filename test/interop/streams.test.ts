@@ -172,7 +172,7 @@ test.runIf(reference !== "" && newest !== "")(
       await driver.call("commit", "writer");
       const partitions = await driver.read(application.name, total + PARTITIONS);
       const counts = WORDS.map((word) => partitions.flat().filter((value) => value.startsWith(`${word}=`)));
-      expect(counts, application.name).toEqual(expected);
+      expect(counts, `output of ${application.name}`).toEqual(expected);
       expect(partitions.map((values) => values.at(-1))).toEqual(["end", "end", "end"]);
     }
   },

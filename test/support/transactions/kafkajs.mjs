@@ -51,7 +51,7 @@ const commands = {
     await consumer.subscribe({ topic, fromBeginning: true });
     const records = [];
     await consumer.run({
-      eachMessage: async ({ partition, message }) => void records.push(`${partition}:${message.value}`),
+      eachMessage: async ({ partition, message }) => void records.push(`${partition}:${String(message.value)}`),
     });
     const deadline = performance.now() + READ_MS_MAX;
     while (records.length < Number(count) && performance.now() < deadline) await sleep(20);

@@ -115,8 +115,10 @@ export class Scenario {
   async check(): Promise<void> {
     const { values, offset } = this.#expected;
     const partitions = await this.#driver.read(this.topic, PARTITIONS * values.length);
-    expect(partitions, this.topic).toEqual(Array.from({ length: PARTITIONS }, () => values));
-    expect(Number(await this.#driver.call("committed", this.#group, this.topic)), this.topic).toBe(offset);
+    expect(partitions, `records of ${this.topic}`).toEqual(Array.from({ length: PARTITIONS }, () => values));
+    expect(Number(await this.#driver.call("committed", this.#group, this.topic)), `offset of ${this.topic}`).toBe(
+      offset,
+    );
   }
 
   /** Commits a transaction, aborts one, and has a third fenced by a new producer with the same id. */
