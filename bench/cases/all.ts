@@ -10,6 +10,7 @@ import { loopCases } from "./loop.ts";
 import { partitionsCase } from "./partitions.ts";
 import { produceCases } from "./produce.ts";
 import { startCase } from "./start.ts";
+import { transactionCases } from "./transactions.ts";
 import { zookeeperCases } from "./zookeeper.ts";
 
 /** In the order in which they run: a topology's cases together. */
@@ -21,6 +22,7 @@ export const allCases: readonly Case[] = [
   ...consumeCases,
   ...latencyCases,
   ...groupCases,
+  ...transactionCases,
   partitionsCase,
   ...javaCases,
   ...growthCases,
