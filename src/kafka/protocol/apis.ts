@@ -3,6 +3,7 @@ import { addOffsetsToTxn } from "./messages/add-offsets-to-txn.ts";
 import { addPartitionsToTxn } from "./messages/add-partitions-to-txn.ts";
 import { alterConfigs } from "./messages/alter-configs.ts";
 import { alterIsr } from "./messages/alter-isr.ts";
+import { alterPartitionReassignments } from "./messages/alter-partition-reassignments.ts";
 import { apiVersions } from "./messages/api-versions.ts";
 import { controlledShutdown } from "./messages/controlled-shutdown.ts";
 import { createAcls } from "./messages/create-acls.ts";
@@ -85,6 +86,7 @@ export const apis = {
   deleteGroups,
   electLeaders,
   incrementalAlterConfigs,
+  alterPartitionReassignments,
   listPartitionReassignments,
   offsetDelete,
   alterIsr,

@@ -1,0 +1,42 @@
+import { array, int16, int32, list, message, string } from "../../../codec/notation.ts";
+import { api } from "../api.ts";
+
+export const alterPartitionReassignmentsRequest = message(
+  "AlterPartitionReassignmentsRequest",
+  { versions: "0", flexible: "0+" },
+  {
+    timeoutMs: int32("0+", { default: 60000 }),
+    topics: array("0+", "ReassignableTopic", {
+      name: string("0+"),
+      partitions: array("0+", "ReassignablePartition", {
+        partitionIndex: int32("0+"),
+        replicas: list("0+", int32, { nullable: "0+", default: null }),
+      }),
+    }),
+  },
+);
+
+export const alterPartitionReassignmentsResponse = message(
+  "AlterPartitionReassignmentsResponse",
+  { versions: "0", flexible: "0+" },
+  {
+    throttleTimeMs: int32("0+"),
+    errorCode: int16("0+"),
+    errorMessage: string("0+", { nullable: "0+" }),
+    responses: array("0+", "ReassignableTopicResponse", {
+      name: string("0+"),
+      partitions: array("0+", "ReassignablePartitionResponse", {
+        partitionIndex: int32("0+"),
+        errorCode: int16("0+"),
+        errorMessage: string("0+", { nullable: "0+" }),
+      }),
+    }),
+  },
+);
+
+export const alterPartitionReassignments = api({
+  key: 45,
+  name: "AlterPartitionReassignments",
+  request: alterPartitionReassignmentsRequest,
+  response: alterPartitionReassignmentsResponse,
+});
