@@ -6,9 +6,6 @@ import { apiVersions } from "../../src/kafka/protocol/messages/api-versions.ts";
 import type { Api } from "../../src/kafka/protocol/api.ts";
 import { SimulatedBrokers } from "../support/simulated-brokers.ts";
 
-/** Declared for what our own client asks of others. */
-const NOT_SERVED = new Set(["ListPartitionReassignments"]);
-
 test("a broker advertises every version of what is declared, of what brokers tell each other the newest alone, and docs/compat.md says the same", async () => {
   const brokers = await SimulatedBrokers.start(1);
   const { response } = await brokers.world.settle(
@@ -20,7 +17,7 @@ test("a broker advertises every version of what is declared, of what brokers tel
       minVersion === maxVersion ? `${maxVersion}` : `${minVersion} to ${maxVersion}`,
     ]),
   );
-  const served = (Object.values(apis) as Api[]).filter(({ name }) => !NOT_SERVED.has(name));
+  const served = Object.values(apis) as Api[];
   expect([...advertised.keys()].toSorted((a, b) => a - b)).toEqual(
     served.map(({ key }) => key).toSorted((a, b) => a - b),
   );

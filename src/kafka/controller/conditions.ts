@@ -1,19 +1,23 @@
 import { Condition } from "../../host/condition.ts";
 import type { Host } from "../../host/host.ts";
-import { isBeingReassigned } from "../znodes/topic.ts";
+import { targetReplicas } from "../znodes/topic.ts";
 import { nameOf, type ControllerContext, type Partition } from "./context.ts";
 
 /** Brokers that start together register within this time. */
 const LEADERLESS_GRACE_MS = 2000;
+/** A broker that restarts is back within this time. */
+const REASSIGNMENT_GRACE_MS = 10_000;
 
 /** Reports what the controller cannot resolve by itself. */
 export class ControllerConditions {
   readonly #leaderless: Condition;
   readonly #deletions: Condition;
+  readonly #reassignments: Condition;
 
   constructor(host: Pick<Host, "clock" | "timers" | "log">) {
     this.#leaderless = new Condition(host, host.log, { graceMs: LEADERLESS_GRACE_MS, level: "error" });
     this.#deletions = new Condition(host, host.log, { lasting: true });
+    this.#reassignments = new Condition(host, host.log, { graceMs: REASSIGNMENT_GRACE_MS, lasting: true });
   }
 
   /** Call between events, with undefined if this broker is not the controller. */
@@ -21,15 +25,18 @@ export class ControllerConditions {
     if (context === undefined) {
       this.#leaderless.end("Partitions without a leader are left to the next controller");
       this.#deletions.end("Waiting topic deletions are left to the next controller");
+      this.#reassignments.end("Waiting reassignments are left to the next controller");
       return;
     }
     this.#updateLeaderless(context);
     this.#updateDeletions(context);
+    this.#updateReassignments(context);
   }
 
   close(): void {
     this.#leaderless.close();
     this.#deletions.close();
+    this.#reassignments.close();
   }
 
   #updateLeaderless(context: ControllerContext): void {
@@ -58,6 +65,28 @@ export class ControllerConditions {
       `${reason} ${topics.join()}`,
     );
   }
+
+  #updateReassignments(context: ControllerContext): void {
+    const partitions = [...context.reassigning].filter((each) =>
+      neededBy(each).some((id) => !context.isOnline(each, id)),
+    );
+    const reason = absentReplicas(context, partitions, neededBy);
+    if (reason === undefined) return this.#reassignments.end("Partition reassignment is no longer waiting");
+    this.#reassignments.holds(
+      () => ({
+        message: "Partition reassignment is waiting",
+        reason,
+        action: `${BRING_BACK}. Or cancel the reassignment with kafka-reassign-partitions.sh --cancel`,
+        fields: { count: partitions.length, partitions: partitions.slice(0, NAMES_MAX).map(nameOf) },
+      }),
+      reason,
+    );
+  }
+}
+
+/** A reassignment needs its target replicas, and a leader for them to copy from. */
+function neededBy({ assignment, leadership, state }: Partition): readonly number[] {
+  return [...targetReplicas(assignment), ...(state === "offline" ? (leadership?.isr ?? []) : [])];
 }
 
 const NAMES_MAX = 1000;
@@ -79,12 +108,10 @@ function deletionObstacle(context: ControllerContext, topics: readonly string[])
       reason: absent,
       action: `${BRING_BACK}. If a broker is lost, start an empty one with its broker.id`,
     };
-  return partitions.some(({ assignment }) => isBeingReassigned(assignment))
-    ? { reason: "a partition is being reassigned", action: "Finish or cancel the reassignment" }
-    : {
-        reason: "a broker failed to delete its replica",
-        action: "Find the error in the brokers' logs and restart that broker",
-      };
+  return {
+    reason: "a broker failed to delete its replica",
+    action: "Find the error in the brokers' logs and restart that broker",
+  };
 }
 
 /** Names the brokers among `replicasOf` whose replicas are not online. */

@@ -1,5 +1,5 @@
 import type { BrokerRegistration, VersionRange } from "../znodes/broker.ts";
-import type { LeaderAndIsr, ReplicaAssignment } from "../znodes/topic.ts";
+import { isBeingReassigned, type LeaderAndIsr, type ReplicaAssignment } from "../znodes/topic.ts";
 
 /** Source of the states and their transitions: PartitionStateMachine.scala, ReplicaStateMachine.scala. */
 export type PartitionState = "nonExistent" | "new" | "online" | "offline";
@@ -51,6 +51,8 @@ export class ControllerContext {
   readonly brokers = new Map<number, LiveBroker>();
   readonly shuttingDown = new Set<number>();
   readonly topics = new Map<string, Map<number, Partition>>();
+  /** The partitions whose assignment is adding or removing replicas. */
+  readonly reassigning = new Set<Partition>();
   readonly deletionQueued = new Set<string>();
   readonly deletionStarted = new Set<string>();
   readonly deletionIneligible = new Set<string>();
@@ -62,6 +64,7 @@ export class ControllerContext {
     this.brokers.clear();
     this.shuttingDown.clear();
     this.topics.clear();
+    this.reassigning.clear();
     this.deletionQueued.clear();
     this.deletionStarted.clear();
     this.deletionIneligible.clear();
@@ -120,10 +123,18 @@ export class ControllerContext {
     const partitions = this.topics.get(topic) ?? new Map<number, Partition>();
     this.topics.set(topic, partitions);
     partitions.set(index, partition);
+    this.setAssignment(partition, assignment);
     return partition;
   }
 
+  setAssignment(partition: Partition, assignment: ReplicaAssignment): void {
+    partition.assignment = assignment;
+    if (isBeingReassigned(assignment)) this.reassigning.add(partition);
+    else this.reassigning.delete(partition);
+  }
+
   removeTopic(topic: string): void {
+    for (const partition of this.partitionsOf(topic)) this.reassigning.delete(partition);
     this.topics.delete(topic);
     this.deletionQueued.delete(topic);
     this.deletionStarted.delete(topic);

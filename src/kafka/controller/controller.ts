@@ -14,7 +14,16 @@ import { BrokerChannel } from "./channel.ts";
 import { ControllerConditions, explainDeletion } from "./conditions.ts";
 import type { ControllerContext } from "./context.ts";
 import { handleEvent } from "./core.ts";
-import type { ControllerResponse, ControllerEffect, ControllerEvent, Elected, NamedPartition } from "./effects.ts";
+import type {
+  ControllerResponse,
+  ControllerEffect,
+  ControllerEvent,
+  Elected,
+  NamedPartition,
+  OngoingReassignment,
+  Refusal,
+  RequestedReassignment,
+} from "./effects.ts";
 import type { BrokerLinks, ZooKeeperPort } from "./ports.ts";
 import { ControllerState, SessionLostError, type ControllerConfig } from "./state.ts";
 import { eventOfWatch } from "./watches.ts";
@@ -162,6 +171,20 @@ export class Controller {
   ): Promise<readonly Elected[] | undefined> {
     const answer = await this.#submit((ticket) => ({ kind: "electLeaders", partitions, strategy, ticket }));
     return answer?.api === "electLeaders" ? answer.elected : undefined;
+  }
+
+  /** Handles AlterPartitionReassignments. Resolves with undefined where `alterIsr` responds with NOT_CONTROLLER. */
+  async alterReassignments(
+    requested: readonly RequestedReassignment[],
+  ): Promise<readonly (Refusal | undefined)[] | undefined> {
+    const answer = await this.#submit((ticket) => ({ kind: "alterReassignments", requested, ticket }));
+    return answer?.api === "alterReassignments" ? answer.refusals : undefined;
+  }
+
+  /** Resolves with undefined if this broker is not the controller. */
+  async listReassignments(): Promise<readonly OngoingReassignment[] | undefined> {
+    const answer = await this.#submit((ticket) => ({ kind: "listReassignments", ticket }));
+    return answer?.api === "listReassignments" ? answer.ongoing : undefined;
   }
 
   /**

@@ -11,6 +11,8 @@ import { beginSession, elect, leave, moveController, onMoved, resign, resignIfMo
 import { onIsrChange, onLogDirEvent } from "./notifications.ts";
 import { bringPartitionsOnline } from "./partition-states.ts";
 import { onPreferredElection, onRebalance } from "./preferred-election.ts";
+import { onAlterReassignments, onListReassignments, onReassignmentZnode } from "./reassignment-requests.ts";
+import { completeReassignments } from "./reassignment.ts";
 import { ControllerMovedError, SessionLostError, type ControllerState } from "./state.ts";
 import { onStopReplicaResponse, onTopicDeletion } from "./topic-deletion.ts";
 import { onPartitionChange, onTopicChange } from "./topics.ts";
@@ -65,7 +67,9 @@ function* dispatch(state: ControllerState, event: ControllerEvent, nowMs: number
     case "newSession":
       return yield* beginSession(state, event.sessionId, nowMs);
     default:
-      if (state.active) yield* dispatchActive(state, event);
+      if (!state.active) return;
+      yield* dispatchActive(state, event);
+      yield* completeReassignments(state);
   }
 }
 
@@ -91,6 +95,12 @@ function* dispatchActive(state: ControllerState, event: ActiveEvent): Step<void>
       return yield* onPreferredElection(state);
     case "rebalance":
       return yield* onRebalance(state);
+    case "reassignmentZnode":
+      return yield* onReassignmentZnode(state);
+    case "alterReassignments":
+      return yield* onAlterReassignments(state, event);
+    case "listReassignments":
+      return onListReassignments(state, event.ticket);
     case "uncleanElection":
       return yield* bringPartitionsOnline(state, event.topic);
     case "response":

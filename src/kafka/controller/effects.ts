@@ -6,6 +6,7 @@ import type { controlledShutdownResponse } from "../protocol/messages/controlled
 import type { leaderAndIsrRequest, leaderAndIsrResponse } from "../protocol/messages/leader-and-isr.ts";
 import type { stopReplicaRequest, stopReplicaResponse } from "../protocol/messages/stop-replica.ts";
 import type { updateMetadataRequest, updateMetadataResponse } from "../protocol/messages/update-metadata.ts";
+import type { ReplicaAssignment } from "../znodes/topic.ts";
 import type { LiveBroker } from "./context.ts";
 
 export interface NamedPartition {
@@ -18,6 +19,18 @@ export interface Elected extends NamedPartition {
   readonly outcome:
     | { readonly kind: "leader"; readonly leader: number }
     | { readonly kind: "failed"; readonly errorCode: ErrorCode; readonly message: string | null };
+}
+
+export interface RequestedReassignment extends NamedPartition {
+  /** Null cancels the reassignment in progress. */
+  readonly replicas: readonly number[] | null;
+}
+
+export interface OngoingReassignment extends NamedPartition, ReplicaAssignment {}
+
+export interface Refusal {
+  readonly errorCode: ErrorCode;
+  readonly message: string;
 }
 
 /** A request from the controller to a broker. */
@@ -48,7 +61,10 @@ export type ControlExchange =
 export type ControllerResponse =
   | { readonly api: "alterIsr"; readonly response: Input<typeof alterIsrResponse> }
   | { readonly api: "controlledShutdown"; readonly response: Input<typeof controlledShutdownResponse> }
-  | { readonly api: "electLeaders"; readonly elected: readonly Elected[] };
+  | { readonly api: "electLeaders"; readonly elected: readonly Elected[] }
+  /** In the order of the request; undefined for a partition that was accepted. */
+  | { readonly api: "alterReassignments"; readonly refusals: readonly (Refusal | undefined)[] }
+  | { readonly api: "listReassignments"; readonly ongoing: readonly OngoingReassignment[] };
 
 /**
  * Events are handled one at a time, in order. A broker that is not the controller ignores all except `start`,
@@ -74,6 +90,15 @@ export type ControllerEvent =
   | { readonly kind: "logDirEvent" }
   | { readonly kind: "preferredElection" }
   | { readonly kind: "rebalance" }
+  /** /admin/reassign_partitions has changed, or one of its entries may have finished. */
+  | { readonly kind: "reassignmentZnode" }
+  /** No partition may be listed twice. */
+  | {
+      readonly kind: "alterReassignments";
+      readonly requested: readonly RequestedReassignment[];
+      readonly ticket: number;
+    }
+  | { readonly kind: "listReassignments"; readonly ticket: number }
   /** Unclean leader election was enabled for a topic, or as the default if `topic` is undefined. */
   | { readonly kind: "uncleanElection"; readonly topic: string | undefined }
   | { readonly kind: "response"; readonly brokerId: number; readonly exchange: ControlExchange }

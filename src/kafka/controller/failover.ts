@@ -7,6 +7,8 @@ import { nameOf, type Partition } from "./context.ts";
 import { dropNotifications } from "./notifications.ts";
 import { startPartitionStates } from "./partition-states.ts";
 import { onPreferredElection } from "./preferred-election.ts";
+import { onReassignmentZnode } from "./reassignment-requests.ts";
+import { resumeReassignments } from "./reassignment.ts";
 import { changeReplicaStates, startReplicaStates } from "./replica-states.ts";
 import { afterRestarts, recognizeRestarts } from "./restarts.ts";
 import type { ControllerState } from "./state.ts";
@@ -34,6 +36,8 @@ export function* failOver(state: ControllerState): Step<void> {
   yield* startPartitionStates(state);
   // Shrink the ISRs last, as on a broker failure. Apache's controller does it first, which delays leader elections.
   yield* changeReplicaStates(state, offline, "offline");
+  yield* resumeReassignments(state);
+  yield* onReassignmentZnode(state);
   yield* resumeDeletions(state);
   yield* onPreferredElection(state);
   if (config.autoLeaderRebalanceEnable)

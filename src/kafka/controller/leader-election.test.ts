@@ -115,18 +115,6 @@ describe("electing a leader", () => {
       { ...nobody, told: [1, 2] },
     ],
     [
-      "a target replica, with the ISR unchanged",
-      "reassign",
-      { replicas: [3, 4, 1, 2], adding: [3, 4], removing: [1, 2], isr: [1, 2, 4], live: [1, 2, 3, 4] },
-      { leader: 4, isr: [1, 2, 4], told: [3, 4] },
-    ],
-    [
-      "no leader if no target replica is in sync",
-      "reassign",
-      { replicas: [3, 1], adding: [3], removing: [1], isr: [1], live: [1, 3] },
-      { ...nobody, told: [3] },
-    ],
-    [
       "a replica on a running broker, with stopping brokers removed from the ISR",
       "controlledShutdown",
       { replicas: [1, 2, 3], isr: [1, 2, 3], live: [1, 2, 3], shuttingDown: [1] },

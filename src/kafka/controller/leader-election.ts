@@ -1,14 +1,13 @@
-import { targetReplicas, type LeaderAndIsr } from "../znodes/topic.ts";
+import type { LeaderAndIsr } from "../znodes/topic.ts";
 import type { ControllerContext, Partition } from "./context.ts";
 
 /**
  * - offline: the leader failed or there was none; picks an out-of-sync replica only if `uncleanAllowed`.
  * - unclean: the same, but always allows an out-of-sync replica; requested by an administrator.
  * - preferred: picks the first replica of the assignment.
- * - reassign: picks a target replica of the reassignment.
  * - controlledShutdown: picks a replica whose broker is not shutting down.
  */
-export type ElectionStrategy = "offline" | "unclean" | "preferred" | "reassign" | "controlledShutdown";
+export type ElectionStrategy = "offline" | "unclean" | "preferred" | "controlledShutdown";
 
 export interface ElectionOutcome {
   /** Undefined: no replica can lead. */
@@ -60,14 +59,6 @@ export const elections: Readonly<Record<ElectionStrategy, Election>> = {
     return {
       leadership: eligible ? nextLeadership(current, preferred, current.isr) : undefined,
       recipients: partition.assignment.replicas,
-    };
-  },
-  reassign: (context, partition, current) => {
-    const targets = targetReplicas(partition.assignment);
-    const leader = targets.find((replica) => context.isOnline(partition, replica) && current.isr.includes(replica));
-    return {
-      leadership: leader === undefined ? undefined : nextLeadership(current, leader, current.isr),
-      recipients: targets,
     };
   },
   controlledShutdown: (context, partition, current) => {

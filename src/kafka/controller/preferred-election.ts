@@ -52,7 +52,7 @@ export function* onRebalance(state: ControllerState): Step<void> {
 /**
  * For each broker whose leader imbalance exceeds `percentage`, returns the partitions that prefer it, that it can lead
  * and that are not being reassigned. Apache's controller skips the whole rebalance during a reassignment. This one does
- * not, because it never completes a reassignment that it inherits.
+ * not, because a throttled reassignment can take days.
  */
 export function rebalanceCandidates(context: ControllerContext, percentage: number): Partition[] {
   const byPreferred = new Map<number, Partition[]>();

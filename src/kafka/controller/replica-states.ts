@@ -5,6 +5,7 @@ import type { LeaderAndIsr } from "../znodes/topic.ts";
 import { nameOf, noLeader, replicaState, type Partition, type Replica, type ReplicaState } from "./context.ts";
 import { nextLeadership } from "./leader-election.ts";
 import { writtenByNewer } from "./partition-states.ts";
+import { isNewReplica } from "./reassignment.ts";
 import type { ControllerState } from "./state.ts";
 import { readPartitionStates, writePartitionStates, type StateWrite } from "./zookeeper.ts";
 
@@ -75,7 +76,8 @@ function move(state: ControllerState, replica: Replica, target: Exclude<ReplicaS
           partition.assignment.replicas.includes(broker),
           `replica ${broker} of ${nameOf(partition)} is not assigned`,
         );
-      } else if (partition.leadership !== undefined) batch.addLeaderAndIsr([broker], partition, false);
+      } else if (partition.leadership !== undefined)
+        batch.addLeaderAndIsr([broker], partition, isNewReplica(partition, broker));
       break;
     case "deletionStarted":
       batch.addStopReplica(broker, partition, true);

@@ -1,18 +1,18 @@
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { paths } from "../znodes/paths.ts";
 import { listChildren, type Step } from "../znodes/requests.ts";
-import { isBeingReassigned } from "../znodes/topic.ts";
 import { replicaState, type Replica, type ReplicaState } from "./context.ts";
 import type { ControlExchange } from "./effects.ts";
 import { changePartitionStates } from "./partition-states.ts";
+import { abandonReassignments } from "./reassignment.ts";
 import { changeReplicaStates } from "./replica-states.ts";
 import type { ControllerState } from "./state.ts";
 import { fencedRemove, fencedRemoveTrees } from "./zookeeper.ts";
 
 /**
  * Topic deletion. /admin/delete_topics/T queues a topic. All its replicas are stopped and delete their logs, and then
- * the topic's znodes are removed. A topic is ineligible while a replica is offline, has failed to delete its log or is
- * being reassigned: it stays queued, hidden from clients, until a broker starts or the reassignment ends.
+ * the topic's znodes are removed. A topic is ineligible while a replica is offline or has failed to delete its log:
+ * it stays queued, hidden from clients, until a broker starts.
  * Source: TopicDeletionManager.scala.
  */
 
@@ -24,11 +24,8 @@ export function* onTopicDeletion(state: ControllerState): Step<void> {
   const refused = config.deleteTopicEnable ? requested.filter((topic) => !context.topics.has(topic)) : requested;
   yield* reject(state, refused);
   if (!config.deleteTopicEnable || known.length === 0) return;
-  for (const topic of known) {
-    context.deletionQueued.add(topic);
-    if (context.partitionsOf(topic).some((partition) => isBeingReassigned(partition.assignment)))
-      context.deletionIneligible.add(topic);
-  }
+  for (const topic of known) context.deletionQueued.add(topic);
+  yield* abandonReassignments(state);
   yield* resumeDeletions(state);
 }
 
@@ -44,13 +41,10 @@ export function* loadDeletions(state: ControllerState): Step<void> {
     context.deletionQueued.add(topic);
     const waits = context
       .partitionsOf(topic)
-      .some(
-        (partition) =>
-          isBeingReassigned(partition.assignment) ||
-          partition.assignment.replicas.some((replica) => !context.isOnline(partition, replica)),
-      );
+      .some((partition) => partition.assignment.replicas.some((replica) => !context.isOnline(partition, replica)));
     if (waits) context.deletionIneligible.add(topic);
   }
+  yield* abandonReassignments(state);
 }
 
 function* reject(state: ControllerState, topics: readonly string[]): Step<void> {
@@ -65,7 +59,7 @@ function* reject(state: ControllerState, topics: readonly string[]): Step<void> 
   );
 }
 
-/** Makes these topics eligible for deletion again, after a broker has started or a reassignment has ended. */
+/** Makes these topics eligible for deletion again, after a broker has started. */
 export function* retryDeletions(state: ControllerState, topics: ReadonlySet<string>): Step<void> {
   const queued = [...topics].filter((topic) => state.context.deletionQueued.has(topic));
   if (queued.length === 0) return;

@@ -14,6 +14,7 @@ const childEvents: ReadonlyMap<string, ControllerEvent> = new Map([
 export function eventOfWatch({ kind, path }: WatchEvent): ControllerEvent | undefined {
   if (path === paths.controller) return { kind: "controllerChange" };
   if (kind === "childrenChanged") return childEvents.get(path);
+  if (path === paths.reassignPartitions) return { kind: "reassignmentZnode" };
   if (path === paths.preferredElection) return kind === "created" ? { kind: "preferredElection" } : undefined;
   if (kind !== "dataChanged") return undefined;
   const brokerId = brokerOfPath(path);

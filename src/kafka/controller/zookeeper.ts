@@ -15,7 +15,14 @@ import {
   type ZkRequest,
   type ZkWrite,
 } from "../znodes/requests.ts";
-import { decodePartitionState, encodePartitionState, type LeaderAndIsr } from "../znodes/topic.ts";
+import {
+  decodePartitionState,
+  decodeTopic,
+  encodePartitionState,
+  encodeTopic,
+  type LeaderAndIsr,
+  type ReplicaAssignment,
+} from "../znodes/topic.ts";
 import type { Partition } from "./context.ts";
 import { ControllerMovedError, type ControllerState } from "./state.ts";
 
@@ -66,6 +73,31 @@ export function* fencedRemoveTrees(state: ControllerState, roots: readonly strin
     for (const [index, reply] of replies.entries())
       expectCode(must(removals[index], "removal"), reply, ZkCode.NO_NODE, ZkCode.NOT_EMPTY);
     if (!replies.some((reply) => reply.code === ZkCode.NOT_EMPTY)) return;
+  }
+}
+
+/** Changes these partitions in their topics' znodes, and keeps the rest, such as partitions that were just added. */
+export function* writeAssignments(
+  state: ControllerState,
+  assignments: ReadonlyMap<Partition, ReplicaAssignment>,
+): Step<void> {
+  const changes = new Map<string, Map<number, ReplicaAssignment>>();
+  for (const [{ topic, index }, assignment] of assignments)
+    changes.set(topic, (changes.get(topic) ?? new Map<number, ReplicaAssignment>()).set(index, assignment));
+  for (let remaining = [...changes]; remaining.length > 0;) {
+    const reads = remaining.map(([topic]) => getData(paths.topic(topic)));
+    const found = yield* sendAll(reads);
+    const writes = remaining.map(([topic, changed], index) => {
+      const { data, stat } = expectCode(must(reads[index], "request"), must(found[index], "reply"));
+      const { partitions, rest } = decodeTopic(topic, data);
+      const written = encodeTopic({ partitions: new Map([...partitions, ...changed]), rest });
+      return setData(paths.topic(topic), written, must(stat, "stat of a topic").version);
+    });
+    const replies = yield* fencedWrites(state, writes);
+    remaining = remaining.filter(
+      (_, index) =>
+        expectCode(must(writes[index], "write"), must(replies[index], "reply"), ZkCode.BAD_VERSION).code !== ZkCode.OK,
+    );
   }
 }
 

@@ -30,6 +30,27 @@ export function decodePreferredElection(data: Buffer | null): TopicPartition[] {
   return decodeJson(paths.preferredElection, data).objects("partitions").map(decodePartition);
 }
 
+export interface PartitionTarget extends TopicPartition {
+  readonly replicas: readonly number[];
+}
+
+/**
+ * /admin/reassign_partitions: the reassignments that an administrator has requested and that have not finished.
+ * Source: ZkData.scala, ReassignPartitionsZNode.
+ */
+export function encodeReassignments(targets: readonly PartitionTarget[]): Buffer {
+  return encodeJson({
+    version: 1,
+    partitions: targets.map(({ topic, partition, replicas }) => ({ topic, partition, replicas })),
+  });
+}
+
+export function decodeReassignments(data: Buffer | null): PartitionTarget[] {
+  return decodeJson(paths.reassignPartitions, data)
+    .objects("partitions")
+    .map((json) => ({ ...decodePartition(json), replicas: json.ints("replicas") }));
+}
+
 /**
  * A new /log_dir_event_notification/log_dir_event_NNNNNNNNNN: one of a broker's log directories has failed.
  * Source: ZkData.scala, LogDirEventNotificationSequenceZNode.

@@ -32,7 +32,7 @@ import {
   type ZkReply,
   type ZkRequest,
 } from "./requests.ts";
-import { decodeTopic } from "./topic.ts";
+import { decodeTopic, type TopicZnode } from "./topic.ts";
 
 /** ZooKeeper operations that any broker may run. Source: core/src/main/scala/kafka/zk/KafkaZkClient.scala. */
 
@@ -258,6 +258,18 @@ export function* withoutState<P extends { readonly topic: string; readonly parti
     partitions.map(({ topic, partition }) => exists(paths.partitionState(topic, partition))),
   );
   return partitions.filter((_, index) => replies[index]?.code === ZkCode.NO_NODE);
+}
+
+/** The current assignments of those topics that exist. Throws ERR_ZNODE if a znode cannot be decoded. */
+export function* readAssignments(topics: readonly string[]): Step<Map<string, TopicZnode["partitions"]>> {
+  const reads = topics.map((topic) => getData(paths.topic(topic)));
+  const assignments = new Map<string, TopicZnode["partitions"]>();
+  for (const [index, reply] of (yield* sendAfterSync(reads)).entries()) {
+    const topic = must(topics[index], "topic");
+    if (expectCode(must(reads[index], "request"), reply, ZkCode.NO_NODE).code === ZkCode.OK)
+      assignments.set(topic, decodeTopic(topic, reply.data).partitions);
+  }
+  return assignments;
 }
 
 /** Notifies all brokers to reload an entity's config. */

@@ -17,6 +17,22 @@ export function targetReplicas(assignment: ReplicaAssignment): readonly number[]
   return assignment.replicas.filter((replica) => !assignment.removing.includes(replica));
 }
 
+/** The replicas from before any reassignment. Their order is lost where the target shares some of them. */
+export function originReplicas(assignment: ReplicaAssignment): readonly number[] {
+  return assignment.replicas.filter((replica) => !assignment.adding.includes(replica));
+}
+
+/** The assignment while a partition moves to `target`. It replaces any reassignment in progress. */
+export function reassignTo(assignment: ReplicaAssignment, target: readonly number[]): ReplicaAssignment {
+  const origin = originReplicas(assignment);
+  const removing = origin.filter((replica) => !target.includes(replica));
+  return {
+    replicas: [...target, ...removing],
+    adding: target.filter((replica) => !origin.includes(replica)),
+    removing,
+  };
+}
+
 export function isBeingReassigned(assignment: ReplicaAssignment): boolean {
   return assignment.adding.length > 0 || assignment.removing.length > 0;
 }

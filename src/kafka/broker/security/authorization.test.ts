@@ -226,6 +226,8 @@ const CASES: readonly Case[] = [
   needs(apis.incrementalAlterConfigs, 1, alterConfigs, "AlterConfigs Topic:t", "AlterConfigs Cluster"),
   needs(apis.describeLogDirs, 2, { topics: null }, "Describe Cluster"),
   needs(apis.electLeaders, 2, { electionType: 0, topicPartitions: null, timeoutMs: 0 }, "Alter Cluster"),
+  needs(apis.alterPartitionReassignments, 0, { timeoutMs: 0, topics: [] }, "Alter Cluster"),
+  needs(apis.listPartitionReassignments, 0, { timeoutMs: 0, topics: null }, "Describe Cluster"),
   needs(apis.apiVersions, 3, { clientSoftwareName: "test", clientSoftwareVersion: "1" }),
   needs(apis.describeCluster, 0, { includeClusterAuthorizedOperations: false }),
   needs(apis.listGroups, 3, { statesFilter: [], typesFilter: [] }),

@@ -40,6 +40,7 @@ import { offsetDeleteRoute } from "../handlers/offset-delete.ts";
 import { offsetFetchRoute } from "../handlers/offset-fetch.ts";
 import { offsetForLeaderEpochRoute } from "../handlers/offset-for-leader-epoch.ts";
 import { produceRoute } from "../handlers/produce.ts";
+import { reassignmentRoutes } from "../handlers/reassignments.ts";
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
@@ -186,6 +187,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     deleteRecordsRoute({ metadata, replicas, timers: host.timers }),
     createPartitionsRoute({ topics, deleting: () => membership.controller?.deleting }),
     electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => membership.controller }),
+    ...reassignmentRoutes(() => membership.controller),
     describeLogDirsRoute({ logs, replicas }),
     describeConfigsRoute({ brokerId, metadata, settings, zookeeper }),
     alterConfigsRoute(configAdmin),
