@@ -20,7 +20,7 @@ export interface Outcome extends RecordsOutcome {
   readonly convergedWithinMs: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly comparisons: number;
-  readonly znodes: Omit<ZnodeHistory, "topics" | "states" | "unclean">;
+  readonly znodes: Omit<ZnodeHistory, "topics" | "states" | "unclean" | "movesCompleted" | "movesCancelled">;
   /** How often a follower was seen with appended bytes that were not written yet. */
   readonly asynchronousAppends: number;
 }

@@ -19,6 +19,7 @@ export interface Scenario {
     | "damage-scenarios"
     | "ensemble-scenarios"
     | "kafka-incidents"
+    | "reassignment-scenarios"
     | "transaction-scenarios"
     | "zookeeper-incidents";
   /** The start of its title, unique in the file. */
@@ -40,6 +41,7 @@ export const SEEDS_MAX = 100;
 const PARTITION = "kafka/replication/partition.ts";
 const LEADER_STATE = "kafka/replication/leader-state.ts";
 const FETCHER = "kafka/replication/fetcher-core.ts";
+const REASSIGNMENT = "kafka/controller/reassignment.ts";
 const TRANSITIONS = "kafka/coordinators/transaction/transitions.ts";
 const TRANSACTION_CORE = "kafka/coordinators/transaction/transaction-core.ts";
 const CLEANER_PASS = "kafka/log/cleaner/cleaner-pass.ts";
@@ -534,6 +536,41 @@ export const MUTATIONS: readonly Mutation[] = [
     find: "else if (tree.stats.mzxid(node.row) > relativeZxid)",
     replace: "else if (false)",
     by: "ensemble",
+  },
+  {
+    name: "a reassignment ends before all new replicas are in sync",
+    file: REASSIGNMENT,
+    find: "if (isReady(context, partition)) ready.set(partition, assign(targetReplicas(partition.assignment)));",
+    replace: "ready.set(partition, assign(partition.leadership?.isr ?? []));",
+    by: { file: "reassignment-scenarios", title: "a partition moves only when" },
+  },
+  {
+    name: "a reassignment leaves the old replicas on disk",
+    file: REASSIGNMENT,
+    find: "batch.addStopReplica(broker, partition, true);",
+    replace: "batch.addStopReplica(broker, partition, false);",
+    by: { file: "reassignment-scenarios", title: "a partition moves only when" },
+  },
+  {
+    name: "a cancelled reassignment drops the last in-sync replica",
+    file: REASSIGNMENT,
+    find: ".filter(([partition]) => !refused.has(partition))",
+    replace: "",
+    by: { file: "reassignment-scenarios", title: "a cancellation never" },
+  },
+  {
+    name: "a new controller resumes a reassignment in the old leader epoch",
+    file: REASSIGNMENT,
+    find: "yield* announce(state, unfinished);",
+    replace: "",
+    by: { file: "reassignment-scenarios", title: "the next controller finishes" },
+  },
+  {
+    name: "a broker keeps a replica that a reassignment removed while it was down",
+    file: "kafka/broker/lifecycle/stray-replicas.ts",
+    find: "await this.#delete(moved);",
+    replace: "",
+    by: { file: "reassignment-scenarios", title: "a replica that is removed while" },
   },
   {
     name: "a watch fires again and again",

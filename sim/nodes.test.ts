@@ -35,5 +35,7 @@ test("the seeds differ, and keep their clusters busy", () => {
   const incidents = outcomes.flatMap(({ transactions }) => Object.keys(transactions.counts));
   expect(incidents).toEqual(expect.arrayContaining(["abort", "crash", "zombie", "stall", "PRODUCER_FENCED"]));
   expect(outcomes.some(({ transactions }) => transactions.copied > 0)).toBe(true);
+  expect(outcomes.some(({ moves }) => moves.completed > 0)).toBe(true);
+  expect(outcomes.some(({ moves }) => moves.cancelled > 0)).toBe(true);
   expect(new Set(outcomes.map(({ hash }) => hash)).size).toBe(SEEDS.length);
 });

@@ -5,6 +5,7 @@ import type { RunOptions } from "./hunting.ts";
 import { BROKER_SESSION_MS_MAX } from "./kafka/draw.ts";
 import { BrokerTrouble, type BrokerFault } from "./kafka/faults.ts";
 import { GROUP_AMBUSHES, GROUP_TOPICS, GroupsWork, type GroupsOutcome } from "./kafka/groups-work.ts";
+import { MOVE_AMBUSHES, MovesWork } from "./kafka/moves-work.ts";
 import { mayBeUnclean, RECORD_TOPICS, RecordsWork, type RecordsOutcome } from "./kafka/records-work.ts";
 import { Stage } from "./kafka/stage.ts";
 import {
@@ -23,7 +24,7 @@ import { ZnodesWork, type ZnodesOutcome } from "./zookeeper/znodes-work.ts";
 
 /**
  * Whole nodes, each a ZooKeeper member and a broker in one process on one machine, on the simulated host, with clients
- * of both kinds: producers, readers, groups of consumers, transactions, and clients of the ensemble. Rounds of faults,
+ * of both kinds: producers, readers, groups of consumers, transactions, reassignments, and clients of the ensemble. Rounds of faults,
  * each followed by healing and convergence; in the end everything that anybody saw is held against what is on the
  * disks. What brokers say to members is judged by the same rules as what other clients of the ensemble say.
  */
@@ -39,6 +40,7 @@ export interface Outcome {
   readonly records: RecordsOutcome;
   readonly groups: GroupsOutcome;
   readonly transactions: TransactionsOutcome;
+  readonly moves: { readonly completed: number; readonly cancelled: number };
   readonly znodes: ZnodesOutcome;
   /** Records acknowledged and read, offset commits, and calls of the ensemble's clients. */
   readonly operationsPerSecond: number;
@@ -61,6 +63,7 @@ class Run {
   readonly #records: RecordsWork;
   readonly #groups: GroupsWork;
   readonly #transactions: TransactionsWork;
+  readonly #moves: MovesWork;
   readonly #znodes: ZnodesWork;
   readonly #onSync: ((begin: SyncBegin) => void)[] = [];
   readonly #happened = new Map<string, number>();
@@ -88,6 +91,7 @@ class Run {
     this.#records = new RecordsWork(this.#stage, drawn.records);
     this.#groups = new GroupsWork(this.#stage, drawn.groups);
     this.#transactions = new TransactionsWork(this.#stage, drawn.transactions);
+    this.#moves = new MovesWork(this.#stage, topics);
     this.#znodes = new ZnodesWork({
       world,
       tap: must(tap, "tap"),
@@ -112,6 +116,7 @@ class Run {
     let rounds = 0;
     for (const plan of this.#rounds) {
       if (rounds > 0 && world.nowMs >= this.#minutes * 60_000) break;
+      this.#moves.start();
       await world.run({ forMs: CALM_MS });
       await this.#round(plan);
       rounds += 1;
@@ -159,7 +164,7 @@ class Run {
       this.#stage.scene({
         leader: () => this.#records.leader,
         coordinator: () => this.#groups.coordinator,
-        ambushes: [...GROUP_AMBUSHES, ...TRANSACTION_AMBUSHES],
+        ambushes: [...GROUP_AMBUSHES, ...TRANSACTION_AMBUSHES, ...MOVE_AMBUSHES],
       }),
     );
     const members = new MemberTrouble(this.#memberScene());
@@ -180,6 +185,7 @@ class Run {
     for (const [kind, count] of [...brokers.happened, ...members.happened])
       this.#happened.set(kind, (this.#happened.get(kind) ?? 0) + count);
     await convergence.until("stops end", () => (cluster.stopping ? "a node that stops" : undefined));
+    await this.#moves.rest();
     await convergence.agreed({ preferred: true });
     await this.#znodes.alive(this.#znodes.converge());
     await this.#records.progress();
@@ -236,6 +242,7 @@ class Run {
       records,
       groups,
       transactions: this.#transactions.outcome,
+      moves: { completed: znodes.movesCompleted, cancelled: znodes.movesCancelled },
       znodes: members,
       operationsPerSecond: Math.round(operations / (world.nowMs / 1000)),
     };

@@ -73,6 +73,10 @@ export class ClusterWorld {
   quorumLeader: SimNode | undefined;
   /** How many members, from the first on, zoo.cfg names: whoever starts reads it anew. */
   ensembleSize: number;
+  /** By the name of a partition that may be moving: the brokers that keep their replica however the move ends. */
+  readonly steady = new Map<string, readonly number[]>();
+  /** The names of partitions in which a bit was flipped. */
+  readonly rotted = new Set<string>();
   readonly #memberInvariants: MemberInvariants;
   readonly #tap: ClientTap | undefined;
   /** Of the last life in which it came to serve. */

@@ -171,7 +171,8 @@ export class Convergence {
     for (const { id, partitions } of this.running) {
       for (const { topic, partition, log } of partitions) {
         if (!topics.includes(topic)) return `broker ${id} still has ${partitionName(topic, partition)}`;
-        const leader = this.leaderOf(topic, partition).log;
+        const { log: leader, inSync } = this.leaderOf(topic, partition);
+        if (!inSync.includes(id)) return `broker ${id} has ${log.name}, whose ISR is ${inSync.join()}`;
         const [ours, theirs] = [log, leader].map(
           ({ endOffset, highWatermark, writtenOffset }) => `${endOffset} ${highWatermark} ${writtenOffset}`,
         );
@@ -179,9 +180,7 @@ export class Convergence {
           return `broker ${id} has ${partitionName(topic, partition)} at ${ours}, and its leader at ${theirs}`;
       }
       const files = filesOfNode(cluster.node(id));
-      const passing = partitionDirectories(files).find(
-        (name) => name.endsWith("-delete") || !topics.some((topic) => name.startsWith(`${topic}-`)),
-      );
+      const passing = partitionDirectories(files).find((name) => !partitions.some(({ log }) => log.name === name));
       if (passing !== undefined) return `broker ${id} still has the directory ${passing}`;
       const exchanged = exchangeUnderWay(files);
       if (exchanged !== undefined) return `broker ${id} exchanges segments of ${exchanged}`;

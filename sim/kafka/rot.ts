@@ -73,9 +73,11 @@ export function rotBatch(cluster: ClusterWorld, node: SimNode, options: RotOptio
       ? headerByte + (headerByte >= LEADER_EPOCH_AT ? MAGIC_AT - LEADER_EPOCH_AT : 0)
       : RECORDS_AT + ((dice[1] >>> 1) % (bytes.length - RECORDS_AT));
   node.disk.corrupt(path, position + byte);
+  cluster.rotted.add(name);
   if (recovered) return () => undefined;
   const rotten = Buffer.from(must(files.read(path), path).subarray(position, position + bytes.length));
   return () => {
+    if (!files.list(LOG_DIRECTORY).some((entry) => entry.name === name)) return;
     // A repair of another batch may have moved it.
     for (const base of segmentsIn(files, name)) {
       const file = `${LOG_DIRECTORY}/${name}/${segmentFileName(base, "log")}`;
@@ -91,6 +93,7 @@ function intactCopies(cluster: ClusterWorld, node: SimNode, options: RotOptions)
   return cluster.brokerIds.flatMap((id) => {
     const log = cluster.running(id)?.partitions.find((one) => one.topic === topic && one.partition === partition)?.log;
     if (log === undefined || cluster.node(id) === node) return [];
+    if (cluster.steady.get(log.name)?.includes(id) === false) return [];
     const safeBelow = synced ? Math.min(log.highWatermark, log.recoveryPoint) : log.highWatermark;
     const safe = batchesOf(cluster.node(id), log.name).filter(({ lastOffset }) => lastOffset < safeBelow);
     return [new Map(safe.map(({ lastOffset, bytes }) => [lastOffset, bytes]))];

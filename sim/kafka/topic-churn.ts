@@ -27,6 +27,7 @@ const TRANSIENT = new Set<number>([
   ErrorCode.NOT_CONTROLLER,
   ErrorCode.REQUEST_TIMED_OUT,
   ErrorCode.INVALID_REPLICATION_FACTOR,
+  ErrorCode.REASSIGNMENT_IN_PROGRESS,
 ]);
 
 const GROWN_OR_GONE = new Set<number>([

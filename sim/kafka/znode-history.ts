@@ -1,5 +1,13 @@
 import { paths } from "../../src/kafka/znodes/paths.ts";
-import { decodePartitionState, decodeTopic, type LeaderAndIsr } from "../../src/kafka/znodes/topic.ts";
+import {
+  decodePartitionState,
+  decodeTopic,
+  isBeingReassigned,
+  originReplicas,
+  targetReplicas,
+  type LeaderAndIsr,
+  type ReplicaAssignment,
+} from "../../src/kafka/znodes/topic.ts";
 import { partitionName } from "../../src/kafka/log/files/names.ts";
 import { toHex } from "../../src/zookeeper/protocol/ids.ts";
 import { OpCode } from "../../src/zookeeper/protocol/op-codes.ts";
@@ -15,6 +23,9 @@ export interface ZnodeHistory {
   /** Controllers that there were. */
   readonly controllers: number;
   readonly topicsMade: number;
+  readonly movesCompleted: number;
+  /** Reassignments that lost a new replica to a cancellation or another target. */
+  readonly movesCancelled: number;
   /** In the end, by topic: the replicas of each partition. */
   readonly topics: ReadonlyMap<string, ReadonlyMap<number, readonly number[]>>;
   /** In the end, by partition's name. */
@@ -75,10 +86,15 @@ class Reading implements ZnodeHistory {
   expansions = 0;
   controllers = 0;
   topicsMade = 0;
+  movesCompleted = 0;
+  movesCancelled = 0;
   readonly topics = new Map<string, Map<number, readonly number[]>>();
   readonly states = new Map<string, LeaderAndIsr>();
   readonly unclean = new Set<string>();
   readonly #mayBeUnclean: (topic: string) => boolean;
+  readonly #assignments = new Map<string, ReadonlyMap<number, ReplicaAssignment>>();
+  /** Topics that are queued for deletion. */
+  readonly #doomed = new Set<string>();
   #controllerEpoch = 0;
 
   constructor(mayBeUnclean: (topic: string) => boolean) {
@@ -91,25 +107,40 @@ class Reading implements ZnodeHistory {
     if (stateTopic !== undefined) this.#state(stateTopic, Number(partition), change);
     else if (topic !== undefined) this.#topic(topic, change);
     else if (change.path === paths.controllerEpoch) this.#epoch(change);
+    else if (change.path.startsWith(`${paths.deleteTopics}/`))
+      this.#doomed[change.kind === "delete" ? "delete" : "add"](change.path.slice(paths.deleteTopics.length + 1));
   }
 
   #topic(topic: string, { kind, data }: Change): void {
-    const before = kind === "set" ? this.topics.get(topic) : undefined;
-    if (kind === "delete") this.topics.delete(topic);
-    else
-      this.topics.set(
-        topic,
-        new Map([...decodeTopic(topic, data).partitions].map(([partition, { replicas }]) => [partition, replicas])),
-      );
-    if (kind === "create") this.topicsMade += 1;
-    for (const [partition, replicas] of before ?? []) {
-      const now = this.topics.get(topic)?.get(partition);
-      if (now?.join() !== replicas.join())
-        throw new Violation(
-          "a partition keeps its replicas",
-          `${partitionName(topic, partition)} was on ${replicas.join()}, and is on ${now?.join() ?? "none"}`,
-        );
+    const before = kind === "set" ? this.#assignments.get(topic) : undefined;
+    if (kind === "delete") {
+      this.topics.delete(topic);
+      return;
     }
+    const { partitions } = decodeTopic(topic, data);
+    this.#assignments.set(topic, partitions);
+    this.topics.set(topic, new Map([...partitions].map(([partition, { replicas }]) => [partition, replicas])));
+    if (kind === "create") this.topicsMade += 1;
+    for (const [partition, assignment] of before ?? [])
+      this.#assignment(topic, partition, assignment, partitions.get(partition));
+  }
+
+  #assignment(topic: string, partition: number, before: ReplicaAssignment, next: ReplicaAssignment | undefined): void {
+    const name = partitionName(topic, partition);
+    const isr = this.states.get(name)?.isr ?? [];
+    const violation = (rule: string): Violation =>
+      new Violation(rule, `${name} goes from ${JSON.stringify(before)} to ${JSON.stringify(next)}, ISR ${isr.join()}`);
+    if (next === undefined) throw violation("a partition stays");
+    if (isr.some((id) => !next.replicas.includes(id))) throw violation("the ISR is a part of the replicas");
+    if (sameMembers(originReplicas(before), originReplicas(next))) {
+      if (before.adding.some((id) => !next.replicas.includes(id))) this.movesCancelled += 1;
+      return;
+    }
+    if (this.#doomed.has(topic) && sameMembers(before.replicas, next.replicas)) return;
+    if (isBeingReassigned(next) || next.replicas.join() !== targetReplicas(before).join())
+      throw violation("a partition keeps its replicas until it reaches its target");
+    if (!sameMembers(isr, next.replicas)) throw violation("a move ends with all target replicas in sync");
+    this.movesCompleted += 1;
   }
 
   #epoch({ kind, data }: Change): void {
@@ -162,4 +193,8 @@ class Reading implements ZnodeHistory {
     this.uncleanElections += 1;
     this.unclean.add(name);
   }
+}
+
+function sameMembers(a: readonly number[], b: readonly number[]): boolean {
+  return a.length === b.length && a.every((id) => b.includes(id));
 }

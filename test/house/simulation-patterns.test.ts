@@ -6,6 +6,7 @@ import { AMBUSHES } from "../../sim/kafka/faults.ts";
 import { GROUP_MESSAGES } from "../../sim/kafka/group-marks.ts";
 import { GROUP_AMBUSHES } from "../../sim/kafka/groups-work.ts";
 import { MARKS } from "../../sim/kafka/marks.ts";
+import { MOVE_AMBUSHES } from "../../sim/kafka/moves-work.ts";
 import { TRANSACTION_AMBUSHES } from "../../sim/kafka/transactions-work.ts";
 import { applyMutation, MUTATIONS } from "../../sim/mutations.ts";
 import { packageRoot } from "../support/package-root.ts";
@@ -40,6 +41,14 @@ test("brokers log every message that the simulation looks for", () => {
   );
   expect(compared).not.toEqual([]);
   const broker = sources("src/kafka", (name) => !/\.test\.|testing/.test(name));
-  const messages = [...MARKS, ...GROUP_MESSAGES, ...AMBUSHES, ...GROUP_AMBUSHES, ...TRANSACTION_AMBUSHES, ...compared];
+  const messages = [
+    ...MARKS,
+    ...GROUP_MESSAGES,
+    ...AMBUSHES,
+    ...GROUP_AMBUSHES,
+    ...TRANSACTION_AMBUSHES,
+    ...MOVE_AMBUSHES,
+    ...compared,
+  ];
   expect(messages.filter((message) => !broker.includes(`"${message}"`))).toEqual([]);
 });

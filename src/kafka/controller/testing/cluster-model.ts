@@ -27,6 +27,7 @@ import type {
   ControllerEvent,
   ControlRequest,
   NamedPartition,
+  RequestedReassignment,
 } from "../effects.ts";
 import { SessionLostError, ControllerState, type ControllerConfig } from "../state.ts";
 import { eventOfWatch } from "../watches.ts";
@@ -230,6 +231,10 @@ export class ClusterModel {
 
   electLeaders(partitions: readonly NamedPartition[], strategy: "preferred" | "unclean"): number {
     return this.#ask((ticket) => ({ kind: "electLeaders", partitions, strategy, ticket }));
+  }
+
+  reassign(requested: readonly RequestedReassignment[]): number {
+    return this.#ask((ticket) => ({ kind: "alterReassignments", requested, ticket }));
   }
 
   #ask(eventOf: (ticket: number) => ControllerEvent): number {
