@@ -63,8 +63,9 @@ test("partitions that are added to a topic are led, replicated and written to; a
       );
     }
     // Asked, and killed in the midst of it.
+    const creations = s.heard("Creating partitions").length;
     const asked = grow(controller, 5).catch(() => undefined);
-    await s.run(3);
+    await s.world.run({ until: () => s.heard("Creating partitions").length > creations, withinMs: 3000 });
     s.kill(controller);
     await s.world.settle(asked);
     await s.run(6000);
