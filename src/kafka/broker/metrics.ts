@@ -11,6 +11,7 @@ import type { Partition } from "../replication/partition.ts";
 import type { ReplicaManager } from "../replication/replica-manager.ts";
 import type { InSyncMin } from "../replication/produce.ts";
 import type { TopicTraffic } from "../replication/traffic.ts";
+import { isBeingReassigned } from "../znodes/topic.ts";
 
 /** The components that a broker's metrics are read from. */
 export interface BrokerSources {
@@ -136,6 +137,11 @@ function replicaFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
     gauge("leadercount", "Partitions that this broker leads", (partition) => partition.isLeader),
     gauge("underreplicatedpartitions", "Leader partitions with an out-of-sync replica", isUnderReplicated),
     gauge(
+      "reassigningpartitions",
+      "Leader partitions that are being reassigned",
+      (partition) => partition.isLeader && partition.isReassigning,
+    ),
+    gauge(
       "underminisrpartitioncount",
       "Leader partitions with fewer in-sync replicas than min.insync.replicas",
       (partition) => partition.isLeader && partition.inSyncCount < inSyncMin(partition),
@@ -174,8 +180,9 @@ function replicaFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
   ];
 }
 
+/** A replica that is still being added does not count as missing. */
 function isUnderReplicated(partition: Partition): boolean {
-  return partition.isLeader && partition.inSyncCount < partition.replicaCount;
+  return partition.isLeader && partition.inSyncCount < partition.replicationFactor;
 }
 
 function partitionFamilies({ replicas, inSyncMin }: BrokerSources): Family[] {
@@ -270,7 +277,11 @@ function controllerFamilies({ controller }: BrokerSources): Family[] {
       (context) =>
         countUndeleted(
           context,
-          ({ leadership, assignment }) => leadership !== undefined && leadership.leader !== assignment.replicas[0],
+          ({ leadership, assignment }) =>
+            leadership !== undefined &&
+            leadership.leader !== assignment.replicas[0] &&
+            // While a partition moves, its preferred replica may not be able to lead yet.
+            (!isBeingReassigned(assignment) || leadership.isr.includes(assignment.replicas[0] ?? -1)),
         ),
     ),
     gauge(

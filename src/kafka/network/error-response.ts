@@ -142,6 +142,7 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
     })),
   }),
   incrementalAlterConfigs: (request) => ({ responses: resourcesOf(request) }),
+  alterPartitionReassignments: (request) => ({ responses: topicsOf(request).topics }),
   listPartitionReassignments: noItems,
   offsetDelete: noItems,
   alterIsr: noItems,

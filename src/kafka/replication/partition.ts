@@ -29,6 +29,9 @@ export interface Leadership {
   readonly leaderEpoch: number;
   readonly isr: readonly number[];
   readonly replicas: readonly number[];
+  /** Those of `replicas` that a reassignment is adding or removing. */
+  readonly addingReplicas?: readonly number[];
+  readonly removingReplicas?: readonly number[];
   /** The version of the partition state znode; ISR changes are conditional on it. */
   readonly zkVersion: number;
 }
@@ -71,6 +74,9 @@ export class Partition implements FollowedReplica, IsrSubject {
   readonly partition: number;
   readonly log: PartitionLog;
   readonly traffic: PartitionTraffic;
+  /** The number of assigned replicas, without those that a reassignment is adding. Infinity before the first role. */
+  replicationFactor = Infinity;
+  isReassigning = false;
   readonly #options: PartitionOptions;
   readonly #acknowledgements = new Acknowledgements();
   readonly #watchers = new Set<(change: PartitionChange) => void>();
@@ -148,6 +154,9 @@ export class Partition implements FollowedReplica, IsrSubject {
     const epoch = toLeaderEpoch(leadership.leaderEpoch);
     const { localId, clock, isr } = this.#options;
     this.#leaderEpoch = epoch;
+    const { addingReplicas = [], removingReplicas = [] } = leadership;
+    this.replicationFactor = leadership.replicas.length - addingReplicas.length;
+    this.isReassigning = addingReplicas.length + removingReplicas.length > 0;
     isr.withdraw(this);
     if (leadership.leader === localId) {
       const epochStartOffset = this.log.endOffset;
@@ -243,7 +252,9 @@ export class Partition implements FollowedReplica, IsrSubject {
         this.#advance();
         this.#wake("end");
       }
-      onWritten(failure === undefined ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR);
+      // Deleting a replica also fails its pending writes, which is no disk failure.
+      const error = this.#role.kind === "stopped" ? this.#role.error : ErrorCode.KAFKA_STORAGE_ERROR;
+      onWritten(failure === undefined ? ErrorCode.NONE : error);
     });
   }
 

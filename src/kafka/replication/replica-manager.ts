@@ -314,7 +314,9 @@ export class ReplicaManager {
   // ---- StopReplica
 
   /** Stops replicas and optionally deletes them. Returns an error code per partition, or a top-level error code. */
-  stopReplicas(request: Decoded<typeof stopReplicaRequest>): Promise<StopError[] | ErrorCode> {
+  stopReplicas(
+    request: Pick<Decoded<typeof stopReplicaRequest>, "controllerEpoch" | "topicStates">,
+  ): Promise<StopError[] | ErrorCode> {
     return this.#serialized(async () => {
       if (!this.acceptsController(request.controllerEpoch)) return ErrorCode.STALE_CONTROLLER_EPOCH;
       const items = itemsOf(request.topicStates);
@@ -361,11 +363,10 @@ export class ReplicaManager {
       this.#partitions.delete(name);
       this.repairs.cancel(name);
     }
+    // A partition that has moved to other brokers is still known.
+    const gone = state.deletePartition && !this.#options.isKnown(item.topic, state.partitionIndex);
     if (partition !== undefined)
-      this.#stopPartition(
-        partition,
-        state.deletePartition ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NOT_LEADER_OR_FOLLOWER,
-      );
+      this.#stopPartition(partition, gone ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION : ErrorCode.NOT_LEADER_OR_FOLLOWER);
     return state.deletePartition;
   }
 

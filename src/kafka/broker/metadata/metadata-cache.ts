@@ -35,6 +35,7 @@ export class MetadataCache {
   #brokers = new Map<number, LiveBroker>();
   readonly #topics = new Map<string, Map<number, PartitionMetadata>>();
   #controllerId: number | undefined;
+  #controllerEpoch = 0;
   #waiters: (() => boolean)[] = [];
 
   /** Call before an update that holds all topics. */
@@ -45,6 +46,7 @@ export class MetadataCache {
   /** Applies an UpdateMetadata request. Returns the deleted partitions, including those that were not cached. */
   update(request: Decoded<typeof updateMetadataRequest>): { readonly topic: string; readonly partition: number }[] {
     this.#controllerId = request.controllerId < 0 ? undefined : request.controllerId;
+    this.#controllerEpoch = request.controllerEpoch;
     this.#brokers = new Map(
       request.liveBrokers.map((broker) => [
         broker.id,
@@ -93,6 +95,11 @@ export class MetadataCache {
 
   get controllerId(): number | undefined {
     return this.#controllerId;
+  }
+
+  /** The epoch of the controller that sent the last update. */
+  get controllerEpoch(): number {
+    return this.#controllerEpoch;
   }
 
   get brokers(): readonly LiveBroker[] {

@@ -60,13 +60,9 @@ export function createReplication(context: StartupContext, storage: Storage): Re
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));
   return {
     replicas,
-    // Capped at the replica count, so that a partition with one replica accepts acks=all.
+    // Capped at the replication factor, so that a partition with one replica accepts acks=all.
     // Source: Partition.effectiveMinIsr (3.7).
-    inSyncMin: ({ topic, partition }) =>
-      Math.min(
-        topicConfigs.of(topic).minInsyncReplicas,
-        metadata.partition(topic, partition)?.replicas.length ?? Infinity,
-      ),
+    inSyncMin: ({ topic, replicationFactor }) => Math.min(topicConfigs.of(topic).minInsyncReplicas, replicationFactor),
     onLeadershipChange: (topic, listener) => void listeners.set(topic, listener),
     close: async () => {
       // Close the link first: that rejects the requests it would otherwise retry forever.

@@ -46,6 +46,7 @@ import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
 import { MissedDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
+import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import { ConfigAdmin } from "../settings/config-admin.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
@@ -84,6 +85,17 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     // Topic configs are kept: a replica of a new topic with the same name may just have loaded them.
     onDeleted: (partitions) => services.coordinators.groups.partitionsDeleted(partitions),
   });
+  const strayReplicas = new StrayReplicas({
+    brokerId: context.brokerId,
+    metadata,
+    logs: services.logs,
+    stopReplicas: (topicStates) =>
+      services.replication.replicas.stopReplicas({ controllerEpoch: metadata.controllerEpoch, topicStates }),
+    zookeeper,
+    timers: host.timers,
+    tasks,
+    log: context.log,
+  });
   const gate = gateUntilMetadata(
     [
       ...dataRoutes(context, services, topicIds),
@@ -111,6 +123,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     close: () => {
       gate.close();
       missedDeletions.close();
+      strayReplicas.close();
     },
   };
 }
