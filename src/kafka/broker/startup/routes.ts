@@ -40,11 +40,13 @@ import { offsetDeleteRoute } from "../handlers/offset-delete.ts";
 import { offsetFetchRoute } from "../handlers/offset-fetch.ts";
 import { offsetForLeaderEpochRoute } from "../handlers/offset-for-leader-epoch.ts";
 import { produceRoute } from "../handlers/produce.ts";
+import { reassignmentRoutes } from "../handlers/reassignments.ts";
 import { syncGroupRoute } from "../handlers/sync-group.ts";
 import { txnOffsetCommitRoute } from "../handlers/txn-offset-commit.ts";
 import { writeTxnMarkersRoute } from "../handlers/write-txn-markers.ts";
 import { MissedDeletions } from "../lifecycle/missed-deletions.ts";
 import { gateUntilMetadata, isFromReplica } from "../lifecycle/start-gate.ts";
+import { StrayReplicas } from "../lifecycle/stray-replicas.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
 import { ConfigAdmin } from "../settings/config-admin.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
@@ -83,6 +85,17 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     // Topic configs are kept: a replica of a new topic with the same name may just have loaded them.
     onDeleted: (partitions) => services.coordinators.groups.partitionsDeleted(partitions),
   });
+  const strayReplicas = new StrayReplicas({
+    brokerId: context.brokerId,
+    metadata,
+    logs: services.logs,
+    stopReplicas: (topicStates) =>
+      services.replication.replicas.stopReplicas({ controllerEpoch: metadata.controllerEpoch, topicStates }),
+    zookeeper,
+    timers: host.timers,
+    tasks,
+    log: context.log,
+  });
   const gate = gateUntilMetadata(
     [
       ...dataRoutes(context, services, topicIds),
@@ -110,6 +123,7 @@ export async function createRoutes(context: StartupContext, services: RouteServi
     close: () => {
       gate.close();
       missedDeletions.close();
+      strayReplicas.close();
     },
   };
 }
@@ -186,6 +200,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     deleteRecordsRoute({ metadata, replicas, timers: host.timers }),
     createPartitionsRoute({ topics, deleting: () => membership.controller?.deleting }),
     electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => membership.controller }),
+    ...reassignmentRoutes(() => membership.controller),
     describeLogDirsRoute({ logs, replicas }),
     describeConfigsRoute({ brokerId, metadata, settings, zookeeper }),
     alterConfigsRoute(configAdmin),
