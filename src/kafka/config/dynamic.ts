@@ -1,3 +1,4 @@
+import { longMax } from "../../lib/config/key.ts";
 import { toError } from "../../lib/error.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { readBrokerConfig, type BrokerConfig } from "./broker-config.ts";
@@ -108,6 +109,19 @@ function dynamicProblem(name: string, value: string, scope: DynamicScope): strin
   const oneBroker = listener === undefined ? spec?.update === "per-broker" : spec?.update !== "cluster-wide";
   if (scope === "cluster default" && oneBroker) return `${name} can only be set per broker, not cluster-wide`;
   return undefined;
+}
+
+/** The replication throttles, in bytes per second; `longMax` means no limit. */
+export type ThrottleRates = Readonly<Record<"leader" | "follower" | "logDirs", number>>;
+
+export function throttleRates({ perBroker, clusterDefault }: BrokerLayers): ThrottleRates {
+  const rate = (name: keyof typeof dynamicOnlyKeys): number =>
+    dynamicOnlyKeys[name].parse(perBroker.get(name) ?? clusterDefault.get(name) ?? "")?.value ?? longMax;
+  return {
+    leader: rate("leader.replication.throttled.rate"),
+    follower: rate("follower.replication.throttled.rate"),
+    logDirs: rate("replica.alter.log.dirs.io.max.bytes.per.second"),
+  };
 }
 
 export function isDynamicOnly(name: string): name is keyof typeof dynamicOnlyKeys {

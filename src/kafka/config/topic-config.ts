@@ -5,8 +5,6 @@ import { apiVersionCheck, compareApiVersions, latestApiVersion, parseApiVersion 
 import type { BrokerKey } from "./broker-keys.ts";
 import { oneFormat } from "./keys/log.ts";
 
-const noQuotas = "quotas are not supported yet";
-
 const throttled = {
   allowed: "* or a list of partition:broker",
   test: (items: readonly string[]): boolean =>
@@ -128,7 +126,6 @@ export const topicKeys = {
     list([], {
       doc: "Replicas subject to leader.replication.throttled.rate, as partition:broker, or * for all",
       check: throttled,
-      noEffect: noQuotas,
     }),
   ),
   "follower.replication.throttled.replicas": from(
@@ -136,7 +133,6 @@ export const topicKeys = {
     list([], {
       doc: "Replicas subject to follower.replication.throttled.rate, as partition:broker, or * for all",
       check: throttled,
-      noEffect: noQuotas,
     }),
   ),
   "message.downconversion.enable": from(

@@ -15,7 +15,8 @@ import type { LogContext } from "./log-context.ts";
 import { LogDirectory } from "./files/log-directory.ts";
 import { LogLatencies } from "./log-latencies.ts";
 import type { PartitionLog } from "./log.ts";
-import { deletedDirectoryName, parsePartitionDirectory, partitionName } from "./files/names.ts";
+import { interruptedMove, removeMoveMarker, writeMoveMarker } from "./files/move-marker.ts";
+import { deletedDirectoryName, futureDirectoryName, parsePartitionDirectory, partitionName } from "./files/names.ts";
 import type { Damage } from "./recovery/damage-file.ts";
 import { createLog, openLog, type OpenLogOptions } from "./recovery/open-log.ts";
 import { repairLog, type LogRepair } from "./recovery/repair-log.ts";
@@ -29,6 +30,8 @@ const DELAY_MS_MAX = 2 ** 31 - 1;
 /** Logs opened or closed concurrently. Opening takes a few small reads (unless it recovers), closing a few fsyncs. */
 const LOG_CONCURRENCY = 8;
 const UNIQUE_ID_BYTES = 16;
+/** Beyond this many preferred directories, the oldest is forgotten. */
+const PREFERENCES_MAX = 100_000;
 
 export interface LogManagerOptions {
   readonly host: Pick<Host, "clock" | "timers" | "disk" | "random" | "threads" | "log" | "buffers" | "fail">;
@@ -88,8 +91,12 @@ export class LogManager {
   readonly #logs = new Map<string, PartitionLog>();
   /** Future replicas: copies that will replace a log in another directory. */
   readonly #futureLogs = new Map<string, PartitionLog>();
+  /** The log directories requested for replicas that do not exist yet, by partition name. */
+  readonly #preferred = new Map<string, string>();
+  /** While loading: second logs of a partition, which an interrupted move may explain. */
+  readonly #duplicates: PartitionLog[] = [];
   readonly #damage = new WeakMap<PartitionLog, Damage>();
-  /** Repair steps in progress, by partition name. The log is closed meanwhile. */
+  /** Repair steps in progress, during which the log is closed, and the last steps of moves. By partition name. */
   readonly #repairing = new Map<string, Promise<unknown>>();
   readonly #repairRecoveries: Slots;
   readonly #timers = new Set<Timer>();
@@ -189,9 +196,9 @@ export class LogManager {
   }
 
   /**
-   * Returns the partition's log, creating it if necessary in the directory with the fewest logs. Rejects with
-   * ERR_LOG_STORAGE if no directory is usable, or if the log should already exist (`isNew` is false) and may be in an
-   * offline directory.
+   * Returns the partition's log, creating it if necessary in its preferred directory or the one with the fewest logs.
+   * Rejects with ERR_LOG_STORAGE if no directory is usable, or if the log should already exist (`isNew` is false) and
+   * may be in an offline directory.
    */
   async getOrCreate(topic: string, partition: number, isNew = true): Promise<PartitionLog> {
     const name = partitionName(topic, partition);
@@ -204,7 +211,9 @@ export class LogManager {
         `The log of ${name} may be in an offline log directory. Fix the disk and restart the broker`,
       );
     }
-    for (const directory of live.length === 1 ? live : this.#fewestFirst(live)) {
+    const preferred = live.filter(({ path }) => path === this.#preferred.get(name));
+    this.#preferred.delete(name);
+    for (const directory of new Set([...preferred, ...(live.length === 1 ? live : this.#fewestFirst(live))])) {
       const log = await this.#createIn(directory, topic, partition);
       if (log !== undefined) return log;
     }
@@ -220,8 +229,13 @@ export class LogManager {
    * Registers the log synchronously. Its directory entry is made durable before anything is written, because a crash
    * could otherwise bring back a deleted log of the same name.
    */
-  async #createIn(directory: LogDirectory, topic: string, partition: number): Promise<PartitionLog | undefined> {
-    const name = partitionName(topic, partition);
+  async #createIn(
+    directory: LogDirectory,
+    topic: string,
+    partition: number,
+    isFuture = false,
+  ): Promise<PartitionLog | undefined> {
+    const name = isFuture ? futureDirectoryName(topic, partition, this.#uniqueId()) : partitionName(topic, partition);
     try {
       const log = createLog(this.#context, {
         topic,
@@ -230,7 +244,7 @@ export class LogManager {
         name,
         config: this.#options.configOf(topic),
       });
-      this.#logs.set(name, this.#watchTruncation(log));
+      (isFuture ? this.#futureLogs : this.#logs).set(log.name, this.#watchTruncation(log));
       await directory.syncEntries();
       return log;
     } catch (error) {
@@ -247,22 +261,118 @@ export class LogManager {
    */
   async delete(topic: string, partition: number): Promise<boolean> {
     const name = partitionName(topic, partition);
-    if (this.#repairing.has(name)) await this.#repairing.get(name);
-    let gone = true;
-    for (const logs of [this.#logs, this.#futureLogs]) {
-      const log = logs.get(name);
-      if (log === undefined) continue;
-      logs.delete(name);
-      if (logs === this.#logs) this.cleaner?.abort(name);
-      gone = this.#retire(log) && gone;
-      const directory = this.#directoryOf(log);
-      if (logs === this.#logs && directory?.cleanerOffsets.delete(name) === true) directory.cleanerCheckpoint.request();
-      if (directory === undefined) continue;
-      await Promise.all([this.#onDisk(directory.path, () => directory.syncEntries()), directory.saveCheckpoints()]);
-      gone &&= directory.failure === undefined;
-    }
-    return gone;
+    while (this.#repairing.has(name)) await this.#repairing.get(name);
+    const found = [this.#futureLogs.get(name), this.#logs.get(name)].filter((log) => log !== undefined);
+    this.#futureLogs.delete(name);
+    this.#logs.delete(name);
+    this.cleaner?.abort(name);
+    return (await Promise.all(found.map((log) => this.#discard(log)))).every(Boolean);
   }
+
+  /** Deletes a log that is no longer registered. Resolves with false if the disk failed. */
+  async #discard(log: PartitionLog): Promise<boolean> {
+    const retired = this.#retire(log);
+    const directory = this.#directoryOf(log);
+    if (directory === undefined) return retired;
+    if (directory.cleanerOffsets.delete(log.name)) directory.cleanerCheckpoint.request();
+    await Promise.all([this.#onDisk(directory.path, () => directory.syncEntries()), directory.saveCheckpoints()]);
+    return retired && directory.failure === undefined;
+  }
+
+  #uniqueId(): string {
+    return this.#options.host.random.bytes(UNIQUE_ID_BYTES).toString("hex");
+  }
+
+  // ---- moves between log directories
+
+  /** Chooses the directory for a log that is yet to be created. The choice does not survive a restart. */
+  prefer(name: string, path: string): void {
+    this.#preferred.delete(name);
+    this.#preferred.set(name, path);
+    const [oldest] = this.#preferred.keys();
+    if (oldest !== undefined && this.#preferred.size > PREFERENCES_MAX) this.#preferred.delete(oldest);
+  }
+
+  /** Creates an empty future log, which pauses the partition's compaction. False if a disk failed or the log is gone. */
+  async createFuture(topic: string, partition: number, path: string): Promise<boolean> {
+    const name = partitionName(topic, partition);
+    const directory = this.#live().find((one) => one.path === path);
+    if (directory === undefined || !this.#logs.has(name)) return false;
+    this.cleaner?.abort(name);
+    return (await this.#createIn(directory, topic, partition, true)) !== undefined;
+  }
+
+  async deleteFuture(future: PartitionLog): Promise<void> {
+    if (this.#futureLogs.get(future.name) !== future) return;
+    this.#futureLogs.delete(future.name);
+    await this.#discard(future);
+  }
+
+  /**
+   * False if the future log is damaged or beside its source, or if the source may have been compacted past its end
+   * while its disk was offline.
+   */
+  canResume(future: PartitionLog): boolean {
+    const source = this.#logs.get(future.name);
+    if (source === undefined || source.logDirectory === future.logDirectory || this.#damage.has(future)) return false;
+    return future.sizeBytes === 0 || future.endOffset >= (this.#cleanerOffsetOf(source) ?? 0);
+  }
+
+  /** Makes what has been copied durable, and marks the future log as the successor of `source`. */
+  async prepareFuture(source: PartitionLog, future: PartitionLog): Promise<void> {
+    future.deferFlushes();
+    await future.flush();
+    await future.guarded(() => writeMoveMarker(this.#context.disk, future, source));
+    await this.#directoryOf(future)?.saveCheckpoints();
+  }
+
+  /**
+   * Puts a prepared future log that is level with `source` in its place, and calls `onSwitch`, both synchronously.
+   * `source` is deleted only once its successor is durable. Resolves with false if the new disk failed.
+   */
+  async promoteFuture(source: PartitionLog, future: PartitionLog, onSwitch: () => void): Promise<boolean> {
+    const { name, logDirectory } = future;
+    try {
+      future.takeOver(source, `${logDirectory}/${name}`);
+    } catch (error) {
+      if (!isDiskError(error)) throw error;
+      this.#fail(logDirectory, toError(error));
+      return false;
+    }
+    this.#futureLogs.delete(name);
+    this.#logs.set(name, future);
+    // The entry tells recovery to expect gaps. The copy may be less compacted than its source, so all of it is dirty.
+    if (this.#cleanerOffsetOf(source) !== undefined) this.#setCleanerOffset(future, future.startOffset);
+    const step = this.#finishMove(source, future);
+    this.#repairing.set(name, step);
+    onSwitch();
+    return step.finally(() => this.#repairing.delete(name));
+  }
+
+  async #finishMove(source: PartitionLog, moved: PartitionLog): Promise<boolean> {
+    // Appends to the source may still be waiting for their write or flush.
+    await source.flush();
+    return this.#supersede(source, moved);
+  }
+
+  async #supersede(old: PartitionLog, kept: PartitionLog): Promise<boolean> {
+    const directory = this.#directoryOf(kept);
+    await kept.flush();
+    await this.#onDisk(kept.logDirectory, async () => directory?.syncEntries());
+    await directory?.saveCheckpoints();
+    if (!kept.isOpen) {
+      await old.abandon();
+      return false;
+    }
+    if (await this.#discard(old)) await kept.guarded(() => removeMoveMarker(this.#context.disk, kept));
+    return true;
+  }
+
+  #cleanerOffsetOf(log: PartitionLog): number | undefined {
+    return this.#directoryOf(log)?.cleanerOffsets.get(log.name);
+  }
+
+  // ---- config
 
   /** Reloads the config of one topic's logs, or of all logs. */
   reconfigure(topic?: string): void {
@@ -286,6 +396,7 @@ export class LogManager {
    * if the log was deleted or its directory has failed.
    */
   async repair(log: PartitionLog, repair: LogRepair): Promise<PartitionLog | undefined> {
+    if (this.#repairing.has(log.name)) await this.#repairing.get(log.name);
     const directory = this.#directoryOf(log);
     if (this.#logs.get(log.name) !== log || directory === undefined || this.#state === "closed") return undefined;
     const step = this.#onDisk(directory.path, () => this.#reload(directory, log, repair));
@@ -335,7 +446,7 @@ export class LogManager {
 
   *#compactedLogs(): Iterable<PartitionLog> {
     for (const log of this.#logs.values()) {
-      if (this.#damage.has(log) || this.#repairing.has(log.name)) continue;
+      if (this.#damage.has(log) || this.#repairing.has(log.name) || this.#futureLogs.has(log.name)) continue;
       if (log.config.cleanupPolicy.includes("compact")) yield log;
     }
   }
@@ -357,8 +468,8 @@ export class LogManager {
   }
 
   #retire(log: PartitionLog): boolean {
-    const { disk, random } = this.#options.host;
-    const target = `${log.logDirectory}/${deletedDirectoryName(log.topic, log.partition, random.bytes(UNIQUE_ID_BYTES).toString("hex"))}`;
+    const { disk } = this.#options.host;
+    const target = `${log.logDirectory}/${deletedDirectoryName(log.topic, log.partition, this.#uniqueId())}`;
     const abandoned = log.abandon();
     this.#tasks.run(() => abandoned);
     try {
@@ -468,7 +579,7 @@ export class LogManager {
 
   /** Releases all logs and locks without writing. */
   async #abandonAll(): Promise<void> {
-    for (const log of this.#allLogs()) await log.abandon();
+    for (const log of [...this.#allLogs(), ...this.#duplicates]) await log.abandon();
     await this.#tasks.settled();
     for (const condition of [this.#retentionBlocked, ...this.#directoryFailures]) condition.close();
     for (const directory of this.#directories) await directory.unlock();
@@ -494,6 +605,7 @@ export class LogManager {
     await Promise.all(
       this.#live().map((directory) => this.#onDisk(directory.path, () => this.#loadDirectory(directory))),
     );
+    await this.#resolveDuplicates();
     if (this.#live().length === 0) throw this.#noDirectoryLeft();
     this.#state = "open";
   }
@@ -541,7 +653,8 @@ export class LogManager {
       ),
     );
     if (directory.failure !== undefined) return;
-    const logs = new Map([...this.#logsIn(directory.path)].map((log) => [log.name, log]));
+    const duplicates = this.#duplicates.filter((log) => log.logDirectory === directory.path);
+    const logs = new Map([...this.#logsIn(directory.path), ...duplicates].map((log) => [log.name, log]));
     await directory.pruneCleanerOffsets(logs);
     // Drop entries left by an interrupted deletion, so that a recreated log does not inherit the old offsets.
     if (Object.values(checkpoints).some((offsets) => [...offsets.keys()].some((name) => !logs.has(name))))
@@ -551,14 +664,30 @@ export class LogManager {
 
   #add(logs: Map<string, PartitionLog>, log: PartitionLog): void {
     const other = logs.get(log.name);
-    if (other !== undefined) {
-      throw new OperationalError(
-        "ERR_DUPLICATE_LOG",
-        `${log.directory} and ${other.directory} contain the same partition, possibly because a directory failed ` +
-          "while the log was being moved. Remove the one that you know to be older",
-      );
+    this.#watchTruncation(log);
+    if (other === undefined) logs.set(log.name, log);
+    else if (logs === this.#logs) this.#duplicates.push(log);
+    else throw duplicateError(log, other);
+  }
+
+  /** Completes or repeats the moves that were interrupted between their two renames. */
+  async #resolveDuplicates(): Promise<void> {
+    for (const log of this.#duplicates) {
+      const other = this.#logs.get(log.name);
+      if (this.#directoryOf(log)?.failure !== undefined) await log.abandon();
+      else if (other === undefined) this.#logs.set(log.name, log);
+      else {
+        const move = await interruptedMove(this.#context.disk, log, other, (one) => this.#damage.get(one));
+        if (move === undefined) throw duplicateError(log, other);
+        const [kept, dropped] = move.keepsMoved ? [move.moved, move.old] : [move.old, move.moved];
+        this.#context.log.info("Resolving an interrupted move", { partition: log.name, kept: kept.directory });
+        this.#logs.set(log.name, kept);
+        if (!move.keepsMoved && !this.#futureLogs.has(log.name))
+          await this.createFuture(log.topic, log.partition, dropped.logDirectory);
+        await this.#supersede(dropped, kept);
+      }
     }
-    logs.set(log.name, this.#watchTruncation(log));
+    this.#duplicates.length = 0;
   }
 
   // ---- failures
@@ -592,6 +721,8 @@ export class LogManager {
     directory.failure = error;
     this.#reportFailure(path, error);
     const gone = [...this.#logsIn(path)];
+    // A replica whose future log is lost stays where it is.
+    const offline = gone.filter((log) => this.#logs.get(log.name) === log).map((log) => log.name);
     for (const logs of [this.#logs, this.#futureLogs])
       for (const log of gone) if (logs.get(log.name) === log) logs.delete(log.name);
     for (const log of gone) {
@@ -600,11 +731,7 @@ export class LogManager {
     }
     this.#tasks.run(() => directory.unlock());
     if (this.#state !== "open") return;
-    this.#options.onDirectoryFailed(
-      path,
-      error,
-      gone.map((log) => log.name),
-    );
+    this.#options.onDirectoryFailed(path, error, offline);
     if (this.#live().length === 0) this.#options.host.fail(this.#noDirectoryLeft());
   }
 
@@ -649,6 +776,14 @@ export class LogManager {
       if (this.#state !== "closed") this.#every(periodMs, periodMs, task);
     });
   }
+}
+
+function duplicateError(log: PartitionLog, other: PartitionLog): OperationalError {
+  return new OperationalError(
+    "ERR_DUPLICATE_LOG",
+    `${log.directory} and ${other.directory} contain the same partition, possibly because a directory failed ` +
+      "while the log was being moved. Remove the one that you know to be older",
+  );
 }
 
 /** True for I/O errors and corrupt checkpoints, false for operator errors such as a stray directory. */

@@ -78,8 +78,12 @@ export class PartitionLog {
   /** Resolves when the segment swap in progress ends. */
   #replacing: Promise<void> | undefined;
   #truncations = 0;
+  /** The number of `guarded` tasks in progress. */
+  #ioTasks = 0;
   #state: "open" | "retired" | "closed" | "failed" = "open";
   #failure: Error | undefined;
+  /** The log in another directory that has taken over. It answers the reads that were under way. */
+  #successor: PartitionLog | undefined;
 
   constructor(context: LogContext, parts: LogParts) {
     this.#context = context;
@@ -179,6 +183,11 @@ export class PartitionLog {
 
   get isOpen(): boolean {
     return this.#state === "open";
+  }
+
+  /** Open, and neither being truncated or closed nor replacing segments. */
+  get isIdle(): boolean {
+    return this.isOpen && this.#busy === undefined;
   }
 
   /** Bytes appended that are not in the files yet. */
@@ -388,9 +397,11 @@ export class PartitionLog {
    */
   async read(limits: ReadLimits): Promise<LogRead | Refusal> {
     for (;;) {
+      if (this.#successor !== undefined) return this.#successor.read(limits);
       const tail = this.readTail(limits);
       if (tail !== undefined) return tail;
       const read = await this.guarded(() => this.#reader.files(limits));
+      if (this.#successor !== undefined) continue;
       if (read?.kind === "corrupt") {
         this.onCorrupt?.(read.baseOffset);
         return refused(ErrorCode.NOT_LEADER_OR_FOLLOWER, `The log of ${this.name} is damaged on this broker.`);
@@ -424,13 +435,14 @@ export class PartitionLog {
   /** The first record, at or above the log's start, whose timestamp is not below `timestamp`. */
   async offsetForTimestamp(timestamp: Long): Promise<TimestampOffset | undefined> {
     await this.#appender.queue.written(this.#appender.segments.active);
-    return this.guarded(() => this.#reader.offsetForTimestamp(timestamp, this.#startOffset));
+    const found = await this.guarded(() => this.#reader.offsetForTimestamp(timestamp, this.#startOffset));
+    return found ?? this.#successor?.offsetForTimestamp(timestamp);
   }
 
   /** The first record with the log's maximum timestamp. It may be a still-stored record below the log start offset. */
   async offsetOfMaxTimestamp(): Promise<TimestampOffset | undefined> {
     await this.#appender.queue.written(this.#appender.segments.active);
-    return this.guarded(() => this.#reader.offsetOfMaxTimestamp());
+    return (await this.guarded(() => this.#reader.offsetOfMaxTimestamp())) ?? this.#successor?.offsetOfMaxTimestamp();
   }
 
   /**
@@ -442,7 +454,7 @@ export class PartitionLog {
     const offsets = await this.guarded(() =>
       this.#reader.segmentOffsetsBefore(timestamp, log, this.#context.clock.wallMs()),
     );
-    return (offsets ?? []).slice(0, countMax);
+    return (offsets ?? (await this.#successor?.segmentOffsetsBefore(timestamp, countMax)) ?? []).slice(0, countMax);
   }
 
   // ---- truncation
@@ -601,6 +613,56 @@ export class PartitionLog {
     return replaced ?? false;
   }
 
+  // ---- moves between log directories
+
+  /** Whether the directory can be renamed: no operation in progress refers to a file by its path. */
+  get isRenamable(): boolean {
+    return this.isIdle && this.#ioTasks === 0 && !this.#appender.isSavingEpochs;
+  }
+
+  /** Stops appends from starting flushes until `takeOver`. Under load they would leave no moment for the rename. */
+  deferFlushes(): void {
+    this.#appender.defersFlushes = true;
+  }
+
+  /** Extends the log to `offset` without records, for a copy of a log that ends in a gap. No writes may be pending. */
+  skipTo(offset: number): void {
+    if (offset <= this.endOffset) return;
+    try {
+      this.#appender.roll(offset);
+      this.#appender.resetEndOffset(offset, this.#appender.producers);
+    } catch (thrown) {
+      this.#ioFailed(thrown);
+    }
+  }
+
+  /**
+   * Takes the place of `source`, whose records this log has, together with the state that they do not show: leader
+   * epochs without records, and producers whose batches are gone. Throws on an I/O error, and `source` is then intact.
+   */
+  takeOver(source: PartitionLog, path: string): void {
+    assert(this.endOffset === source.endOffset, `the copy of ${this.name} ends at ${this.endOffset}`);
+    const { epochs, snapshots, flusher } = this.#appender;
+    const { producers } = source.#appender;
+    this.#context.disk.renameSync(this.directory, path);
+    this.moved(path);
+    // The next flush must make the new name durable.
+    flusher.newFiles = true;
+    this.#appender.defersFlushes = false;
+    this.#appender.producers = producers;
+    // Recovery starts from the snapshot at the base of a segment.
+    snapshots.resetLastSnapshotOffset(Math.max(0, this.endOffset - 1));
+    snapshots.take(producers);
+    this.#appender.roll(this.endOffset);
+    epochs.clear();
+    for (const { epoch, startOffset } of source.#appender.epochs.entries) epochs.assign(epoch, startOffset);
+    this.setHighWatermark(source.highWatermark);
+    this.advanceStartOffset(source.startOffset);
+    this.onStartMoved = source.onStartMoved;
+    this.onCorrupt = source.onCorrupt;
+    source.#successor = this;
+  }
+
   // ---- retention
 
   /** Deletes segments that breach retention or are below the log start offset. Returns the number deleted. */
@@ -623,7 +685,7 @@ export class PartitionLog {
   }
 
   #deleteBy(rule: RetentionRule): number {
-    if (this.#unusable() !== undefined || this.#replacing !== undefined) return 0;
+    if (!this.isIdle || this.#successor !== undefined) return 0;
     const { segments } = this.#appender;
     const gone = deletableSegments(this.#retentionView(), rule);
     if (gone.length === 0) return 0;
@@ -723,11 +785,14 @@ export class PartitionLog {
    */
   async guarded<T>(task: () => Promise<T>): Promise<T | undefined> {
     if (this.#state !== "open") return undefined;
+    this.#ioTasks++;
     try {
       return await task();
     } catch (thrown) {
       this.#ioFailed(thrown);
       return undefined;
+    } finally {
+      this.#ioTasks--;
     }
   }
 

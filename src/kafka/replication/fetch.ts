@@ -22,6 +22,8 @@ export interface PartitionFetch {
 export interface FetchTarget extends PartitionFetch {
   /** The partition, or the error to return for it. */
   readonly partition: Partition | ErrorCode;
+  /** The follower that the consumer is sent to. It gets no records here then. */
+  readonly preferredReplica?: number | undefined;
 }
 
 export interface FetchOptions {
@@ -56,6 +58,7 @@ export interface Fetched {
   readonly abortedTransactions: readonly AbortedTxn[] | null;
   /** Where the client must truncate if its log diverges from this one. No records are returned in that case. */
   readonly diverging: EpochEnd | undefined;
+  readonly preferredReplica?: number;
 }
 
 export function failedFetch(error: ErrorCode): Fetched {
@@ -93,9 +96,9 @@ function minBytesOf({ minBytes, maxBytes }: FetchOptions): number {
   return Math.min(minBytes, maxBytes);
 }
 
-/** Errors and divergences are returned immediately, regardless of `minBytes`. */
+/** Errors, divergences and preferred replicas are returned immediately, regardless of `minBytes`. */
 export function isUrgent(fetched: Fetched): boolean {
-  return fetched.error !== ErrorCode.NONE || fetched.diverging !== undefined;
+  return fetched.error !== ErrorCode.NONE || fetched.diverging !== undefined || fetched.preferredReplica !== undefined;
 }
 
 async function readAll(targets: readonly FetchTarget[], options: FetchOptions): Promise<Fetched[]> {
@@ -103,15 +106,17 @@ async function readAll(targets: readonly FetchTarget[], options: FetchOptions): 
   let minOneMessage = true;
   const results: Fetched[] = [];
   for (const target of targets) {
+    const { preferredReplica } = target;
+    const readsHere = preferredReplica === undefined;
     const fetched = await readPartition(target.partition, target, {
       bound: options.bound,
       leaderOnly: options.leaderOnly,
-      maxBytes: room,
-      minOneMessage,
+      maxBytes: readsHere ? room : 0,
+      minOneMessage: minOneMessage && readsHere,
     });
     room = Math.max(0, room - fetched.bytes);
     if (fetched.bytes > 0) minOneMessage = options.firstBatch === "whole each" && room > 0;
-    results.push(fetched);
+    results.push(readsHere || isUrgent(fetched) ? fetched : { ...fetched, preferredReplica });
   }
   return results;
 }

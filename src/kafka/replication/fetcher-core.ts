@@ -11,6 +11,7 @@ import type {
 } from "../protocol/messages/offset-for-leader-epoch.ts";
 import { FetchSessionClient } from "./fetch-session-client.ts";
 import type { FollowedReplica, FollowerAppended, FollowerData } from "./ports.ts";
+import type { ReplicaThrottle } from "./throttle.ts";
 
 const EARLIEST_TIMESTAMP = -2;
 const LATEST_TIMESTAMP = -1;
@@ -38,6 +39,8 @@ export interface FetcherConfig {
   readonly maxBytes: number;
   readonly partitionMaxBytes: number;
   readonly backoffMs: number;
+  /** follower.replication.throttled.rate */
+  readonly throttle?: Pick<ReplicaThrottle, "covers" | "waitMs" | "record">;
 }
 
 /**
@@ -55,6 +58,8 @@ export interface Followed {
   delayedUntilMs: number;
   /** The number of consecutive errors from the leader. */
   errorCount: number;
+  /** From the last Fetch response. */
+  leaderHighWatermark: number;
 }
 
 /** Truncate the log to `offset`. If `complete`, start fetching; otherwise request the end offset of an older epoch. */
@@ -132,6 +137,8 @@ export class FetcherCore {
   readonly #delayed = new Set<Followed>();
   /** A lower bound on when the next delay ends; Infinity if no partition is delayed. */
   #delaysEndMs = Infinity;
+  /** The partitions that may be below their leader's high watermark, and so out of sync. Only these are throttled. */
+  readonly #lagging = new Set<Followed>();
   #truncations: Truncation[] = [];
   #restarts: { readonly followed: Followed; readonly offset: number }[] = [];
 
@@ -165,6 +172,7 @@ export class FetcherCore {
       offset: replica.log.highWatermark,
       delayedUntilMs: 0,
       errorCount: 0,
+      leaderHighWatermark: UNDEFINED,
     };
     this.#byName.set(name, followed);
     const unwatch = replica.watch((change) => {
@@ -172,6 +180,7 @@ export class FetcherCore {
     });
     this.#unwatch.set(followed, unwatch);
     this.#truncating.add(followed);
+    if (replica.wasInSync !== true) this.#lagging.add(followed);
     // The controller has just announced this leader, so it may be reachable now.
     this.#pausedUntilMs = 0;
   }
@@ -180,6 +189,7 @@ export class FetcherCore {
     const followed = this.#byName.get(name);
     if (followed === undefined) return;
     this.#byName.delete(name);
+    this.#lagging.delete(followed);
     this.#leave(followed);
     this.#unwatch.get(followed)?.();
     this.#unwatch.delete(followed);
@@ -267,7 +277,18 @@ export class FetcherCore {
     return { kind: "offsets", requested, request: { replicaId: this.#rules.replicaId, isolationLevel: 0, topics } };
   }
 
+  /** Leaves throttled partitions out of the session for a while. Source: ReplicaFetcherThread.shouldFollowerThrottle. */
+  #delayThrottled(nowMs: number): void {
+    const { throttle } = this.#rules;
+    if (throttle === undefined || this.#lagging.size === 0) return;
+    const waitMs = throttle.waitMs();
+    if (waitMs === 0) return;
+    for (const followed of this.#lagging)
+      if (this.#isFetched(followed) && throttle.covers(followed.replica)) this.#delay(followed, nowMs, waitMs);
+  }
+
   #fetchStep(nowMs: number): FetcherStep | undefined {
+    this.#delayThrottled(nowMs);
     if (!this.#session.due) return undefined;
     const { replicaId, minBytes, maxBytes } = this.#rules;
     // Return in time for the next delayed partition, so that it does not wait behind this long poll.
@@ -457,10 +478,22 @@ export class FetcherCore {
         this.#log("warn", "Fetch offset out of range", followed, { offset: followed.offset });
         this.#enter(followed, "outOfRange");
       } else if (this.#succeeded(followed, result, nowMs)) {
-        data.push({ followed, data: dataOf(result) });
+        const fetched = dataOf(result);
+        this.#account(followed, fetched);
+        data.push({ followed, data: fetched });
       }
     }
     return data;
+  }
+
+  /** An in-sync replica is never below the high watermark, so one that is must be catching up. */
+  #account(followed: Followed, { records, highWatermark }: FollowerData): void {
+    const { throttle } = this.#rules;
+    const lags = followed.offset < highWatermark;
+    followed.leaderHighWatermark = highWatermark;
+    if (records.length > 0 && throttle?.covers(followed.replica) === true) throttle.record(records.length, !lags);
+    if (lags) this.#lagging.add(followed);
+    else this.#lagging.delete(followed);
   }
 
   #discardResponse(errorCode: number, nowMs: number): void {
@@ -482,6 +515,8 @@ export class FetcherCore {
       this.#fail(followed, "failed to write the fetched records");
     } else if (outcome.kind === "appended") {
       this.#fetchFromEnd(followed);
+      // If it still lags, it goes to the back, so that throttled partitions take turns.
+      if (this.#lagging.delete(followed) && followed.offset < followed.leaderHighWatermark) this.#lagging.add(followed);
     } else if (outcome.kind === "refused") {
       if (outcome.error === ErrorCode.CORRUPT_MESSAGE) {
         this.#log("error", "Received corrupt records from the leader", followed, {

@@ -6,6 +6,7 @@ import { availableBytes, isUrgent, readPartition, type PartitionFetch, type Fetc
 import type { FetchClock } from "./leader-state.ts";
 import type { Partition } from "./partition.ts";
 import type { PartitionChange } from "./ports.ts";
+import type { ReplicaThrottle } from "./throttle.ts";
 
 export interface FollowerFetch {
   readonly replicaId: number;
@@ -38,6 +39,10 @@ export interface FollowerSessionsOptions {
   readonly random: Random;
   readonly clock: Clock;
   readonly timers: Timers;
+  /** leader.replication.throttled.rate */
+  readonly throttle?: ReplicaThrottle | undefined;
+  /** Consumers may read from followers, so a new high watermark ends a follower's wait. */
+  readonly pushesHighWatermark?: boolean | undefined;
   /** Returns the partition, or the error to return for it. */
   find(topic: string, partition: number): Partition | ErrorCode;
 }
@@ -91,6 +96,7 @@ interface Session {
   readonly id: number;
   readonly owner: string;
   readonly replicaId: number;
+  readonly rules: Pick<FollowerSessionsOptions, "throttle" | "pushesHighWatermark">;
   /** The session epoch that the next request must carry. */
   epoch: number;
   readonly clock: FetchClock;
@@ -151,6 +157,7 @@ export class FollowerSessions {
       const results = await this.#serve(session, request);
       if (results === undefined)
         return { errorCode: ErrorCode.INVALID_FETCH_SESSION_EPOCH, sessionId: session.id, partitions: [] };
+      recordThrottled(session, results);
       return { errorCode: ErrorCode.NONE, sessionId: session.id, partitions: buildResponse(results, isFull) };
     } finally {
       if (this.#transient.delete(session)) for (const entry of session.entries.values()) entry.unwatch();
@@ -198,6 +205,7 @@ export class FollowerSessions {
       id,
       owner,
       replicaId,
+      rules: this.#options,
       epoch: 1,
       clock: { ms: Number.NEGATIVE_INFINITY },
       entries: new Map(),
@@ -306,16 +314,16 @@ export class FollowerSessions {
     if (first === undefined) return undefined;
     let bytes = 0;
     let isDue = request.maxWaitMs <= 0;
-    for (const fetched of first.values()) {
+    for (const [entry, fetched] of first) {
       bytes += fetched.bytes;
-      isDue ||= isUrgent(fetched);
+      isDue ||= isUrgent(fetched) || owesHighWatermark(session, entry);
     }
     if (isDue || bytes >= minBytes) return first;
     for (const entry of first.keys()) session.dirty.add(entry);
     const maxWaitMs = this.#expected.has(session.replicaId)
       ? Math.min(request.maxWaitMs, WAIT_MS_MAX_WHILE_EXPECTED)
       : request.maxWaitMs;
-    await this.#waitForData(session, { minBytes, maxWaitMs });
+    await this.#waitForData(session, { minBytes, maxWaitMs: Math.min(maxWaitMs, throttledForMs(session)) });
     // Do not acknowledge again: the follower's position dates from when it sent the request.
     return isGone(session) ? undefined : readDirty(session, request.maxBytes);
   }
@@ -339,7 +347,7 @@ export class FollowerSessions {
           timers.soon(() => {
             checkScheduled = false;
             if (session.wait !== wait) return;
-            for (const one of marked) withData.set(one, availableIn(one));
+            for (const one of marked) withData.set(one, availableIn(session, one));
             marked.clear();
             let bytes = 0;
             for (const available of withData.values()) bytes += available;
@@ -409,11 +417,43 @@ function leave({ replicaId, clock }: Session, entry: Entry): void {
   if (typeof entry.found !== "number") entry.found.fetchEnded(replicaId, clock);
 }
 
-function onChange({ dirty, wait }: Session, entry: Entry, change: PartitionChange): void {
+function onChange({ dirty, wait, rules }: Session, entry: Entry, change: PartitionChange): void {
   if (change === "followerStart") return;
   dirty.add(entry);
-  // A high watermark change alone does not end the wait; it is sent with the next data or when the wait times out.
-  if (change === "end" || change === "role") wait?.check(entry);
+  // Unless it is pushed, a new high watermark is sent with the next data or when the wait times out.
+  if (change === "end" || change === "role" || rules.pushesHighWatermark === true) wait?.check(entry);
+}
+
+function owesHighWatermark({ rules }: Session, { found, sentHighWatermark }: Entry): boolean {
+  return (
+    rules.pushesHighWatermark === true && typeof found !== "number" && found.log.highWatermark !== sentHighWatermark
+  );
+}
+
+/** Whether the entry's records wait for the throttle. Source: ReplicaManager.shouldLeaderThrottle. */
+function isThrottled({ rules, replicaId }: Session, { requested, found }: Entry): boolean {
+  return rules.throttle?.covers(requested) === true && typeof found !== "number" && !found.waitsFor(replicaId);
+}
+
+/** The time until the throttle lets the session's entries be read again; Infinity if it holds none back. */
+function throttledForMs(session: Session): number {
+  const waitMs = session.rules.throttle?.waitMs() ?? 0;
+  return waitMs > 0 && [...session.dirty].some((entry) => isThrottled(session, entry)) ? waitMs : Infinity;
+}
+
+function recordThrottled(session: Session, results: ReadonlyMap<Entry, Fetched>): void {
+  const { throttle } = session.rules;
+  if (throttle?.bytesPerSecond === undefined) return;
+  for (const [entry, { bytes }] of results)
+    if (bytes > 0 && throttle.covers(entry.requested)) throttle.record(bytes, !isThrottled(session, entry));
+}
+
+/** How many bytes of the entry may be read, after `throttledBytes` of other throttled entries. */
+function allowanceOf(session: Session, entry: Entry, throttledBytes: number): number {
+  const { throttle } = session.rules;
+  if (entry.isNonReplica) return 0;
+  if (throttle === undefined || !isThrottled(session, entry)) return Infinity;
+  return throttle.waitMs(throttledBytes) > 0 ? 0 : throttle.burstBytes;
 }
 
 /** Whether the fetch can be served. If not, the read returns the error or divergence. */
@@ -428,8 +468,11 @@ function canServe(partition: Partition, requested: FollowerPartition): boolean {
 }
 
 /** The number of bytes a read would return; Infinity if the fetch should not wait. */
-function availableIn({ requested, found, isNonReplica }: Entry): number {
-  if (isNonReplica && typeof found !== "number") return canServe(found, requested) ? 0 : Infinity;
+function availableIn(session: Session, entry: Entry): number {
+  const { requested, found } = entry;
+  if (owesHighWatermark(session, entry)) return Infinity;
+  if (typeof found !== "number" && allowanceOf(session, entry, 0) === 0)
+    return canServe(found, requested) ? 0 : Infinity;
   return availableBytes(found, requested, FROM_LEADER);
 }
 
@@ -438,20 +481,23 @@ async function readDirty(session: Session, maxBytes: number): Promise<Map<Entry,
   const results = new Map<Entry, Fetched>();
   let room = maxBytes;
   let minOneMessage = true;
+  let throttledBytes = 0;
   const dirty = [...session.dirty];
   for (const entry of dirty) {
     // A change during the read marks the entry dirty again.
     session.dirty.delete(entry);
-    const { requested, found, isNonReplica } = entry;
+    const { requested, found } = entry;
+    const allowance = allowanceOf(session, entry, throttledBytes);
     const { bound, leaderOnly } = FROM_LEADER;
     const fetched = await readPartition(found, requested, {
       bound,
       leaderOnly,
-      maxBytes: isNonReplica ? 0 : room,
-      minOneMessage: minOneMessage && !isNonReplica,
+      maxBytes: Math.min(allowance, room),
+      minOneMessage: minOneMessage && allowance > 0,
     });
     if (isGone(session)) return undefined;
     if (fetched.bytes > 0) minOneMessage = false;
+    if (allowance < Infinity) throttledBytes += fetched.bytes;
     room = Math.max(0, room - fetched.bytes);
     results.set(entry, fetched);
   }

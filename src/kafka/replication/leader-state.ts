@@ -25,6 +25,8 @@ interface Follower {
   clock: FetchClock;
 }
 
+export type FollowerPosition = Readonly<Pick<Follower, "logStartOffset" | "logEndOffset">>;
+
 export interface LeaderStateOptions {
   readonly localId: number;
   readonly epoch: LeaderEpoch;
@@ -163,6 +165,17 @@ export class LeaderState {
   /** The follower's log start offset; -1 if not yet reported, undefined if the broker is not a follower. */
   logStartOf(broker: number): number | undefined {
     return this.#followers.get(broker)?.logStartOffset;
+  }
+
+  /** The offsets that a follower last reported; -1 before its first fetch. */
+  positionOf(broker: number): FollowerPosition | undefined {
+    return this.#followers.get(broker);
+  }
+
+  /** Whether the high watermark waits for this follower. */
+  waitsFor(broker: number, nowMs: number, lagMsMax: number): boolean {
+    const follower = this.#followers.get(broker);
+    return follower !== undefined && (this.#maximalIsr.has(broker) || nowMs - caughtUpOf(follower) <= lagMsMax);
   }
 
   /** The minimum of `ownStart` and the live followers' log start offsets. Source: Partition.lowWatermarkIfLeader. */

@@ -10,7 +10,7 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { toLeaderEpoch, type LeaderEpoch } from "../protocol/ids.ts";
 import { refused, type Refusal } from "../records/validate.ts";
 import { Acknowledgements } from "./acknowledgements.ts";
-import { LeaderState, type FetchClock } from "./leader-state.ts";
+import { LeaderState, type FetchClock, type FollowerPosition } from "./leader-state.ts";
 import { BrokerTraffic, PartitionTraffic } from "./traffic.ts";
 import type {
   FollowedReplica,
@@ -69,7 +69,9 @@ export interface EpochCheck {
 export class Partition implements FollowedReplica, IsrSubject {
   readonly topic: string;
   readonly partition: number;
-  readonly log: PartitionLog;
+  /** Replaced when the replica has moved to another log directory. */
+  log: PartitionLog;
+  wasInSync = false;
   readonly traffic: PartitionTraffic;
   readonly #options: PartitionOptions;
   readonly #acknowledgements = new Acknowledgements();
@@ -84,6 +86,18 @@ export class Partition implements FollowedReplica, IsrSubject {
     this.partition = options.log.partition;
     this.traffic = new PartitionTraffic(this.topic, options.traffic ?? new BrokerTraffic());
     options.log.onStartMoved = () => this.#wake("logStart");
+  }
+
+  /** Continues on a log that has taken over from the present one. The role and all waiting requests are kept. */
+  replaceLog(log: PartitionLog): void {
+    this.log = log;
+    this.#wake("logStart");
+  }
+
+  /** Called when appended records have reached the log's files. */
+  onWritten(): void {
+    this.#advance();
+    this.#wake("end");
   }
 
   get leaderEpoch(): LeaderEpoch {
@@ -148,6 +162,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     const epoch = toLeaderEpoch(leadership.leaderEpoch);
     const { localId, clock, isr } = this.#options;
     this.#leaderEpoch = epoch;
+    this.wasInSync = leadership.isr.includes(localId);
     isr.withdraw(this);
     if (leadership.leader === localId) {
       const epochStartOffset = this.log.endOffset;
@@ -239,10 +254,7 @@ export class Partition implements FollowedReplica, IsrSubject {
     }
     const { origin, validated } = options;
     return this.log.appendAsLeader(records, { leaderEpoch: this.#leaderEpoch, origin, validated }, (failure) => {
-      if (failure === undefined) {
-        this.#advance();
-        this.#wake("end");
-      }
+      if (failure === undefined) this.onWritten();
       onWritten(failure === undefined ? ErrorCode.NONE : ErrorCode.KAFKA_STORAGE_ERROR);
     });
   }
@@ -294,6 +306,17 @@ export class Partition implements FollowedReplica, IsrSubject {
    */
   mayJoin(broker: number): boolean {
     return this.#state?.mayJoin(broker) === true;
+  }
+
+  /** Whether this broker is the leader and commits wait for the follower: it is in the ISR or about to join it. */
+  waitsFor(broker: number): boolean {
+    const { clock, lagMsMax } = this.#options;
+    return this.#state?.waitsFor(broker, clock.monotonicMs(), lagMsMax) === true;
+  }
+
+  /** Undefined unless this broker is the leader and `broker` is a follower. */
+  positionOf(broker: number): FollowerPosition | undefined {
+    return this.#state?.positionOf(broker);
   }
 
   /** Called when a follower's session stops fetching this partition, or its fetches are failing. */

@@ -37,6 +37,8 @@ export interface FollowedReplica {
   readonly topic: string;
   readonly partition: number;
   readonly log: Pick<PartitionLog, "startOffset" | "endOffset" | "highWatermark" | "latestEpoch" | "endOffsetForEpoch">;
+  /** Whether the replica was in the ISR when its leader epoch began. */
+  readonly wasInSync?: boolean;
   /** `onWritten` is called once, and only after "appended". */
   appendAsFollower(epoch: number, data: FollowerData, onWritten: WriteDone): FollowerAppended;
   /** Resolves once the truncation is durable; rejects if the log is unusable. */

@@ -84,6 +84,10 @@ export class Repairs {
     return this.#repairs.size;
   }
 
+  has(name: string): boolean {
+    return this.#repairs.has(name);
+  }
+
   /** Starts a repair if the log was loaded with damage. */
   opened(log: PartitionLog): void {
     if (this.#options.logs.damageOf(log) !== undefined) this.#start(log, -1);

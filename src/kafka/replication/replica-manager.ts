@@ -15,6 +15,7 @@ import { FollowerSessions } from "./follower-sessions.ts";
 import { Partition } from "./partition.ts";
 import type { Followers, IsrPort } from "./ports.ts";
 import { Repairs, type RepairCluster } from "./repairs.ts";
+import type { ReplicaThrottle } from "./throttle.ts";
 import { BrokerTraffic } from "./traffic.ts";
 
 type PartitionError = Input<typeof leaderAndIsrResponse>["partitionErrors"][number];
@@ -44,6 +45,10 @@ export interface ReplicaManagerOptions {
   readonly cluster: RepairCluster;
   /** max.incremental.fetch.session.cache.slots */
   readonly sessions: { readonly slots: number };
+  /** leader.replication.throttled.rate */
+  readonly throttle?: ReplicaThrottle;
+  /** Whether replica.selector.class sends consumers to a follower in their rack. */
+  readonly isRackAware?: boolean;
   /** Whether the partition is in the metadata received from the controller. */
   isKnown(topic: string, partition: number): boolean;
   /** Called before logs of these topics are opened or created, to load their configs. */
@@ -100,6 +105,8 @@ export class ReplicaManager {
     });
     this.sessions = new FollowerSessions({
       slots: sessions.slots,
+      throttle: options.throttle,
+      pushesHighWatermark: options.isRackAware,
       random: host.random,
       clock: host.clock,
       timers: host.timers,
@@ -115,6 +122,10 @@ export class ReplicaManager {
     return this.#options.isKnown(topic, partition)
       ? ErrorCode.NOT_LEADER_OR_FOLLOWER
       : ErrorCode.UNKNOWN_TOPIC_OR_PARTITION;
+  }
+
+  get isRackAware(): boolean {
+    return this.#options.isRackAware === true;
   }
 
   get partitions(): readonly Partition[] {
@@ -262,8 +273,8 @@ export class ReplicaManager {
     if (typeof before === "object") this.#stopPartition(before, ErrorCode.NOT_LEADER_OR_FOLLOWER);
     log.onCorrupt = (baseOffset) => {
       if (this.#partitions.get(log.name) !== partition || this.#isClosed) return;
-      this.repairs.corrupt(log, baseOffset, partition.isLeader ? partition.leaderEpoch : -1);
-      this.#install(log);
+      this.repairs.corrupt(partition.log, baseOffset, partition.isLeader ? partition.leaderEpoch : -1);
+      this.#install(partition.log);
     };
   }
 

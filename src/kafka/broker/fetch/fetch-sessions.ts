@@ -20,6 +20,7 @@ export interface FetchedPartition {
   readonly logStartOffset: number;
   readonly recordBytes: number;
   readonly diverging: boolean;
+  readonly hasPreferredReplica?: boolean;
 }
 
 export interface SessionRequest {
@@ -196,6 +197,7 @@ function hasChanged(cached: CachedPartition, result: FetchedPartition): boolean 
     result.recordBytes > 0 ||
     result.errorCode !== ErrorCode.NONE ||
     result.diverging ||
+    result.hasPreferredReplica === true ||
     result.highWatermark !== cached.highWatermark ||
     result.logStartOffset !== cached.logStartOffset
   );

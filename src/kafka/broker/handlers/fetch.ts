@@ -10,6 +10,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
 import { fetchFrom, LOG_COPY_REPLICA_ID, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
+import { closestFollower } from "../../replication/replica-selector.ts";
 import { fetchMessages, type MessageTarget } from "../fetch/fetch-messages.ts";
 import type { FetchedPartition, FetchPartition, FetchSessions } from "../fetch/fetch-sessions.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -69,7 +70,6 @@ type TopicResponse = Input<typeof fetchResponse>["responses"][number];
  * Fetch, versions 0 to 16. Waits up to max_wait_ms for min_bytes. Versions up to 3 return legacy messages instead of
  * batches, sessions start with version 7 and topic ids with 13. Followers may use versions up to 12, the one of
  * inter.broker.protocol.version 2.7.
- * Not implemented: preferred read replicas.
  * Source: KafkaApis.handleFetchRequest, ReplicaManager.fetchMessages.
  */
 export function fetchRoute(services: FetchServices): Route {
@@ -118,7 +118,9 @@ export function fetchRoute(services: FetchServices): Route {
       maxWaitMs: request.maxWaitMs,
       firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
     };
-    const targets = begun.partitions.map((partition) => targetOf(services, partition, apiVersion));
+    let targets = begun.partitions.map((partition) => targetOf(services, partition, apiVersion));
+    if (request.rackId !== "" && services.replicas.isRackAware)
+      targets = redirected(targets, services.metadata, request.rackId, context.listenerName);
     const fetched =
       apiVersion < BATCHES_FROM
         ? await fetchMessages(targets, { ...options, magic: apiVersion < FORMAT_1_FROM ? 0 : 1 }, services)
@@ -229,6 +231,24 @@ function targetOf(services: FetchServices, requested: FetchPartition, apiVersion
     : target(partition, messageDownconversionEnable);
 }
 
+/** Names a follower for each partition that has one in the consumer's rack and on its listener. */
+function redirected(
+  targets: readonly MessageTarget[],
+  metadata: MetadataCache,
+  rack: string,
+  listenerName: string,
+): MessageTarget[] {
+  const isInRack = (id: number): boolean => {
+    const broker = metadata.broker(id);
+    return broker?.rack === rack && broker.endpoints.has(listenerName);
+  };
+  return targets.map((target) =>
+    typeof target.partition === "number"
+      ? target
+      : { ...target, preferredReplica: closestFollower(target.partition, target.fetchOffset, isInRack) },
+  );
+}
+
 function toSessionResult(fetched: Fetched): FetchedPartition {
   return {
     errorCode: fetched.error,
@@ -236,6 +256,7 @@ function toSessionResult(fetched: Fetched): FetchedPartition {
     logStartOffset: fetched.logStartOffset,
     recordBytes: fetched.bytes,
     diverging: fetched.diverging !== undefined,
+    hasPreferredReplica: fetched.preferredReplica !== undefined,
   };
 }
 
@@ -273,6 +294,7 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
     abortedTransactions,
     records: chunks,
   };
+  if (fetched.preferredReplica !== undefined) return { ...response, preferredReadReplica: fetched.preferredReplica };
   return diverging === undefined
     ? response
     : { ...response, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };

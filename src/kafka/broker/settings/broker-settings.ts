@@ -1,7 +1,14 @@
 import type { Logger } from "../../../host/log.ts";
 import { toError } from "../../../lib/error.ts";
 import { readBrokerConfig, type BrokerConfig } from "../../config/broker-config.ts";
-import { acceptDynamic, effectiveProperties, type BrokerLayers, type DynamicScope } from "../../config/dynamic.ts";
+import {
+  acceptDynamic,
+  effectiveProperties,
+  throttleRates,
+  type BrokerLayers,
+  type DynamicScope,
+  type ThrottleRates,
+} from "../../config/dynamic.ts";
 import { decodeConfig, type EntityConfig } from "../../znodes/config.ts";
 import { defaultEntity } from "../../znodes/names.ts";
 import { paths } from "../../znodes/paths.ts";
@@ -17,6 +24,7 @@ export class BrokerSettings {
   readonly #log: Logger;
   #layers: BrokerLayers;
   #config: BrokerConfig;
+  #rates: ThrottleRates;
 
   constructor(
     brokerId: number,
@@ -27,6 +35,11 @@ export class BrokerSettings {
     this.#log = log;
     this.#layers = layers;
     this.#config = config;
+    this.#rates = throttleRates(layers);
+  }
+
+  get rates(): ThrottleRates {
+    return this.#rates;
   }
 
   get layers(): BrokerLayers {
@@ -67,6 +80,7 @@ export class BrokerSettings {
     try {
       this.#config = readBrokerConfig(effectiveProperties(layers), "the broker's configuration").config;
       this.#layers = layers;
+      this.#rates = throttleRates(layers);
     } catch (error) {
       this.#log.error("Failed to apply dynamic broker config", {
         path: paths.config("brokers", name),

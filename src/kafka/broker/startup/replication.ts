@@ -1,21 +1,29 @@
+import type { Family } from "../../../lib/metrics.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { BrokerLink } from "../../client/broker-link.ts";
 import { ControllerLink } from "../../client/controller-link.ts";
+import { RACK_AWARE_SELECTOR } from "../../config/keys/log.ts";
 import { IsrUpdates } from "../../replication/isr-updates.ts";
+import { LogMoves } from "../../replication/log-moves.ts";
 import type { Partition } from "../../replication/partition.ts";
 import { ReplicaFetchers } from "../../replication/replica-fetchers.ts";
 import { ReplicaManager } from "../../replication/replica-manager.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
+import { moveFamilies } from "../move-metrics.ts";
 import type { StartupContext } from "./context.ts";
 import { findController, openControlLink } from "./links.ts";
 import { createRepairCluster } from "./repair-cluster.ts";
 import type { Storage } from "./storage.ts";
+import { createThrottles, type Throttles } from "./throttles.ts";
 
 /** `leaderEpoch` is undefined if this broker does not lead the partition. */
 type LeadershipListener = (partition: number, leaderEpoch: number | undefined) => void;
 
 export interface Replication {
   readonly replicas: ReplicaManager;
+  readonly moves: LogMoves;
+  /** The metrics of the throttles and of moves between log directories. */
+  readonly families: readonly Family[];
   /** The effective min.insync.replicas of a partition. */
   readonly inSyncMin: (partition: Partition) => number;
   /** Sets the listener for leadership changes in an internal topic. A coordinator follows its topic this way. */
@@ -41,13 +49,16 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     controller: toController,
   });
   const listeners = new Map<string, LeadershipListener>();
+  const throttles = createThrottles(context);
   const replicas = new ReplicaManager({
     host,
     brokerId,
     logs: storage.logs,
     lagMsMax: config.replicaLagTimeMaxMs,
     isr,
-    followers: createFetchers(context, tasks),
+    followers: createFetchers(context, tasks, throttles),
+    throttle: throttles.leader,
+    isRackAware: config.replicaSelectorClass === RACK_AWARE_SELECTOR,
     cluster: createRepairCluster(context),
     sessions: { slots: config.maxIncrementalFetchSessionCacheSlots },
     isKnown: (topic, partition) => metadata.partition(topic, partition) !== undefined,
@@ -58,8 +69,11 @@ export function createReplication(context: StartupContext, storage: Storage): Re
     onRole: (topic, partition, leaderEpoch) => listeners.get(topic)?.(partition, leaderEpoch),
   });
   storage.onPartitionsOffline((partitions) => replicas.onDirectoryFailed(partitions));
+  const moves = new LogMoves({ host, logs: storage.logs, replicas, throttle: throttles.log_dirs });
   return {
     replicas,
+    moves,
+    families: moveFamilies(throttles, storage.logs),
     // Capped at the replica count, so that a partition with one replica accepts acks=all.
     // Source: Partition.effectiveMinIsr (3.7).
     inSyncMin: ({ topic, partition }) =>
@@ -72,13 +86,17 @@ export function createReplication(context: StartupContext, storage: Storage): Re
       // Close the link first: that rejects the requests it would otherwise retry forever.
       isr.close();
       toController.close();
-      await replicas.close();
+      await Promise.all([moves.close(), replicas.close()]);
       await tasks.settled();
     },
   };
 }
 
-function createFetchers({ host, brokerId, config, metadata }: StartupContext, tasks: TaskGroup): ReplicaFetchers {
+function createFetchers(
+  { host, brokerId, config, metadata }: StartupContext,
+  tasks: TaskGroup,
+  throttles: Throttles,
+): ReplicaFetchers {
   return new ReplicaFetchers({
     host,
     tasks,
@@ -90,6 +108,7 @@ function createFetchers({ host, brokerId, config, metadata }: StartupContext, ta
       maxBytes: config.replicaFetchResponseMaxBytes,
       partitionMaxBytes: config.replicaFetchMaxBytes,
       backoffMs: config.replicaFetchBackoffMs,
+      throttle: throttles.follower,
     },
     open: (leader, fetcher) => {
       const at = endpointOf(metadata, config.interBrokerListenerName, leader);

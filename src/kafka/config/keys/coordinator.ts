@@ -140,14 +140,13 @@ export const quotaKeys = {
   "replication.quota.window.num": int(11, {
     importance: "low",
     min: 1,
-    doc: "Number of samples kept for replication quotas",
-    noEffect: noQuotas,
+    doc: "Number of windows for which the traffic of in-sync replicas counts against a replication throttle",
   }),
   "alter.log.dirs.replication.quota.window.num": int(11, {
     importance: "low",
     min: 1,
     doc: "Number of samples kept for the quota on moves between log directories",
-    noEffect: noQuotas,
+    noEffect: "this quota uses a token bucket, which keeps no samples",
   }),
   "controller.quota.window.num": int(11, {
     importance: "low",
@@ -164,14 +163,12 @@ export const quotaKeys = {
   "replication.quota.window.size.seconds": int(1, {
     importance: "low",
     min: 1,
-    doc: "Length of one sample for replication quotas",
-    noEffect: noQuotas,
+    doc: "Length of the window for which a replication throttle saves up unused allowance",
   }),
   "alter.log.dirs.replication.quota.window.size.seconds": int(1, {
     importance: "low",
     min: 1,
-    doc: "Length of one sample for the quota on moves between log directories",
-    noEffect: noQuotas,
+    doc: "Length of the window for which the throttle on moves between log directories saves up unused allowance",
   }),
   "controller.quota.window.size.seconds": int(1, {
     importance: "low",
@@ -192,18 +189,15 @@ export const dynamicOnlyKeys = {
     update: "cluster-wide",
     min: 0,
     doc: "Rate limit for leaders sending to throttled replicas, in bytes per second",
-    noEffect: noQuotas,
   }),
   "follower.replication.throttled.rate": long(longMax, {
     update: "cluster-wide",
     min: 0,
     doc: "Rate limit for fetches by throttled followers, in bytes per second",
-    noEffect: noQuotas,
   }),
   "replica.alter.log.dirs.io.max.bytes.per.second": long(longMax, {
     update: "cluster-wide",
     min: 0,
     doc: "Rate limit for moves between log directories, in bytes per second",
-    noEffect: noQuotas,
   }),
 };

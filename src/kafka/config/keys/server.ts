@@ -137,7 +137,7 @@ export const serverKeys = {
   "num.replica.alter.log.dirs.threads": int(null, {
     importance: "high",
     doc: "Number of threads that move replicas between log directories",
-    noEffect: "moving replicas between log directories is not supported yet",
+    noEffect: oneLoop,
   }),
   "background.threads": int(10, {
     importance: "high",

@@ -48,6 +48,8 @@ export class LogAppender {
   producers: ProducerState;
   /** The log end offset: the offset of the next record. */
   offset: number;
+  /** While true, appends start no flush. */
+  defersFlushes = false;
   readonly #context: LogContext;
   readonly #directory: LogPath;
   readonly #hooks: LogAppenderHooks;
@@ -119,7 +121,7 @@ export class LogAppender {
       at += size;
     }
     this.saveEpochs();
-    const durable = this.offset - this.flusher.recoveryPoint >= this.config.flushMessages;
+    const durable = !this.defersFlushes && this.offset - this.flusher.recoveryPoint >= this.config.flushMessages;
     this.#write(chunkAt === 0 ? bytes : bytes.subarray(chunkAt), durable ? this.#afterFlush(done) : done);
   }
 
@@ -185,7 +187,7 @@ export class LogAppender {
     this.producers.endOffset = base;
     this.snapshots.take(this.producers);
     this.addSegment(base);
-    this.#hooks.background(async () => void (await this.#hooks.flush(base)));
+    if (!this.defersFlushes) this.#hooks.background(async () => void (await this.#hooks.flush(base)));
   }
 
   #trim(segment: Segment): void {
@@ -199,6 +201,10 @@ export class LogAppender {
   addSegment(baseOffset: number): void {
     this.segments.add(Segment.create(segmentOptions(this.#context, this.#directory, this.config, baseOffset)));
     this.flusher.newFiles = true;
+  }
+
+  get isSavingEpochs(): boolean {
+    return !this.#epochWriter.isIdle;
   }
 
   /** Schedules a write of the leader epoch checkpoint if the epochs have changed. */

@@ -15,6 +15,10 @@ export class CoalescingWriter {
     this.#write = write;
   }
 
+  get isIdle(): boolean {
+    return this.#saving === undefined;
+  }
+
   request(): void {
     this.#wanted = true;
     if (this.#saving !== undefined) return;

@@ -46,6 +46,16 @@ export function deletedDirectoryName(topic: string, partition: number, uniqueId:
   return topic.slice(0, NAME_BYTES_MAX - suffix.length) + suffix;
 }
 
+/** `uniqueId` is 32 hexadecimal digits. */
+export function futureDirectoryName(topic: string, partition: number, uniqueId: string): string {
+  return `${partitionName(topic, partition)}.${uniqueId}-future`;
+}
+
+/** False if the topic's name is too long for a future log. It cannot be shortened, because loading needs it. */
+export function hasFutureName(topic: string, partition: number): boolean {
+  return futureDirectoryName(topic, partition, "0".repeat(32)).length <= NAME_BYTES_MAX;
+}
+
 export type SegmentFileKind = "log" | "index" | "timeindex" | "txnindex" | "snapshot";
 
 /** For example `00000000000000000042.log`. A snapshot is named after the first offset that it does not cover. */
