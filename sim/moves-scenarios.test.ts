@@ -442,11 +442,10 @@ describe("moves between log directories", () => {
       await c.until(() => c.find(1)?.isLeader === true);
       await c.run(400);
       const { log } = c.replica(1);
-      const why = `step ${step}`;
-      expect(c.directories(1), why).toEqual([accepted ? "/b/t-0" : log.directory]);
-      expect(log.endOffset, why).toBeGreaterThanOrEqual(writer.acknowledged);
+      expect([step, ...c.directories(1)]).toEqual([step, accepted ? "/b/t-0" : log.directory]);
+      expect([step, log.endOffset >= writer.acknowledged]).toEqual([step, true]);
       const after = await c.content(1);
-      expect([after.startsWith(before), after.length], why).toEqual([true, (before.length / 5) * log.endOffset]);
+      expect([step, after.startsWith(before), after.length]).toEqual([step, true, (before.length / 5) * log.endOffset]);
       if (node.log.lines().some((line) => line.includes("Resolving an interrupted move"))) resolved++;
     }
     expect(resolved).toBeGreaterThan(0);

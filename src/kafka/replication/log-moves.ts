@@ -176,7 +176,7 @@ export class LogMoves {
     const { timers } = this.#options.host;
     if (this.#closed) return Promise.resolve();
     return new Promise((resolve) => {
-      if (ms === 0) return void timers.soon(resolve);
+      if (ms === 0) return timers.soon(resolve);
       const timer = timers.after(ms, resolve);
       this.#wake = () => {
         timer.cancel();
