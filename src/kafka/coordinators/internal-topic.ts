@@ -177,13 +177,12 @@ export class InternalTopic<Loader extends PartitionLoader> {
     const loader = this.#listener.createLoader();
     const found = this.#options.replicas().find(this.#options.topic, partition);
     if (typeof found === "number") return this.#finishLoad(term, loader, errorName(found));
-    const { log } = found;
     let failure: string | undefined;
     try {
       // Nothing may be awaited between the last look at the log end offset and `loaded`: a transaction marker that is
       // appended in between would be missed.
-      for (let offset = log.startOffset; this.#isCurrent(term) && offset < log.endOffset;)
-        offset = await this.#read(log, offset, loader);
+      for (let offset = found.log.startOffset; this.#isCurrent(term) && offset < found.log.endOffset;)
+        offset = await this.#read(found.log, offset, loader);
     } catch (thrown) {
       if (errorCode(thrown) === undefined) throw thrown;
       if (errorCode(thrown) === "ERR_STOPPING") return this.#listener.loadAborted(partition);

@@ -132,6 +132,14 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
   deleteAcls: ({ filters }) => ({ filterResults: filters.map(noItems) }),
   describeConfigs: (request) => ({ results: resourcesOf(request) }),
   alterConfigs: (request) => ({ responses: resourcesOf(request) }),
+  alterReplicaLogDirs: ({ dirs }) => ({
+    results: dirs.flatMap(({ topics }) =>
+      topics.map(({ name, partitions }) => ({
+        topicName: name,
+        partitions: partitions.map((partitionIndex) => ({ partitionIndex })),
+      })),
+    ),
+  }),
   describeLogDirs: noItems,
   createPartitions: ({ topics }) => ({ results: topics.map(({ name }) => ({ name })) }),
   deleteGroups: ({ groupsNames }) => ({ results: groupsNames.map((groupId) => ({ groupId })) }),

@@ -3,6 +3,7 @@ import { addOffsetsToTxn } from "./messages/add-offsets-to-txn.ts";
 import { addPartitionsToTxn } from "./messages/add-partitions-to-txn.ts";
 import { alterConfigs } from "./messages/alter-configs.ts";
 import { alterIsr } from "./messages/alter-isr.ts";
+import { alterReplicaLogDirs } from "./messages/alter-replica-log-dirs.ts";
 import { apiVersions } from "./messages/api-versions.ts";
 import { controlledShutdown } from "./messages/controlled-shutdown.ts";
 import { createAcls } from "./messages/create-acls.ts";
@@ -80,6 +81,7 @@ export const apis = {
   deleteAcls,
   describeConfigs,
   alterConfigs,
+  alterReplicaLogDirs,
   describeLogDirs,
   createPartitions,
   deleteGroups,

@@ -224,6 +224,12 @@ const CASES: readonly Case[] = [
   needs(apis.describeConfigs, 2, { resources: configResources }, "DescribeConfigs Topic:t", "DescribeConfigs Cluster"),
   needs(apis.alterConfigs, 1, alterConfigs, "AlterConfigs Topic:t", "AlterConfigs Cluster"),
   needs(apis.incrementalAlterConfigs, 1, alterConfigs, "AlterConfigs Topic:t", "AlterConfigs Cluster"),
+  needs(
+    apis.alterReplicaLogDirs,
+    1,
+    { dirs: [{ path: "/kafka", topics: [{ name: "t", partitions: [0] }] }] },
+    "Alter Cluster",
+  ),
   needs(apis.describeLogDirs, 2, { topics: null }, "Describe Cluster"),
   needs(apis.electLeaders, 2, { electionType: 0, topicPartitions: null, timeoutMs: 0 }, "Alter Cluster"),
   needs(apis.apiVersions, 3, { clientSoftwareName: "test", clientSoftwareVersion: "1" }),

@@ -8,6 +8,7 @@ import { aclRoutes } from "../handlers/acls.ts";
 import { addOffsetsToTxnRoute } from "../handlers/add-offsets-to-txn.ts";
 import { addPartitionsToTxnRoute } from "../handlers/add-partitions-to-txn.ts";
 import { alterConfigsRoute } from "../handlers/alter-configs.ts";
+import { alterReplicaLogDirsRoute } from "../handlers/alter-replica-log-dirs.ts";
 import { apiVersionsRoute } from "../handlers/api-versions.ts";
 import { clusterControlRoutes } from "../handlers/cluster-control.ts";
 import { controllerRoutes } from "../handlers/controller-requests.ts";
@@ -186,6 +187,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     deleteRecordsRoute({ metadata, replicas, timers: host.timers }),
     createPartitionsRoute({ topics, deleting: () => membership.controller?.deleting }),
     electLeadersRoute({ metadata, clock: host.clock, timers: host.timers, controller: () => membership.controller }),
+    alterReplicaLogDirsRoute(services.replication.moves),
     describeLogDirsRoute({ logs, replicas }),
     describeConfigsRoute({ brokerId, metadata, settings, zookeeper }),
     alterConfigsRoute(configAdmin),

@@ -126,6 +126,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   configWatcher.start();
 
   replicas.start();
+  replication.moves.start();
   coordinators.start();
   // These close before the listeners do, so that waiting requests still get their error responses.
   shutdown.add(() => coordinators.close());
@@ -167,6 +168,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     connections: () => listeners.map(({ endpoint, server }) => [endpoint.listenerName, server.connectionCount]),
     state: () => state.code,
   }).concat(
+    replication.families,
     transactionFamilies({
       clock: host.clock,
       transactions,
