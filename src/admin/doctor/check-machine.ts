@@ -1,6 +1,6 @@
 import type { DirectoryFacts, Facts, ServiceFacts, UnitFacts } from "./facts.ts";
 import { problem, ROLE_NAMES, servicesOf, warning, type Finding } from "./finding.ts";
-import { shellWord } from "./wording.ts";
+import { shellWord, sizeText } from "./wording.ts";
 
 /** The checks of a node's files and of the machine that it runs on. */
 
@@ -27,10 +27,6 @@ const GIB = 1024 ** 3;
 const FREE_BYTES_MIN = 256 * MIB;
 /** Less than a tenth is low, unless it is more than this. */
 const FREE_BYTES_AMPLE = 50 * GIB;
-
-function sizeText(bytes: number): string {
-  return bytes < GIB ? `${Math.floor(bytes / MIB)} MiB` : `${(bytes / GIB).toFixed(1)} GiB`;
-}
 
 export function checkDisks(facts: Facts): Finding[] {
   const isLocal = facts.nodes.some((node) => node.isLocal);

@@ -130,13 +130,14 @@ function checkTopics(topics: readonly TopicFacts[], brokers: number): Finding[] 
   const advised = Math.min(3, brokers);
   const single = brokers > 1 ? topics.filter((topic) => factorOf(topic) === 1).map(({ name }) => name) : [];
   const ordinary = single.filter((name) => name !== OFFSETS_TOPIC && name !== TRANSACTIONS_TOPIC);
-  if (ordinary.length > 0)
+  const raise = (topic: string): string => `odradek topics alter ${shellWord(topic)} --replication-factor ${advised}`;
+  if (ordinary[0] !== undefined)
     findings.push(
       warning(
         "single-replica-topics",
         `${counted(ordinary.length, "topic")} with one replica, which is lost with its server: ${someOf(ordinary)}.`,
-        `Create a new topic with --replication-factor ${advised} and move the clients to it. Under an Apache ` +
-          "controller, kafka-reassign-partitions.sh can add replicas instead.",
+        "Add replicas to each of them. Clients can go on meanwhile.",
+        raise(ordinary[0]),
       ),
     );
   for (const { key, topic, holds } of FACTORS) {
@@ -145,12 +146,8 @@ function checkTopics(topics: readonly TopicFacts[], brokers: number): Finding[] 
       warning(
         "single-replica-internal-topic",
         `${topic} has one replica, so the loss of one server can lose ${holds}.`,
-        `${setEverywhere(key, advised)} Then stop the clients and delete the topic, which is created again on demand. ` +
-          (topic === OFFSETS_TOPIC
-            ? "That deletes all committed offsets: first save them with kafka-consumer-groups.sh --reset-offsets " +
-              "--group GROUP --all-topics --to-current --export, and restore them with --from-file and --execute."
-            : "No transaction may be open at that time."),
-        `odradek topics delete ${topic}`,
+        `Add replicas to it. Clients can go on meanwhile. ${setEverywhere(key, advised)}`,
+        raise(topic),
       ),
     );
   }

@@ -10,10 +10,10 @@ import { createTopics } from "../protocol/messages/create-topics.ts";
 import { deleteTopics } from "../protocol/messages/delete-topics.ts";
 import { describeConfigs } from "../protocol/messages/describe-configs.ts";
 import { incrementalAlterConfigs } from "../protocol/messages/incremental-alter-configs.ts";
-import { listPartitionReassignments } from "../protocol/messages/list-partition-reassignments.ts";
 import type { VersionBounds } from "./api-negotiation.ts";
-import { brokerError, type KafkaClient, type TopicPartition } from "./kafka-client.ts";
+import type { KafkaClient, TopicPartition } from "./kafka-client.ts";
 import { partitionOffsets, type OffsetOptions, type OffsetSpec, type OffsetResult } from "./partition-offsets.ts";
+import { listReassignments } from "./reassignments.ts";
 
 export interface ClusterDescription {
   /** Null if the broker does not report one. */
@@ -325,31 +325,12 @@ export class ClusterAdmin {
 
   /** Reassignments in progress, keyed by `topic-partition`. Empty if the request is unsupported or unauthorized. */
   async #reassignments(): Promise<ReadonlyMap<string, Reassignment>> {
-    const client = this.#client;
     try {
-      const { response } = await client.retry(
-        {
-          again: (reply) => reply.response.errorCode === ErrorCode.NOT_CONTROLLER,
-          onAgain: () => client.forgetController(),
-        },
-        () =>
-          client.send("controller", listPartitionReassignments, () => ({ timeoutMs: this.#timeoutMs, topics: null }), {
-            timeoutMs: this.#timeoutMs + GRACE_MS,
-          }),
-      );
-      if (response.errorCode === ErrorCode.CLUSTER_AUTHORIZATION_FAILED) return new Map();
-      if (response.errorCode !== ErrorCode.NONE)
-        throw brokerError("failed to list partition reassignments", response.errorCode, response.errorMessage);
-      return new Map(
-        response.topics.flatMap(({ name, partitions }) =>
-          partitions.map(
-            ({ partitionIndex, addingReplicas: adding, removingReplicas: removing }) =>
-              [`${name}-${partitionIndex}`, { adding, removing }] as const,
-          ),
-        ),
-      );
+      const active = await listReassignments(this.#client, this.#timeoutMs);
+      return new Map(active.map((one) => [`${one.topic}-${one.partition}`, one]));
     } catch (error) {
-      if (errorCode(error) !== "ERR_UNSUPPORTED_VERSION") throw error;
+      const code = errorCode(error);
+      if (code !== "ERR_UNSUPPORTED_VERSION" && code !== "CLUSTER_AUTHORIZATION_FAILED") throw error;
       return new Map();
     }
   }

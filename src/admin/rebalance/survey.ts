@@ -1,0 +1,78 @@
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { replicasOn } from "../../kafka/client/log-dirs.ts";
+import { listReassignments, type Reassignment } from "../../kafka/client/reassignments.ts";
+import { someOf } from "../doctor/wording.ts";
+import { comparePartitions, partitionName } from "../partitions.ts";
+import type { ClusterLayout, PlacedPartition } from "./layout.ts";
+import { afterMoves, impossible, planMoves, type Goal, type Move, type Plan } from "./plan.ts";
+
+export interface LivePartition extends PlacedPartition {
+  /** -1 if there is none. */
+  readonly leader: number;
+  readonly isr: readonly number[];
+}
+
+export interface LiveLayout extends ClusterLayout {
+  readonly partitions: readonly LivePartition[];
+}
+
+export interface Survey extends LiveLayout {
+  /** Reassignments in progress, whoever started them. */
+  readonly moving: readonly Move[];
+}
+
+/** Metadata lists a moving partition's old and new replicas together, and does so until the controller's update. */
+const METADATA_DELAY_MS = 250;
+
+/** The brokers and partitions, with all sizes 0. */
+export async function readLayout(client: KafkaClient): Promise<LiveLayout> {
+  const { brokers, topics } = await client.metadata(null);
+  return {
+    brokers: brokers.map(({ nodeId: id, rack }) => ({ id, rack })),
+    partitions: topics.flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex: partition, replicaNodes: replicas, leaderId: leader, isrNodes: isr }) => ({
+        topic: name ?? "",
+        partition,
+        replicas,
+        leader,
+        isr,
+        bytes: 0,
+      })),
+    ),
+  };
+}
+
+export async function surveyCluster(client: KafkaClient, timeoutMs: number): Promise<Survey> {
+  const earlier = await listReassignments(client, timeoutMs);
+  await client.pause(METADATA_DELAY_MS);
+  const { brokers, partitions } = await readLayout(client);
+  const later = await listReassignments(client, timeoutMs);
+  const sizes = new Map<string, number>();
+  for (const replica of (await Promise.all(brokers.map(({ id }) => replicasOn(client, id)))).flat())
+    sizes.set(partitionName(replica), Math.max(replica.bytes, sizes.get(partitionName(replica)) ?? 0));
+  const moving = new Map([...earlier, ...later].map((one) => [partitionName(one), one]));
+  return {
+    brokers,
+    partitions: partitions.map((one) => ({ ...one, bytes: sizes.get(partitionName(one)) ?? 0 })),
+    moving: [...moving].map(([name, one]) => moveOf(one, sizes.get(name) ?? 0)).toSorted(comparePartitions),
+  };
+}
+
+export function moveOf({ topic, partition, replicas, adding, removing }: Reassignment, bytes = 0): Move {
+  const without = (ids: readonly number[]): number[] => replicas.filter((id) => !ids.includes(id));
+  return { topic, partition, from: without(adding), to: without(removing), bytes };
+}
+
+/** Plans what remains to be done after the moves in progress. Throws ERR_PLAN. */
+export function planFor(survey: Survey, goal: Goal, { ignoreRacks }: { readonly ignoreRacks: boolean }): Plan {
+  const brokers = ignoreRacks ? survey.brokers.map(({ id }) => ({ id, rack: null })) : survey.brokers;
+  const plan = planMoves(afterMoves({ brokers, partitions: survey.partitions }, survey.moving), goal);
+  const offline = new Set(survey.partitions.filter(({ leader }) => leader < 0).map(partitionName));
+  const stranded = plan.moves.filter((move) => offline.has(partitionName(move)));
+  if (stranded.length > 0)
+    throw impossible(
+      `there is no leader to copy ${someOf(stranded.map(partitionName))} from: start a broker that has an in-sync ` +
+        "replica, or delete the topic",
+    );
+  return plan;
+}
