@@ -8,6 +8,8 @@ import type { CommandIo } from "./odradek/io.ts";
 /** The environment of an admin command. `out` and `err` take lines without a trailing newline. */
 export interface AdminIo extends CommandIo {
   readonly host: Host;
+  /** The standard output, if it is a terminal on which a progress bar can be drawn. */
+  readonly terminal?: NodeJS.WritableStream | undefined;
 }
 
 export interface SessionOptions {

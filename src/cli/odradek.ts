@@ -15,6 +15,7 @@ import { addGroups } from "./odradek/groups.ts";
 import { ExitCode } from "./odradek/io.ts";
 import { logs, type LogsOptions } from "./odradek/logs.ts";
 import { addProduce } from "./odradek/produce.ts";
+import { addRebalance } from "./odradek/rebalance.ts";
 import { status } from "./odradek/status.ts";
 import { addSubjectOptions, subjectOptions } from "./odradek/subject.ts";
 import { addTopics } from "./odradek/topics.ts";
@@ -89,7 +90,9 @@ program
 
 /** Runs a command that administers a cluster. */
 const administering = (run: (adminIo: AdminIo) => Promise<number>): Promise<void> =>
-  setExitCode(run({ ...io, host: realHost({ logLevel: "silent" }) }));
+  setExitCode(
+    run({ ...io, host: realHost({ logLevel: "silent" }), terminal: process.stdout.isTTY ? process.stdout : undefined }),
+  );
 
 for (const [name, description, run] of [
   ["status", "show the members, the brokers, the controller and unhealthy partitions of any cluster", status],
@@ -123,6 +126,7 @@ addProduce(program, DEFAULT_DIRECTORY, streaming);
 addConsume(program, DEFAULT_DIRECTORY, streaming);
 
 addTopics(program, DEFAULT_DIRECTORY, administering);
+addRebalance(program, DEFAULT_DIRECTORY, administering);
 addGroups(program, DEFAULT_DIRECTORY, administering);
 addTransactions(program, DEFAULT_DIRECTORY, administering);
 

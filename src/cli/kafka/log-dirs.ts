@@ -1,7 +1,7 @@
 import { comparePartitions, partitionName } from "../../admin/partitions.ts";
-import { brokerError, type KafkaClient } from "../../kafka/client/kafka-client.ts";
+import type { KafkaClient } from "../../kafka/client/kafka-client.ts";
+import { logDirsOf } from "../../kafka/client/log-dirs.ts";
 import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
-import { describeLogDirs } from "../../kafka/protocol/messages/describe-log-dirs.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { exceptionClass } from "../print/java-errors.ts";
 import { CONNECTION_SPECS, sessionOptions, type Script } from "./admin-script.ts";
@@ -29,7 +29,7 @@ export function kafkaLogDirs(argv: readonly string[], io: AdminIo): Promise<numb
       const topics = new Set(commaList(options.one("topic-list")));
       io.out("Querying brokers for log directories information");
       const brokers = await Promise.all(
-        [...new Set(ids)].map(async (broker) => ({ broker, logDirs: await logDirsOf(client, broker, topics) })),
+        [...new Set(ids)].map(async (broker) => ({ broker, logDirs: await logDirsJson(client, broker, topics) })),
       );
       io.out(`Received log directory information from brokers ${ids.join(",")}`);
       io.out(JSON.stringify({ version: 1, brokers }));
@@ -46,14 +46,8 @@ function brokerIds(text: string | undefined, live: readonly number[]): number[] 
   });
 }
 
-async function logDirsOf(client: KafkaClient, broker: number, wanted: ReadonlySet<string>): Promise<unknown[]> {
-  const { response } = await client.retry({ again: () => false }, () =>
-    client.send(broker, describeLogDirs, () => ({ topics: null })),
-  );
-  // Before version 3, a broker reports a lack of authorization as an empty list.
-  const code = response.errorCode || (response.results.length === 0 ? ErrorCode.CLUSTER_AUTHORIZATION_FAILED : 0);
-  if (code !== ErrorCode.NONE) throw brokerError(`failed to describe the log directories of broker ${broker}`, code);
-  return response.results.map(({ logDir, errorCode, topics }) => ({
+async function logDirsJson(client: KafkaClient, broker: number, wanted: ReadonlySet<string>): Promise<unknown[]> {
+  return (await logDirsOf(client, broker)).map(({ logDir, errorCode, topics }) => ({
     logDir,
     error: errorCode === ErrorCode.NONE ? null : exceptionClass(errorCode),
     partitions: topics

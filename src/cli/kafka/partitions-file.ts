@@ -19,12 +19,61 @@ export async function readPartitionsFile(disk: Disk, file: UserFile): Promise<To
 /** `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": 10}]}` */
 export async function readOffsetsFile(disk: Disk, file: UserFile): Promise<Deletion[]> {
   const json = await readJson(disk, file);
-  if ((json["version"] ?? 1) !== 1) throw usage(`${file.path}: "version" must be 1`);
+  checkVersion(json, file);
   return entriesOf(json, file).map(({ at, entry: { offset }, place }) => {
     if (typeof offset !== "number" || !Number.isSafeInteger(offset))
       throw usage(`${place}: "offset" must be an integer below 2^53; -1 deletes all records`);
     return { ...at, offset };
   });
+}
+
+export interface Assignment extends TopicPartition {
+  readonly replicas: readonly number[];
+  /** For each replica, an absolute path or "any". */
+  readonly logDirs: readonly string[];
+}
+
+/** `{"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2], "log_dirs": ["any", "/b"]}]}` */
+export async function readAssignmentFile(disk: Disk, file: UserFile): Promise<Assignment[]> {
+  const json = await readJson(disk, file);
+  checkVersion(json, file);
+  return entriesOf(json, file).map(({ at, entry: { replicas, log_dirs: given }, place }) => {
+    if (!Array.isArray(replicas) || !replicas.every(isBrokerId))
+      throw usage(`${place}: "replicas" must be a list of broker ids`);
+    if (new Set(replicas).size < replicas.length) throw usage(`${place}: "replicas" lists a broker twice`);
+    const logDirs: unknown = given ?? replicas.map(() => "any");
+    if (!Array.isArray(logDirs) || logDirs.length !== replicas.length || !logDirs.every(isLogDir))
+      throw usage(`${place}: "log_dirs" must have "any" or an absolute path for each replica`);
+    return { ...at, replicas, logDirs };
+  });
+}
+
+/** `{"version": 1, "topics": [{"topic": "t"}]}` */
+export async function readTopicsFile(disk: Disk, file: UserFile): Promise<string[]> {
+  const json = await readJson(disk, file);
+  checkVersion(json, file);
+  const { topics } = json;
+  if (!Array.isArray(topics)) throw usage(`${file.path}: expected an object like {"topics": [{"topic": "t"}]}`);
+  const names = new Set<string>();
+  for (const [index, item] of (topics as unknown[]).entries()) {
+    const topic = isObject(item) ? item["topic"] : undefined;
+    if (typeof topic !== "string") throw usage(`${file.path}, topics[${index}]: "topic" must be a string`);
+    if (names.has(topic)) throw usage(`${file.path}, topics[${index}]: ${topic} is listed twice`);
+    names.add(topic);
+  }
+  return [...names];
+}
+
+function isBrokerId(value: unknown): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= INT_MAX;
+}
+
+function isLogDir(value: unknown): value is string {
+  return typeof value === "string" && (value === "any" || value.startsWith("/"));
+}
+
+function checkVersion(json: JsonObject, { path }: UserFile): void {
+  if ((json["version"] ?? 1) !== 1) throw usage(`${path}: "version" must be 1`);
 }
 
 async function readJson(disk: Disk, file: UserFile): Promise<JsonObject> {

@@ -91,6 +91,11 @@ export const TOOLS: readonly Tool[] = [
     run: streaming(async () => (await import("./producer-perf-test.ts")).producerPerfTest),
   },
   {
+    name: "reassign-partitions",
+    classes: ["kafka.admin.ReassignPartitionsCommand", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"],
+    run: admin(async () => (await import("./reassign-partitions.ts")).kafkaReassignPartitions),
+  },
+  {
     name: "topics",
     classes: ["kafka.admin.TopicCommand", "org.apache.kafka.tools.TopicCommand"],
     run: admin(async () => (await import("./topics.ts")).kafkaTopics),

@@ -25,6 +25,7 @@ import {
   type RunAdmin,
 } from "./cluster-command.ts";
 import { ExitCode } from "./io.ts";
+import { addMoveOptions, reachGoal, type MoveOptions } from "./moves.ts";
 
 export interface ListTopicsOptions extends ClusterOptions {
   readonly internal?: boolean;
@@ -175,22 +176,38 @@ export async function deleteTopics(
   });
 }
 
-export interface AlterTopicOptions extends ClusterOptions {
+export interface AlterTopicOptions extends MoveOptions {
+  readonly replicationFactor?: number;
   readonly partitions?: number;
   readonly set?: readonly string[];
   readonly unset?: readonly string[];
 }
 
-/** Changes the configs first, then adds partitions. */
+/** Changes the configs first, then the replication factor, then adds partitions. */
 export async function alterTopic(name: string, options: AlterTopicOptions, io: AdminIo): Promise<number> {
-  const { partitions: count, unset = [] } = options;
+  const { partitions: count, replicationFactor: factor, unset = [] } = options;
   const set = parseTopicConfigs(options.set ?? [], "--set");
-  if (count === undefined && set.size === 0 && unset.length === 0)
-    throw new OperationalError("ERR_USAGE", "nothing to change: specify --partitions, --set or --unset");
-  return withCluster(options, io, async ({ cluster }) => {
+  if (count === undefined && factor === undefined && set.size === 0 && unset.length === 0)
+    throw new OperationalError(
+      "ERR_USAGE",
+      "nothing to change: specify --partitions, --replication-factor, --set or --unset",
+    );
+  if (factor === undefined && (options.throttle ?? options.ignoreRacks) !== undefined)
+    throw new OperationalError("ERR_USAGE", "--throttle, --no-throttle and --ignore-racks need --replication-factor");
+  return withCluster(options, io, async (admin) => {
+    const { cluster } = admin;
     const found = await selectTopics(cluster, { matches: named([name]), internal: true });
     if (missing([name], found, io)) return ExitCode.failed;
     if (set.size > 0 || unset.length > 0) await alterConfigs(cluster, { type: "topic", name }, { set, unset });
+    if (factor !== undefined) {
+      await reachGoal(admin, { kind: "replication-factor", topic: name, factor }, options, io);
+      const minIsr = (await describeTopics(cluster, found))[0]?.minIsr ?? 1;
+      if (minIsr > factor)
+        io.err(
+          `min.insync.replicas is ${minIsr}, more than the topic has replicas, so Apache Kafka would refuse writes ` +
+            `with acks=all. Lower it with --set min.insync.replicas=${Math.max(1, factor - 1)}`,
+        );
+    }
     if (count !== undefined)
       for (const outcome of (await addPartitions(cluster, found, { count })).values()) throwIfFailed(outcome);
     if (options.json === true)
@@ -198,6 +215,7 @@ export async function alterTopic(name: string, options: AlterTopicOptions, io: A
         JSON.stringify({
           name,
           ...(count !== undefined && { partitions: count }),
+          ...(factor !== undefined && { replicationFactor: factor }),
           set: Object.fromEntries(set),
           unset,
         }),
@@ -254,8 +272,9 @@ export function addTopics(program: Command, directory: string, run: RunAdmin): v
     .option("--if-exists", "do not fail if a topic does not exist")
     .option("--regex", "treat each name as a regular expression that must match the whole topic name")
     .action((names: readonly string[], options: DeleteTopicsOptions) => run((io) => deleteTopics(names, options, io)));
-  clusterCommand(topics, "alter <name>", "add partitions or change configs", directory)
+  addMoveOptions(clusterCommand(topics, "alter <name>", "add partitions, or change replicas or configs", directory))
     .option("--partitions <n>", "new total number of partitions", positive)
+    .option("--replication-factor <n>", "new number of replicas per partition; waits until they are in sync", positive)
     .option("--set <name=value>", "set a topic config; repeatable", collect)
     .option("--unset <name>", "reset a topic config to its default; repeatable", collect)
     .action((name: string, options: AlterTopicOptions) => run((io) => alterTopic(name, options, io)));

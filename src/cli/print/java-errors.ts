@@ -25,6 +25,10 @@ export function exceptionClass(code: number): string {
   return `org.apache.kafka.common.errors.${name.join("")}Exception`;
 }
 
-export function exceptionText({ code, message }: Outcome): string {
-  return `${exceptionClass(code)}: ${message ?? MESSAGES.get(code) ?? errorName(code)}`;
+export function exceptionMessage({ code, message }: Outcome): string {
+  return message ?? MESSAGES.get(code) ?? errorName(code);
+}
+
+export function exceptionText(outcome: Outcome): string {
+  return `${exceptionClass(outcome.code)}: ${exceptionMessage(outcome)}`;
 }

@@ -1,0 +1,46 @@
+import { counted, sizeText } from "../../admin/doctor/wording.ts";
+import { partitionName } from "../../admin/partitions.ts";
+import { addedBy, bytesToCopy, type Plan } from "../../admin/rebalance/plan.ts";
+import { MISSING, tableLines } from "./table.ts";
+
+/** The moves, each broker's load before and after them, and a summary. */
+export function planLines({ moves, brokers }: Plan): string[] {
+  const loads = table(
+    ["BROKER", "RACK", "REPLICAS", "LEADERS", "SIZE"],
+    brokers.map(({ id, rack, before, after }) => [
+      String(id),
+      rack ?? MISSING,
+      change(String(before.replicas), String(after.replicas)),
+      change(String(before.leaders), String(after.leaders)),
+      change(sizeText(before.bytes), sizeText(after.bytes)),
+    ]),
+  );
+  if (moves.length === 0) return [...loads, "", "Nothing to move."];
+  const copies = moves.flatMap(addedBy).length;
+  return [
+    ...table(
+      ["PARTITION", "REPLICAS", "TO COPY"],
+      moves.map((move) => [
+        partitionName(move),
+        change(move.from.join(","), move.to.join(",")),
+        addedBy(move).length === 0 ? MISSING : sizeText(bytesToCopy([move])),
+      ]),
+    ),
+    "",
+    ...loads,
+    "",
+    `${counted(moves.length, "partition")} to change, ${counted(copies, "replica")} to copy (${sizeText(bytesToCopy(moves))}).`,
+  ];
+}
+
+function change(before: string, after: string): string {
+  return before === after ? before : `${before} -> ${after}`;
+}
+
+function table(titles: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  const columns = titles.map((title, index) => ({
+    title,
+    width: rows.reduce((widest, row) => Math.max(widest, row[index]?.length ?? 0), title.length) + 1,
+  }));
+  return tableLines(columns, rows);
+}
