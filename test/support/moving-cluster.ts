@@ -53,7 +53,7 @@ export async function movingCluster(count: number, settings: readonly string[] =
     moving,
     partitions,
     /** Creates a topic with `kilobytes` of records, spread over its partitions. */
-    async create(topic: string, assignment: string, kilobytes = 0) {
+    create: async (topic: string, assignment: string, kilobytes = 0) => {
       expect(await odradek(`topics create ${topic} --replica-assignment ${assignment}`)).toMatchObject({ code: 0 });
       if (kilobytes === 0) return;
       const line =
@@ -62,7 +62,7 @@ export async function movingCluster(count: number, settings: readonly string[] =
       expect(await world.settle(producerPerfTest(line.split(" "), new PrintedToolIo(operator.host)))).toBe(0);
     },
     /** Runs kafka-reassign-partitions.sh, with `json` as the content of /file.json. */
-    async script(line: string, json?: unknown, connection = `--bootstrap-server ${bootstrap}`) {
+    script: async (line: string, json?: unknown, connection = `--bootstrap-server ${bootstrap}`) => {
       const io = new PrintedIo(operator.host);
       const file = operator.host.disk.openSync("/file.json", "truncate");
       file.writeSync([Buffer.from(`\uFEFF${JSON.stringify(json)}`)], 0);
@@ -70,14 +70,14 @@ export async function movingCluster(count: number, settings: readonly string[] =
       const code = await world.settle(kafkaReassignPartitions(`${connection} ${line}`.split(" "), io));
       return { code, stdout: io.stdout, stderr: io.stderr };
     },
-    async untilMoving(isMoving = true) {
+    untilMoving: async (isMoving = true) => {
       for (let polls = 0; (await moving()).length > 0 !== isMoving; polls++) {
         expect(polls, "polls for the reassignments").toBeLessThan(2000);
         await world.run({ forMs: 100 });
       }
     },
     /** Every throttle config that is set on a running broker or a topic, as `resource key=value`. */
-    async throttles() {
+    throttles: async () => {
       await world.run({ forMs: 200 });
       const topics = new Set((await partitions()).map(({ topic }) => topic));
       const resources: ConfigResource[] = [

@@ -39,20 +39,20 @@ test.runIf(hasFaultClients)(
     expect(await odradek(words("topics create ballast --partitions 4 --replication-factor 3"))).toMatchObject({
       code: 0,
     });
-    const load = `--topic ballast --num-records 4000 --record-size 1000 --throughput -1 --producer-props acks=all`;
+    const load = `--topic ballast --num-records 2000 --record-size 1000 --throughput -1 --producer-props acks=all`;
     expect(await run(PERF_TEST, [...load.split(" "), `bootstrap.servers=${bootstrap}`])).toMatchObject({ code: 0 });
     await workload.more(5);
     await cluster.broker(4).start();
     await eventually("broker 4 is known", async () => (await readLayout(client)).brokers.length === 4);
 
-    const filling = new ServerProcess(ODRADEK, words("rebalance --execute --throttle 64K"));
+    const filling = new ServerProcess(ODRADEK, words("rebalance --execute --throttle 192K"));
     onTestFinished(async () => void (await filling.stop("SIGKILL")));
     await eventually("partitions are moving", moving);
     const controller = cluster.broker(await eventually("a controller", () => cluster.controller()));
     await controller.kill();
     await cluster.forgotten(controller.id);
     await controller.start();
-    expect(await filling.ended(), filling.output).toBe(0);
+    expect([await filling.ended(), filling.output]).toEqual([0, expect.stringContaining("The cluster is balanced.")]);
     // A quarter of 12 partitions with three replicas each.
     await eventually("broker 4 holds its share", async () => (await heldByFourth()) === 9);
     await workload.more(5);

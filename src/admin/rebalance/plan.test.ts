@@ -1,11 +1,11 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { ClusterLayout } from "./layout.ts";
 import { addedBy, afterMoves, planMoves, type Goal, type Plan } from "./plan.ts";
 
 const MIB = 1024 ** 2;
 const BALANCE: Goal = { kind: "balance" };
-const RUNS = { numRuns: Number(process.env["PLAN_RUNS"] ?? 100) };
+const RUNS = { numRuns: 300 };
 
 /** Brokers are numbered from 1. A partition is its replicas and its size in MiB. */
 function layoutOf(
@@ -148,7 +148,13 @@ test("a balanced cluster needs no moves, and uneven leaders need no copies", () 
       BALANCE,
     ).moves,
   ).toEqual([]);
-  const plan = planMoves(layoutOf(rackless(2), Array(4).fill([[1, 2], 100])), BALANCE);
+  const plan = planMoves(
+    layoutOf(
+      rackless(2),
+      Array.from({ length: 4 }, () => [[1, 2], 100]),
+    ),
+    BALANCE,
+  );
   expect(plan.moves.map(({ to }) => to.join())).toEqual(["2,1", "2,1"]);
 });
 

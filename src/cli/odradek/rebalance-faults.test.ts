@@ -1,8 +1,10 @@
 import { expect, test } from "vitest";
+import { PrintedIo } from "../../../test/support/admin-io.ts";
 import { movingCluster } from "../../../test/support/moving-cluster.ts";
 import { PrintedToolIo } from "../../../test/support/tool-io.ts";
 import { consoleConsumer } from "../kafka/console-consumer.ts";
 import { consoleProducer } from "../kafka/console-producer.ts";
+import { doctor } from "./doctor.ts";
 
 test("fills and drains a fourth broker through the controller's death, and loses no record", async () => {
   const settings = ["replica.fetch.max.bytes=2000", "offsets.topic.replication.factor=3", "min.insync.replicas=2"];
@@ -56,7 +58,7 @@ test("fills and drains a fourth broker through the controller's death, and loses
   await brokers.stop(4);
   stop.abort();
   // With --sync, exit code 0 means that every record was acknowledged.
-  expect(await world.settle(producing), writer.stderr).toBe(0);
+  expect({ code: await world.settle(producing), stderr: writer.stderr }).toMatchObject({ code: 0 });
   const received = (): Set<string> => new Set(reader.stdout.trimEnd().split("\n"));
   for (let waits = 0; waits < 60 && received().size < sent.length; waits++) await world.run({ forMs: 1000 });
   expect(received()).toEqual(new Set(sent));
@@ -103,4 +105,18 @@ test("a drain includes a topic that is created while it runs", async () => {
   await create("late", "1");
   expect((await world.settle(ended)).stdout).toContain("Also moving 1 new partition.");
   expect((await partitions()).map(({ replicas }) => replicas)).toEqual([[2], [2]]);
+});
+
+test("the command that the doctor advises gives a topic with one replica more", async () => {
+  const { world, create, odradek, operator } = await movingCluster(3);
+  await create("single", "1", 2);
+  const advice = async () => {
+    const io = new PrintedIo(operator.host);
+    await world.settle(doctor({ bootstrap: "kafka1:9092", dir: "/nowhere", timeout: 2000, json: true }, io));
+    const { findings } = JSON.parse(io.stdout) as { findings: { code: string; commands: string[] }[] };
+    return findings.find(({ code }) => code === "single-replica-topics")?.commands;
+  };
+  expect(await advice()).toEqual(["odradek topics alter single --replication-factor 3"]);
+  expect(await odradek("topics alter single --replication-factor 3")).toMatchObject({ code: 0 });
+  expect(await advice()).toBeUndefined();
 });
