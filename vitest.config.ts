@@ -7,8 +7,9 @@ const shared = { environment: "node" as const, testTimeout: 60_000, hookTimeout:
 const parallel = { ...shared, maxWorkers: availableParallelism() };
 const serial = { ...shared, fileParallelism: false };
 
-/** Unit tests that repeat a run for every disk operation or bit, which is too slow for `npm test`. */
-const EXHAUSTIVE = "src/kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption}.test.ts";
+/** Unit tests that repeat a run for every disk operation or bit, or are otherwise too slow for `npm test`. */
+const EXHAUSTIVE =
+  "src/{kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption},admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts";
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */

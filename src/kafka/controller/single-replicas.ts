@@ -19,8 +19,8 @@ export function warnOfSingleReplicas(state: ControllerState, partitions: readonl
       brokers,
       action:
         key === undefined
-          ? `Create topics with --replication-factor ${factor}, and set default.replication.factor=${factor} on every broker`
-          : `Set ${key}=${factor} on every broker. It applies only when the topic is created`,
+          ? `Run odradek topics alter ${topic} --replication-factor ${factor}, and set default.replication.factor=${factor} on every broker`
+          : `Run odradek topics alter ${topic} --replication-factor ${factor}, and set ${key}=${factor} on every broker`,
     });
   }
 }
