@@ -10,11 +10,21 @@ const serial = { ...shared, fileParallelism: false };
 /** Unit tests that repeat a run for every disk operation or bit, or are otherwise too slow for `npm test`. */
 const EXHAUSTIVE =
   "src/{kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption},admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts";
+/** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */
+const ISOLATED = ["{src/{host,cli,cluster},bench}/**/*.test.ts", "src/kafka/log/{real-disk,work/record-work}.test.ts"];
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */
 const projects = [
-  { ...parallel, name: "unit", include: ["{src,bench,test/house,test/golden}/**/*.test.ts"], exclude: [EXHAUSTIVE] },
+  {
+    ...parallel,
+    name: "unit",
+    include: ["{src,test/house,test/golden}/**/*.test.ts"],
+    exclude: [EXHAUSTIVE, ...ISOLATED],
+    isolate: false,
+    restoreMocks: true,
+  },
+  { ...parallel, name: "unit-isolated", include: ISOLATED, exclude: [EXHAUSTIVE] },
   { ...parallel, name: "exhaustive", include: [EXHAUSTIVE] },
   { ...serial, name: "e2e", include: ["test/e2e/*.test.ts"] },
   { ...serial, name: "system", include: ["test/system/*.test.ts"] },
