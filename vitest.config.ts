@@ -11,7 +11,10 @@ const serial = { ...shared, fileParallelism: false };
 const EXHAUSTIVE =
   "src/{kafka/log/{cleaner/cleaner,cleaner/crash,recovery/corruption},admin/rebalance/plan,cli/odradek/rebalance-faults}.test.ts";
 /** Unit tests that use this machine or replace modules. The others share their workers, which halves their time. */
-const ISOLATED = ["{src/{host,cli,cluster},bench}/**/*.test.ts", "src/kafka/log/{real-disk,work/record-work}.test.ts"];
+const ISOLATED = [
+  "{src/{host,cli,cluster},bench}/**/*.test.ts",
+  "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
+];
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */
