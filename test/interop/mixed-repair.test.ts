@@ -29,9 +29,10 @@ test.runIf(classPath !== undefined)(
       PARTITIONS.map((partition) => Buffer.concat(broker.segments("t", partition).map((path) => readFileSync(path))));
     const written = stored(apache);
     const expectRepaired = async () => {
-      await eventually("repairs", () => ours.output.match(/Repaired a damaged replica/g)?.length === 2, 60_000);
+      await eventually("a repair", () => ours.output.includes("Repaired a damaged replica"), 60_000);
+      await expect.poll(() => stored(ours), { timeout: 60_000 }).toEqual(written);
       await cluster.inSync("t");
-      expect([stored(apache), stored(ours)]).toEqual([written, written]);
+      expect(stored(apache)).toEqual(written);
     };
 
     await ours.kill();
