@@ -174,3 +174,13 @@ test("returns an oversized first batch once per response, or per partition until
     ),
   ).toEqual(["0 1", "0 1", "0 1"]);
 });
+
+test("a read that a replica's deletion interrupts reports the deletion, not a disk failure", async () => {
+  const bench = new PartitionBench({ tailBytesMax: 0 });
+  const partition = bench.led();
+  append(partition);
+  const fetching = start(bench, [{ partition }]);
+  partition.stop(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+  await bench.settle(partition.log.abandon());
+  expect((await bench.settle(fetching)).map(summarize)).toEqual([`error ${ErrorCode.UNKNOWN_TOPIC_OR_PARTITION}`]);
+});

@@ -165,7 +165,11 @@ export async function readPartition(
     minOneMessage: options.minOneMessage,
   };
   const read = log.readTail(limits) ?? (await log.read(limits));
-  if (read.kind === "refused") return failedFetch(read.error);
+  if (read.kind === "refused") {
+    // Deleting a replica also fails its pending reads, which is no disk failure.
+    const stopped = read.error === ErrorCode.KAFKA_STORAGE_ERROR && !partition.isRunning;
+    return failedFetch(stopped ? partition.check({ currentLeaderEpoch, leaderOnly: false }) : read.error);
+  }
   const aborted =
     options.bound === "lastStableOffset"
       ? log.abortedTransactions(fetchOffset, Math.max(fetchOffset, read.nextOffset))
