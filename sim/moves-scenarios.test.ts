@@ -245,19 +245,15 @@ describe("fetching from the closest replica", () => {
     expect(await ask(c, 1, "r2")).toEqual([-1, true]);
   });
 
-  test.each([[[]], [[`${SELECTOR}LeaderSelector`]]])("with %j the leader serves every rack", async (settings) => {
-    const c = await Cluster.of(2, settings);
-    await c.topic("t", [1, 2]);
-    await c.write("t", 1);
-    expect(await ask(c, 1, "r2")).toEqual([-1, true]);
-  });
-
-  test("any other class is refused", () => {
-    const c = new Cluster(1);
-    expect(() => c.startOn(c.node(1).host, 1, ["replica.selector.class=com.example.Mine"])).toThrow(
-      /replica\.selector\.class.*RackAwareReplicaSelector.*can't be loaded/s,
-    );
-  });
+  test.each([[[]], [[`${SELECTOR}LeaderSelector`]], [["replica.selector.class=com.example.Mine"]]])(
+    "with %j the leader serves every rack",
+    async (settings) => {
+      const c = await Cluster.of(2, settings);
+      await c.topic("t", [1, 2]);
+      await c.write("t", 1);
+      expect(await ask(c, 1, "r2")).toEqual([-1, true]);
+    },
+  );
 });
 
 describe("moves between log directories", () => {

@@ -325,3 +325,9 @@ test.each([
   const reading = readBrokerConfig(parseProperties(`${guide}${line}`, "server.properties"), "server.properties");
   expect(reading.config.queuedMaxRequestBytes).toBe(bytes);
 });
+
+test("a replica selector that cannot be loaded gets a warning", () => {
+  const text = "zookeeper.connect=z:2181\nreplica.selector.class=com.example.Mine";
+  const { warnings } = readBrokerConfig(parseProperties(text, "server.properties"), "server.properties");
+  expect(warnings).toEqual([expect.stringMatching(/^server.properties:2: .*consumers read from the leader/)]);
+});

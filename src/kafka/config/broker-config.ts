@@ -8,6 +8,7 @@ import { repeated } from "../../lib/repeated.ts";
 import type { ApiVersion } from "./api-version.ts";
 import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } from "./api-version.ts";
 import { brokerKeys } from "./broker-keys.ts";
+import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "./keys/log.ts";
 import { ownKeys } from "./keys/own.ts";
 import { listenerConnectionsMax, parseListenerKey } from "./listener-keys.ts";
 import type { Endpoint, SecurityProtocol } from "./listeners.ts";
@@ -106,6 +107,11 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     "a directory is listed more than once: remove the duplicate",
   );
   checkZooKeeper(reading, properties);
+  if (![null, RACK_AWARE_SELECTOR, LEADER_SELECTOR].includes(values.replicaSelectorClass ?? null))
+    reading.warn(
+      properties.get("replica.selector.class"),
+      `Java classes can't be loaded, so consumers read from the leader. Use ${RACK_AWARE_SELECTOR}`,
+    );
   for (const { property, message } of unusableProviders(properties)) reading.warn(property, message);
   reading.throwIfInvalid();
   const config: BrokerConfig = {

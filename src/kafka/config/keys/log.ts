@@ -18,7 +18,7 @@ export const oneFormat =
 const policyClass = "Java classes can't be loaded, and ignoring the policy would allow requests that it should reject";
 
 export const RACK_AWARE_SELECTOR = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
-const LEADER_SELECTOR = "org.apache.kafka.common.replica.LeaderSelector";
+export const LEADER_SELECTOR = "org.apache.kafka.common.replica.LeaderSelector";
 
 /** Topic defaults and log directories. */
 export const logKeys = {
@@ -297,10 +297,6 @@ export const replicationKeys = {
   "inter.broker.listener.name": string(null, { doc: "Name of the listener that brokers use to reach each other" }),
   "replica.selector.class": string(null, {
     doc: "Selects the replica that a consumer reads from: the leader, or an in-sync replica in its client.rack",
-    check: {
-      allowed: `${RACK_AWARE_SELECTOR} or ${LEADER_SELECTOR} (other Java classes can't be loaded)`,
-      test: (name) => name === RACK_AWARE_SELECTOR || name === LEADER_SELECTOR,
-    },
   }),
 
   "controlled.shutdown.max.retries": int(3, {
