@@ -15,7 +15,7 @@ jobs:
   check:
     # .ci/run for every change; .ci/full nightly and on request.
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 75
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
