@@ -13,7 +13,7 @@ import { runningCluster, UNIDENTIFIED_REASON } from "../../cluster/cluster-lock.
 import { clusterStatus, isHealthy, type ClusterStatus } from "../../cluster/status.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { loadNode } from "../doctor/node-files.ts";
-import { MISSING, tableLines } from "../print/table.ts";
+import { fittedTable, MISSING } from "../print/table.ts";
 import { ExitCode } from "./io.ts";
 import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
 
@@ -70,7 +70,7 @@ async function surveyedStatus(target: ClusterTarget, options: StatusOptions, io:
         error === null ? (controller ? "up, controller" : "up") : `down: ${error}`,
       ]),
     ];
-    if (rows.length > 0) for (const line of table(["SERVICE", "ID", "ADDRESS", "STATE"], rows)) io.out(line);
+    if (rows.length > 0) for (const line of fittedTable(["SERVICE", "ID", "ADDRESS", "STATE"], rows)) io.out(line);
     for (const line of partitionLines({ underReplicated, offline })) io.out(line);
   }
   if (!healthy) for (const line of hints(cluster)) io.err(line);
@@ -112,14 +112,10 @@ function lines({ nodes, underReplicated, offline }: ClusterStatus): string[] {
     member ?? "down",
     broker ? (controller ? "up, controller" : "up") : "down",
   ]);
-  return [...table(["NODE", "PROCESS", "ZOOKEEPER", "BROKER"], rows), ...partitionLines({ underReplicated, offline })];
-}
-
-function table(titles: readonly string[], rows: readonly (readonly string[])[]): string[] {
-  return tableLines(
-    titles.map((title) => ({ title, width: title.length, grows: true })),
-    rows,
-  );
+  return [
+    ...fittedTable(["NODE", "PROCESS", "ZOOKEEPER", "BROKER"], rows),
+    ...partitionLines({ underReplicated, offline }),
+  ];
 }
 
 function partitionLines({ underReplicated, offline }: Omit<ClusterStatus, "nodes">): string[] {

@@ -26,3 +26,13 @@ export function tableLines(
       .join(" ");
   return [toLine(columns.map(({ title }) => title)), ...shown.map(toLine)];
 }
+
+export type Cell = string | number | bigint | null;
+
+/** A table whose columns are as wide as their contents. */
+export function fittedTable(titles: readonly string[], rows: readonly (readonly Cell[])[]): string[] {
+  return tableLines(
+    titles.map((title) => ({ title, width: title.length, grows: true })),
+    rows.map((row) => row.map((cell) => String(cell ?? MISSING))),
+  );
+}

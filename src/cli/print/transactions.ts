@@ -1,21 +1,12 @@
 import { partitionName } from "../../admin/partitions.ts";
 import { OPEN_STATES, type AbortPlan, type OpenTransaction, type StableOffset } from "../../admin/transactions.ts";
 import type { DescribedTransaction, ListedTransaction } from "../../kafka/client/transaction-admin.ts";
-import { MISSING, tableLines } from "./table.ts";
+import { fittedTable, type Cell } from "./table.ts";
 
 /** The output of `odradek transactions`, as lines. */
 
-type Cell = string | number | bigint | null;
-
-function table(titles: readonly string[], rows: readonly (readonly Cell[])[]): string[] {
-  return tableLines(
-    titles.map((title) => ({ title, width: title.length, grows: true })),
-    rows.map((row) => row.map((cell) => String(cell ?? MISSING))),
-  );
-}
-
 export function listedLines(listed: readonly ListedTransaction[]): string[] {
-  return table(
+  return fittedTable(
     ["TRANSACTIONAL-ID", "COORDINATOR", "PRODUCER-ID", "STATE"],
     listed.map(({ transactionalId, coordinator, producerId, state }) => [
       transactionalId,
@@ -27,7 +18,7 @@ export function listedLines(listed: readonly ListedTransaction[]): string[] {
 }
 
 export function describedLines(described: readonly DescribedTransaction[], nowMs: number): string[] {
-  return table(
+  return fittedTable(
     ["TRANSACTIONAL-ID", "COORDINATOR", "PRODUCER-ID", "EPOCH", "STATE", "OPEN-MS", "TIMEOUT-MS", "PARTITIONS"],
     described.map((one) => [
       one.transactionalId,
@@ -49,7 +40,7 @@ function openCells({ startOffset, producerId, producerEpoch, transactionalId, st
 }
 
 export function hangingLines(hanging: readonly OpenTransaction[]): string[] {
-  return table(
+  return fittedTable(
     ["TOPIC", "PARTITION", ...OPEN_TITLES],
     hanging.map((one) => [one.topic, one.partition, ...openCells(one)]),
   );
@@ -57,7 +48,7 @@ export function hangingLines(hanging: readonly OpenTransaction[]): string[] {
 
 /** One row for each open transaction, and one for each partition that has none. */
 export function stableOffsetLines(partitions: readonly StableOffset[]): string[] {
-  return table(
+  return fittedTable(
     ["TOPIC", "PARTITION", "LAST-STABLE-OFFSET", "HIGH-WATERMARK", ...OPEN_TITLES],
     partitions.flatMap(({ topic, partition, lastStableOffset, highWatermark, transactions }) =>
       (transactions.length === 0 ? [OPEN_TITLES.map(() => null)] : transactions.map(openCells)).map((cells) => [

@@ -1,7 +1,6 @@
 import { AssertionFailure } from "../../lib/assert.ts";
 import { OperationalError, errorCode, plainMessage, toError } from "../../lib/error.ts";
 import { forEach } from "../../lib/for-each.ts";
-import { repeated } from "../../lib/repeated.ts";
 import { Slots } from "../../lib/slots.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import type { Timer } from "../../host/clock.ts";
@@ -151,15 +150,9 @@ export class LogManager {
   /**
    * Locks the directories and loads all logs. Rejects if a directory is in use (ERR_LOG_DIRECTORY_LOCKED), if it has
    * unexpected contents (ERR_LOG_DIRECTORY_NAME, ERR_DUPLICATE_LOG, ERR_SEGMENT_OVERFLOW), or if all directories fail
-   * (ERR_NO_LOG_DIRECTORY) or one is named twice (ERR_LOG_DIRECTORY_TWICE).
+   * (ERR_NO_LOG_DIRECTORY).
    */
   static async open(options: LogManagerOptions): Promise<LogManager> {
-    const [twice] = repeated(options.directories);
-    if (twice !== undefined)
-      throw new OperationalError(
-        "ERR_LOG_DIRECTORY_TWICE",
-        `log.dirs names ${twice} more than once: remove the duplicate`,
-      );
     const manager = new LogManager(options);
     try {
       await manager.#load();

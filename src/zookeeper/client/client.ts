@@ -149,6 +149,8 @@ export class ZooKeeperClient {
     this.#session = options.session;
     this.#timeoutMs = options.sessionTimeoutMs;
     this.#tasks = new TaskGroup((error) => host.fail(error));
+    const { digest } = options;
+    if (digest !== undefined) this.addAuth("digest", Buffer.from(`${digest.user}:${digest.password}`));
   }
 
   /** Connects, and stays connected until `close`. */
@@ -551,15 +553,6 @@ export class ZooKeeperClient {
       timeoutMs: response.timeOut,
       resumed,
     });
-    const { digest } = this.#options;
-    if (digest !== undefined)
-      link.send(
-        packet(
-          Xid.auth,
-          OpCode.auth,
-          authPacket.encode({ type: 0, scheme: "digest", auth: Buffer.from(`${digest.user}:${digest.password}`) }),
-        ),
-      );
     for (const auth of this.#authPackets) link.send(auth);
     for (const body of this.#watchPackets()) link.send(packet(Xid.setWatches, OpCode.setWatches, body));
     this.#notify((listener) =>

@@ -9,6 +9,7 @@ import { offsetFetch, type offsetFetchResponse } from "../../protocol/messages/o
 import { readConsumerOffset } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
+import { byTopic } from "../by-topic.ts";
 
 export interface OffsetFetchServices {
   readonly groups: Pick<GroupCoordinator, "fetchOffsets">;
@@ -44,17 +45,17 @@ export function offsetFetchRoute(services: OffsetFetchServices): Route {
     if (apiVersion >= GROUPS_FROM) {
       const groups = request.groups.map(({ groupId, topics }) => {
         const { error, offsets } = fetchOffsets(groupId, wantedOf(topics));
-        return { groupId, topics: error === ErrorCode.NONE ? byTopic(offsets) : [], errorCode: error };
+        return { groupId, topics: error === ErrorCode.NONE ? topicsOf(offsets) : [], errorCode: error };
       });
       return { topics: [], groups };
     }
     const wanted = wantedOf(request.topics);
-    if (apiVersion === 0) return { topics: byTopic(await stored(request.groupId, wanted ?? [])), groups: [] };
+    if (apiVersion === 0) return { topics: topicsOf(await stored(request.groupId, wanted ?? [])), groups: [] };
     const { error, offsets } = fetchOffsets(request.groupId, wanted);
-    if (error === ErrorCode.NONE) return { topics: byTopic(offsets), groups: [] };
+    if (error === ErrorCode.NONE) return { topics: topicsOf(offsets), groups: [] };
     if (apiVersion >= GROUP_ERROR_FROM) return { topics: [], errorCode: error, groups: [] };
     return {
-      topics: byTopic(
+      topics: topicsOf(
         (wanted ?? []).flatMap(({ topic, partitions }) =>
           partitions.map((partition) => nothing(topic, partition, error)),
         ),
@@ -94,21 +95,14 @@ function nothing(topic: string, partition: number, error: ErrorCode): FetchedOff
   return { topic, partition, offset: -1, leaderEpoch: -1, metadata: "", error };
 }
 
-function byTopic(offsets: readonly FetchedOffset[]): Topic[] {
-  const topics = new Map<string, Topic["partitions"][number][]>();
-  for (const { topic, partition, offset, leaderEpoch, metadata, error } of offsets) {
-    const described = {
-      partitionIndex: partition,
-      committedOffset: offset,
-      committedLeaderEpoch: leaderEpoch,
-      metadata,
-      errorCode: error,
-    };
-    const partitions = topics.get(topic);
-    if (partitions === undefined) topics.set(topic, [described]);
-    else partitions.push(described);
-  }
-  return Array.from(topics, ([name, partitions]) => ({ name, partitions }));
+function topicsOf(offsets: readonly FetchedOffset[]): Topic[] {
+  return byTopic(offsets, ({ partition, offset, leaderEpoch, metadata, error }) => ({
+    partitionIndex: partition,
+    committedOffset: offset,
+    committedLeaderEpoch: leaderEpoch,
+    metadata,
+    errorCode: error,
+  }));
 }
 
 function requiredActions(request: Decoded<typeof offsetFetch.request>, apiVersion: number): Action[] {

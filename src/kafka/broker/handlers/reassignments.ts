@@ -5,6 +5,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { toBrokerId } from "../../protocol/ids.ts";
 import { alterPartitionReassignments } from "../../protocol/messages/alter-partition-reassignments.ts";
 import { listPartitionReassignments } from "../../protocol/messages/list-partition-reassignments.ts";
+import { byTopic } from "../by-topic.ts";
 
 const ACCEPTED = { throttleTimeMs: 0, errorCode: ErrorCode.NONE, errorMessage: null };
 const NOT_CONTROLLER = {
@@ -62,17 +63,4 @@ export function reassignmentRoutes(
       },
     ),
   ];
-}
-
-function byTopic<T extends { readonly topic: string }, P>(
-  items: readonly T[],
-  toPartition: (item: T, index: number) => P,
-): { name: string; partitions: P[] }[] {
-  const topics = new Map<string, P[]>();
-  for (const [index, item] of items.entries()) {
-    const partitions = topics.get(item.topic) ?? [];
-    topics.set(item.topic, partitions);
-    partitions.push(toPartition(item, index));
-  }
-  return Array.from(topics, ([name, partitions]) => ({ name, partitions }));
 }

@@ -6,7 +6,7 @@ import { ErrorCode } from "../../protocol/error-codes.ts";
 import { writeTxnMarkers } from "../../protocol/messages/write-txn-markers.ts";
 import { anyTopicInMetadata, countPartitions } from "../../znodes/operations.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
-import { byTopic } from "./by-topic.ts";
+import { byTopic } from "../by-topic.ts";
 import type { MarkerWriter } from "./marker-writer.ts";
 import { PeerRequests, type Peers } from "./peer-requests.ts";
 
@@ -80,7 +80,7 @@ export class MarkerSender {
    */
   async #skipDeleted(unknown: readonly TopicPartition[]): Promise<MarkerResult[]> {
     const results: MarkerResult[] = [];
-    for (const { name: topic, partitions } of byTopic(unknown)) {
+    for (const { name: topic, partitions } of byTopic(unknown, ({ partition }) => partition)) {
       const count = await this.#partitionCount(topic);
       for (const partition of partitions)
         results.push({
@@ -108,7 +108,10 @@ export class MarkerSender {
     const markers = items.map(({ marker, partitions }) => ({
       ...marker,
       transactionResult: marker.committed,
-      topics: byTopic(partitions).map(({ name, partitions: partitionIndexes }) => ({ name, partitionIndexes })),
+      topics: byTopic(partitions, ({ partition }) => partition).map(({ name, partitions: partitionIndexes }) => ({
+        name,
+        partitionIndexes,
+      })),
     }));
     const { response } = await connection.send(writeTxnMarkers, () => ({ markers }), {
       versions: { last: 0 },

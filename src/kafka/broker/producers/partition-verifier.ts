@@ -9,7 +9,7 @@ import { TRANSACTION_STATE_TOPIC } from "../../protocol/internal-topics.ts";
 import { addPartitionsToTxn, LAST_CLIENT_VERSION } from "../../protocol/messages/add-partitions-to-txn.ts";
 import type { Partition } from "../../replication/partition.ts";
 import type { CoordinatorTopic } from "../topics/coordinator-topic.ts";
-import { byTopic } from "./by-topic.ts";
+import { byTopic } from "../by-topic.ts";
 import { PeerRequests, type Peers } from "./peer-requests.ts";
 
 export interface PartitionVerifierOptions {
@@ -121,7 +121,11 @@ export class PartitionVerifier {
     if ((connection.served.get(addPartitionsToTxn.key)?.last ?? -1) <= LAST_CLIENT_VERSION)
       return new Map(items.map((item) => [item.transactionalId, errorsOf(item, () => ErrorCode.NONE)]));
     const request = {
-      transactions: items.map((item) => ({ ...item, verifyOnly: true, topics: byTopic(item.partitions) })),
+      transactions: items.map((item) => ({
+        ...item,
+        verifyOnly: true,
+        topics: byTopic(item.partitions, ({ partition }) => partition),
+      })),
       v3AndBelowTransactionalId: "",
       v3AndBelowProducerId: -1,
       v3AndBelowProducerEpoch: -1,
