@@ -32,7 +32,7 @@ export class NodeChild {
   readonly serving: Promise<boolean>;
   readonly ended: Promise<NodeEnd>;
   readonly #child: ChildProcess;
-  #brokerStopped: () => void = () => undefined;
+  readonly #brokerStopped: Promise<void>;
 
   constructor(node: NodePaths) {
     const log = logOf(node);
@@ -49,10 +49,12 @@ export class NodeChild {
     let message: string | undefined;
     let serves: (is: boolean) => void = () => undefined;
     this.serving = new Promise((resolve) => (serves = resolve));
+    let brokerStopped: () => void = () => undefined;
+    this.#brokerStopped = new Promise((resolve) => (brokerStopped = resolve));
     this.ended = new Promise((resolve) => {
       const end = (code: number | null, signal: NodeJS.Signals | null): void => {
         serves(false);
-        this.#brokerStopped();
+        brokerStopped();
         resolve({ code, signal, message });
       };
       child.once("exit", end);
@@ -64,7 +66,7 @@ export class NodeChild {
     });
     child.on("message", (report: NodeReport) => {
       if (report.kind === "serving") serves(true);
-      else if (report.kind === "broker stopped") this.#brokerStopped();
+      else if (report.kind === "broker stopped") brokerStopped();
       else message = report.message;
     });
   }
@@ -75,9 +77,8 @@ export class NodeChild {
 
   /** Resolves when its broker has left the cluster, or the process has ended. */
   async stopBroker(handOver: boolean): Promise<void> {
-    const stopped = new Promise<void>((resolve) => (this.#brokerStopped = resolve));
     this.#send({ kind: "stop broker", handOver });
-    await Promise.race([stopped, this.ended]);
+    await this.#brokerStopped;
   }
 
   /** Resolves when the process has ended. */

@@ -116,21 +116,34 @@ export class Supervisor {
 
   /** Signals one node's process, and does not restart it. */
   async killNode(id: number, signal: NodeJS.Signals): Promise<void> {
-    const node = this.#node(id);
-    node.held = true;
-    clearTimeout(node.timer);
-    node.child?.kill(signal);
-    await node.child?.ended;
+    const child = this.#hold(id);
+    child?.kill(signal);
+    await child?.ended;
+  }
+
+  /** Stops one node cleanly, and does not restart it. Its broker hands over its partitions if a quorum is running. */
+  async stopNode(id: number): Promise<void> {
+    const child = this.#hold(id);
+    await child?.stopBroker(this.pids.size > 1 && this.pids.size * 2 > this.#nodes.size);
+    await child?.stopMember();
   }
 
   /** Starts a node that is down. Resolves when its broker serves. */
   async startNode(id: number): Promise<void> {
     const node = this.#node(id);
     if (node.child !== undefined) return;
+    clearTimeout(node.timer);
     node.held = false;
     node.quickDeaths = 0;
     const child = this.#launch(node);
     if (!(await child.serving)) throw startFailure(node.paths, await child.ended);
+  }
+
+  #hold(id: number): NodeChild | undefined {
+    const node = this.#node(id);
+    node.held = true;
+    clearTimeout(node.timer);
+    return node.child;
   }
 
   #node(id: number): Supervised {
