@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from "node:child_process";
+import { execFileSync, spawn, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import fs from "node:fs";
 import { cpus, tmpdir } from "node:os";
@@ -18,9 +18,16 @@ import { must } from "../src/lib/assert.ts";
 import { cpuMs, loadAverage, memoryMb } from "./processes.ts";
 import { spread } from "./statistics.ts";
 
-/** Measures start time, idle cost and failover time of a three-node cluster, and prints them with their targets. */
+/**
+ * Measures start time, idle cost and failover time of a three-node cluster, and prints them with their targets.
+ * `--kit-only 1` measures only `startCluster()` and `reset()`.
+ */
 
-const { rounds: ROUNDS, "idle-seconds": IDLE_SECONDS } = numbers({ rounds: 5, "idle-seconds": 20 });
+const {
+  rounds: ROUNDS,
+  "idle-seconds": IDLE_SECONDS,
+  "kit-only": KIT_ONLY,
+} = numbers({ rounds: 5, "idle-seconds": 20, "kit-only": 0 });
 
 const TICK_MS = 2000;
 const SESSION_TIMEOUT_MS = 6000;
@@ -32,6 +39,7 @@ const TARGET = {
   killedLeaderMs: SESSION_TIMEOUT_MS + 2 * TICK_MS + 1000,
   restartedMs: 2000,
   shutdownMs: 1000,
+  resetMs: 100,
 };
 
 const TOPIC = "bench";
@@ -191,6 +199,45 @@ async function starts(): Promise<void> {
     for (const [name, { first, last }] of phases)
       if (first.length > 0)
         figure(`  ${name}, first to last node`, `${ms(spread(first).median)} to ${ms(spread(last).median)}`);
+  }
+}
+
+/** Prints the ms of the first start and of a reset, in a new process as a test file has. */
+const KIT_RUN = `
+  const { startCluster } = require(process.argv[1]);
+  (async () => {
+    let from = performance.now();
+    const cluster = await startCluster(JSON.parse(process.argv[2]));
+    const startMs = performance.now() - from;
+    await cluster.close();
+    const used = await startCluster({ ...JSON.parse(process.argv[2]), topics: [{ name: "t", partitions: 3 }] });
+    await used.produce("t", "record");
+    from = performance.now();
+    await used.reset();
+    console.log(JSON.stringify({ startMs, resetMs: performance.now() - from }));
+    await used.close();
+  })();`;
+
+function kit(): void {
+  const library = resolve(import.meta.dirname, "../bundle/index.js");
+  for (const [nodes, inProcess, startMs] of [
+    [1, true, 150],
+    [3, true, 300],
+    [3, false, TARGET.readyMs],
+  ] as const) {
+    const args = ["-e", KIT_RUN, library, JSON.stringify({ nodes, inProcess })];
+    const runs = Array.from(
+      { length: ROUNDS },
+      () =>
+        JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" })) as Record<"startMs" | "resetMs", number>,
+    );
+    for (const [name, key, targetMs] of [
+      [`startCluster({ nodes: ${nodes}, inProcess: ${inProcess} })`, "startMs", startMs],
+      ["  reset() of a topic with 3 partitions", "resetMs", TARGET.resetMs],
+    ] as const) {
+      const { median, min, max } = spread(runs.map((run) => run[key]));
+      figure(name, `${ms(median)} (${ms(min)} to ${ms(max)})`, `${targetMs} ms`, median <= targetMs);
+    }
   }
 }
 
@@ -471,11 +518,14 @@ async function withUp(name: string, use: (up: Up) => Promise<void>): Promise<voi
 
 try {
   const load = loadAverage();
-  await starts();
-  await withUp("idle", idle);
-  await losses();
-  await withUp("returns", returns);
-  await withUp("shutdown", shutdown);
+  kit();
+  if (KIT_ONLY === 0) {
+    await starts();
+    await withUp("idle", idle);
+    await losses();
+    await withUp("returns", returns);
+    await withUp("shutdown", shutdown);
+  }
   console.log(
     `Node ${process.version}, ${cpus().length} cores, load before ${load}, after ${loadAverage()}; medians of ${ROUNDS} starts each`,
   );

@@ -1,2 +1,3 @@
 /** `import { startCluster } from "odradek"`: a real Kafka cluster for tests. */
-export { startCluster, type LocalCluster, type LocalClusterOptions } from "./cluster/local-cluster.ts";
+export { startCluster } from "./cluster/local-cluster.ts";
+export type * from "./cluster/local-cluster.ts";

@@ -1,16 +1,20 @@
-import { randomInt } from "node:crypto";
-import { appendFile, mkdtemp, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { realHost } from "../host/real/host.ts";
-import { OperationalError } from "../lib/error.ts";
-import { holdsCluster, openCluster, type Cluster, type ClusterNode } from "./cluster-directory.ts";
-import { ClusterLock } from "./cluster-lock.ts";
-import { InProcessNodes } from "./in-process-nodes.ts";
-import { takenPorts } from "./ports.ts";
-import { whenInSync, whenReady } from "./readiness.ts";
-import { Supervisor } from "./supervisor.ts";
-import { checkSystem } from "./system.ts";
+import { startLocalCluster } from "./kit/start.ts";
+
+// This file's declarations are the package's types, so they must not refer to other files or to Node's types.
+
+declare global {
+  // As in TypeScript's lib "esnext.disposable", which users need not enable.
+  interface SymbolConstructor {
+    readonly dispose: unique symbol;
+    readonly asyncDispose: unique symbol;
+  }
+  interface Disposable {
+    [Symbol.dispose](): void;
+  }
+  interface AsyncDisposable {
+    [Symbol.asyncDispose](): PromiseLike<void>;
+  }
+}
 
 export interface LocalClusterOptions {
   /** 3 by default. Must match the cluster in `directory`, if there is one. */
@@ -21,153 +25,141 @@ export interface LocalClusterOptions {
   readonly inProcess?: boolean;
   /** Extra settings for each node's server.properties. Ignored if the cluster already exists. */
   readonly settings?: Readonly<Record<string, string | number | boolean>>;
+  /** Created at the start unless they exist, and again by `reset`. */
+  readonly topics?: readonly (string | TopicOptions)[];
+}
+
+export interface TopicOptions {
+  readonly name: string;
+  /** By default num.partitions, which is 1. */
+  readonly partitions?: number;
+  /** By default the number of nodes, up to 3. */
+  readonly replicationFactor?: number;
+  /** Topic configs, such as `{ "cleanup.policy": "compact" }`. */
+  readonly config?: Readonly<Record<string, string | number | boolean>>;
+}
+
+/** A string is written as UTF-8. */
+export type Data = string | Uint8Array;
+
+export interface RecordOptions {
+  readonly key?: Data | null;
+  /** Null is a tombstone. */
+  readonly value: Data | null;
+  readonly headers?: Readonly<Record<string, Data | null>>;
+  /** By default chosen from the key, as Kafka's Java producer does. */
+  readonly partition?: number;
+  /** Milliseconds since the epoch; by default now. */
+  readonly timestamp?: number;
+}
+
+/** A record, or only its value. */
+export type RecordInput = Data | RecordOptions;
+
+export interface RecordPosition {
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export interface ConsumeOptions {
+  /** Waits until there are at least this many records. */
+  readonly count?: number;
+  /** By default all partitions. */
+  readonly partition?: number;
+  /** Also returns the records of open and aborted transactions. */
+  readonly readUncommitted?: boolean;
+  /** How keys, values and headers are returned: as strings, which is the default, or as Buffers. */
+  readonly encoding?: "utf8" | "bytes";
+  /** 30,000 by default. */
+  readonly timeoutMs?: number;
+}
+
+export interface ConsumedRecord<T extends Data = string> extends RecordPosition {
+  readonly topic: string;
+  readonly timestamp: number;
+  readonly key: T | null;
+  readonly value: T | null;
+  /** Of headers with the same name, the last. */
+  readonly headers: Record<string, T | null>;
+}
+
+/** Give `error`, `disconnect` or `delayMs`; a delay can be combined with either of the others. */
+export interface InjectOptions {
+  /** The API's name in Kafka's protocol, such as "Produce", "Fetch" or "OffsetCommit". */
+  readonly api: string;
+  /** Fails the request with this error instead of executing it: a name such as "NOT_ENOUGH_REPLICAS", or its code. */
+  readonly error?: string | number;
+  /** Closes the connection instead of executing the request. */
+  readonly disconnect?: boolean;
+  /** Holds back the response. The request takes effect at once. */
+  readonly delayMs?: number;
+  /** Matches only requests that name this topic. */
+  readonly topic?: string;
+  /** How many requests to hit, across all nodes. By default all, until the injection is removed. */
+  readonly times?: number;
+}
+
+export interface Injection {
+  /** How many requests it has hit. */
+  readonly count: number;
+  /** Also sends the responses that it is holding back. */
+  remove(): Promise<void>;
 }
 
 /** A cluster for tests. Nodes are numbered from 1. */
 export interface LocalCluster {
+  /** `host:port` of each broker, in order of node. */
+  readonly brokers: string[];
   /** `host:port,…` of the brokers, as every Kafka client takes it. */
   readonly bootstrapServers: string;
   /** `host:port,…` of the ZooKeeper members. */
   readonly zookeeperConnect: string;
+
+  /** Resolves when every broker knows the topic's leaders. Rejects if the topic exists. */
+  createTopic(topic: string | TopicOptions, options?: Omit<TopicOptions, "name">): Promise<void>;
+  /** Writes the records with acks=all, and resolves with their positions in the same order. */
+  produce(topic: string, records: RecordInput | readonly RecordInput[]): Promise<RecordPosition[]>;
+  /** Reads all committed records of a topic without a group, ordered by partition and offset. */
+  consume(topic: string, options?: ConsumeOptions & { readonly encoding?: "utf8" }): Promise<ConsumedRecord[]>;
+  consume(
+    topic: string,
+    options: ConsumeOptions & { readonly encoding: "bytes" },
+  ): Promise<ConsumedRecord<Uint8Array>[]>;
+  /** Ends all faults, starts all nodes, removes transactions, groups and topics, and creates the `topics` option. */
+  reset(): Promise<void>;
+  /** Resolves when the nodes that are not down, paused or isolated lead all partitions and make up their ISRs. */
+  waitUntilHealthy(options?: { readonly timeoutMs?: number }): Promise<void>;
+  /** The node that leads a partition, by default partition 0. Waits for a failover that is due. */
+  leaderOf(topic: string, partition?: number): Promise<number>;
+  /** The last 2,000 log lines of one node or of each, as text. Also works after `close`. */
+  logs(node?: number): string;
+
   /** Kills a node like kill -9; it stays down. With `inProcess`, stops it without a controlled shutdown. */
   kill(node: number): Promise<void>;
-  /** Starts a killed node. Resolves when its broker serves requests. */
+  /** Stops a node with a controlled shutdown, which moves its leaders first; it stays down. */
+  stop(node: number): Promise<void>;
+  /** Starts a killed or stopped node. Resolves when its broker serves requests. */
   start(node: number): Promise<void>;
-  /** Stops all nodes cleanly, and removes a temporary directory. */
+  /** Freezes a node: its connections stay open, but it responds to nobody. */
+  pause(node: number): Promise<void>;
+  resume(node: number): Promise<void>;
+  /** Cuts a node off from the other nodes. Clients still reach it. */
+  isolate(node: number): Promise<void>;
+  /** Ends every isolation. */
+  heal(): Promise<void>;
+  /** Makes clients' requests fail, slow down or lose their connection. Resolves when every node does so. */
+  inject(options: InjectOptions): Promise<Injection>;
+
+  /** Stops all nodes, and removes a temporary directory. */
   close(): Promise<void>;
+  /** Closes the cluster at the end of an `await using` block. */
+  [Symbol.asyncDispose](): Promise<void>;
 }
-
-/** Runs the nodes, as child processes or in this process. */
-interface Nodes {
-  start(): Promise<void>;
-  killNode(id: number): Promise<void>;
-  startNode(id: number): Promise<void>;
-  stop(): Promise<void>;
-  /** Stops all nodes without a clean shutdown. */
-  abandon(): Promise<void>;
-}
-
-/** Below the ephemeral port range. */
-const [PORT_MIN, PORT_MAX] = [10_000, 32_000];
-const KINDS_OF_PORTS = 4;
-const DEFAULT_NODES = 3;
-const PORT_ATTEMPTS_MAX = 25;
 
 /**
  * Starts a cluster on free ports of this machine. Resolves when it is ready: every broker registered, a controller
- * elected. If it cannot start, rejects with the cause and leaves nothing running.
+ * elected, `topics` created. If it cannot start, rejects with the cause and leaves nothing running.
  */
-export async function startCluster(options: LocalClusterOptions = {}): Promise<LocalCluster> {
-  checkSystem();
-  const host = realHost({ logLevel: "silent" });
-  const directory = options.directory ?? (await mkdtemp(join(tmpdir(), "odradek-")));
-  const removeTemporary = async (): Promise<void> => {
-    if (options.directory === undefined) await rm(directory, { recursive: true, force: true });
-  };
-  try {
-    const cluster = await openOnFreePorts(directory, options);
-    const lock = await ClusterLock.take(host.disk, directory);
-    let died: (error: Error) => void;
-    const dead = new Promise<never>((_, reject) => (died = reject));
-    const nodes =
-      options.inProcess === true
-        ? new InProcessNodes(cluster.nodes)
-        : supervised(cluster.nodes, (error) => died(error));
-    const waiting = new AbortController();
-    const ready = async (): Promise<void> => {
-      await nodes.start();
-      const brokers = cluster.nodes.map(({ kafka }) => kafka);
-      await whenReady(host, brokers, waiting.signal);
-      await whenInSync(host, brokers, waiting.signal);
-    };
-    try {
-      await Promise.race([ready(), dead]);
-    } catch (error) {
-      waiting.abort();
-      await nodes.abandon();
-      await lock.release();
-      throw error;
-    }
-    let closing: Promise<void> | undefined;
-    const close = async (): Promise<void> => {
-      await nodes.stop();
-      await lock.release();
-      await removeTemporary();
-    };
-    return {
-      bootstrapServers: cluster.nodes.map(({ kafka }) => `${kafka.host}:${kafka.port}`).join(","),
-      zookeeperConnect: cluster.nodes.map(({ zookeeper }) => `${zookeeper.host}:${zookeeper.port}`).join(","),
-      kill: (node) => nodes.killNode(known(cluster, node)),
-      start: (node) => nodes.startNode(known(cluster, node)),
-      // A test and its afterEach may both call it.
-      close: () => (closing ??= close()),
-    };
-  } catch (error) {
-    await removeTemporary();
-    throw error;
-  }
-}
-
-function supervised(nodes: readonly ClusterNode[], onDeath: (error: Error) => void): Nodes {
-  const supervisor = new Supervisor({
-    nodes,
-    restarts: false,
-    onEvent: (event) => {
-      if (event.kind === "died")
-        onDeath(
-          new OperationalError("ERR_NODE", `node ${event.node} died (${event.how}) before the cluster was ready`),
-        );
-    },
-  });
-  return {
-    start: () => supervisor.start(),
-    killNode: (id) => supervisor.killNode(id, "SIGKILL"),
-    startNode: (id) => supervisor.startNode(id),
-    stop: () => supervisor.stop(),
-    abandon: () => supervisor.kill(),
-  };
-}
-
-function known(cluster: Cluster, node: number): number {
-  if (cluster.nodes.some(({ id }) => id === node)) return node;
-  throw new OperationalError(
-    "ERR_USAGE",
-    `there is no node ${node}: the cluster has ${cluster.nodes.map(({ id }) => id).join(", ")}`,
-  );
-}
-
-/** An existing cluster keeps its ports. */
-async function openOnFreePorts(
-  directory: string,
-  { nodes: wanted, settings = {} }: LocalClusterOptions,
-): Promise<Cluster> {
-  if (await holdsCluster(directory)) return openCluster(directory, { nodes: wanted });
-  const nodes = wanted ?? DEFAULT_NODES;
-  const first = await freePorts(nodes * KINDS_OF_PORTS);
-  const cluster = await openCluster(directory, {
-    nodes,
-    kafkaPort: first,
-    zookeeperPort: first + nodes,
-    quorumPort: first + 2 * nodes,
-    electionPort: first + 3 * nodes,
-  });
-  const lines = Object.entries(settings)
-    .map(([key, value]) => `${key}=${value}\n`)
-    .join("");
-  for (const { serverProperties } of cluster.nodes) await appendFile(serverProperties, lines);
-  return cluster;
-}
-
-/** The first of `count` consecutive free ports. */
-async function freePorts(count: number): Promise<number> {
-  for (let attempt = 1; ; attempt++) {
-    const first = randomInt(PORT_MIN, PORT_MAX - count);
-    const listens = Array.from({ length: count }, (_, at) => ({ flag: "", host: "localhost", port: first + at }));
-    if ((await takenPorts(listens)).length === 0) return first;
-    if (attempt >= PORT_ATTEMPTS_MAX)
-      throw new OperationalError(
-        "EADDRINUSE",
-        `no ${count} free ports in a row were found between ${PORT_MIN} and ${PORT_MAX}`,
-      );
-  }
+export function startCluster(options: LocalClusterOptions = {}): Promise<LocalCluster> {
+  return startLocalCluster(options);
 }

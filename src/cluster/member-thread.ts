@@ -5,18 +5,22 @@ import { OperationalError } from "../lib/error.ts";
 import type { FamilyType } from "../lib/metrics.ts";
 import { multiline } from "../lib/printable.ts";
 import type { Observation, Observed } from "../node/metrics-endpoint.ts";
+import type { HostFaults } from "./faults/fault-state.ts";
 
 export interface MemberThreadOptions {
   readonly zookeeperProperties: string;
+  /** Without them, the member has no hooks for faults. */
+  readonly faults?: HostFaults | undefined;
 }
 
-export type MemberCommand = "observe" | "stop";
+export type MemberCommand = "observe" | "stop" | HostFaults;
 
 export type MemberReport =
   /** The response to `observe`. */
   | { readonly kind: "observed"; readonly unready: string | undefined; readonly families: readonly RenderedFamily[] }
   | { readonly kind: "listening" }
   | { readonly kind: "stopped" }
+  | { readonly kind: "faults set" }
   /** `code` is undefined for an unexpected error. */
   | { readonly kind: "failed"; readonly code: string | undefined; readonly message: string };
 
@@ -40,6 +44,8 @@ export class MemberThread implements Observed {
   readonly ended: Promise<number>;
   /** Pending `observe` calls, oldest first. */
   readonly #pending: ((observation: Observation) => void)[] = [];
+  /** Pending `setFaults` calls, oldest first. */
+  readonly #settingFaults: (() => void)[] = [];
   #over = false;
 
   private constructor(worker: Worker) {
@@ -47,6 +53,7 @@ export class MemberThread implements Observed {
     this.ended = new Promise((resolve) => worker.once("exit", resolve));
     worker.on("message", (report: MemberReport) => {
       if (report.kind === "observed") this.#observed(report);
+      else if (report.kind === "faults set") this.#settingFaults.shift()?.();
     });
     worker.once("exit", () => {
       this.#over = true;
@@ -83,6 +90,13 @@ export class MemberThread implements Observed {
       this.#pending.push(resolve);
       this.#worker.postMessage("observe", []);
     });
+  }
+
+  /** Resolves when the faults are in effect, or the thread has ended. */
+  async setFaults(faults: HostFaults): Promise<void> {
+    const set = new Promise<void>((resolve) => this.#settingFaults.push(resolve));
+    this.#worker.postMessage(faults, []);
+    await Promise.race([set, this.ended]);
   }
 
   #observed(report: Extract<MemberReport, { readonly kind: "observed" }>): void {

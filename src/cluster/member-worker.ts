@@ -12,7 +12,7 @@ import type { MemberCommand, MemberThreadOptions, MemberReport } from "./member-
 
 /** The thread of `MemberThread`. It ends with 0 after a stop, with 1 where the member could not start or stop. */
 const port = must(parentPort, "the thread that started this one");
-const { zookeeperProperties } = workerData as MemberThreadOptions;
+const { zookeeperProperties, faults } = workerData as MemberThreadOptions;
 
 function report(said: MemberReport): void {
   port.postMessage(said);
@@ -26,7 +26,9 @@ function fail(thrown: unknown): void {
 }
 
 async function start(): Promise<void> {
-  const host = realHost({ logLevel: logLevelOf(process.env), dedicatedSyncThread: true });
+  const real = realHost({ logLevel: logLevelOf(process.env), dedicatedSyncThread: true });
+  const faulty = faults && new (await import("./faults/faulty-host.ts")).FaultyHost(real, faults);
+  const host = faulty?.host ?? real;
   const member = await ObservedMember.start(host, zookeeperProperties, undefined, isNodeCountWarning);
   let observer: Observed | undefined;
   const observe = async (): Promise<void> => {
@@ -48,7 +50,9 @@ async function start(): Promise<void> {
     process.exit(0);
   };
   port.on("message", (command: MemberCommand) => {
-    (command === "observe" ? observe() : stop()).catch(fail);
+    if (typeof command === "string") return void (command === "observe" ? observe() : stop()).catch(fail);
+    faulty?.set(command);
+    report({ kind: "faults set" });
   });
   report({ kind: "listening" });
 }

@@ -3,8 +3,9 @@ import fs from "node:fs";
 import process from "node:process";
 import { fileURLToPath } from "node:url";
 import { errorCode } from "../lib/error.ts";
+import type { FaultState } from "./faults/fault-state.ts";
 import { openNodeLog } from "./node-log.ts";
-import type { NodeCommand, NodeReport } from "./node-messages.ts";
+import { WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
 import type { ProcessExit } from "./process-exit.ts";
 
 /** What a supervisor needs to know about a node. */
@@ -33,11 +34,15 @@ export class NodeChild {
   readonly ended: Promise<NodeEnd>;
   readonly #child: ChildProcess;
   readonly #brokerStopped: Promise<void>;
+  /** Pending `setFaults` calls, oldest first. */
+  readonly #settingFaults: (() => void)[] = [];
 
-  constructor(node: NodePaths) {
+  /** Without `faults`, the node has no hooks for them. */
+  constructor(node: NodePaths, faults?: FaultState) {
     const log = logOf(node);
     const entry = fileURLToPath(new URL("./node-process.js", import.meta.url));
-    const child = spawn(process.execPath, [entry, node.serverProperties, node.zookeeperProperties], {
+    const args = [node.serverProperties, node.zookeeperProperties, ...(faults === undefined ? [] : [WITH_FAULTS])];
+    const child = spawn(process.execPath, [entry, ...args], {
       env: environment(),
       stdio: ["ignore", log, log, "ipc"],
       // Its own process group, so that only the supervisor gets signals from a terminal or timeout(1).
@@ -67,8 +72,17 @@ export class NodeChild {
     child.on("message", (report: NodeReport) => {
       if (report.kind === "serving") serves(true);
       else if (report.kind === "broker stopped") brokerStopped();
+      else if (report.kind === "faults set") this.#settingFaults.shift()?.();
       else message = report.message;
     });
+    if (faults !== undefined) void this.setFaults(faults);
+  }
+
+  /** Resolves when the faults are in effect, or the process has ended. */
+  async setFaults(state: FaultState): Promise<void> {
+    const set = new Promise<void>((resolve) => this.#settingFaults.push(resolve));
+    this.#send({ kind: "set faults", state });
+    await Promise.race([set, this.ended]);
   }
 
   awaitCommands(): void {

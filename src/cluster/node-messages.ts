@@ -1,6 +1,13 @@
+import type { FaultState } from "./faults/fault-state.ts";
+
 /** The IPC messages between a supervisor and a node's process. */
 
+/** The argument with which `startCluster()` starts a node. The node then waits for its first `set faults`. */
+export const WITH_FAULTS = "--with-faults";
+
 export type NodeCommand =
+  /** Ignored by a node that was started without WITH_FAULTS. */
+  | { readonly kind: "set faults"; readonly state: FaultState }
   /** The supervisor is stopping the whole cluster in order, so the node must ignore a signal sent to all processes. */
   | { readonly kind: "await commands" }
   /** `handOver` asks for a controlled shutdown, which is pointless for the last broker. */
@@ -12,5 +19,6 @@ export type NodeReport =
   /** Its broker is registered and serves. */
   | { readonly kind: "serving" }
   | { readonly kind: "broker stopped" }
+  | { readonly kind: "faults set" }
   /** Why the node did not start. The process then exits. */
   | { readonly kind: "failed"; readonly message: string };

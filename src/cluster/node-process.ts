@@ -1,19 +1,21 @@
 import process from "node:process";
-import { realHost } from "../host/real/host.ts";
+import { realHost, type RealHost } from "../host/real/host.ts";
 import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
 import { errorText, toError } from "../lib/error.ts";
 import { printable } from "../lib/printable.ts";
 import { ObservedBroker } from "../node/observed-broker.ts";
+import { NO_HOST_FAULTS, type FaultState } from "./faults/fault-state.ts";
+import type { NodeFaults } from "./faults/node-faults.ts";
 import { MemberThread } from "./member-thread.ts";
-import type { NodeCommand, NodeReport } from "./node-messages.ts";
+import { WITH_FAULTS, type NodeCommand, type NodeReport } from "./node-messages.ts";
 import { Startup } from "./startup.ts";
 
 /**
  * A node's process: a broker in the main thread and a ZooKeeper member in a worker. It stops when the channel to its
  * supervisor closes. Its arguments are the paths of server.properties and zookeeper.properties.
  */
-const [serverProperties, zookeeperProperties] = process.argv.slice(2);
+const [serverProperties, zookeeperProperties, mode] = process.argv.slice(2);
 const host = realHost({ logLevel: logLevelOf(process.env), foldsLogLines: true });
 const SAME_SIGNAL_MS = 100;
 /** How long a stopping node may still take after it loses its supervisor. */
@@ -25,6 +27,10 @@ let brokerStopped: Promise<void> | undefined;
 let memberStopped: Promise<void> | undefined;
 /** The supervisor is stopping the nodes one by one. */
 let commanded = false;
+/** Only in a node of `startCluster()`. */
+let faults: NodeFaults<RealHost> | undefined;
+/** Settles when the last `set faults` has been handled. */
+let faultsSet: Promise<void> | undefined;
 
 function report(said: NodeReport, sent: () => void = () => undefined): void {
   if (process.connected) process.send?.(said, undefined, undefined, sent);
@@ -42,6 +48,8 @@ function stopMember(): Promise<void> {
 /** Stops and exits, whatever command came before. */
 function stop(handOver: boolean): void {
   if (startup === undefined) process.exit(0);
+  faults?.clear();
+  if (faults !== undefined) void member?.setFaults(NO_HOST_FAULTS);
   stopBroker(handOver)
     .then(stopMember)
     .then(() => process.exit(0), fail);
@@ -71,11 +79,13 @@ process.on("SIGTERM", () => {
 process.on("SIGINT", () => undefined);
 // The other nodes lose their supervisor too, so no broker can take over partitions.
 process.on("disconnect", () => {
+  if (faults?.state.isDisposable === true) process.exit(0);
   // A controlled shutdown in progress would wait a long time for brokers that are now stopping.
   if (brokerStopped !== undefined) setTimeout(() => process.exit(1), ABANDONED_MS_MAX);
   stop(false);
 });
 process.on("message", (command: NodeCommand) => {
+  if (command.kind === "set faults") return void (mode === WITH_FAULTS && setFaults(command.state));
   commanded = true;
   if (command.kind === "await commands") return;
   if (command.kind === "stop broker") stopBroker(command.handOver).then(() => report({ kind: "broker stopped" }), fail);
@@ -85,19 +95,39 @@ process.on("message", (command: NodeCommand) => {
       .then(() => process.exit(0), fail);
 });
 
+/** The first call starts the node. Later ones wait until there is a member to pass the faults on to. */
+function setFaults(state: FaultState): void {
+  const apply = async (): Promise<void> => {
+    if (faults === undefined) {
+      faults = new (await import("./faults/node-faults.ts")).NodeFaults(host, state);
+      await start();
+    } else {
+      faults.set(state);
+      await member?.setFaults(state.host);
+    }
+    report({ kind: "faults set" });
+  };
+  faultsSet = (faultsSet ?? Promise.resolve()).then(apply).catch(failStart);
+}
+
+/** Resolves when the member runs and the broker has begun to start. */
 async function start(): Promise<void> {
   member = await MemberThread.start(host.log, {
     zookeeperProperties: must(zookeeperProperties, "the path of zookeeper.properties"),
+    faults: faults?.state.host,
   });
   void endWith(member);
   if (brokerStopped !== undefined) return;
   const [configPath, others] = [must(serverProperties, "the path of server.properties"), [member]];
-  startup = new Startup((signal) => ObservedBroker.start(host, configPath, [], others, signal));
-  await startup.server;
-  if (brokerStopped === undefined) report({ kind: "serving" });
+  startup = new Startup((signal) =>
+    ObservedBroker.start(faults?.host ?? host, configPath, [], others, signal, faults?.wrapRoutes),
+  );
+  startup.server.then(() => brokerStopped === undefined && report({ kind: "serving" }), failStart);
 }
 
-start().catch((thrown: unknown) => {
+function failStart(thrown: unknown): void {
   // A start may fail because the other nodes are already stopping.
   if (brokerStopped === undefined) fail(thrown);
-});
+}
+
+if (mode !== WITH_FAULTS) start().catch(failStart);

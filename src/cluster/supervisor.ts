@@ -4,6 +4,7 @@ import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import { formatted, multiline } from "../lib/printable.ts";
+import type { FaultState } from "./faults/fault-state.ts";
 import { NodeChild, type NodeEnd, type NodePaths } from "./node-child.ts";
 import { lastLines, rotateNodeLog } from "./node-log.ts";
 import { describeExit } from "./process-exit.ts";
@@ -20,6 +21,8 @@ export interface SupervisorOptions {
   /** Whether a node that dies is restarted. */
   readonly restarts: boolean;
   onEvent(event: SupervisorEvent): void;
+  /** A node's current faults. Only `startCluster()` gives this; without it, nodes have no hooks for faults. */
+  readonly faultsOf?: (node: number) => FaultState;
 }
 
 /** A node that dies this soon after its start has not recovered. */
@@ -121,10 +124,10 @@ export class Supervisor {
     await child?.ended;
   }
 
-  /** Stops one node cleanly, and does not restart it. Its broker hands over its partitions if a quorum is running. */
-  async stopNode(id: number): Promise<void> {
+  /** Stops one node cleanly, and does not restart it. By default it hands over its partitions if a quorum runs. */
+  async stopNode(id: number, handOver = this.pids.size > Math.max(1, this.#nodes.size / 2)): Promise<void> {
     const child = this.#hold(id);
-    await child?.stopBroker(this.pids.size > 1 && this.pids.size * 2 > this.#nodes.size);
+    await child?.stopBroker(handOver);
     await child?.stopMember();
   }
 
@@ -137,6 +140,12 @@ export class Supervisor {
     node.quickDeaths = 0;
     const child = this.#launch(node);
     if (!(await child.serving)) throw startFailure(node.paths, await child.ended);
+  }
+
+  /** Resolves when every running node has applied what `faultsOf` now returns. */
+  async updateFaults(): Promise<void> {
+    const faultsOf = must(this.#options.faultsOf, "the nodes' faults");
+    await Promise.all(Array.from(this.#nodes, async ([id, { child }]) => child?.setFaults(faultsOf(id))));
   }
 
   #hold(id: number): NodeChild | undefined {
@@ -152,7 +161,7 @@ export class Supervisor {
 
   #launch(node: Supervised): NodeChild {
     const { paths } = node;
-    const child = new NodeChild(paths);
+    const child = new NodeChild(paths, this.#options.faultsOf?.(paths.id));
     node.child = child;
     this.#options.onEvent({ kind: "starting", node: paths.id, pid: child.pid });
     void this.#watch(node, child);

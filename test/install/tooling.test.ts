@@ -87,6 +87,28 @@ test.each([
   expect(await project.npx(["tsc", "-p", "types"])).toMatchObject({ code: 0, stdout: "" });
 });
 
+test("`await using` compiles without a special lib, and closes the cluster", async () => {
+  project.write(
+    "using/use.mts",
+    `import { startCluster, type LocalCluster } from "odradek";
+    let kept: LocalCluster;
+    {
+      await using cluster = await startCluster({ nodes: 1, inProcess: true, topics: ["t"] });
+      kept = cluster;
+      await cluster.produce("t", "v");
+      const [{ value }] = await cluster.consume("t");
+      console.log(value?.toUpperCase());
+    }
+    await kept.consume("t").catch((error) => console.log(error.code));`,
+  );
+  const compilerOptions = { module: "nodenext", target: "es2022", strict: true, types: [] };
+  project.write("using/tsconfig.json", JSON.stringify({ compilerOptions, files: ["use.mts"] }));
+  expect(await project.npx(["tsc", "-p", "using"])).toMatchObject({ code: 0, stdout: "" });
+  expect(await project.run("node", ["using/use.mjs"])).toMatchObject({ code: 0, stdout: "V\nERR_CLOSED\n" });
+  const withLib = ["tsc", "-p", "using", "--noEmit", "--lib", "esnext,dom"];
+  expect(await project.npx(withLib)).toMatchObject({ code: 0, stdout: "" });
+});
+
 test("publint and @arethetypeswrong/cli find nothing", async () => {
   const linted = await project.npx(["publint", "run", tarball, "--strict"], { NO_COLOR: "1" });
   expect(linted).toMatchObject({ code: 0, stdout: expect.stringContaining("All good!") });

@@ -1,0 +1,37 @@
+import type { Host } from "../../host/host.ts";
+import { NO_HOST_FAULTS, type FaultState } from "./fault-state.ts";
+import { FaultyHost } from "./faulty-host.ts";
+import { Injector } from "./injector.ts";
+import { claimHit } from "./tally.ts";
+
+/** The hooks of one node of `startCluster()`. No other server creates them. */
+export class NodeFaults<Inner extends Host> {
+  readonly host: Inner;
+  readonly wrapRoutes: Injector["wrapRoutes"];
+  readonly #faulty: FaultyHost<Inner>;
+  readonly #injector: Injector;
+  #state: FaultState;
+
+  constructor(inner: Inner, state: FaultState) {
+    this.#state = state;
+    this.#faulty = new FaultyHost(inner, state.host);
+    this.host = this.#faulty.host;
+    this.#injector = new Injector(this.host.timers, state, ({ tally, times }) => claimHit(tally, state.node, times));
+    this.wrapRoutes = this.#injector.wrapRoutes;
+  }
+
+  get state(): FaultState {
+    return this.#state;
+  }
+
+  set(state: FaultState): void {
+    this.#state = state;
+    this.#faulty.set(state.host);
+    this.#injector.set(state);
+  }
+
+  /** Releases all that is held back, and with it every timer that the hooks have set. */
+  clear(): void {
+    this.set({ ...this.#state, host: NO_HOST_FAULTS, injections: [] });
+  }
+}

@@ -1,0 +1,74 @@
+import type { NewTopic } from "../../kafka/client/cluster-admin.ts";
+import { GroupAdmin } from "../../kafka/client/group-admin.ts";
+import { TransactionAdmin } from "../../kafka/client/transaction-admin.ts";
+import { ErrorCode } from "../../kafka/protocol/error-codes.ts";
+import { GROUP_METADATA_TOPIC, TRANSACTION_STATE_TOPIC } from "../../kafka/protocol/internal-topics.ts";
+import { initProducerId } from "../../kafka/protocol/messages/init-producer-id.ts";
+import { leaveGroup } from "../../kafka/protocol/messages/leave-group.ts";
+import { untilHealthy } from "./health.ts";
+import type { Session } from "./session.ts";
+import { createTopics, deleteAllTopics } from "./topics.ts";
+
+const UNFINISHED = ["Ongoing", "PrepareCommit", "PrepareAbort", "PrepareEpochFence"];
+/** The first LeaveGroup version that takes several members. */
+const MEMBERS_FROM = 3;
+
+/** Empties a cluster whose nodes all run, and creates `topics`. */
+export async function resetData(session: Session, topics: readonly NewTopic[]): Promise<void> {
+  const present = await untilHealthy(session);
+  // Transactions first: their markers need the partitions, and a commit may still bring offsets.
+  if (present.includes(TRANSACTION_STATE_TOPIC)) await abortTransactions(session);
+  const names = topics.map(({ name }) => name);
+  await Promise.all([
+    present.includes(GROUP_METADATA_TOPIC) ? deleteGroups(session) : Promise.resolve(),
+    deleteAllTopics(session, names),
+  ]);
+  await createTopics(session, topics, { mayExist: false });
+  await untilHealthy(session);
+}
+
+/** Takes over each open transaction's id, which aborts the transaction and fences its producer. */
+function abortTransactions(session: Session): Promise<void> {
+  const { client } = session;
+  const admin = new TransactionAdmin(client);
+  return session.until(async () => {
+    const open = await admin.list({ states: UNFINISHED });
+    await Promise.all(
+      open
+        .filter(({ state }) => state === "Ongoing")
+        .map(({ transactionalId, coordinator }) =>
+          client.send(coordinator, initProducerId, () => ({ transactionalId, transactionTimeoutMs: 1 })),
+        ),
+    );
+    return open[0] && `the transaction of ${open[0].transactionalId} is still ${open[0].state}`;
+  });
+}
+
+/** A group must be empty to be deleted, so its members are removed first. */
+function deleteGroups(session: Session): Promise<void> {
+  const { client } = session;
+  const admin = new GroupAdmin(client);
+  return session.until(async () => {
+    const ids = (await admin.list()).map(({ groupId }) => groupId);
+    await Promise.all(
+      (await admin.describe(ids))
+        .filter(({ members }) => members.length > 0)
+        .map(({ groupId, members }) =>
+          client.sendToCoordinator(
+            groupId,
+            leaveGroup,
+            () => ({
+              groupId,
+              memberId: "",
+              members: members.map(({ memberId, groupInstanceId }) => ({ memberId, groupInstanceId, reason: "reset" })),
+            }),
+            ({ errorCode }) => errorCode,
+            { versions: { first: MEMBERS_FROM } },
+          ),
+        ),
+    );
+    const codes = await admin.delete(ids);
+    const left = ids.find((_, at) => codes[at] !== ErrorCode.NONE && codes[at] !== ErrorCode.GROUP_ID_NOT_FOUND);
+    return left === undefined ? undefined : `group ${left} still has members: close its consumers first`;
+  });
+}

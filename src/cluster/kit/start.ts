@@ -1,0 +1,57 @@
+import { realHost } from "../../host/real/host.ts";
+import { must } from "../../lib/assert.ts";
+import { ClusterLock } from "../cluster-lock.ts";
+import type { LocalCluster, LocalClusterOptions } from "../local-cluster.ts";
+import { whenInSync, whenReady } from "../readiness.ts";
+import { checkSystem } from "../system.ts";
+import { FaultPlan } from "./fault-plan.ts";
+import { openOnFreePorts } from "./free-ports.ts";
+import { InProcessNodes } from "./in-process-nodes.ts";
+import { checkClusterOptions } from "./options.ts";
+import { processNodes } from "./process-nodes.ts";
+import { RunningCluster } from "./running-cluster.ts";
+import { removeAbandonedDirectories, TemporaryDirectory } from "./temporary-directory.ts";
+import { createTopics } from "./topics.ts";
+
+export async function startLocalCluster(options: LocalClusterOptions): Promise<LocalCluster> {
+  const topics = checkClusterOptions(options);
+  checkSystem();
+  const host = realHost({ logLevel: "silent" });
+  const swept = removeAbandonedDirectories();
+  const temporary = options.directory === undefined ? new TemporaryDirectory() : undefined;
+  const directory = options.directory ?? must(temporary, "a temporary directory").path;
+  let lock: ClusterLock | undefined;
+  let running: RunningCluster | undefined;
+  const release = async (): Promise<void> => {
+    await lock?.release();
+    await temporary?.remove();
+  };
+  const waiting = new AbortController();
+  try {
+    const cluster = await openOnFreePorts(directory, options);
+    lock = await ClusterLock.take(host.disk, directory);
+    let died: (error: Error) => void;
+    const dead = new Promise<never>((_, reject) => (died = reject));
+    const plan = new FaultPlan(cluster.nodes, temporary !== undefined);
+    const nodes =
+      options.inProcess === true
+        ? new InProcessNodes(cluster.nodes, plan.stateOf)
+        : processNodes(cluster.nodes, plan.stateOf, (error) => died(error));
+    const started = new RunningCluster({ host, cluster, nodes, plan, topics, release, isDisposable: !!temporary });
+    running = started;
+    const ready = async (): Promise<void> => {
+      await nodes.start();
+      const brokers = cluster.nodes.map(({ kafka }) => kafka);
+      await whenReady(host, brokers, waiting.signal);
+      if (temporary === undefined) await whenInSync(host, brokers, waiting.signal);
+      await started.call("startCluster()", (session) => createTopics(session, topics, { mayExist: true }));
+      await swept;
+    };
+    await Promise.race([ready(), dead]);
+    return started.members();
+  } catch (error) {
+    waiting.abort();
+    await (running?.close({ isClean: false }) ?? release());
+    throw error;
+  }
+}

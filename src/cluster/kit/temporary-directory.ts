@@ -1,0 +1,64 @@
+import fs from "node:fs";
+import { readdir, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import process from "node:process";
+import { tryLock } from "../../host/real/file-lock.ts";
+import { errorCode } from "../../lib/error.ts";
+
+const PREFIX = "odradek-kit-";
+/** Locked for as long as the owner lives. Unlike a process id, a lock means the same in every container. */
+const OWNER_FILE = "odradek.owner";
+/** The nodes of a process that has just died may still be writing. */
+const REMOVAL = { recursive: true, force: true, maxRetries: 3 } as const;
+
+/** A directory that its owner removes, or else the next `removeAbandonedDirectories` after the owner has died. */
+export class TemporaryDirectory {
+  readonly path = fs.mkdtempSync(join(tmpdir(), PREFIX));
+  readonly #fd: number;
+
+  constructor() {
+    // The file gets its name only once it is locked, so that nobody takes the directory for abandoned.
+    const unnamed = join(this.path, `${OWNER_FILE}.new`);
+    this.#fd = fs.openSync(unnamed, "wx");
+    tryLock(this.#fd);
+    fs.renameSync(unnamed, join(this.path, OWNER_FILE));
+  }
+
+  remove(): Promise<void> {
+    return removeLocked(this.path, this.#fd);
+  }
+}
+
+/** Removes this user's directories whose owner has died. One that cannot be removed must not fail a test. */
+export async function removeAbandonedDirectories(): Promise<void> {
+  const names = await readdir(tmpdir()).catch(() => []);
+  await Promise.all(
+    names
+      .filter((name) => name.startsWith(PREFIX))
+      .map((name) =>
+        removeIfAbandoned(join(tmpdir(), name)).catch((error: unknown) => {
+          if (errorCode(error) === undefined) throw error;
+        }),
+      ),
+  );
+}
+
+async function removeIfAbandoned(path: string): Promise<void> {
+  const status = fs.lstatSync(path);
+  if (!status.isDirectory() || status.uid !== process.getuid?.()) return;
+  const fd = fs.openSync(join(path, OWNER_FILE), fs.constants.O_RDWR | fs.constants.O_NOFOLLOW);
+  if (tryLock(fd)) await removeLocked(path, fd);
+  else fs.closeSync(fd);
+}
+
+/** The owner file goes last, so that an interrupted removal is finished later. */
+async function removeLocked(path: string, fd: number): Promise<void> {
+  try {
+    const names = (await readdir(path).catch(() => [])).filter((name) => name !== OWNER_FILE);
+    await Promise.all(names.map((name) => rm(join(path, name), REMOVAL)));
+    await rm(path, REMOVAL);
+  } finally {
+    fs.closeSync(fd);
+  }
+}
