@@ -202,7 +202,7 @@ async function starts(): Promise<void> {
   }
 }
 
-/** Prints the ms of the first start and of a reset, in a new process as a test file has. */
+/** Prints the ms of the first start and of resets, in a new process as a test file has. */
 const KIT_RUN = `
   const { startCluster } = require(process.argv[1]);
   (async () => {
@@ -211,10 +211,14 @@ const KIT_RUN = `
     const startMs = performance.now() - from;
     await cluster.close();
     const used = await startCluster({ ...JSON.parse(process.argv[2]), topics: [{ name: "t", partitions: 3 }] });
-    await used.produce("t", "record");
-    from = performance.now();
-    await used.reset();
-    console.log(JSON.stringify({ startMs, resetMs: performance.now() - from }));
+    const resets = [];
+    while (resets.length < 3) {
+      await used.produce("t", "record");
+      from = performance.now();
+      await used.reset();
+      resets.push(performance.now() - from);
+    }
+    console.log(JSON.stringify({ startMs, resetMs: resets[0], laterMs: resets[2] }));
     await used.close();
   })();`;
 
@@ -229,11 +233,15 @@ function kit(): void {
     const runs = Array.from(
       { length: ROUNDS },
       () =>
-        JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" })) as Record<"startMs" | "resetMs", number>,
+        JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" })) as Record<
+          "startMs" | "resetMs" | "laterMs",
+          number
+        >,
     );
     for (const [name, key, targetMs] of [
       [`startCluster({ nodes: ${nodes}, inProcess: ${inProcess} })`, "startMs", startMs],
-      ["  reset() of a topic with 3 partitions", "resetMs", TARGET.resetMs],
+      ["  first reset() of a topic with 3 partitions", "resetMs", TARGET.resetMs],
+      ["  third reset()", "laterMs", TARGET.resetMs],
     ] as const) {
       const { median, min, max } = spread(runs.map((run) => run[key]));
       figure(name, `${ms(median)} (${ms(min)} to ${ms(max)})`, `${targetMs} ms`, median <= targetMs);

@@ -172,7 +172,7 @@ async function createCluster(plan: ClusterPlan): Promise<NodeCount> {
   }
   await Promise.all(
     nodes.map(async (node) => {
-      for (const name of nodeDirectories) await makeDirectoryDurably(realDisk, `${node.directory}/${name}`);
+      await Promise.all(nodeDirectories.map((name) => makeDirectoryDurably(realDisk, `${node.directory}/${name}`)));
       for (const file of nodeFiles(plan, node)) await createFile(realDisk, file.path, file.text);
     }),
   );

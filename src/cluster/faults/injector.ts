@@ -13,6 +13,9 @@ type Injections = Pick<FaultState, "injections" | "kitClientId">;
 
 /** The client ids that brokers use with APIs that clients call too. */
 const PEER_CLIENT_ID = /^broker-\d+-(fetcher-.+|txn-verifier)$/;
+/** Any connection between brokers may begin with these, also that of the controller, whose client id is its number. */
+const OPENS_CONNECTION = /^(ApiVersions|Sasl)/;
+const ANY_PEER_CLIENT_ID = /^(\d+|broker-\d+-.+)$/;
 
 /** Applies injections to the requests of one broker. Of the rules that match a request, the oldest applies. */
 export class Injector {
@@ -66,7 +69,8 @@ export class Injector {
   }
 
   #isExempt(api: Api, request: Struct, { clientId }: RequestContext): boolean {
-    return clientId === this.#state.kitClientId || PEER_CLIENT_ID.test(clientId ?? "") || isFromReplica(api, request);
+    const peers = OPENS_CONNECTION.test(api.name) ? ANY_PEER_CLIENT_ID : PEER_CLIENT_ID;
+    return clientId === this.#state.kitClientId || peers.test(clientId ?? "") || isFromReplica(api, request);
   }
 
   /** Only the response is delayed, so that pipelined requests still take effect in order. */
