@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import type { Host } from "../host/host.ts";
-import { Broker } from "../kafka/broker/broker.ts";
+import { Broker, type BrokerOptions } from "../kafka/broker/broker.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
 
 /**
@@ -21,6 +21,7 @@ export function startLoadedBroker(
   host: Host,
   { config, warnings, static: properties }: LoadedBroker,
   signal?: AbortSignal,
+  wrapRoutes?: BrokerOptions["wrapRoutes"],
 ): Promise<Broker> {
   for (const warning of warnings) host.log.warn(warning);
   return Broker.start({
@@ -28,5 +29,6 @@ export function startLoadedBroker(
     config: { ...config, logDirs: config.logDirs.map((directory) => resolve(directory)) },
     layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
     signal,
+    wrapRoutes,
   });
 }

@@ -1,6 +1,6 @@
 import type { HttpServer } from "../host/real/http.ts";
 import type { RealHost } from "../host/real/host.ts";
-import type { Broker } from "../kafka/broker/broker.ts";
+import type { Broker, BrokerOptions } from "../kafka/broker/broker.ts";
 import { loadBrokerConfig } from "../kafka/config/load.ts";
 import { startLoadedBroker } from "./kafka-broker.ts";
 import { observed, serveMetrics, type Observed } from "./metrics-endpoint.ts";
@@ -22,6 +22,7 @@ export class ObservedBroker {
     args: readonly string[],
     otherComponents: readonly Observed[] = [],
     signal?: AbortSignal,
+    wrapRoutes?: BrokerOptions["wrapRoutes"],
   ): Promise<ObservedBroker> {
     const loaded = await loadBrokerConfig(host.disk, configPath, args, host.environment);
     const { metricsAddress } = loaded.config;
@@ -34,7 +35,7 @@ export class ObservedBroker {
             ...otherComponents,
           ]);
     try {
-      broker = await startLoadedBroker(host, loaded, signal);
+      broker = await startLoadedBroker(host, loaded, signal, wrapRoutes);
       return new ObservedBroker(broker, endpoint);
     } catch (error) {
       await endpoint?.close();

@@ -5,6 +5,7 @@ import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { allowAll, type Authorizer } from "../../network/authorizer.ts";
+import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { checkAdvertised } from "../lifecycle/advertised-check.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
@@ -37,6 +38,10 @@ export interface BrokerOptions {
   readonly authorizer?: Authorizer | undefined;
   /** Aborting it rejects a startup that is waiting for ZooKeeper. */
   readonly signal?: AbortSignal | undefined;
+  /** Lets `startCluster()` inject faults. No configuration sets it. */
+  readonly wrapRoutes?:
+    | ((routes: readonly Route[], topicNameOf: (topicId: string) => string | undefined) => readonly Route[])
+    | undefined;
 }
 
 export interface StartedBroker {
@@ -103,7 +108,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => storage.failureReports.settled());
   shutdown.add(() => replication.close());
 
-  const { listeners, requests } = await bindListeners(context, routes.all, shutdown);
+  const served = options.wrapRoutes?.(routes.all, (id) => context.topicIds.nameOf(id)) ?? routes.all;
+  const { listeners, requests } = await bindListeners(context, served, shutdown);
   const registered = await register(context, { membership, logs, listeners, owners });
   signal?.throwIfAborted();
 
