@@ -4,6 +4,7 @@ import { logLevelOf } from "../host/real/log-settings.ts";
 import { must } from "../lib/assert.ts";
 import { OperationalError } from "../lib/error.ts";
 import { formatted, multiline } from "../lib/printable.ts";
+import type { FaultState } from "./faults/fault-state.ts";
 import { NodeChild, type NodeEnd, type NodePaths } from "./node-child.ts";
 import { lastLines, rotateNodeLog } from "./node-log.ts";
 import { describeExit } from "./process-exit.ts";
@@ -20,6 +21,8 @@ export interface SupervisorOptions {
   /** Whether a node that dies is restarted. */
   readonly restarts: boolean;
   onEvent(event: SupervisorEvent): void;
+  /** A node's current faults. Only `startCluster()` gives this; without it, nodes have no hooks for faults. */
+  readonly faultsOf?: (node: number) => FaultState;
 }
 
 /** A node that dies this soon after its start has not recovered. */
@@ -116,21 +119,40 @@ export class Supervisor {
 
   /** Signals one node's process, and does not restart it. */
   async killNode(id: number, signal: NodeJS.Signals): Promise<void> {
-    const node = this.#node(id);
-    node.held = true;
-    clearTimeout(node.timer);
-    node.child?.kill(signal);
-    await node.child?.ended;
+    const child = this.#hold(id);
+    child?.kill(signal);
+    await child?.ended;
+  }
+
+  /** Stops one node cleanly, and does not restart it. By default it hands over its partitions if a quorum runs. */
+  async stopNode(id: number, handOver = this.pids.size > Math.max(1, this.#nodes.size / 2)): Promise<void> {
+    const child = this.#hold(id);
+    await child?.stopBroker(handOver);
+    await child?.stopMember();
   }
 
   /** Starts a node that is down. Resolves when its broker serves. */
   async startNode(id: number): Promise<void> {
     const node = this.#node(id);
     if (node.child !== undefined) return;
+    clearTimeout(node.timer);
     node.held = false;
     node.quickDeaths = 0;
     const child = this.#launch(node);
     if (!(await child.serving)) throw startFailure(node.paths, await child.ended);
+  }
+
+  /** Resolves when every running node has applied what `faultsOf` now returns. */
+  async updateFaults(): Promise<void> {
+    const faultsOf = must(this.#options.faultsOf, "the nodes' faults");
+    await Promise.all(Array.from(this.#nodes, async ([id, { child }]) => child?.setFaults(faultsOf(id))));
+  }
+
+  #hold(id: number): NodeChild | undefined {
+    const node = this.#node(id);
+    node.held = true;
+    clearTimeout(node.timer);
+    return node.child;
   }
 
   #node(id: number): Supervised {
@@ -139,7 +161,7 @@ export class Supervisor {
 
   #launch(node: Supervised): NodeChild {
     const { paths } = node;
-    const child = new NodeChild(paths);
+    const child = new NodeChild(paths, this.#options.faultsOf?.(paths.id));
     node.child = child;
     this.#options.onEvent({ kind: "starting", node: paths.id, pid: child.pid });
     void this.#watch(node, child);
