@@ -24,6 +24,13 @@ export function tarballError(message: string, cause?: unknown): OperationalError
   return new OperationalError("ERR_TARBALL", message, { cause });
 }
 
+/** By the machine field of an ELF header. */
+export function architectureOf(header: Buffer): Architecture | undefined {
+  return header.length < 20
+    ? undefined
+    : ARCHITECTURES.find(({ machine }) => machine === header.readUInt16LE(18))?.name;
+}
+
 /** Returns a binary's architecture. Throws ERR_TARBALL unless it runs on a Linux server with nothing installed. */
 export function checkBinary(binary: Buffer, origin: string, remedy: string): Architecture {
   const needs = readElf(binary);

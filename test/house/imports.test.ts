@@ -97,8 +97,18 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
 
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
   cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node"],
-  deploy: ["lib"],
-  cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster"],
+  deploy: [
+    "lib",
+    "host",
+    "kafka/config",
+    "kafka/protocol",
+    "kafka/client",
+    "kafka/znodes",
+    "zookeeper/config",
+    "zookeeper/client",
+    "admin",
+  ],
+  cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster", "deploy"],
 };
 
 /** Rooms that only some files may enter. */

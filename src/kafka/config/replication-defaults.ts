@@ -2,6 +2,21 @@ import { mergeProperties, type Properties } from "../../lib/properties.ts";
 
 const REPLICAS_MAX = 3;
 
+/** The five settings that let a cluster of this size survive a failure, given the factors that `properties` sets. */
+export function replicationDefaults(brokers: number, properties: Properties): Record<string, number> {
+  const replicas = Math.min(Math.max(brokers, 1), REPLICAS_MAX);
+  const factor = (key: string): number => Number(properties.get(key)?.value ?? replicas);
+  // One replica may always be down.
+  const inSync = (factorKey: string): number => (factor(factorKey) >= REPLICAS_MAX ? 2 : 1);
+  return {
+    "default.replication.factor": replicas,
+    "min.insync.replicas": Math.min(inSync("default.replication.factor"), inSync("offsets.topic.replication.factor")),
+    "offsets.topic.replication.factor": replicas,
+    "transaction.state.log.replication.factor": replicas,
+    "transaction.state.log.min.isr": inSync("transaction.state.log.replication.factor"),
+  };
+}
+
 /**
  * Applies odradek.replication.auto: fills in the replication settings that `properties` leaves unset. Each node is a
  * broker and a ZooKeeper member, so zookeeper.connect tells the cluster's size before any other broker has started.
@@ -11,17 +26,7 @@ export function withReplicationDefaults(properties: Properties): Properties {
   const auto = properties.get("odradek.replication.auto");
   if (auto?.value.trim().toLowerCase() !== "true") return properties;
   const servers = (properties.get("zookeeper.connect")?.value ?? "").split(",").filter((each) => each.trim() !== "");
-  const replicas = Math.min(Math.max(servers.length, 1), REPLICAS_MAX);
-  const factor = (key: string): number => Number(properties.get(key)?.value ?? replicas);
-  // One replica may always be down.
-  const inSync = (factorKey: string): number => (factor(factorKey) >= REPLICAS_MAX ? 2 : 1);
-  const defaults = Object.entries({
-    "default.replication.factor": replicas,
-    "min.insync.replicas": Math.min(inSync("default.replication.factor"), inSync("offsets.topic.replication.factor")),
-    "offsets.topic.replication.factor": replicas,
-    "transaction.state.log.replication.factor": replicas,
-    "transaction.state.log.min.isr": inSync("transaction.state.log.replication.factor"),
-  });
+  const defaults = Object.entries(replicationDefaults(servers.length, properties));
   return mergeProperties(
     new Map(defaults.map(([key, value]) => [key, { ...auto, key, value: String(value) }])),
     properties,

@@ -1,0 +1,64 @@
+import type { KeyPath, YamlSource } from "./source.ts";
+import type { ClusterSpec } from "./spec.ts";
+
+/** What the two engines' tarballs put in the installation. An upgrade or a change of engine replaces these. */
+const PROGRAM_FOLDERS = /^\/(?:bin|config|dist|docs|libs|licenses|node_modules|runtime|site-docs|systemd)(?:\/|$)/;
+
+/** Adds the problems that involve several keys of the file. */
+export function checkLayout(spec: ClusterSpec, source: YamlSource): void {
+  const requireDistinct = (entries: readonly (readonly [KeyPath, string | number | undefined])[]): void => {
+    const seen = new Map<string, KeyPath>();
+    for (const [path, value] of entries) {
+      if (value === undefined) continue;
+      const text = String(value).toLowerCase();
+      const first = seen.get(text);
+      if (first === undefined) seen.set(text, path);
+      else if (first[0] === "hosts")
+        source.addProblem(path, `the host on line ${source.lineOf(first)} also has ${value}: each needs its own`);
+      else source.addProblem(path, `${value} is also the value of ${first.join(".")}: each needs its own`);
+    }
+  };
+  const { nodes, ports } = spec;
+  requireDistinct(nodes.map((node, index) => [["hosts", index, "id"], node.id]));
+  requireDistinct(nodes.map((node, index) => [["hosts", index, "address"], node.address]));
+  if (source.problems.length === 0)
+    requireDistinct(nodes.map((node, index) => [["hosts", index, "ssh"], node.sshHost]));
+  requireDistinct(
+    Object.entries(ports)
+      .map(([name, port]): [KeyPath, number | undefined] => [["ports", name], port as number | undefined])
+      .toSorted(([a], [b]) => source.lineOf(a) - source.lineOf(b)),
+  );
+
+  for (const [index, node] of nodes.entries()) {
+    if (nodes.length > 1 && /^(?:localhost|127\.[\d.]+|::1)$/i.test(node.address))
+      source.addProblem(["hosts", index, "address"], "the other servers can't reach this one at a loopback address");
+    if (node.rack === undefined && nodes.some((other) => other.rack !== undefined))
+      source.addProblem(
+        ["hosts", index, "rack"],
+        "missing: Kafka creates no topic while only some brokers have a rack",
+      );
+  }
+  if (!nodes.some((node) => node.isMember))
+    source.addProblem(["hosts"], "no host runs a ZooKeeper member: remove zookeeper: false from at least one");
+  if (spec.engine === "apache" && spec.tarball === undefined)
+    source.addProblem(["engine"], "Apache's engine needs a line such as tarball: kafka_2.13-2.7.1.tgz");
+  checkDirectories(spec, source);
+}
+
+function checkDirectories({ paths }: ClusterSpec, source: YamlSource): void {
+  const contains = (outer: string, inner: string): boolean => `${inner}/`.startsWith(`${outer}/`);
+  const directories: [KeyPath, string][] = [
+    ...paths.logDirs.map((path, index): [KeyPath, string] => [["paths", "logDirs", index], path]),
+    [["paths", "zookeeperData"], paths.zookeeperData],
+    [["paths", "zookeeperLog"], paths.zookeeperLog],
+  ];
+  for (const [index, [key, path]] of directories.entries()) {
+    // A broker takes every directory in a log directory for a partition.
+    const logDir = paths.logDirs.find((other, at) => at !== index && contains(other, path));
+    const inProgram = contains(paths.install, path) && PROGRAM_FOLDERS.test(path.slice(paths.install.length));
+    if (contains(path, paths.install) || inProgram)
+      source.addProblem(key, `${path} would mix data with the program in ${paths.install}: choose another directory`);
+    else if (logDir !== undefined)
+      source.addProblem(key, `${path} is in the log directory ${logDir}, which can hold nothing else`);
+  }
+}

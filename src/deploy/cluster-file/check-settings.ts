@@ -1,0 +1,98 @@
+import { readBrokerConfig } from "../../kafka/config/broker-config.ts";
+import { brokerKeys } from "../../kafka/config/broker-keys.ts";
+import { ownKeys } from "../../kafka/config/keys/own.ts";
+import { parseListenerKey } from "../../kafka/config/listener-keys.ts";
+import type { ConfigTable } from "../../lib/config/key.ts";
+import { isProviderKey } from "../../lib/config/providers.ts";
+import { ConfigError, nearest, type ConfigNote } from "../../lib/config/read.ts";
+import { placeOf, type Properties, type Property } from "../../lib/properties.ts";
+import { readMemberConfig } from "../../zookeeper/config/member-config.ts";
+import { memberKeys } from "../../zookeeper/config/member-keys.ts";
+import { brokerSettings, memberSettings } from "../node-files/settings.ts";
+import { membersOf, type ClusterSpec } from "./spec.ts";
+
+/** Settings that other keys of the file decide, and that the deployer relies on. */
+const DECIDED_BY: readonly (readonly [RegExp, string])[] = [
+  [/^broker\.id$/, "the host's id"],
+  [/^broker\.rack$/, "the host's rack"],
+  [/^log\.dirs?$/, "paths.logDirs"],
+  [/^zookeeper\.connect$|^server\.\d+$|^dynamicConfigFile$/, "hosts"],
+  [/^port$/, "ports.kafka"],
+  [/^dataDir$/, "paths.zookeeperData"],
+  [/^dataLogDir$/, "paths.zookeeperLog"],
+  [/^clientPort$/, "ports.zookeeper"],
+  [/^odradek\.replication\.auto$/, "the number of hosts"],
+];
+
+interface Section {
+  readonly name: string;
+  readonly table: ConfigTable;
+  readonly accepts?: (key: string) => boolean;
+}
+
+const BROKER: Section = {
+  name: "settings",
+  table: { ...brokerKeys, ...ownKeys },
+  accepts: (key) => parseListenerKey(key) !== undefined || isProviderKey(key),
+};
+const MEMBER: Section = { name: "zookeeperSettings", table: memberKeys };
+
+/** Reads each node's finished files as its server will, so that a mistake is found before any server is touched. */
+export function checkSettings(spec: ClusterSpec): { problems: ConfigNote[]; warnings: string[] } {
+  const [problems, warnings] = [new Set<string>(), new Set<string>()];
+  const about = (property: Property, text: string): string => `${placeOf(property)}: ${property.key}: ${text}`;
+
+  /** Returns the properties that Odradek's reader can judge. */
+  const screen = (given: Properties, all: Properties, section: Section, other: Section): Properties => {
+    const kept = new Map(all);
+    for (const property of given.values()) {
+      const { key, value } = property;
+      const known = Object.hasOwn(section.table, key) ? section.table[key] : undefined;
+      const decider = DECIDED_BY.find(([pattern]) => pattern.test(key))?.[1];
+      if (decider !== undefined) problems.add(about(property, `this follows from ${decider}: remove the line`));
+      else if (known === undefined && section.accepts?.(key) !== true) {
+        const near = nearest(key, Object.keys(section.table));
+        const hint = Object.hasOwn(other.table, key)
+          ? `it belongs under ${other.name}`
+          : near && `did you mean ${near}?`;
+        // Apache's plug-ins bring settings of their own.
+        if (hint === undefined && spec.engine === "apache") warnings.add(about(property, "not a setting of Apache's"));
+        else problems.add(about(property, `unknown setting: ${hint ?? "see docs/config.md"}`));
+        kept.delete(key);
+      } else if (/\$\{[^}]*:/.test(value) && known !== undefined && known.parse(value) === undefined) {
+        // A config provider has the value, on the server.
+        kept.delete(key);
+      } else if (spec.engine === "apache" && known?.effect !== "honoured" && known?.parse(value) !== undefined) {
+        kept.delete(key);
+      }
+    }
+    return kept;
+  };
+  const collect = (read: () => readonly string[]): void => {
+    try {
+      for (const warning of read()) warnings.add(warning);
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error;
+      for (const { message } of error.problems) problems.add(message);
+    }
+  };
+
+  const members = membersOf(spec);
+  for (const node of spec.nodes) {
+    const broker = screen(node.settings, brokerSettings(spec, node, members), BROKER, MEMBER);
+    collect(() => {
+      const { config, warnings: found } = readBrokerConfig(broker, spec.file);
+      const listeners = node.settings.get("listeners");
+      if (listeners !== undefined && !config.listeners.some(({ port }) => port === spec.ports.kafka))
+        problems.add(about(listeners, `none is on ports.kafka (${spec.ports.kafka}), where the broker is checked`));
+      return found.filter((warning) => !warning.includes("no config provider has a value"));
+    });
+    for (const property of node.settings.values())
+      if (property.key.endsWith(".replication.factor") && Number(property.value) > spec.nodes.length)
+        problems.add(about(property, `expected at most ${spec.nodes.length}, the number of hosts`));
+    if (!node.isMember) continue;
+    const main = screen(node.zookeeperSettings, memberSettings(spec, node, members), MEMBER, BROKER);
+    collect(() => readMemberConfig({ main, origin: spec.file, myId: String(node.id), dynamic: undefined }).warnings);
+  }
+  return { problems: [...problems].map((message) => ({ keys: [], message })), warnings: [...warnings] };
+}

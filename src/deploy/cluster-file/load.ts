@@ -1,0 +1,102 @@
+import { homedir } from "node:os";
+import { dirname, join, resolve } from "node:path";
+import { USER_FILE_BYTES_MAX, type Disk } from "../../host/disk.ts";
+import { errorCode, OperationalError, plainMessage, toError } from "../../lib/error.ts";
+import { mergeProperties, type Properties } from "../../lib/properties.ts";
+import { decodeText } from "../../lib/text-file.ts";
+import { checkLayout } from "./check-layout.ts";
+import { checkSettings } from "./check-settings.ts";
+import { clusterFileSchema, type ClusterFile } from "./schema.ts";
+import { YamlSource, type KeyPath } from "./source.ts";
+import type { ClusterSpec, NodeSpec, PathsSpec } from "./spec.ts";
+
+export const CLUSTER_FILE = "cluster.yaml";
+
+/** Throws ERR_CONFIG_FILE if the file can't be read, and a ConfigError that lists its mistakes with line and key. */
+export async function loadClusterFile(disk: Pick<Disk, "readFile">, file: string): Promise<ClusterSpec> {
+  const bytes = await disk.readFile(file, USER_FILE_BYTES_MAX).catch((thrown: unknown) => {
+    const problem =
+      errorCode(thrown) === "ENOENT"
+        ? "does not exist: write one with odradek init, or name another with --file"
+        : `can't be read: ${plainMessage(toError(thrown))}`;
+    throw new OperationalError("ERR_CONFIG_FILE", `${file} ${problem}`, { cause: thrown });
+  });
+  return parseClusterFile(decodeText(bytes), file);
+}
+
+export function parseClusterFile(text: string, file: string): ClusterSpec {
+  const source = new YamlSource(text.replace(/\r\n?/g, "\n"), file);
+  const content = source.read(clusterFileSchema);
+  const local = (path: string | undefined): string | undefined =>
+    path === undefined
+      ? undefined
+      : resolve(dirname(file), path.startsWith("~/") ? join(homedir(), path.slice(2)) : path);
+  const { ssh, ports, environment } = content;
+  const spec: ClusterSpec = {
+    file,
+    engine: content.engine ?? "odradek",
+    tarball: local(content.tarball),
+    user: content.user ?? "kafka",
+    ssh: { user: ssh?.user, key: local(ssh?.key), port: ssh?.port, options: ssh?.options ?? [] },
+    paths: readPaths(content),
+    ports: {
+      kafka: ports?.kafka ?? 9092,
+      zookeeper: ports?.zookeeper ?? 2181,
+      quorum: ports?.quorum ?? 2888,
+      election: ports?.election ?? 3888,
+      metrics: ports?.metrics,
+      zookeeperMetrics: ports?.zookeeperMetrics,
+    },
+    nodes: readNodes(content, source, file),
+    environment: {
+      kafka: new Map(Object.entries(environment?.kafka ?? {})),
+      zookeeper: new Map(Object.entries(environment?.zookeeper ?? {})),
+    },
+    warnings: [],
+  };
+  checkLayout(spec, source);
+  // The settings are checked as part of the finished files, which a faulty layout would make faulty too.
+  source.throwIfInvalid();
+  const { problems, warnings } = checkSettings(spec);
+  source.problems.push(...problems);
+  source.throwIfInvalid();
+  return { ...spec, warnings };
+}
+
+function readPaths({ paths }: ClusterFile): PathsSpec {
+  const install = paths?.install ?? "/opt/kafka";
+  return {
+    install,
+    logDirs: paths?.logDirs ?? [`${install}/logs`],
+    zookeeperData: paths?.zookeeperData ?? `${install}/zookeeper`,
+    zookeeperLog: paths?.zookeeperLog ?? `${install}/log/zookeeper`,
+    chroot: paths?.chroot === "/" ? "" : (paths?.chroot ?? ""),
+  };
+}
+
+function readNodes(content: ClusterFile, source: YamlSource, file: string): NodeSpec[] {
+  const properties = (path: KeyPath, values: Record<string, string> = {}): Properties =>
+    new Map(
+      Object.entries(values).map(([key, value]) => [
+        key,
+        { key, value, origin: file, line: source.lineOf([...path, key]) },
+      ]),
+    );
+  const { hosts } = content;
+  // Two members tolerate no more failures than one, and four no more than three.
+  let vacancies = (hosts.length >= 3 ? 3 : 1) - hosts.filter((host) => host.zookeeper === true).length;
+  return hosts.map((host, index) => {
+    const merged = (key: "settings" | "zookeeperSettings"): Properties =>
+      mergeProperties(properties([key], content[key]), properties(["hosts", index, key], host[key]));
+    return {
+      id: host.id ?? index + 1,
+      address: host.address,
+      sshHost: host.ssh ?? host.address,
+      rack: host.rack,
+      isMember: host.zookeeper ?? vacancies-- > 0,
+      settings: merged("settings"),
+      zookeeperSettings: merged("zookeeperSettings"),
+      line: source.lineOf(["hosts", index]),
+    };
+  });
+}

@@ -1,0 +1,135 @@
+import { isIP } from "node:net";
+import { posix } from "node:path";
+import { z } from "zod";
+import { ENGINES } from "./spec.ts";
+
+/** The shape of cluster.yaml. Every scalar arrives as the text that was written, and an empty value as undefined. */
+
+export const HOSTS_MAX = 100;
+/** ZooKeeper keeps a member's id in the top byte of its session ids, and reserves 255. */
+const ID_MAX = 254;
+
+function text(expected: string, test: (value: string) => boolean): z.ZodString {
+  const error = `expected ${expected}`;
+  return z.string({ error }).refine(test, { error });
+}
+
+function matching(expected: string, pattern: RegExp): z.ZodString {
+  return text(expected, (value) => pattern.test(value));
+}
+
+function integer(name: string, max: number): z.ZodType<number, string> {
+  return text(`${name} from 1 to ${max}`, (value) => /^[1-9]\d*$/.test(value) && Number(value) <= max).transform(
+    Number,
+  );
+}
+
+function section<Shape extends z.ZodRawShape>(shape: Shape): z.ZodObject<Shape, z.core.$strict> {
+  const keys = Object.keys(shape);
+  return z.strictObject(shape, {
+    error: (issue) =>
+      issue.code === "unrecognized_keys" ? keys.join(", ") : `expected indented lines with the keys ${keys.join(", ")}`,
+  });
+}
+
+/** A single item needs no list. */
+function listOf<Item>(item: z.ZodType<Item>): z.ZodType<Item[]> {
+  return z.preprocess((value) => (Array.isArray(value) ? value : [value]), z.array(item));
+}
+
+const HOST_NAME = /^(?![\d.]+$)\w[\w-]{0,62}(?:\.\w[\w-]{0,62}){0,10}\.?$/;
+
+export function isHost(value: string): boolean {
+  return HOST_NAME.test(value) || (isIP(value) !== 0 && !/^0\.0\.0\.0$|^::$|%/.test(value));
+}
+
+export function isSshUser(value: string): boolean {
+  return /^\w[\w.@-]{0,63}$/.test(value);
+}
+
+export const A_HOST = "a host name or an IP address, without a user or a port";
+
+const host = text(A_HOST, isHost);
+const port = integer("a port", 65_535);
+/** The services have no capabilities, so they can't bind a lower one. */
+const servicePort = port.refine((value) => value >= 1024, { error: "expected a port from 1024 to 65535" });
+const oneLine = (expected: string): z.ZodString => matching(expected, /^\P{Cc}+$/u);
+
+/** The units hide these directories or make them read-only, or the system empties them. */
+const UNFIT = /^\/(?:home|root|run|tmp|usr|etc|boot|proc|sys|dev|bin|sbin|lib|lib64)(?:\/|$)|^\/(?:opt|var|var\/lib)?$/;
+
+const serverPath = matching(
+  "an absolute path of letters, digits and . _ - + @, at most 200 characters long",
+  /^(?=.{1,200}$)\/[\w./+@-]*$/,
+)
+  .transform((path) => posix.resolve(path))
+  .refine((path) => !UNFIT.test(path), {
+    error: "the services can't keep files there: choose a directory of their own, such as /opt/kafka or /data/kafka",
+  });
+
+const settingValue = z.union(
+  [z.string(), z.undefined().transform(() => ""), z.array(z.string()).transform((items) => items.join(","))],
+  { error: "expected a value or a list: write the whole name on one line, as in log.retention.hours: 72" },
+);
+
+function names<Value>(name: z.ZodString, example: string, value: z.ZodType<Value>): z.ZodType<Record<string, Value>> {
+  return z.record(name, value, { error: `expected indented lines such as ${example}` });
+}
+
+const settings = names(z.string().regex(/^[a-zA-Z\d][\w.-]*$/), "log.retention.hours: 72", settingValue);
+const zookeeperSettings = names(z.string().regex(/^[a-zA-Z\d][\w.-]*$/), "tickTime: 2000", settingValue);
+const variables = names(z.string().regex(/^[a-zA-Z]\w*$/), "KAFKA_HEAP_OPTS: -Xmx4g", oneLine("one line of text"));
+
+const hostEntry = z.preprocess(
+  (value) => (typeof value === "string" ? { address: value } : value),
+  section({
+    id: integer("a whole number", ID_MAX).optional(),
+    address: host,
+    ssh: text("a host name, an IP address or a Host of your ssh configuration", isHost).optional(),
+    rack: oneLine("a name").optional(),
+    zookeeper: z
+      .stringbool({ truthy: ["true", "yes"], falsy: ["false", "no"], error: "expected true or false" })
+      .optional(),
+    settings: settings.optional(),
+    zookeeperSettings: zookeeperSettings.optional(),
+  }),
+);
+
+const A_LIST_OF_HOSTS = `expected a list of 1 to ${HOSTS_MAX} servers, each on a line such as "- address: 10.0.0.1"`;
+
+export const clusterFileSchema = section({
+  hosts: z.array(hostEntry, { error: A_LIST_OF_HOSTS }).min(1, A_LIST_OF_HOSTS).max(HOSTS_MAX, A_LIST_OF_HOSTS),
+  ssh: section({
+    user: text("a user name", isSshUser).optional(),
+    key: oneLine("the path of a private key file, not the key itself").optional(),
+    port: port.optional(),
+    options: listOf(
+      matching("an option of ssh_config, such as ProxyJump=bastion", /^[a-z]\w*[= ]\P{Cc}+$/iu),
+    ).optional(),
+  }).optional(),
+  engine: z.enum(ENGINES, { error: `expected ${ENGINES.join(" or ")}` }).optional(),
+  tarball: oneLine("the path of a .tgz file").optional(),
+  user: matching("a user name of lower-case letters, digits, _ and -", /^[a-z_][a-z\d_-]{0,31}$/).optional(),
+  paths: section({
+    install: serverPath.optional(),
+    logDirs: listOf(serverPath)
+      .refine((list) => list.length > 0, { error: "expected at least one directory" })
+      .optional(),
+    zookeeperData: serverPath.optional(),
+    zookeeperLog: serverPath.optional(),
+    chroot: matching("a znode such as /kafka", /^\/$|^(?:\/\w[\w.-]*)+$/).optional(),
+  }).optional(),
+  ports: section({
+    kafka: servicePort.optional(),
+    zookeeper: servicePort.optional(),
+    quorum: servicePort.optional(),
+    election: servicePort.optional(),
+    metrics: servicePort.optional(),
+    zookeeperMetrics: servicePort.optional(),
+  }).optional(),
+  settings: settings.optional(),
+  zookeeperSettings: zookeeperSettings.optional(),
+  environment: section({ kafka: variables.optional(), zookeeper: variables.optional() }).optional(),
+});
+
+export type ClusterFile = z.output<typeof clusterFileSchema>;

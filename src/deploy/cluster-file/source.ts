@@ -1,0 +1,126 @@
+import {
+  isAlias,
+  isMap,
+  isNode,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseDocument,
+  type Document,
+  type YAMLError,
+} from "yaml";
+import type { z } from "zod";
+import { lookalikeIn } from "../../lib/config/mistakes.ts";
+import { ConfigError, nearest, type ConfigNote } from "../../lib/config/read.ts";
+import { toError } from "../../lib/error.ts";
+import { hideSecrets } from "../../lib/secrets.ts";
+
+export type KeyPath = readonly PropertyKey[];
+
+/** By the parser's error code. Its own messages can quote a secret, and name no remedy. */
+const SYNTAX_ADVICE: Partial<Record<YAMLError["code"], string>> = {
+  TAB_AS_INDENT: "a tab indents this line: use spaces",
+  DUPLICATE_KEY: "this key is already set above: keep one of the two",
+  BAD_INDENT: "this line is indented wrongly, or a bracket above it is not closed",
+  BLOCK_AS_IMPLICIT_KEY: 'the next line is indented too far, or the value contains ": " and needs quotes',
+  MULTILINE_IMPLICIT_KEY: 'expected "key: value", with a space after the colon',
+  MISSING_CHAR: 'expected "key: value", or a quote or a bracket is not closed',
+  BAD_DQ_ESCAPE: "a backslash is an escape between double quotes: use single quotes",
+  MULTIPLE_DOCS: "a second document begins here: remove the --- line",
+};
+
+/** A YAML file that knows the line of each key, and collects the problems that are found in it. */
+export class YamlSource {
+  readonly problems: ConfigNote[] = [];
+  readonly #file: string;
+  readonly #lines = new LineCounter();
+  readonly #document: Document.Parsed;
+
+  constructor(text: string, file: string) {
+    this.#file = file;
+    // The failsafe schema keeps every value as it was written, so 2.70 and 9223372036854775807 are not rounded.
+    this.#document = parseDocument(text, { schema: "failsafe", lineCounter: this.#lines, prettyErrors: false });
+    // Later syntax errors are mostly consequences of the first.
+    const [error] = this.#document.errors;
+    if (error === undefined) return;
+    const { line } = this.#lines.linePos(error.pos[0]);
+    const written = text.slice(this.#lines.lineStarts[line - 1], this.#lines.lineStarts[line]);
+    const key = /^[\s-]*([\w.-]+):/.exec(written)?.[1];
+    const advice = lookalikeIn(written) ?? SYNTAX_ADVICE[error.code];
+    const message =
+      advice ?? "this is not valid YAML: check the indentation, and quote a value with special characters";
+    this.problems.push({ keys: [], message: `${file}:${line}: ${key === undefined ? "" : `${key}: `}${message}` });
+  }
+
+  /** The content, if it fits the schema. Otherwise throws a ConfigError that lists every problem. */
+  read<Output>(schema: z.ZodType<Output>): Output {
+    this.throwIfInvalid();
+    const result = schema.safeParse(this.#content(), { reportInput: true });
+    if (result.success) return result.data;
+    for (const issue of result.error.issues) this.#addIssue(issue);
+    throw new ConfigError(this.#file, this.problems);
+  }
+
+  /** The line of the key, or of the nearest enclosing key that the file has. */
+  lineOf(path: KeyPath): number {
+    let [node, offset]: [unknown, number] = [this.#document.contents, 0];
+    for (const step of path) {
+      if (isAlias(node)) node = node.resolve(this.#document);
+      const pair = isMap(node) ? node.items.find(({ key }) => isScalar(key) && key.value === step) : undefined;
+      const named: unknown = isSeq(node) ? node.items[Number(step)] : pair?.key;
+      if (!isNode(named)) break;
+      offset = named.range?.[0] ?? offset;
+      node = pair === undefined ? named : pair.value;
+    }
+    return this.#lines.linePos(offset).line;
+  }
+
+  addProblem(path: KeyPath, message: string): void {
+    const key = path.filter((step) => typeof step === "string").join(".");
+    const place = `${this.#file}:${this.lineOf(path)}`;
+    this.problems.push({
+      keys: [key],
+      message: [place, ...(key === "" ? [] : [hideSecrets(key)]), message].join(": "),
+    });
+  }
+
+  throwIfInvalid(): void {
+    if (this.problems.length > 0) throw new ConfigError(this.#file, this.problems);
+  }
+
+  #content(): unknown {
+    try {
+      return withoutEmptyValues(this.#document.toJS(), 0) ?? {};
+    } catch (error) {
+      const message = `${this.#file}: ${hideSecrets(toError(error).message)}: quote a value that begins with * or &`;
+      throw new ConfigError(this.#file, [{ keys: [], message }]);
+    }
+  }
+
+  #addIssue(issue: z.core.$ZodIssue): void {
+    if (issue.code !== "unrecognized_keys") {
+      const cause = typeof issue.input === "string" ? lookalikeIn(issue.input) : undefined;
+      this.addProblem(issue.path, cause === undefined ? issue.message : `${issue.message}; ${cause}`);
+      return;
+    }
+    // The schema's message is the list of the known keys.
+    for (const key of issue.keys) {
+      const near = nearest(key, issue.message.split(", "));
+      const hint = key.includes(".")
+        ? "a broker's setting belongs under settings"
+        : `the keys here are ${issue.message}`;
+      this.addProblem([...issue.path, key], `unknown key: ${near === undefined ? hint : `did you mean ${near}?`}`);
+    }
+  }
+}
+
+const DEPTH_MAX = 20;
+
+/** A key with nothing behind it, as when all its lines are commented out, counts as not set. */
+function withoutEmptyValues(value: unknown, depth: number): unknown {
+  if (depth > DEPTH_MAX) throw new Error(`Values are nested more than ${DEPTH_MAX} deep, or an alias refers to itself`);
+  if (value === "" || value === null) return undefined;
+  if (Array.isArray(value)) return value.map((item) => withoutEmptyValues(item, depth + 1));
+  if (typeof value !== "object") return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, withoutEmptyValues(item, depth + 1)]));
+}

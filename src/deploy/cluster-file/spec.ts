@@ -1,0 +1,88 @@
+import type { Properties } from "../../lib/properties.ts";
+
+export const ENGINES = ["odradek", "apache"] as const;
+export type Engine = (typeof ENGINES)[number];
+
+/** What cluster.yaml asks for, checked and with every default filled in. */
+export interface ClusterSpec {
+  /** The file's path as the user gave it, for messages. */
+  readonly file: string;
+  readonly engine: Engine;
+  /** An absolute path. Undefined if the running package is to be packed, which only Odradek's engine allows. */
+  readonly tarball: string | undefined;
+  /** The services run as this user and the group of the same name. */
+  readonly user: string;
+  readonly ssh: SshSpec;
+  readonly paths: PathsSpec;
+  readonly ports: PortsSpec;
+  /** In the file's order. At least one is a member. */
+  readonly nodes: readonly NodeSpec[];
+  /** Of the units, by service. */
+  readonly environment: Readonly<Record<Service, ReadonlyMap<string, string>>>;
+  /** About settings that are accepted but may not do what is meant. Each begins with its file and line. */
+  readonly warnings: readonly string[];
+}
+
+/** The names of the two units. */
+export type Service = "kafka" | "zookeeper";
+
+/** What is undefined is left to OpenSSH's own configuration. */
+export interface SshSpec {
+  readonly user: string | undefined;
+  /** An absolute path. */
+  readonly key: string | undefined;
+  readonly port: number | undefined;
+  /** Each is the value of one `ssh -o`. */
+  readonly options: readonly string[];
+}
+
+/** Absolute and normalized, without spaces or characters that a shell or systemd would interpret. */
+export interface PathsSpec {
+  readonly install: string;
+  readonly logDirs: readonly string[];
+  readonly zookeeperData: string;
+  readonly zookeeperLog: string;
+  /** The znode that holds the brokers' data: "" for the root, or a path such as /kafka. */
+  readonly chroot: string;
+}
+
+export interface PortsSpec {
+  readonly kafka: number;
+  readonly zookeeper: number;
+  readonly quorum: number;
+  readonly election: number;
+  /** Only Odradek's engine serves the metrics ports. */
+  readonly metrics: number | undefined;
+  readonly zookeeperMetrics: number | undefined;
+}
+
+export interface NodeSpec {
+  /**
+   * broker.id and myid. A host without an `id` has its position in the list, so removing an earlier host changes it:
+   * the deployer must refuse a server whose data belongs to another id.
+   */
+  readonly id: number;
+  /** Where clients and other nodes reach it. An IPv6 address has no brackets. */
+  readonly address: string;
+  /** Where ssh reaches it. */
+  readonly sshHost: string;
+  readonly rack: string | undefined;
+  /** Whether it runs a ZooKeeper member beside its broker. */
+  readonly isMember: boolean;
+  /** The cluster's settings with this node's own on top, each with its line in the file. */
+  readonly settings: Properties;
+  readonly zookeeperSettings: Properties;
+  /** Its line in the file. */
+  readonly line: number;
+}
+
+/** A member of the ensemble, which need not be in the file: it may be about to leave. */
+export type MemberSpec = Pick<NodeSpec, "id" | "address">;
+
+export function membersOf(spec: ClusterSpec): readonly MemberSpec[] {
+  return spec.nodes.filter((node) => node.isMember);
+}
+
+export function hostAndPort(address: string, port: number): string {
+  return `${address.includes(":") ? `[${address}]` : address}:${port}`;
+}

@@ -1,0 +1,107 @@
+import { createHash } from "node:crypto";
+import { createReadStream } from "node:fs";
+import { Parser, type ReadEntry } from "tar";
+import { errorCode, plainMessage, toError } from "../../lib/error.ts";
+import { architectureOf, tarballError, type Architecture } from "../bare-server.ts";
+import type { Engine } from "../cluster-file/spec.ts";
+
+/** Apache's largest release with ZooKeeper has about 120 MB. */
+const BYTES_MAX = 1024 ** 3;
+const HEAD_BYTES = 64 * 1024;
+const SCRIPTS = ["bin/kafka-server-start.sh", "bin/zookeeper-server-start.sh"];
+
+export interface TarballFacts {
+  readonly path: string;
+  readonly engine: Engine;
+  readonly version: string;
+  /** Undefined for Apache's, which runs on any. */
+  readonly architecture: Architecture | undefined;
+  /** The one directory that holds everything. */
+  readonly topDirectory: string;
+  /** The names in that directory. */
+  readonly topEntries: readonly string[];
+  readonly bytes: number;
+  readonly unpackedBytes: number;
+  readonly sha256: string;
+}
+
+interface Contents {
+  readonly paths: string[];
+  /** The beginning of package.json and of the runtime. */
+  readonly heads: Map<string, Buffer>;
+  unpackedBytes: number;
+  bytes: number;
+  sha256: string;
+}
+
+/** Reads a tarball of either engine to its end. Throws ERR_TARBALL if it is damaged, or not one that can be deployed. */
+export async function inspectTarball(path: string): Promise<TarballFacts> {
+  const { paths, heads, ...sizes } = await readContents(path).catch((thrown: unknown) => {
+    const code = errorCode(thrown);
+    if (code === "ERR_TARBALL") throw thrown;
+    if (code === "ENOENT") throw tarballError(`${path} does not exist: correct the tarball's path`, thrown);
+    if (code !== undefined && /^E[A-Z]+$/.test(code))
+      throw tarballError(`${path} can't be read: ${plainMessage(toError(thrown))}`, thrown);
+    throw tarballError(`${path} is not a complete .tgz file (${toError(thrown).message}): download it again`, thrown);
+  });
+  const topDirectory = paths[0]?.split("/")[0] ?? "";
+  const inside = paths.filter((each) => each !== topDirectory).map((each) => each.slice(topDirectory.length + 1));
+  const common = {
+    path,
+    topDirectory,
+    topEntries: [...new Set(inside.map((each) => each.replace(/\/.*/s, "")))],
+    ...sizes,
+  };
+  const runtime = heads.get(`${topDirectory}/runtime/bin/node`);
+  const ownVersion = /"version":\s*"([\w.+-]+)"/.exec(heads.get(`${topDirectory}/package.json`)?.toString() ?? "")?.[1];
+  const apacheVersion = inside.map((each) => /^libs\/kafka_2\.\d+-(\d+\.\d+\.\d+)\.jar$/.exec(each)?.[1]).find(Boolean);
+
+  if (apacheVersion !== undefined && !/^2\.[78]\.|^3\./.test(apacheVersion))
+    throw tarballError(`${path} is Apache Kafka ${apacheVersion}, which can't share a cluster with Odradek: use 2.7.1`);
+  if (
+    paths.every((each) => `${each}/`.startsWith(`${topDirectory}/`)) &&
+    SCRIPTS.every((each) => inside.includes(each))
+  ) {
+    if (apacheVersion !== undefined)
+      return { ...common, engine: "apache", version: apacheVersion, architecture: undefined };
+    const architecture = runtime === undefined ? undefined : architectureOf(runtime);
+    if (architecture !== undefined && ownVersion !== undefined)
+      return { ...common, engine: "odradek", version: ownVersion, architecture };
+  }
+  throw tarballError(
+    `${path} is not a server tarball: give the file that npm run dist writes, or Apache Kafka's binary download, ` +
+      "such as kafka_2.13-2.7.1.tgz (not the source download, or the file that npm pack writes)",
+  );
+}
+
+function readContents(path: string): Promise<Contents> {
+  const input = createReadStream(path);
+  const hash = createHash("sha256");
+  const contents: Contents = { paths: [], heads: new Map(), unpackedBytes: 0, bytes: 0, sha256: "" };
+  return new Promise<Contents>((resolve, reject) => {
+    const onReadEntry = (entry: ReadEntry): void => {
+      const name = entry.path.replace(/^\.\/|\/$/g, "");
+      // It is unpacked as root.
+      if ([name, entry.linkpath ?? ""].some((each) => each.startsWith("/") || each.split("/").includes("..")))
+        reject(tarballError(`${path} has an entry that points outside its directory (${name}): download it again`));
+      if (name !== "" && name !== ".") contents.paths.push(name);
+      contents.unpackedBytes += entry.size;
+      if (contents.unpackedBytes > BYTES_MAX) reject(tarballError(`${path} unpacks to more than the limit of 1 GiB`));
+      if (!/^[^/]+\/(?:package\.json|runtime\/bin\/node)$/.test(name)) return void entry.resume();
+      entry.on("data", (chunk) => {
+        const head = contents.heads.get(name) ?? Buffer.alloc(0);
+        if (head.length < HEAD_BYTES) contents.heads.set(name, Buffer.concat([head, chunk]));
+      });
+    };
+    const parser = new Parser({ strict: true, onReadEntry });
+    let ends = 2;
+    const onEnd = (): void => (--ends === 0 ? resolve({ ...contents, sha256: hash.digest("hex") }) : undefined);
+    parser.on("error", reject).on("end", onEnd);
+    input.on("error", reject).on("end", onEnd);
+    input.on("data", (chunk) => {
+      hash.update(chunk);
+      contents.bytes += chunk.length;
+    });
+    input.pipe(parser);
+  }).finally(() => input.destroy());
+}

@@ -1,0 +1,221 @@
+import {
+  compareApiVersions,
+  latestApiVersion,
+  parseApiVersion,
+  recordVersion,
+} from "../../kafka/config/api-version.ts";
+import { brokerKeys } from "../../kafka/config/broker-keys.ts";
+import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "../../kafka/config/keys/log.ts";
+import { splitList } from "../../kafka/config/listeners.ts";
+import type { ConfigTable } from "../../lib/config/key.ts";
+import { placeOf, quoteProperty, type Properties, type Property } from "../../lib/properties.ts";
+import { commandLineKeys, memberKeys } from "../../zookeeper/config/member-keys.ts";
+import { membersOf, type ClusterSpec, type Engine } from "../cluster-file/spec.ts";
+import { brokerSettings } from "../node-files/settings.ts";
+import type { TarballFacts } from "./inspect-tarball.ts";
+
+/** Finds what the engine in the cluster file would refuse, or read differently from the other engine. */
+
+export interface EngineProblem {
+  /** An error stops the deployment. */
+  readonly severity: "error" | "warning";
+  /** Says where, what and what to do. */
+  readonly message: string;
+}
+
+/** What a running cluster keeps in ZooKeeper. */
+export interface StoredSettings {
+  readonly topics: readonly {
+    readonly name: string;
+    /** Of the partition with the fewest replicas. */
+    readonly replicationFactor: number;
+    /** Only the topic's own overrides. */
+    readonly config: Readonly<Record<string, string>>;
+  }[];
+  /** Dynamic configs by broker id, or by `<default>` for the cluster's. */
+  readonly brokers: ReadonlyMap<string, Readonly<Record<string, string>>>;
+}
+
+const error = (message: string): EngineProblem => ({ severity: "error", message });
+const warning = (message: string): EngineProblem => ({ severity: "warning", message });
+
+export function tarballProblems(spec: ClusterSpec, { path, engine, version }: TarballFacts): EngineProblem[] {
+  if (engine !== spec.engine)
+    return [
+      error(`${spec.file}: engine is ${spec.engine}, but ${path} is for engine: ${engine}: change one of the two`),
+    ];
+  return engine === "apache" && !version.startsWith("2.7.")
+    ? [warning(`${path} is Apache Kafka ${version}, and only 2.7.1 is tested beside Odradek: try it on a copy first`)]
+    : [];
+}
+
+/** The program whose `-version` output `javaProblems` judges. */
+export function javaProgram({ environment }: ClusterSpec): string {
+  const home = environment.kafka.get("JAVA_HOME");
+  return home === undefined ? "java" : `${home}/bin/java`;
+}
+
+/** For one server under Apache's engine. `output` has both streams, and is undefined if the program is missing. */
+export function javaProblems(output: string | undefined): EngineProblem[] {
+  const major = /version "(?:1\.)?(\d+)/.exec(output ?? "")?.[1];
+  if (major !== undefined && Number(major) >= 8) return [];
+  const found = major === undefined ? "no working java is installed" : `Java ${major} is installed`;
+  return [
+    error(`Apache's engine needs Java 8 or later, but ${found}: install one, or set JAVA_HOME under environment`),
+  ];
+}
+
+/**
+ * For one server that is to change to Apache's engine. `paths` are the entries of its log directories that end with
+ * -future, and the damage.json files in their partitions.
+ */
+export function logDirectoryProblems(paths: readonly string[]): EngineProblem[] {
+  return paths.map((path) =>
+    path.endsWith("-future")
+      ? error(`${path} is being moved between log directories: wait until that is done (kafka-log-dirs.sh)`)
+      : error(`${path} marks a replica under repair, which Apache would serve with gaps: wait until it is repaired`),
+  );
+}
+
+/** `stored` is given when a running cluster changes its engine; only then do mere differences matter. */
+export function engineProblems(spec: ClusterSpec, stored?: StoredSettings): EngineProblem[] {
+  const found = new Map<string, EngineProblem>();
+  const add = (property: Property, problem: EngineProblem | undefined): void => {
+    if (problem === undefined) return;
+    const message = `${placeOf(property)}: ${quoteProperty(property)}: ${problem.message}`;
+    found.set(message, { ...problem, message });
+  };
+  const { engine } = spec;
+  const changing = stored !== undefined;
+  const judgeBroker = (properties: Properties): void => {
+    for (const property of properties.values()) {
+      const always = engine === "apache" ? unusableByApache(property) : undefined;
+      const difference = changing
+        ? (readDifferently(property, engine) ?? effect(brokerKeys, property, engine))
+        : undefined;
+      add(property, always ?? difference);
+    }
+  };
+
+  for (const node of spec.nodes) {
+    judgeBroker(node.settings);
+    const listeners = node.settings.get("listeners");
+    if (changing && listeners?.value.includes("://:") === true && !node.settings.has("advertised.listeners"))
+      add(
+        listeners,
+        warning("Apache advertises the canonical host name, Odradek the plain one: set advertised.listeners"),
+      );
+    for (const property of node.isMember ? node.zookeeperSettings.values() : []) {
+      const always = engine === "apache" ? unusableByApacheMember(spec, property) : undefined;
+      add(property, always ?? (changing ? effect(memberKeys, property, engine) : undefined));
+    }
+  }
+  const problems = (): EngineProblem[] => [...found.values()];
+  if (engine === "apache" && (spec.ports.metrics ?? spec.ports.zookeeperMetrics) !== undefined)
+    found.set("ports", warning(`${spec.file}: ports: Apache's engine serves no metrics port: use JMX instead`));
+  if (stored === undefined) return problems();
+
+  for (const [broker, config] of stored.brokers)
+    judgeBroker(storedProperties(`dynamic config of broker ${broker}`, config));
+  for (const topic of stored.topics) {
+    const own = storedProperties(`topic ${topic.name}`, topic.config);
+    for (const property of own.values()) add(property, readDifferently(property, engine));
+    if (engine !== "apache") continue;
+    const minimum = own.get(MIN_ISR)?.value ?? highestMinIsr(spec, stored);
+    if (Number(minimum) > topic.replicationFactor)
+      add(
+        { key: MIN_ISR, value: minimum, origin: `topic ${topic.name}`, line: undefined },
+        error(
+          `Apache would reject every write with acks=all, because the replication factor is ${topic.replicationFactor}: ` +
+            `run odradek topics alter ${topic.name} --replication-factor ${minimum}, or lower the topic's ${MIN_ISR}`,
+        ),
+      );
+  }
+  return problems();
+}
+
+const MIN_ISR = "min.insync.replicas";
+
+function highestMinIsr(spec: ClusterSpec, { brokers }: StoredSettings): string {
+  const values = spec.nodes.map(
+    (node) =>
+      brokers.get(String(node.id))?.[MIN_ISR] ??
+      brokers.get("<default>")?.[MIN_ISR] ??
+      brokerSettings(spec, node, membersOf(spec)).get(MIN_ISR)?.value,
+  );
+  return String(Math.max(...values.map(Number)));
+}
+
+function storedProperties(origin: string, config: Readonly<Record<string, string>>): Properties {
+  return new Map(Object.entries(config).map(([key, value]) => [key, { key, value, origin, line: undefined }]));
+}
+
+function unusableByApache({ key, value }: Property): EngineProblem | undefined {
+  if (key.startsWith("odradek.")) return warning("Apache ignores this setting");
+  if (key.startsWith("config.providers.") && value.trim().endsWith(".EnvVarConfigProvider"))
+    return error("Apache Kafka 2.7 lacks this provider and would not start: use FileConfigProvider");
+  const namesClass = /^(?:kafka\.metrics|metric)\.reporters$|\.class(?:\.name)?$/.test(key);
+  const own = [LEADER_SELECTOR, RACK_AWARE_SELECTOR];
+  if (namesClass && splitList(value).some((name) => !own.includes(name) && !/^(?:org\.apache\.)?kafka\./.test(name)))
+    return warning(
+      "Apache does not start unless this class is in the tarball's libs, or in CLASSPATH under environment",
+    );
+  return undefined;
+}
+
+function unusableByApacheMember({ environment }: ClusterSpec, { key, value }: Property): EngineProblem | undefined {
+  if (key.startsWith("metricsProvider.")) return warning("Apache ZooKeeper 3.5 ignores this setting");
+  if (!Object.hasOwn(commandLineKeys, key) || environment.zookeeper.get("KAFKA_OPTS")?.includes(`-D${key}=`) === true)
+    return undefined;
+  return error(
+    `Apache ZooKeeper ignores this in its file: add -D${key}=${value} to KAFKA_OPTS under environment.zookeeper`,
+  );
+}
+
+/** Odradek decompresses no batch beyond this. */
+const BATCH_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The differences that docs/compat.md lists for the settings of brokers and topics. */
+function readDifferently({ key, value }: Property, engine: Engine): EngineProblem | undefined {
+  const version = parseApiVersion(value.trim());
+  switch (key) {
+    case "inter.broker.protocol.version":
+      return version !== undefined && compareApiVersions(version, latestApiVersion) < 0
+        ? error("the two engines can only share a cluster with 2.7: deploy that first, with the present engine")
+        : undefined;
+    case "message.format.version":
+    case "log.message.format.version":
+      if (version === undefined || recordVersion(version) === 2) return undefined;
+      return engine === "apache"
+        ? error("Odradek stored format 2, and Apache would not convert it for old consumers: raise this to 2.7 first")
+        : warning("Odradek stores format 2 regardless, and converts it for old consumers");
+    case "message.max.bytes":
+    case "max.message.bytes":
+      return engine === "odradek" && Number(value) > BATCH_BYTES_MAX
+        ? warning("Odradek rejects a compressed batch that decompresses to more than 64 MiB")
+        : undefined;
+    case "max.connections.per.ip.overrides":
+      return splitList(value).some((pair) => /[g-z]/i.test(pair))
+        ? warning("Apache resolves the host names in this list, and Odradek does not: write addresses")
+        : undefined;
+    case "max.connections":
+      return warning("Apache applies this to the broker and waits at the limit; Odradek to each listener, and closes");
+    case "queued.max.requests":
+      return value.trim() === brokerKeys[key].default?.text
+        ? undefined
+        : warning("Apache counts all waiting requests; Odradek only those behind others on their connection");
+    default:
+      return undefined;
+  }
+}
+
+/** A setting that only Apache acts on. */
+function effect(table: ConfigTable, { key, value }: Property, engine: Engine): EngineProblem | undefined {
+  const spec = Object.hasOwn(table, key) ? table[key] : undefined;
+  if (spec === undefined || spec.effect === "honoured" || spec.parse(value)?.text === spec.default?.text)
+    return undefined;
+  if (engine === "apache") return warning("this had no effect on Odradek, and will have one on Apache");
+  return spec.effect === "refused"
+    ? error(`Odradek refuses this: ${spec.reason}`)
+    : warning(`this will have no effect on Odradek: ${spec.reason}`);
+}

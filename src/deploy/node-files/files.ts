@@ -1,0 +1,58 @@
+import { membersOf, type ClusterSpec, type MemberSpec, type NodeSpec, type Service } from "../cluster-file/spec.ts";
+import { brokerSettings, memberSettings, propertiesText } from "./settings.ts";
+import { apacheLogDirectory, unitText, type UnitTemplates } from "./units.ts";
+
+export interface NodeFile {
+  readonly role: "settings" | "myid" | "unit";
+  /** The service that reads it. */
+  readonly service: Service;
+  readonly path: string;
+  readonly content: string;
+  /** The owner is root, and the group that of the services' user. */
+  readonly mode: number;
+}
+
+/** The files of one node, the member's first. `members` differs from the file's while the ensemble is changing. */
+export function nodeFiles(
+  spec: ClusterSpec,
+  node: NodeSpec,
+  units: UnitTemplates,
+  members: readonly MemberSpec[] = membersOf(spec),
+): NodeFile[] {
+  const settings = (service: Service, name: string, content: string): NodeFile => ({
+    role: "settings",
+    service,
+    path: `${spec.paths.install}/config/${name}.properties`,
+    content,
+    // Settings can hold passwords.
+    mode: 0o640,
+  });
+  const unit = (service: Service): NodeFile => ({
+    role: "unit",
+    service,
+    path: `/etc/systemd/system/${service}.service`,
+    content: unitText(spec, service, units),
+    mode: 0o644,
+  });
+  const broker = [settings("kafka", "server", propertiesText(brokerSettings(spec, node, members))), unit("kafka")];
+  if (!members.some((member) => member.id === node.id && member.address === node.address)) return broker;
+  return [
+    settings("zookeeper", "zookeeper", propertiesText(memberSettings(spec, node, members))),
+    {
+      role: "myid",
+      service: "zookeeper",
+      path: `${spec.paths.zookeeperData}/myid`,
+      content: `${node.id}\n`,
+      mode: 0o644,
+    },
+    unit("zookeeper"),
+    ...broker,
+  ];
+}
+
+/** The directories that must exist and belong to the services' user before the service starts. */
+export function serviceDirectories(spec: ClusterSpec, service: Service): string[] {
+  const { logDirs, zookeeperData, zookeeperLog } = spec.paths;
+  const data = service === "kafka" ? logDirs : [zookeeperData, zookeeperLog];
+  return [...new Set(data), ...(spec.engine === "apache" ? [apacheLogDirectory(spec, service)] : [])];
+}

@@ -1,0 +1,71 @@
+import { replicationDefaults } from "../../kafka/config/replication-defaults.ts";
+import { escapeNonAscii, mergeProperties, type Properties } from "../../lib/properties.ts";
+import { PROMETHEUS_PROVIDER } from "../../zookeeper/config/member-keys.ts";
+import { hostAndPort, type ClusterSpec, type MemberSpec, type NodeSpec } from "../cluster-file/spec.ts";
+
+/** The content of a node's two properties files. */
+
+type Values = Readonly<Record<string, string | number | undefined>>;
+
+function derived(spec: ClusterSpec, node: NodeSpec, values: Values): Properties {
+  return new Map(
+    Object.entries(values)
+      .filter(([, value]) => value !== undefined)
+      .map(([key, value]) => [key, { key, value: String(value), origin: spec.file, line: node.line }]),
+  );
+}
+
+export function zookeeperConnect(spec: ClusterSpec, members: readonly MemberSpec[]): string {
+  return members.map(({ address }) => hostAndPort(address, spec.ports.zookeeper)).join(",") + spec.paths.chroot;
+}
+
+export function brokerSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
+  const values = {
+    "broker.id": node.id,
+    "broker.rack": node.rack,
+    listeners: `PLAINTEXT://${hostAndPort(node.address, spec.ports.kafka)}`,
+    "log.dirs": spec.paths.logDirs.join(","),
+    "zookeeper.connect": zookeeperConnect(spec, members),
+    // Written out, because Apache ignores odradek.replication.auto.
+    ...replicationDefaults(spec.nodes.length, node.settings),
+    ...(spec.engine === "apache"
+      ? // Keeps the way back open if the tarball is a later release.
+        { "inter.broker.protocol.version": "2.7" }
+      : { "odradek.metrics.port": spec.ports.metrics }),
+  };
+  return mergeProperties(derived(spec, node, values), node.settings);
+}
+
+export function memberSettings(spec: ClusterSpec, node: NodeSpec, members: readonly MemberSpec[]): Properties {
+  const { paths, ports } = spec;
+  const servers = members.map(({ id, address }): [string, string] => [
+    `server.${id}`,
+    `${hostAndPort(address, ports.quorum)}:${ports.election}`,
+  ]);
+  const values = {
+    dataDir: paths.zookeeperData,
+    dataLogDir: paths.zookeeperLog,
+    clientPort: ports.zookeeper,
+    maxClientCnxns: 0,
+    "admin.enableServer": "false",
+    tickTime: 2000,
+    initLimit: 10,
+    syncLimit: 5,
+    "autopurge.purgeInterval": 24,
+    ...(spec.engine === "odradek" &&
+      ports.zookeeperMetrics !== undefined && {
+        "metricsProvider.className": PROMETHEUS_PROVIDER,
+        "metricsProvider.httpPort": ports.zookeeperMetrics,
+      }),
+    ...(members.length > 1 && Object.fromEntries(servers)),
+  };
+  return mergeProperties(derived(spec, node, values), node.zookeeperSettings);
+}
+
+/** Escapes only what must be, so that the file reads like one that a person wrote. */
+export function propertiesText(properties: Properties): string {
+  const lines = [...properties.values()].map(
+    ({ key, value }) => `${key}=${escapeNonAscii(value.replaceAll("\\", "\\\\")).replace(/^ /, "\\ ")}\n`,
+  );
+  return `# Written by odradek deploy. Its next run undoes any change that is not also made in the cluster file.\n${lines.join("")}`;
+}
