@@ -28,9 +28,7 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
   const source = new YamlSource(text.replace(/\r\n?/g, "\n"), file);
   const content = source.read(clusterFileSchema);
   const local = (path: string | undefined): string | undefined =>
-    path === undefined
-      ? undefined
-      : resolve(dirname(file), path.startsWith("~/") ? join(homedir(), path.slice(2)) : path);
+    path === undefined ? undefined : resolve(dirname(file), expandHome(path));
   const { ssh, ports, environment } = content;
   const spec: ClusterSpec = {
     file,
@@ -61,6 +59,10 @@ export function parseClusterFile(text: string, file: string): ClusterSpec {
   source.problems.push(...problems);
   source.throwIfInvalid();
   return { ...spec, warnings };
+}
+
+export function expandHome(path: string): string {
+  return path.startsWith("~/") ? join(homedir(), path.slice(2)) : path;
 }
 
 function readPaths({ paths }: ClusterFile): PathsSpec {

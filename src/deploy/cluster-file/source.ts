@@ -6,6 +6,7 @@ import {
   isSeq,
   LineCounter,
   parseDocument,
+  visit,
   type Document,
   type YAMLError,
 } from "yaml";
@@ -41,12 +42,13 @@ export class YamlSource {
     // The failsafe schema keeps every value as it was written, so 2.70 and 9223372036854775807 are not rounded.
     this.#document = parseDocument(text, { schema: "failsafe", lineCounter: this.#lines, prettyErrors: false });
     // Later syntax errors are mostly consequences of the first.
-    const [error] = this.#document.errors;
-    if (error === undefined) return;
-    const { line } = this.#lines.linePos(error.pos[0]);
+    const error = this.#document.errors[0] ?? this.#document.warnings[0];
+    const offset = error?.pos[0] ?? strayMark(this.#document);
+    if (offset === undefined) return;
+    const { line } = this.#lines.linePos(offset);
     const written = text.slice(this.#lines.lineStarts[line - 1], this.#lines.lineStarts[line]);
     const key = /^[\s-]*([\w.-]+):/.exec(written)?.[1];
-    const advice = lookalikeIn(written) ?? SYNTAX_ADVICE[error.code];
+    const advice = lookalikeIn(written) ?? (error && SYNTAX_ADVICE[error.code]);
     const message =
       advice ?? "this is not valid YAML: check the indentation, and quote a value with special characters";
     this.problems.push({ keys: [], message: `${file}:${line}: ${key === undefined ? "" : `${key}: `}${message}` });
@@ -92,7 +94,7 @@ export class YamlSource {
     try {
       return withoutEmptyValues(this.#document.toJS(), 0) ?? {};
     } catch (error) {
-      const message = `${this.#file}: ${hideSecrets(toError(error).message)}: quote a value that begins with * or &`;
+      const message = `${this.#file}: ${toError(error).message}`;
       throw new ConfigError(this.#file, [{ keys: [], message }]);
     }
   }
@@ -112,6 +114,17 @@ export class YamlSource {
       this.addProblem([...issue.path, key], `unknown key: ${near === undefined ? hint : `did you mean ${near}?`}`);
     }
   }
+}
+
+/** The offset of a value such as *abc or &abc, which YAML takes for an alias or an anchor. */
+function strayMark(document: Document): number | undefined {
+  let offset: number | undefined;
+  visit(document, (_key, node) => {
+    if (isAlias(node) && node.resolve(document) === undefined) offset = node.range?.[0];
+    if (isScalar(node) && node.anchor !== undefined && node.value === "") offset = node.range?.[0];
+    return offset === undefined ? undefined : visit.BREAK;
+  });
+  return offset;
 }
 
 const DEPTH_MAX = 20;

@@ -1,0 +1,73 @@
+import { stringify } from "yaml";
+
+export interface Answers {
+  readonly hosts: readonly string[];
+  readonly sshUser: string | undefined;
+  readonly sshKey: string | undefined;
+  readonly sshOptions: readonly string[];
+}
+
+function scalar(value: string): string {
+  return stringify(value, { lineWidth: 0, blockQuote: false }).trimEnd();
+}
+
+/** The file that `odradek init` writes. What is commented out shows a default, or an example where there is none. */
+export function clusterFileText({ hosts, sshUser, sshKey, sshOptions }: Answers): string {
+  const line = (key: string, value: string | undefined, example: string): string =>
+    value === undefined ? `#${key}: ${example}` : `${key}: ${value}`;
+  const replicas = Math.min(hosts.length, 3);
+  return `# The cluster as it should be. After any change, run: odradek deploy
+# It shows its plan and asks before it changes anything. docs/deploy.md describes every key.
+
+# Each host runs a Kafka broker, and the first three also run a ZooKeeper member.
+#   To add a node, add a host with a new id.
+#   To replace a server, change its address and keep its id.
+#   To remove a node, delete its lines. Its partitions are moved to the others first.
+hosts:
+${hosts.map((address, index) => `  - id: ${index + 1}\n    address: ${scalar(address)}`).join("\n")}
+    #rack: zone-a                 # give every host a rack, or none
+    #ssh: kafka.example.com       # if ssh reaches it at another address than clients do
+    #settings:                    # for this host alone
+    #  num.replica.fetchers: 2
+
+# How to log in. The user must be root, or able to use sudo without a password.
+# Your ssh agent, ~/.ssh/config and known_hosts apply as usual.
+ssh:
+  ${line("user", sshUser && scalar(sshUser), "ubuntu")}
+  ${line("key", sshKey && scalar(sshKey), "~/.ssh/id_ed25519")}
+  #port: 22
+  ${sshOptions.length === 0 ? "#options: [ProxyJump=bastion.example.com]" : ["options:", ...sshOptions.map(scalar)].join("\n    - ")}
+
+# Lines for server.properties. docs/config.md lists them all.
+settings:
+  # ${replicas < 3 ? "With fewer than three hosts, the cluster can't take writes after the loss of just any one." : "Three copies of each record, and two before a write with acks=all succeeds: one server may be down."}
+  ${replicas < 3 ? "#" : ""}default.replication.factor: ${replicas}
+  ${replicas < 3 ? "#min.insync.replicas: 1" : "min.insync.replicas: 2"}
+  #log.retention.hours: 168
+
+# Lines for zookeeper.properties.
+zookeeperSettings:
+  #tickTime: 2000
+
+# The services run as this user, who is created if necessary.
+#user: kafka
+
+paths:
+  #install: /opt/kafka
+  #logDirs: [/opt/kafka/logs]                # Kafka's data
+  #zookeeperData: /opt/kafka/zookeeper
+  #zookeeperLog: /opt/kafka/log/zookeeper
+
+ports:
+  #kafka: 9092
+  #zookeeper: 2181
+  #quorum: 2888
+  #election: 3888
+  #metrics: 9404                             # /metrics and /ready; closed unless set
+  #zookeeperMetrics: 7000
+
+# To run Apache Kafka on the same data, set both of these. The servers then need Java.
+#engine: apache
+#tarball: kafka_2.13-2.7.1.tgz
+`;
+}

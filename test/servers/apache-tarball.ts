@@ -1,0 +1,82 @@
+import { cpSync, existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import { create } from "tar";
+import { mavenClassPath } from "../support/apache-kafka.ts";
+import { CACHE } from "../support/cache.ts";
+import type { BareServer } from "./bare-server.ts";
+import { succeed } from "./shell.ts";
+
+const NAME = "kafka_2.13-2.7.1";
+
+/** Maven Central has Apache's jars but not its scripts. These read the same variables, and write to the same places. */
+const startScript = (name: string, mainClass: string): string => `#!/bin/bash
+base=$(dirname "$0")/..
+logs=\${LOG_DIR:-$base/logs}
+mkdir -p "$logs"
+exec "\${JAVA_HOME:+$JAVA_HOME/bin/}java" \${KAFKA_HEAP_OPTS:--Xmx1G} $KAFKA_JVM_PERFORMANCE_OPTS $KAFKA_OPTS \\
+  "-Xlog:gc:file=$logs/${name}-gc.log" "-Dlog4j.configuration=file:$base/config/log4j.properties" \\
+  -cp "$base/libs/*" ${mainClass} "$@"
+`;
+
+const FILES = {
+  "bin/kafka-server-start.sh": startScript("kafkaServer", "kafka.Kafka"),
+  "bin/zookeeper-server-start.sh": startScript("zookeeper", "org.apache.zookeeper.server.quorum.QuorumPeerMain"),
+  "config/server.properties": "broker.id=0\nlog.dirs=/tmp/kafka-logs\nzookeeper.connect=localhost:2181\n",
+  "config/zookeeper.properties": "dataDir=/tmp/zookeeper\nclientPort=2181\n",
+  "config/log4j.properties": [
+    "log4j.rootLogger=INFO, journal",
+    "log4j.appender.journal=org.apache.log4j.ConsoleAppender",
+    "log4j.appender.journal.layout=org.apache.log4j.SimpleLayout",
+    "",
+  ].join("\n"),
+};
+
+/** For the cluster file's `environment`: six JVMs have to start quickly on two cores. */
+export const SMALL_JVM = {
+  KAFKA_HEAP_OPTS: "-Xmx384m",
+  KAFKA_JVM_PERFORMANCE_OPTS: "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
+};
+
+/**
+ * Writes Apache Kafka 2.7.1, laid out as its download, into `directory` and returns the file's path. If
+ * APACHE_KAFKA_SOURCE names a checkout of that release, its own scripts and sample files are packed.
+ */
+export async function writeApacheTarball(directory: string): Promise<string> {
+  const classPath = await mavenClassPath("kafka-2.7.1-log4j", [
+    "org.apache.kafka:kafka_2.13:2.7.1",
+    "org.slf4j:slf4j-log4j12:1.7.30",
+  ]);
+  if (classPath === undefined) throw new Error("Apache Kafka's jars need Java and Maven");
+  const root = join(directory, NAME);
+  for (const folder of ["bin", "config", "libs"]) mkdirSync(join(root, folder), { recursive: true });
+  for (const jar of classPath.split(":").filter((path) => !path.includes("slf4j-simple")))
+    cpSync(jar, join(root, "libs", basename(jar)));
+  for (const [path, text] of Object.entries(FILES))
+    writeFileSync(join(root, path), text, { mode: path.startsWith("bin/") ? 0o755 : 0o644 });
+  const source = process.env["APACHE_KAFKA_SOURCE"];
+  if (source !== undefined)
+    for (const folder of ["bin", "config"]) cpSync(join(source, folder), join(root, folder), { recursive: true });
+  const file = `${root}.tgz`;
+  await create({ cwd: directory, file, gzip: { level: 1 }, portable: true }, [NAME]);
+  rmSync(root, { recursive: true });
+  return file;
+}
+
+const MODULES = "java.se,jdk.crypto.ec,jdk.management,jdk.management.agent,jdk.unsupported";
+
+/** Puts a Java runtime on the servers' PATH. The first call links it from this machine's JDK. */
+export async function installJava(servers: readonly BareServer[]): Promise<void> {
+  const archive = resolve(CACHE, "java-runtime.tar");
+  if (!existsSync(archive)) {
+    const partial = `${archive}.${process.pid}`;
+    await succeed(["jlink", "--add-modules", MODULES, "--no-header-files", "--output", partial], {
+      timeoutMs: 120_000,
+    });
+    await create({ cwd: partial, file: `${partial}.tar`, portable: true, follow: true }, ["."]);
+    renameSync(`${partial}.tar`, archive);
+    rmSync(partial, { recursive: true });
+  }
+  const script = "mkdir -p /opt/java; tar -C /opt/java -x; ln -sf /opt/java/bin/java /usr/local/bin/; java -version";
+  const bytes = readFileSync(archive);
+  await Promise.all(servers.map((server) => server.succeed(script, bytes)));
+}
