@@ -87,10 +87,10 @@ function readContents(path: string): Promise<Contents> {
       if (name !== "" && name !== ".") contents.paths.push(name);
       contents.unpackedBytes += entry.size;
       if (contents.unpackedBytes > BYTES_MAX) reject(tarballError(`${path} unpacks to more than the limit of 1 GiB`));
-      if (!/^[^/]+\/(?:package\.json|runtime\/bin\/node)$/.test(name)) return void entry.resume();
+      const isWanted = /^[^/]+\/(?:package\.json|runtime\/bin\/node)$/.test(name);
       entry.on("data", (chunk) => {
         const head = contents.heads.get(name) ?? Buffer.alloc(0);
-        if (head.length < HEAD_BYTES) contents.heads.set(name, Buffer.concat([head, chunk]));
+        if (isWanted && head.length < HEAD_BYTES) contents.heads.set(name, Buffer.concat([head, chunk]));
       });
     };
     const parser = new Parser({ strict: true, onReadEntry });
