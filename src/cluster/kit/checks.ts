@@ -12,9 +12,14 @@ export function shown(value: unknown): string {
   return inspect(value, { depth: 0, maxStringLength: 80, maxArrayLength: 5, breakLength: Infinity });
 }
 
+/** The known name that `name` is probably a misspelling of. */
+export function meantName(name: string, known: readonly string[]): string | undefined {
+  return nearest(name, known) ?? known.find((each) => sorted(each) === sorted(name));
+}
+
 /** `otherwise` is the advice if no known name is close. */
 export function unknownName(what: string, name: string, known: readonly string[], otherwise?: string): Error {
-  const near = nearest(name, known) ?? known.find((each) => sorted(each) === sorted(name));
+  const near = meantName(name, known);
   const advice = near === undefined ? (otherwise ?? `expected one of ${known.join(", ")}`) : `did you mean ${near}?`;
   return usageError(`${what} ${shown(name)}: ${advice}`);
 }

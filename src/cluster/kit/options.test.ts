@@ -17,6 +17,10 @@ test.each([
   expect(() => checkClusterOptions(options as LocalClusterOptions)).toThrow(message);
 });
 
+test("ignores an option that is no misspelling, as release 0.1.0 does", () => {
+  expect(checkClusterOptions({ label: "mine" } as LocalClusterOptions)).toEqual([]);
+});
+
 test("accepts Kafka's settings, also those of listeners and of later versions", () => {
   const keys = ["num.io.threads", "listener.name.plaintext.max.connections", "group.coordinator.rebalance.protocols"];
   expect(checkClusterOptions({ settings: Object.fromEntries(keys.map((key) => [key, 1])) })).toEqual([]);

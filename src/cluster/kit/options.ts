@@ -6,7 +6,16 @@ import { isTopicKey, topicKeys } from "../../kafka/config/topic-config.ts";
 import { isProviderKey } from "../../lib/config/providers.ts";
 import { repeated } from "../../lib/repeated.ts";
 import type { LocalClusterOptions, TopicOptions } from "../local-cluster.ts";
-import { checkName, checkObject, checkOptions, checkWhole, shown, unknownName, usageError } from "./checks.ts";
+import {
+  checkName,
+  checkObject,
+  checkOptions,
+  checkWhole,
+  meantName,
+  shown,
+  unknownName,
+  usageError,
+} from "./checks.ts";
 
 /** Broker configs of later Kafka versions, alone or by prefix. A broker ignores them with a warning. */
 const LATER_KEYS = `
@@ -33,9 +42,16 @@ const OTHER_KEYS = [
   "replica.alter.log.dirs.io.max.bytes.per.second",
 ];
 
+const OPTIONS = ["nodes", "directory", "inProcess", "settings", "topics"];
+
 /** Returns the topics to create. Throws ERR_USAGE, naming the option or setting. */
 export function checkClusterOptions(options: LocalClusterOptions): NewTopic[] {
-  checkOptions("startCluster", options, ["nodes", "directory", "inProcess", "settings", "topics"]);
+  checkObject("startCluster", options);
+  // Release 0.1.0 ignored every other option, so only a misspelling is an error.
+  const misspelt = Object.keys(options).find(
+    (name) => !OPTIONS.includes(name) && meantName(name, OPTIONS) !== undefined,
+  );
+  if (misspelt !== undefined) throw unknownName("startCluster: unknown option", misspelt, OPTIONS);
   const { settings = {}, topics = [] } = options;
   checkObject("startCluster: settings", settings);
   const keys = [...Object.keys(brokerKeys), ...Object.keys(ownKeys), ...OTHER_KEYS];
