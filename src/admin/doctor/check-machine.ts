@@ -46,7 +46,7 @@ function checkLocalIsTemporary(directories: readonly DirectoryFacts[]): Finding[
   return [warning("temporary-directory", message, "For data that must last, create a cluster with another --dir.")];
 }
 
-function checkTemporary({ role, file, directories }: ServiceFacts<unknown>): Finding[] {
+export function checkTemporary({ role, file, directories }: Pick<ServiceFacts<unknown>, "role" | "file" | "directories">): Finding[] {
   return directories
     .filter(({ isTemporary }) => isTemporary)
     .map(({ key, path, exists }) =>
@@ -73,7 +73,7 @@ function checkOwner({ key, path, exists, deniedUser }: DirectoryFacts): Finding[
   ];
 }
 
-function checkSpace({ path, space }: DirectoryFacts): Finding[] {
+export function checkSpace({ path, space }: Pick<DirectoryFacts, "path" | "space">): Finding[] {
   if (space === undefined) return [];
   const { freeBytes, totalBytes } = space;
   if (freeBytes >= Math.max(FREE_BYTES_MIN, Math.min(totalBytes / 10, FREE_BYTES_AMPLE))) return [];

@@ -1,0 +1,65 @@
+import type { ClusterSpec, Service } from "./cluster-file/spec.ts";
+
+/** What the deployer keeps on a server besides the guide's files. */
+
+/** In the order in which they start. */
+export const SERVICES: readonly Service[] = ["zookeeper", "kafka"];
+
+/** Holds `ENGINE VERSION FINGERPRINT` of the installed programs. */
+export const RELEASE_FILE = ".release";
+
+/**
+ * The entries of the installation directory that belong to a release, of either engine. Nothing else there is ever
+ * moved or deleted by an upgrade, because the data is beside them.
+ */
+export const PROGRAM_ENTRIES: readonly string[] = [
+  "bin",
+  "dist",
+  "docs",
+  "libs",
+  "licenses",
+  "node_modules",
+  "runtime",
+  "site-docs",
+  "systemd",
+  "CHANGELOG.md",
+  "LICENSE",
+  "NOTICE",
+  "README.md",
+  "README.zh.md",
+  "package.json",
+];
+
+/** Held by every script that changes a server, since one may outlive the run that started it. */
+export const STEP_LOCK = "/run/odradek-step.lock";
+/** A step may wait for two units to stop. */
+export const STEP_SECONDS_MAX = 900;
+
+export const COMMAND_LINK = "/usr/local/bin/odradek";
+
+export interface Workplace {
+  readonly root: string;
+  /** An unpacked tarball, which is complete once it has its RELEASE_FILE. */
+  readonly staged: string;
+  /** Exists from the beginning of a node's update until the node is back, and holds what the update replaced. */
+  readonly undo: string;
+  /** The ids and addresses of all nodes, so that one that has left the cluster file can still be found. */
+  readonly roster: string;
+}
+
+export function workplace({ paths }: ClusterSpec): Workplace {
+  const root = `${paths.install}/.deploy`;
+  return { root, staged: `${root}/staged`, undo: `${root}/undo`, roster: `${root}/nodes` };
+}
+
+export function settingsPath({ paths }: ClusterSpec, service: Service): string {
+  return `${paths.install}/config/${service === "kafka" ? "server" : "zookeeper"}.properties`;
+}
+
+export function unitPath(service: Service): string {
+  return `/etc/systemd/system/${service}.service`;
+}
+
+export function dataDirectories({ paths }: ClusterSpec, service: Service): string[] {
+  return [...new Set(service === "kafka" ? paths.logDirs : [paths.zookeeperData, paths.zookeeperLog])];
+}

@@ -1,0 +1,103 @@
+import { someOf } from "../../admin/doctor/wording.ts";
+import type { Service } from "../cluster-file/spec.ts";
+import type { Change } from "../node-files/changes.ts";
+import { placeText } from "../remote/fleet.ts";
+import type { Release } from "../survey/facts.ts";
+import type { Step, Update } from "./steps.ts";
+
+/** A plan for people and for programs. Neither has a file's content, which may hold secrets. */
+
+export function releaseText({ engine, version }: Release): string {
+  return `${engine === "apache" ? "Apache Kafka" : "Odradek"} ${version}`;
+}
+
+const listed = (services: readonly Service[]): string => services.join(" and ");
+
+export function stepTitle(step: Step): string | undefined {
+  switch (step.kind) {
+    case "stage":
+      return `Upload the tarball to ${step.places.map(placeText).join(", ")}`;
+    case "start":
+      return step.updates.every(({ start }) => start.length === 0) ? "Enable units" : "Start";
+    case "roll":
+      return "Restart one node at a time, each when the cluster is healthy";
+    case "drain":
+      return `Move all replicas off broker ${someOf(step.brokers)}`;
+    case "retire":
+      return `Stop and remove ${listed(step.services)} on ${placeText(step.place)}, and keep the data`;
+    case "check":
+      return step.gate.vacant === undefined
+        ? "Check the cluster's health"
+        : `Wait until the former broker ${step.gate.vacant} is gone`;
+    case "record":
+      return undefined;
+  }
+}
+
+/** What happens to the services, such as "restart zookeeper and kafka". */
+export function actionText({ start, stop, enable, gate }: Update): string {
+  const restarted = gate === undefined ? [] : start.filter((service) => stop.includes(service));
+  const started = start.filter((service) => !restarted.includes(service));
+  return Object.entries({ enable, restart: restarted, start: started })
+    .filter(([, services]) => services.length > 0)
+    .map(([verb, services]) => `${verb} ${listed(services)}`)
+    .join(", ");
+}
+
+function changeText({ key, from, to }: Change): string {
+  if (from === undefined) return `+ ${key}=${to}`;
+  return to === undefined ? `- ${key}=${from}` : `~ ${key}: ${from} -> ${to}`;
+}
+
+function updateLines(update: Update): string[] {
+  const { place, release, files, resumes } = update;
+  const from = release?.from && releaseText(release.from);
+  const to = release && releaseText(release.to);
+  const details = [
+    ...(resumes ? ["finish the update of an interrupted run"] : []),
+    ...(to === undefined ? [] : [from === undefined ? `install ${to}` : `replace ${from} with ${from === to ? "another build" : to}`]),
+    ...files.flatMap(({ file, changes }) =>
+      changes === undefined
+        ? `create ${file.path}`
+        : [`change ${file.path}`, ...changes.map((change) => `  ${changeText(change)}`)],
+    ),
+    actionText(update),
+  ];
+  return [placeText(place), ...details.map((line) => `  ${line}`)];
+}
+
+export function planLines(steps: readonly Step[]): string[] {
+  return steps
+    .filter((step) => stepTitle(step) !== undefined)
+    .flatMap((step, index) => [
+      `${index + 1}. ${stepTitle(step)}`,
+      ...("updates" in step ? step.updates.flatMap(updateLines).map((line) => `     ${line}`) : []),
+    ]);
+}
+
+export function planJson(steps: readonly Step[]): object[] {
+  const releaseJson = (release: Release | undefined) =>
+    release === undefined ? null : { engine: release.engine, version: release.version };
+  const updateJson = ({ place, release, files, enable, start, gate, resumes }: Update) => ({
+    id: place.id,
+    address: place.address,
+    release: release === undefined ? null : { from: releaseJson(release.from), to: releaseJson(release.to) },
+    files: files.map(({ file, changes }) => ({
+      path: file.path,
+      changes: changes?.map(({ key, from = null, to = null }) => ({ key, from, to })) ?? null,
+    })),
+    enable,
+    start,
+    interrupts: gate !== undefined,
+    resumes,
+  });
+  return steps.flatMap((step): object[] => {
+    const { kind } = step;
+    if (kind === "record") return [];
+    if (kind === "check") return [{ kind }];
+    if (kind === "drain") return [{ kind, brokers: step.brokers }];
+    if (kind === "stage") return [{ kind, nodes: step.places.map(({ id, address }) => ({ id, address })) }];
+    if (kind !== "retire") return [{ kind, nodes: step.updates.map(updateJson) }];
+    return [{ kind, nodes: [{ id: step.place.id, address: step.place.address, services: step.services }] }];
+  });
+}

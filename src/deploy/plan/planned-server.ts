@@ -1,0 +1,80 @@
+import { must } from "../../lib/assert.ts";
+import type { Service } from "../cluster-file/spec.ts";
+import { SERVICES } from "../layout.ts";
+import { fileChanges } from "../node-files/changes.ts";
+import type { NodeFile } from "../node-files/files.ts";
+import type { Place } from "../remote/fleet.ts";
+import { isRunning, type ClusterView, type Release, type Visit } from "../survey/facts.ts";
+import type { FileUpdate, Update } from "./steps.ts";
+
+/** An installation by hand is taken for the release that it claims to be. */
+export function isSameRelease(installed: Release | undefined, wanted: Release): boolean {
+  return (
+    installed?.engine === wanted.engine &&
+    installed.version === wanted.version &&
+    (installed.fingerprint ?? wanted.fingerprint) === wanted.fingerprint
+  );
+}
+
+/** A server as it will be after the steps that have been planned so far. */
+export class PlannedServer {
+  readonly place: Place;
+  readonly isReachable: boolean;
+  readonly running: Set<Service>;
+  /** The services that have a unit. */
+  readonly installed: Set<Service>;
+  release: Release | undefined;
+  readonly #files: Map<string, Buffer>;
+  readonly #enabled: Set<Service>;
+  readonly #toRestart: Set<Service>;
+  #isUnfinished: boolean;
+
+  constructor(visit: Visit, cluster: ClusterView) {
+    const { place, facts } = visit;
+    const where = (holds: (service: Service) => boolean | undefined): Set<Service> => new Set(SERVICES.filter(holds));
+    this.place = { id: place.id, address: place.address, sshHost: place.sshHost };
+    this.isReachable = facts !== undefined;
+    this.running = where((service) => isRunning(cluster, visit, service));
+    this.installed = where((service) => facts?.units[service].isLoaded);
+    this.release = facts?.release;
+    this.#files = new Map(facts?.files);
+    this.#enabled = where((service) => facts?.units[service].isEnabled);
+    this.#toRestart = new Set(facts?.unfinished?.toRestart);
+    this.#isUnfinished = facts?.unfinished !== undefined;
+  }
+
+  /** Brings the services that `files` belong to up, with these files. Undefined if they already are. */
+  update(files: readonly NodeFile[], wanted: Release | undefined): Omit<Update, "gate" | "joins"> | undefined {
+    const services = SERVICES.filter((service) => files.some((file) => file.service === service));
+    const release = wanted === undefined || isSameRelease(this.release, wanted) ? undefined : wanted;
+    const changed = files.flatMap((file): FileUpdate[] => {
+      const existing = this.#files.get(file.path);
+      const changes = existing && fileChanges(file, existing);
+      return changes?.length === 0 ? [] : [{ file, changes }];
+    });
+    const isStale = (service: Service): boolean =>
+      this.#toRestart.has(service) || changed.some(({ file }) => file.service === service);
+    const stop = release === undefined ? services.filter(isStale) : SERVICES;
+    const enable = services.filter((service) => !this.#enabled.has(service));
+    const resumes = this.#isUnfinished;
+    const start = services.filter((service) => resumes || stop.includes(service) || !this.running.has(service));
+    if (start.length === 0 && enable.length === 0) return undefined;
+
+    const exchange = release && { from: this.release, to: release };
+    this.release = release ?? this.release;
+    for (const { file } of changed) this.#files.set(file.path, Buffer.from(file.content));
+    for (const service of services) {
+      for (const set of [this.running, this.installed, this.#enabled]) set.add(service);
+      this.#toRestart.delete(service);
+    }
+    this.#isUnfinished = this.#toRestart.size > 0;
+    return { place: this.place, release: exchange, files: changed, enable, stop, start, resumes };
+  }
+}
+
+export function serverOf(servers: readonly PlannedServer[], id: number): PlannedServer {
+  return must(
+    servers.find(({ place }) => place.id === id),
+    "server of a node",
+  );
+}

@@ -1,0 +1,26 @@
+import { membersOf, type ClusterSpec } from "../cluster-file/spec.ts";
+import { SERVICES } from "../layout.ts";
+import { isRunning, type Survey } from "../survey/facts.ts";
+import { inRollOrder } from "./gate.ts";
+import type { Step, Update } from "./steps.ts";
+
+/** Restarts the nodes with these ids as they are. What is down goes first, and needs no gate. */
+export function planRestart(spec: ClusterSpec, { servers, cluster }: Survey, ids: readonly number[]): Step[] {
+  const gate = { members: membersOf(spec), brokers: spec.nodes, excused: [] };
+  const updates = (running: boolean): Update[] =>
+    servers
+      .filter(({ place }) => ids.includes(place.id))
+      .map((visit) => {
+        const services = SERVICES.filter(
+          (service) => visit.facts?.units[service].isLoaded === true && isRunning(cluster, visit, service) === running,
+        );
+        const unchanged = { release: undefined, files: [], enable: [], resumes: false, joins: false };
+        return { place: visit.place, stop: services, start: services, gate: running ? gate : undefined, ...unchanged };
+      })
+      .filter(({ start }) => start.length > 0);
+  const steps = [
+    { kind: "start", updates: updates(false) },
+    { kind: "roll", updates: inRollOrder(cluster, updates(true)) },
+  ] as const;
+  return [...steps.filter((step) => step.updates.length > 0), { kind: "check", gate }];
+}

@@ -1,0 +1,66 @@
+import type { MemberSpec, Service } from "../cluster-file/spec.ts";
+import type { Change } from "../node-files/changes.ts";
+import type { NodeFile } from "../node-files/files.ts";
+import type { Place } from "../remote/fleet.ts";
+import type { Release } from "../survey/facts.ts";
+
+/** What must hold before the next thing is done. */
+export interface Gate {
+  /** They serve, and so have a quorum. */
+  readonly members: readonly MemberSpec[];
+  /** They respond, know each other and one controller, and see no replica out of sync. */
+  readonly brokers: readonly MemberSpec[];
+  /** Brokers that are known to be down, and whose replicas do not count. */
+  readonly excused: readonly number[];
+  /** A broker id whose registration must be gone. */
+  readonly vacant?: number;
+}
+
+export interface FileUpdate {
+  readonly file: NodeFile;
+  /** Undefined for a new file. */
+  readonly changes: readonly Change[] | undefined;
+}
+
+/** What is done to one server in one go, and undone if its services do not come back. */
+export interface Update {
+  readonly place: Place;
+  readonly release: { readonly from: Release | undefined; readonly to: Release } | undefined;
+  readonly files: readonly FileUpdate[];
+  readonly enable: readonly Service[];
+  /** Stopped first, if they run. */
+  readonly stop: readonly Service[];
+  readonly start: readonly Service[];
+  /** Whether it completes the update of an interrupted run. */
+  readonly resumes: boolean;
+  /** A member that joins may find no quorum until the others know of it. */
+  readonly joins: boolean;
+  readonly gate: Gate | undefined;
+}
+
+export type Step =
+  /** Uploads and unpacks the tarball beside the running programs. */
+  | { readonly kind: "stage"; readonly places: readonly Place[] }
+  /** Leaves the list of nodes on every server. */
+  | { readonly kind: "record"; readonly roster: readonly Place[] }
+  /** In parallel, because nothing that serves is stopped. */
+  | { readonly kind: "start"; readonly updates: readonly Update[] }
+  /** One at a time. Which node is last is decided again before each. */
+  | { readonly kind: "roll"; readonly updates: readonly Update[] }
+  | { readonly kind: "drain"; readonly brokers: readonly number[] }
+  /** Stops services for good. Their data stays. */
+  | {
+      readonly kind: "retire";
+      readonly place: Place;
+      readonly services: readonly Service[];
+      readonly gate: Gate | undefined;
+    }
+  | { readonly kind: "check"; readonly gate: Gate };
+
+export function updatesOf(steps: readonly Step[]): Update[] {
+  return steps.flatMap((step) => (step.kind === "start" || step.kind === "roll" ? step.updates : []));
+}
+
+export function isReversible({ release, files, resumes }: Update): boolean {
+  return release !== undefined || files.length > 0 || resumes;
+}

@@ -1,0 +1,124 @@
+import { problem, type Finding } from "../../admin/doctor/finding.ts";
+import { someOf } from "../../admin/doctor/wording.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { dataDirectories, PROGRAM_ENTRIES, SERVICES, settingsPath, workplace } from "../layout.ts";
+import { fileChanges } from "../node-files/changes.ts";
+import { nodeFiles } from "../node-files/files.ts";
+import type { Target } from "../plan/plan.ts";
+import { placeText } from "../remote/fleet.ts";
+import { hasData, isStarted, type ServerDirectory } from "../survey/facts.ts";
+import { servicesOf, type Server } from "./servers.ts";
+
+/** The checks of what a server already has: nothing that is deployed may separate a service from its data. */
+
+export function checkInstallation(target: Omit<Target, "release">, server: Server): Finding[] {
+  const { spec } = target;
+  const { errors } = server.facts.setup;
+  if (errors.length > 0) return errors.map((message) => problem("config-error", message, "Correct that file."));
+  return [
+    ...checkUnits(spec, server),
+    ...checkKeptSettings(target, server),
+    ...checkPorts(spec, server),
+    ...checkDirectories(spec, server),
+  ];
+}
+
+function checkUnits(spec: ClusterSpec, { facts }: Server): Finding[] {
+  return SERVICES.flatMap((service) => {
+    const { isLoaded, command } = facts.units[service];
+    const words = command.split(" ");
+    const path = settingsPath(spec, service);
+    if (!isLoaded || (words.some((word) => word.includes(path)) && !command.includes("--override"))) return [];
+    return problem(
+      "foreign-unit",
+      `${service}.service exists, and does not take its settings from ${path} alone. It runs ${words[0]}.`,
+      `Set paths.install in ${spec.file} to that installation. Or move its settings to ${path}, and make the unit start with only that file.`,
+    );
+  });
+}
+
+function checkKeptSettings({ spec, units }: Omit<Target, "release">, { node, facts }: Server): Finding[] {
+  return nodeFiles(spec, node, units).flatMap((file) => {
+    const existing = facts.files.get(file.path);
+    if (existing === undefined || !hasData(facts, file.service)) return [];
+    return fileChanges(file, existing)
+      .filter(({ losesData }) => losesData)
+      .map(({ key, from, to }) =>
+        problem(
+          "data-would-be-lost",
+          `${key} is ${from} in ${file.path}, and would become ${to}. The ${file.service} service would lose its data.`,
+          `Make ${spec.file} match the server. If the data is to be given up, stop the service and delete the data.`,
+        ),
+      );
+  });
+}
+
+function checkPorts(spec: ClusterSpec, { facts }: Server): Finding[] {
+  return (["kafka", "zookeeper", "quorum", "election"] as const).flatMap((name) => {
+    const [port = spec.ports[name], unit] = [facts.setup.ports[name], name === "kafka" ? name : ("zookeeper" as const)];
+    if (port === spec.ports[name] || !isStarted(facts.units[unit])) return [];
+    return problem(
+      "port-change",
+      `the ${name} port is ${port}, and would become ${spec.ports[name]}. Ports can't change while the cluster runs.`,
+      `Set ports.${name} in ${spec.file} to ${port}. Or stop the cluster with odradek destroy, which keeps the data, and deploy again.`,
+    );
+  });
+}
+
+const KNOWN_ENTRY = /^(meta\.properties|\.lock|myid|version-2)$/;
+const HARMLESS_ENTRY = /^(lost\+found|README\.md)$|\.(out|log)(\.[\w.-]+)?$/;
+
+/** A data directory is given to the services' user, and `destroy --data` empties it. */
+export function holdsOtherFiles({ entries }: ServerDirectory): boolean {
+  return !entries.some((name) => KNOWN_ENTRY.test(name)) && entries.some((name) => !HARMLESS_ENTRY.test(name));
+}
+
+function checkDirectories(spec: ClusterSpec, { node, facts }: Server): Finding[] {
+  const { install } = spec.paths;
+  const findings: Finding[] = [];
+  const replaced = [...PROGRAM_ENTRIES.map((name) => `${install}/${name}`), workplace(spec).root];
+  const wanted = servicesOf(node).flatMap((service) => dataDirectories(spec, service));
+  for (const directory of facts.directories) {
+    const { path, entries, owner } = directory;
+    const programs = entries.filter((name) => PROGRAM_ENTRIES.includes(name));
+    const isKafka = facts.release !== undefined || facts.unfinished !== undefined || entries.includes(".deploy");
+    if (path === install && !isKafka && programs.length > 0)
+      findings.push(
+        problem(
+          "foreign-directory",
+          `${install} holds ${someOf(programs)}, but neither Odradek nor Apache Kafka.`,
+          `Move that away, or change paths.install in ${spec.file}.`,
+        ),
+      );
+    if (!wanted.includes(path)) continue;
+    const fix = `Choose an empty directory under paths in ${spec.file}.`;
+    if (replaced.some((entry) => `${path}/`.startsWith(`${entry}/`)) || `${install}/`.startsWith(`${path}/`))
+      findings.push(problem("foreign-directory", `${path} is where the programs go, so it can't hold data.`, fix));
+    else if (holdsOtherFiles(directory) && !wanted.some((other) => other.startsWith(`${path}/`)))
+      findings.push(problem("foreign-directory", `${path} holds other files: ${someOf(entries)}.`, fix));
+    if (owner !== undefined && owner.brokerId !== node.id)
+      findings.push(
+        problem(
+          "id-mismatch",
+          `${path} holds the data of broker ${owner.brokerId}.`,
+          `Give this host "id: ${owner.brokerId}" in ${spec.file}. If that broker has left the cluster, delete its data.`,
+        ),
+      );
+  }
+  return findings;
+}
+
+export function checkClusterIds(servers: readonly Server[]): Finding[] {
+  const holders = new Map<string, string>();
+  for (const { node, facts } of servers)
+    for (const { owner } of facts.directories)
+      if (owner?.clusterId !== undefined) holders.set(owner.clusterId, placeText(node));
+  if (holders.size <= 1) return [];
+  return [
+    problem(
+      "cluster-id-mismatch",
+      `The servers hold the data of different clusters: ${someOf([...holders].map(([id, node]) => `${id} on ${node}`))}.`,
+      "Remove the other cluster's hosts from the file, or delete their data.",
+    ),
+  ];
+}

@@ -1,0 +1,66 @@
+import type { CheckResult } from "../../admin/doctor/diagnose.ts";
+import { problem, warning, type Finding } from "../../admin/doctor/finding.ts";
+import { engineProblems } from "../engine/problems.ts";
+import type { Target } from "../plan/plan.ts";
+import { isSameRelease } from "../plan/planned-server.ts";
+import type { Survey } from "../survey/facts.ts";
+import { checkChanges } from "./changes.ts";
+import { checkClusterIds, checkInstallation } from "./installation.ts";
+import { checkRelease, engineFindings, type Offer } from "./release.ts";
+import {
+  checkAccess,
+  checkClocks,
+  checkDisks,
+  checkDistinct,
+  checkFreePorts,
+  checkRoutes,
+  on,
+  type Server,
+} from "./servers.ts";
+
+/** Judges the survey, without I/O. There is no offer if the tarball is unusable. */
+export function preflight(
+  target: Omit<Target, "release">,
+  survey: Survey,
+  tarball: { readonly offer: Offer | undefined; readonly findings: readonly Finding[] },
+): CheckResult[] {
+  const { spec } = target;
+  const { offer } = tarball;
+  const servers = spec.nodes.flatMap((node, index): Server[] => {
+    const facts = survey.servers[index]?.facts;
+    return facts === undefined ? [] : [{ node, facts }];
+  });
+  const each = (check: (server: Server) => Finding[]): Finding[] =>
+    servers.flatMap((server) => on(server.node, check(server)));
+  const result = (name: string, title: string, findings: readonly Finding[], skipped?: string): CheckResult => ({
+    name,
+    title,
+    skipped,
+    findings: findings.toSorted((a, b) => a.severity.localeCompare(b.severity)),
+  });
+  const needsOne = servers.length === 0 ? "no server can be read" : undefined;
+  const needsAll = servers.length < spec.nodes.length ? "needs every server" : undefined;
+  const isNeeded = offer !== undefined && servers.some(({ facts }) => !isSameRelease(facts.release, offer.release));
+  return [
+    result("settings", "Cluster file", [
+      ...spec.warnings.map((message) => warning("config-warning", message, "")),
+      ...engineFindings(engineProblems(spec, survey.stored)),
+    ]),
+    result("access", "ssh and sudo", [...checkAccess(spec, survey.servers), ...checkDistinct(servers)]),
+    result("release", "Tarball and architecture", [
+      ...tarball.findings,
+      ...(isNeeded && offer.obstacle !== undefined ? [problem("tarball", offer.obstacle, "")] : []),
+      ...each((server) => (offer === undefined ? [] : checkRelease(spec, offer, server))),
+    ]),
+    result("ports", "Ports", each((one) => [...checkFreePorts(spec, one), ...checkRoutes(one, servers)]), needsOne),
+    result("disks", "Disks", each((server) => checkDisks(spec, server)), needsOne),
+    result("clocks", "Clocks", checkClocks(servers), needsOne),
+    result(
+      "installation",
+      "Existing installation",
+      [...each((server) => checkInstallation(target, server)), ...checkClusterIds(servers)],
+      needsOne,
+    ),
+    result("changes", "Changes to the cluster", needsAll === undefined ? checkChanges(spec, survey) : [], needsAll),
+  ];
+}

@@ -1,0 +1,144 @@
+import { checkSpace, checkTemporary } from "../../admin/doctor/check-machine.ts";
+import { portFix, problem, warning, type Finding } from "../../admin/doctor/finding.ts";
+import { addressText, portErrorText, shellWord, someOf } from "../../admin/doctor/wording.ts";
+import type { ClusterSpec, NodeSpec, Service } from "../cluster-file/spec.ts";
+import { dataDirectories, SERVICES } from "../layout.ts";
+import { placeText, type Place } from "../remote/fleet.ts";
+import { isStarted, type Failure, type ServerFacts, type Visit } from "../survey/facts.ts";
+
+/** The checks of the machines, whatever is installed on them. */
+
+/** A node of the cluster file whose server could be read. */
+export interface Server {
+  readonly node: NodeSpec;
+  readonly facts: ServerFacts;
+}
+
+export function on(place: Pick<Place, "id" | "address">, findings: readonly Finding[]): Finding[] {
+  return findings.map((finding) => ({ ...finding, message: `${placeText(place)}: ${finding.message}` }));
+}
+
+export function servicesOf({ isMember }: NodeSpec): readonly Service[] {
+  return SERVICES.filter((service) => isMember || service === "kafka");
+}
+
+export function checkAccess(spec: ClusterSpec, visits: readonly Visit[]): Finding[] {
+  return visits.flatMap(({ place, failure }) => (failure ? on(place, [accessProblem(spec, place, failure)]) : []));
+}
+
+function accessProblem({ file }: ClusterSpec, { sshHost }: Place, { kind, detail }: Failure): Finding {
+  switch (kind) {
+    case "ssh":
+      return problem(
+        "ssh",
+        `ssh to ${sshHost} failed: ${detail}`,
+        /host key/i.test(detail)
+          ? `Compare the server's host key, and accept it with "ssh ${shellWord(sshHost)}". To accept the keys of new servers unseen, give "--ssh-option StrictHostKeyChecking=accept-new".`
+          : /Permission denied/.test(detail)
+            ? `Correct the user and key under ssh in ${file}. A key with a passphrase must be in the ssh agent.`
+            : `Check that the server is up and that its address is right. If it is lost, give the node a new server's address in ${file}.`,
+      );
+    case "sudo":
+      return problem(
+        "sudo",
+        `no command runs as root: ${detail}`,
+        "Log in as root, or as a user who may run bash with sudo and without a password.",
+      );
+    case "tools":
+      return problem("missing-tools", `the server lacks ${detail}.`, "Install that with its package manager.");
+    case "locked":
+      return problem(
+        "locked",
+        "another odradek deploy, restart or destroy is running.",
+        "Wait until it ends. If its machine has gone away, the lock is released within two minutes.",
+      );
+    case "tunnels":
+      return problem(
+        "no-forwarding",
+        "sshd refuses to forward connections, which the health checks need.",
+        'Set "AllowTcpForwarding local" for this user in sshd_config, and remove no-port-forwarding from its key.',
+      );
+    case "survey":
+    case "reused":
+      return problem("survey", `the server can't be read: ${detail}`, "Correct that, and run the command again.");
+  }
+}
+
+export function checkDistinct(servers: readonly Server[]): Finding[] {
+  return servers.flatMap(({ node, facts }) => {
+    const first = servers.find((other) => other.facts.bootId === facts.bootId)?.node ?? node;
+    const message = `this is the same machine as ${placeText(first)}.`;
+    return first === node ? [] : on(node, [problem("same-server", message, "Give each node a server of its own.")]);
+  });
+}
+
+export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Finding[] {
+  const { ports, engine } = spec;
+  const wanted = {
+    kafka: [ports.kafka, engine === "odradek" ? ports.metrics : undefined],
+    zookeeper: [ports.zookeeper, ports.quorum, ports.election, engine === "odradek" ? ports.zookeeperMetrics : undefined],
+  };
+  return servicesOf(node)
+    .filter((service) => !isStarted(facts.units[service]))
+    .flatMap((service) => wanted[service])
+    .filter((port) => port !== undefined && facts.listeningPorts.includes(port))
+    .map((port) =>
+      problem(
+        "port-in-use",
+        `port ${port} is in use, and not by kafka.service or zookeeper.service.`,
+        `Stop the program that holds it, which "ss -ltnp sport = :${port}" names, or change ports in ${spec.file}.`,
+      ),
+    );
+}
+
+/** A refused connection proves the route, and is normal before the service has started. */
+export function checkRoutes({ facts }: Server, readable: readonly Server[]): Finding[] {
+  const closed = facts.peers.filter(
+    ({ address, error = "ECONNREFUSED" }) =>
+      error !== "ECONNREFUSED" && readable.some(({ node }) => node.address === address.host),
+  );
+  return closed
+    .filter((one) => closed.find(({ address }) => address.host === one.address.host) === one)
+    .map(({ address, error = "" }) => {
+      const ports = closed.filter((one) => one.address.host === address.host).map((one) => one.address.port);
+      const others = ports.length > 1 ? ` The same goes for port ${someOf(ports.slice(1))}.` : "";
+      const message = `it can't reach ${addressText(address)}: ${portErrorText(error)}.${others}`;
+      return problem("port-unreachable", message, portFix(address, error, ""));
+    });
+}
+
+export function checkDisks(spec: ClusterSpec, { node, facts }: Server): Finding[] {
+  const temporary = servicesOf(node).flatMap((service) =>
+    checkTemporary({
+      role: service === "kafka" ? "broker" : "member",
+      file: spec.file,
+      directories: facts.directories
+        .filter(({ path }) => dataDirectories(spec, service).includes(path))
+        .map((directory) => ({ ...directory, key: "a data directory", deniedUser: undefined })),
+    }),
+  );
+  const paths = [spec.paths.install, ...servicesOf(node).flatMap((service) => dataDirectories(spec, service))];
+  const used = facts.directories.filter(({ path }) => paths.includes(path));
+  const oneForEachDisk = new Map(used.map((directory) => [directory.space?.device, directory]));
+  return [...temporary, ...[...oneForEachDisk.values()].flatMap(checkSpace)];
+}
+
+const SKEW_MS_NOTABLE = 2000;
+const SKEW_MS_MAX = 60_000;
+
+/** Compares the servers with each other: the operator's own clock does not matter. */
+export function checkClocks(servers: readonly Server[]): Finding[] {
+  const [ahead] = servers.toSorted((a, b) => b.facts.clockOffsetMs.min - a.facts.clockOffsetMs.min);
+  const [behind] = servers.toSorted((a, b) => a.facts.clockOffsetMs.max - b.facts.clockOffsetMs.max);
+  if (ahead === undefined || behind === undefined || ahead === behind) return [];
+  const skewMs = ahead.facts.clockOffsetMs.min - behind.facts.clockOffsetMs.max;
+  if (!(skewMs > SKEW_MS_NOTABLE)) return [];
+  return [
+    (skewMs > SKEW_MS_MAX ? problem : warning)(
+      "clock-skew",
+      `The clock of ${placeText(ahead.node)} is ${Math.round(skewMs / 1000)} s ahead of that of ${placeText(behind.node)}. Retention and transaction timeouts depend on it.`,
+      "Synchronize the clocks, on each server:",
+      "timedatectl set-ntp true",
+    ),
+  ];
+}

@@ -1,0 +1,159 @@
+import { spawn, type ChildProcessWithoutNullStreams } from "node:child_process";
+import type { Readable } from "node:stream";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+import { joined } from "../../lib/printable.ts";
+import { hideAssignedSecrets } from "../../lib/secrets.ts";
+import { hostAndPort, type SshSpec } from "../cluster-file/spec.ts";
+import type { Script } from "./script.ts";
+
+/** ssh takes the first value of an option, so the user's own take precedence over these. */
+const DEFAULTS = [
+  // Questions from several servers at once could not be told apart.
+  "BatchMode=yes",
+  "ConnectTimeout=10",
+  "ServerAliveInterval=5",
+  "ServerAliveCountMax=6",
+  // The level at which ssh reports a refused forwarding.
+  "LogLevel=INFO",
+];
+/** These come first, because nothing works without them. */
+const REQUIRED = ["ControlPersist=no", "RemoteCommand=none", "RequestTTY=no"];
+const OUTPUT_CHARS_MAX = 16 * 1024 * 1024;
+const COMPLAINT_CHARS_MAX = 16 * 1024;
+const COMPLAINT_LINES = 8;
+const LOGIN_MS_MAX = 60_000;
+const RUN_MS_MAX = 120_000;
+const SSH_FAILED = 255;
+
+export interface RunOptions {
+  /** The script's standard input. */
+  readonly input?: Readable;
+  readonly timeoutMs?: number;
+}
+
+export function sshArguments({ user, key, port, options }: SshSpec, socket: string): string[] {
+  return [
+    ...[...REQUIRED, ...options, ...DEFAULTS].flatMap((option) => ["-o", option]),
+    ...(user === undefined ? [] : ["-l", user]),
+    ...(key === undefined ? [] : ["-i", key]),
+    ...(port === undefined ? [] : ["-p", String(port)]),
+    "-S",
+    socket,
+  ];
+}
+
+/** One login to a server with the system's OpenSSH, shared by all commands and tunnels. Scripts run as root. */
+export class Ssh {
+  readonly host: string;
+  readonly #arguments: readonly string[];
+  readonly #children = new Set<ChildProcessWithoutNullStreams>();
+  #complaints = (): string => "";
+  #isRoot = false;
+
+  /** `socket` is a path in a private directory. */
+  constructor(spec: SshSpec, host: string, socket: string) {
+    this.host = host;
+    this.#arguments = sshArguments(spec, socket);
+  }
+
+  /** Throws ERR_SSH with ssh's own words. The login ends with this process, since its shell reads from a pipe. */
+  async open(): Promise<void> {
+    const master = this.#spawn(["-o", "ControlMaster=yes"], "sh");
+    this.#complaints = tailOf(master.stderr);
+    master.stdin.write('echo "@uid $(id -u)"\n');
+    const timer = setTimeout(() => master.kill(), LOGIN_MS_MAX);
+    const uid = await firstMatch(master, /^@uid (\d+)\n/m).finally(() => clearTimeout(timer));
+    if (uid === undefined) throw new OperationalError("ERR_SSH", lastLines(this.#complaints()).join(" ") || "no response");
+    this.#isRoot = uid === "0";
+  }
+
+  /** Whether the server's sshd has refused a tunnel. */
+  get refusesTunnels(): boolean {
+    return this.#complaints().includes("administratively prohibited");
+  }
+
+  /**
+   * Starts a script that stops at its first failing command. It travels on the standard input, so that no secret shows
+   * in a process list or in sudo's log, and is one compound command, so that none of it runs unless all has arrived.
+   */
+  start(script: Script): ChildProcessWithoutNullStreams {
+    const child = this.#spawn(["-o", "ControlMaster=no"], this.#isRoot ? "bash -s" : "sudo -n bash -s");
+    const setup = "set -eo pipefail; umask 022; cd /; export LC_ALL=C PATH=$PATH:/usr/sbin:/sbin";
+    child.stdin.write(`{ ${setup}\n${script.toString()}\nexit; }\n`);
+    return child;
+  }
+
+  /** Returns the standard output. Throws ERR_SSH if the connection fails, and ERR_REMOTE if the script does. */
+  async run(script: Script, { input, timeoutMs = RUN_MS_MAX }: RunOptions = {}): Promise<string> {
+    const child = this.start(script);
+    if (input === undefined) child.stdin.end();
+    else input.on("error", () => child.kill()).pipe(child.stdin);
+    return this.#finish(child, timeoutMs).finally(() => input?.destroy());
+  }
+
+  /** Makes connections to the Unix socket `path` arrive at an address, as if they came from the server. */
+  async forward(path: string, to: { readonly host: string; readonly port: number }): Promise<void> {
+    await this.#finish(this.#spawn(["-O", "forward", "-L", `${path}:${hostAndPort(to.host, to.port)}`]), RUN_MS_MAX);
+  }
+
+  close(): void {
+    for (const child of this.#children) child.kill();
+  }
+
+  async #finish(child: ChildProcessWithoutNullStreams, timeoutMs: number): Promise<string> {
+    const complaints = tailOf(child.stderr);
+    let output = "";
+    let reason: string | undefined;
+    const giveUp = (why: string): void => {
+      reason = why;
+      child.kill();
+      // The master holds the other ends until the remote command exits.
+      for (const stream of [child.stdout, child.stderr]) stream.destroy();
+    };
+    child.stdout.setEncoding("utf8").on("data", (text: string) => {
+      output += text;
+      if (output.length > OUTPUT_CHARS_MAX) giveUp(`a command printed more than ${OUTPUT_CHARS_MAX} characters`);
+    });
+    const timer = setTimeout(() => giveUp(`a command did not end within ${timeoutMs / 1000} s`), timeoutMs);
+    const code = await new Promise<number | null>((resolve) => child.on("close", resolve));
+    clearTimeout(timer);
+    if (code === 0) return output;
+    const said = [...(reason === undefined ? [] : [reason]), ...lastLines(complaints())];
+    const isLost = code === SSH_FAILED;
+    const fallback = isLost ? "the ssh connection was lost" : `a command failed with exit code ${code}`;
+    throw new OperationalError(isLost ? "ERR_SSH" : "ERR_REMOTE", joined(said.length > 0 ? said : [fallback], "\n  "));
+  }
+
+  #spawn(options: readonly string[], ...command: string[]): ChildProcessWithoutNullStreams {
+    const child = spawn("ssh", [...options, ...this.#arguments, "--", this.host, ...command]);
+    this.#children.add(child);
+    child.on("close", () => this.#children.delete(child));
+    child.on("error", (error) =>
+      child.stderr.emit("data", errorCode(error) === "ENOENT" ? "the ssh command is not installed" : error.message),
+    );
+    child.stdin.on("error", () => undefined);
+    return child;
+  }
+}
+
+/** The first group of the pattern in a child's output, or undefined if the child ends first. */
+export function firstMatch(child: ChildProcessWithoutNullStreams, pattern: RegExp): Promise<string | undefined> {
+  const output = tailOf(child.stdout);
+  return new Promise((resolve) => {
+    child.stdout.on("data", () => {
+      const found = pattern.exec(output())?.[1];
+      if (found !== undefined) resolve(found);
+    });
+    child.on("close", () => resolve(undefined));
+  });
+}
+
+function tailOf(stream: Readable): () => string {
+  let text = "";
+  stream.setEncoding("utf8").on("data", (more: string) => (text = (text + more).slice(-COMPLAINT_CHARS_MAX)));
+  return () => text;
+}
+
+function lastLines(text: string): string[] {
+  return (text.match(/[^\r\n]+/g) ?? []).slice(-COMPLAINT_LINES).map(hideAssignedSecrets);
+}

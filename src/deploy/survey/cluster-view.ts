@@ -1,0 +1,94 @@
+import type { Host } from "../../host/host.ts";
+import { ClusterAdmin, type ConfigResult } from "../../kafka/client/cluster-admin.ts";
+import { KafkaClient, type Endpoint } from "../../kafka/client/kafka-client.ts";
+import { memberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { PortsSpec } from "../cluster-file/spec.ts";
+import type { StoredSettings } from "../engine/problems.ts";
+import { commonView, type BrokerView, type ClusterView } from "./facts.ts";
+
+const RESPONSE_MS_MAX = 5000;
+
+/** Asks the member and the broker at each address once, in ways that both engines understand. Never rejects. */
+export async function viewCluster(host: Host, ports: PortsSpec, addresses: readonly string[]): Promise<ClusterView> {
+  const responses = await Promise.all(
+    [...new Set(addresses)].map(async (address) => {
+      const [member, broker] = await Promise.all([
+        memberState(host, { host: address, port: ports.zookeeper }, RESPONSE_MS_MAX),
+        brokerView(host, { host: address, port: ports.kafka }),
+      ]);
+      return { address, member, broker };
+    }),
+  );
+  return {
+    members: new Map(responses.map(({ address, member }) => [address, member])),
+    brokers: new Map(responses.flatMap(({ address, broker }) => (broker === undefined ? [] : [[address, broker]]))),
+  };
+}
+
+function clientOf(host: Host, bootstrap: readonly Endpoint[], retryTimeoutMs: number): KafkaClient {
+  const options = { clientId: "odradek-deploy", requestTimeoutMs: RESPONSE_MS_MAX, random: host.random };
+  return new KafkaClient({ host, bootstrap, retryTimeoutMs, ...options });
+}
+
+async function brokerView(host: Host, at: Endpoint): Promise<BrokerView | undefined> {
+  const client = clientOf(host, [at], 0);
+  try {
+    const { controllerId, brokers, topics } = await client.metadata(null);
+    if (brokers.length === 0) return undefined;
+    return {
+      controllerId,
+      brokers: brokers.map(({ nodeId: id, host: address }) => ({ id, address })).toSorted((a, b) => a.id - b.id),
+      topics: topics.map(({ name, partitions }) => ({
+        name: name ?? "",
+        minInsyncReplicas: undefined,
+        partitions: partitions.map(({ partitionIndex: index, leaderId: leader, replicaNodes, isrNodes: isr }) => ({
+          index,
+          leader,
+          replicas: replicaNodes,
+          isr,
+        })),
+      })),
+    };
+  } catch {
+    return undefined;
+  } finally {
+    await client.close();
+  }
+}
+
+/** The configs that the cluster keeps in ZooKeeper. None are known if no broker responds. */
+export async function storedSettings(host: Host, ports: PortsSpec, cluster: ClusterView): Promise<StoredSettings> {
+  const view = commonView(cluster);
+  if (view === undefined) return { topics: [], brokers: new Map() };
+  const bootstrap = [...cluster.brokers.keys()].map((address) => ({ host: address, port: ports.kafka }));
+  const client = clientOf(host, bootstrap, 4 * RESPONSE_MS_MAX);
+  const describe = (type: "topic" | "broker", names: readonly string[]): Promise<ConfigResult[]> =>
+    new ClusterAdmin(client).describeConfigs(
+      names.map((name) => ({ type, name })),
+      { synonyms: false },
+    );
+  const from = (source: string, result: ConfigResult | undefined): Record<string, string> =>
+    Object.fromEntries(
+      (result?.entries ?? []).filter((entry) => entry.source === source).map(({ name, value }) => [name, value ?? ""]),
+    );
+  try {
+    const ids = view.brokers.filter(({ address }) => cluster.brokers.has(address)).map(({ id }) => String(id));
+    const [topics, [defaults, ...brokers]] = await Promise.all([
+      describe("topic", view.topics.map(({ name }) => name)),
+      describe("broker", ["", ...ids]),
+    ]);
+    return {
+      topics: view.topics.map(({ name, partitions }, index) => ({
+        name,
+        replicationFactor: partitions.reduce((fewest, { replicas }) => Math.min(fewest, replicas.length), Infinity),
+        config: from("DYNAMIC_TOPIC_CONFIG", topics[index]),
+      })),
+      brokers: new Map([
+        ["<default>", from("DYNAMIC_DEFAULT_BROKER_CONFIG", defaults)],
+        ...brokers.map((result) => [result.resource.name, from("DYNAMIC_BROKER_CONFIG", result)] as const),
+      ]),
+    };
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,148 @@
+import type { DirectoryFacts, PortFacts, TopicFacts } from "../../admin/doctor/facts.ts";
+import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
+import type { Engine, MemberSpec, Service } from "../cluster-file/spec.ts";
+import type { StoredSettings } from "../engine/problems.ts";
+import type { Place } from "../remote/fleet.ts";
+
+/** What preflight and planning judge. It is all read from the servers and the cluster, and is plain data. */
+export interface Survey {
+  /** One for each node of the cluster file, in its order. */
+  readonly servers: readonly Visit[];
+  /** The nodes that the cluster has and the file has not, or has at another address. */
+  readonly departed: readonly Visit[];
+  readonly cluster: ClusterView;
+  /** Only if a running cluster is to change its engine. */
+  readonly stored: StoredSettings | undefined;
+}
+
+export interface Visit {
+  readonly place: Place;
+  /** Undefined if there is a failure. */
+  readonly facts: ServerFacts | undefined;
+  readonly failure: Failure | undefined;
+}
+
+export interface Failure {
+  readonly kind: "ssh" | "sudo" | "tools" | "locked" | "tunnels" | "survey" | "reused";
+  readonly detail: string;
+}
+
+export interface Release {
+  readonly engine: Engine;
+  readonly version: string;
+  /** Tells builds of one version apart. Undefined for an installation by hand. */
+  readonly fingerprint: string | undefined;
+}
+
+export interface ServerFacts {
+  /** Tells whether two addresses are one machine. */
+  readonly bootId: string;
+  /** As `uname -m` prints it. */
+  readonly machine: string;
+  readonly hasGlibc: boolean;
+  /** Bounds of the server's clock minus the operator's. */
+  readonly clockOffsetMs: { readonly min: number; readonly max: number };
+  /** What `java -version` prints; undefined without Java, or if the engine needs none. */
+  readonly java: string | undefined;
+  readonly listeningPorts: readonly number[];
+  readonly release: Release | undefined;
+  /** The fingerprint of a tarball that is unpacked and ready. */
+  readonly staged: string | undefined;
+  /** An update that was begun and not confirmed, with the services that it has yet to restart. */
+  readonly unfinished: { readonly toRestart: readonly Service[] } | undefined;
+  readonly roster: readonly Place[];
+  /** By path. */
+  readonly files: ReadonlyMap<string, Buffer>;
+  readonly units: Readonly<Record<Service, UnitState>>;
+  readonly setup: Setup;
+  /** Those of the cluster file, those of the existing settings, and the installation directory. */
+  readonly directories: readonly ServerDirectory[];
+  /** The other nodes' ports, as seen from here. */
+  readonly peers: readonly PortFacts[];
+}
+
+export interface UnitState {
+  readonly isLoaded: boolean;
+  readonly isEnabled: boolean;
+  /** systemd's ActiveState. */
+  readonly state: string;
+  readonly restarts: number;
+  /** ExecStart, with drop-ins applied. */
+  readonly command: string;
+}
+
+/** What the existing properties files say. */
+export interface Setup {
+  readonly errors: readonly string[];
+  readonly directories: Readonly<Record<Service, readonly string[]>>;
+  /** Empty for a standalone member, and undefined without a file. */
+  readonly members: readonly MemberSpec[] | undefined;
+  readonly ports: Readonly<Partial<Record<"kafka" | "zookeeper" | "quorum" | "election", number>>>;
+}
+
+export interface ServerDirectory extends Omit<DirectoryFacts, "key" | "deniedUser"> {
+  /** Some of its entries, always including those that tell what it holds. */
+  readonly entries: readonly string[];
+  /** Replicas that are moving between log directories or are under repair. */
+  readonly unsettled: readonly string[];
+  /** From meta.properties. */
+  readonly owner: { readonly brokerId: number; readonly clusterId: string | undefined } | undefined;
+}
+
+export interface ClusterView {
+  /** By address. */
+  readonly members: ReadonlyMap<string, MemberState>;
+  /** By address, for the brokers that respond and have heard from a controller. */
+  readonly brokers: ReadonlyMap<string, BrokerView>;
+}
+
+/** What one broker says about the cluster. */
+export interface BrokerView {
+  readonly controllerId: number;
+  readonly brokers: readonly { readonly id: number; readonly address: string }[];
+  readonly topics: readonly TopicFacts[];
+}
+
+export function isStarted({ state }: UnitState): boolean {
+  return state !== "inactive" && state !== "failed";
+}
+
+/** Whether the service has stored anything, where its existing settings point. */
+export function hasData({ setup, directories }: ServerFacts, service: Service): boolean {
+  const mark = service === "kafka" ? "meta.properties" : "version-2";
+  return directories.some(({ path, entries }) => setup.directories[service].includes(path) && entries.includes(mark));
+}
+
+/** The view that most brokers share. One that has lost ZooKeeper still responds, with what it last knew. */
+export function commonView({ brokers }: ClusterView): BrokerView | undefined {
+  const views = [...brokers.values()];
+  const summary = (view: BrokerView): string => `${view.controllerId} ${view.brokers.map(({ id }) => id).join()}`;
+  const votes = (view: BrokerView): number => views.filter((other) => summary(other) === summary(view)).length;
+  return views.toSorted((a, b) => votes(b) - votes(a))[0];
+}
+
+export function isServing({ members }: ClusterView, { address }: MemberSpec): boolean {
+  return members.get(address)?.kind === "serving";
+}
+
+/**
+ * Whether clients may depend on the service, so that stopping it needs a gate. One that is merely slow to respond counts
+ * as running.
+ */
+export function isRunning(cluster: ClusterView, { place, facts }: Visit, service: Service): boolean {
+  if (facts !== undefined && !isStarted(facts.units[service])) return false;
+  if (service === "zookeeper") return isServing(cluster, place) || cluster.members.get(place.address)?.kind === "silent";
+  if (facts === undefined) return cluster.brokers.has(place.address);
+  return commonView(cluster)?.brokers.some(({ id }) => id === place.id) === true;
+}
+
+export function isSameNode(a: MemberSpec, b: MemberSpec): boolean {
+  return a.id === b.id && a.address === b.address;
+}
+
+/** Whether a node that has run under one engine is to run under the other. */
+export function changesEngine(engine: Engine, servers: readonly Visit[]): boolean {
+  return servers.some(
+    ({ facts }) => facts !== undefined && hasData(facts, "kafka") && (facts.release?.engine ?? engine) !== engine,
+  );
+}

@@ -1,0 +1,277 @@
+import type { PortFacts } from "../../admin/doctor/facts.ts";
+import type { Clock } from "../../host/clock.ts";
+import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts";
+import { javaProgram } from "../engine/problems.ts";
+import {
+  dataDirectories,
+  RELEASE_FILE,
+  SERVICES,
+  settingsPath,
+  STEP_LOCK,
+  STEP_SECONDS_MAX,
+  unitPath,
+  workplace,
+} from "../layout.ts";
+import type { Place } from "../remote/fleet.ts";
+import { bash, lines, type Script } from "../remote/script.ts";
+import type { Ssh } from "../remote/ssh.ts";
+import type { Release, ServerDirectory, ServerFacts, UnitState } from "./facts.ts";
+import { setupOf } from "./setup.ts";
+
+/** Reads a server with nothing but bash, coreutils and systemd, and changes nothing. */
+
+const FILE_BYTES_MAX = 1024 * 1024;
+const ENTRIES_MAX = 20;
+const CONNECT_SECONDS_MAX = 3;
+/** What deploying needs beyond the survey. */
+const TOOLS = ["systemctl", "journalctl", "tar", "gzip", "flock", "useradd", "groupadd", "getent"];
+
+/** `say KEY COMMAND...` prints the command's output if it succeeds. A login's own output is told apart by the "@". */
+const SAY = bash`
+  say() {
+    local key=$1 text; shift
+    if text=$("$@" 2>/dev/null | base64 -w0); then echo "@$key $text"; fi
+  }`;
+
+type Answers = ReadonlyMap<string, Buffer>;
+
+async function ask(ssh: Ssh, script: Script, timeoutMs?: number): Promise<Answers> {
+  const output = await ssh.run(lines([SAY, script]), timeoutMs === undefined ? {} : { timeoutMs });
+  return new Map(Array.from(output.matchAll(/^@(\S+) (\S*)$/gm), ([, key = "", text = ""]) => [key, Buffer.from(text, "base64")]));
+}
+
+const textOf = (answers: Answers, key: string): string | undefined => answers.get(key)?.toString().trim();
+
+/** What the server lacks. Throws ERR_REMOTE if no script runs as root. */
+export async function missingTools(ssh: Ssh): Promise<string[]> {
+  const output = await ssh.run(bash`
+    [ -d /run/systemd/system ] || echo "@systemd"
+    for tool in ${TOOLS}; do command -v "$tool" >/dev/null || echo "@$tool"; done`);
+  return output.match(/(?<=^@)\w+$/gm) ?? [];
+}
+
+/** Waits for a step that an interrupted run has left running. */
+export async function awaitLastStep(ssh: Ssh): Promise<void> {
+  await ssh.run(bash`flock ${STEP_LOCK} true`, { timeoutMs: STEP_SECONDS_MAX * 1000 });
+}
+
+export async function surveyServer(
+  ssh: Ssh,
+  spec: ClusterSpec,
+  { clock, peers }: { readonly clock: Clock; readonly peers: readonly Endpoint[] },
+): Promise<ServerFacts> {
+  const { install, zookeeperData } = spec.paths;
+  const { staged, undo, roster } = workplace(spec);
+  const paths = [...SERVICES.flatMap((one) => [settingsPath(spec, one), unitPath(one)]), `${zookeeperData}/myid`];
+  const askedAtMs = clock.wallMs();
+  const answers = await ask(
+    ssh,
+    lines([
+      bash`
+        say begin date +%s%3N
+        say boot cat /proc/sys/kernel/random/boot_id
+        say machine uname -m
+        say glibc getconf GNU_LIBC_VERSION
+        listening() {
+          cat /proc/net/tcp /proc/net/tcp6 | while read -r _ at _ state _; do [ "$state" != 0A ] || echo "$at"; done
+          true
+        }
+        say listening listening
+        say release cat ${`${install}/${RELEASE_FILE}`}
+        say package head -c ${FILE_BYTES_MAX} ${`${install}/package.json`}
+        say libs ls ${`${install}/libs`}
+        say staged cat ${`${staged}/${RELEASE_FILE}`}
+        say undo ls ${undo}
+        say roster head -c ${FILE_BYTES_MAX} ${roster}`,
+      ...paths.map((path, index) => bash`say ${`file${index}`} head -c ${FILE_BYTES_MAX} ${path}`),
+      UNITS,
+      bash`say end date +%s%3N`,
+    ]),
+  );
+  const answeredAtMs = clock.wallMs();
+  const text = (key: string): string | undefined => textOf(answers, key);
+  const files = new Map(
+    paths.flatMap((path, index) => {
+      const bytes = answers.get(`file${index}`);
+      return bytes === undefined ? [] : [[path, bytes] as const];
+    }),
+  );
+  const setup = setupOf(spec, files);
+  const directories = new Set([
+    install,
+    ...SERVICES.flatMap((service) => [...dataDirectories(spec, service), ...setup.directories[service]]),
+  ]);
+  const undone = text("undo")?.split("\n");
+  const [java, found, reached] = await Promise.all([
+    spec.engine === "apache" ? javaVersion(ssh, spec) : undefined,
+    surveyDirectories(ssh, [...directories]),
+    probePorts(ssh, peers),
+  ]);
+  return {
+    bootId: text("boot") ?? ssh.host,
+    machine: text("machine") ?? "",
+    hasGlibc: answers.has("glibc"),
+    clockOffsetMs: { min: Number(text("end")) - answeredAtMs, max: Number(text("begin")) - askedAtMs },
+    java,
+    listeningPorts: (text("listening")?.match(/(?<=:)[\dA-F]{4}$/gm) ?? []).map((hex) => Number.parseInt(hex, 16)),
+    release: releaseOf({ marker: text("release"), manifest: text("package"), libs: text("libs"), undone }),
+    staged: text("staged")?.split(" ")[2],
+    unfinished: undone && { toRestart: SERVICES.filter((service) => undone.includes(`restart-${service}`)) },
+    roster: rosterOf(text("roster") ?? ""),
+    files,
+    units: unitsOf(answers),
+    setup,
+    directories: found,
+    peers: reached,
+  };
+}
+
+const UNITS = bash`
+  for unit in ${SERVICES}; do
+    say "$unit" systemctl show -p LoadState,UnitFileState,ActiveState,NRestarts,ExecStart "$unit.service"
+  done`;
+
+export async function unitStates(ssh: Ssh): Promise<Record<Service, UnitState>> {
+  return unitsOf(await ask(ssh, UNITS));
+}
+
+function unitsOf(answers: Answers): Record<Service, UnitState> {
+  const unit = (service: Service): UnitState => {
+    const value = (key: string): string => new RegExp(`^${key}=(.*)$`, "m").exec(textOf(answers, service) ?? "")?.[1] ?? "";
+    return {
+      isLoaded: value("LoadState") === "loaded",
+      isEnabled: value("UnitFileState") === "enabled",
+      state: value("ActiveState") || "inactive",
+      restarts: Number(value("NRestarts")),
+      command: /argv\[\]=(.*?) ; ignore_errors=/.exec(value("ExecStart"))?.[1] ?? "",
+    };
+  };
+  return { kafka: unit("kafka"), zookeeper: unit("zookeeper") };
+}
+
+interface ReleaseTraces {
+  readonly marker: string | undefined;
+  readonly manifest: string | undefined;
+  readonly libs: string | undefined;
+  /** The entries of the undo directory. */
+  readonly undone: readonly string[] | undefined;
+}
+
+/** Undefined if there are no programs, or an exchange of them has stopped halfway. */
+export function releaseOf({ marker, manifest, libs, undone }: ReleaseTraces): Release | undefined {
+  if (undone?.includes("programs") === true && (marker === undefined || !undone.includes("programs-saved")))
+    return undefined;
+  const versions = {
+    odradek: /"name": *"odradek"/.test(manifest ?? "") ? /"version": *"([^"]+)"/.exec(manifest ?? "")?.[1] : undefined,
+    apache: /^kafka_[\d.]+-(\d+\.\d+\.\d+)\.jar$/m.exec(libs ?? "")?.[1],
+  };
+  const engine = ENGINES.find((name) => versions[name] !== undefined);
+  const version = engine && versions[engine];
+  if (engine === undefined || version === undefined) return undefined;
+  // The marker outlives an upgrade by hand.
+  const [markedEngine, markedVersion, fingerprint] = marker?.split(" ") ?? [];
+  return { engine, version, fingerprint: markedEngine === engine && markedVersion === version ? fingerprint : undefined };
+}
+
+export function rosterText(places: readonly Place[]): string {
+  return places.map(({ id, address, sshHost }) => `${id} ${address} ${sshHost}\n`).join("");
+}
+
+function rosterOf(text: string): Place[] {
+  return Array.from(text.matchAll(/^(\d+) (\S+) (\S+)$/gm), ([, id, address = "", sshHost = ""]) => ({
+    id: Number(id),
+    address,
+    sshHost,
+  }));
+}
+
+/** Finds Java as Apache's scripts do under systemd. */
+async function javaVersion(ssh: Ssh, spec: ClusterSpec): Promise<string | undefined> {
+  const path = spec.environment.kafka.get("PATH") ?? "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+  const answers = await ask(
+    ssh,
+    bash`
+      version() { PATH=${path} ${javaProgram(spec)} -version 2>&1; }
+      say java version`,
+  );
+  return textOf(answers, "java");
+}
+
+async function surveyDirectories(ssh: Ssh, paths: readonly string[]): Promise<ServerDirectory[]> {
+  const answers = await ask(
+    ssh,
+    bash`
+      entries() {
+        cd "$1" || return
+        ls -d meta.properties .lock myid version-2
+        ls -A | head -n ${ENTRIES_MAX}
+        true
+      }
+      unsettled() { ls -d "$1"/*-future "$1"/*/damage.json | head -n ${ENTRIES_MAX}; true; }
+      index=0
+      for path in ${paths}; do
+        near=$path
+        while [ ! -e "$near" ]; do near=$(dirname "$near"); done
+        say "real$index" readlink -f "$near"
+        say "device$index" stat -L -c %d "$near"
+        say "space$index" stat -f -c '%a %b %S %T' "$near"
+        say "entries$index" entries "$path"
+        say "unsettled$index" unsettled "$path"
+        say "meta$index" head -c ${FILE_BYTES_MAX} "$path/meta.properties"
+        index=$((index + 1))
+      done`,
+  );
+  return paths.map((path, index) => {
+    const text = (key: string): string | undefined => textOf(answers, key + index);
+    const [free, total, block, type] = text("space")?.split(" ") ?? [];
+    const meta = (key: string): string | undefined => new RegExp(`^${key}=(\\S+)`, "m").exec(text("meta") ?? "")?.[1];
+    return {
+      path,
+      exists: text("entries") !== undefined,
+      isTemporary: type === "tmpfs" || /^(\/var)?\/tmp(\/|$)/.test(text("real") ?? path),
+      space:
+        Number(total) > 0
+          ? {
+              device: Number(text("device")),
+              freeBytes: Number(free) * Number(block),
+              totalBytes: Number(total) * Number(block),
+            }
+          : undefined,
+      entries: [...new Set(text("entries")?.match(/.+/g))],
+      unsettled: text("unsettled")?.match(/.+/g) ?? [],
+      owner:
+        meta("broker.id") === undefined
+          ? undefined
+          : { brokerId: Number(meta("broker.id")), clusterId: meta("cluster.id") },
+    };
+  });
+}
+
+/** bash reports a failed connection only in words. */
+const CONNECT_ERRORS = [
+  ["Connection refused", "ECONNREFUSED"],
+  ["No route to host", "EHOSTUNREACH"],
+  ["Network is unreachable", "ENETUNREACH"],
+  ["Temporary failure", "EAI_AGAIN"],
+  ["not known", "ENOTFOUND"],
+  ["No address", "ENOTFOUND"],
+] as const;
+
+/** Opens a connection from the server to each address, and closes it again. */
+export async function probePorts(ssh: Ssh, addresses: readonly Endpoint[]): Promise<PortFacts[]> {
+  if (addresses.length === 0) return [];
+  const answers = await ask(
+    ssh,
+    lines([
+      bash`probe() { timeout ${CONNECT_SECONDS_MAX} bash -c ': <>"/dev/tcp/$0/$1" && echo open' "$1" "$2" 2>&1 || true; }`,
+      ...addresses.map(({ host, port }, index) => bash`say ${index} probe ${host} ${port} &`),
+      bash`wait`,
+    ]),
+  );
+  return addresses.map((address, index) => {
+    const said = textOf(answers, String(index)) ?? "";
+    const code = CONNECT_ERRORS.find(([words]) => said.includes(words))?.[1] ?? "ETIMEDOUT";
+    return { address, error: said === "open" ? undefined : code };
+  });
+}

@@ -1,0 +1,52 @@
+import { posix } from "node:path";
+import { OperationalError } from "../../lib/error.ts";
+import { decodeProperties, type Properties } from "../../lib/properties.ts";
+import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
+import { settingsPath } from "../layout.ts";
+import type { Setup } from "./facts.ts";
+
+/** Reads a server's existing properties files, whoever wrote them. */
+export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): Setup {
+  const errors: string[] = [];
+  const read = (service: Service): Properties | undefined => {
+    const path = settingsPath(spec, service);
+    const bytes = files.get(path);
+    try {
+      return bytes && decodeProperties(bytes, path);
+    } catch (error) {
+      if (!(error instanceof OperationalError)) throw error;
+      errors.push(error.message);
+      return undefined;
+    }
+  };
+  const [broker, member] = [read("kafka"), read("zookeeper")];
+  const value = (properties: Properties | undefined, key: string): string | undefined =>
+    properties?.get(key)?.value.trim();
+  const servers = [...(member?.values() ?? [])].flatMap(({ key, value: line }) => {
+    const [, id, address, quorum, election] = /^server\.(\d+)=\[?(.+?)\]?:(\d+):(\d+)(?::[a-z]+)?(?:;.*)?$/.exec(
+      `${key}=${line.trim()}`,
+    ) ?? [undefined];
+    return address === undefined ? [] : { id: Number(id), address, quorum, election };
+  });
+  const logDirs = broker && (value(broker, "log.dirs") ?? value(broker, "log.dir") ?? "/tmp/kafka-logs");
+  const ports = Object.entries({
+    kafka: /PLAINTEXT:\/\/[^,]*:(\d+)/.exec(value(broker, "listeners") ?? "")?.[1],
+    zookeeper: value(member, "clientPort"),
+    quorum: servers[0]?.quorum,
+    election: servers[0]?.election,
+  });
+  return {
+    errors,
+    directories: {
+      kafka: absolute(logDirs?.split(",") ?? []),
+      zookeeper: absolute([value(member, "dataDir"), value(member, "dataLogDir")]),
+    },
+    members: member && servers.map(({ id, address }) => ({ id, address })),
+    ports: Object.fromEntries(ports.flatMap(([name, port]) => (port === undefined ? [] : [[name, Number(port)]]))),
+  };
+}
+
+/** Units run in the root directory. */
+function absolute(paths: readonly (string | undefined)[]): string[] {
+  return paths.flatMap((path) => (path === undefined || path.trim() === "" ? [] : posix.resolve("/", path.trim())));
+}

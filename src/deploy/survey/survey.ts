@@ -1,0 +1,115 @@
+import type { Host } from "../../host/host.ts";
+import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { errorCode, OperationalError } from "../../lib/error.ts";
+import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
+import type { Fleet, Place } from "../remote/fleet.ts";
+import { storedSettings, viewCluster } from "./cluster-view.ts";
+import { changesEngine, commonView, isSameNode, isStarted, type ClusterView, type Failure, type Survey, type Visit } from "./facts.ts";
+import { awaitLastStep, missingTools, surveyServer } from "./server.ts";
+
+/** What every part of a command needs to reach the servers. The host's network is the fleet's. */
+export interface Site {
+  readonly spec: ClusterSpec;
+  readonly fleet: Fleet;
+  readonly host: Host;
+}
+
+/** Reads all servers in parallel, then the cluster. With `locks`, no other run can change them afterwards. */
+export async function surveySite(site: Site, { locks }: { readonly locks: boolean }): Promise<Survey> {
+  const { spec, fleet, host } = site;
+  const view = (visits: readonly Visit[]): Promise<ClusterView> =>
+    viewCluster(
+      host,
+      spec.ports,
+      visits.flatMap(({ place, facts }) => (facts === undefined ? [] : place.address)),
+    );
+  const visited = await Promise.all(
+    spec.nodes.map((node) => {
+      const peers = spec.nodes.filter((other) => other !== node).flatMap((other) => portsOf(spec, node, other));
+      return visit(site, node, { locks, peers });
+    }),
+  );
+  const listedView = await view(visited);
+  const servers = await Promise.all(
+    visited.map(async (one) =>
+      one.facts !== undefined && (await fleet.login(one.place)).refusesTunnels ? failed(one.place, "tunnels") : one,
+    ),
+  );
+  const departed = await Promise.all(
+    departedPlaces(spec, servers, listedView).map(async (place) =>
+      unlessReused(await visit(site, place, { locks: false, peers: [] }), servers),
+    ),
+  );
+  // One that can't be logged in to is asked through another server, since it may still be running.
+  const former = departed.filter(({ failure }) => failure?.kind !== "reused");
+  const addresses = [...servers, ...former].map(({ place }) => place.address);
+  const cluster = former.length === 0 ? listedView : await viewCluster(host, spec.ports, addresses);
+  const stored = changesEngine(spec.engine, servers) ? await storedSettings(host, spec.ports, cluster) : undefined;
+  return { servers, departed, cluster, stored };
+}
+
+function portsOf({ ports }: ClusterSpec, from: NodeSpec, to: NodeSpec): Endpoint[] {
+  const numbers = [
+    ports.kafka,
+    ...(to.isMember ? [ports.zookeeper] : []),
+    ...(to.isMember && from.isMember ? [ports.quorum, ports.election] : []),
+  ];
+  return numbers.map((port) => ({ host: to.address, port }));
+}
+
+function failed(place: Place, kind: Failure["kind"], detail = ""): Visit {
+  return { place, facts: undefined, failure: { kind, detail } };
+}
+
+async function visit(
+  { spec, fleet, host }: Site,
+  place: Place,
+  { locks, peers }: { readonly locks: boolean; readonly peers: readonly Endpoint[] },
+): Promise<Visit> {
+  let stage: Failure["kind"] = "sudo";
+  try {
+    const ssh = await fleet.login(place);
+    const missing = await missingTools(ssh);
+    if (missing.length > 0) return failed(place, "tools", missing.join(", "));
+    stage = "survey";
+    if (locks) {
+      if (!(await fleet.lock(place))) return failed(place, "locked");
+      await awaitLastStep(ssh);
+    }
+    return { place, facts: await surveyServer(ssh, spec, { clock: host.clock, peers }), failure: undefined };
+  } catch (error) {
+    if (!(error instanceof OperationalError)) throw error;
+    return failed(place, errorCode(error) === "ERR_SSH" ? "ssh" : stage, error.message.replaceAll(/\n */g, " "));
+  }
+}
+
+/** The nodes that the servers or the cluster know of, and the file does not have. */
+export function departedPlaces(spec: ClusterSpec, servers: readonly Visit[], cluster: ClusterView): Place[] {
+  const facts = servers.flatMap((server) => server.facts ?? []);
+  // A running broker may advertise another address than its node's.
+  const isListed = ({ id }: MemberSpec): boolean =>
+    servers.some((one) => one.place.id === id && (one.facts === undefined || isStarted(one.facts.units.kafka)));
+  const known = [
+    ...facts.flatMap(({ roster }) => roster),
+    ...[
+      ...facts.flatMap(({ setup, units }) => (units.zookeeper.isLoaded ? (setup.members ?? []) : [])),
+      ...(commonView(cluster)?.brokers.filter((broker) => !isListed(broker)) ?? []),
+    ].map(({ id, address }) => ({ id, address, sshHost: address })),
+  ];
+  return known
+    .filter((place, index) => known.findIndex((other) => isSameNode(other, place)) === index)
+    .filter((place) => place.address !== "0.0.0.0" && !spec.nodes.some((node) => isSameNode(node, place)))
+    .toSorted((a, b) => a.id - b.id);
+}
+
+/** A former node's address may since have gone to a server that is none of this cluster's business. */
+function unlessReused(departed: Visit, servers: readonly Visit[]): Visit {
+  const ownersOf = ({ facts }: Visit) => facts?.directories.flatMap(({ owner }) => owner ?? []) ?? [];
+  const clusterIds = servers.flatMap(ownersOf).flatMap(({ clusterId }) => clusterId ?? []);
+  const isForeign = ownersOf(departed).some(
+    ({ brokerId, clusterId }) =>
+      brokerId !== departed.place.id ||
+      (clusterId !== undefined && clusterIds.length > 0 && !clusterIds.includes(clusterId)),
+  );
+  return isForeign ? failed(departed.place, "reused") : departed;
+}
