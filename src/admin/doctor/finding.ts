@@ -9,6 +9,7 @@ export interface Finding {
   /** A stable name of the finding's kind, for programs. */
   readonly code: string;
   readonly message: string;
+  /** Empty if the message says what to do. */
   readonly fix: string;
   /** Shell commands that are part of the fix. */
   readonly commands: readonly string[];

@@ -37,7 +37,7 @@ export function reportLines(facts: Facts, checks: readonly CheckResult[]): strin
 function findingLines({ severity, message, fix, commands }: Finding, worst: Severity | undefined): string[] {
   return [
     ...wrap(severity === worst ? message : `Warning: ${message}`, `${MARGIN}- `),
-    ...wrap(`Fix: ${fix}`, `${MARGIN}  `),
+    ...(fix === "" ? [] : wrap(`Fix: ${fix}`, `${MARGIN}  `)),
     ...commands.map((command) => `${MARGIN}    ${command}`),
     "",
   ];

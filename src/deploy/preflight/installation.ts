@@ -5,8 +5,8 @@ import { dataDirectories, PROGRAM_ENTRIES, SERVICES, settingsPath, workplace } f
 import { fileChanges } from "../node-files/changes.ts";
 import { nodeFiles } from "../node-files/files.ts";
 import type { Target } from "../plan/plan.ts";
-import { placeText } from "../remote/fleet.ts";
-import { hasData, isStarted, type ServerDirectory } from "../survey/facts.ts";
+import { placeText, type Place } from "../remote/fleet.ts";
+import { hasData, isStarted, type ServerDirectory, type ServerFacts } from "../survey/facts.ts";
 import { servicesOf, type Server } from "./servers.ts";
 
 /** The checks of what a server already has: nothing that is deployed may separate a service from its data. */
@@ -16,14 +16,30 @@ export function checkInstallation(target: Omit<Target, "release">, server: Serve
   const { errors } = server.facts.setup;
   if (errors.length > 0) return errors.map((message) => problem("config-error", message, "Correct that file."));
   return [
-    ...checkUnits(spec, server),
+    ...checkOwnership(spec, server.facts),
     ...checkKeptSettings(target, server),
     ...checkPorts(spec, server),
     ...checkDirectories(spec, server),
   ];
 }
 
-function checkUnits(spec: ClusterSpec, { facts }: Server): Finding[] {
+/** Whether the units and the installation directory are those of a node that the cluster file can describe. */
+export function checkOwnership(spec: ClusterSpec, facts: ServerFacts): Finding[] {
+  const { install } = spec.paths;
+  const entries = facts.directories.find(({ path }) => path === install)?.entries ?? [];
+  const programs = entries.filter((name) => PROGRAM_ENTRIES.includes(name));
+  if (programs.length === 0 || facts.release !== undefined || entries.includes(".deploy")) return checkUnits(spec, facts);
+  return [
+    problem(
+      "foreign-directory",
+      `${install} holds ${someOf(programs)}, but neither Odradek nor Apache Kafka.`,
+      `Move that away, or change paths.install in ${spec.file}.`,
+    ),
+    ...checkUnits(spec, facts),
+  ];
+}
+
+function checkUnits(spec: ClusterSpec, facts: ServerFacts): Finding[] {
   return SERVICES.flatMap((service) => {
     const { isLoaded, command } = facts.units[service];
     const words = command.split(" ");
@@ -80,16 +96,6 @@ function checkDirectories(spec: ClusterSpec, { node, facts }: Server): Finding[]
   const wanted = servicesOf(node).flatMap((service) => dataDirectories(spec, service));
   for (const directory of facts.directories) {
     const { path, entries, owner } = directory;
-    const programs = entries.filter((name) => PROGRAM_ENTRIES.includes(name));
-    const isKafka = facts.release !== undefined || facts.unfinished !== undefined || entries.includes(".deploy");
-    if (path === install && !isKafka && programs.length > 0)
-      findings.push(
-        problem(
-          "foreign-directory",
-          `${install} holds ${someOf(programs)}, but neither Odradek nor Apache Kafka.`,
-          `Move that away, or change paths.install in ${spec.file}.`,
-        ),
-      );
     if (!wanted.includes(path)) continue;
     const fix = `Choose an empty directory under paths in ${spec.file}.`;
     if (replaced.some((entry) => `${path}/`.startsWith(`${entry}/`)) || `${install}/`.startsWith(`${path}/`))
@@ -108,7 +114,7 @@ function checkDirectories(spec: ClusterSpec, { node, facts }: Server): Finding[]
   return findings;
 }
 
-export function checkClusterIds(servers: readonly Server[]): Finding[] {
+export function checkClusterIds(servers: readonly { node: Place; facts: ServerFacts }[]): Finding[] {
   const holders = new Map<string, string>();
   for (const { node, facts } of servers)
     for (const { owner } of facts.directories)

@@ -77,6 +77,15 @@ export class Fleet {
       throw new OperationalError("ERR_SSH", `the ssh connection to ${placeText(this.#lostLock)} was lost`);
   }
 
+  /** The login through which an address is reached. Throws EHOSTUNREACH. */
+  routeTo(address: string): Ssh {
+    const [first] = this.#byAddress.values();
+    const ssh = this.#byAddress.get(address) ?? first;
+    // A broker may advertise anything, and ssh gives some characters a meaning.
+    if (ssh !== undefined && /^[\w.:-]+$/.test(address)) return ssh;
+    throw new OperationalError("EHOSTUNREACH", `no server has a route to ${address}`);
+  }
+
   close(): void {
     for (const ssh of this.#all) ssh.close();
     rmSync(this.#directory, { recursive: true, force: true });
@@ -94,11 +103,7 @@ export class Fleet {
   }
 
   async #connect(to: ConnectOptions): Promise<Connection> {
-    const [first] = this.#byAddress.values();
-    const ssh = this.#byAddress.get(to.host) ?? first;
-    // A broker may advertise anything, and ssh gives some characters a meaning.
-    if (ssh === undefined || !/^[\w.:-]+$/.test(to.host))
-      throw new OperationalError("EHOSTUNREACH", `no server has a route to ${to.host}`);
+    const ssh = this.routeTo(to.host);
     const key = `${ssh.host} ${to.host} ${to.port}`;
     const tunnel = this.#tunnels.get(key) ?? this.#forward(ssh, to);
     this.#tunnels.set(key, tunnel);

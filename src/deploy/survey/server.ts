@@ -5,6 +5,7 @@ import { ENGINES, type ClusterSpec, type Service } from "../cluster-file/spec.ts
 import { javaProgram } from "../engine/problems.ts";
 import {
   dataDirectories,
+  PROGRAM_ENTRIES,
   RELEASE_FILE,
   SERVICES,
   settingsPath,
@@ -204,7 +205,7 @@ async function surveyDirectories(ssh: Ssh, paths: readonly string[]): Promise<Se
     bash`
       entries() {
         cd "$1" || return
-        ls -d meta.properties .lock myid version-2
+        ls -d meta.properties .lock myid version-2 .deploy ${PROGRAM_ENTRIES}
         ls -A | head -n ${ENTRIES_MAX}
         true
       }

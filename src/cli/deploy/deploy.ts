@@ -1,0 +1,30 @@
+import { readUnitTemplates } from "../../deploy/node-files/units.ts";
+import { planDeploy } from "../../deploy/plan/plan.ts";
+import { preflight } from "../../deploy/preflight/preflight.ts";
+import { sourceOf } from "../../deploy/roll/source.ts";
+import { surveySite, type Site } from "../../deploy/survey/survey.ts";
+import { must } from "../../lib/assert.ts";
+import type { AdminIo } from "../admin-session.ts";
+import { installationDirectory } from "../doctor/node-files.ts";
+import { runPlan, type PlanOptions, type Prepared } from "./run-plan.ts";
+
+/** Makes the servers match the cluster file. Exits with 1 if preflight finds a problem or a step fails. */
+export function deploy(options: PlanOptions, io: AdminIo): Promise<number> {
+  return runPlan(options, io, (site) => prepareDeploy(site, { locks: options.plan !== true }));
+}
+
+export async function prepareDeploy(site: Site, { locks }: { readonly locks: boolean }): Promise<Prepared> {
+  const { spec, host } = site;
+  const packageRoot = installationDirectory();
+  const [survey, source, units] = await Promise.all([
+    surveySite(site, { locks }),
+    sourceOf(spec, packageRoot),
+    readUnitTemplates(host.disk, packageRoot),
+  ]);
+  return {
+    survey,
+    source,
+    checks: preflight({ spec, units }, survey, source),
+    plan: () => planDeploy({ spec, units, release: must(source.offer, "release").release }, survey),
+  };
+}

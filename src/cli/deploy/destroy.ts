@@ -1,0 +1,51 @@
+import { counted } from "../../admin/doctor/wording.ts";
+import { planDestroy } from "../../deploy/plan/destroy.ts";
+import { placeText } from "../../deploy/remote/fleet.ts";
+import type { Script } from "../../deploy/remote/script.ts";
+import { all, changeServer } from "../../deploy/roll/execute.ts";
+import { retireScript, uninstallScript } from "../../deploy/roll/scripts.ts";
+import { surveySite } from "../../deploy/survey/survey.ts";
+import type { AdminIo } from "../admin-session.ts";
+import { reportLines } from "../doctor/report.ts";
+import { ExitCode } from "../odradek/io.ts";
+import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
+
+export interface DestroyOptions extends SiteOptions {
+  readonly data?: boolean;
+  readonly yes?: boolean;
+}
+
+/** Stops the cluster, and removes its units and programs. */
+export function destroy(options: DestroyOptions, io: AdminIo): Promise<number> {
+  const say = humanOutput(options, io);
+  const deletesData = options.data === true;
+  return withSite(options, io, async (site) => {
+    const { spec } = site;
+    const { removals, findings } = planDestroy(spec, await surveySite(site, { locks: true }));
+    const checks = [{ name: "servers", title: "Servers", skipped: undefined, findings }];
+    const result = (ok: boolean): number => {
+      const nodes = removals.map(({ place: { id, address }, data }) => ({ id, address, data }));
+      if (options.json === true)
+        io.out(JSON.stringify({ ok, dataDeleted: ok && deletesData, nodes, findings: findingsOf(checks) }));
+      return ok ? ExitCode.ok : ExitCode.failed;
+    };
+    if (hasProblem(checks)) {
+      for (const line of [...reportLines({ nodes: [], cluster: undefined }, checks), "Nothing was changed."]) say(line);
+      return result(false);
+    }
+    for (const { place, data } of removals) {
+      say(`${placeText(place)}: stop the services, remove their units and the programs in ${spec.paths.install}`);
+      if (data.length > 0) say(`  ${deletesData ? "DELETE" : "keep"} the settings and ${data.join(", ")}`);
+    }
+    const what = `the cluster on ${counted(removals.length, "server")}`;
+    await requireConsent(deletesData ? `Destroy ${what}, and delete all of its data?` : `Destroy ${what}?`, options);
+    const onAll = (action: string, script: (data: readonly string[]) => Script): Promise<void> =>
+      all(removals.map(({ place, data }) => changeServer(site, place, action, script(data))));
+    // A broker needs ZooKeeper to stop cleanly.
+    await onAll("stopping the broker", () => retireScript(spec, ["kafka"]));
+    await onAll("stopping ZooKeeper", () => retireScript(spec, ["zookeeper"]));
+    await onAll("removing files", (data) => uninstallScript(spec, deletesData ? data : undefined));
+    say(deletesData ? "Destroyed, with its data." : "Destroyed. odradek deploy starts it again with the same data.");
+    return result(true);
+  });
+}

@@ -1,0 +1,76 @@
+import { diagnose } from "../../admin/doctor/diagnose.ts";
+import { surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
+import { addressText } from "../../admin/doctor/wording.ts";
+import { membersOf, type ClusterSpec } from "../../deploy/cluster-file/spec.ts";
+import { placeText } from "../../deploy/remote/fleet.ts";
+import { probePorts } from "../../deploy/survey/server.ts";
+import type { Site } from "../../deploy/survey/survey.ts";
+import type { Host } from "../../host/host.ts";
+import type { ConnectOptions, Connection } from "../../host/net.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
+import type { AdminIo } from "../admin-session.ts";
+import { reportLines } from "../doctor/report.ts";
+import { ExitCode } from "../odradek/io.ts";
+import { surveyedStatus } from "../odradek/status.ts";
+import { prepareDeploy } from "./deploy.ts";
+import { findingsOf, hasProblem, withSite, type SiteOptions } from "./session.ts";
+
+/** `status -f` and `doctor -f`: the usual reports, from inside the servers' network. */
+
+export interface InspectOptions extends SiteOptions {
+  readonly timeout: number;
+}
+
+export function status(options: InspectOptions, io: AdminIo): Promise<number> {
+  return withSite(options, io, async (site) => {
+    const { spec, fleet } = site;
+    await Promise.all(
+      spec.nodes.map((node) =>
+        fleet.login(node).catch((error: unknown) => io.err(`${placeText(node)}: ssh failed: ${toError(error).message}`)),
+      ),
+    );
+    return surveyedStatus(targetOf(spec), options, { ...io, host: probingHost(site) });
+  });
+}
+
+export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
+  return withSite(options, io, async (site) => {
+    const { checks: preflight, survey } = await prepareDeploy(site, { locks: false });
+    const isInstalled = survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
+    const surveyOptions = { timeoutMs: options.timeout, thorough: true };
+    const cluster = isInstalled ? await surveyCluster(probingHost(site), targetOf(site.spec), surveyOptions) : undefined;
+    const facts = { nodes: [], cluster };
+    const checks = [...preflight, ...diagnose(facts).filter(({ skipped }) => skipped === undefined)];
+    const ok = !hasProblem(checks);
+    if (options.json === true) {
+      const skipped = checks.flatMap(({ name: check, skipped: reason }) => (reason === undefined ? [] : { check, reason }));
+      io.out(JSON.stringify({ ok, files: [site.spec.file], findings: findingsOf(checks), skipped }));
+    } else for (const line of reportLines(facts, checks)) io.out(line);
+    return ok ? ExitCode.ok : ExitCode.failed;
+  });
+}
+
+function targetOf(spec: ClusterSpec): ClusterTarget {
+  const { nodes, ports, paths } = spec;
+  const servers = membersOf(spec).map(({ address }) => ({ host: address, port: ports.zookeeper }));
+  return {
+    bootstrap: nodes.map(({ address }) => ({ host: address, port: ports.kafka })),
+    zookeeper: { servers, chroot: paths.chroot },
+    brokerIds: nodes.map(({ id }) => id),
+  };
+}
+
+/** A tunnel opens whether or not its far end does, so each port is first tried from a server. */
+function probingHost({ host, fleet }: Site): Host {
+  const errors = new Map<string, Promise<string | undefined>>();
+  const probe = async (to: ConnectOptions): Promise<string | undefined> =>
+    (await probePorts(fleet.routeTo(to.host), [to]))[0]?.error;
+  const connect = async (to: ConnectOptions): Promise<Connection> => {
+    const probed = errors.get(addressText(to)) ?? probe(to);
+    errors.set(addressText(to), probed);
+    const code = await probed;
+    if (code !== undefined) throw new OperationalError(code, `${addressText(to)} can't be reached`);
+    return host.net.connect(to);
+  };
+  return { ...host, net: { ...host.net, connect } };
+}

@@ -1,0 +1,51 @@
+import process from "node:process";
+import { createInterface } from "node:readline";
+import type { NodeSpec } from "../../deploy/cluster-file/spec.ts";
+import { placeText } from "../../deploy/remote/fleet.ts";
+import { bash } from "../../deploy/remote/script.ts";
+import { toError } from "../../lib/error.ts";
+import type { AdminIo } from "../admin-session.ts";
+import { ExitCode } from "../odradek/io.ts";
+import { chosenNodes, withSite, type SiteOptions } from "./session.ts";
+
+const LINES = 100;
+
+export interface LogsOptions extends SiteOptions {
+  readonly follow?: boolean;
+}
+
+/** Prints the last lines of the servers' journals, each prefixed with its node id; with `follow`, new lines too. */
+export function logs(name: string | undefined, options: LogsOptions, io: AdminIo): Promise<number> {
+  const follows = options.follow === true;
+  const format = options.json === true ? "json" : "short-iso";
+  const journal = bash`journalctl -q --no-pager -o ${format} -n ${LINES} -u zookeeper.service -u kafka.service`;
+  // Without a terminal, nothing but the end of its input tells the remote side that the reader has gone.
+  const script = follows ? bash`${journal} -f & read -r _ || kill $!` : journal;
+  return withSite(
+    options,
+    io,
+    async ({ spec, fleet }) => {
+      const nodes = chosenNodes(spec, name);
+      const print = ({ id }: NodeSpec, line: string): void =>
+        io.out(nodes.length > 1 && options.json !== true ? `${id} ${line}` : line);
+      const read = async (node: NodeSpec): Promise<string[]> => {
+        const ssh = await fleet.login(node);
+        if (!follows) return (await ssh.run(script)).match(/.+/g) ?? [];
+        const child = ssh.start(script);
+        createInterface(child.stderr).on("line", (line) => io.err(`${placeText(node)}: ${line}`));
+        for await (const line of createInterface(child.stdout)) print(node, line);
+        throw new Error("the connection has ended");
+      };
+      if (follows) process.stdout.once("error", () => process.kill(process.pid, "SIGTERM"));
+      const results = await Promise.all(
+        nodes.map(async (node) => ({
+          node,
+          lines: await read(node).catch((error: unknown) => void io.err(`${placeText(node)}: ${toError(error).message}`)),
+        })),
+      );
+      for (const { node, lines = [] } of results) for (const line of lines) print(node, line);
+      return results.every(({ lines }) => lines !== undefined) ? ExitCode.ok : ExitCode.failed;
+    },
+    () => (follows ? ExitCode.ok : undefined),
+  );
+}

@@ -1,0 +1,28 @@
+import { problem } from "../../admin/doctor/finding.ts";
+import { planRestart } from "../../deploy/plan/restart.ts";
+import { checkResponse } from "../../deploy/preflight/changes.ts";
+import { checkAccess, on, servicesOf } from "../../deploy/preflight/servers.ts";
+import { surveySite } from "../../deploy/survey/survey.ts";
+import type { AdminIo } from "../admin-session.ts";
+import { runPlan, type PlanOptions } from "./run-plan.ts";
+import { chosenNodes } from "./session.ts";
+
+/** Restarts all nodes, or one, with the files that they have. */
+export function restart(name: string | undefined, options: PlanOptions, io: AdminIo): Promise<number> {
+  return runPlan({ ...options, yes: true }, io, async (site) => {
+    const { spec } = site;
+    const ids = chosenNodes(spec, name).map(({ id }) => id);
+    const survey = await surveySite(site, { locks: options.plan !== true });
+    const undeployed = spec.nodes.flatMap((node, index) => {
+      const facts = survey.servers[index]?.facts;
+      if (facts === undefined) return [];
+      const isDeployed = facts.unfinished === undefined && servicesOf(node).every((one) => facts.units[one].isLoaded);
+      return isDeployed ? [] : on(node, [problem("not-deployed", "it is not fully deployed.", "Run odradek deploy.")]);
+    });
+    const checks = [
+      { name: "access", title: "ssh and sudo", findings: checkAccess(spec, survey.servers) },
+      { name: "installation", title: "Existing installation", findings: [...undeployed, ...checkResponse(spec, survey)] },
+    ].map((check) => ({ ...check, skipped: undefined }));
+    return { survey, checks, source: undefined, plan: () => planRestart(spec, survey, ids) };
+  });
+}

@@ -1,0 +1,99 @@
+import type { CheckResult } from "../../admin/doctor/diagnose.ts";
+import { readLayout } from "../../admin/rebalance/survey.ts";
+import { planJson, planLines } from "../../deploy/plan/describe.ts";
+import type { Step } from "../../deploy/plan/steps.ts";
+import { checkAvailability } from "../../deploy/preflight/changes.ts";
+import { Executor } from "../../deploy/roll/execute.ts";
+import type { Source } from "../../deploy/roll/source.ts";
+import type { Survey } from "../../deploy/survey/facts.ts";
+import type { Site } from "../../deploy/survey/survey.ts";
+import { hostAndPort } from "../../deploy/cluster-file/spec.ts";
+import { errorCode, toError } from "../../lib/error.ts";
+import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { reportLines } from "../doctor/report.ts";
+import { ExitCode } from "../odradek/io.ts";
+import { reachGoal, type MoveOptions } from "../odradek/moves.ts";
+import { findingsOf, hasProblem, humanOutput, requireConsent, withSite, type SiteOptions } from "./session.ts";
+
+/** What `deploy` and `restart` share: show the checks and the plan, ask, and carry it out. */
+
+export interface PlanOptions extends SiteOptions, Pick<MoveOptions, "throttle" | "ignoreRacks"> {
+  readonly plan?: boolean;
+  readonly yes?: boolean;
+  readonly timeout: number;
+}
+
+export interface Prepared {
+  readonly survey: Survey;
+  readonly checks: readonly CheckResult[];
+  /** Called only if the checks have found no problem. */
+  readonly plan: () => Step[];
+  readonly source: Source | undefined;
+}
+
+const REQUEST_TIMEOUT_MS = 30_000;
+
+export function runPlan(options: PlanOptions, io: AdminIo, prepare: (site: Site) => Promise<Prepared>): Promise<number> {
+  const say = humanOutput(options, io);
+  let hasBegun = false;
+  const onInterrupt = (): undefined => {
+    if (hasBegun) io.err("Interrupted. A step that has begun on a server is completed there. Run the command again to go on.");
+  };
+  const work = async (site: Site): Promise<number> => {
+    const { spec, host } = site;
+    const { survey, checks: found, plan, source } = await prepare(site);
+    const steps = hasProblem(found) ? [] : plan();
+    const findings = checkAvailability(survey, steps);
+    const checks = [...found, ...(findings.length > 0 ? [{ name: "availability", title: "Availability", skipped: undefined, findings }] : [])];
+    const bootstrap = spec.nodes.map(({ address }) => hostAndPort(address, spec.ports.kafka)).join(",");
+    const result = (ok: boolean, error: string | null = null): number => {
+      const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
+      if (options.json === true) io.out(JSON.stringify(outcome));
+      return ok ? ExitCode.ok : ExitCode.failed;
+    };
+    for (const line of [...reportLines({ nodes: [], cluster: undefined }, checks), ""]) say(line);
+    if (hasProblem(checks)) {
+      say("Nothing was changed.");
+      return result(false);
+    }
+    if (steps.length === 0) {
+      say(`Nothing to change: the servers match ${spec.file}.`);
+      return result(true);
+    }
+    for (const line of planLines(steps)) say(line);
+    if (options.plan === true) return result(true);
+    const beganAtMs = host.clock.monotonicMs();
+    try {
+      say("");
+      await requireConsent("Carry out this plan?", options);
+      hasBegun = true;
+      const drain = (brokers: readonly number[]): Promise<void> => drainBrokers(site, brokers, options, io);
+      await new Executor(site, { timeoutMs: options.timeout, source, drain, say }).run(steps);
+    } catch (error) {
+      if (errorCode(error) !== undefined) result(false, toError(error).message);
+      throw error;
+    }
+    say(`Done in ${Math.round((host.clock.monotonicMs() - beganAtMs) / 1000)} s. Clients connect to ${bootstrap}`);
+    return result(true);
+  };
+  return withSite(options, io, work, onInterrupt);
+}
+
+async function drainBrokers({ spec, host }: Site, brokers: readonly number[], options: PlanOptions, io: AdminIo): Promise<void> {
+  const tunnelled = { ...io, host };
+  const session = {
+    bootstrap: spec.nodes.map(({ address }) => ({ host: address, port: spec.ports.kafka })),
+    clientId: "odradek-deploy",
+    requestTimeoutMs: REQUEST_TIMEOUT_MS,
+    totalTimeoutMs: REQUEST_TIMEOUT_MS,
+  };
+  await withAdmin(tunnelled, session, async (admin) => {
+    const { partitions, brokers: live } = await readLayout(admin.client);
+    // A broker that is down and holds nothing is unknown to the cluster.
+    const known = brokers.filter(
+      (id) => live.some((one) => one.id === id) || partitions.some(({ replicas }) => replicas.includes(id)),
+    );
+    const moveOptions = { ...options, dir: "", timeout: REQUEST_TIMEOUT_MS };
+    if (known.length > 0) await reachGoal(admin, { kind: "drain", brokers: known }, moveOptions, tunnelled);
+  });
+}

@@ -1,0 +1,71 @@
+import process from "node:process";
+import { confirm } from "@clack/prompts";
+import type { CheckResult } from "../../admin/doctor/diagnose.ts";
+import type { Finding } from "../../admin/doctor/finding.ts";
+import { loadClusterFile } from "../../deploy/cluster-file/load.ts";
+import type { ClusterSpec, NodeSpec } from "../../deploy/cluster-file/spec.ts";
+import { Fleet } from "../../deploy/remote/fleet.ts";
+import type { Site } from "../../deploy/survey/survey.ts";
+import { OperationalError } from "../../lib/error.ts";
+import type { Printable } from "../../lib/printable.ts";
+import type { AdminIo } from "../admin-session.ts";
+
+/** The options of every command that works on the servers of a cluster file. */
+export interface SiteOptions {
+  readonly file: string;
+  readonly sshOption?: readonly string[];
+  readonly json?: boolean;
+}
+
+const INTERRUPTS = { SIGINT: 130, SIGTERM: 143 } as const;
+
+/** Runs `work` with the cluster file's servers at hand. An interrupt ends the process, after `onInterrupt`. */
+export async function withSite<T>(
+  { file, sshOption = [] }: SiteOptions,
+  io: AdminIo,
+  work: (site: Site) => Promise<T>,
+  onInterrupt: () => number | undefined = () => undefined,
+): Promise<T> {
+  const spec = await loadClusterFile(io.host.disk, file);
+  const fleet = new Fleet({ ...spec.ssh, options: [...sshOption, ...spec.ssh.options] });
+  const interrupt = (signal: keyof typeof INTERRUPTS): void => {
+    fleet.close();
+    process.exit(onInterrupt() ?? INTERRUPTS[signal]);
+  };
+  for (const signal of Object.keys(INTERRUPTS)) process.on(signal, interrupt);
+  try {
+    return await work({ spec, fleet, host: { ...io.host, net: fleet.network } });
+  } finally {
+    for (const signal of Object.keys(INTERRUPTS)) process.off(signal, interrupt);
+    fleet.close();
+  }
+}
+
+/** Where text for people goes: to the standard error if the output is JSON. */
+export function humanOutput({ json }: SiteOptions, io: AdminIo): (line: Printable) => void {
+  return json === true ? io.err : io.out;
+}
+
+/** All nodes, or the one with this id or address. Throws ERR_USAGE. */
+export function chosenNodes({ nodes, file }: ClusterSpec, name: string | undefined): readonly NodeSpec[] {
+  const chosen = nodes.filter(({ id, address }) => name === undefined || [String(id), address].includes(name));
+  if (chosen.length > 0) return chosen;
+  throw new OperationalError("ERR_USAGE", `there is no node ${name}: ${file} has ${nodes.map(({ id }) => id).join(", ")}`);
+}
+
+export function findingsOf(checks: readonly CheckResult[]): (Finding & { readonly check: string })[] {
+  return checks.flatMap(({ name, findings }) => findings.map((finding) => ({ check: name, ...finding })));
+}
+
+export function hasProblem(checks: readonly CheckResult[]): boolean {
+  return findingsOf(checks).some(({ severity }) => severity === "problem");
+}
+
+/** Throws ERR_USAGE if there is nobody to ask, and ERR_CANCELLED unless the answer is yes. */
+export async function requireConsent(message: string, { yes }: { readonly yes?: boolean }): Promise<void> {
+  if (yes === true) return;
+  if (!process.stdin.isTTY || !process.stderr.isTTY)
+    throw new OperationalError("ERR_USAGE", "there is no terminal to ask on, so nothing was changed: confirm with --yes");
+  if ((await confirm({ message, initialValue: false, output: process.stderr })) !== true)
+    throw new OperationalError("ERR_CANCELLED", "cancelled: nothing was changed");
+}

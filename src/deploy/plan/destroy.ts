@@ -1,0 +1,37 @@
+import type { Finding } from "../../admin/doctor/finding.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { dataDirectories, SERVICES } from "../layout.ts";
+import { checkClusterIds, checkOwnership, holdsOtherFiles } from "../preflight/installation.ts";
+import { checkAccess, on } from "../preflight/servers.ts";
+import type { Place } from "../remote/fleet.ts";
+import type { Survey } from "../survey/facts.ts";
+import { leavers } from "./ensemble.ts";
+
+export interface Removal {
+  readonly place: Place;
+  /** The data directories that exist, and hold only what a node puts there. */
+  readonly data: readonly string[];
+}
+
+/** The servers that `destroy` clears, and what keeps it from doing so. */
+export function planDestroy(spec: ClusterSpec, survey: Survey): { removals: Removal[]; findings: Finding[] } {
+  const servers = [...survey.servers, ...leavers(survey)].flatMap(({ place, facts }) =>
+    facts === undefined ? [] : [{ node: place, facts }],
+  );
+  const { install } = spec.paths;
+  const named = SERVICES.flatMap((service) => dataDirectories(spec, service));
+  return {
+    removals: servers.map(({ node: { id, address, sshHost }, facts }) => ({
+      place: { id, address, sshHost },
+      data: facts.directories
+        .filter((one) => one.exists && named.includes(one.path) && !holdsOtherFiles(one))
+        .map(({ path }) => path)
+        .filter((path) => !`${install}/`.startsWith(`${path}/`)),
+    })),
+    findings: [
+      ...checkAccess(spec, survey.servers),
+      ...servers.flatMap(({ node, facts }) => on(node, checkOwnership(spec, facts))),
+      ...checkClusterIds(servers),
+    ],
+  };
+}

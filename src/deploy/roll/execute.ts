@@ -1,0 +1,244 @@
+import { createReadStream } from "node:fs";
+import { must } from "../../lib/assert.ts";
+import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import { joined, multiline, type Printable } from "../../lib/printable.ts";
+import { SERVICES, STEP_SECONDS_MAX } from "../layout.ts";
+import { actionText, stepTitle } from "../plan/describe.ts";
+import { absence, inRollOrder, obstacle } from "../plan/gate.ts";
+import { isReversible, type Gate, type Step, type Update } from "../plan/steps.ts";
+import { placeText, type Place } from "../remote/fleet.ts";
+import type { Script } from "../remote/script.ts";
+import type { RunOptions } from "../remote/ssh.ts";
+import { viewCluster } from "../survey/cluster-view.ts";
+import { isStarted, type ClusterView } from "../survey/facts.ts";
+import { unitStates } from "../survey/server.ts";
+import type { Site } from "../survey/survey.ts";
+import { journalSince, serverTime } from "./journal.ts";
+import { confirmScript, recordScript, retireScript, stageScript, undoScript, updateScript } from "./scripts.ts";
+import type { Source } from "./source.ts";
+
+export interface ExecuteOptions {
+  /** For each wait: a node coming back, or the cluster becoming healthy. */
+  readonly timeoutMs: number;
+  readonly source: Source | undefined;
+  readonly drain: (brokers: readonly number[]) => Promise<void>;
+  readonly say: (line: string) => void;
+}
+
+const POLL_MS = 400;
+const WAITING_LINE_MS = 5000;
+const UPLOAD_MS_MAX = 3_600_000;
+/** Apache's broker exits once or twice while it waits for ZooKeeper, or for its old session to expire. */
+const RESTARTS_MAX = 3;
+
+/** Carries out a plan. Throws ERR_DEPLOY at the first step that fails. */
+export class Executor {
+  readonly #site: Site;
+  readonly #options: ExecuteOptions;
+
+  constructor(site: Site, options: ExecuteOptions) {
+    this.#site = site;
+    this.#options = options;
+  }
+
+  async run(steps: readonly Step[]): Promise<void> {
+    const titled = steps.filter((step) => stepTitle(step) !== undefined);
+    for (const step of steps) {
+      if (titled.includes(step)) this.#options.say(`[${titled.indexOf(step) + 1}/${titled.length}] ${stepTitle(step)}`);
+      await this.#step(step);
+    }
+  }
+
+  async #step(step: Step): Promise<void> {
+    const { spec } = this.#site;
+    switch (step.kind) {
+      case "stage":
+        return this.#stage(step.places);
+      case "record":
+        return all(spec.nodes.map((node) => this.#change(node, "writing the list of nodes", recordScript(spec, step.roster))));
+      case "start":
+        return all(step.updates.map((update) => this.#update(update)));
+      case "roll":
+        return this.#roll(step.updates);
+      case "drain":
+        return this.#options.drain(step.brokers);
+      case "retire":
+        if (step.gate !== undefined) await this.#pass(step.gate);
+        return this.#change(step.place, "stopping", retireScript(spec, step.services));
+      case "check":
+        return this.#pass(step.gate);
+    }
+  }
+
+  #stage(places: readonly Place[]): Promise<void> {
+    const source = must(this.#options.source, "source of the tarball");
+    const { release } = must(source.offer, "release");
+    return source.withArchive(({ path, topDirectory }) =>
+      all(
+        places.map(async (place) => {
+          const script = stageScript(this.#site.spec, release, topDirectory);
+          await this.#change(place, "unpacking", script, { input: createReadStream(path), timeoutMs: UPLOAD_MS_MAX });
+          this.#report(place, "unpacked");
+        }),
+      ),
+    );
+  }
+
+  async #roll(updates: readonly Update[]): Promise<void> {
+    for (let left = updates; left[0] !== undefined; ) {
+      const cluster = await this.#view(left.map(({ place }) => place));
+      const next = must(inRollOrder(cluster, left)[0], "update");
+      if (next.gate !== undefined) await this.#pass(next.gate);
+      await this.#update(next);
+      left = left.filter((update) => update !== next);
+    }
+  }
+
+  async #update(update: Update): Promise<void> {
+    const { spec, fleet } = this.#site;
+    const { place } = update;
+    fleet.checkLocks();
+    const ssh = await fleet.login(place);
+    this.#report(place, actionText(update));
+    const since = await serverTime(ssh).catch((error: unknown) => {
+      throw failure(place, "reading the clock", error);
+    });
+    let reason: string | undefined;
+    try {
+      await ssh.run(updateScript(spec, update), { timeoutMs: STEP_SECONDS_MAX * 1000 });
+      reason = await this.#awaitReturn(update);
+    } catch (error) {
+      if (errorCode(error) !== "ERR_REMOTE") throw failure(place, "the update", error);
+      reason = toError(error).message;
+    }
+    if (reason === undefined) {
+      if (isReversible(update)) await this.#change(place, "cleaning up", confirmScript(spec));
+      return this.#report(place, update.start.length > 0 ? "up" : "done");
+    }
+    const log = await journalSince(ssh, update.start, since).catch(() => []);
+    const outcome = isReversible(update) ? await this.#undo(update) : "Nothing on it was changed.";
+    throw deployError([
+      multiline(`${placeText(place)} did not come up: ${reason}`),
+      ...log.map((line) => `  | ${line}`),
+      outcome,
+    ]);
+  }
+
+  /** Returns a sentence on how it went. */
+  async #undo(update: Update): Promise<Printable> {
+    const { spec, fleet } = this.#site;
+    this.#report(update.place, "did not come up, rolling back");
+    try {
+      const ssh = await fleet.login(update.place);
+      const output = await ssh.run(undoScript(spec, update), { timeoutMs: STEP_SECONDS_MAX * 1000 });
+      const start = SERVICES.filter((service) => output.includes(`@${service}\n`));
+      // A service that was down before has no reason to come up now.
+      if (start.length === 0 || update.gate === undefined) return "It was rolled back.";
+      const reason = await this.#awaitReturn({ ...update, start });
+      return reason === undefined
+        ? "It was rolled back and is up again. The remaining nodes were not changed."
+        : `It was rolled back, and is still not up: ${reason}`;
+    } catch (error) {
+      return multiline(`Rolling it back failed too: ${toError(error).message}`);
+    }
+  }
+
+  /** Returns why the node is not back, as soon as a unit has given up. */
+  async #awaitReturn(update: Update): Promise<string | undefined> {
+    const ssh = await this.#site.fleet.login(update.place);
+    let restartsBefore: number[] | undefined;
+    return this.#wait(`${placeText(update.place)}: waiting`, async () => {
+      const [units, cluster] = await Promise.all([unitStates(ssh), this.#view([update.place])]);
+      const before = (restartsBefore ??= update.start.map((service) => units[service].restarts));
+      for (const [index, service] of update.start.entries()) {
+        if (!isStarted(units[service])) return { reason: `${service}.service has stopped`, isFinal: true };
+        if (units[service].restarts - (before[index] ?? 0) >= RESTARTS_MAX)
+          return { reason: `${service}.service keeps exiting`, isFinal: true };
+      }
+      return { reason: absence(cluster, update), isFinal: false };
+    });
+  }
+
+  async #pass(gate: Gate): Promise<void> {
+    const reason = await this.#wait("waiting", async () => ({
+      reason: obstacle(await this.#view([...gate.members, ...gate.brokers]), gate),
+      isFinal: false,
+    }));
+    if (reason === undefined) return;
+    throw deployError([
+      `The cluster is not healthy: ${reason}`,
+      `Nothing further was changed. odradek doctor -f ${this.#site.spec.file} looks for the cause. If replicas are still being copied, run the command again, or raise --timeout.`,
+    ]);
+  }
+
+  async #wait(
+    label: string,
+    check: () => Promise<{ readonly reason: string | undefined; readonly isFinal: boolean }>,
+  ): Promise<string | undefined> {
+    const { clock, timers } = this.#site.host;
+    const { timeoutMs, say } = this.#options;
+    const beganAtMs = clock.monotonicMs();
+    for (let saidAtMs = beganAtMs; ; ) {
+      const { reason, isFinal } = await check();
+      if (reason === undefined || isFinal) return reason;
+      this.#site.fleet.checkLocks();
+      const nowMs = clock.monotonicMs();
+      if (nowMs - beganAtMs > timeoutMs) return `after ${Math.round(timeoutMs / 1000)} s, ${reason}`;
+      if (nowMs - saidAtMs > WAITING_LINE_MS) {
+        saidAtMs = nowMs;
+        say(`      ${label} (${Math.round((nowMs - beganAtMs) / 1000)} s): ${reason}`);
+      }
+      await new Promise<void>((resolve) => timers.after(POLL_MS, resolve));
+    }
+  }
+
+  #view(nodes: readonly Pick<Place, "address">[]): Promise<ClusterView> {
+    const { host, spec } = this.#site;
+    return viewCluster(
+      host,
+      spec.ports,
+      nodes.map(({ address }) => address),
+    );
+  }
+
+  #change(place: Place, what: string, script: Script, options?: RunOptions): Promise<void> {
+    return changeServer(this.#site, place, what, script, options);
+  }
+
+  #report(place: Place, text: string): void {
+    this.#options.say(`      ${placeText(place)}: ${text}`);
+  }
+}
+
+/** Runs a script that changes a server. Throws ERR_DEPLOY. */
+export async function changeServer(
+  { fleet }: Site,
+  place: Place,
+  what: string,
+  script: Script,
+  options: RunOptions = { timeoutMs: STEP_SECONDS_MAX * 1000 },
+): Promise<void> {
+  fleet.checkLocks();
+  try {
+    await (await fleet.login(place)).run(script, options);
+  } catch (error) {
+    throw failure(place, what, error);
+  }
+}
+
+function deployError(lines: readonly Printable[]): OperationalError {
+  return new OperationalError("ERR_DEPLOY", joined(lines, "\n"));
+}
+
+function failure(place: Place, what: string, error: unknown): Error {
+  if (!(error instanceof OperationalError)) return toError(error);
+  return deployError([joined([`${placeText(place)}: ${what} failed:`, error.text], " ")]);
+}
+
+/** Lets all of the work end, and reports every failure. */
+export async function all(work: readonly Promise<void>[]): Promise<void> {
+  const errors = (await Promise.allSettled(work)).flatMap((one) => (one.status === "rejected" ? toError(one.reason) : []));
+  const unexpected = errors.find((error) => !(error instanceof OperationalError));
+  if (unexpected !== undefined) throw unexpected;
+  if (errors.length > 0) throw deployError(errors.filter((error) => error instanceof OperationalError).map(({ text }) => text));
+}

@@ -1,0 +1,239 @@
+import { posix } from "node:path";
+import type { ClusterSpec, Service } from "../cluster-file/spec.ts";
+import {
+  COMMAND_LINK,
+  dataDirectories,
+  PROGRAM_ENTRIES,
+  RELEASE_FILE,
+  SERVICES,
+  settingsPath,
+  STEP_LOCK,
+  unitPath,
+  workplace,
+} from "../layout.ts";
+import { serviceDirectories, type NodeFile } from "../node-files/files.ts";
+import { isReversible, type Update } from "../plan/steps.ts";
+import type { Place } from "../remote/fleet.ts";
+import { bash, lines, type Script } from "../remote/script.ts";
+import type { Release } from "../survey/facts.ts";
+import { rosterText } from "../survey/server.ts";
+
+/**
+ * The scripts that change a server. Each may be cut off after any command and run again. The undo directory holds:
+ *
+ * - `restart-SERVICE` until the service has been started with its new files
+ * - `started-SERVICE` if the service ran before the update
+ * - `files/PATH` for a file that was replaced, and `created/PATH` for one that did not exist
+ * - `programs/` with the former release, and `programs-saved` once all of it is there
+ */
+
+/** The marker is taken away first and put in last, so that it never describes half a release. */
+const TAKEN_AWAY = [RELEASE_FILE, ...PROGRAM_ENTRIES];
+const PUT_IN = TAKEN_AWAY.toReversed();
+
+/** It goes on if the connection is lost, and keeps its lock until then. */
+function step(spec: ClusterSpec, body: readonly (Script | false)[]): Script {
+  const { root, staged, undo } = workplace(spec);
+  return lines([
+    bash`
+      trap '' HUP PIPE
+      exec 8>${STEP_LOCK}
+      flock 8
+      install=${spec.paths.install} work=${root} staged=${staged} undo=${undo}
+      loaded() { [ "$(systemctl show -p LoadState "$1")" = LoadState=loaded ]; }
+      started() { case $(systemctl is-active "$1") in inactive | failed | unknown) return 1 ;; esac; }
+      halt() { if loaded "$1" || started "$1"; then systemctl stop "$1"; fi; }
+      launch() { systemctl reset-failed "$1" 2>/dev/null || true; systemctl start "$1"; }
+      link_command() {
+        if [ -e "$install/bin/odradek" ]; then
+          [ -e ${COMMAND_LINK} ] || ln -sfn "$install/bin/odradek" ${COMMAND_LINK} 2>/dev/null || true
+        elif [ "$(readlink ${COMMAND_LINK})" = "$install/bin/odradek" ]; then rm ${COMMAND_LINK}; fi
+      }`,
+    ...body,
+  ]);
+}
+
+const WORKPLACE = bash`mkdir -p "$install/config"; mkdir -p -m 700 "$work"`;
+
+/** Reads the tarball from its standard input. gzip's checksum fails an incomplete upload. */
+export function stageScript(spec: ClusterSpec, { engine, version, fingerprint }: Release, top: string): Script {
+  return step(spec, [
+    WORKPLACE,
+    bash`
+      rm -f "$staged"/${RELEASE_FILE}
+      rm -rf "$staged" "$work/unpacking"
+      mkdir "$work/unpacking"
+      tar -xz --no-same-owner --no-same-permissions -C "$work/unpacking"
+      mv "$work/unpacking"/${top} "$staged"
+      rm -rf "$work/unpacking"
+      sync -f "$staged"
+      echo ${`${engine} ${version} ${fingerprint}`} >"$staged"/${RELEASE_FILE}`,
+  ]);
+}
+
+export function recordScript(spec: ClusterSpec, places: readonly Place[]): Script {
+  const { roster } = workplace(spec);
+  return step(spec, [WORKPLACE, bash`printf %s ${rosterText(places)} >"$work/new"; mv "$work/new" ${roster}`]);
+}
+
+/** Hard links leave the staged release whole, in case this is cut off or undone. */
+const EXCHANGE_PROGRAMS = bash`
+  if [ ! -e "$undo/programs-saved" ]; then
+    mkdir -p "$undo/programs"
+    for entry in ${TAKEN_AWAY}; do
+      if [ -e "$install/$entry" ] || [ -L "$install/$entry" ]; then mv "$install/$entry" "$undo/programs/"; fi
+    done
+    touch "$undo/programs-saved"
+  fi
+  for entry in ${TAKEN_AWAY}; do rm -rf "$install/$entry"; done
+  for sample in "$staged"/config/*; do
+    name=$(basename "$sample")
+    case $name in server.properties | zookeeper.properties | '*') continue ;; esac
+    [ -e "$install/config/$name" ] || cp -a "$sample" "$install/config/"
+  done
+  for entry in ${PUT_IN}; do [ ! -e "$staged/$entry" ] || cp -al "$staged/$entry" "$install/"; done
+  link_command`;
+
+function writeFile({ path, content, mode, role }: NodeFile, group: string): Script {
+  return bash`
+    path=${path} folder=${posix.dirname(path)}
+    if [ ! -e "$undo/files$path" ] && [ ! -e "$undo/created$path" ]; then
+      mkdir -p "$undo/files$folder" "$undo/created$folder"
+      if [ -e "$path" ]; then cp -a "$path" "$undo/copy"; mv "$undo/copy" "$undo/files$path"
+      else touch "$undo/created$path"; fi
+    fi
+    (umask 077; printf %s ${content} >"$path.new")
+    chown ${`root:${role === "unit" ? "root" : group}`} "$path.new"
+    chmod ${mode.toString(8)} "$path.new"
+    sync "$path.new"
+    mv "$path.new" "$path"`;
+}
+
+export function updateScript(spec: ClusterSpec, update: Update): Script {
+  const { release, files, enable, stop, start } = update;
+  const { user } = spec;
+  const changes = isReversible(update);
+  // After a change of user, the service must be able to read settings that did not change.
+  const reowned = start.filter((service) => changes && stop.includes(service));
+  return step(spec, [
+    release !== undefined && bash`[ -e "$staged"/${RELEASE_FILE} ] || { echo "the upload is gone" >&2; exit 1; }`,
+    changes &&
+      lines([
+        WORKPLACE,
+        bash`
+          getent group ${user} >/dev/null || groupadd --system ${user}
+          id ${user} >/dev/null 2>&1 ||
+            useradd --system --gid ${user} --no-create-home --home-dir "$install" --shell /usr/sbin/nologin ${user}
+          if [ ! -d "$undo" ]; then
+            rm -rf "$work/new"; mkdir "$work/new"
+            for unit in ${SERVICES}; do if started $unit; then touch "$work/new/started-$unit"; fi; done
+            mv "$work/new" "$undo"
+          fi
+          for unit in ${reowned}; do touch "$undo/restart-$unit"; done
+          sync -f "$undo"`,
+      ]),
+    // A unit that requires ZooKeeper's stops with it.
+    bash`bystander=; if started kafka; then bystander=kafka; fi`,
+    bash`for unit in ${stop.toReversed()}; do halt $unit; done`,
+    release !== undefined && EXCHANGE_PROGRAMS,
+    ...reowned.map((service) => bash`mkdir -p ${serviceDirectories(spec, service)}`),
+    ...files.map(({ file }) => writeFile(file, user)),
+    ...reowned.map(
+      (service) => bash`
+        chown -RH ${`${user}:${user}`} ${serviceDirectories(spec, service)}
+        chgrp ${user} ${settingsPath(spec, service)}`,
+    ),
+    changes && bash`systemctl daemon-reload`,
+    enable.length > 0 && bash`systemctl enable --quiet ${enable}`,
+    bash`for unit in ${start}; do launch $unit; rm -f "$undo/restart-$unit"; done`,
+    release === undefined && !start.includes("kafka") && bash`[ -z "$bystander" ] || systemctl start kafka`,
+  ]);
+}
+
+/** Makes an update final, unless another service has yet to be restarted for it. */
+export function confirmScript(spec: ClusterSpec): Script {
+  return step(spec, [
+    bash`
+      if [ -d "$undo" ] && ! compgen -G "$undo/restart-*" >/dev/null; then
+        rm -rf "$work/done"
+        mv "$undo" "$work/done"
+        if [ -d "$work/done/programs" ]; then rm -f "$staged"/${RELEASE_FILE}; rm -rf "$staged"; fi
+        rm -rf "$work/done"
+      fi`,
+  ]);
+}
+
+/** Puts back the programs and files of the last confirmed state, and prints the services that it starts again. */
+export function undoScript(spec: ClusterSpec, { stop, start }: Update): Script {
+  const touched = SERVICES.filter((service) => stop.includes(service) || start.includes(service));
+  const paths = SERVICES.flatMap((service) => [settingsPath(spec, service), unitPath(service)]);
+  return step(spec, [
+    bash`
+      [ -d "$undo" ] || exit 0
+      units=${touched.toReversed().join(" ")}
+      if [ -d "$undo/programs" ]; then units="kafka zookeeper"; fi
+      for unit in $units; do touch "$undo/restart-$unit"; halt $unit; done
+      if [ -e "$undo/programs-saved" ]; then
+        for entry in ${TAKEN_AWAY}; do rm -rf "$install/$entry"; done
+        rm "$undo/programs-saved"
+      fi
+      for entry in ${PUT_IN}; do
+        if [ -e "$undo/programs/$entry" ] || [ -L "$undo/programs/$entry" ]; then mv "$undo/programs/$entry" "$install/"; fi
+      done
+      link_command
+      for unit in ${SERVICES}; do
+        if [ -e "$undo/created/etc/systemd/system/$unit.service" ]; then systemctl disable --quiet $unit || true; fi
+      done
+      for path in ${[...paths, `${spec.paths.zookeeperData}/myid`]}; do
+        if [ -e "$undo/files$path" ]; then cp -a --remove-destination "$undo/files$path" "$path"; fi
+        if [ -e "$undo/created$path" ]; then rm -f "$path"; fi
+      done
+      systemctl daemon-reload`,
+    ...SERVICES.map(
+      (service) => bash`
+        if [ -e "$undo"/started-${service} ] && ! started ${service}; then
+          owner=$(systemctl show -p User ${service} | cut -d= -f2)
+          if [ -n "$owner" ] && [ "$owner" != root ] && [ "$owner" != ${spec.user} ]; then
+            chown -RH "$owner:" ${dataDirectories(spec, service)} || true
+            chgrp "$(id -g "$owner")" ${settingsPath(spec, service)}
+          fi
+          launch ${service}
+          echo @${service}
+        fi`,
+    ),
+    bash`rm -rf "$work/done"; mv "$undo" "$work/done"; rm -rf "$work/done"`,
+  ]);
+}
+
+export function retireScript(spec: ClusterSpec, services: readonly Service[]): Script {
+  return step(spec, [
+    ...services.toReversed().map(
+      (service) => bash`
+        halt ${service}
+        if loaded ${service}; then systemctl disable --quiet ${service}; fi
+        systemctl reset-failed ${service} 2>/dev/null || true
+        rm -f ${unitPath(service)}`,
+    ),
+    bash`systemctl daemon-reload`,
+  ]);
+}
+
+/** Removes the programs of a server whose units are gone. The settings stay with the data, since they say where it is. */
+export function uninstallScript(spec: ClusterSpec, doomed: readonly string[] | undefined): Script {
+  return step(spec, [
+    bash`
+      for entry in ${TAKEN_AWAY}; do rm -rf "$install/$entry"; done
+      link_command
+      rm -rf "$work"`,
+    doomed !== undefined &&
+      bash`
+        shopt -s dotglob nullglob
+        for path in ${doomed.toSorted().toReversed()}; do
+          for entry in "$path"/*; do [ "$entry" = "$path/lost+found" ] || rm -rf --one-file-system "$entry"; done
+          rmdir "$path" 2>/dev/null || true
+        done
+        rm -rf "$install/config" "$install"/log/apache-{kafka,zookeeper}
+        rmdir "$install/log" 2>/dev/null || true
+        rmdir "$install" 2>/dev/null || true`,
+  ]);
+}
