@@ -69,14 +69,16 @@ export async function waitForBrokers(room: ServerRoom, address: string, count: n
 export class Producer {
   readonly #room: ServerRoom;
   readonly #topic: string;
+  readonly #bootstrap: string;
   readonly #process: ServerProcess;
   /** By partition: `PARTITION OFFSET NUMBER`, as acknowledged. */
   readonly #acknowledged: string[][] = Array.from({ length: PARTITIONS }, () => []);
 
-  constructor(room: ServerRoom, topic: string) {
+  constructor(room: ServerRoom, topic: string, bootstrap = BOOTSTRAP) {
+    this.#bootstrap = bootstrap;
     this.#room = room;
     this.#topic = topic;
-    const command = [process.execPath, join(import.meta.dirname, "producer.js"), BOOTSTRAP, topic, String(PARTITIONS)];
+    const command = [process.execPath, join(import.meta.dirname, "producer.js"), bootstrap, topic, String(PARTITIONS)];
     const [program, ...args] = room.admin("setpriv", "--pdeathsig", "KILL", ...command);
     this.#process = new ServerProcess(program, args, {
       onLine: (line) => {
@@ -96,13 +98,48 @@ export class Producer {
     await eventually("more records are acknowledged in every partition", isReached, FAILOVER_MS_MAX);
   }
 
+  get acknowledged(): string[] {
+    return this.#acknowledged.flat();
+  }
+
   /** Stops producing, and checks that every acknowledged record is stored at the offset that was acknowledged. */
   async expectNothingLost(): Promise<void> {
     await this.kill();
-    const read = ["kcat", "-C", "-b", BOOTSTRAP, "-t", this.#topic, "-e", "-q", "-f", "%p %o %s\\n"];
+    const read = ["kcat", "-C", "-b", this.#bootstrap, "-t", this.#topic, "-e", "-q", "-f", "%p %o %s\\n"];
     const stored = new Set((await succeed(this.#room.admin(...read))).split("\n"));
     expect(this.#acknowledged.flat().length).toBeGreaterThan(100);
     expect(this.#acknowledged.flat().filter((record) => !stored.has(record))).toEqual([]);
+  }
+
+  async kill(): Promise<void> {
+    await this.#process.stop("SIGKILL");
+  }
+}
+
+/** A member of a consumer group, with kcat, which reads until it is killed. */
+export class GroupConsumer {
+  readonly #process: ServerProcess;
+  readonly #received = new Set<string>();
+
+  constructor(room: ServerRoom, topic: string, bootstrap = BOOTSTRAP) {
+    const settings = [
+      "auto.offset.reset=earliest",
+      "socket.timeout.ms=5000",
+      "topic.metadata.refresh.interval.ms=3000",
+    ];
+    const options = ["-b", bootstrap, "-u", "-E", "-f", "got %p %o %s\\n", ...settings.flatMap((one) => ["-X", one])];
+    const [program, ...args] = room.admin("setpriv", "--pdeathsig", "KILL", "kcat", ...options, "-G", "readers", topic);
+    this.#process = new ServerProcess(program, args, { onLine: (line) => this.#received.add(line) });
+  }
+
+  /** Waits until the group has received everything that has been acknowledged so far. */
+  async catchUp(producer: Producer): Promise<void> {
+    const records = producer.acknowledged;
+    const isReached = () => {
+      if (!this.#process.running) throw new Error(`the consumer has exited:\n${this.#process.output.slice(-2000)}`);
+      return records.every((record) => this.#received.has(`got ${record}`));
+    };
+    await eventually("the group receives every acknowledged record", isReached, FAILOVER_MS_MAX);
   }
 
   async kill(): Promise<void> {

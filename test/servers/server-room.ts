@@ -7,11 +7,12 @@ import { rootFilesystem } from "./root-filesystem.ts";
 import { succeed } from "./shell.ts";
 
 export const ADDRESSES = ["172.31.57.62", "172.31.57.63", "172.31.57.64"] as const;
+export const SPARE_ADDRESSES = ["172.31.57.65", "172.31.57.66"] as const;
 const ADMIN_ADDRESS = "172.31.57.1";
 const PROGRAMS = ["ip", "systemd-nspawn", "debootstrap", "ssh", "setpriv"];
 
 /**
- * Three bare servers and an administrator's machine on one switch. The addresses exist only in network namespaces that
+ * Bare servers and an administrator's machine on one switch. The addresses exist only in network namespaces that
  * this class creates, so **every command that uses them must go through `admin`** or run on a server.
  */
 export class ServerRoom {
@@ -21,6 +22,8 @@ export class ServerRoom {
   readonly #namespaces: string[] = [];
   /** For `ssh -F`: logs in to every server as root. */
   readonly sshConfig = join(this.#directory.path, "ssh_config");
+  readonly sshKey = join(this.#directory.path, "key");
+  readonly knownHosts = join(this.#directory.path, "known_hosts");
 
   /** What this machine lacks to run the servers, if anything. */
   static async lacks(programs: readonly string[] = []): Promise<string | undefined> {
@@ -31,14 +34,14 @@ export class ServerRoom {
   }
 
   /** Call `remove` even if this fails. */
-  async boot(): Promise<void> {
+  async boot(addresses: readonly string[] = ADDRESSES): Promise<void> {
     const root = await rootFilesystem();
     const authorizedKey = await this.#setUpSsh(root);
     await this.#addNamespace(this.#name);
     await this.#ip("link", "add", "switch", "type", "bridge");
     await this.#ip("address", "add", `${ADMIN_ADDRESS}/24`, "dev", "switch");
     await this.#ip("link", "set", "switch", "up");
-    for (const [index, address] of ADDRESSES.entries()) {
+    for (const [index, address] of addresses.entries()) {
       const [name, port] = [`${this.#name}-${index + 1}`, `port${index + 1}`];
       await this.#addNamespace(name);
       await this.#ip("link", "add", port, "master", "switch", "type", "veth", "peer", "name", "eth0", "netns", name);
@@ -72,11 +75,11 @@ export class ServerRoom {
 
   /** Returns the public key. */
   async #setUpSsh(root: string): Promise<string> {
-    const [key, knownHosts] = [join(this.#directory.path, "key"), join(this.#directory.path, "known_hosts")];
+    const { sshKey: key, knownHosts } = this;
     await succeed(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key]);
     writeFileSync(
       knownHosts,
-      `${ADDRESSES.join()} ${readFileSync(`${root}/etc/ssh/ssh_host_ed25519_key.pub`, "utf8")}`,
+      `${[...ADDRESSES, ...SPARE_ADDRESSES].join()} ${readFileSync(`${root}/etc/ssh/ssh_host_ed25519_key.pub`, "utf8")}`,
     );
     const settings = [
       "User root",

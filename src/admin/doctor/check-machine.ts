@@ -46,7 +46,11 @@ function checkLocalIsTemporary(directories: readonly DirectoryFacts[]): Finding[
   return [warning("temporary-directory", message, "For data that must last, create a cluster with another --dir.")];
 }
 
-export function checkTemporary({ role, file, directories }: Pick<ServiceFacts<unknown>, "role" | "file" | "directories">): Finding[] {
+export function checkTemporary({
+  role,
+  file,
+  directories,
+}: Pick<ServiceFacts<unknown>, "role" | "file" | "directories">): Finding[] {
   return directories
     .filter(({ isTemporary }) => isTemporary)
     .map(({ key, path, exists }) =>

@@ -26,7 +26,9 @@ export function status(options: InspectOptions, io: AdminIo): Promise<number> {
     const { spec, fleet } = site;
     await Promise.all(
       spec.nodes.map((node) =>
-        fleet.login(node).catch((error: unknown) => io.err(`${placeText(node)}: ssh failed: ${toError(error).message}`)),
+        fleet
+          .login(node)
+          .catch((error: unknown) => io.err(`${placeText(node)}: ssh failed: ${toError(error).message}`)),
       ),
     );
     return surveyedStatus(targetOf(spec), options, { ...io, host: probingHost(site) });
@@ -38,12 +40,16 @@ export function doctor(options: InspectOptions, io: AdminIo): Promise<number> {
     const { checks: preflight, survey } = await prepareDeploy(site, { locks: false });
     const isInstalled = survey.servers.some(({ facts }) => facts?.units.kafka.isLoaded);
     const surveyOptions = { timeoutMs: options.timeout, thorough: true };
-    const cluster = isInstalled ? await surveyCluster(probingHost(site), targetOf(site.spec), surveyOptions) : undefined;
+    const cluster = isInstalled
+      ? await surveyCluster(probingHost(site), targetOf(site.spec), surveyOptions)
+      : undefined;
     const facts = { nodes: [], cluster };
     const checks = [...preflight, ...diagnose(facts).filter(({ skipped }) => skipped === undefined)];
     const ok = !hasProblem(checks);
     if (options.json === true) {
-      const skipped = checks.flatMap(({ name: check, skipped: reason }) => (reason === undefined ? [] : { check, reason }));
+      const skipped = checks.flatMap(({ name: check, skipped: reason }) =>
+        reason === undefined ? [] : { check, reason },
+      );
       io.out(JSON.stringify({ ok, files: [site.spec.file], findings: findingsOf(checks), skipped }));
     } else for (const line of reportLines(facts, checks)) io.out(line);
     return ok ? ExitCode.ok : ExitCode.failed;

@@ -21,7 +21,11 @@ export function restart(name: string | undefined, options: PlanOptions, io: Admi
     });
     const checks = [
       { name: "access", title: "ssh and sudo", findings: checkAccess(spec, survey.servers) },
-      { name: "installation", title: "Existing installation", findings: [...undeployed, ...checkResponse(spec, survey)] },
+      {
+        name: "installation",
+        title: "Existing installation",
+        findings: [...undeployed, ...checkResponse(spec, survey)],
+      },
     ].map((check) => ({ ...check, skipped: undefined }));
     return { survey, checks, source: undefined, plan: () => planRestart(spec, survey, ids) };
   });

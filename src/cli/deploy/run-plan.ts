@@ -33,18 +33,26 @@ export interface Prepared {
 
 const REQUEST_TIMEOUT_MS = 30_000;
 
-export function runPlan(options: PlanOptions, io: AdminIo, prepare: (site: Site) => Promise<Prepared>): Promise<number> {
+export function runPlan(
+  options: PlanOptions,
+  io: AdminIo,
+  prepare: (site: Site) => Promise<Prepared>,
+): Promise<number> {
   const say = humanOutput(options, io);
   let hasBegun = false;
   const onInterrupt = (): undefined => {
-    if (hasBegun) io.err("Interrupted. A step that has begun on a server is completed there. Run the command again to go on.");
+    if (hasBegun)
+      io.err("Interrupted. A step that has begun on a server is completed there. Run the command again to go on.");
   };
   const work = async (site: Site): Promise<number> => {
     const { spec, host } = site;
     const { survey, checks: found, plan, source } = await prepare(site);
     const steps = hasProblem(found) ? [] : plan();
     const findings = checkAvailability(survey, steps);
-    const checks = [...found, ...(findings.length > 0 ? [{ name: "availability", title: "Availability", skipped: undefined, findings }] : [])];
+    const checks = [
+      ...found,
+      ...(findings.length > 0 ? [{ name: "availability", title: "Availability", skipped: undefined, findings }] : []),
+    ];
     const bootstrap = spec.nodes.map(({ address }) => hostAndPort(address, spec.ports.kafka)).join(",");
     const result = (ok: boolean, error: string | null = null): number => {
       const outcome = { ok, changed: hasBegun, bootstrap, findings: findingsOf(checks), steps: planJson(steps), error };
@@ -79,7 +87,12 @@ export function runPlan(options: PlanOptions, io: AdminIo, prepare: (site: Site)
   return withSite(options, io, work, onInterrupt);
 }
 
-async function drainBrokers({ spec, host }: Site, brokers: readonly number[], options: PlanOptions, io: AdminIo): Promise<void> {
+async function drainBrokers(
+  { spec, host }: Site,
+  brokers: readonly number[],
+  options: PlanOptions,
+  io: AdminIo,
+): Promise<void> {
   const tunnelled = { ...io, host };
   const session = {
     bootstrap: spec.nodes.map(({ address }) => ({ host: address, port: spec.ports.kafka })),

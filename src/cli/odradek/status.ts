@@ -33,7 +33,11 @@ export async function status(options: StatusOptions, io: AdminIo): Promise<numbe
   return surveyedStatus(target, options, io);
 }
 
-export async function surveyedStatus(target: ClusterTarget, options: Pick<StatusOptions, "json" | "timeout">, io: AdminIo): Promise<number> {
+export async function surveyedStatus(
+  target: ClusterTarget,
+  options: Pick<StatusOptions, "json" | "timeout">,
+  io: AdminIo,
+): Promise<number> {
   const cluster = await surveyCluster(io.host, target, { timeoutMs: options.timeout, thorough: false });
   const { topics } = cluster;
   const healthy = isSurveyHealthy(cluster);

@@ -55,7 +55,9 @@ function updateLines(update: Update): string[] {
   const to = release && releaseText(release.to);
   const details = [
     ...(resumes ? ["finish the update of an interrupted run"] : []),
-    ...(to === undefined ? [] : [from === undefined ? `install ${to}` : `replace ${from} with ${from === to ? "another build" : to}`]),
+    ...(to === undefined
+      ? []
+      : [from === undefined ? `install ${to}` : `replace ${from} with ${from === to ? "another build" : to}`]),
     ...files.flatMap(({ file, changes }) =>
       changes === undefined
         ? `create ${file.path}`

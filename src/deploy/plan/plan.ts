@@ -51,7 +51,8 @@ class Planner {
     // What is down goes first and what is healthy last, so that the cluster is never weaker than it has to be.
     const isLosing = (id: number): boolean =>
       !this.#changing.includes(id) &&
-      (this.#formerServers(id).some(({ running }) => running.size > 0) || this.#formerMember(id)?.running.has("zookeeper") === true);
+      (this.#formerServers(id).some(({ running }) => running.size > 0) ||
+        this.#formerMember(id)?.running.has("zookeeper") === true);
     const urgency = (id: number): number =>
       this.#changing.includes(id) ? 0 : this.#members.some((member) => member.id === id) ? 1 : 2;
     const [early, late] = [moving.filter((id) => !isLosing(id)), moving.filter(isLosing)];
@@ -91,7 +92,8 @@ class Planner {
   #move(id: number): void {
     const node = this.#spec.nodes.find((one) => one.id === id);
     const [formerMember, wanted] = [this.#formerMember(id), membersOf(this.#spec).filter((one) => one.id === id)];
-    if (node !== undefined) for (const old of this.#formerServers(id)) this.#retire(old, SERVICES, this.#asItRuns(false));
+    if (node !== undefined)
+      for (const old of this.#formerServers(id)) this.#retire(old, SERVICES, this.#asItRuns(false));
     if (formerMember !== undefined && !wanted.some((one) => isSameNode(one, formerMember.place)))
       this.#retire(formerMember, ["zookeeper"], this.#asItRuns(true));
 
@@ -139,7 +141,12 @@ class Planner {
     const installed = services.filter((service) => server.installed.has(service));
     const isServing = services.some((service) => server.running.has(service));
     if (installed.length > 0)
-      this.#steps.push({ kind: "retire", place: server.place, services: installed, gate: isServing ? gate : undefined });
+      this.#steps.push({
+        kind: "retire",
+        place: server.place,
+        services: installed,
+        gate: isServing ? gate : undefined,
+      });
     for (const service of services) for (const set of [server.running, server.installed]) set.delete(service);
   }
 

@@ -33,7 +33,8 @@ export function checkResponse({ ports }: ClusterSpec, { servers, cluster }: Surv
   const mute = servers.filter(
     ({ facts }) => facts?.units.kafka.state === "active" && facts.listeningPorts.includes(ports.kafka),
   );
-  if (cluster.brokers.size > 0 || mute.length === 0 || !servers.some(({ place }) => isServing(cluster, place))) return [];
+  if (cluster.brokers.size > 0 || mute.length === 0 || !servers.some(({ place }) => isServing(cluster, place)))
+    return [];
   return [
     problem(
       "no-response",
@@ -119,7 +120,10 @@ function checkRoom({ nodes, file }: ClusterSpec, { cluster }: Survey): Finding[]
   const view = commonView(cluster);
   // A partition that is being drained lists its old and its new replicas.
   const tooWide = (view?.topics ?? []).filter(({ partitions }) =>
-    partitions.every(({ replicas, isr }) => isr.length + replicas.filter((id) => isGone(id) && !isr.includes(id)).length > nodes.length),
+    partitions.every(
+      ({ replicas, isr }) =>
+        isr.length + replicas.filter((id) => isGone(id) && !isr.includes(id)).length > nodes.length,
+    ),
   );
   if (tooWide.length === 0) return [];
   return [

@@ -28,7 +28,8 @@ export function checkOwnership(spec: ClusterSpec, facts: ServerFacts): Finding[]
   const { install } = spec.paths;
   const entries = facts.directories.find(({ path }) => path === install)?.entries ?? [];
   const programs = entries.filter((name) => PROGRAM_ENTRIES.includes(name));
-  if (programs.length === 0 || facts.release !== undefined || entries.includes(".deploy")) return checkUnits(spec, facts);
+  if (programs.length === 0 || facts.release !== undefined || entries.includes(".deploy"))
+    return checkUnits(spec, facts);
   return [
     problem(
       "foreign-directory",

@@ -52,8 +52,18 @@ export function preflight(
       ...(isNeeded && offer.obstacle !== undefined ? [problem("tarball", offer.obstacle, "")] : []),
       ...each((server) => (offer === undefined ? [] : checkRelease(spec, offer, server))),
     ]),
-    result("ports", "Ports", each((one) => [...checkFreePorts(spec, one), ...checkRoutes(one, servers)]), needsOne),
-    result("disks", "Disks", each((server) => checkDisks(spec, server)), needsOne),
+    result(
+      "ports",
+      "Ports",
+      each((one) => [...checkFreePorts(spec, one), ...checkRoutes(one, servers)]),
+      needsOne,
+    ),
+    result(
+      "disks",
+      "Disks",
+      each((server) => checkDisks(spec, server)),
+      needsOne,
+    ),
     result("clocks", "Clocks", checkClocks(servers), needsOne),
     result(
       "installation",

@@ -41,7 +41,9 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server)
       ),
     );
   else if (architecture !== undefined && MACHINES[machine] !== architecture)
-    findings.push(problem("architecture", `the server is ${MACHINES[machine]}, and the tarball is for ${architecture}.`, build));
+    findings.push(
+      problem("architecture", `the server is ${MACHINES[machine]}, and the tarball is for ${architecture}.`, build),
+    );
   const free = directories.find(({ path }) => path === spec.paths.install)?.space?.freeBytes ?? Infinity;
   if (free < 2 * unpackedBytes && facts.staged !== release.fingerprint)
     findings.push(
@@ -52,7 +54,8 @@ export function checkRelease(spec: ClusterSpec, offer: Offer, { facts }: Server)
       ),
     );
   const isDowngrade =
-    installed?.engine === release.engine && release.version.localeCompare(installed.version, "en", { numeric: true }) < 0;
+    installed?.engine === release.engine &&
+    release.version.localeCompare(installed.version, "en", { numeric: true }) < 0;
   if (isDowngrade)
     findings.push(
       (spec.tarball === undefined ? problem : warning)(

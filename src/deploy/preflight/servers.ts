@@ -76,7 +76,12 @@ export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Find
   const { ports, engine } = spec;
   const wanted = {
     kafka: [ports.kafka, engine === "odradek" ? ports.metrics : undefined],
-    zookeeper: [ports.zookeeper, ports.quorum, ports.election, engine === "odradek" ? ports.zookeeperMetrics : undefined],
+    zookeeper: [
+      ports.zookeeper,
+      ports.quorum,
+      ports.election,
+      engine === "odradek" ? ports.zookeeperMetrics : undefined,
+    ],
   };
   return servicesOf(node)
     .filter((service) => !isStarted(facts.units[service]))

@@ -63,7 +63,8 @@ export class Ssh {
     master.stdin.write('echo "@uid $(id -u)"\n');
     const timer = setTimeout(() => master.kill(), LOGIN_MS_MAX);
     const uid = await firstMatch(master, /^@uid (\d+)\n/m).finally(() => clearTimeout(timer));
-    if (uid === undefined) throw new OperationalError("ERR_SSH", lastLines(this.#complaints()).join(" ") || "no response");
+    if (uid === undefined)
+      throw new OperationalError("ERR_SSH", lastLines(this.#complaints()).join(" ") || "no response");
     this.#isRoot = uid === "0";
   }
 

@@ -55,7 +55,9 @@ export class Executor {
       case "stage":
         return this.#stage(step.places);
       case "record":
-        return all(spec.nodes.map((node) => this.#change(node, "writing the list of nodes", recordScript(spec, step.roster))));
+        return all(
+          spec.nodes.map((node) => this.#change(node, "writing the list of nodes", recordScript(spec, step.roster))),
+        );
       case "start":
         return all(step.updates.map((update) => this.#update(update)));
       case "roll":
@@ -85,7 +87,7 @@ export class Executor {
   }
 
   async #roll(updates: readonly Update[]): Promise<void> {
-    for (let left = updates; left[0] !== undefined; ) {
+    for (let left = updates; left[0] !== undefined;) {
       const cluster = await this.#view(left.map(({ place }) => place));
       const next = must(inRollOrder(cluster, left)[0], "update");
       if (next.gate !== undefined) await this.#pass(next.gate);
@@ -178,7 +180,7 @@ export class Executor {
     const { clock, timers } = this.#site.host;
     const { timeoutMs, say } = this.#options;
     const beganAtMs = clock.monotonicMs();
-    for (let saidAtMs = beganAtMs; ; ) {
+    for (let saidAtMs = beganAtMs; ;) {
       const { reason, isFinal } = await check();
       if (reason === undefined || isFinal) return reason;
       this.#site.fleet.checkLocks();
@@ -237,8 +239,11 @@ function failure(place: Place, what: string, error: unknown): Error {
 
 /** Lets all of the work end, and reports every failure. */
 export async function all(work: readonly Promise<void>[]): Promise<void> {
-  const errors = (await Promise.allSettled(work)).flatMap((one) => (one.status === "rejected" ? toError(one.reason) : []));
+  const errors = (await Promise.allSettled(work)).flatMap((one) =>
+    one.status === "rejected" ? toError(one.reason) : [],
+  );
   const unexpected = errors.find((error) => !(error instanceof OperationalError));
   if (unexpected !== undefined) throw unexpected;
-  if (errors.length > 0) throw deployError(errors.filter((error) => error instanceof OperationalError).map(({ text }) => text));
+  if (errors.length > 0)
+    throw deployError(errors.filter((error) => error instanceof OperationalError).map(({ text }) => text));
 }

@@ -29,7 +29,11 @@ export interface JournalEntry {
 
 function entryOf(line: string): JournalEntry[] {
   try {
-    const { SYSLOG_IDENTIFIER: source, PRIORITY: priority, MESSAGE: message } = JSON.parse(line) as Record<string, unknown>;
+    const {
+      SYSLOG_IDENTIFIER: source,
+      PRIORITY: priority,
+      MESSAGE: message,
+    } = JSON.parse(line) as Record<string, unknown>;
     return typeof message === "string" ? [{ source: String(source), priority: Number(priority), message }] : [];
   } catch {
     return [];
@@ -41,7 +45,8 @@ const WARNING_PRIORITY = 4;
 /** Warnings and errors, each once however often the service was restarted. Apache's have their level only in the text. */
 export function tellingLines(entries: readonly JournalEntry[]): string[] {
   const isTelling = ({ priority, message }: JournalEntry): boolean =>
-    priority <= WARNING_PRIORITY || /\b(ERROR|FATAL)\b|^(Caused by: )?[\w.$]+(Exception|Error)\b|^Error\b/.test(message);
+    priority <= WARNING_PRIORITY ||
+    /\b(ERROR|FATAL)\b|^(Caused by: )?[\w.$]+(Exception|Error)\b|^Error\b/.test(message);
   const own = entries.filter(({ source }) => source !== "systemd");
   const chosen = own.some(isTelling) ? entries.filter(isTelling) : entries;
   const texts = chosen.map(({ source, message }) =>

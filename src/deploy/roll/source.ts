@@ -42,12 +42,20 @@ export async function sourceOf(spec: ClusterSpec, packageRoot: string): Promise<
     };
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
-    return { offer: undefined, findings: [problem("tarball", error.message, "")], withArchive: () => Promise.reject(error) };
+    return {
+      offer: undefined,
+      findings: [problem("tarball", error.message, "")],
+      withArchive: () => Promise.reject(error),
+    };
   }
 }
 
 function ownPackage({ file }: ClusterSpec, packageRoot: string): Source {
-  const release = { engine: "odradek", version: readManifest(packageRoot).version, fingerprint: fingerprintOf(packageRoot) } as const;
+  const release = {
+    engine: "odradek",
+    version: readManifest(packageRoot).version,
+    fingerprint: fingerprintOf(packageRoot),
+  } as const;
   let runtime: Runtime;
   try {
     runtime = runningRuntime();
@@ -79,7 +87,9 @@ function ownPackage({ file }: ClusterSpec, packageRoot: string): Source {
 function fingerprintOf(packageRoot: string): string {
   const hash = createHash("sha256");
   for (const folder of ["bin", "dist/bundle"])
-    for (const entry of readdirSync(join(packageRoot, folder), { withFileTypes: true }).toSorted((a, b) => (a.name < b.name ? -1 : 1)))
+    for (const entry of readdirSync(join(packageRoot, folder), { withFileTypes: true }).toSorted((a, b) =>
+      a.name < b.name ? -1 : 1,
+    ))
       if (entry.isFile() && !/\.compiled|^odradek$/.test(entry.name))
         hash.update(`${entry.name}\n`).update(readFileSync(join(packageRoot, folder, entry.name)));
   return hash.digest("hex");

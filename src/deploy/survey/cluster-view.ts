@@ -74,7 +74,10 @@ export async function storedSettings(host: Host, ports: PortsSpec, cluster: Clus
   try {
     const ids = view.brokers.filter(({ address }) => cluster.brokers.has(address)).map(({ id }) => String(id));
     const [topics, [defaults, ...brokers]] = await Promise.all([
-      describe("topic", view.topics.map(({ name }) => name)),
+      describe(
+        "topic",
+        view.topics.map(({ name }) => name),
+      ),
       describe("broker", ["", ...ids]),
     ]);
     return {

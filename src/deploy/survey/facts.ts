@@ -131,7 +131,8 @@ export function isServing({ members }: ClusterView, { address }: MemberSpec): bo
  */
 export function isRunning(cluster: ClusterView, { place, facts }: Visit, service: Service): boolean {
   if (facts !== undefined && !isStarted(facts.units[service])) return false;
-  if (service === "zookeeper") return isServing(cluster, place) || cluster.members.get(place.address)?.kind === "silent";
+  if (service === "zookeeper")
+    return isServing(cluster, place) || cluster.members.get(place.address)?.kind === "silent";
   if (facts === undefined) return cluster.brokers.has(place.address);
   return commonView(cluster)?.brokers.some(({ id }) => id === place.id) === true;
 }

@@ -39,7 +39,9 @@ type Answers = ReadonlyMap<string, Buffer>;
 
 async function ask(ssh: Ssh, script: Script, timeoutMs?: number): Promise<Answers> {
   const output = await ssh.run(lines([SAY, script]), timeoutMs === undefined ? {} : { timeoutMs });
-  return new Map(Array.from(output.matchAll(/^@(\S+) (\S*)$/gm), ([, key = "", text = ""]) => [key, Buffer.from(text, "base64")]));
+  return new Map(
+    Array.from(output.matchAll(/^@(\S+) (\S*)$/gm), ([, key = "", text = ""]) => [key, Buffer.from(text, "base64")]),
+  );
 }
 
 const textOf = (answers: Answers, key: string): string | undefined => answers.get(key)?.toString().trim();
@@ -139,7 +141,8 @@ export async function unitStates(ssh: Ssh): Promise<Record<Service, UnitState>> 
 
 function unitsOf(answers: Answers): Record<Service, UnitState> {
   const unit = (service: Service): UnitState => {
-    const value = (key: string): string => new RegExp(`^${key}=(.*)$`, "m").exec(textOf(answers, service) ?? "")?.[1] ?? "";
+    const value = (key: string): string =>
+      new RegExp(`^${key}=(.*)$`, "m").exec(textOf(answers, service) ?? "")?.[1] ?? "";
     return {
       isLoaded: value("LoadState") === "loaded",
       isEnabled: value("UnitFileState") === "enabled",
@@ -172,7 +175,11 @@ export function releaseOf({ marker, manifest, libs, undone }: ReleaseTraces): Re
   if (engine === undefined || version === undefined) return undefined;
   // The marker outlives an upgrade by hand.
   const [markedEngine, markedVersion, fingerprint] = marker?.split(" ") ?? [];
-  return { engine, version, fingerprint: markedEngine === engine && markedVersion === version ? fingerprint : undefined };
+  return {
+    engine,
+    version,
+    fingerprint: markedEngine === engine && markedVersion === version ? fingerprint : undefined,
+  };
 }
 
 export function rosterText(places: readonly Place[]): string {

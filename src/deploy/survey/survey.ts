@@ -4,7 +4,16 @@ import { errorCode, OperationalError } from "../../lib/error.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { storedSettings, viewCluster } from "./cluster-view.ts";
-import { changesEngine, commonView, isSameNode, isStarted, type ClusterView, type Failure, type Survey, type Visit } from "./facts.ts";
+import {
+  changesEngine,
+  commonView,
+  isSameNode,
+  isStarted,
+  type ClusterView,
+  type Failure,
+  type Survey,
+  type Visit,
+} from "./facts.ts";
 import { awaitLastStep, missingTools, surveyServer } from "./server.ts";
 
 /** What every part of a command needs to reach the servers. The host's network is the fleet's. */

@@ -1,0 +1,70 @@
+import { createRequire } from "node:module";
+import process from "node:process";
+import { Option, type Command } from "commander";
+import type { DestroyOptions } from "../deploy/destroy.ts";
+import type { PlanOptions } from "../deploy/run-plan.ts";
+import type * as Deployer from "../odradek-deploy.ts";
+import { collect, positive, type RunAdmin } from "./cluster-command.ts";
+import type { InitOptions } from "./init.ts";
+import { addMoveOptions } from "./moves.ts";
+
+const CLUSTER_FILE = "cluster.yaml";
+const WAIT_MS = 300_000;
+
+/** Loads the deployer's bundle, which is beside this one. */
+export function deployer(): typeof Deployer {
+  return createRequire(import.meta.url)("./odradek-deploy.js") as typeof Deployer;
+}
+
+function addSshOption(command: Command): Command {
+  return command.option("--ssh-option <key=value>", "an option for ssh -o; may be repeated", collect);
+}
+
+/** For a command that also works without a cluster file. */
+export function addFileOptions(command: Command, flags = "-f, --file <file>"): Command {
+  const others = ["dir", "bootstrap", "bootstrapServer", "zookeeper", "serverConfig", "zookeeperConfig"];
+  return addSshOption(
+    command.addOption(new Option(flags, "the servers of a cluster file, over ssh").conflicts(others)),
+  );
+}
+
+/** In `logs`, -f means --follow unless a cluster file's name follows it. */
+export function withLogsFile(argv: readonly string[]): string[] {
+  const namesFile = (word = ""): boolean => !word.startsWith("-") && /\.ya?ml$|\//i.test(word);
+  return argv.map((word, index) =>
+    argv[2] === "logs" && word === "-f" && namesFile(argv[index + 1]) ? "--file" : word,
+  );
+}
+
+export function addDeployCommands(program: Command, run: RunAdmin): void {
+  const command = (usage: string, description: string): Command =>
+    addSshOption(
+      program.command(usage).description(description).option("-f, --file <file>", "the cluster file", CLUSTER_FILE),
+    );
+  const planning = (usage: string, description: string): Command =>
+    command(usage, description)
+      .option("--plan", "only check the servers and print the plan")
+      .option("--timeout <ms>", "how long to wait for a node, or for the cluster to be healthy", positive, WAIT_MS)
+      .option("--json", "print one JSON object, and the progress on the standard error");
+
+  command("init", "write a cluster file for odradek deploy; asks unless --hosts is given")
+    .option("--hosts <address,...>", "the servers")
+    .option("--ssh-user <user>", "the user that ssh logs in as")
+    .option("--ssh-key <file>", "the private key that ssh logs in with")
+    .option("--force", "replace an existing file")
+    .action((options: InitOptions) => {
+      const { stdin: input, stdout: output } = process;
+      return run((io) => deployer().init(options, io, input.isTTY && output.isTTY ? { input, output } : undefined));
+    });
+  addMoveOptions(planning("deploy", "make the servers match the cluster file, one node at a time"))
+    .option("-y, --yes", "do not ask")
+    .action((options: PlanOptions) => run((io) => deployer().deploy(options, io)));
+  planning("restart [node]", "restart the servers' nodes one at a time, or one node").action(
+    (node: string | undefined, options: PlanOptions) => run((io) => deployer().restart(node, options, io)),
+  );
+  command("destroy", "stop the servers' cluster and remove its programs; keeps the data unless told")
+    .option("--data", "also delete the data and the settings")
+    .option("-y, --yes", "do not ask")
+    .option("--json", "print one JSON object")
+    .action((options: DestroyOptions) => run((io) => deployer().destroy(options, io)));
+}

@@ -1,0 +1,83 @@
+import { readFileSync } from "node:fs";
+import { describe, expect, test } from "vitest";
+import { runningRuntime } from "../../src/deploy/runtime.ts";
+import { writeTarball } from "../../src/deploy/tarball.ts";
+import { packageRoot } from "../support/package-root.ts";
+import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
+import { waitForHealth } from "./clients.ts";
+import { Deployment } from "./deployment.ts";
+import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
+import { ADDRESSES, ServerRoom } from "./server-room.ts";
+
+const lacking = await ServerRoom.lacks(["kcat", "jlink"]);
+if (lacking !== undefined) console.warn(`SKIPPED changing the engine of bare servers: it needs ${lacking}`);
+
+describe.runIf(lacking === undefined)("a cluster that was set up by hand", { timeout: 300_000 }, () => {
+  const deployment = Deployment.forSuite(ADDRESSES);
+
+  /** The programs that the two units run on each server. */
+  async function programs(): Promise<string[]> {
+    const script =
+      'for unit in zookeeper kafka; do basename "$(readlink /proc/$(systemctl show -P MainPID $unit)/exe)"; done';
+    const found = await Promise.all(deployment().room.servers.map((server) => server.succeed(script)));
+    return [...new Set(found.join("").match(/.+/g))];
+  }
+
+  test("is adopted with its data, and keeps its programs", async () => {
+    const site = deployment();
+    const { path } = await writeTarball({ packageRoot, runtime: runningRuntime(), directory: site.path });
+    await Promise.all(
+      site.room.servers.map(async (server, index) => {
+        await server.succeed("tar -xz -C /opt; mv /opt/odradek-* /opt/kafka", readFileSync(path));
+        const own = SERVER_PROPERTIES.replace("id=1", `id=${index + 1}`).replace(ADDRESSES[0], server.address);
+        await server.write("/opt/kafka/config/server.properties", own);
+        await server.write("/opt/kafka/config/zookeeper.properties", ZOOKEEPER_PROPERTIES);
+        await server.write("/etc/systemd/system/zookeeper.service", ZOOKEEPER_UNIT);
+        await server.write("/etc/systemd/system/kafka.service", KAFKA_UNIT);
+        await server.succeed(`echo ${index + 1} >/opt/kafka/zookeeper/myid; systemctl start zookeeper kafka`);
+      }),
+    );
+    await waitForHealth(site.room, []);
+    await site.startClients();
+    await site.init();
+    const { steps } = await site.deploy();
+    expect(steps.map(({ kind }: { kind: string }) => kind)).toEqual(["roll", "check"]);
+    expect(await site.server(1).succeed("stat -c %U /opt/kafka/logs/meta.properties")).toBe("kafka\n");
+    await site.clientsGoOn();
+  });
+
+  test("changes to Apache Kafka 2.7.1 node by node", async () => {
+    const site = deployment();
+    const tarball = await writeApacheTarball(site.path);
+    const environment = { kafka: SMALL_JVM, zookeeper: SMALL_JVM };
+    site.edit((file) => Object.assign(file, { engine: "apache", tarball, environment }));
+    expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: expect.stringContaining("Java 8") });
+    await installJava(site.room.servers);
+    await site.deploy();
+    expect(await programs()).toEqual(["java"]);
+    await site.expectNoChange();
+    await site.clientsGoOn();
+  });
+
+  test("gets Apache's programs back on a node where the other engine does not start", async () => {
+    const site = deployment();
+    const revert = site.edit((file) =>
+      Object.assign(file, { engine: "odradek", tarball: undefined, environment: undefined, ports: { metrics: 22 } }),
+    );
+    const { code, stderr } = await site.odradek("deploy", "--yes");
+    expect([code, stderr]).toEqual([1, expect.stringContaining("It was rolled back and is up again")]);
+    expect(await programs()).toEqual(["java"]);
+    revert();
+    await site.expectNoChange();
+  });
+
+  test("changes back, with no acknowledged record lost", async () => {
+    const site = deployment();
+    site.edit((file) => Object.assign(file, { engine: "odradek", tarball: undefined, environment: undefined }));
+    await site.deploy();
+    expect(await programs()).toEqual(["node"]);
+    expect(await site.status()).toMatchObject({ healthy: true });
+    await site.clientsGoOn();
+    await site.expectNothingLost();
+  });
+});

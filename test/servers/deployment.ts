@@ -1,0 +1,130 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, beforeEach, expect } from "vitest";
+import { parse, stringify } from "yaml";
+import { packageRoot } from "../support/package-root.ts";
+import { run, ServerProcess, temporaryDirectory, type Finished } from "../support/processes.ts";
+import type { BareServer } from "./bare-server.ts";
+import { GroupConsumer, PARTITIONS, Producer } from "./clients.ts";
+import { ADDRESSES, ServerRoom } from "./server-room.ts";
+
+const COMMAND_MS_MAX = 240_000;
+
+/** Servers, an operator's directory with its cluster.yaml, and clients that go on throughout. */
+export class Deployment {
+  readonly room = new ServerRoom();
+  readonly #directory = temporaryDirectory();
+  readonly path = this.#directory.path;
+  /** The checkout's, unless a test installs the package. */
+  program = join(packageRoot, "bin/odradek");
+  #clients: { readonly producer: Producer; readonly consumer: GroupConsumer } | undefined;
+
+  /** For the tests of one `describe`, which are one story: after a failure the rest are skipped. */
+  static forSuite(addresses: readonly string[]): () => Deployment {
+    let deployment: Deployment;
+    let hasFailed = false;
+    beforeAll(async () => {
+      deployment = new Deployment();
+      await deployment.room.boot(addresses);
+    });
+    beforeEach(({ skip, onTestFailed }) => {
+      skip(hasFailed, "an earlier step failed");
+      onTestFailed(async () => {
+        hasFailed = true;
+        const read = (server: BareServer) => server.run("journalctl --no-pager -n 40 -u zookeeper -u kafka");
+        for (const { stdout, stderr } of await Promise.all(deployment.room.servers.map(read)))
+          console.error(stdout, stderr);
+      });
+    });
+    afterAll(async () => {
+      await deployment.stopClients();
+      await deployment.room.remove();
+      deployment.#directory.remove();
+    });
+    return () => deployment;
+  }
+
+  /** By the order of the addresses, from 1. */
+  server(number: number): BareServer {
+    return this.room.servers[number - 1] as BareServer;
+  }
+
+  odradek(...args: readonly string[]): Promise<Finished> {
+    const [program, ...rest] = this.room.admin(process.execPath, this.program, ...args);
+    return run(program, rest, { cwd: this.path, timeoutMs: COMMAND_MS_MAX });
+  }
+
+  start(...args: readonly string[]): ServerProcess {
+    const [program, ...rest] = this.room.admin(process.execPath, this.program, ...args);
+    return new ServerProcess(program, rest, { cwd: this.path });
+  }
+
+  async succeed(...args: readonly string[]): Promise<string> {
+    const { code, stdout, stderr } = await this.odradek(...args);
+    if (code !== 0) throw new Error(`odradek ${args.join(" ")} exited with ${code}:\n${stdout}${stderr}`);
+    if (process.env["ODRADEK_TEST_VERBOSE"] !== undefined) console.log(`odradek ${args.join(" ")}\n${stdout}${stderr}`);
+    return stdout;
+  }
+
+  async init(): Promise<void> {
+    const { sshKey, knownHosts } = this.room;
+    const options = [`UserKnownHostsFile=${knownHosts}`, "KexAlgorithms=curve25519-sha256", "IdentitiesOnly=yes"];
+    const ssh = ["--ssh-user", "root", "--ssh-key", sshKey, ...options.flatMap((one) => ["--ssh-option", one])];
+    await this.succeed("init", "--hosts", ADDRESSES.join(), ...ssh);
+  }
+
+  /** Changes cluster.yaml, and returns a function that changes it back. */
+  edit(change: (content: ReturnType<typeof parse>) => unknown): () => void {
+    const file = join(this.path, "cluster.yaml");
+    const before = readFileSync(file, "utf8");
+    const content = parse(before);
+    change(content);
+    writeFileSync(file, stringify(content));
+    return () => writeFileSync(file, before);
+  }
+
+  /** Returns the JSON result. */
+  async deploy(): Promise<ReturnType<typeof JSON.parse>> {
+    return JSON.parse(await this.succeed("deploy", "--yes", "--json"));
+  }
+
+  async expectNoChange(): Promise<void> {
+    expect(await this.deploy()).toMatchObject({ ok: true, changed: false, steps: [] });
+  }
+
+  async status(): Promise<ReturnType<typeof JSON.parse>> {
+    return JSON.parse(await this.succeed("status", "-f", "cluster.yaml", "--json"));
+  }
+
+  /** Changes with every start of the unit. */
+  invocations(unit: string): Promise<string[]> {
+    return Promise.all(this.room.servers.map((server) => server.succeed(`systemctl show -p InvocationID ${unit}`)));
+  }
+
+  async startClients(): Promise<void> {
+    const bootstrap = this.room.servers.map(({ address }) => `${address}:9092`).join();
+    const topic = ["orders", "--partitions", String(PARTITIONS), "--replication-factor", "3"];
+    await this.succeed("topics", "create", ...topic, "--bootstrap", bootstrap);
+    this.#clients = {
+      producer: new Producer(this.room, "orders", bootstrap),
+      consumer: new GroupConsumer(this.room, "orders", bootstrap),
+    };
+    await this.clientsGoOn();
+  }
+
+  async clientsGoOn(): Promise<void> {
+    if (this.#clients === undefined) throw new Error("no clients have been started");
+    await this.#clients.producer.progress();
+    await this.#clients.consumer.catchUp(this.#clients.producer);
+  }
+
+  async expectNothingLost(): Promise<void> {
+    if (this.#clients === undefined) throw new Error("no clients have been started");
+    await this.#clients.producer.expectNothingLost();
+    await this.#clients.consumer.catchUp(this.#clients.producer);
+  }
+
+  async stopClients(): Promise<void> {
+    await Promise.all([this.#clients?.producer.kill(), this.#clients?.consumer.kill()]);
+  }
+}
