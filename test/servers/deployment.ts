@@ -79,7 +79,7 @@ export class Deployment {
     const before = readFileSync(file, "utf8");
     const content = parse(before);
     change(content);
-    writeFileSync(file, stringify(content));
+    writeFileSync(file, stringify(content, { nullStr: "" }));
     return () => writeFileSync(file, before);
   }
 

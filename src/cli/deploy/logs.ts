@@ -40,9 +40,10 @@ export function logs(name: string | undefined, options: LogsOptions, io: AdminIo
       const results = await Promise.all(
         nodes.map(async (node) => ({
           node,
-          lines: await read(node).catch(
-            (error: unknown) => void io.err(`${placeText(node)}: ${toError(error).message}`),
-          ),
+          lines: await read(node).catch((error: unknown) => {
+            io.err(`${placeText(node)}: ${toError(error).message}`);
+            return undefined;
+          }),
         })),
       );
       for (const { node, lines = [] } of results) for (const line of lines) print(node, line);

@@ -5,7 +5,7 @@ import type { Step } from "../../deploy/plan/steps.ts";
 import { checkAvailability } from "../../deploy/preflight/changes.ts";
 import { Executor } from "../../deploy/roll/execute.ts";
 import type { Source } from "../../deploy/roll/source.ts";
-import type { Survey } from "../../deploy/survey/facts.ts";
+import { commonView, hasData, type Survey } from "../../deploy/survey/facts.ts";
 import type { Site } from "../../deploy/survey/survey.ts";
 import { hostAndPort } from "../../deploy/cluster-file/spec.ts";
 import { errorCode, toError } from "../../lib/error.ts";
@@ -82,6 +82,12 @@ export function runPlan(
       throw error;
     }
     say(`Done in ${Math.round((host.clock.monotonicMs() - beganAtMs) / 1000)} s. Clients connect to ${bootstrap}`);
+    const known = [...(commonView(survey.cluster)?.brokers ?? []), ...survey.departed.map(({ place }) => place)];
+    const added = survey.servers.filter(
+      ({ place, facts }) => facts !== undefined && !hasData(facts, "kafka") && !known.some(({ id }) => id === place.id),
+    );
+    if (added.length > 0 && survey.cluster.brokers.size > 0 && !steps.some(({ kind }) => kind === "drain"))
+      say("To give the new nodes a share of the partitions, run odradek rebalance --execute on a server.");
     return result(true);
   };
   return withSite(options, io, work, onInterrupt);

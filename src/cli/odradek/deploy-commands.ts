@@ -1,6 +1,7 @@
 import { createRequire } from "node:module";
 import process from "node:process";
 import { Option, type Command } from "commander";
+import { errorCode, OperationalError, toError } from "../../lib/error.ts";
 import type { DestroyOptions } from "../deploy/destroy.ts";
 import type { PlanOptions } from "../deploy/run-plan.ts";
 import type * as Deployer from "../odradek-deploy.ts";
@@ -11,9 +12,12 @@ import { addMoveOptions } from "./moves.ts";
 const CLUSTER_FILE = "cluster.yaml";
 const WAIT_MS = 300_000;
 
-/** Loads the deployer's bundle, which is beside this one. */
-export function deployer(): typeof Deployer {
-  return createRequire(import.meta.url)("./odradek-deploy.js") as typeof Deployer;
+/** Loads the deployer's bundle, which is beside this one and has error classes of its own. */
+export function withDeployer(work: (deployer: typeof Deployer) => Promise<number>): Promise<number> {
+  const deployer = createRequire(import.meta.url)("./odradek-deploy.js") as typeof Deployer;
+  return work(deployer).catch((error: unknown) => {
+    throw new OperationalError(errorCode(error) ?? "ERR_DEPLOY", deployer.errorText(toError(error)));
+  });
 }
 
 function addSshOption(command: Command): Command {
@@ -54,17 +58,20 @@ export function addDeployCommands(program: Command, run: RunAdmin): void {
     .option("--force", "replace an existing file")
     .action((options: InitOptions) => {
       const { stdin: input, stdout: output } = process;
-      return run((io) => deployer().init(options, io, input.isTTY && output.isTTY ? { input, output } : undefined));
+      return run((io) =>
+        withDeployer(({ init }) => init(options, io, input.isTTY && output.isTTY ? { input, output } : undefined)),
+      );
     });
   addMoveOptions(planning("deploy", "make the servers match the cluster file, one node at a time"))
     .option("-y, --yes", "do not ask")
-    .action((options: PlanOptions) => run((io) => deployer().deploy(options, io)));
+    .action((options: PlanOptions) => run((io) => withDeployer(({ deploy }) => deploy(options, io))));
   planning("restart [node]", "restart the servers' nodes one at a time, or one node").action(
-    (node: string | undefined, options: PlanOptions) => run((io) => deployer().restart(node, options, io)),
+    (node: string | undefined, options: PlanOptions) =>
+      run((io) => withDeployer(({ restart }) => restart(node, options, io))),
   );
   command("destroy", "stop the servers' cluster and remove its programs; keeps the data unless told")
     .option("--data", "also delete the data and the settings")
     .option("-y, --yes", "do not ask")
     .option("--json", "print one JSON object")
-    .action((options: DestroyOptions) => run((io) => deployer().destroy(options, io)));
+    .action((options: DestroyOptions) => run((io) => withDeployer(({ destroy }) => destroy(options, io))));
 }

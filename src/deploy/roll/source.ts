@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import process from "node:process";
 import { problem, type Finding } from "../../admin/doctor/finding.ts";
 import { OperationalError } from "../../lib/error.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
@@ -73,11 +74,15 @@ function ownPackage({ file }: ClusterSpec, packageRoot: string): Source {
     findings: [],
     async withArchive(use) {
       const directory = mkdtempSync(join(tmpdir(), "odradek-release-"));
+      const remove = (): void => rmSync(directory, { recursive: true, force: true });
+      // An interrupt ends the process during the upload.
+      process.once("exit", remove);
       try {
         const { path, name } = await writeTarball({ packageRoot, runtime, directory });
         await use({ path, topDirectory: name });
       } finally {
-        rmSync(directory, { recursive: true, force: true });
+        process.off("exit", remove);
+        remove();
       }
     },
   };

@@ -1,0 +1,84 @@
+import { expect, test } from "vitest";
+import { RELEASE, serverFacts, specOf, surveyOf, UNITS, type Situation } from "../../../test/support/surveys.ts";
+import type { ClusterSpec } from "../cluster-file/spec.ts";
+import { planDestroy } from "../plan/destroy.ts";
+import { planDeploy } from "../plan/plan.ts";
+import type { ServerFacts } from "../survey/facts.ts";
+import { checkAvailability } from "./changes.ts";
+import { preflight } from "./preflight.ts";
+
+const THREE = specOf("1=a 2=b 3=c");
+const OFFER = { release: RELEASE, architecture: "x64", unpackedBytes: 1, obstacle: undefined } as const;
+const BARE = serverFacts(THREE, "b");
+const RUNNING = serverFacts(THREE, "b", THREE.nodes[1]);
+
+function findings(spec: ClusterSpec, situation: Situation) {
+  const checks = preflight({ spec, units: UNITS }, surveyOf(spec, situation), { offer: OFFER, findings: [] });
+  return checks.flatMap((check) => check.findings);
+}
+
+const codes = (spec: ClusterSpec, situation: Situation) =>
+  findings(spec, situation).map(({ severity, code }) => (severity === "problem" ? code : `(${code})`));
+const withLogDir = (facts: ServerFacts, changes: object) => ({
+  directories: facts.directories.map((one, index) => (index === 0 ? { ...one, ...changes } : one)),
+});
+const peer = (error: string) => ({ peers: [{ address: { host: "c", port: 2888 }, error }] });
+
+test("bare servers and a healthy cluster pass", () => {
+  expect(codes(THREE, { facts: { b: peer("ECONNREFUSED") } })).toEqual([]);
+  expect(codes(THREE, { running: THREE })).toEqual([]);
+});
+
+test.each<[string, Partial<ServerFacts>]>([
+  ["architecture", { machine: "aarch64" }],
+  ["architecture", { hasGlibc: false }],
+  ["port-in-use", { listeningPorts: [2181] }],
+  ["port-unreachable", peer("ETIMEDOUT")],
+  ["same-server", { bootId: "a" }],
+  ["(clock-skew)", { clockOffsetMs: { min: 5000, max: 5100 } }],
+  ["clock-skew", { clockOffsetMs: { min: -90_000, max: -80_000 } }],
+  ["disk-space", withLogDir(BARE, { space: { device: 2, freeBytes: 1, totalBytes: 2 ** 30 } })],
+  ["temporary-directory", withLogDir(BARE, { isTemporary: true })],
+  ["foreign-directory", withLogDir(BARE, { entries: ["mysql"] })],
+  ["id-mismatch", withLogDir(BARE, { owner: { brokerId: 7, clusterId: "one" } })],
+  ["foreign-unit", { units: { ...BARE.units, kafka: { ...RUNNING.units.kafka, command: "start /etc/kafka.conf" } } }],
+])("a new server is reported with %s", (code, facts) => {
+  const found = findings(THREE, { facts: { b: facts } });
+  expect(codes(THREE, { facts: { b: facts } })).toEqual([code]);
+  expect(found[0]?.message).toContain("node 2 (b)");
+});
+
+test("a slow connection is not taken for clock skew", () => {
+  expect(codes(THREE, { facts: { b: { clockOffsetMs: { min: -9000, max: 9000 } } } })).toEqual([]);
+});
+
+test.each<[string[], ClusterSpec, Situation]>([
+  [["data-would-be-lost"], specOf("1=a 2=b 3=c", "paths: { logDirs: [/data] }"), {}],
+  [["data-would-be-lost"], specOf("1=a 2=b 3=c", "paths: { chroot: /other }"), {}],
+  [["port-change"], specOf("1=a 2=b 3=c", "ports: { quorum: 2999 }"), {}],
+  [["downgrade"], THREE, { facts: { b: { release: { ...RELEASE, version: "1.10.0" } } } }],
+  [["cluster-id-mismatch"], THREE, { facts: { b: withLogDir(RUNNING, { owner: { brokerId: 2, clusterId: "two" } }) } }],
+  [["ssh"], THREE, { dead: ["c"] }],
+  [["too-few-brokers"], specOf("1=a 2=b"), {}],
+  [["only-replica"], specOf("1=a 2=b 3=d"), { replicas: [3] }],
+  [["(former-node-lost)", "(only-replica)"], specOf("1=a 2=b 3=d"), { replicas: [3], dead: ["c"] }],
+  [["quorum-lost", "(former-node-lost)"], specOf("1=a 2=d 3=e"), { dead: ["b", "c"], replicas: [2, 3] }],
+])("a running cluster is reported with %j", (expected, spec, situation) => {
+  expect(codes(spec, { running: THREE, ...situation })).toEqual(expect.arrayContaining(expected));
+});
+
+test("the plan says that a topic with one replica will be unavailable", () => {
+  const spec = specOf("1=a 2=b 3=c", "settings: { log.retention.hours: 1 }");
+  const warnings = (replicas: number[]) => {
+    const survey = surveyOf(spec, { running: THREE, replicas });
+    return checkAvailability(survey, planDeploy({ spec, units: UNITS, release: RELEASE }, survey));
+  };
+  expect(warnings([2])).toMatchObject([{ code: "single-replica", message: expect.stringContaining("orders") }]);
+  expect(warnings([2, 3])).toEqual([]);
+});
+
+test("destroy does not count a directory with other files as data", () => {
+  const survey = surveyOf(THREE, { running: THREE, facts: { b: withLogDir(RUNNING, { entries: ["photos"] }) } });
+  const { removals } = planDestroy(THREE, survey);
+  expect(removals.map(({ data }) => data.includes("/opt/kafka/logs"))).toEqual([true, false, true]);
+});

@@ -1,0 +1,22 @@
+import { expect, test } from "vitest";
+import { releaseOf } from "./server.ts";
+
+const manifest = '{ "name": "odradek", "version": "1.2.0" }';
+const none = { marker: undefined, manifest: undefined, libs: undefined, undone: undefined };
+
+test("a release is told from its files, and its marker counts only if it fits them", () => {
+  expect(releaseOf(none)).toBeUndefined();
+  expect(releaseOf({ ...none, libs: "a.jar\nkafka_2.13-2.7.1.jar" })).toEqual({ engine: "apache", version: "2.7.1" });
+  expect(releaseOf({ ...none, manifest, marker: "odradek 1.2.0 abc" })?.fingerprint).toBe("abc");
+  expect(releaseOf({ ...none, manifest, marker: "odradek 1.1.0 abc" })).toEqual({
+    engine: "odradek",
+    version: "1.2.0",
+  });
+});
+
+test("programs that were being exchanged are no release", () => {
+  const [marker, saved] = ["odradek 1.2.0 abc", ["programs", "programs-saved"]];
+  expect(releaseOf({ ...none, manifest, undone: saved })).toBeUndefined();
+  expect(releaseOf({ ...none, manifest, marker, undone: ["programs"] })).toBeUndefined();
+  expect(releaseOf({ ...none, manifest, marker, undone: saved })?.version).toBe("1.2.0");
+});
