@@ -5,7 +5,7 @@ import { writeTarball } from "../../src/deploy/tarball.ts";
 import { packageRoot } from "../support/package-root.ts";
 import { installJava, SMALL_JVM, writeApacheTarball } from "./apache-tarball.ts";
 import { waitForHealth } from "./clients.ts";
-import { Deployment } from "./deployment.ts";
+import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { KAFKA_UNIT, SERVER_PROPERTIES, ZOOKEEPER_PROPERTIES, ZOOKEEPER_UNIT } from "./guide-files.ts";
 import { ADDRESSES, ServerRoom } from "./server-room.ts";
 
@@ -62,7 +62,7 @@ describe.runIf(lacking === undefined)("a cluster that was set up by hand", { tim
   test("gets Apache's programs back on a node where the other engine does not start", async () => {
     const site = deployment();
     const revert = site.edit((file) =>
-      Object.assign(file, { engine: "odradek", tarball: undefined, environment: undefined, ports: { metrics: 22 } }),
+      Object.assign(file, { engine: "odradek", tarball: undefined, environment: FATAL_ENVIRONMENT }),
     );
     const { code, stderr } = await site.odradek("deploy", "--yes");
     expect([code, stderr]).toEqual([1, expect.stringContaining("It was rolled back and is up again")]);

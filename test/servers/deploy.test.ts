@@ -3,7 +3,7 @@ import { describe, expect, test } from "vitest";
 import { Project } from "../install/project.ts";
 import { eventually } from "../support/processes.ts";
 import { waitForHealth } from "./clients.ts";
-import { Deployment } from "./deployment.ts";
+import { Deployment, FATAL_ENVIRONMENT } from "./deployment.ts";
 import { ADDRESSES, ServerRoom } from "./server-room.ts";
 
 const lacking = await ServerRoom.lacks(["kcat"]);
@@ -56,7 +56,7 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     await site.server(3).succeed("useradd -m -p '*' plain; cp -r .ssh ~plain; chown -R plain ~plain");
     onTestFinished(
       site.edit((file) => {
-        file.paths = { logDirs: ["/etc/ssh"] };
+        file.paths = { logDirs: ["/var/cache"] };
         file.hosts[2].ssh = "172.31.57.99";
       }),
     );
@@ -123,10 +123,10 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
   test("a node that does not come back is rolled back, and the roll stops", async () => {
     const site = deployment();
     const before = await site.invocations("kafka");
-    const revert = site.edit((file) => Object.assign(file, { ports: { metrics: 22 } }));
+    const revert = site.edit((file) => Object.assign(file, { environment: FATAL_ENVIRONMENT }));
     const { code, stderr } = await site.odradek("deploy", "--yes");
     expect(code).toBe(1);
-    expect(stderr).toMatch(/^node \d \(172\.31\.57\.6\d\) did not come up.*\n(.*\n)* {2}\| kafka: .*\b22\b/);
+    expect(stderr).toMatch(/^node \d \(172\.31\.57\.6\d\) did not come up.*\n(.*\n)* {2}\| kafka: .*--no-such-option/);
     expect(stderr).toContain("It was rolled back and is up again");
     const after = await site.invocations("kafka");
     expect(after.filter((id, index) => id !== before[index])).toHaveLength(1);
@@ -141,7 +141,8 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     await site.succeed("restart", "2");
     expect((await site.invocations("zookeeper")).map((id, index) => id === before[index])).toEqual([true, false, true]);
     expect(await site.status()).toMatchObject({ healthy: true, underReplicated: [] });
-    expect(await site.succeed("doctor", "-f", "cluster.yaml")).toContain("3 of 3 brokers up");
+    const jump = `ProxyCommand=ssh -F ${site.room.sshConfig} -W %h:%p ${ADDRESSES[0]}`;
+    expect(await site.succeed("doctor", "-f", "cluster.yaml", "--ssh-option", jump)).toContain("3 of 3 brokers up");
     expect(await site.succeed("logs", "-f", "cluster.yaml")).toMatch(/^1 .* kafka-62 kafka\[[^]*^3 .* kafka-64 /m);
 
     const following = site.start("logs", "-f", "cluster.yaml", "3", "-f");

@@ -9,6 +9,8 @@ import { GroupConsumer, PARTITIONS, Producer } from "./clients.ts";
 import { ADDRESSES, ServerRoom } from "./server-room.ts";
 
 const COMMAND_MS_MAX = 240_000;
+/** No check sees it coming, and Odradek's broker exits at once. */
+export const FATAL_ENVIRONMENT = { kafka: { NODE_OPTIONS: "--no-such-option" } };
 
 /** Servers, an operator's directory with its cluster.yaml, and clients that go on throughout. */
 export class Deployment {

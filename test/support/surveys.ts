@@ -91,5 +91,13 @@ export function surveyOf(spec: ClusterSpec, { running, dead = [], facts = {}, re
     brokers: new Map(live.map(({ address }) => [address, { controllerId: live[0]?.id ?? -1, brokers: live, topics }])),
   };
   const servers = spec.nodes.map(visit);
-  return { servers, departed: departedPlaces(spec, servers, cluster).map(visit), cluster, stored: undefined };
+  const seenFrom = (visits: readonly Visit[]) => {
+    const isAsked = ([address]: [string, unknown]) => visits.some(({ place }) => place.address === address);
+    return {
+      members: new Map([...cluster.members].filter(isAsked)),
+      brokers: new Map([...cluster.brokers].filter(isAsked)),
+    };
+  };
+  const departed = departedPlaces(spec, servers, seenFrom(servers)).map(visit);
+  return { servers, departed, cluster: seenFrom([...servers, ...departed]), stored: undefined };
 }

@@ -43,7 +43,7 @@ export function ensembleOf(spec: ClusterSpec, survey: Survey): Ensemble {
     visits.flatMap(({ place, facts }) => {
       const listed = facts?.setup.members;
       if (facts === undefined || listed === undefined) return [];
-      if (needsUnit ? !facts.units.zookeeper.isLoaded : !hasData(facts, "zookeeper")) return [];
+      if (!hasData(facts, "zookeeper") || (needsUnit && !facts.units.zookeeper.isLoaded)) return [];
       return [(listed.length === 0 ? [place] : listed).map(currentName)];
     });
   // A former member keeps its file, so files without a unit count only after `destroy`.

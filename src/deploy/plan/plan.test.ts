@@ -96,6 +96,13 @@ describe("deploy", () => {
     ]);
   });
 
+  test("leaves the cluster alone that an empty server was cloned from", () => {
+    const clone = { ...factsOf(THREE, "a"), ...stopped("a", "zookeeper", "kafka"), bootId: "d", directories: [] };
+    expect(outline(plan(specOf("1=d"), { running: THREE, facts: { d: clone } }))).toEqual([
+      "d: start zookeeper and kafka",
+    ]);
+  });
+
   test("adds a broker without touching the others", () => {
     expect(outline(plan(specOf("1=a 2=b 3=c 4=d")))).toEqual(["stage d", "d: start kafka"]);
   });

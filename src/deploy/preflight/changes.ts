@@ -119,11 +119,13 @@ function checkRoom({ nodes, file }: ClusterSpec, { cluster }: Survey): Finding[]
   const isGone = (id: number): boolean => !nodes.some((node) => node.id === id);
   const view = commonView(cluster);
   // A partition that is being drained lists its old and its new replicas.
-  const tooWide = (view?.topics ?? []).filter(({ partitions }) =>
-    partitions.every(
-      ({ replicas, isr }) =>
-        isr.length + replicas.filter((id) => isGone(id) && !isr.includes(id)).length > nodes.length,
-    ),
+  const tooWide = (view?.topics ?? []).filter(
+    ({ partitions }) =>
+      partitions.length > 0 &&
+      partitions.every(
+        ({ replicas, isr }) =>
+          isr.length + replicas.filter((id) => isGone(id) && !isr.includes(id)).length > nodes.length,
+      ),
   );
   if (tooWide.length === 0) return [];
   return [

@@ -56,6 +56,7 @@ test.each<[string[], ClusterSpec, Situation]>([
   [["data-would-be-lost"], specOf("1=a 2=b 3=c", "paths: { logDirs: [/data] }"), {}],
   [["data-would-be-lost"], specOf("1=a 2=b 3=c", "paths: { chroot: /other }"), {}],
   [["port-change"], specOf("1=a 2=b 3=c", "ports: { quorum: 2999 }"), {}],
+  [["port-in-use"], specOf("1=a 2=b 3=c", "ports: { metrics: 9404 }"), { facts: { b: { listeningPorts: [9404] } } }],
   [["downgrade"], THREE, { facts: { b: { release: { ...RELEASE, version: "1.10.0" } } } }],
   [["cluster-id-mismatch"], THREE, { facts: { b: withLogDir(RUNNING, { owner: { brokerId: 2, clusterId: "two" } }) } }],
   [["ssh"], THREE, { dead: ["c"] }],

@@ -73,19 +73,15 @@ export function checkDistinct(servers: readonly Server[]): Finding[] {
 }
 
 export function checkFreePorts(spec: ClusterSpec, { node, facts }: Server): Finding[] {
-  const { ports, engine } = spec;
-  const wanted = {
-    kafka: [ports.kafka, engine === "odradek" ? ports.metrics : undefined],
-    zookeeper: [
-      ports.zookeeper,
-      ports.quorum,
-      ports.election,
-      engine === "odradek" ? ports.zookeeperMetrics : undefined,
-    ],
-  };
+  const names = { kafka: ["kafka"], zookeeper: ["zookeeper", "quorum", "election"] } as const;
+  const metrics = { kafka: "metrics", zookeeper: "zookeeperMetrics" } as const;
   return servicesOf(node)
-    .filter((service) => !isStarted(facts.units[service]))
-    .flatMap((service) => wanted[service])
+    .flatMap((service) => {
+      const [isOwn, name] = [isStarted(facts.units[service]), metrics[service]];
+      const opensMetrics = spec.engine === "odradek" && !(isOwn && facts.setup.ports[name] === spec.ports[name]);
+      return [...(isOwn ? [] : names[service]), ...(opensMetrics ? [name] : [])];
+    })
+    .map((name) => spec.ports[name])
     .filter((port) => port !== undefined && facts.listeningPorts.includes(port))
     .map((port) =>
       problem(

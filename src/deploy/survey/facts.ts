@@ -1,6 +1,6 @@
 import type { DirectoryFacts, PortFacts, TopicFacts } from "../../admin/doctor/facts.ts";
 import type { MemberState } from "../../zookeeper/client/four-letter-word.ts";
-import type { Engine, MemberSpec, Service } from "../cluster-file/spec.ts";
+import type { Engine, MemberSpec, PortsSpec, Service } from "../cluster-file/spec.ts";
 import type { StoredSettings } from "../engine/problems.ts";
 import type { Place } from "../remote/fleet.ts";
 
@@ -77,7 +77,7 @@ export interface Setup {
   readonly directories: Readonly<Record<Service, readonly string[]>>;
   /** Empty for a standalone member, and undefined without a file. */
   readonly members: readonly MemberSpec[] | undefined;
-  readonly ports: Readonly<Partial<Record<"kafka" | "zookeeper" | "quorum" | "election", number>>>;
+  readonly ports: Readonly<Partial<Record<keyof PortsSpec, number>>>;
 }
 
 export interface ServerDirectory extends Omit<DirectoryFacts, "key" | "deniedUser"> {
@@ -126,14 +126,14 @@ export function isServing({ members }: ClusterView, { address }: MemberSpec): bo
 }
 
 /**
- * Whether clients may depend on the service, so that stopping it needs a gate. One that is merely slow to respond counts
- * as running.
+ * Whether clients may depend on the service, so that stopping it needs a gate. On a server that can be read, one that is
+ * merely slow to respond counts as running.
  */
 export function isRunning(cluster: ClusterView, { place, facts }: Visit, service: Service): boolean {
-  if (facts !== undefined && !isStarted(facts.units[service])) return false;
+  if (facts === undefined) return service === "kafka" ? cluster.brokers.has(place.address) : isServing(cluster, place);
+  if (!isStarted(facts.units[service])) return false;
   if (service === "zookeeper")
     return isServing(cluster, place) || cluster.members.get(place.address)?.kind === "silent";
-  if (facts === undefined) return cluster.brokers.has(place.address);
   return commonView(cluster)?.brokers.some(({ id }) => id === place.id) === true;
 }
 

@@ -34,6 +34,8 @@ export function setupOf(spec: ClusterSpec, files: ReadonlyMap<string, Buffer>): 
     zookeeper: value(member, "clientPort"),
     quorum: servers[0]?.quorum,
     election: servers[0]?.election,
+    metrics: value(broker, "odradek.metrics.port"),
+    zookeeperMetrics: value(member, "metricsProvider.httpPort"),
   });
   return {
     errors,

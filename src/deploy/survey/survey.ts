@@ -1,12 +1,15 @@
 import type { Host } from "../../host/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
+import { isHost } from "../cluster-file/schema.ts";
 import type { ClusterSpec, MemberSpec, NodeSpec } from "../cluster-file/spec.ts";
+import { SERVICES, settingsPath } from "../layout.ts";
 import type { Fleet, Place } from "../remote/fleet.ts";
 import { storedSettings, viewCluster } from "./cluster-view.ts";
 import {
   changesEngine,
   commonView,
+  hasData,
   isSameNode,
   isStarted,
   type ClusterView,
@@ -46,7 +49,7 @@ export async function surveySite(site: Site, { locks }: { readonly locks: boolea
   );
   const departed = await Promise.all(
     departedPlaces(spec, servers, listedView).map(async (place) =>
-      unlessReused(await visit(site, place, { locks: false, peers: [] }), servers),
+      unlessReused(spec, await visit(site, place, { locks: false, peers: [] }), servers),
     ),
   );
   // One that can't be logged in to is asked through another server, since it may still be running.
@@ -94,7 +97,8 @@ async function visit(
 
 /** The nodes that the servers or the cluster know of, and the file does not have. */
 export function departedPlaces(spec: ClusterSpec, servers: readonly Visit[], cluster: ClusterView): Place[] {
-  const facts = servers.flatMap((server) => server.facts ?? []);
+  // A server without data may be a clone, whose files name the nodes of another cluster.
+  const facts = servers.flatMap((one) => one.facts ?? []).filter((one) => SERVICES.some((name) => hasData(one, name)));
   // A running broker may advertise another address than its node's.
   const isListed = ({ id }: MemberSpec): boolean =>
     servers.some((one) => one.place.id === id && (one.facts === undefined || isStarted(one.facts.units.kafka)));
@@ -107,18 +111,23 @@ export function departedPlaces(spec: ClusterSpec, servers: readonly Visit[], clu
   ];
   return known
     .filter((place, index) => known.findIndex((other) => isSameNode(other, place)) === index)
-    .filter((place) => place.address !== "0.0.0.0" && !spec.nodes.some((node) => isSameNode(node, place)))
+    .filter((place) => place.address !== "0.0.0.0" && isHost(place.address) && isHost(place.sshHost))
+    .filter((place) => !spec.nodes.some((node) => isSameNode(node, place)))
     .toSorted((a, b) => a.id - b.id);
 }
 
 /** A former node's address may since have gone to a server that is none of this cluster's business. */
-function unlessReused(departed: Visit, servers: readonly Visit[]): Visit {
+function unlessReused(spec: ClusterSpec, departed: Visit, servers: readonly Visit[]): Visit {
+  const { place, facts: found } = departed;
+  const other = SERVICES.find(
+    (name) => found?.units[name].isLoaded === true && !found.units[name].command.includes(settingsPath(spec, name)),
+  );
+  if (other !== undefined) return failed(place, "survey", `its ${other}.service belongs to another installation`);
   const ownersOf = ({ facts }: Visit) => facts?.directories.flatMap(({ owner }) => owner ?? []) ?? [];
   const clusterIds = servers.flatMap(ownersOf).flatMap(({ clusterId }) => clusterId ?? []);
   const isForeign = ownersOf(departed).some(
     ({ brokerId, clusterId }) =>
-      brokerId !== departed.place.id ||
-      (clusterId !== undefined && clusterIds.length > 0 && !clusterIds.includes(clusterId)),
+      brokerId !== place.id || (clusterId !== undefined && clusterIds.length > 0 && !clusterIds.includes(clusterId)),
   );
-  return isForeign ? failed(departed.place, "reused") : departed;
+  return isForeign ? failed(place, "reused") : departed;
 }
