@@ -1,5 +1,6 @@
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { afterAll, describe, expect, test } from "vitest";
 import { Project } from "../install/project.ts";
 import { eventually } from "../support/processes.ts";
 import { waitForHealth } from "./clients.ts";
@@ -14,17 +15,21 @@ const SECRET = "s3cr'et $(reboot)";
 describe.runIf(lacking === undefined)("odradek deploy", () => {
   const deployment = Deployment.forSuite(ADDRESSES);
 
-  test("init and deploy, from an installed package, bring up the guide's layout within a minute", async ({
-    onTestFinished,
-  }) => {
-    const [site, project] = [deployment(), new Project()];
-    const checkout = site.program;
-    onTestFinished(() => {
-      site.program = checkout;
-      project.remove();
-    });
+  let project: Project;
+  let checkout: string;
+  afterAll(() => project?.remove());
+
+  test("init and deploy, from an installed package, bring up the guide's layout within a minute", async () => {
+    const site = deployment();
+    project = new Project();
     await project.install((await project.pack()).tarball);
-    site.program = join(project.path, "node_modules/.bin/odradek");
+    // The checkout is then an upgrade.
+    const manifest = "node_modules/odradek/package.json";
+    project.write(
+      manifest,
+      JSON.stringify({ ...JSON.parse(readFileSync(join(project.path, manifest), "utf8")), version: "0.0.1" }),
+    );
+    [checkout, site.program] = [site.program, join(project.path, "node_modules/.bin/odradek")];
 
     const begin = performance.now();
     await site.init();
@@ -39,12 +44,24 @@ describe.runIf(lacking === undefined)("odradek deploy", () => {
     await waitForHealth(site.room, ["orders", "__consumer_offsets"]);
   });
 
-  test("a second run changes nothing, even from a checkout", async () => {
+  test("a second run changes nothing", async () => {
     const site = deployment();
     const state = () => site.server(1).succeed("find /opt/kafka/{.deploy,bin,config} -printf '%p %C@\\n'");
     const before = [await site.invocations("kafka"), await state()];
     await site.expectNoChange();
     expect([await site.invocations("kafka"), await state()]).toEqual(before);
+  });
+
+  test("a newer package upgrades, and the older one is then refused", async () => {
+    const site = deployment();
+    const older = site.program;
+    site.program = checkout;
+    expect(await site.succeed("deploy", "--yes")).toContain("replace Odradek 0.0.1 with Odradek");
+    expect(await site.server(1).succeed("odradek --version")).toBe(await site.succeed("--version"));
+    await site.clientsGoOn();
+    site.program = older;
+    expect(await site.odradek("deploy", "--yes")).toMatchObject({ code: 1, stdout: expect.stringContaining("0.0.1") });
+    site.program = checkout;
   });
 
   test("preflight reports every problem at once, and trusts no unknown host key", async ({ onTestFinished }) => {

@@ -71,7 +71,9 @@ class Planner {
     const updates = this.#spec.nodes.map((node) => {
       const server = serverOf(this.#listed, node.id);
       const isMember = node.isMember && this.#isMember(node);
-      const isArriving = moving.includes(node.id) && !this.#isMember(node) && !server.running.has("kafka");
+      const isArriving =
+        !server.running.has("kafka") &&
+        (this.#formerServers(node.id).length > 0 || (moving.includes(node.id) && !this.#isMember(node)));
       const services = SERVICES.filter((service) => (service === "kafka" ? !isArriving : isMember));
       const down = services.filter((service) => !server.running.has(service));
       if (down.length === 0) return undefined;
