@@ -18,15 +18,13 @@ export function planDestroy(spec: ClusterSpec, survey: Survey): { removals: Remo
   const servers = [...survey.servers, ...leavers(survey)].flatMap(({ place, facts }) =>
     facts === undefined ? [] : [{ node: place, facts }],
   );
-  const { install } = spec.paths;
   const named = SERVICES.flatMap((service) => dataDirectories(spec, service));
   return {
     removals: servers.map(({ node: { id, address, sshHost }, facts }) => ({
       place: { id, address, sshHost },
       data: facts.directories
         .filter((one) => one.exists && named.includes(one.path) && !holdsOtherFiles(one))
-        .map(({ path }) => path)
-        .filter((path) => !`${install}/`.startsWith(`${path}/`)),
+        .map(({ path }) => path),
     })),
     findings: [
       ...checkAccess(spec, survey.servers),

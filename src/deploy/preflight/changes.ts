@@ -46,7 +46,15 @@ export function checkResponse({ ports }: ClusterSpec, { servers, cluster }: Surv
 
 function checkEnsemble(spec: ClusterSpec, survey: Survey): Finding[] {
   if (!isEstablished(survey)) return [];
-  const { members } = ensembleOf(spec, survey);
+  const { members, changing } = ensembleOf(spec, survey);
+  if (changing.length > 1)
+    return [
+      problem(
+        "members-disagree",
+        `The members' zookeeper.properties differ in server.N for N = ${someOf(changing)}, so they may not be one ensemble.`,
+        "Make those lines the same on every member, and remove zookeeper.service where no member is to run.",
+      ),
+    ];
   const findings: Finding[] = [];
   const keepers = [...survey.servers, ...survey.departed].filter(
     ({ place, facts }) => facts && hasData(facts, "zookeeper") && members.some((member) => isSameNode(member, place)),

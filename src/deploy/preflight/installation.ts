@@ -1,7 +1,7 @@
 import { problem, type Finding } from "../../admin/doctor/finding.ts";
 import { someOf } from "../../admin/doctor/wording.ts";
 import type { ClusterSpec } from "../cluster-file/spec.ts";
-import { dataDirectories, PROGRAM_ENTRIES, SERVICES, settingsPath, workplace } from "../layout.ts";
+import { dataDirectories, PROGRAM_ENTRIES, SERVICES, settingsPath } from "../layout.ts";
 import { fileChanges } from "../node-files/changes.ts";
 import { nodeFiles } from "../node-files/files.ts";
 import type { Target } from "../plan/plan.ts";
@@ -91,18 +91,19 @@ export function holdsOtherFiles({ entries }: ServerDirectory): boolean {
 }
 
 function checkDirectories(spec: ClusterSpec, { node, facts }: Server): Finding[] {
-  const { install } = spec.paths;
   const findings: Finding[] = [];
-  const replaced = [...PROGRAM_ENTRIES.map((name) => `${install}/${name}`), workplace(spec).root];
   const wanted = servicesOf(node).flatMap((service) => dataDirectories(spec, service));
   for (const directory of facts.directories) {
     const { path, entries, owner } = directory;
     if (!wanted.includes(path)) continue;
-    const fix = `Choose an empty directory under paths in ${spec.file}.`;
-    if (replaced.some((entry) => `${path}/`.startsWith(`${entry}/`)) || `${install}/`.startsWith(`${path}/`))
-      findings.push(problem("foreign-directory", `${path} is where the programs go, so it can't hold data.`, fix));
-    else if (holdsOtherFiles(directory) && !wanted.some((other) => other.startsWith(`${path}/`)))
-      findings.push(problem("foreign-directory", `${path} holds other files: ${someOf(entries)}.`, fix));
+    if (holdsOtherFiles(directory) && !wanted.some((other) => other.startsWith(`${path}/`)))
+      findings.push(
+        problem(
+          "foreign-directory",
+          `${path} holds other files: ${someOf(entries)}.`,
+          `Choose an empty directory under paths in ${spec.file}.`,
+        ),
+      );
     if (owner !== undefined && owner.brokerId !== node.id)
       findings.push(
         problem(

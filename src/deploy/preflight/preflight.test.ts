@@ -59,6 +59,7 @@ test.each<[string[], ClusterSpec, Situation]>([
   [["port-in-use"], specOf("1=a 2=b 3=c", "ports: { metrics: 9404 }"), { facts: { b: { listeningPorts: [9404] } } }],
   [["downgrade"], THREE, { facts: { b: { release: { ...RELEASE, version: "1.10.0" } } } }],
   [["cluster-id-mismatch"], THREE, { facts: { b: withLogDir(RUNNING, { owner: { brokerId: 2, clusterId: "two" } }) } }],
+  [["members-disagree"], THREE, { facts: { b: { setup: { ...RUNNING.setup, members: [] } } } }],
   [["ssh"], THREE, { dead: ["c"] }],
   [["too-few-brokers"], specOf("1=a 2=b"), {}],
   [["only-replica"], specOf("1=a 2=b 3=d"), { replicas: [3] }],
