@@ -1,3 +1,7 @@
+import { CLUSTER_NAME, type Operation, type ResourceType } from "../protocol/acls.ts";
+import type { Api } from "../protocol/api.ts";
+import { ErrorCode } from "../protocol/error-codes.ts";
+
 /** An authenticated identity, written `User:alice`. Source: KafkaPrincipal.java. */
 export interface Principal {
   readonly type: string;
@@ -7,28 +11,19 @@ export interface Principal {
 /** The principal of a connection that has not authenticated. */
 export const ANONYMOUS: Principal = Object.freeze({ type: "User", name: "ANONYMOUS" });
 
-/** The wire code of each operation. Source: AclOperation.java. */
-export const OPERATION_CODES = {
-  Read: 3,
-  Write: 4,
-  Create: 5,
-  Delete: 6,
-  Alter: 7,
-  Describe: 8,
-  ClusterAction: 9,
-  DescribeConfigs: 10,
-  AlterConfigs: 11,
-  IdempotentWrite: 12,
-} as const;
-
-export type Operation = keyof typeof OPERATION_CODES;
+export function principalText({ type, name }: Principal): string {
+  return `${type}:${name}`;
+}
 
 export interface Resource {
-  readonly type: "Topic" | "Group" | "Cluster" | "TransactionalId";
+  readonly type: Exclude<ResourceType, "DelegationToken">;
   readonly name: string;
 }
 
-export const CLUSTER: Resource = { type: "Cluster", name: "kafka-cluster" };
+export const CLUSTER: Resource = { type: "Cluster", name: CLUSTER_NAME };
+
+/** An operation is allowed on this object if it is allowed on at least one topic, which need not exist. */
+export const ANY_TOPIC: Resource = { type: "Topic", name: "*" };
 
 export interface Action {
   readonly operation: Operation;
@@ -47,6 +42,7 @@ export interface Authorizer {
   /** True if the principal may do everything. Its requests then skip listing their actions, which keeps them fast. */
   isSuperUser(principal: Principal): boolean;
   authorize(requester: Requester, operation: Operation, resource: Resource): boolean;
+  reportDenial?(requester: Requester, api: string, action: Action): void;
 }
 
 export const allowAll: Authorizer = { isSuperUser: () => true, authorize: () => true };
@@ -71,6 +67,12 @@ export function onTransactionalId(operation: Operation, name: string): Action {
   return { operation, resource: { type: "TransactionalId", name } };
 }
 
+/** For what both clients and brokers request: a broker needs nothing but ClusterAction. */
+export function orAsBroker({ operation, resource }: Action): Action {
+  return { operation, resource, impliedBy: onCluster("ClusterAction") };
+}
+
+/** Does not log a denial, so it suits filtering what the client did not name. */
 export function isAuthorized(context: AuthorizationContext, { operation, resource, impliedBy }: Action): boolean {
   const { authorizer } = context;
   return (
@@ -80,23 +82,20 @@ export function isAuthorized(context: AuthorizationContext, { operation, resourc
   );
 }
 
-/** Carries every denied action, from which a response with an error code for each resource can be built. */
-export class AuthorizationError extends Error {
-  readonly denied: readonly Action[];
-
-  constructor(denied: readonly Action[]) {
-    super("the request is not authorized");
-    this.denied = denied;
-  }
+/** Like `isAuthorized`, for an action that a request asks for. A denial is logged. */
+export function permits(context: AuthorizationContext, api: Api, action: Action): boolean {
+  if (isAuthorized(context, action)) return true;
+  context.authorizer.reportDenial?.(context, api.name, action);
+  return false;
 }
 
-/**
- * Throws AuthorizationError unless every action is allowed; the server then closes the connection. The server calls
- * this with each route's declaration. A handler calls it for resources that the request does not name, such as a topic
- * given by id, before it acts on them.
- */
-export function requireAuthorized(context: AuthorizationContext, actions: () => readonly Action[]): void {
-  if (context.authorizer.isSuperUser(context.principal)) return;
-  const denied = actions().filter((action) => !isAuthorized(context, action));
-  if (denied.length > 0) throw new AuthorizationError(denied);
+const DENIAL_CODES: Readonly<Record<Resource["type"], ErrorCode>> = {
+  Topic: ErrorCode.TOPIC_AUTHORIZATION_FAILED,
+  Group: ErrorCode.GROUP_AUTHORIZATION_FAILED,
+  Cluster: ErrorCode.CLUSTER_AUTHORIZATION_FAILED,
+  TransactionalId: ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+};
+
+export function denialCode({ resource }: Action): ErrorCode {
+  return DENIAL_CODES[resource.type];
 }

@@ -1,6 +1,7 @@
 import type { VersionRange } from "../../codec/model.ts";
 import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Api } from "../protocol/api.ts";
+import type { ErrorCode } from "../protocol/error-codes.ts";
 import type { Action, AuthorizationContext } from "./authorizer.ts";
 
 /** What a handler knows about a request's sender and connection. */
@@ -40,11 +41,41 @@ export type Handler<A extends Api> = (
 export type Purpose<A extends Api> = (request: Decoded<A["request"]>) => string;
 
 /**
- * The actions that must all be allowed before the handler runs. They must follow from the request alone, because the
- * handler may run later, against other state. A handler checks the resources that it looks up itself with
- * `requireAuthorized`, and filters listings with `isAuthorized`.
+ * The actions that must all be allowed before the handler runs; the first denial fails the whole request. They must
+ * follow from the request alone, because the handler may run later, against other state.
  */
 export type RequiredActions<A extends Api> = (request: Decoded<A["request"]>, apiVersion: number) => readonly Action[];
+
+type Lists<T> = { [K in keyof T & string]-?: T[K] extends readonly unknown[] ? K : never }[keyof T & string];
+type ItemOf<List> = List extends readonly (infer Item)[] ? Item : never;
+
+/** Authorizes a list item by item. The handler never sees the denied items; their errors are added to its response. */
+interface ItemOptions<A extends Api, Items, Results, Item> {
+  /** The request's list. */
+  readonly items: Items;
+  /** The response's list. */
+  readonly results: Results;
+  /** Undefined if the handler rejects the item whoever sends it. */
+  actionOf(item: Item, request: Decoded<A["request"]>): Action | undefined;
+  readonly whole?: RequiredActions<A>;
+  /** An error that Kafka reports even for denied items, such as NOT_CONTROLLER. */
+  errorFirst?(): ErrorCode | undefined;
+}
+
+export type ItemRequirement = ItemOptions<Api, string, string, unknown>;
+
+export function eachItem<A extends Api, Items extends Lists<Decoded<A["request"]>>>(
+  _api: A,
+  options: ItemOptions<A, Items, Lists<Decoded<A["response"]>>, ItemOf<Decoded<A["request"]>[Items]>>,
+): ItemRequirement {
+  return options;
+}
+
+/**
+ * What a client needs for a request. "none": nothing. "byHandler": it depends on the broker's state, such as the name
+ * behind a topic id, so the handler calls `permits` before it acts. Handlers filter listings with `isAuthorized`.
+ */
+export type Requirement<A extends Api> = "none" | "byHandler" | RequiredActions<A> | ItemRequirement;
 
 /** One served API, with its message types erased. */
 export interface Route {
@@ -53,8 +84,7 @@ export interface Route {
   readonly versions: VersionRange;
   /** From this version on, a request is handled without waiting for earlier responses on its connection. */
   readonly pipelinedFrom: number;
-  /** "none" if any client may send the request. */
-  readonly requires: "none" | RequiredActions<Api>;
+  readonly requires: Requirement<Api>;
   readonly handle: Handler<Api>;
   readonly purposeOf: Purpose<Api> | undefined;
   /**
@@ -75,7 +105,7 @@ interface RouteOptions<A extends Api> {
 
 export function route<A extends Api>(
   api: A,
-  requires: "none" | RequiredActions<A>,
+  requires: Requirement<A>,
   handle: Handler<A>,
   options: RouteOptions<A> = {},
 ): Route {

@@ -1,37 +1,96 @@
+import { must } from "../../../lib/assert.ts";
+import { errorCode, toError } from "../../../lib/error.ts";
 import { onCluster } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
+import { aclFromFields, aclToFields, filterFromFields } from "../../protocol/acl-fields.ts";
+import { byPattern } from "../../protocol/acls.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createAcls } from "../../protocol/messages/create-acls.ts";
 import { deleteAcls } from "../../protocol/messages/delete-acls.ts";
 import { describeAcls } from "../../protocol/messages/describe-acls.ts";
+import type { AclStore } from "../../security/acl/acl-store.ts";
+
+interface Outcome {
+  readonly errorCode: ErrorCode;
+  readonly errorMessage: string | null;
+}
+
+const DISABLED: Outcome = {
+  errorCode: ErrorCode.SECURITY_DISABLED,
+  errorMessage: "this broker has no authorizer: every client may perform every operation",
+};
 
 /**
- * DescribeAcls, CreateAcls and DeleteAcls, versions 0 to 3. ACLs are not stored, so all return SECURITY_DISABLED.
+ * DescribeAcls, CreateAcls and DeleteAcls, versions 0 to 3, on any broker. A change is in force on this broker when it
+ * responds, and on the others once ZooKeeper has notified them. Version 0 sees only literal patterns.
  * Source: KafkaApis.handleDescribeAcls, handleCreateAcls, handleDeleteAcls.
  */
-export function aclRoutes(): Route[] {
-  const disabled = {
-    errorCode: ErrorCode.SECURITY_DISABLED,
-    errorMessage: "this broker has no authorizer: every client may perform every operation",
-  };
+export function aclRoutes(store?: AclStore): Route[] {
   return [
     route(
       describeAcls,
       () => [onCluster("Describe")],
-      () => ({ throttleTimeMs: 0, ...disabled, resources: [] }),
+      (request) => {
+        if (store === undefined) return { throttleTimeMs: 0, ...DISABLED, resources: [] };
+        const filter = parsed(filterFromFields, request);
+        if (filter instanceof Error) return { throttleTimeMs: 0, ...outcomeOf(filter), resources: [] };
+        const resources = byPattern(store.find(filter)).map(({ entries }) => {
+          const acls = entries.map(aclToFields);
+          return { ...must(acls[0], "a pattern's first ACL"), acls };
+        });
+        return { throttleTimeMs: 0, ...outcomeOf(undefined), resources };
+      },
     ),
     route(
       createAcls,
       () => [onCluster("Alter")],
-      ({ creations }) => ({ throttleTimeMs: 0, results: creations.map(() => disabled) }),
+      async ({ creations }) => {
+        if (store === undefined) return { throttleTimeMs: 0, results: creations.map(() => DISABLED) };
+        const acls = creations.map((one) => parsed(aclFromFields, { ...one, patternType: one.resourcePatternType }));
+        return { throttleTimeMs: 0, results: (await forValid(acls, (valid) => store.add(valid))).map(outcomeOf) };
+      },
     ),
     route(
       deleteAcls,
       () => [onCluster("Alter")],
-      ({ filters }) => ({
-        throttleTimeMs: 0,
-        filterResults: filters.map(() => ({ ...disabled, matchingAcls: [] })),
-      }),
+      async ({ filters }) => {
+        if (store === undefined)
+          return { throttleTimeMs: 0, filterResults: filters.map(() => ({ ...DISABLED, matchingAcls: [] })) };
+        const all = filters.map((filter) => parsed(filterFromFields, filter));
+        const filterResults = (await forValid(all, (valid) => store.remove(valid))).map((result) => {
+          const { deleted, error } = result instanceof Error ? { deleted: [], error: result } : result;
+          const matchingAcls = deleted.map((acl) => ({ ...outcomeOf(undefined), ...aclToFields(acl) }));
+          return { ...outcomeOf(error), matchingAcls };
+        });
+        return { throttleTimeMs: 0, filterResults };
+      },
     ),
   ];
+}
+
+function parsed<Fields, T>(parse: (fields: Fields) => T, fields: Fields): T | Error {
+  try {
+    return parse(fields);
+  } catch (error) {
+    if (errorCode(error) !== "ERR_ACL") throw error;
+    return toError(error);
+  }
+}
+
+/** Returns `items` with each one that is not an error replaced by its result. */
+async function forValid<T, R>(
+  items: readonly (T | Error)[],
+  run: (valid: T[]) => Promise<readonly R[]>,
+): Promise<(R | Error)[]> {
+  const results = await run(items.filter((item): item is T => !(item instanceof Error)));
+  let next = 0;
+  return items.map((item) => (item instanceof Error ? item : (results[next++] as R)));
+}
+
+function outcomeOf(error: Error | undefined): Outcome {
+  if (error === undefined) return { errorCode: ErrorCode.NONE, errorMessage: null };
+  return {
+    errorCode: errorCode(error) === "ERR_ACL" ? ErrorCode.INVALID_REQUEST : ErrorCode.UNKNOWN_SERVER_ERROR,
+    errorMessage: error.message,
+  };
 }

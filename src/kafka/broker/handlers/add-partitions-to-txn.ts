@@ -1,8 +1,8 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { VerifyRequest } from "../../coordinators/transaction/types.ts";
-import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { onCluster, onTopic, onTransactionalId, permits, type Action } from "../../network/authorizer.ts";
+import { route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { addPartitionsToTxn, LAST_CLIENT_VERSION } from "../../protocol/messages/add-partitions-to-txn.ts";
@@ -17,29 +17,30 @@ const PRODUCER_FENCED_FROM = 2;
 const ABORTABLE_FROM = 5;
 
 /**
- * AddPartitionsToTxn, versions 0 to 5. Adds all partitions or none: if one is unknown or internal, the others get
- * OPERATION_NOT_ATTEMPTED. From version 4 on a broker sends several transactions, usually only to verify them.
+ * AddPartitionsToTxn, versions 0 to 5. Adds all partitions or none: if one is unknown, internal or denied, the others
+ * get OPERATION_NOT_ATTEMPTED. From version 4 on a broker sends several transactions, usually to verify them.
  * Source: KafkaApis.handleAddPartitionsToTxnRequest (2.7.1 and 3.8.0).
  */
 export function addPartitionsToTxnRoute(transactions: TransactionCoordinator, metadata: MetadataCache): Route {
-  return route(addPartitionsToTxn, requiredActions, async (request, { apiVersion }) => {
+  return route(addPartitionsToTxn, requiredActions, async (request, context) => {
     const empty = { errorCode: ErrorCode.NONE, resultsByTransaction: [], resultsByTopicV3AndBelow: [] };
-    if (apiVersion <= LAST_CLIENT_VERSION)
-      return { ...empty, resultsByTopicV3AndBelow: await resultsOf(onlyTransaction(request), apiVersion) };
+    if (context.apiVersion <= LAST_CLIENT_VERSION)
+      return { ...empty, resultsByTopicV3AndBelow: await resultsOf(onlyTransaction(request), context) };
     const results = request.transactions.map(async (transaction) => ({
       transactionalId: transaction.transactionalId,
-      topicResults: await resultsOf(transaction, apiVersion),
+      topicResults: await resultsOf(transaction, context),
     }));
     return { ...empty, resultsByTransaction: await Promise.all(results) };
   });
 
-  async function resultsOf(transaction: Transaction, apiVersion: number): Promise<TopicResults> {
+  async function resultsOf(transaction: Transaction, context: RequestContext): Promise<TopicResults> {
+    const { apiVersion } = context;
     const { topics, verifyOnly } = transaction;
     const partitions = topics.flatMap((topic) =>
       topic.partitions.map((partition) => ({ topic: topic.name, partition })),
     );
     const request = { ...transaction, partitions };
-    const errors = verifyOnly ? transactions.view.verify(request) : await add(request, apiVersion);
+    const errors = verifyOnly ? transactions.view.verify(request) : await add(request, context);
     let next = 0;
     return topics.map((topic) => ({
       name: topic.name,
@@ -50,9 +51,13 @@ export function addPartitionsToTxnRoute(transactions: TransactionCoordinator, me
     }));
   }
 
-  async function add(request: VerifyRequest, apiVersion: number): Promise<ErrorCode[]> {
+  async function add(request: VerifyRequest, context: RequestContext): Promise<ErrorCode[]> {
     const errors = request.partitions.map(({ topic, partition }): ErrorCode => {
-      if (isInternalTopic(topic) && apiVersion <= LAST_CLIENT_VERSION) return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
+      if (
+        context.apiVersion <= LAST_CLIENT_VERSION &&
+        (isInternalTopic(topic) || !permits(context, addPartitionsToTxn, onTopic("Write", topic)))
+      )
+        return ErrorCode.TOPIC_AUTHORIZATION_FAILED;
       return metadata.partition(topic, partition) === undefined
         ? ErrorCode.UNKNOWN_TOPIC_OR_PARTITION
         : ErrorCode.OPERATION_NOT_ATTEMPTED;
@@ -72,10 +77,8 @@ function onlyTransaction(request: Request): Transaction {
   };
 }
 
+/** The handler checks the topics, because one denial decides the outcome of all. */
 function requiredActions(request: Request, apiVersion: number): Action[] {
   if (apiVersion > LAST_CLIENT_VERSION) return [onCluster("ClusterAction")];
-  return [
-    onTransactionalId("Write", request.v3AndBelowTransactionalId),
-    ...request.v3AndBelowTopics.map(({ name }) => onTopic("Write", name)),
-  ];
+  return [onTransactionalId("Write", request.v3AndBelowTransactionalId)];
 }

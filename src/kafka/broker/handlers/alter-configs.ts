@@ -1,9 +1,9 @@
 import type { Input } from "../../../codec/schema.ts";
 import { alterBrokerConfigs, alterTopicConfigs } from "../../config/alter.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { alterConfigs, type alterConfigsResponse } from "../../protocol/messages/alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
-import { configActions, ResourceType, unsupportedResource, uniqueResources } from "./config-resources.ts";
+import { configAction, ResourceType, unsupportedResource, uniqueResources } from "./config-resources.ts";
 
 type Result = Input<typeof alterConfigsResponse>["responses"][number];
 
@@ -15,7 +15,11 @@ type Result = Input<typeof alterConfigsResponse>["responses"][number];
 export function alterConfigsRoute(admin: ConfigAdmin): Route {
   return route(
     alterConfigs,
-    ({ resources }) => configActions("AlterConfigs", resources),
+    eachItem(alterConfigs, {
+      items: "resources",
+      results: "responses",
+      actionOf: (resource) => configAction("AlterConfigs", resource),
+    }),
     async ({ resources, validateOnly }) => {
       const rejection = unsupportedResource(resources, [ResourceType.topic, ResourceType.broker]);
       const responses: Result[] = [];

@@ -45,11 +45,9 @@ export function uniqueResources<R extends ResourceName>(resources: readonly R[])
 }
 
 /** Topic configs are authorized on the topic, broker and logger configs on the cluster. */
-export function configActions(
+export function configAction(
   operation: "DescribeConfigs" | "AlterConfigs",
-  resources: readonly ResourceName[],
-): Action[] {
-  return resources.map(({ resourceType, resourceName }) =>
-    resourceType === ResourceType.topic ? onTopic(operation, resourceName) : onCluster(operation),
-  );
+  { resourceType, resourceName }: ResourceName,
+): Action {
+  return resourceType === ResourceType.topic ? onTopic(operation, resourceName) : onCluster(operation);
 }

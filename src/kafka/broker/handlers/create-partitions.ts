@@ -1,7 +1,7 @@
 import type { Input } from "../../../codec/schema.ts";
 import { repeated } from "../../../lib/repeated.ts";
 import { onTopic } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createPartitions, type createPartitionsResponse } from "../../protocol/messages/create-partitions.ts";
 import type { TopicAdmin } from "../topics/topic-admin.ts";
@@ -23,7 +23,12 @@ type Result = Input<typeof createPartitionsResponse>["results"][number];
 export function createPartitionsRoute(services: CreatePartitionsServices): Route {
   return route(
     createPartitions,
-    ({ topics }) => topics.map(({ name }) => onTopic("Alter", name)),
+    eachItem(createPartitions, {
+      items: "topics",
+      results: "results",
+      actionOf: ({ name }) => onTopic("Alter", name),
+      errorFirst: () => (services.deleting() === undefined ? ErrorCode.NOT_CONTROLLER : undefined),
+    }),
     async ({ topics, timeoutMs, validateOnly }) => {
       const deleting = services.deleting();
       const byName = new Map(topics.map((topic) => [topic.name, topic]));

@@ -1,6 +1,6 @@
-import type { Decoded, Input } from "../../../codec/schema.ts";
+import type { Input } from "../../../codec/schema.ts";
 import { isAuthorized, onCluster, onTopic, type Action } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { createTopics, type createTopicsResponse } from "../../protocol/messages/create-topics.ts";
 import { describeTopic } from "../../config/describe.ts";
@@ -27,7 +27,13 @@ const TOPIC_IDS_FROM = 7;
  * Source: KafkaApis.handleCreateTopicsRequest, AdminManager.createTopics.
  */
 export function createTopicsRoute(services: CreateTopicsServices): Route {
-  return route(createTopics, requiredActions, async (request, context) => {
+  const requires = eachItem(createTopics, {
+    items: "topics",
+    results: "topics",
+    actionOf: ({ name }) => createTopicAction(name),
+    errorFirst: () => (services.isController() ? undefined : ErrorCode.NOT_CONTROLLER),
+  });
+  return route(createTopics, requires, async (request, context) => {
     if (!services.isController())
       return {
         topics: request.topics.map(({ name }) => ({ name, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null })),
@@ -77,10 +83,6 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
     );
     return { topics: await Promise.all([...byName.values()].map(describe)) };
   });
-}
-
-function requiredActions(request: Decoded<typeof createTopics.request>): Action[] {
-  return request.topics.map(({ name }) => createTopicAction(name));
 }
 
 /** Create on the cluster allows creating any topic. */

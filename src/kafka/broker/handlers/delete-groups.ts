@@ -1,6 +1,6 @@
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { onGroup } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { deleteGroups } from "../../protocol/messages/delete-groups.ts";
 
@@ -11,7 +11,7 @@ import { deleteGroups } from "../../protocol/messages/delete-groups.ts";
 export function deleteGroupsRoute(groups: Pick<GroupCoordinator, "deleteGroups">): Route {
   return route(
     deleteGroups,
-    ({ groupsNames }) => groupsNames.map((name) => onGroup("Delete", name)),
+    eachItem(deleteGroups, { items: "groupsNames", results: "results", actionOf: (id) => onGroup("Delete", id) }),
     (request) => {
       const ids = [...new Set(request.groupsNames)];
       const errors = groups.deleteGroups(ids);

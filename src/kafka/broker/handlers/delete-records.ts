@@ -1,6 +1,6 @@
 import type { Timers } from "../../../host/clock.ts";
 import { onTopic } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { deleteRecords } from "../../protocol/messages/delete-records.ts";
@@ -22,7 +22,7 @@ export interface DeleteRecordsServices {
 export function deleteRecordsRoute({ metadata, replicas, timers }: DeleteRecordsServices): Route {
   return route(
     deleteRecords,
-    ({ topics }) => topics.map(({ name }) => onTopic("Delete", name)),
+    eachItem(deleteRecords, { items: "topics", results: "topics", actionOf: ({ name }) => onTopic("Delete", name) }),
     async ({ topics, timeoutMs }) => {
       const one = (topic: string, partition: number, offset: number): RecordsDeleted | Promise<RecordsDeleted> => {
         if (metadata.partition(topic, partition) === undefined)

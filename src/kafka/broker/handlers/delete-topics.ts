@@ -1,6 +1,6 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
-import type { Decoded, Input } from "../../../codec/schema.ts";
-import { onTopic, requireAuthorized, type Action } from "../../network/authorizer.ts";
+import type { Input } from "../../../codec/schema.ts";
+import { onTopic, permits } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { deleteTopics, type deleteTopicsResponse } from "../../protocol/messages/delete-topics.ts";
@@ -28,7 +28,7 @@ const DISABLED_ERROR_FROM = 3;
  * Source: KafkaApis.handleDeleteTopicsRequest (2.7.1 and 3.8.0), AdminManager.deleteTopics.
  */
 export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
-  return route(deleteTopics, requiredActions, async (request, context) => {
+  return route(deleteTopics, "byHandler", async (request, context) => {
     const requested =
       context.apiVersion >= NAMED_TOPICS_FROM
         ? request.topics
@@ -41,6 +41,10 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
       if (name !== null && topicId !== ZERO_UUID) return failed(ErrorCode.INVALID_REQUEST);
       const topic = name ?? services.topicIds.nameOf(topicId);
       if (topic === undefined) return failed(ErrorCode.UNKNOWN_TOPIC_ID);
+      if (name === null && !permits(context, deleteTopics, onTopic("Describe", topic)))
+        return failed(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+      if (!permits(context, deleteTopics, onTopic("Delete", topic)))
+        return { name: topic, topicId, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED };
       if (!services.metadata.hasTopic(topic)) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
       const id =
         context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
@@ -50,12 +54,6 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
     };
 
     if (rejection === undefined) await services.topicIds.learn(requested, services.metadata);
-    requireAuthorized(context, () =>
-      requested.flatMap(({ topicId }) => {
-        const name = services.topicIds.nameOf(topicId);
-        return name === undefined ? [] : [onTopic("Describe", name), onTopic("Delete", name)];
-      }),
-    );
     return { responses: await Promise.all(requested.map(one)) };
   });
 }
@@ -64,10 +62,4 @@ function requestError(services: DeleteTopicsServices, apiVersion: number): numbe
   if (!services.isController()) return ErrorCode.NOT_CONTROLLER;
   if (services.enabled) return undefined;
   return apiVersion >= DISABLED_ERROR_FROM ? ErrorCode.TOPIC_DELETION_DISABLED : ErrorCode.INVALID_REQUEST;
-}
-
-/** Topics given by id are checked by the handler, once it knows their names. */
-function requiredActions(request: Decoded<typeof deleteTopics.request>, apiVersion: number): Action[] {
-  const names = apiVersion >= NAMED_TOPICS_FROM ? request.topics.map(({ name }) => name) : request.topicNames;
-  return names.flatMap((name) => (name === null ? [] : [onTopic("Delete", name)]));
 }

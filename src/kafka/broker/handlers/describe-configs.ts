@@ -2,7 +2,7 @@ import type { Input } from "../../../codec/schema.ts";
 import { errorCode, toError } from "../../../lib/error.ts";
 import { describeBroker, describeClusterDefaults, describeTopic, type ConfigEntry } from "../../config/describe.ts";
 import { topicNameProblem } from "../../controller/create-topics.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeConfigs, type describeConfigsResponse } from "../../protocol/messages/describe-configs.ts";
 import { readConfig } from "../../znodes/operations.ts";
@@ -10,7 +10,7 @@ import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import {
-  configActions,
+  configAction,
   badResource,
   notThisBroker,
   ResourceType,
@@ -36,7 +36,11 @@ type Result = Input<typeof describeConfigsResponse>["results"][number];
 export function describeConfigsRoute(services: DescribeConfigsServices): Route {
   return route(
     describeConfigs,
-    ({ resources }) => configActions("DescribeConfigs", resources),
+    eachItem(describeConfigs, {
+      items: "resources",
+      results: "results",
+      actionOf: (resource) => configAction("DescribeConfigs", resource),
+    }),
     async (request) => {
       const rejection = unsupportedResource(request.resources, [
         ResourceType.topic,

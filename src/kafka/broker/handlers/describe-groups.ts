@@ -1,7 +1,7 @@
 import type { Input } from "../../../codec/schema.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import { onGroup } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeGroups, type describeGroupsResponse } from "../../protocol/messages/describe-groups.ts";
 import { authorizedOperations, NOT_REQUESTED } from "../security/authorized-operations.ts";
@@ -15,7 +15,7 @@ type Described = Input<typeof describeGroupsResponse>["groups"][number];
 export function describeGroupsRoute(groups: Pick<GroupCoordinator, "describe">): Route {
   return route(
     describeGroups,
-    (request) => request.groups.map((name) => onGroup("Describe", name)),
+    eachItem(describeGroups, { items: "groups", results: "groups", actionOf: (id) => onGroup("Describe", id) }),
     (request, context) => {
       const describe = (groupId: string): Described => {
         const { error, state, protocolType, protocolName, members } = groups.describe(groupId);

@@ -1,6 +1,6 @@
 import type { Input } from "../../../codec/schema.ts";
 import { onTopic } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeProducers } from "../../protocol/messages/describe-producers.ts";
 import { NO_SEQUENCE } from "../../records/batch.ts";
@@ -15,7 +15,7 @@ type PartitionResponse = Input<typeof describeProducers.response>["topics"][numb
 export function describeProducersRoute(replicas: Pick<ReplicaManager, "find">): Route {
   return route(
     describeProducers,
-    ({ topics }) => topics.map(({ name }) => onTopic("Read", name)),
+    eachItem(describeProducers, { items: "topics", results: "topics", actionOf: ({ name }) => onTopic("Read", name) }),
     (request) => {
       const wanted = new Map<string, Set<number>>();
       for (const { name, partitionIndexes } of request.topics) {

@@ -1,7 +1,7 @@
 import type { Input } from "../../../codec/schema.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import { isAuthorized, onTopic, onTransactionalId } from "../../network/authorizer.ts";
-import { route, type RequestContext, type Route } from "../../network/request.ts";
+import { eachItem, route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { describeTransactions } from "../../protocol/messages/describe-transactions.ts";
 
@@ -23,7 +23,11 @@ const NOTHING = {
 export function describeTransactionsRoute(transactions: TransactionCoordinator): Route {
   return route(
     describeTransactions,
-    ({ transactionalIds }) => transactionalIds.map((id) => onTransactionalId("Describe", id)),
+    eachItem(describeTransactions, {
+      items: "transactionalIds",
+      results: "transactionStates",
+      actionOf: (id) => onTransactionalId("Describe", id),
+    }),
     ({ transactionalIds }, context) => ({
       transactionStates: Array.from(new Set(transactionalIds), (id) => describe(id, context)),
     }),

@@ -4,11 +4,17 @@ import type { Clock, Timers } from "../../../host/clock.ts";
 import type { BufferPool } from "../../../lib/buffer-pool.ts";
 import type { TopicConfig } from "../../config/topic-config.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
-import { onCluster, onTopic, requireAuthorized, type Action } from "../../network/authorizer.ts";
+import { onCluster, onTopic, orAsBroker, permits } from "../../network/authorizer.ts";
 import { route, type Handler, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { fetch, type fetchResponse } from "../../protocol/messages/fetch.ts";
-import { fetchFrom, LOG_COPY_REPLICA_ID, type Fetched, type FetchOptions } from "../../replication/fetch.ts";
+import {
+  failedFetch,
+  fetchFrom,
+  LOG_COPY_REPLICA_ID,
+  type Fetched,
+  type FetchOptions,
+} from "../../replication/fetch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { closestFollower } from "../../replication/replica-selector.ts";
 import { fetchMessages, type MessageTarget } from "../fetch/fetch-messages.ts";
@@ -62,6 +68,7 @@ const EXPECTED = new Set<ErrorCode>([
   ErrorCode.OFFSET_OUT_OF_RANGE,
 ]);
 const CONSUMER = -1;
+const CLUSTER_ACTION = onCluster("ClusterAction");
 
 type Request = Decoded<typeof fetch.request>;
 type TopicResponse = Input<typeof fetchResponse>["responses"][number];
@@ -104,7 +111,6 @@ export function fetchRoute(services: FetchServices): Route {
     if (typeof begun === "number") return { errorCode: begun, responses: [] };
     // Resolved for every request of a session, because a topic may have been created or recreated since the last one.
     if (byTopicId) await services.topicIds.learn(begun.partitions, services.metadata);
-    requireAuthorized(context, () => readActions(services, begun.partitions));
     const committed = request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
     const options: FetchOptions = {
       bound: replicaIdOf(request) === LOG_COPY_REPLICA_ID ? "end" : committed,
@@ -118,7 +124,8 @@ export function fetchRoute(services: FetchServices): Route {
       maxWaitMs: request.maxWaitMs,
       firstBatch: apiVersion < RESPONSE_LIMIT_FROM ? "whole each" : "whole once",
     };
-    let targets = begun.partitions.map((partition) => targetOf(services, partition, apiVersion));
+    const mayRead = readCheck(request, context);
+    let targets = begun.partitions.map((partition) => targetOf(services, partition, apiVersion, mayRead));
     if (request.rackId !== "" && services.replicas.isRackAware)
       targets = redirected(targets, services.metadata, request.rackId, context.listenerName);
     const fetched =
@@ -133,7 +140,7 @@ export function fetchRoute(services: FetchServices): Route {
     });
     return { sessionId, responses: grouped(results, apiVersion) };
   };
-  return route(fetch, requiredActions, handle, {
+  return route(fetch, "byHandler", handle, {
     purposeOf: (request) => (replicaIdOf(request) >= 0 ? "FetchFollower" : "FetchConsumer"),
     releaseResponse: ({ responses }, apiVersion, wasSent) => {
       requestsInFlight -= 1;
@@ -167,6 +174,7 @@ async function fetchAsReplica(
   request: Request,
   context: RequestContext,
 ): Promise<Input<typeof fetchResponse>> {
+  if (!permits(context, fetch, CLUSTER_ACTION)) return deniedToReplica(request, context.apiVersion);
   if (context.apiVersion >= TOPIC_IDS_FROM) return { errorCode: ErrorCode.INVALID_REQUEST, responses: [] };
   const { errorCode, sessionId, partitions } = await replicas.sessions.fetch({
     replicaId: replicaIdOf(request),
@@ -209,7 +217,12 @@ function partitionsOf(request: Request): FetchPartition[] {
   );
 }
 
-function targetOf(services: FetchServices, requested: FetchPartition, apiVersion: number): MessageTarget {
+function targetOf(
+  services: FetchServices,
+  requested: FetchPartition,
+  apiVersion: number,
+  mayRead: ReadCheck,
+): MessageTarget {
   const { fetchOffset, currentLeaderEpoch, lastFetchedEpoch, maxBytes } = requested;
   const target = (partition: MessageTarget["partition"], convertible = true): MessageTarget => ({
     partition,
@@ -221,6 +234,7 @@ function targetOf(services: FetchServices, requested: FetchPartition, apiVersion
   });
   const topic = topicNameOf(services.topicIds, requested);
   if (topic === undefined) return target(ErrorCode.UNKNOWN_TOPIC_ID);
+  if (mayRead?.(topic) === false) return target(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
   if (services.metadata.partition(topic, requested.partition) === undefined)
     return target(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
   const partition = services.replicas.find(topic, requested.partition);
@@ -300,15 +314,27 @@ function describe(partitionIndex: number, fetched: Fetched, apiVersion: number):
     : { ...response, divergingEpoch: { epoch: diverging.epoch, endOffset: diverging.endOffset } };
 }
 
-/** The handler also checks the topics that are given by id or only by the fetch session. */
-function requiredActions(request: Request, apiVersion: number): Action[] {
-  if (replicaIdOf(request) >= 0) return [onCluster("ClusterAction")];
-  return apiVersion >= TOPIC_IDS_FROM ? [] : request.topics.map(({ topic }) => onTopic("Read", topic));
+/** Undefined for a client that may read every topic. */
+type ReadCheck = ((topic: string) => boolean) | undefined;
+
+/** Applies to every partition of a session, in each request: ACLs change, and any client can name a session's id. */
+function readCheck(request: Request, context: RequestContext): ReadCheck {
+  if (context.authorizer.isSuperUser(context.principal)) return undefined;
+  if (replicaIdOf(request) === CONSUMER) return (topic) => permits(context, fetch, onTopic("Read", topic));
+  return (topic) => permits(context, fetch, orAsBroker(onTopic("Read", topic)));
 }
 
-function readActions({ topicIds }: FetchServices, partitions: readonly FetchPartition[]): Action[] {
-  const topics = new Set(partitions.map((partition) => topicNameOf(topicIds, partition)));
-  return [...topics].flatMap((topic) => (topic === undefined ? [] : [onTopic("Read", topic)]));
+/** No session is touched. A follower that had one is made to list its partitions, so that it learns of the denial. */
+function deniedToReplica(request: Request, apiVersion: number): Input<typeof fetchResponse> {
+  if (apiVersion >= SESSIONS_FROM && request.sessionEpoch > 0)
+    return { errorCode: ErrorCode.FETCH_SESSION_ID_NOT_FOUND, responses: [] };
+  const fetched = failedFetch(ErrorCode.TOPIC_AUTHORIZATION_FAILED);
+  return {
+    responses: grouped(
+      partitionsOf(request).map((partition) => ({ ...partition, fetched })),
+      apiVersion,
+    ),
+  };
 }
 
 function topicNameOf(topicIds: TopicIds, { topic, topicId }: FetchPartition): string | undefined {

@@ -1,8 +1,8 @@
-import type { Decoded, Input } from "../../../codec/schema.ts";
+import type { Input } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { partitionForKey } from "../../coordinators/internal-topic.ts";
 import { onGroup, onTransactionalId, type Action } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { findCoordinator, type findCoordinatorResponse } from "../../protocol/messages/find-coordinator.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
@@ -48,7 +48,20 @@ const TRANSACTION = 1;
 export function findCoordinatorRoute(services: FindCoordinatorServices): Route {
   const { metadata } = services;
 
-  return route(findCoordinator, requiredActions, async (request, context) => {
+  const requires = eachItem(findCoordinator, {
+    items: "coordinatorKeys",
+    results: "coordinators",
+    actionOf: (key, { keyType }) => describeAction(keyType, key),
+    whole: ({ keyType, key }, apiVersion) => {
+      const action = apiVersion < KEYS_FROM ? describeAction(keyType, key) : undefined;
+      return action === undefined ? [] : [action];
+    },
+  });
+
+  return route(findCoordinator, requires, async (request, context) => {
+    // A client that is denied every key must not cause the internal topic to be created.
+    if (context.apiVersion >= KEYS_FROM && request.coordinatorKeys.length === 0)
+      return { ...noCoordinator("", ErrorCode.NONE, null), coordinators: [] };
     const location = await locationOf(request.keyType);
     const locate = (key: string): Coordinator => {
       if ("errorCode" in location) return noCoordinator(key, location.errorCode, location.message);
@@ -107,8 +120,7 @@ function noCoordinator(key: string, errorCode: ErrorCode, errorMessage: string |
   return { key, nodeId: -1, host: "", port: -1, errorCode, errorMessage };
 }
 
-function requiredActions(request: Decoded<typeof findCoordinator.request>, apiVersion: number): Action[] {
-  const keys = apiVersion < KEYS_FROM ? [request.key] : request.coordinatorKeys;
-  if (request.keyType === GROUP) return keys.map((key) => onGroup("Describe", key));
-  return request.keyType === TRANSACTION ? keys.map((key) => onTransactionalId("Describe", key)) : [];
+function describeAction(keyType: number, key: string): Action | undefined {
+  if (keyType === GROUP) return onGroup("Describe", key);
+  return keyType === TRANSACTION ? onTransactionalId("Describe", key) : undefined;
 }

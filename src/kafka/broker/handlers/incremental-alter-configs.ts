@@ -1,6 +1,6 @@
 import type { Decoded, Input } from "../../../codec/schema.ts";
 import { changeBrokerConfigs, changeTopicConfigs } from "../../config/alter.ts";
-import { route, type Route } from "../../network/request.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import {
   incrementalAlterConfigs,
@@ -9,7 +9,7 @@ import {
 } from "../../protocol/messages/incremental-alter-configs.ts";
 import type { ConfigAdmin } from "../settings/config-admin.ts";
 import {
-  configActions,
+  configAction,
   badResource,
   notThisBroker,
   ResourceType,
@@ -29,7 +29,11 @@ type Result = Input<typeof incrementalAlterConfigsResponse>["responses"][number]
 export function incrementalAlterConfigsRoute(admin: ConfigAdmin): Route {
   return route(
     incrementalAlterConfigs,
-    ({ resources }) => configActions("AlterConfigs", resources),
+    eachItem(incrementalAlterConfigs, {
+      items: "resources",
+      results: "responses",
+      actionOf: (resource) => configAction("AlterConfigs", resource),
+    }),
     async ({ resources, validateOnly }) => {
       const rejection = unsupportedResource(resources, [
         ResourceType.topic,

@@ -2,7 +2,7 @@ import type { Decoded } from "../../../codec/schema.ts";
 import { errorCode as codeOf } from "../../../lib/error.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
 import type { Producer } from "../../coordinators/transaction/types.ts";
-import { onCluster, onTransactionalId, type Action } from "../../network/authorizer.ts";
+import { ANY_TOPIC, onCluster, onTransactionalId, type Action } from "../../network/authorizer.ts";
 import { route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { initProducerId } from "../../protocol/messages/init-producer-id.ts";
@@ -12,6 +12,8 @@ import type { ProducerIds } from "../producers/producer-ids.ts";
 type Request = Decoded<typeof initProducerId.request>;
 
 const PRODUCER_FENCED_FROM = 4;
+/** Only brokers with KIP-679 have this version. They give an id to every client that may write to some topic. */
+const WRITE_SUFFICES_FROM = 5;
 
 /**
  * InitProducerId, versions 0 to 5. An idempotent producer gets a new id with epoch 0, and nothing is stored. A
@@ -44,6 +46,10 @@ export function initProducerIdRoute(producerIds: ProducerIds, transactions: Tran
   }
 }
 
-function requiredActions({ transactionalId }: Request): Action[] {
-  return [transactionalId === null ? onCluster("IdempotentWrite") : onTransactionalId("Write", transactionalId)];
+function requiredActions({ transactionalId }: Request, apiVersion: number): Action[] {
+  if (transactionalId !== null) return [onTransactionalId("Write", transactionalId)];
+  const action = onCluster("IdempotentWrite");
+  return [
+    apiVersion < WRITE_SUFFICES_FROM ? action : { ...action, impliedBy: { operation: "Write", resource: ANY_TOPIC } },
+  ];
 }

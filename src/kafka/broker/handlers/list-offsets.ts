@@ -1,8 +1,8 @@
 import type { Input } from "../../../codec/schema.ts";
 import { repeated } from "../../../lib/repeated.ts";
 import type { Long } from "../../../lib/long.ts";
-import { onTopic } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { onTopic, orAsBroker } from "../../network/authorizer.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { listOffsets, type listOffsetsResponse } from "../../protocol/messages/list-offsets.ts";
 import type { Partition, ReadBound } from "../../replication/partition.ts";
@@ -29,7 +29,12 @@ type PartitionResult = Input<typeof listOffsetsResponse>["topics"][number]["part
 export function listOffsetsRoute(replicas: ReplicaManager): Route {
   return route(
     listOffsets,
-    ({ topics }) => topics.map(({ name }) => onTopic("Describe", name)),
+    eachItem(listOffsets, {
+      items: "topics",
+      results: "topics",
+      actionOf: ({ name }, { replicaId }) =>
+        replicaId === CONSUMER ? onTopic("Describe", name) : orAsBroker(onTopic("Describe", name)),
+    }),
     async (request, context) => {
       const fromConsumer = request.replicaId === CONSUMER;
       const bound: ReadBound = !fromConsumer

@@ -1,6 +1,6 @@
 import { ZERO_UUID } from "../../../codec/model.ts";
 import type { Decoded, Input } from "../../../codec/schema.ts";
-import { isAuthorized, onTopic, requireAuthorized, type Action } from "../../network/authorizer.ts";
+import { isAuthorized, onTopic, permits } from "../../network/authorizer.ts";
 import { route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { GROUP_METADATA_TOPIC, isInternalTopic } from "../../protocol/internal-topics.ts";
@@ -50,7 +50,7 @@ export function metadataRoute(services: MetadataServices): Route {
     return false;
   });
 
-  return route(metadata, requiredActions, async (request, context) => {
+  return route(metadata, "byHandler", async (request, context) => {
     const all = request.topics === null || (context.apiVersion === 0 && request.topics.length === 0);
     return all ? allTopics(request, context) : responseWith(await namedTopics(request, context), request, context);
   });
@@ -96,7 +96,10 @@ export function metadataRoute(services: MetadataServices): Route {
       topics: request.includeTopicAuthorizedOperations
         ? topics.map((topic) => ({
             ...topic,
-            topicAuthorizedOperations: authorizedOperations(context, { type: "Topic", name: topic.name ?? "" }),
+            topicAuthorizedOperations:
+              topic.name === null || topic.errorCode === ErrorCode.TOPIC_AUTHORIZATION_FAILED
+                ? NOT_REQUESTED
+                : authorizedOperations(context, { type: "Topic", name: topic.name }),
           }))
         : topics,
       clusterAuthorizedOperations: request.includeClusterAuthorizedOperations
@@ -124,9 +127,12 @@ export function metadataRoute(services: MetadataServices): Route {
   }
 
   async function topicByName(name: string, mayCreate: boolean, context: RequestContext): Promise<Topic> {
+    if (!permits(context, metadata, onTopic("Describe", name)))
+      return { ...failedTopic(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED), isInternal: false };
     if (cache.hasTopic(name)) return knownTopic(name, context);
     const autoCreates = mayCreate && services.autoCreateTopics;
-    if (autoCreates) requireAuthorized(context, () => [createTopicAction(name)]);
+    if (autoCreates && !permits(context, metadata, createTopicAction(name)))
+      return failedTopic(name, ErrorCode.TOPIC_AUTHORIZATION_FAILED);
     if (isInternalTopic(name)) {
       const outcome = await (
         name === GROUP_METADATA_TOPIC ? services.offsetsTopic : services.transactionTopic
@@ -144,7 +150,8 @@ export function metadataRoute(services: MetadataServices): Route {
   async function topicById(id: string, context: RequestContext): Promise<Topic> {
     const name = services.topicIds.nameOf(id);
     if (name === undefined || !cache.hasTopic(name)) return failedTopic(null, ErrorCode.UNKNOWN_TOPIC_ID, id);
-    requireAuthorized(context, () => [onTopic("Describe", name)]);
+    if (!permits(context, metadata, onTopic("Describe", name)))
+      return failedTopic(null, ErrorCode.TOPIC_AUTHORIZATION_FAILED, id);
     return knownTopic(name, context);
   }
 
@@ -186,11 +193,4 @@ export function metadataRoute(services: MetadataServices): Route {
 
 function failedTopic(name: string | null, errorCode: number, topicId: string = ZERO_UUID): Topic {
   return { errorCode, name, topicId, isInternal: name !== null && isInternalTopic(name), partitions: [] };
-}
-
-/** The handler checks topics that are given by id, and the automatic creation of missing ones. */
-function requiredActions(request: Request): Action[] {
-  return (request.topics ?? []).flatMap(({ name, topicId }) =>
-    name === null || topicId !== ZERO_UUID ? [] : [onTopic("Describe", name)],
-  );
 }

@@ -2,8 +2,8 @@ import type { Decoded, Input } from "../../../codec/schema.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
 import { OperationalError } from "../../../lib/error.ts";
-import { onGroup, onTopic, type Action } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { onGroup, onTopic } from "../../network/authorizer.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetCommit } from "../../protocol/messages/offset-commit.ts";
 import { writeConsumerOffset } from "../../znodes/operations.ts";
@@ -28,7 +28,13 @@ const UNSET = -1;
  * Source: KafkaApis.handleOffsetCommitRequest, KafkaZkClient.setOrCreateConsumerOffset.
  */
 export function offsetCommitRoute(services: OffsetCommitServices): Route {
-  return route(offsetCommit, requiredActions, (request, { apiVersion }) => {
+  const requires = eachItem(offsetCommit, {
+    items: "topics",
+    results: "topics",
+    actionOf: ({ name }) => onTopic("Read", name),
+    whole: ({ groupId }) => [onGroup("Read", groupId)],
+  });
+  return route(offsetCommit, requires, (request, { apiVersion }) => {
     return commitKnownPartitions(services.metadata, request.topics, (wanted) =>
       apiVersion === 0 ? store(request.groupId, wanted) : commit(wanted),
     );
@@ -103,8 +109,4 @@ export async function commitKnownPartitions(
 
 function keyOf(topic: string, partition: number): string {
   return `${partition}/${topic}`;
-}
-
-function requiredActions(request: Decoded<typeof offsetCommit.request>): Action[] {
-  return [onGroup("Read", request.groupId), ...request.topics.map(({ name }) => onTopic("Read", name))];
 }

@@ -1,9 +1,9 @@
-import type { Decoded, Input } from "../../../codec/schema.ts";
+import type { Input } from "../../../codec/schema.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { FetchedOffset } from "../../coordinators/group/types.ts";
-import { isAuthorized, onGroup, onTopic, type Action } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { isAuthorized, onGroup, onTopic, permits } from "../../network/authorizer.ts";
+import { route, type RequestContext, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetFetch, type offsetFetchResponse } from "../../protocol/messages/offset-fetch.ts";
 import { readConsumerOffset } from "../../znodes/operations.ts";
@@ -31,16 +31,18 @@ const GROUPS_FROM = 8;
  * Source: KafkaApis.handleOffsetFetchRequest (2.7.1 and 3.8.0), KafkaZkClient.getConsumerOffset.
  */
 export function offsetFetchRoute(services: OffsetFetchServices): Route {
-  return route(offsetFetch, requiredActions, async (request, context) => {
+  return route(offsetFetch, "byHandler", async (request, context) => {
     const { apiVersion } = context;
+    const mayDescribe = (groupId: string): boolean => permits(context, offsetFetch, onGroup("Describe", groupId));
     const fetchOffsets = (groupId: string, wanted: Wanted | null): ReturnType<GroupCoordinator["fetchOffsets"]> => {
-      const fetched = services.groups.fetchOffsets(groupId, wanted, request.requireStable);
-      if (wanted !== null) return fetched;
-      // A request for all offsets omits the topics that the client may not describe.
-      return {
-        ...fetched,
-        offsets: fetched.offsets.filter(({ topic }) => isAuthorized(context, onTopic("Describe", topic))),
-      };
+      if (!mayDescribe(groupId)) return { error: ErrorCode.GROUP_AUTHORIZATION_FAILED, offsets: [] };
+      if (wanted === null) {
+        const { error, offsets } = services.groups.fetchOffsets(groupId, null, request.requireStable);
+        return { error, offsets: offsets.filter(({ topic }) => isAuthorized(context, onTopic("Describe", topic))) };
+      }
+      const { allowed, refused } = authorized(wanted, context);
+      const { error, offsets } = services.groups.fetchOffsets(groupId, allowed, request.requireStable);
+      return { error, offsets: [...offsets, ...refused] };
     };
     if (apiVersion >= GROUPS_FROM) {
       const groups = request.groups.map(({ groupId, topics }) => {
@@ -50,18 +52,16 @@ export function offsetFetchRoute(services: OffsetFetchServices): Route {
       return { topics: [], groups };
     }
     const wanted = wantedOf(request.topics);
-    if (apiVersion === 0) return { topics: topicsOf(await stored(request.groupId, wanted ?? [])), groups: [] };
+    if (apiVersion === 0) {
+      if (!mayDescribe(request.groupId))
+        return { topics: topicsOf(failed(wanted ?? [], ErrorCode.GROUP_AUTHORIZATION_FAILED)), groups: [] };
+      const { allowed, refused } = authorized(wanted ?? [], context);
+      return { topics: topicsOf([...(await stored(request.groupId, allowed)), ...refused]), groups: [] };
+    }
     const { error, offsets } = fetchOffsets(request.groupId, wanted);
     if (error === ErrorCode.NONE) return { topics: topicsOf(offsets), groups: [] };
     if (apiVersion >= GROUP_ERROR_FROM) return { topics: [], errorCode: error, groups: [] };
-    return {
-      topics: topicsOf(
-        (wanted ?? []).flatMap(({ topic, partitions }) =>
-          partitions.map((partition) => nothing(topic, partition, error)),
-        ),
-      ),
-      groups: [],
-    };
+    return { topics: topicsOf(failed(wanted ?? [], error)), groups: [] };
   });
 
   function stored(group: string, wanted: Wanted): Promise<FetchedOffset[]> {
@@ -91,6 +91,18 @@ function wantedOf(
   return topics?.map(({ name, partitionIndexes }) => ({ topic: name, partitions: partitionIndexes })) ?? null;
 }
 
+function authorized(wanted: Wanted, context: RequestContext): { allowed: Wanted; refused: FetchedOffset[] } {
+  const denied = new Set(wanted.filter(({ topic }) => !permits(context, offsetFetch, onTopic("Describe", topic))));
+  return {
+    allowed: wanted.filter((one) => !denied.has(one)),
+    refused: failed([...denied], ErrorCode.TOPIC_AUTHORIZATION_FAILED),
+  };
+}
+
+function failed(wanted: Wanted, error: ErrorCode): FetchedOffset[] {
+  return wanted.flatMap(({ topic, partitions }) => partitions.map((partition) => nothing(topic, partition, error)));
+}
+
 function nothing(topic: string, partition: number, error: ErrorCode): FetchedOffset {
   return { topic, partition, offset: -1, leaderEpoch: -1, metadata: "", error };
 }
@@ -103,11 +115,4 @@ function topicsOf(offsets: readonly FetchedOffset[]): Topic[] {
     metadata,
     errorCode: error,
   }));
-}
-
-function requiredActions(request: Decoded<typeof offsetFetch.request>, apiVersion: number): Action[] {
-  return (apiVersion >= GROUPS_FROM ? request.groups : [request]).flatMap(({ groupId, topics }) => [
-    onGroup("Describe", groupId),
-    ...(topics ?? []).map(({ name }) => onTopic("Describe", name)),
-  ]);
 }

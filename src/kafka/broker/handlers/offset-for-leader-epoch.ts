@@ -1,6 +1,5 @@
-import type { Decoded } from "../../../codec/schema.ts";
-import { onCluster, onTopic, type Action } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { onTopic, orAsBroker } from "../../network/authorizer.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { offsetForLeaderEpoch } from "../../protocol/messages/offset-for-leader-epoch.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
@@ -11,7 +10,12 @@ import type { ReplicaManager } from "../../replication/replica-manager.ts";
  * Source: KafkaApis.handleOffsetForLeaderEpochRequest, ReplicaManager.lastOffsetForLeaderEpoch.
  */
 export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
-  return route(offsetForLeaderEpoch, requiredActions, (request) => ({
+  const requires = eachItem(offsetForLeaderEpoch, {
+    items: "topics",
+    results: "topics",
+    actionOf: ({ topic }) => orAsBroker(onTopic("Describe", topic)),
+  });
+  return route(offsetForLeaderEpoch, requires, (request) => ({
     topics: request.topics.map((topic) => ({
       topic: topic.topic,
       partitions: topic.partitions.map(({ partition: index, currentLeaderEpoch, leaderEpoch }) => {
@@ -27,9 +31,4 @@ export function offsetForLeaderEpochRoute(replicas: ReplicaManager): Route {
       }),
     })),
   }));
-}
-
-/** Followers have ClusterAction; consumers need Describe on each topic. */
-function requiredActions(request: Decoded<typeof offsetForLeaderEpoch.request>): Action[] {
-  return request.topics.map(({ topic }) => ({ ...onTopic("Describe", topic), impliedBy: onCluster("ClusterAction") }));
 }

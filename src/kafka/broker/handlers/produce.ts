@@ -4,11 +4,24 @@ import { must } from "../../../lib/assert.ts";
 import { produceRules } from "../../log/log-config.ts";
 import type { RecordWork } from "../../log/work/record-work.ts";
 import { onCluster, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
-import { closeConnection, noResponse, route, type RequestContext, type Route } from "../../network/request.ts";
+import {
+  closeConnection,
+  eachItem,
+  noResponse,
+  route,
+  type RequestContext,
+  type Route,
+} from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { isInternalTopic } from "../../protocol/internal-topics.ts";
 import { produce, type produceResponse } from "../../protocol/messages/produce.ts";
-import { BATCH_HEADER_BYTES, batchIsTransactional, batchProducerId, NO_PRODUCER_ID } from "../../records/batch.ts";
+import {
+  BATCH_HEADER_BYTES,
+  batchIsTransactional,
+  batchMagic,
+  batchProducerId,
+  NO_PRODUCER_ID,
+} from "../../records/batch.ts";
 import { checkProduceFormat, RECORD_ERRORS_MAX, type Validated } from "../../records/validate.ts";
 import type { Partition } from "../../replication/partition.ts";
 import {
@@ -46,6 +59,16 @@ type Request = Decoded<typeof produce.request>;
 /** From this version on a request holds one v2 batch per partition; before, any number of messages in any format. */
 const BATCHES_FROM = 3;
 
+/** Only brokers with KIP-679 have this version, and they do not ask for IdempotentWrite. */
+const WRITE_SUFFICES_FROM = 9;
+
+export const produceRequirement = eachItem(produce, {
+  items: "topicData",
+  results: "responses",
+  actionOf: ({ name }) => onTopic("Write", name),
+  whole: producerActions,
+});
+
 /**
  * Produce, versions 0 to 11. From version 3 on a connection's requests are pipelined
  * (docs/design/pipelined-produce.md). Its batches are validated and appended one at a time, in the order of arrival:
@@ -58,7 +81,7 @@ export function produceRoute(services: ProduceServices): Route {
   const backlogs = new Map<string, Promise<void>>();
   return route(
     produce,
-    requiredActions,
+    produceRequirement,
     async (request, context) => {
       const { connectionId } = context;
       const appends = new Appends(services, request, context);
@@ -220,14 +243,15 @@ function describe(index: number, produced: Produced): PartitionResponse {
 }
 
 /** As in Kafka, the first batch of each partition decides whether the request is transactional or idempotent. */
-function requiredActions(request: Request): Action[] {
-  const writes = request.topicData.map(({ name }) => onTopic("Write", name));
-  const batches = request.topicData
-    .flatMap(({ partitionData }) => partitionData.map(({ records }) => records?.[0] ?? NO_BATCH))
-    .filter((batch) => batch.length >= BATCH_HEADER_BYTES);
-  if (batches.some((batch) => batchIsTransactional(batch, 0)))
-    return [onTransactionalId("Write", request.transactionalId ?? ""), ...writes];
-  if (batches.some((batch) => batchProducerId(batch, 0) !== NO_PRODUCER_ID))
-    return [onCluster("IdempotentWrite"), ...writes];
-  return writes;
+function producerActions({ transactionalId, topicData }: Request, apiVersion: number): Action[] {
+  let isIdempotent = false;
+  for (const { partitionData } of topicData) {
+    for (const { records } of partitionData) {
+      const batch = records?.[0] ?? NO_BATCH;
+      if (batch.length < BATCH_HEADER_BYTES || batchMagic(batch, 0) < 2) continue;
+      if (batchIsTransactional(batch, 0)) return [onTransactionalId("Write", transactionalId ?? "")];
+      isIdempotent ||= apiVersion < WRITE_SUFFICES_FROM && batchProducerId(batch, 0) !== NO_PRODUCER_ID;
+    }
+  }
+  return isIdempotent ? [onCluster("IdempotentWrite")] : [];
 }

@@ -1,8 +1,8 @@
 import type { Decoded } from "../../../codec/schema.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { CommitPartition } from "../../coordinators/group/types.ts";
-import { onGroup, onTopic, onTransactionalId, type Action } from "../../network/authorizer.ts";
-import { route, type Route } from "../../network/request.ts";
+import { onGroup, onTopic, onTransactionalId } from "../../network/authorizer.ts";
+import { eachItem, route, type Route } from "../../network/request.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { txnOffsetCommit } from "../../protocol/messages/txn-offset-commit.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
@@ -28,7 +28,13 @@ const ABORTABLE_FROM = 4;
  * Source: KafkaApis.handleTxnOffsetCommitRequest (2.7.1 and 3.8.0).
  */
 export function txnOffsetCommitRoute({ groups, metadata, verifier }: TxnOffsetCommitServices): Route {
-  return route(txnOffsetCommit, requiredActions, (request, { apiVersion }) =>
+  const requires = eachItem(txnOffsetCommit, {
+    items: "topics",
+    results: "topics",
+    actionOf: ({ name }) => onTopic("Read", name),
+    whole: ({ transactionalId, groupId }) => [onTransactionalId("Write", transactionalId), onGroup("Read", groupId)],
+  });
+  return route(txnOffsetCommit, requires, (request, { apiVersion }) =>
     commitKnownPartitions(metadata, request.topics, async (partitions) => {
       const outcome = await commit(request, partitions);
       return (typeof outcome === "number" ? partitions.map(() => outcome) : outcome).map((error) =>
@@ -66,12 +72,4 @@ export function txnOffsetCommitRoute({ groups, metadata, verifier }: TxnOffsetCo
       producer,
     });
   }
-}
-
-function requiredActions({ transactionalId, groupId, topics }: Request): Action[] {
-  return [
-    onTransactionalId("Write", transactionalId),
-    onGroup("Read", groupId),
-    ...topics.map(({ name }) => onTopic("Read", name)),
-  ];
 }

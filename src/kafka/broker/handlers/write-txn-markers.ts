@@ -8,6 +8,9 @@ import type { MarkerWriter } from "../producers/marker-writer.ts";
 
 type RequestedMarker = Decoded<typeof writeTxnMarkers.request>["markers"][number];
 
+/** Kafka 3.8.0 lets an administrator abort a transaction; 2.7.1, which has only version 0, does not. */
+const ALTER_SUFFICES_FROM = 1;
+
 /** The client id of a coordinator, here and in Kafka. */
 const COORDINATOR = /^broker-(\d{1,10})-txn-marker-sender$/;
 
@@ -19,7 +22,11 @@ export function writeTxnMarkersRoute(writer: MarkerWriter): Route {
   const connections = new BrokerConnections();
   return route(
     writeTxnMarkers,
-    () => [{ ...onCluster("ClusterAction"), impliedBy: onCluster("Alter") }],
+    (_, apiVersion) => [
+      apiVersion < ALTER_SUFFICES_FROM
+        ? onCluster("ClusterAction")
+        : { ...onCluster("ClusterAction"), impliedBy: onCluster("Alter") },
+    ],
     async (request, context) => {
       // A producer's transactions share an epoch, so a late copy of a marker would end the next one.
       const sender = COORDINATOR.exec(context.clientId ?? "")?.[1];

@@ -1,0 +1,48 @@
+import { ConfigReading } from "../../lib/config/read.ts";
+import type { Properties } from "../../lib/properties.ts";
+import type { brokerKeys } from "./broker-keys.ts";
+import { authorizerKeys, splitSuperUsers } from "./keys/authorizer.ts";
+
+export interface AuthorizerConfig {
+  readonly superUsers: readonly { readonly type: string; readonly name: string }[];
+  /** allow.everyone.if.no.acl.found */
+  readonly allowsWithoutAcls: boolean;
+}
+
+/** With these, Apache's authorizer overrides the broker's settings for a ZooKeeper connection of its own. */
+const OVERRIDE = /^authorizer\.(zookeeper\..+)$/;
+const TUNING = /\.(timeout\.ms|max\.in\.flight\.requests)$/;
+
+export function isAuthorizerKey(key: string): boolean {
+  return Object.hasOwn(authorizerKeys, key) || OVERRIDE.test(key);
+}
+
+/** Returns undefined if there is no authorizer. Adds its problems and warnings to `broker`. */
+export function readAuthorizerConfig(
+  broker: ConfigReading<typeof brokerKeys>,
+  properties: Properties,
+  origin: string,
+): AuthorizerConfig | undefined {
+  const given = [...properties.values()].filter(({ key }) => isAuthorizerKey(key));
+  if (broker.values.authorizerClassName === "") {
+    for (const property of given)
+      broker.warn(property, "has no effect: without authorizer.class.name, every client may do everything");
+    return undefined;
+  }
+  for (const property of given) {
+    const overridden = OVERRIDE.exec(property.key)?.[1]?.replace(/\.url$/, ".connect");
+    if (overridden === undefined || properties.get(overridden)?.value === property.value) continue;
+    const reason = "the authorizer uses the broker's ZooKeeper connection";
+    if (TUNING.test(overridden)) broker.warn(property, `has no effect: ${reason}`);
+    else broker.addProblem(property, `can't differ from ${overridden}: ${reason}`);
+  }
+  const { values, problems } = new ConfigReading(authorizerKeys, properties, { origin, accepts: () => true });
+  broker.problems.push(...problems);
+  return {
+    superUsers: splitSuperUsers(values.superUsers).map((text) => {
+      const colon = text.indexOf(":");
+      return { type: text.slice(0, colon), name: text.slice(colon + 1) };
+    }),
+    allowsWithoutAcls: values.allowEveryoneIfNoAclFound,
+  };
+}

@@ -1,0 +1,135 @@
+import type { Timer } from "../../../host/clock.ts";
+import { Condition } from "../../../host/condition.ts";
+import type { Host } from "../../../host/host.ts";
+import type { Logger } from "../../../host/log.ts";
+import { errorCode, toError } from "../../../lib/error.ts";
+import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { Acl, AclFilter, AclPattern } from "../../protocol/acls.ts";
+import { AclChangeReader, type AclsRead } from "../../znodes/acl-changes.ts";
+import { addAcls, removeAcls, type DeletedAcls } from "../../znodes/acl-operations.ts";
+import { ACL_CHANGE_ROOTS } from "../../znodes/acl.ts";
+import type { Step } from "../../znodes/requests.ts";
+import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+import type { AclAuthorizer } from "./acl-authorizer.ts";
+
+const RETRY_MS = 1000;
+
+export interface AclStoreOptions {
+  readonly host: Pick<Host, "clock" | "timers">;
+  readonly log: Logger;
+  readonly zookeeper: ZooKeeperSession;
+  readonly tasks: TaskGroup;
+  readonly authorizer: AclAuthorizer;
+}
+
+/**
+ * Keeps an authorizer's ACLs equal to those in ZooKeeper, and changes them there. While ZooKeeper is unavailable, the
+ * last known ACLs apply. A new session loads them all again, because notifications may have expired meanwhile.
+ */
+export class AclStore {
+  readonly #options: AclStoreOptions;
+  readonly #reader = new AclChangeReader();
+  readonly #outdated: Condition;
+  #unlisten: (() => void) | undefined;
+  #retry: Timer | undefined;
+  /** Reads run one at a time, so that an older state never replaces a newer one. */
+  #lastRead: Promise<unknown> = Promise.resolve();
+  /** A read that has not begun, and so will see every change made until now. */
+  #nextRead: Promise<void> | undefined;
+  #needsAll = true;
+  #closed = false;
+
+  constructor(options: AclStoreOptions) {
+    this.#options = options;
+    this.#outdated = new Condition(options.host, options.log);
+  }
+
+  /** Resolves when all ACLs are loaded. */
+  async start(): Promise<void> {
+    const roots = Object.values(ACL_CHANGE_ROOTS);
+    this.#unlisten = this.#options.zookeeper.listen({
+      watch: ({ kind, path }) => {
+        if (roots.includes(path)) this.#follow(kind !== "childrenChanged");
+      },
+      sessionExpired: () => undefined,
+      sessionStarted: () => this.#follow(true),
+    });
+    await this.#refresh();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#unlisten?.();
+    this.#retry?.cancel();
+    this.#outdated.close();
+  }
+
+  find(filter: AclFilter): Acl[] {
+    return this.#options.authorizer.find(filter);
+  }
+
+  add(acls: readonly Acl[]): Promise<(Error | undefined)[]> {
+    return this.#change(addAcls(acls));
+  }
+
+  remove(filters: readonly AclFilter[]): Promise<DeletedAcls[]> {
+    return this.#change(removeAcls(filters, this.#nestedPatterns()));
+  }
+
+  /** Resolves when the change is in force on this broker. */
+  async #change<T>(step: Step<T>): Promise<T> {
+    const result = await this.#options.zookeeper.run(step, { unlessStalled: true });
+    await this.#refresh();
+    return result;
+  }
+
+  #follow(needsAll: boolean): void {
+    this.#needsAll ||= needsAll;
+    if (!this.#closed) this.#options.tasks.run(() => this.#refresh().catch((error: unknown) => this.#failed(error)));
+  }
+
+  #failed(error: unknown): void {
+    if (errorCode(error) === undefined) throw error;
+    if (this.#closed) return;
+    this.#outdated.holds(() => ({
+      message: "Failed to read ACLs; the last known ones apply",
+      reason: toError(error).message,
+      action: "Check ZooKeeper, and that this broker may read the znodes under /kafka-acl*",
+    }));
+    this.#retry?.cancel();
+    this.#retry = this.#options.host.timers.after(RETRY_MS, () => this.#follow(true));
+  }
+
+  #refresh(): Promise<void> {
+    if (this.#nextRead === undefined) {
+      this.#nextRead = this.#lastRead.then(() => this.#read());
+      // Its callers handle the failure.
+      this.#lastRead = this.#nextRead.catch(() => (this.#needsAll = true));
+    }
+    return this.#nextRead;
+  }
+
+  async #read(): Promise<void> {
+    const { host, zookeeper } = this.#options;
+    const needsAll = this.#needsAll;
+    this.#nextRead = undefined;
+    this.#needsAll = false;
+    const nowMs = host.clock.monotonicMs();
+    const changed = needsAll ? undefined : await zookeeper.run(this.#reader.readChanged(nowMs));
+    this.#apply(changed ?? (await zookeeper.run(this.#reader.readAll(nowMs, this.#nestedPatterns()))));
+  }
+
+  #apply(read: AclsRead): void {
+    const { log, authorizer } = this.#options;
+    authorizer.update(read);
+    this.#outdated.end("ACLs are up to date again");
+    for (const { error } of read.stored)
+      if (error !== undefined)
+        log.error("Malformed ACLs; only super users may use the resources they cover", { error });
+    if (read.isComplete) log.info("Loaded ACLs", { patterns: read.stored.length });
+  }
+
+  #nestedPatterns(): AclPattern[] {
+    return this.#options.authorizer.patterns.filter(({ name }) => name.includes("/"));
+  }
+}
