@@ -1,0 +1,279 @@
+import process from "node:process";
+import {
+  aclsOf,
+  CLUSTER_RESOURCE,
+  filtersOf,
+  parseOperation,
+  planEntries,
+  type Grantees,
+  type NamedResource,
+  type ResourceEntries,
+} from "../../admin/acl-plan.ts";
+import { aclsInZooKeeper, aclsThroughBrokers, listAcls, type AclAdmin } from "../../admin/acls.ts";
+import { ACL_AUTHORIZERS } from "../../kafka/config/keys/authorizer.ts";
+import {
+  byPattern,
+  constantName,
+  parseName,
+  PATTERN_FILTER_CODES,
+  WILDCARD,
+  type Acl,
+  type AclEntry,
+  type Permission,
+} from "../../kafka/protocol/acls.ts";
+import { ZooKeeperSession } from "../../kafka/znodes/zookeeper-session.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
+import { formatted, joined, type Formatted } from "../../lib/printable.ts";
+import { ZooKeeperClient } from "../../zookeeper/client/client.ts";
+import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
+import { withAdmin, type AdminIo } from "../admin-session.ts";
+import { parsePair } from "../client-properties.ts";
+import { splitLines } from "../lines.ts";
+import { exactlyOne, sessionOptions, type Script } from "./admin-script.ts";
+import { withOptions } from "./cluster-script.ts";
+import { conflict, type GivenOptions, type OptionSpec } from "./jopt.ts";
+import { ScriptExit, usage } from "./script.ts";
+
+/** kafka-acls.sh. Source: core/…/admin/AclCommand.scala of Apache Kafka 2.7.1. */
+
+const flag = (name: string, help: string): OptionSpec => ({ name, arg: "none", help });
+const repeatable = (name: string, help: string): OptionSpec => ({ name, arg: "required", list: true, help });
+
+const SCRIPT: Script = {
+  name: "kafka-acls.sh",
+  specs: [
+    {
+      name: "bootstrap-server",
+      arg: "required",
+      help: "Brokers to connect to, as a comma-separated list of host:port.",
+    },
+    {
+      name: "command-config",
+      arg: "optional",
+      onlyWith: ["bootstrap-server"],
+      help: "Properties file with admin client configs.",
+    },
+    repeatable("authorizer-properties", "zookeeper.connect=host:port/chroot, to work without a broker."),
+    { name: "authorizer", arg: "required", help: `The authorizer's class: ${ACL_AUTHORIZERS.join(" or ")}.` },
+    {
+      name: "zk-tls-config-file",
+      arg: "required",
+      refused: "TLS to ZooKeeper is not supported",
+      help: "Not supported.",
+    },
+    flag("add", "Add ACLs."),
+    flag("remove", "Remove ACLs."),
+    flag("list", "List the ACLs of the given resources, or all."),
+    repeatable("topic", "A topic, or * for all."),
+    repeatable("group", "A consumer group, or * for all."),
+    repeatable("transactional-id", "A transactional id, or * for all."),
+    repeatable("delegation-token", "A delegation token, or * for all."),
+    flag("cluster", "The cluster."),
+    {
+      name: "resource-pattern-type",
+      arg: "required",
+      help: "literal (default) or prefixed. To list or remove, also any, or match for all that apply to the resource.",
+    },
+    repeatable("operation", "An operation such as Read, Write, Describe or All (default)."),
+    repeatable("allow-principal", "A principal to allow, such as User:alice, or User:* for all."),
+    repeatable("deny-principal", "A principal to deny. A denial overrides every permission."),
+    repeatable("allow-host", "An IP address from which --allow-principal is allowed (default: *)."),
+    repeatable("deny-host", "An IP address from which --deny-principal is denied (default: *)."),
+    { name: "principal", arg: "optional", list: true, onlyWith: ["list"], help: "List only this principal's ACLs." },
+    flag("producer", "Write, Describe and Create on the topics; Write and Describe on the transactional ids."),
+    flag("consumer", "Read and Describe on the topics; Read on the groups."),
+    { ...flag("idempotent", "With --producer: also IdempotentWrite on the cluster."), onlyWith: ["producer"] },
+    flag("force", "Remove without asking."),
+  ],
+  check: (options) =>
+    exactlyOne(options, ["bootstrap-server", "authorizer-properties"]) ??
+    conflict(options, "bootstrap-server", ["authorizer"]) ??
+    exactlyOne(options, ["list", "add", "remove"]) ??
+    conflict(options, "list", [
+      "producer",
+      "consumer",
+      "allow-host",
+      "allow-principal",
+      "deny-host",
+      "deny-principal",
+    ]) ??
+    conflict(options, "producer", ["operation", "deny-principal", "deny-host"]) ??
+    conflict(options, "consumer", ["operation", "deny-principal", "deny-host"]) ??
+    roleProblem(options),
+};
+
+function roleProblem(options: GivenOptions): string | undefined {
+  if (options.has("producer") && !options.has("topic")) return "--producer requires --topic";
+  if (options.has("consumer") && !(options.has("topic") && options.has("group")))
+    return "--consumer requires --topic and --group";
+  return options.has("producer") ? undefined : conflict(options, "consumer", ["cluster", "transactional-id"]);
+}
+
+const ZOOKEEPER_TIMEOUT_MS = 18_000;
+
+/** `input` has the answers to the questions of --remove. */
+export function kafkaAcls(
+  argv: readonly string[],
+  io: AdminIo,
+  input: () => AsyncIterable<Buffer> = () => process.stdin,
+): Promise<number> {
+  return withOptions(SCRIPT, argv, io, async (options) => {
+    const resources = resourcesOf(options);
+    const principals = principalsOf(options, "principal");
+    const plan = options.has("list") ? [] : planOf(options, resources);
+    const additions = options.has("add") ? plan.map((one) => ({ ...one, acls: aclsOf(one) })) : [];
+    if (additions.some(({ acls }) => acls.length === 0))
+      throw usage("--add requires --allow-principal or --deny-principal");
+    await withAcls(options, io, async (admin) => {
+      for (const { resource, entries, acls } of additions) {
+        io.out(formatted`Adding ACLs for resource \`${patternText(resource)}\`: \n ${entryLines(entries)} \n`);
+        await admin.add(acls);
+      }
+      if (options.has("remove")) await remove(admin, plan, options.has("force") ? undefined : splitLines(input()), io);
+      const acls = await listAcls(admin, resources.length === 0 ? [{}] : resources);
+      if (principals.length === 0) printAcls(acls, io);
+      for (const principal of principals) {
+        io.out(`ACLs for principal \`${principal}\``);
+        printAcls(
+          acls.filter((acl) => acl.principal === principal),
+          io,
+        );
+      }
+    });
+    return ScriptExit.ok;
+  });
+}
+
+async function remove(
+  admin: AclAdmin,
+  plan: readonly ResourceEntries[],
+  answers: AsyncGenerator<Buffer, void> | undefined,
+  io: AdminIo,
+): Promise<void> {
+  try {
+    for (const one of plan) {
+      if (answers !== undefined) {
+        io.out(questionFor(one));
+        const { value } = await answers.next();
+        if (value === undefined) throw usage("the input ended without an answer; add --force to remove without asking");
+        if (value.toString().toLowerCase() !== "y") continue;
+      }
+      await admin.remove(filtersOf(one));
+    }
+  } finally {
+    await answers?.return();
+  }
+}
+
+function questionFor({ resource, entries }: ResourceEntries): Formatted {
+  const filter = patternText(resource);
+  return entries.length === 0
+    ? formatted`Are you sure you want to delete all ACLs for resource filter \`${filter}\`? (y/n)`
+    : formatted`Are you sure you want to remove ACLs: \n ${entryLines(entries)} \n from resource filter \`${filter}\`? (y/n)`;
+}
+
+function resourcesOf(options: GivenOptions): NamedResource[] {
+  const text = options.one("resource-pattern-type") ?? "literal";
+  const patternType = parseName(PATTERN_FILTER_CODES, text);
+  if (patternType === undefined && text.toLowerCase() !== "any")
+    throw usage(`--resource-pattern-type: "${text}" is not one of literal, prefixed, any, match`);
+  const named = (option: string, resourceType: NamedResource["resourceType"]): NamedResource[] =>
+    options
+      .all(option)
+      .map((name) => ({ resourceType, name: resourceType === "TransactionalId" ? name : name.trim(), patternType }));
+  const hasCluster = patternType === "Literal" && (options.has("cluster") || options.has("idempotent"));
+  return [
+    ...named("topic", "Topic"),
+    ...(hasCluster ? [CLUSTER_RESOURCE] : []),
+    ...named("group", "Group"),
+    ...named("transactional-id", "TransactionalId"),
+    ...named("delegation-token", "DelegationToken"),
+  ];
+}
+
+function planOf(options: GivenOptions, resources: readonly NamedResource[]): ResourceEntries[] {
+  if (resources.length === 0)
+    throw usage(
+      "name a resource: --topic, --group, --transactional-id, --delegation-token, or --cluster (only literal)",
+    );
+  const grantees = (permission: Permission, prefix: string): Grantees => ({
+    permission,
+    principals: principalsOf(options, `${prefix}-principal`),
+    hosts: options.has(`${prefix}-host`) ? options.all(`${prefix}-host`).map((host) => host.trim()) : [WILDCARD],
+  });
+  return planEntries(resources, [grantees("Allow", "allow"), grantees("Deny", "deny")], {
+    operations: options.has("operation") ? options.all("operation").map(parseOperation) : ["All"],
+    producer: options.has("producer"),
+    consumer: options.has("consumer"),
+    idempotent: options.has("idempotent"),
+  });
+}
+
+function principalsOf(options: GivenOptions, option: string): string[] {
+  const principals = options.all(option).map((text) => text.trim());
+  const untyped = principals.find((principal) => !principal.includes(":"));
+  if (untyped !== undefined) throw usage(`--${option}: "${untyped}" has no type; write User:${untyped}`);
+  return [...new Set(principals)];
+}
+
+async function withAcls(options: GivenOptions, io: AdminIo, work: (admin: AclAdmin) => Promise<void>): Promise<void> {
+  if (options.has("bootstrap-server"))
+    return withAdmin(io, await sessionOptions(options, io), ({ client }) => work(aclsThroughBrokers(client)));
+  const connect = zookeeperOf(options, io);
+  const client = new ZooKeeperClient(io.host, { connect, sessionTimeoutMs: ZOOKEEPER_TIMEOUT_MS });
+  const limit = io.host.timers.after(ZOOKEEPER_TIMEOUT_MS, () => void client.abandon());
+  try {
+    client.start();
+    if (!(await client.whenConnected()))
+      throw new OperationalError(
+        "ERR_UNREACHABLE",
+        `no ZooKeeper member reachable at ${connect} within ${ZOOKEEPER_TIMEOUT_MS / 1000} s`,
+      );
+    limit.cancel();
+    // If this fails, creating the ACLs' paths reports it.
+    if (options.has("add")) await client.createChroot();
+    const session = new ZooKeeperSession(client);
+    await work(aclsInZooKeeper({ run: (step) => session.run(step, { unlessStalled: true }) }));
+  } finally {
+    limit.cancel();
+    await client.close();
+  }
+}
+
+function zookeeperOf(options: GivenOptions, { err }: AdminIo): string {
+  const authorizer = options.one("authorizer");
+  if (authorizer !== undefined && !ACL_AUTHORIZERS.includes(authorizer))
+    throw usage(`--authorizer: can't load the Java class ${authorizer}; use ${ACL_AUTHORIZERS.join(" or ")}`);
+  const pairs = options.all("authorizer-properties").map((text) => parsePair(text, "--authorizer-properties"));
+  const properties = new Map(pairs.map(({ key, value }) => [key, value]));
+  const connect = properties.get("authorizer.zookeeper.url") ?? properties.get("zookeeper.connect");
+  if (connect === undefined) throw usage("--authorizer-properties must include zookeeper.connect=host:port");
+  for (const [key, value] of properties) {
+    if (key === "zookeeper.connect" || key === "authorizer.zookeeper.url" || value === "false") continue;
+    if (/zookeeper\.(ssl\.|set\.acl$)/.test(key)) throw usage(`--authorizer-properties: ${key} is not supported`);
+    err(`--authorizer-properties: ${key} has no effect`);
+  }
+  try {
+    parseConnectString(connect);
+  } catch (error) {
+    throw usage(`--authorizer-properties: ${toError(error).message}`);
+  }
+  return connect;
+}
+
+function printAcls(acls: readonly Acl[], { out }: AdminIo): void {
+  for (const { pattern, entries } of byPattern(acls))
+    out(formatted`Current ACLs for resource \`${patternText(pattern)}\`: \n ${entryLines(entries)} \n`);
+}
+
+function patternText({ resourceType, name, patternType }: NamedResource): string {
+  return `ResourcePattern(resourceType=${constantName(resourceType)}, name=${name}, patternType=${constantName(patternType ?? "Any")})`;
+}
+
+function entryLines(entries: readonly AclEntry[]): Formatted {
+  const lines = entries.map(({ principal, host, operation, permission }) => {
+    const access = `operation=${constantName(operation)}, permissionType=${constantName(permission)}`;
+    return formatted`\t(principal=${principal}, host=${host}, ${access})`;
+  });
+  return joined(lines, "\n");
+}
