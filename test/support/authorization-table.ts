@@ -51,7 +51,8 @@ export function outcomeOf(response: unknown): string {
     if (typeof value !== "object" || value === null || Buffer.isBuffer(value)) return [];
     const fields = value as Record<string, unknown>;
     const key = LABELS.find((one) => typeof fields[one] === "string" && fields[one] !== "");
-    const label = key === "logDir" ? key : key === undefined ? outer : String(fields[key]);
+    if (key === "logDir") return [key];
+    const label = key === undefined ? outer : String(fields[key]);
     const inner = Object.entries(fields).flatMap(([name, field]) => {
       if (!/^(partitionE|e)rrorCode$/.test(name)) return DETAILS.includes(name) ? [] : found(field, label);
       return field === 0 ? [] : [`${label} ${errorName(field as number)}`.trim()];
@@ -356,9 +357,7 @@ export const ROWS: readonly Row[] = [
   row(apis.alterReplicaLogDirs, 1, { dirs: [{ path: "/none", topics: inBoth(0) }] }, both(CLUSTER), {
     "Alter Cluster": both("LOG_DIR_NOT_FOUND"),
   }),
-  row(apis.describeLogDirs, 2, { topics: [{ topic: "t", partitions: [0] }] }, "OK", {
-    "Describe Cluster": "t",
-  }),
+  row(apis.describeLogDirs, 2, { topics: null }, "OK", { "Describe Cluster": "logDir" }),
   row(
     apis.electLeaders,
     2,

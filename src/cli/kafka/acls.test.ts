@@ -3,6 +3,7 @@ import { AclCluster } from "../../../test/support/acl-cluster.ts";
 import { PrintedIo } from "../../../test/support/admin-io.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { addCommand, listCommand, removeCommand, type AclsOptions } from "../odradek/acls.ts";
+import { describeGroups } from "../odradek/groups.ts";
 import { kafkaAcls } from "./acls.ts";
 
 let cluster: AclCluster;
@@ -82,6 +83,16 @@ test("kafka-acls.sh reports a client that is not authorized", async () => {
   });
 });
 
+test("a command does not retry what it is denied", async () => {
+  const { clock } = cluster.clientNode.host;
+  const startMs = clock.monotonicMs();
+  const options = { bootstrap: "kafka1:9092", dir: "none", timeout: 30_000 };
+  await expect(run((io) => describeGroups(["g"], options, io), cluster.clientNode)).rejects.toThrow(
+    /GROUP_AUTHORIZATION_FAILED/,
+  );
+  expect(clock.monotonicMs() - startMs).toBeLessThan(1000);
+});
+
 test("odradek acls adds, lists what applies to a resource, and removes only with --yes", async () => {
   const base = { bootstrap: "kafka1:9092", dir: "none", timeout: 3000, principal: ["eve"] };
   const acls = async (command: typeof addCommand, options: Partial<AclsOptions>) => {
@@ -102,6 +113,9 @@ test("odradek acls adds, lists what applies to a resource, and removes only with
   expect(await acls(removeCommand, { deny: true, yes: true })).toEqual([0, titles, denial]);
   expect(await acls(removeCommand, { yes: true })).toHaveLength(5);
   expect(await acls(listCommand, { json: true })).toEqual([0, "[]"]);
+  expect(await acls(addCommand, { topic: ["t"], producer: true, idempotent: true })).toContain(
+    "Cluster kafka-cluster Literal User:eve * IdempotentWrite Allow",
+  );
   await expect(acls(addCommand, { topic: ["t"], producer: true, host: ["web1"] })).rejects.toThrow(/not an IP address/);
   await expect(acls(addCommand, { topic: ["t"] })).rejects.toThrow(/--operation/);
 });

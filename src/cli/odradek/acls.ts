@@ -21,6 +21,7 @@ export interface AclsOptions extends ClusterOptions {
   readonly deny?: boolean;
   readonly producer?: boolean;
   readonly consumer?: boolean;
+  readonly idempotent?: boolean;
   readonly yes?: boolean;
 }
 
@@ -53,8 +54,8 @@ export async function removeCommand(options: AclsOptions, io: AdminIo): Promise<
   return acls.length > 0 && options.yes === true ? ExitCode.ok : ExitCode.failed;
 }
 
-function hasRole({ producer, consumer }: AclsOptions): boolean {
-  return producer === true || consumer === true;
+function hasRole({ producer, consumer, idempotent }: AclsOptions): boolean {
+  return producer === true || consumer === true || idempotent === true;
 }
 
 function aclsFor(options: AclsOptions): Acl[] {
@@ -64,6 +65,7 @@ function aclsFor(options: AclsOptions): Acl[] {
   if (resources.length === 0) throw usage("give a resource: --topic, --group, --transactional-id or --cluster");
   if (hasRole(options) === (operation !== undefined))
     throw usage("give either --operation, or --producer or --consumer");
+  if (options.idempotent === true && !producer) throw usage("--idempotent requires --producer");
   if (hasRole(options) && deny) throw usage("--deny requires --operation");
   if (hasRole(options) && options.topic === undefined) throw usage("--producer and --consumer require --topic");
   if (hasRole(options) && options.cluster === true) throw usage("--cluster requires --operation");
@@ -74,8 +76,8 @@ function aclsFor(options: AclsOptions): Acl[] {
   if (nonAddress !== undefined)
     throw usage(`--host: "${nonAddress}" is not an IP address or *, so it would never match`);
   const grantees = { principals: principal.map(principalOf), hosts: host.map(aclHost) };
-  // IdempotentWrite is left out: it is on the cluster, so removing one topic's role would take it from the others.
-  const access = { operations: (operation ?? []).map(parseOperation), producer, consumer, idempotent: false };
+  const idempotent = options.idempotent === true;
+  const access = { operations: (operation ?? []).map(parseOperation), producer, consumer, idempotent };
   return planEntries(resources, [{ ...grantees, permission: deny ? "Deny" : "Allow" }], access).flatMap(aclsOf);
 }
 
@@ -147,6 +149,7 @@ export function addAcls(program: Command, directory: string, run: RunAdmin): voi
   const withRoles = (name: string, description: string): Command =>
     command(name, description)
       .option("--producer", "what a producer needs on the topics and transactional IDs")
+      .option("--idempotent", "with --producer: also IdempotentWrite, which idempotent clients before Kafka 3.8 need")
       .option("--consumer", "what a consumer needs on the topics and groups");
   command("list", "list all ACLs, or those that apply to a resource").action((options: AclsOptions) =>
     run((io) => listCommand(options, io)),

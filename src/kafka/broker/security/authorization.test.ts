@@ -169,7 +169,7 @@ test("brokers with only ClusterAction replicate, verify and complete a transacti
     v3AndBelowProducerEpoch: producerEpoch,
     v3AndBelowTopics: [{ name: "r", partitions: [0] }],
   });
-  const batch = { producerId: Number(producerId), producerEpoch, baseSequence: 0, transactional: true };
+  const batch = { producerId, producerEpoch, baseSequence: 0, transactional: true };
   expect(outcomeOf(await cluster.send(leader, apis.produce, 8, produceOf(["r"], batch, "y")))).toBe("r");
   await cluster.send(coordinator, apis.endTxn, 3, { transactionalId: "y", producerId, producerEpoch, committed: true });
   const copy = must(
