@@ -16,6 +16,7 @@ import { buildBatch } from "../../src/kafka/records/build.ts";
 import { crc32c } from "../../src/kafka/records/crc.ts";
 import { RecordWork } from "../../src/kafka/log/work/record-work.ts";
 import { TaskGroup } from "../../src/lib/task-group.ts";
+import { addAuthorization } from "./authorization.ts";
 
 /** The versions that librdkafka and brokers of 2.7.1 speak. */
 const PRODUCE_VERSION = 7;
@@ -100,6 +101,7 @@ function addMessages(bench: Bench): void {
       `encode its response, 16 KB each, copied to one buffer`,
       () => void fetch.response.encode(answer, FETCH_VERSION),
     );
+  addAuthorization(bench, produced, PRODUCE_VERSION);
 }
 
 function addChecksums(bench: Bench): void {

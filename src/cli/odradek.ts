@@ -6,6 +6,7 @@ import { multiline } from "../lib/printable.ts";
 import { hideSecrets } from "../lib/secrets.ts";
 import type { AdminIo } from "./admin-session.ts";
 import { installationDirectory } from "./doctor/node-files.ts";
+import { addAcls } from "./odradek/acls.ts";
 import { positive } from "./odradek/cluster-command.ts";
 import { addConsume } from "./odradek/consume.ts";
 import { doctor } from "./odradek/doctor.ts";
@@ -129,6 +130,7 @@ addTopics(program, DEFAULT_DIRECTORY, administering);
 addRebalance(program, DEFAULT_DIRECTORY, administering);
 addGroups(program, DEFAULT_DIRECTORY, administering);
 addTransactions(program, DEFAULT_DIRECTORY, administering);
+addAcls(program, DEFAULT_DIRECTORY, administering);
 
 program
   .command("zk [command...]")

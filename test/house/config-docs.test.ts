@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { brokerKeys } from "../../src/kafka/config/broker-keys.ts";
+import { authorizerKeys } from "../../src/kafka/config/keys/authorizer.ts";
 import { ownKeys } from "../../src/kafka/config/keys/own.ts";
 import { dynamicOnlyKeys } from "../../src/kafka/config/keys/coordinator.ts";
 import { topicKeys } from "../../src/kafka/config/topic-config.ts";
@@ -63,6 +64,11 @@ only \`max.connections\` has an effect.
 ${heading("Change")}
 ${rows(brokerKeys, (key) => key.update)}
 
+The keys of the ACL authorizer:
+
+${heading("Change")}
+${rows(authorizerKeys, (key) => key.update)}
+
 Odradek's own keys, which Apache's broker ignores with a warning:
 
 ${heading("Change")}
@@ -99,6 +105,7 @@ test("every key's documentation is one sentence without a final stop, and every 
     ...brokerKeys,
     ...topicKeys,
     ...dynamicOnlyKeys,
+    ...authorizerKeys,
     ...ownKeys,
     ...memberKeys,
   } as ConfigTable)) {

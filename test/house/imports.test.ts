@@ -46,6 +46,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   "kafka/network": ["lib", "host", "codec", "kafka/protocol"],
   "kafka/client": ["lib", "host", "codec", "kafka/protocol", "kafka/records"],
   "kafka/znodes": ["lib", "host", "kafka/protocol", "zookeeper/client"],
+  "kafka/security/acl": ["lib", "host", "kafka/protocol", "kafka/network", "kafka/znodes"],
   "kafka/replication": [
     "lib",
     "host",
@@ -90,6 +91,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/replication",
     "kafka/controller",
     "kafka/coordinators",
+    "kafka/security",
     "zookeeper/client",
   ],
 

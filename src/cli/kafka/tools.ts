@@ -26,6 +26,11 @@ function streaming(load: Load<ToolIo>): Tool["run"] {
 /** Each tool is loaded on demand, so that the others add nothing to its start-up time. */
 export const TOOLS: readonly Tool[] = [
   {
+    name: "acls",
+    classes: ["kafka.admin.AclCommand"],
+    run: admin(async () => (await import("./acls.ts")).kafkaAcls),
+  },
+  {
     name: "broker-api-versions",
     classes: ["kafka.admin.BrokerApiVersionsCommand"],
     run: admin(async () => (await import("./broker-api-versions.ts")).kafkaBrokerApiVersions),

@@ -258,6 +258,7 @@ export class KafkaClient {
   /** Whether a retry may succeed, as after a broken connection or a timeout. */
   isRetriable(error: unknown): boolean {
     const code = errorCode(error);
+    if (code?.endsWith("_AUTHORIZATION_FAILED") === true) return false;
     return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && code !== ERR_NATIVE_MODULE && !this.#closed;
   }
 

@@ -277,8 +277,6 @@ test("rejects unsupported security configs, and warns about configs that have no
   expect(problems("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nzookeeper.set.acl=true")).toEqual([
     "server.properties:3: zookeeper.set.acl=true: only false is supported: it requires ZooKeeper " +
       "authentication, which is not supported yet",
-    "server.properties:2: authorizer.class.name=kafka.security.authorizer.AclAuthorizer: can't be set: " +
-      "authorization is not supported yet, so every client would be allowed to do everything",
   ]);
   const { warnings } = readBrokerConfig(
     parseProperties("zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x", "f"),

@@ -7,6 +7,7 @@ import type { Properties } from "../../lib/properties.ts";
 import { repeated } from "../../lib/repeated.ts";
 import type { ApiVersion } from "./api-version.ts";
 import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } from "./api-version.ts";
+import { isAuthorizerKey, readAuthorizerConfig, type AuthorizerConfig } from "./authorizer-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "./keys/log.ts";
 import { ownKeys } from "./keys/own.ts";
@@ -32,6 +33,8 @@ interface Derived {
   readonly zookeeperConnectionTimeoutMs: number;
   readonly logDirs: readonly string[];
   readonly interBrokerProtocolVersion: ApiVersion;
+  /** Undefined if every client may do everything. */
+  readonly authorizer: AuthorizerConfig | undefined;
   /** The config of a topic without overrides. */
   readonly topicDefaults: TopicConfig;
   /** Where /metrics and /ready are served; undefined if disabled. */
@@ -77,7 +80,8 @@ export interface BrokerReading {
 export function readBrokerConfig(properties: Properties, origin: string): BrokerReading {
   const reading = new ConfigReading(brokerKeys, properties, {
     origin,
-    accepts: (key) => parseListenerKey(key) !== undefined || Object.hasOwn(ownKeys, key) || isProviderKey(key),
+    accepts: (key) =>
+      parseListenerKey(key) !== undefined || Object.hasOwn(ownKeys, key) || isProviderKey(key) || isAuthorizerKey(key),
     unknown: (key) => KRAFT_KEYS.get(key) ?? "it is ignored",
     paths: ["log.dirs", "log.dir"],
   });
@@ -99,6 +103,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const maxConnectionsPerIpOverrides = readPerIpOverrides(reading);
   const logDirs = splitList(values.logDirs ?? values.logDir);
   const connectionsMax = listenerConnectionsMax(properties, reading);
+  const authorizer = readAuthorizerConfig(reading, properties, origin);
   checkNumbers(reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(
@@ -126,6 +131,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     zookeeperConnectionTimeoutMs: values.zookeeperConnectionTimeoutMs ?? values.zookeeperSessionTimeoutMs,
     logDirs,
     interBrokerProtocolVersion,
+    authorizer,
     topicDefaults,
     metricsAddress:
       own.values.odradekMetricsPort === undefined

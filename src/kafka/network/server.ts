@@ -13,14 +13,8 @@ import { ErrorCode } from "../protocol/error-codes.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../protocol/header.ts";
 import { closeConnection, noResponse, type Reply, type RequestContext, type Route } from "./request.ts";
-import {
-  allowAll,
-  ANONYMOUS,
-  AuthorizationError,
-  requireAuthorized,
-  type Authorizer,
-  type Principal,
-} from "./authorizer.ts";
+import { handleAuthorized } from "./authorize-request.ts";
+import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
 import type { ConnectionQuotas } from "./connection-quotas.ts";
 import { errorReply } from "./error-response.ts";
 import { RequestQueueLimit } from "./request-queue-limit.ts";
@@ -35,8 +29,6 @@ const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
 /** Expected failures of a handler, which another attempt or another broker may not have. */
 const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
-/** A request can name any number of resources, so its log line shows only the first denials. */
-const LOGGED_DENIALS_MAX = 10;
 
 export interface ServerOptions {
   readonly listenerName: string;
@@ -373,7 +365,7 @@ class ServerConnection {
     reader.position = 0;
     const route = this.#options.routes.get(apiKey);
     if (route === undefined) return this.#reject(`unsupported API key ${apiKey}`);
-    const { api, versions, requires } = route;
+    const { api, versions } = route;
     const supported = version >= versions.first && version <= versions.last;
     if (!supported && api.key !== API_VERSIONS)
       return this.#reject(
@@ -414,9 +406,8 @@ class ServerConnection {
     this.#inFlightBytes += frame.length;
     if (this.#isClosed && !slot.pipelined) this.#dropPending();
     try {
-      if (requires !== "none") requireAuthorized(context, () => requires(body ?? {}, version));
       // An ApiVersions request of an unknown version gets a version 0 response; its body is not read (KIP-511).
-      const reply = route.handle(body ?? {}, context);
+      const reply = handleAuthorized(route, body ?? {}, context);
       slot.handledMs = clock.monotonicMs();
       if (reply instanceof Promise) {
         reply.then((value) => complete(value, clock.monotonicMs())).catch(failed);
@@ -488,10 +479,6 @@ class ServerConnection {
       return closeConnection;
     }
     slot.hasFailed = true;
-    if (error instanceof AuthorizationError) {
-      this.#deny(api, error);
-      return closeConnection;
-    }
     // Clients retry on another broker after a closed connection, but not after UNKNOWN_SERVER_ERROR.
     if (TRANSIENT_FAILURES.has(errorCode(error) ?? "")) return closeConnection;
     log.error("Request failed with an unexpected error", { api: api.name, connection: id, error });
@@ -501,21 +488,6 @@ class ServerConnection {
       // The response repeats the request's names, and one that was invalid UTF-8 may now be too long to encode.
       return closeConnection;
     }
-  }
-
-  /** Takes no further requests. The responses to earlier ones are still sent before the connection closes. */
-  #deny(api: Api, { denied }: AuthorizationError): void {
-    const { log, id, principal } = this.#options;
-    log.warn("Closing connection after an unauthorized request", {
-      api: api.name,
-      connection: id,
-      principal: `${principal.type}:${principal.name}`,
-      denied: denied
-        .slice(0, LOGGED_DENIALS_MAX)
-        .map(({ operation, resource }) => `${operation} ${resource.type}:${resource.name}`),
-    });
-    this.#ended = true;
-    this.#dropPending();
   }
 
   #reject(reason: string): undefined {

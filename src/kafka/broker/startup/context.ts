@@ -4,6 +4,7 @@ import type { TaskGroup } from "../../../lib/task-group.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
+import type { AclStore } from "../../security/acl/acl-store.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
@@ -26,6 +27,8 @@ export interface StartupContext {
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
   readonly authorizer: Authorizer;
+  /** Undefined without authorizer.class.name. */
+  readonly acls: AclStore | undefined;
   readonly membership: Readonly<Membership>;
 }
 

@@ -207,7 +207,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     describeConfigsRoute({ brokerId, metadata, settings, zookeeper }),
     alterConfigsRoute(configAdmin),
     incrementalAlterConfigsRoute(configAdmin),
-    ...aclRoutes(),
+    ...aclRoutes(context.acls),
   ];
 }
 

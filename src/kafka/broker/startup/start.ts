@@ -4,7 +4,7 @@ import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
-import { allowAll, type Authorizer } from "../../network/authorizer.ts";
+import type { Authorizer } from "../../network/authorizer.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { checkAdvertised } from "../lifecycle/advertised-check.ts";
 import { RegistrationWatch } from "../lifecycle/registration-watch.ts";
@@ -12,6 +12,7 @@ import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
 import { brokerFamilies } from "../metrics.ts";
 import { transactionFamilies } from "../transaction-metrics.ts";
+import { startAuthorizer } from "./authorizer.ts";
 import { createConfigWatcher, loadConfigs } from "./configs.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { createController } from "./controller.ts";
@@ -33,7 +34,7 @@ export interface BrokerOptions {
   readonly layers: BrokerLayers;
   /** The memory limit, across all logs, for caching recently appended batches. */
   readonly tailBytesMax?: number | undefined;
-  /** Without one, every request is allowed. */
+  /** Applies if authorizer.class.name is not set. Without either, every request is allowed. */
   readonly authorizer?: Authorizer | undefined;
   /** Aborting it rejects a startup that is waiting for ZooKeeper. */
   readonly signal?: AbortSignal | undefined;
@@ -78,7 +79,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     ...(await loadConfigs(brokerId, options, zookeeper, log)),
     metadata: new MetadataCache(),
     topicIds: new TopicIds(zookeeper, clusterId),
-    authorizer: options.authorizer ?? allowAll,
+    ...(await startAuthorizer(options, { zookeeper, tasks: connection.tasks }, shutdown)),
     membership,
   };
 

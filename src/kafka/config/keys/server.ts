@@ -1,5 +1,6 @@
 import { parseAddress } from "../../../lib/address.ts";
 import { boolean, int, long, password, required, list, string } from "../../../lib/config/key.ts";
+import { ACL_AUTHORIZERS } from "./authorizer.ts";
 
 const notYet = "not implemented yet";
 const zookeeperTls = "TLS connections to ZooKeeper are not supported yet";
@@ -170,8 +171,11 @@ export const serverKeys = {
   }),
   "authorizer.class.name": string("", {
     importance: "low",
-    doc: "Java class that authorizes requests",
-    refused: "authorization is not supported yet, so every client would be allowed to do everything",
+    doc: "The authorizer that checks requests against ACLs; if empty, every client may do everything",
+    check: {
+      allowed: `${ACL_AUTHORIZERS.join(" or ")}, since other Java classes can't be loaded`,
+      test: (name) => name === "" || ACL_AUTHORIZERS.includes(name),
+    },
   }),
 
   port: int(9092, { importance: "high", doc: "Port to listen on; superseded by listeners" }),
