@@ -19,13 +19,22 @@ export type AddPartitionsResult =
   | { readonly kind: "refused"; readonly errorCode: ErrorCode; readonly message: string }
   | { readonly kind: "grown"; readonly znode: TopicZnode };
 
+export const OVER_QUOTA = "the client's controller_mutation_rate is exceeded; retry after the throttle time";
+
+interface AddOptions {
+  readonly brokers: readonly Candidate[];
+  readonly validateOnly: boolean;
+  /** Whether the client's quota allows this many new partitions. Called at most once. */
+  readonly admits?: (count: number) => boolean;
+}
+
 /**
  * Adds partitions to a topic's znode; the controller watches it and does the rest. `brokers` are the live brokers in
  * ascending id order. Source: AdminManager.createPartitions, AdminZkClient.createNewPartitionsAssignment.
  */
 export function* addPartitions(
   requested: PartitionsToAdd,
-  { brokers, validateOnly }: { readonly brokers: readonly Candidate[]; readonly validateOnly: boolean },
+  { brokers, validateOnly, admits }: AddOptions,
 ): Step<AddPartitionsResult> {
   for (let written: Buffer | undefined; ;) {
     const read = getData(paths.topic(requested.name));
@@ -37,6 +46,8 @@ export function* addPartitions(
     if (written !== undefined && found.data?.equals(written) === true) return { kind: "grown", znode };
     const growth = grow(znode, requested, brokers);
     if (growth.kind === "refused" || validateOnly) return growth;
+    if (written === undefined && admits?.(requested.count - znode.partitions.size) === false)
+      return reject(ErrorCode.THROTTLING_QUOTA_EXCEEDED, OVER_QUOTA);
     written = encodeTopic(growth.znode);
     const write = setData(paths.topic(requested.name), written, must(found.stat, "stat of the topic").version);
     if (expectCode(write, yield* sendOne(write), ZkCode.BAD_VERSION, ZkCode.NO_NODE).code === ZkCode.OK) return growth;

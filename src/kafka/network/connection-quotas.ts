@@ -28,3 +28,12 @@ export class ConnectionQuotas {
     else this.#counts.delete(address);
   }
 }
+
+/** What the connection rates say about a new connection: it is served or closed after `delayMs`. */
+export interface Admission {
+  readonly isAdmitted: boolean;
+  readonly delayMs: number;
+}
+
+/** The most connections of one listener that wait because of a connection rate. Further ones are closed at once. */
+export const DELAYED_CONNECTIONS_MAX = 1000;

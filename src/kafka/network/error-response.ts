@@ -153,6 +153,8 @@ const OUTLINERS: { readonly [Name in keyof typeof apis]: Outliner<(typeof apis)[
   alterPartitionReassignments: (request) => ({ responses: topicsOf(request).topics }),
   listPartitionReassignments: noItems,
   offsetDelete: noItems,
+  describeClientQuotas: noItems,
+  alterClientQuotas: ({ entries }) => ({ entries: entries.map(({ entity }) => ({ entity })) }),
   alterIsr: noItems,
   describeCluster: noItems,
   describeProducers: indexedTopicsOf,

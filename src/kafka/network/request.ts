@@ -3,6 +3,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Api } from "../protocol/api.ts";
 import type { ErrorCode } from "../protocol/error-codes.ts";
 import type { Action, AuthorizationContext } from "./authorizer.ts";
+import type { RequestMeter } from "./request-meter.ts";
 
 /** What a handler knows about a request's sender and connection. */
 export interface RequestContext extends AuthorizationContext {
@@ -13,6 +14,8 @@ export interface RequestContext extends AuthorizationContext {
   readonly connectionId: string;
   /** Increases with each connection that the listener accepts. */
   readonly connectionNumber: number;
+  /** Undefined if no quota applies to the request. */
+  meter?: RequestMeter | undefined;
 }
 
 /** Returned by a handler to send no response, as for Produce with acks=0. */

@@ -1,6 +1,7 @@
 import type { Api } from "./api.ts";
 import { addOffsetsToTxn } from "./messages/add-offsets-to-txn.ts";
 import { addPartitionsToTxn } from "./messages/add-partitions-to-txn.ts";
+import { alterClientQuotas } from "./messages/alter-client-quotas.ts";
 import { alterConfigs } from "./messages/alter-configs.ts";
 import { alterIsr } from "./messages/alter-isr.ts";
 import { alterPartitionReassignments } from "./messages/alter-partition-reassignments.ts";
@@ -15,6 +16,7 @@ import { deleteGroups } from "./messages/delete-groups.ts";
 import { deleteRecords } from "./messages/delete-records.ts";
 import { deleteTopics } from "./messages/delete-topics.ts";
 import { describeAcls } from "./messages/describe-acls.ts";
+import { describeClientQuotas } from "./messages/describe-client-quotas.ts";
 import { describeCluster } from "./messages/describe-cluster.ts";
 import { describeConfigs } from "./messages/describe-configs.ts";
 import { describeGroups } from "./messages/describe-groups.ts";
@@ -91,6 +93,8 @@ export const apis = {
   alterPartitionReassignments,
   listPartitionReassignments,
   offsetDelete,
+  describeClientQuotas,
+  alterClientQuotas,
   alterIsr,
   describeCluster,
   describeProducers,

@@ -31,7 +31,10 @@ export interface ConfigEntity {
  * Source: ZkData.scala, ConfigEntityChangeNotificationSequenceZNode.
  */
 export function encodeConfigChange(entity: ConfigEntity): Buffer {
-  return encodeJson({ version: 2, entity_path: `${entity.type}/${entity.name}` });
+  const path = `${entity.type}/${entity.name}`;
+  // Kafka 2.7.1 logs an error for a type that it does not know. This way it only reads the default client again.
+  if (entity.type === "ips") return encodeJson({ version: 2, entity_path: "clients/<default>", ip_entity_path: path });
+  return encodeJson({ version: 2, entity_path: path });
 }
 
 /** Version 2, and version 1 for topics and clients. Throws ERR_ZNODE. Source: DynamicConfigManager.scala. */
@@ -44,7 +47,7 @@ export function decodeConfigChange(path: string, data: Buffer | null): ConfigEnt
     return { type, name: json.text("entity_name") };
   }
   if (version !== 2) throw badZnode(path, `unknown change notification version ${version}`);
-  const entityPath = json.text("entity_path");
+  const entityPath = json.text(json.has("ip_entity_path") ? "ip_entity_path" : "entity_path");
   const slash = entityPath.indexOf("/");
   const type = configEntityTypes.find((known) => known === entityPath.slice(0, Math.max(slash, 0)));
   if (type === undefined || slash + 1 === entityPath.length)

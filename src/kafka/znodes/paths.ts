@@ -32,7 +32,7 @@ export const paths = {
   newLogDirEvent: "/log_dir_event_notification/log_dir_event_",
 } as const;
 
-export const configEntityTypes = ["topics", "clients", "users", "brokers"] as const;
+export const configEntityTypes = ["topics", "clients", "users", "brokers", "ips"] as const;
 export type ConfigEntityType = (typeof configEntityTypes)[number];
 
 /** Every broker creates these at startup, without data. */
@@ -46,7 +46,8 @@ export const persistentPaths: readonly string[] = [
   paths.isrChanges,
   paths.producerIdBlock,
   paths.logDirEvents,
-  ...configEntityTypes.map((type) => `/config/${type}`),
+  // Kafka 2.7.1 has no /config/ips, so that is created with its first quota.
+  ...configEntityTypes.filter((type) => type !== "ips").map((type) => `/config/${type}`),
 ];
 
 /** The broker in a path such as /brokers/ids/3. */

@@ -37,6 +37,8 @@ export interface FetchContext {
   readonly partitions: readonly FetchPartition[];
   /** Takes the results in the order of `partitions`. Returns the session id, and which results to include. */
   finish(results: readonly FetchedPartition[]): { readonly sessionId: number; readonly included: readonly boolean[] };
+  /** The session id for a response that skips `finish` and is empty. A full fetch then creates no session. */
+  readonly throttledSessionId: number;
 }
 
 const INITIAL_EPOCH = 0;
@@ -100,6 +102,7 @@ export class FetchSessions {
   #full(request: SessionRequest, nowMs: number): FetchContext {
     return {
       partitions: request.partitions,
+      throttledSessionId: NO_SESSION,
       finish: (results) => {
         const included = results.map(() => true);
         if (!this.#makeRoom(request, nowMs)) return { sessionId: NO_SESSION, included };
@@ -138,6 +141,7 @@ export class FetchSessions {
     const entries = [...session.partitions];
     return {
       partitions: entries.map(([, cached]) => cached.request),
+      throttledSessionId: session.id,
       finish: (results) => {
         const included = entries.map(([key, cached], index) => {
           const result = results[index];
@@ -178,7 +182,8 @@ export class FetchSessions {
 }
 
 function sessionless(partitions: readonly FetchPartition[]): FetchContext {
-  return { partitions, finish: (results) => ({ sessionId: NO_SESSION, included: results.map(() => true) }) };
+  return {
+ partitions, throttledSessionId: NO_SESSION, finish: (results) => ({ sessionId: NO_SESSION, included: results.map(() => true) }) };
 }
 
 function keyOf(partition: Pick<FetchPartition, "topic" | "topicId" | "partition">): string {

@@ -17,7 +17,6 @@ type Result = Input<typeof createPartitionsResponse>["results"][number];
 /**
  * CreatePartitions, versions 0 to 3, on the controller. Responds once every partition has a leader in this broker's
  * metadata, or with REQUEST_TIMED_OUT after timeout_ms; the partitions exist either way.
- * Not implemented: the mutation quota.
  * Source: KafkaApis.handleCreatePartitionsRequest, AdminManager.createPartitions.
  */
 export function createPartitionsRoute(services: CreatePartitionsServices): Route {
@@ -29,7 +28,7 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
       actionOf: ({ name }) => onTopic("Alter", name),
       errorFirst: () => (services.deleting() === undefined ? ErrorCode.NOT_CONTROLLER : undefined),
     }),
-    async ({ topics, timeoutMs, validateOnly }) => {
+    async ({ topics, timeoutMs, validateOnly }, { meter }) => {
       const deleting = services.deleting();
       const byName = new Map(topics.map((topic) => [topic.name, topic]));
       const twice = repeated(topics.map((topic) => topic.name));
@@ -45,7 +44,7 @@ export function createPartitionsRoute(services: CreatePartitionsServices): Route
         if (twice.has(name))
           return failed(ErrorCode.INVALID_REQUEST, `topic ${name} appears more than once in the request`);
         if (deleting.has(name)) return failed(ErrorCode.INVALID_TOPIC_EXCEPTION, `topic ${name} is being deleted`);
-        const growth = await services.topics.addPartitions(topic, validateOnly);
+        const growth = await services.topics.addPartitions(topic, validateOnly, meter);
         if (growth.kind === "refused") return failed(growth.errorCode, growth.message);
         const done =
           validateOnly ||

@@ -23,7 +23,6 @@ const TOPIC_IDS_FROM = 7;
 /**
  * CreateTopics, versions 0 to 7, on the controller. Responds once every partition has a leader in this broker's
  * metadata, or with REQUEST_TIMED_OUT after timeout_ms, while the creation continues.
- * Not implemented: the mutation quota.
  * Source: KafkaApis.handleCreateTopicsRequest, AdminManager.createTopics.
  */
 export function createTopicsRoute(services: CreateTopicsServices): Route {
@@ -38,7 +37,7 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
       return {
         topics: request.topics.map(({ name }) => ({ name, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null })),
       };
-    const outcomes = await services.topics.create(request.topics, request);
+    const outcomes = await services.topics.create(request.topics, { validateOnly: request.validateOnly, meter: context.meter });
 
     const describe = async (outcome: TopicOutcome): Promise<Result> => {
       if (outcome.kind === "failed")

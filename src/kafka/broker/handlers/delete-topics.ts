@@ -46,6 +46,8 @@ export function deleteTopicsRoute(services: DeleteTopicsServices): Route {
       if (!permits(context, deleteTopics, onTopic("Delete", topic)))
         return { name: topic, topicId, errorCode: ErrorCode.TOPIC_AUTHORIZATION_FAILED };
       if (!services.metadata.hasTopic(topic)) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);
+      if (context.meter?.admitMutations(services.metadata.partitions(topic).length) === false)
+        return failed(ErrorCode.THROTTLING_QUOTA_EXCEEDED);
       const id =
         context.apiVersion >= NAMED_TOPICS_FROM ? ((await services.topicIds.idOf(topic)) ?? ZERO_UUID) : ZERO_UUID;
       if (!(await services.topics.delete(topic))) return failed(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION);

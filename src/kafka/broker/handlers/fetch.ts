@@ -109,15 +109,18 @@ export function fetchRoute(services: FetchServices): Route {
       services.clock.monotonicMs(),
     );
     if (typeof begun === "number") return { errorCode: begun, responses: [] };
+    const quotaBytes = context.meter?.admitFetch() ?? Infinity;
+    if (quotaBytes === 0) return { sessionId: begun.throttledSessionId, responses: [] };
     // Resolved for every request of a session, because a topic may have been created or recreated since the last one.
     if (byTopicId) await services.topicIds.learn(begun.partitions, services.metadata);
     const committed = request.isolationLevel === READ_COMMITTED ? "lastStableOffset" : "highWatermark";
     const options: FetchOptions = {
       bound: replicaIdOf(request) === LOG_COPY_REPLICA_ID ? "end" : committed,
       leaderOnly: apiVersion < ANY_REPLICA_FROM,
-      minBytes: request.minBytes,
+      minBytes: Math.min(request.minBytes, quotaBytes),
       maxBytes: Math.min(
         request.maxBytes,
+        quotaBytes,
         services.fetchBytesMax,
         Math.max(SHARE_BYTES_MIN, Math.floor(RESPONSES_BYTES / requestsInFlight)),
       ),

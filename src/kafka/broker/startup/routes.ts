@@ -10,6 +10,7 @@ import { addPartitionsToTxnRoute } from "../handlers/add-partitions-to-txn.ts";
 import { alterConfigsRoute } from "../handlers/alter-configs.ts";
 import { alterReplicaLogDirsRoute } from "../handlers/alter-replica-log-dirs.ts";
 import { apiVersionsRoute } from "../handlers/api-versions.ts";
+import { clientQuotaRoutes } from "../handlers/client-quotas.ts";
 import { clusterControlRoutes } from "../handlers/cluster-control.ts";
 import { controllerRoutes } from "../handlers/controller-requests.ts";
 import { createPartitionsRoute } from "../handlers/create-partitions.ts";
@@ -206,6 +207,7 @@ function adminRoutes(context: StartupContext, services: RouteServices, topicIds:
     describeLogDirsRoute({ logs, replicas }),
     describeConfigsRoute({ brokerId, metadata, settings, zookeeper }),
     alterConfigsRoute(configAdmin),
+    ...clientQuotaRoutes(zookeeper),
     incrementalAlterConfigsRoute(configAdmin),
     ...aclRoutes(context.acls),
   ];

@@ -1,9 +1,10 @@
 import type { Host } from "../../../host/host.ts";
 import { must } from "../../../lib/assert.ts";
 import { createTopicConfigs } from "../../config/alter.ts";
-import { addPartitions, type AddPartitionsResult, type PartitionsToAdd } from "../../controller/add-partitions.ts";
+import { addPartitions, OVER_QUOTA, type AddPartitionsResult, type PartitionsToAdd } from "../../controller/add-partitions.ts";
 import type { Candidate } from "../../controller/assignment.ts";
 import { createTopic, planTopics, type CreatableTopic, type TopicPlan } from "../../controller/create-topics.ts";
+import type { RequestMeter } from "../../network/request-meter.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { queueTopicDeletion } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
@@ -29,6 +30,7 @@ export interface TopicAdminOptions {
 
 interface WriteOptions extends RunOptions {
   readonly validateOnly: boolean;
+  readonly meter?: RequestMeter | undefined;
 }
 
 /** How long an unresponsive broker may delay the response to a creation. */
@@ -74,7 +76,7 @@ export class TopicAdmin {
     }
   }
 
-  create(requested: readonly CreatableTopic[], options: { readonly validateOnly: boolean }): Promise<TopicOutcome[]> {
+  create(requested: readonly CreatableTopic[], options: WriteOptions): Promise<TopicOutcome[]> {
     return this.#create(requested, { ...options, brokers: this.#candidates() });
   }
 
@@ -114,6 +116,8 @@ export class TopicAdmin {
 
   async #write(plan: TopicPlan & { readonly kind: "create" }, options: WriteOptions): Promise<TopicOutcome> {
     const { zookeeper } = this.#options;
+    if (!options.validateOnly && options.meter?.admitMutations(plan.replicas.length) === false)
+      return failed(plan.name, ErrorCode.THROTTLING_QUOTA_EXCEEDED, OVER_QUOTA);
     const isTaken = options.validateOnly
       ? (await zookeeper.run(sendOne(exists(paths.topic(plan.name))))).code === ZkCode.OK
       : (await zookeeper.run(createTopic(plan), options)) !== ErrorCode.NONE;
@@ -122,8 +126,9 @@ export class TopicAdmin {
       : { kind: "done", plan };
   }
 
-  addPartitions(requested: PartitionsToAdd, validateOnly: boolean): Promise<AddPartitionsResult> {
-    return this.#options.zookeeper.run(addPartitions(requested, { brokers: this.#candidates(), validateOnly }));
+  addPartitions(requested: PartitionsToAdd, validateOnly: boolean, meter?: RequestMeter): Promise<AddPartitionsResult> {
+    const admits = (count: number): boolean => meter?.admitMutations(count) ?? true;
+    return this.#options.zookeeper.run(addPartitions(requested, { brokers: this.#candidates(), validateOnly, admits }));
   }
 
   /** Resolves with false if the topic does not exist. */

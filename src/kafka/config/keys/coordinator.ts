@@ -1,7 +1,5 @@
 import { boolean, className, int, long, longMax, oneOf, short } from "../../../lib/config/key.ts";
 
-const noQuotas = "quotas are not supported yet";
-
 /** Groups and their offsets. */
 export const groupKeys = {
   "group.min.session.timeout.ms": int(6000, { doc: "Minimum session timeout a consumer may request" }),
@@ -122,20 +120,17 @@ export const quotaKeys = {
   "quota.producer.default": long(longMax, {
     importance: "high",
     min: 1,
-    doc: "Legacy default quota for each producer, in bytes per second",
-    noEffect: noQuotas,
+    doc: "Bytes per second that each client id may produce, if no other quota applies to it",
   }),
   "quota.consumer.default": long(longMax, {
     importance: "high",
     min: 1,
-    doc: "Legacy default quota for each consumer, in bytes per second",
-    noEffect: noQuotas,
+    doc: "Bytes per second that each client id may fetch, if no other quota applies to it",
   }),
   "quota.window.num": int(11, {
     importance: "low",
     min: 1,
-    doc: "Number of samples kept for client quotas",
-    noEffect: noQuotas,
+    doc: "Number of windows, less one, for which client and connection quotas save up unused allowance",
   }),
   "replication.quota.window.num": int(11, {
     importance: "low",
@@ -151,14 +146,12 @@ export const quotaKeys = {
   "controller.quota.window.num": int(11, {
     importance: "low",
     min: 1,
-    doc: "Number of samples kept for controller mutation quotas",
-    noEffect: noQuotas,
+    doc: "Number of windows for which a controller mutation quota saves up unused allowance",
   }),
   "quota.window.size.seconds": int(1, {
     importance: "low",
     min: 1,
-    doc: "Length of one sample for client quotas",
-    noEffect: noQuotas,
+    doc: "Length of a window of client and connection quotas, and the longest throttle time for request time",
   }),
   "replication.quota.window.size.seconds": int(1, {
     importance: "low",
@@ -173,13 +166,12 @@ export const quotaKeys = {
   "controller.quota.window.size.seconds": int(1, {
     importance: "low",
     min: 1,
-    doc: "Length of one sample for controller mutation quotas",
-    noEffect: noQuotas,
+    doc: "Length of a window of controller mutation quotas",
   }),
   "client.quota.callback.class": className(null, {
     importance: "low",
     doc: "Java class that computes client quotas",
-    noEffect: "Java classes can't be loaded",
+    noEffect: "Java classes can't be loaded, so only the quotas in ZooKeeper and the two defaults apply",
   }),
 };
 

@@ -245,8 +245,7 @@ export const serverKeys = {
   "max.connection.creation.rate": int(2_147_483_647, {
     update: "cluster-wide",
     min: 0,
-    doc: "Maximum number of new connections per second",
-    noEffect: notYet,
+    doc: "Maximum number of new connections per second to the broker, or to one listener with the prefix listener.name.NAME",
   }),
   "connections.max.idle.ms": long(600_000, { doc: "Time without a request after which a connection is closed" }),
   "connection.failed.authentication.delay.ms": int(100, {

@@ -1,0 +1,68 @@
+import { errorCode, toError } from "../../../lib/error.ts";
+import { onCluster } from "../../network/authorizer.ts";
+import { route, type Route } from "../../network/request.ts";
+import { ErrorCode } from "../../protocol/error-codes.ts";
+import { alterClientQuotas } from "../../protocol/messages/alter-client-quotas.ts";
+import { describeClientQuotas } from "../../protocol/messages/describe-client-quotas.ts";
+import { entityFromFields, entityToFields, quotaFilterFromFields } from "../../protocol/quota-fields.ts";
+import { checkQuotaChanges } from "../../protocol/quotas.ts";
+import { changeQuotas, findQuotas } from "../../znodes/quotas.ts";
+import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+const SUCCESS = { errorCode: ErrorCode.NONE, errorMessage: null };
+
+const CODES: ReadonlyMap<string | undefined, ErrorCode> = new Map([
+  ["INVALID_REQUEST", ErrorCode.INVALID_REQUEST],
+  ["UNSUPPORTED_VERSION", ErrorCode.UNSUPPORTED_VERSION],
+  ["ERR_ZNODE", ErrorCode.UNKNOWN_SERVER_ERROR],
+]);
+
+/**
+ * DescribeClientQuotas and AlterClientQuotas, versions 0 and 1, on any broker. Both work on ZooKeeper; a change is in
+ * force once ZooKeeper has notified the brokers.
+ * Source: ZkAdminManager.describeClientQuotas and alterClientQuotas of Kafka 3.8.0.
+ */
+export function clientQuotaRoutes(zookeeper: Pick<ZooKeeperSession, "run">): Route[] {
+  return [
+    route(
+      describeClientQuotas,
+      () => [onCluster("DescribeConfigs")],
+      async (request) => {
+        try {
+          const entries = (await zookeeper.run(findQuotas(quotaFilterFromFields(request)))).map((quota) => ({
+            entity: entityToFields(quota.entity),
+            values: Object.entries(quota.values).map(([key, value]) => ({ key, value })),
+          }));
+          return { throttleTimeMs: 0, ...SUCCESS, entries };
+        } catch (error) {
+          return { throttleTimeMs: 0, ...failureOf(error), entries: null };
+        }
+      },
+    ),
+    route(
+      alterClientQuotas,
+      () => [onCluster("AlterConfigs")],
+      async (request) => {
+        const entries = [];
+        for (const { entity: fields, ops } of request.entries) {
+          try {
+            const entity = entityFromFields(fields);
+            const changes = new Map(ops.map(({ key, value, remove }) => [key, remove ? null : value]));
+            checkQuotaChanges(entity, changes);
+            if (!request.validateOnly) await zookeeper.run(changeQuotas(entity, changes));
+            entries.push({ ...SUCCESS, entity: fields });
+          } catch (error) {
+            entries.push({ ...failureOf(error), entity: fields });
+          }
+        }
+        return { throttleTimeMs: 0, entries };
+      },
+    ),
+  ];
+}
+
+function failureOf(error: unknown): { readonly errorCode: ErrorCode; readonly errorMessage: string } {
+  const code = CODES.get(errorCode(error));
+  if (code === undefined) throw error;
+  return { errorCode: code, errorMessage: toError(error).message };
+}
