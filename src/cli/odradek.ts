@@ -16,6 +16,7 @@ import { addGroups } from "./odradek/groups.ts";
 import { ExitCode } from "./odradek/io.ts";
 import { logs, type LogsOptions } from "./odradek/logs.ts";
 import { addProduce } from "./odradek/produce.ts";
+import { addQuotas } from "./odradek/quotas.ts";
 import { addRebalance } from "./odradek/rebalance.ts";
 import { status } from "./odradek/status.ts";
 import { addSubjectOptions, subjectOptions } from "./odradek/subject.ts";
@@ -131,6 +132,7 @@ addRebalance(program, DEFAULT_DIRECTORY, administering);
 addGroups(program, DEFAULT_DIRECTORY, administering);
 addTransactions(program, DEFAULT_DIRECTORY, administering);
 addAcls(program, DEFAULT_DIRECTORY, administering);
+addQuotas(program, DEFAULT_DIRECTORY, administering);
 
 program
   .command("zk [command...]")

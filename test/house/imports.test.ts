@@ -47,6 +47,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   "kafka/client": ["lib", "host", "codec", "kafka/protocol", "kafka/records"],
   "kafka/znodes": ["lib", "host", "kafka/protocol", "zookeeper/client"],
   "kafka/security/acl": ["lib", "host", "kafka/protocol", "kafka/network", "kafka/znodes"],
+  "kafka/security/quotas": ["lib", "host", "codec", "kafka/protocol", "kafka/config", "kafka/network"],
   "kafka/replication": [
     "lib",
     "host",

@@ -147,6 +147,10 @@ const inBoth = <P>(partition: P): { name: string; partitions: P[] }[] =>
   ["t", "u"].map((name) => ({ name, partitions: [partition] }));
 const offsets = inBoth({ partitionIndex: 0, committedOffset: 0, committedMetadata: "" });
 const indexes = ["t", "u"].map((name) => ({ name, partitionIndexes: [0] }));
+const bobsQuota = {
+  entity: [{ entityType: "user", entityName: "bob" }],
+  ops: [{ key: "producer_byte_rate", value: 1000, remove: false }],
+};
 const fetchBoth = fetchOf({ topic: "t" }, { topic: "u" });
 
 /** The stale epoch keeps an authorized request from changing anything. */
@@ -356,6 +360,14 @@ export const ROWS: readonly Row[] = [
   row(apis.incrementalAlterConfigs, 1, alterConfigs, ...configOutcomes("AlterConfigs")),
   row(apis.alterReplicaLogDirs, 1, { dirs: [{ path: "/none", topics: inBoth(0) }] }, both(CLUSTER), {
     "Alter Cluster": both("LOG_DIR_NOT_FOUND"),
+  }),
+  row(apis.describeClientQuotas, 0, { components: [], strict: false }, CLUSTER, {
+    "Describe Cluster": CLUSTER,
+    "DescribeConfigs Cluster": "OK",
+  }),
+  row(apis.alterClientQuotas, 0, { entries: [bobsQuota], validateOnly: true }, CLUSTER, {
+    "Alter Cluster": CLUSTER,
+    "AlterConfigs Cluster": "OK",
   }),
   row(apis.describeLogDirs, 2, { topics: null }, "OK", { "Describe Cluster": "logDir" }),
   row(

@@ -216,17 +216,23 @@ export class ClusterAdmin {
 
   /** Returns the results keyed by topic name. */
   async deleteTopics(names: readonly string[]): Promise<ReadonlyMap<string, Outcome>> {
-    const results = await this.#sendToController(
+    const outcomes = new Map<string, Outcome>();
+    let left = names;
+    await this.#sendToController(
       deleteTopics,
       (version) => ({
         ...(version >= TOPIC_STATES_FROM
-          ? { topics: names.map((name) => ({ name, topicId: ZERO_UUID })) }
-          : { topics: [], topicNames: [...names] }),
+          ? { topics: left.map((name) => ({ name, topicId: ZERO_UUID })) }
+          : { topics: [], topicNames: [...left] }),
         timeoutMs: this.#timeoutMs,
       }),
-      ({ responses }) => responses,
+      ({ responses }) => {
+        for (const result of responses) outcomes.set(result.name ?? "", outcomeOf(result));
+        left = responses.filter(isRetried).map(({ name }) => name ?? "");
+        return responses;
+      },
     );
-    return new Map(results.map((result) => [result.name ?? "", outcomeOf(result)]));
+    return outcomes;
   }
 
   async createPartitions(
@@ -335,7 +341,7 @@ export class ClusterAdmin {
     }
   }
 
-  /** Sends a request to the controller, and retries if a former controller returns NOT_CONTROLLER for the topics. */
+  /** Sends a request to the controller, and retries after a former controller or a mutation quota refused a topic. */
   async #sendToController<A extends Api, R extends { readonly errorCode: number }>(
     api: A,
     request: (version: number) => Input<A["request"]>,
@@ -345,7 +351,7 @@ export class ClusterAdmin {
     const client = this.#client;
     return client.retry(
       {
-        again: (results) => results.some(({ errorCode: code }) => code === ErrorCode.NOT_CONTROLLER),
+        again: (results) => results.some(isRetried),
         onAgain: () => client.forgetController(),
       },
       async () => {
@@ -357,6 +363,10 @@ export class ClusterAdmin {
       },
     );
   }
+}
+
+function isRetried({ errorCode: code }: { readonly errorCode: number }): boolean {
+  return code === ErrorCode.NOT_CONTROLLER || code === ErrorCode.THROTTLING_QUOTA_EXCEEDED;
 }
 
 interface Reassignment {

@@ -1,0 +1,112 @@
+import { readFileSync } from "node:fs";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { kafkaConfigs } from "../../src/cli/kafka/configs.ts";
+import { realHost } from "../../src/host/real/host.ts";
+import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import { apis } from "../../src/kafka/protocol/apis.ts";
+import { entityToFields } from "../../src/kafka/protocol/quota-fields.ts";
+import type { QuotaEntity } from "../../src/kafka/protocol/quotas.ts";
+import { PrintedIo } from "../support/admin-io.ts";
+import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { produceOf } from "../support/authorization-table.ts";
+import { jvm } from "../support/jvm.ts";
+import { KafkaCluster } from "../support/kafka-cluster.ts";
+import { eventually, run } from "../support/processes.ts";
+import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+
+const classPath = await apacheKafkaClassPath("2.7.1");
+const host = realHost({ logLevel: "silent" });
+const [APACHE, OURS] = [1, 2];
+
+describe.runIf(classPath !== undefined)("quotas beside Apache Kafka 2.7.1", () => {
+  let cluster: KafkaCluster;
+
+  async function connected<T>(id: number, clientId: string, work: (to: BrokerConnection) => Promise<T>): Promise<T> {
+    const { port } = cluster.broker(id);
+    const options = { host: "127.0.0.1", port, clientId, connectTimeoutMs: 10_000, requestTimeoutMs: 30_000 };
+    const connection = await BrokerConnection.connect(host, options);
+    return work(connection).finally(() => connection.close());
+  }
+
+  async function setQuota(id: number, entity: QuotaEntity, key: string, value: number): Promise<void> {
+    const entries = [{ entity: entityToFields(entity), ops: [{ key, value, remove: false }] }];
+    const response = await connected(id, "admin", (to) =>
+      to.send(apis.alterClientQuotas, 0, { entries, validateOnly: false }),
+    );
+    expect(response.entries).toMatchObject([{ errorCode: 0 }]);
+  }
+
+  async function java(mainClass: string, args: string): Promise<string> {
+    const { code, stdout, stderr } = await run("java", [...jvm(classPath ?? "", mainClass), ...args.split(" ")], {
+      timeoutMs: 60_000,
+    });
+    expect(code, stderr).toBe(0);
+    return stdout;
+  }
+
+  beforeAll(async () => {
+    const member = await startOurZooKeeper();
+    cluster = await KafkaCluster.plan(["apache", "odradek"], classPath ?? "", {
+      settings: { "quota.window.num": 2, "log.retention.ms": -1, "min.insync.replicas": 1 },
+      zookeeper: { connect: `127.0.0.1:${member.port}`, stop: () => member.stop() },
+    });
+    await cluster.broker(OURS).start();
+    await cluster.broker(APACHE).start();
+  });
+
+  afterAll(() => cluster.close());
+
+  test.each([
+    [APACHE, OURS],
+    [OURS, APACHE],
+  ])("a quota set on broker %i holds on broker %i", async (changed, asked) => {
+    const clientId = `app ${changed}/é`;
+    await setQuota(OURS, { ip: "192.0.2.1" }, "connection_creation_rate", 5);
+    await setQuota(changed, { user: "ANONYMOUS", clientId }, "producer_byte_rate", 10);
+    await eventually("a throttle time", async () => {
+      const response = await connected(asked, clientId, (to) => to.send(apis.produce, 8, produceOf(["none"])));
+      return response.throttleTimeMs > 0;
+    });
+  });
+
+  test("Apache's broker logs no error for the quota of an address", () => {
+    const log = readFileSync(cluster.broker(APACHE).logFile, "utf8");
+    expect(log).not.toContain("error processing change notification");
+  });
+
+  test("Apache's kafka-configs.sh works against our broker, and prints what ours does", async () => {
+    await cluster.broker(APACHE).stop();
+    const common = `--bootstrap-server ${cluster.broker(OURS).bootstrap} --user ANONYMOUS --client-defaults`;
+    for (const args of [`${common} --alter --add-config producer_byte_rate=100000`, `${common} --describe`]) {
+      const theirs = await java("kafka.admin.ConfigCommand", args);
+      const io = new PrintedIo(host);
+      expect(await kafkaConfigs(args.split(" "), io)).toBe(0);
+      expect(io.stdout).toBe(theirs);
+      expect(theirs).not.toBe("");
+    }
+  });
+
+  test("the Java producer and consumer are slowed", async () => {
+    await setQuota(OURS, { user: "ANONYMOUS", clientId: null }, "consumer_byte_rate", 100_000);
+    const { bootstrap } = cluster.broker(OURS);
+    const topics = [{ name: "t", numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }];
+    await connected(OURS, "admin", (to) =>
+      to.send(apis.createTopics, 5, { topics, timeoutMs: 20_000, validateOnly: false }),
+    );
+    const produced = await java(
+      "org.apache.kafka.tools.ProducerPerformance",
+      `--topic t --num-records 500 --record-size 1000 --throughput -1 --print-metrics --producer-props bootstrap.servers=${bootstrap}`,
+    );
+    // 500 kB at 100 kB/s, of which one second's worth is saved up.
+    expect(Number(/500 records sent, ([\d.]+) records\/sec/.exec(produced)?.[1])).toBeLessThan(135);
+    expect(Number(/produce-throttle-time-max:\S+\s+: ([\d.]+)/.exec(produced)?.[1])).toBeGreaterThan(0);
+
+    const startMs = host.clock.monotonicMs();
+    const consumed = await java(
+      "kafka.tools.ConsoleConsumer",
+      `--bootstrap-server ${bootstrap} --topic t --partition 0 --offset earliest --max-messages 500 --consumer-property enable.auto.commit=false`,
+    );
+    expect(consumed.trimEnd().split("\n")).toHaveLength(500);
+    expect(host.clock.monotonicMs() - startMs).toBeGreaterThan(3000);
+  });
+});
