@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { kafkaConfigs } from "../../src/cli/kafka/configs.ts";
 import { realHost } from "../../src/host/real/host.ts";
@@ -70,8 +69,8 @@ describe.runIf(classPath !== undefined)("quotas beside Apache Kafka 2.7.1", () =
   });
 
   test("Apache's broker logs no error for the quota of an address", () => {
-    const log = readFileSync(cluster.broker(APACHE).logFile, "utf8");
-    expect(log).not.toContain("error processing change notification");
+
+    expect(cluster.broker(APACHE).output).not.toContain("error processing change notification");
   });
 
   test("Apache's kafka-configs.sh works against our broker, and prints what ours does", async () => {
