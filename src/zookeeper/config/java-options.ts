@@ -1,22 +1,8 @@
 import { nearest } from "../../lib/config/read.ts";
+import { systemProperties, type Environment } from "../../lib/java-options.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
 import { hidden } from "../../lib/secrets.ts";
 import { commandLineKeys, memberKeys, propertyKeys, tlsKeys } from "./member-keys.ts";
-
-/** The environment variables that reach the JVM under Apache's scripts. Later ones take precedence. */
-const VARIABLES = [
-  "JAVA_TOOL_OPTIONS",
-  "JDK_JAVA_OPTIONS",
-  "KAFKA_HEAP_OPTS",
-  "KAFKA_JVM_PERFORMANCE_OPTS",
-  "KAFKA_GC_LOG_OPTS",
-  "KAFKA_JMX_OPTS",
-  "KAFKA_LOG4J_OPTS",
-  "KAFKA_OPTS",
-  "SERVER_JVMFLAGS",
-  "JVMFLAGS",
-  "_JAVA_OPTIONS",
-] as const;
 
 /** The config key that each option sets. */
 const OPTIONS: ReadonlyMap<string, string> = new Map([
@@ -29,15 +15,14 @@ const OPTIONS: ReadonlyMap<string, string> = new Map([
  * prefix. Apache's manual sets jute.maxbuffer and extendedTypesEnabled this way, and existing data may be unreadable
  * without them. An option that is meant for ZooKeeper but sets nothing keeps its `-D` in the key, and gets a warning.
  */
-export function readJavaOptions(environment: Readonly<Record<string, string | undefined>>): Properties {
+export function readJavaOptions(environment: Environment): Properties {
   const found = new Map<string, Property>();
-  for (const origin of VARIABLES) {
-    for (const [, option = "", value = ""] of (environment[origin] ?? "").matchAll(/(?<!\S)(-D[^\s=]+)=?(\S*)/g)) {
-      const key = OPTIONS.get(option);
-      if (key !== undefined) found.set(key, { key, value, origin, line: undefined });
-      else if (option.startsWith("-Dzookeeper.") || Object.hasOwn(memberKeys, option.slice(2)))
-        found.set(option, { key: option, value, written: hidden, origin, line: undefined });
-    }
+  for (const { name, value, origin } of systemProperties(environment)) {
+    const option = `-D${name}`;
+    const key = OPTIONS.get(option);
+    if (key !== undefined) found.set(key, { key, value, origin, line: undefined });
+    else if (name.startsWith("zookeeper.") || Object.hasOwn(memberKeys, name))
+      found.set(option, { key: option, value, written: hidden, origin, line: undefined });
   }
   return found;
 }
