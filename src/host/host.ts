@@ -6,6 +6,7 @@ import type { Logger } from "./log.ts";
 import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
 import type { Threads } from "./threads.ts";
+import type { Tls } from "./tls.ts";
 
 /**
  * A component's only access to the outside: time, network, disk, randomness, threads and logging. `host/real`
@@ -16,6 +17,7 @@ export interface Host {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly net: Network;
+  readonly tls: Tls;
   readonly disk: Disk;
   readonly fileIdentity: FileIdentity;
   readonly random: Random;

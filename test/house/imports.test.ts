@@ -40,11 +40,12 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   "zookeeper/client": ["lib", "host", "codec", "zookeeper/jute", "zookeeper/protocol"],
 
   "kafka/protocol": ["lib", "codec"],
-  "kafka/config": ["lib", "host", "kafka/protocol"],
+  "kafka/config": ["lib", "host", "kafka/protocol", "kafka/security"],
   "kafka/records": ["lib", "codec", "kafka/protocol"],
   "kafka/log": ["lib", "host", "codec", "kafka/protocol", "kafka/config", "kafka/records"],
-  "kafka/network": ["lib", "host", "codec", "kafka/protocol"],
-  "kafka/client": ["lib", "host", "codec", "kafka/protocol", "kafka/records"],
+  "kafka/security": ["lib", "host", "codec", "kafka/protocol"],
+  "kafka/network": ["lib", "host", "codec", "kafka/protocol", "kafka/security"],
+  "kafka/client": ["lib", "host", "codec", "kafka/protocol", "kafka/records", "kafka/security"],
   "kafka/znodes": ["lib", "host", "kafka/protocol", "zookeeper/client"],
   "kafka/replication": [
     "lib",
@@ -84,6 +85,7 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
     "kafka/config",
     "kafka/records",
     "kafka/log",
+    "kafka/security",
     "kafka/network",
     "kafka/client",
     "kafka/znodes",

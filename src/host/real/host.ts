@@ -13,6 +13,7 @@ import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
 import { threadedDataSync } from "./sync-thread.ts";
 import { realThreads } from "./threads.ts";
+import { realTls } from "./tls.ts";
 
 /** Matches Kafka's exit code when all log directories have failed, and ZooKeeper's ExitCode.UNEXPECTED_ERROR. */
 const EXIT_CODE_FAILED = 1;
@@ -47,6 +48,7 @@ export function realHost(options: RealHostOptions): RealHost {
     clock: realClock,
     timers,
     net: createNetwork(callbacks.enter, new ConnectionLimit(log.child("network"))),
+    tls: realTls,
     disk: fileCache.over(
       createDisk({
         enter: callbacks.enter,

@@ -241,7 +241,7 @@ interface Shared {
   readBuffer: Buffer | undefined;
 }
 
-class SocketConnection implements Connection {
+export class SocketConnection implements Connection {
   readonly remoteHost: string;
   readonly remotePort: number;
   readonly localHost: string;
@@ -249,6 +249,8 @@ class SocketConnection implements Connection {
   readonly #shared: Shared;
   readonly #onClosed: (() => void) | undefined;
   #socket: Socket;
+  /** Set after a TLS handshake, or the wait for one: the TCP socket, which `#socket` may be layered on. */
+  #transport: Socket | undefined;
   /** Writes queued in the current event-loop turn. */
   #writes: PendingWrite[] = [];
   #writeBytes = 0;
@@ -278,13 +280,36 @@ class SocketConnection implements Connection {
     return this.#socket.destroyed;
   }
 
+  /** For the TLS handshake, before `start`. */
+  get socket(): Socket {
+    return this.#socket;
+  }
+
+  /** Ends a handshake. Without `secure`, the connection stays in plaintext, with its first bytes already read. */
+  continueOn(secure: Socket | undefined, explain: (error: Error) => Error): void {
+    this.#transport = this.#socket;
+    if (secure === undefined) return;
+    this.#socket = secure.pause().on("error", (error) => {
+      this.#error ??= explain(error);
+      secure.destroy();
+    });
+  }
+
   start(handlers: ConnectionHandlers): void {
     const keeps = handlers.chunksAreBorrowed !== true;
-    // Handlers that keep chunks get a copy. That is cheaper than the 64 KB that Node would allocate for each read.
-    this.#readInto((this.#shared.readBuffer ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES)), (chunk) => {
-      this.#shared.enter();
-      if (!this.#ending) handlers.data(keeps ? Buffer.from(chunk) : chunk);
-    });
+    const memory = (this.#shared.readBuffer ??= Buffer.allocUnsafeSlow(READ_BUFFER_BYTES));
+    if (this.#transport === undefined) {
+      // Handlers that keep chunks get a copy. That is cheaper than the 64 KB that Node would allocate for each read.
+      this.#readInto(memory, (chunk) => {
+        this.#shared.enter();
+        if (!this.#ending) handlers.data(keeps ? Buffer.from(chunk) : chunk);
+      });
+    } else {
+      this.#socket.on("data", (chunk: Buffer) => {
+        this.#shared.enter();
+        if (!this.#ending) handlers.data(chunk);
+      });
+    }
     const socket = this.#socket;
     this.#drain = handlers.drain?.bind(handlers);
     socket.on("drain", () => {
@@ -390,7 +415,8 @@ class SocketConnection implements Connection {
   }
 
   reset(): void {
-    this.#socket.resetAndDestroy();
+    (this.#transport ?? this.#socket).resetAndDestroy();
+    if (this.#transport !== undefined) this.#socket.destroy();
   }
 }
 

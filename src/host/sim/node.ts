@@ -13,6 +13,7 @@ import type { DiskOptions, NodeFailure } from "./options.ts";
 import { simRandom } from "./random.ts";
 import { eventKinds, type Schedule } from "./schedule.ts";
 import { simThreads } from "./threads.ts";
+import { SimTls } from "./tls.ts";
 
 export interface NodeOptions {
   readonly schedule: Schedule;
@@ -121,10 +122,13 @@ export class SimNode {
     const log = simLogger({ tail: this.log, life, nowUs: () => schedule.nowUs });
     this.#life = life;
     this.#files = files;
+    const clock = lifeClock(this.clock, random.fork("clock"));
+    const timers = new SimTimers({ life, clock: this.clock, random: random.fork("timers"), lateMsMax: timerLateMsMax });
     this.#host = {
-      clock: lifeClock(this.clock, random.fork("clock")),
-      timers: new SimTimers({ life, clock: this.clock, random: random.fork("timers"), lateMsMax: timerLateMsMax }),
+      clock,
+      timers,
       net: new SimNetwork({ fabric, machine, life }),
+      tls: new SimTls(clock, timers),
       disk: files,
       fileIdentity: this.#fileIdentity,
       random: simRandom(random.fork("entropy")),

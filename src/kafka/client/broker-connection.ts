@@ -8,6 +8,7 @@ import { FrameDecoder } from "../../lib/frames.ts";
 import type { Api } from "../protocol/api.ts";
 import { encodeFrame } from "../protocol/frame.ts";
 import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../protocol/header.ts";
+import type { ClientSecurity } from "./security.ts";
 
 /** No broker sends a larger response, so a larger length means that the stream is out of sync. */
 const RESPONSE_BYTES_MAX = 0x7fff_ffff;
@@ -18,6 +19,8 @@ export interface BrokerConnectionOptions {
   readonly clientId: string;
   readonly connectTimeoutMs: number;
   readonly requestTimeoutMs: number;
+  /** Plaintext without authentication if undefined. */
+  readonly security?: ClientSecurity | undefined;
   /** Read large responses into the host's pooled buffers. The caller may release a buffer through any view of it. */
   readonly poolResponses?: boolean;
 }
@@ -60,14 +63,24 @@ export class BrokerConnection {
     });
   }
 
-  /** Rejects with ECONNREFUSED, ETIMEDOUT, ENOTFOUND, … */
+  /** Rejects with ECONNREFUSED, ETIMEDOUT, ENOTFOUND, …, or because TLS or authentication failed. */
   static async connect(host: Host, options: BrokerConnectionOptions): Promise<BrokerConnection> {
-    const connection = await host.net.connect({
-      host: options.host,
-      port: options.port,
-      timeoutMs: options.connectTimeoutMs,
-    });
-    return new BrokerConnection(host, options, connection);
+    const { tls, sasl } = options.security ?? {};
+    const timeoutMs = options.connectTimeoutMs;
+    let connection = await host.net.connect({ host: options.host, port: options.port, timeoutMs });
+    if (tls !== undefined) {
+      const { credentials, verifiesHostName } = tls;
+      const serverName = options.host;
+      ({ connection } = await host.tls.connect(connection, { credentials, serverName, verifiesHostName, timeoutMs }));
+    }
+    const opened = new BrokerConnection(host, options, connection);
+    try {
+      if (sasl !== undefined) await sasl.authenticate(opened, options);
+      return opened;
+    } catch (error) {
+      opened.close();
+      throw error;
+    }
   }
 
   get closed(): boolean {

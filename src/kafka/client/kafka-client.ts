@@ -10,6 +10,7 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./api-negotiation.ts";
+import type { ClientSecurity } from "./security.ts";
 
 export interface Endpoint {
   readonly host: string;
@@ -25,6 +26,8 @@ export interface KafkaClientOptions {
   readonly requestTimeoutMs: number;
   /** The total time allowed for retries. Defaults to twice `requestTimeoutMs`. */
   readonly retryTimeoutMs?: number;
+  /** Plaintext without authentication if undefined. */
+  readonly security?: ClientSecurity | undefined;
   /** Used to pick a broker when any will do. */
   readonly random: { below(bound: number): number };
 }
@@ -400,11 +403,12 @@ export class KafkaClient {
       if (!connection.closed) return connection;
       if (this.#connections.get(name) === existing) this.#connections.delete(name);
     }
-    const { clientId, requestTimeoutMs } = this.#options;
+    const { clientId, requestTimeoutMs, security } = this.#options;
     const opening = NegotiatedConnection.connect(this.host, {
       host: endpoint.host,
       port: endpoint.port,
       clientId,
+      security,
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
     });

@@ -10,7 +10,12 @@ import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } 
 import { brokerKeys } from "./broker-keys.ts";
 import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "./keys/log.ts";
 import { ownKeys } from "./keys/own.ts";
-import { listenerConnectionsMax, parseListenerKey } from "./listener-keys.ts";
+import {
+  listenerConnectionsMax,
+  parseListenerKey,
+  readListenerOverrides,
+  type ListenerOverride,
+} from "./listener-keys.ts";
 import type { Endpoint, SecurityProtocol } from "./listeners.ts";
 import { parseEndpoints, parseProtocolMap, securityProtocols, servedProtocols, splitList } from "./listeners.ts";
 import type { TopicConfig } from "./topic-config.ts";
@@ -24,6 +29,8 @@ interface Derived {
   readonly interBrokerListenerName: string;
   readonly interBrokerSecurityProtocol: SecurityProtocol;
   readonly controlPlaneListenerName: string | undefined;
+  /** Read them through `listenerConfig`. */
+  readonly listenerOverrides: readonly ListenerOverride[];
   /** Per-listener connection limits, by listener name. */
   readonly listenerConnectionsMax: ReadonlyMap<string, number>;
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
@@ -98,7 +105,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const topicDefaults = readTopicDefaults(reading, interBrokerProtocolVersion);
   const maxConnectionsPerIpOverrides = readPerIpOverrides(reading);
   const logDirs = splitList(values.logDirs ?? values.logDir);
-  const connectionsMax = listenerConnectionsMax(properties, reading);
+  const listenerOverrides = readListenerOverrides(properties, reading);
   checkNumbers(reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(
@@ -117,7 +124,8 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const config: BrokerConfig = {
     ...values,
     ...endpoints,
-    listenerConnectionsMax: connectionsMax,
+    listenerOverrides,
+    listenerConnectionsMax: listenerConnectionsMax(listenerOverrides),
     maxConnectionsPerIpOverrides,
     queuedMaxRequestBytes:
       values.queuedMaxRequestBytes <= 0
@@ -193,7 +201,7 @@ function readListeners(reading: Reading): Listeners {
     reading.expect(
       servedProtocols.includes(securityProtocol),
       listenersKeys,
-      `${listenerName} uses ${securityProtocol}, but TLS and SASL listeners are not supported yet`,
+      `${listenerName} uses ${securityProtocol}, but SASL listeners are not supported yet`,
     );
   }
 

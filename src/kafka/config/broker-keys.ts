@@ -1,7 +1,9 @@
 import { groupKeys, quotaKeys, transactionKeys } from "./keys/coordinator.ts";
 import { fetchKeys, logKeys, metricKeys, replicationKeys } from "./keys/log.ts";
+import { saslKeys } from "./keys/sasl.ts";
 import { securityKeys } from "./keys/security.ts";
 import { serverKeys } from "./keys/server.ts";
+import { sslKeys } from "./keys/ssl.ts";
 
 /**
  * Every config of a Kafka 2.7.1 broker (core/src/main/scala/kafka/server/KafkaConfig.scala; update modes from
@@ -16,6 +18,8 @@ export const brokerKeys = {
   ...fetchKeys,
   ...metricKeys,
   ...quotaKeys,
+  ...sslKeys,
+  ...saslKeys,
   ...securityKeys,
 };
 

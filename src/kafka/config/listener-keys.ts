@@ -1,3 +1,4 @@
+import { camelCase } from "../../lib/config/key.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
 import { brokerKeys, type BrokerKey } from "./broker-keys.ts";
 
@@ -42,17 +43,48 @@ interface Notes {
   warn(property: Property, message: string): void;
 }
 
-/** Validates all per-listener configs, and returns their max.connections values by listener name. */
-export function listenerConnectionsMax(properties: Properties, notes: Notes): ReadonlyMap<string, number> {
-  const limits = new Map<string, number>();
+export interface ListenerOverride extends ListenerKey {
+  readonly value: unknown;
+}
+
+/** Validates and parses all per-listener configs. */
+export function readListenerOverrides(properties: Properties, notes: Notes): readonly ListenerOverride[] {
+  const overrides: ListenerOverride[] = [];
   for (const property of properties.values()) {
     const parsed = parseListenerKey(property.key);
     if (parsed === undefined) continue;
     const key = brokerKeys[parsed.key];
     const setting = key.parse(property.value);
     if (setting === undefined) notes.addProblem(property, `expected ${key.allowed}`);
-    else if (parsed.key === "max.connections") limits.set(parsed.listenerName, Number(setting.value));
-    else notes.warn(property, `has no effect: ${key.reason ?? "this config is not supported per listener"}`);
+    else if (key.effect !== "no effect" && PER_LISTENER.test(parsed.key)) {
+      if (key.effect === "refused" && setting.text !== key.default?.text) notes.addProblem(property, key.reason ?? "");
+      overrides.push({ ...parsed, value: setting.value });
+    } else notes.warn(property, `has no effect: ${key.reason ?? "this config is not supported per listener"}`);
   }
-  return limits;
+  return overrides;
+}
+
+const PER_LISTENER = /^(ssl\.|sasl\.|(max\.connections|connections\.max\.reauth\.ms|principal\.builder\.class)$)/;
+
+/** The max.connections values by listener name. */
+export function listenerConnectionsMax(overrides: readonly ListenerOverride[]): ReadonlyMap<string, number> {
+  const limits = overrides.filter(({ key }) => key === "max.connections");
+  return new Map(limits.map(({ listenerName, value }) => [listenerName, Number(value)]));
+}
+
+/**
+ * The config as one listener sees it: `listener.name.<name>.<key>` replaces `<key>`, and with `mechanism`,
+ * `listener.name.<name>.<mechanism>.<key>` replaces both. It copies the config, so keep the result.
+ */
+export function listenerConfig<Config extends { readonly listenerOverrides: readonly ListenerOverride[] }>(
+  config: Config,
+  listenerName: string,
+  mechanism?: string,
+): Config {
+  const own = config.listenerOverrides.filter((override) => override.listenerName === listenerName);
+  const applied = [
+    ...own.filter((override) => override.mechanism === undefined),
+    ...own.filter((override) => mechanism !== undefined && override.mechanism === mechanism.toLowerCase()),
+  ];
+  return { ...config, ...Object.fromEntries(applied.map(({ key, value }) => [camelCase(key), value])) };
 }

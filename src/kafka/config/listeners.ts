@@ -1,4 +1,8 @@
 import { repeated } from "../../lib/repeated.ts";
+import { securityProtocols, type SecurityProtocol } from "../protocol/security-protocol.ts";
+
+export { securityProtocols, type SecurityProtocol };
+
 /** An endpoint in configs, znodes and responses. Source: core/src/main/scala/kafka/cluster/EndPoint.scala. */
 export interface Endpoint {
   /** Upper case. */
@@ -10,11 +14,8 @@ export interface Endpoint {
   readonly securityProtocol: SecurityProtocol;
 }
 
-export const securityProtocols = ["PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"] as const;
-export type SecurityProtocol = (typeof securityProtocols)[number];
-
 /** The security protocols that listeners currently support. */
-export const servedProtocols: readonly SecurityProtocol[] = ["PLAINTEXT"];
+export const servedProtocols: readonly SecurityProtocol[] = ["PLAINTEXT", "SSL"];
 
 /** A parsed value, with one message for each problem found. */
 export interface Parsed<T> {

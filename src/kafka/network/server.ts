@@ -25,6 +25,8 @@ import type { ConnectionQuotas } from "./connection-quotas.ts";
 import { errorReply } from "./error-response.ts";
 import { RequestQueueLimit } from "./request-queue-limit.ts";
 import { RequestMetrics, type ApiMetrics } from "./request-metrics.ts";
+import { acceptTls, type ListenerTls } from "./secure-accept.ts";
+import type { SecurityProtocol } from "../protocol/security-protocol.ts";
 import type { Api } from "../protocol/api.ts";
 
 /** The most requests of one connection that wait to be handled, and the most that are in flight. */
@@ -40,6 +42,10 @@ const LOGGED_DENIALS_MAX = 10;
 
 export interface ServerOptions {
   readonly listenerName: string;
+  /** PLAINTEXT if undefined. */
+  readonly securityProtocol?: SecurityProtocol;
+  /** Set for SSL and SASL_SSL. */
+  readonly tls?: ListenerTls | undefined;
   readonly host: string | undefined;
   readonly port: number;
   /** socket.request.max.bytes */
@@ -72,6 +78,8 @@ export class Server {
   readonly #budget: RequestBudget;
   readonly #queueLimit: RequestQueueLimit;
   readonly #connections = new Set<ServerConnection>();
+  /** Connections in their TLS handshake. They count towards the connection limits. */
+  readonly #handshaking = new Set<Connection>();
   #listener: Listener | undefined;
   #idleTimer: Timer | undefined;
   #connectionCount = 0;
@@ -88,7 +96,7 @@ export class Server {
   }
 
   get connectionCount(): number {
-    return this.#connections.size;
+    return this.#connections.size + this.#handshaking.size;
   }
 
   get port(): number {
@@ -114,21 +122,45 @@ export class Server {
   async close(): Promise<void> {
     this.#idleTimer?.cancel();
     await this.#listener?.close();
+    for (const connection of this.#handshaking) connection.destroy();
     for (const connection of this.#connections) connection.close();
   }
 
   #accept(connection: Connection): void {
-    const { quotas, connectionsMax } = this.#options;
+    const { quotas, connectionsMax, tls } = this.#options;
     const { remoteHost } = connection;
-    if (this.#connections.size >= connectionsMax || quotas?.take(remoteHost) === false) {
+    if (this.connectionCount >= connectionsMax || quotas?.take(remoteHost) === false) {
       this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
-        open: this.#connections.size,
+        open: this.connectionCount,
         openFromThere: quotas?.countOf(remoteHost),
       });
       connection.destroy();
       return;
     }
+    if (tls === undefined) this.#serve(connection, ANONYMOUS);
+    else void this.#secure(connection, tls);
+  }
+
+  async #secure(accepted: Connection, tls: ListenerTls): Promise<void> {
+    this.#handshaking.add(accepted);
+    const secured = await acceptTls(this.#host, accepted, tls).catch((error: unknown) => {
+      this.#options.quotas?.release(accepted.remoteHost);
+      // Health checks connect and leave without a word.
+      this.#log[errorCode(error) === "ECONNRESET" ? "debug" : "info"]("Failed authentication", {
+        listener: this.#options.listenerName,
+        from: accepted.remoteHost,
+        reason: toError(error).message,
+      });
+    });
+    this.#handshaking.delete(accepted);
+    if (secured !== undefined) this.#serve(secured.connection, secured.principal);
+  }
+
+  /** `principal` is the transport's: that of the client's certificate, or ANONYMOUS. */
+  #serve(connection: Connection, principal: Principal): void {
+    const { quotas } = this.#options;
+    const { remoteHost } = connection;
     const number = this.#connectionCount++;
     const id = `${connection.localHost}:${connection.localPort}-${connection.remoteHost}:${connection.remotePort}-${number}`;
     const served = new ServerConnection({
@@ -141,7 +173,7 @@ export class Server {
       requestBytesMax: this.#options.requestBytesMax,
       budget: this.#budget,
       queueLimit: this.#queueLimit,
-      principal: ANONYMOUS,
+      principal,
       authorizer: this.#options.authorizer ?? allowAll,
       routes: this.#routes,
       metrics: this.#metrics,

@@ -3,6 +3,7 @@ import { errorCode } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { NegotiatedConnection } from "../../client/api-negotiation.ts";
 import type { BrokerEndpoint } from "../../client/controller-link.ts";
+import type { ClientSecurity } from "../../client/security.ts";
 import { endpointOf } from "../metadata/endpoints.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 
@@ -13,6 +14,7 @@ export interface Peers {
   readonly metadata: MetadataCache;
   /** The inter-broker listener. */
   readonly listenerName: string;
+  readonly security?: ClientSecurity;
   readonly requestTimeoutMs: number;
 }
 
@@ -120,12 +122,13 @@ export class PeerRequests<Item, Result> {
   }
 
   #connect({ host: address, port }: BrokerEndpoint): Promise<NegotiatedConnection> {
-    const { host, brokerId, requestTimeoutMs } = this.#peers;
+    const { host, brokerId, requestTimeoutMs, security } = this.#peers;
     const clientId = `broker-${brokerId}-${this.#protocol.name}`;
     return NegotiatedConnection.connect(host, {
       host: address,
       port,
       clientId,
+      security,
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
     });

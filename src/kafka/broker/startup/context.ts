@@ -1,12 +1,14 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { ClientSecurity } from "../../client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
+import type { BrokerTls } from "../security/listener-tls.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
 import type { TopicConfigs } from "../settings/topic-configs.ts";
 
@@ -23,6 +25,9 @@ export interface StartupContext {
   readonly config: BrokerConfig;
   readonly settings: BrokerSettings;
   readonly topicConfigs: TopicConfigs;
+  readonly tls: BrokerTls;
+  /** For every connection to another broker. */
+  readonly interBrokerSecurity: ClientSecurity;
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
   readonly authorizer: Authorizer;

@@ -44,7 +44,7 @@ export function createCoordinators(
   replication.onLeadershipChange(offsetsTopic.name, (partition, leaderEpoch) => groups.onRole(partition, leaderEpoch));
 
   const { requestTimeoutMs, interBrokerListenerName: listenerName } = config;
-  const peers = { host, brokerId, metadata, listenerName, requestTimeoutMs };
+  const peers = { host, brokerId, metadata, listenerName, requestTimeoutMs, security: context.interBrokerSecurity };
   const producerIds = new ProducerIds(zookeeper, brokerId);
   const markerWriter = new MarkerWriter({ host, replicas, inSyncMin, groups, timeoutMs: requestTimeoutMs });
   const markerSender = new MarkerSender({ peers, writer: markerWriter, zookeeper });

@@ -10,13 +10,14 @@ export function findController({ metadata, config, membership }: StartupContext)
 
 /** Opens a link for requests to or from the controller. */
 export function openControlLink(
-  { host, brokerId, config }: StartupContext,
+  { host, brokerId, config, interBrokerSecurity }: StartupContext,
   { host: address, port }: { readonly host: string; readonly port: number },
 ): BrokerLink {
   return new BrokerLink(host, {
     host: address,
     port,
     clientId: String(brokerId),
+    security: interBrokerSecurity,
     connectTimeoutMs: config.controllerSocketTimeoutMs,
     requestTimeoutMs: config.controllerSocketTimeoutMs,
   });

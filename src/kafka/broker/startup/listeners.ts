@@ -51,13 +51,15 @@ export async function bindListeners(
 }
 
 function serverOptions(
-  { settings, authorizer }: StartupContext,
+  { settings, authorizer, tls }: StartupContext,
   endpoint: Endpoint,
   shared: SharedLimits,
 ): ServerOptions {
   const { config } = settings;
   return {
     listenerName: endpoint.listenerName,
+    securityProtocol: endpoint.securityProtocol,
+    tls: tls.server(endpoint.listenerName),
     host: endpoint.host === "" ? undefined : endpoint.host,
     port: endpoint.port,
     requestBytesMax: config.socketRequestMaxBytes,

@@ -89,7 +89,7 @@ export function createReplication(context: StartupContext, storage: Storage): Re
 }
 
 function createFetchers(
-  { host, brokerId, config, metadata }: StartupContext,
+  { host, brokerId, config, metadata, interBrokerSecurity }: StartupContext,
   tasks: TaskGroup,
   throttles: Throttles,
 ): ReplicaFetchers {
@@ -114,6 +114,7 @@ function createFetchers(
         host: at.host,
         port: at.port,
         clientId,
+        security: interBrokerSecurity,
         connectTimeoutMs: config.replicaSocketTimeoutMs,
         requestTimeoutMs: config.requestTimeoutMs,
         poolResponses: true,

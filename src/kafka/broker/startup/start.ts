@@ -22,6 +22,7 @@ import { register } from "./registration.ts";
 import { createReplication } from "./replication.ts";
 import { createRoutes } from "./routes.ts";
 import { RunState } from "./run-state.ts";
+import { loadSecurity } from "./security.ts";
 import type { ShutdownSteps } from "./shutdown-steps.ts";
 import { openStorage } from "./storage.ts";
 import { createTopicAdmin } from "./topics.ts";
@@ -68,6 +69,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
   const membership: Membership = { brokerEpoch: -1, controller: undefined };
+  const configs = await loadConfigs(brokerId, options, zookeeper, log);
   const context: StartupContext = {
     host,
     log,
@@ -75,7 +77,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     clusterId,
     zookeeper,
     zookeeperTasks: connection.tasks,
-    ...(await loadConfigs(brokerId, options, zookeeper, log)),
+    ...configs,
+    ...(await loadSecurity(host, configs.settings)),
     metadata: new MetadataCache(),
     topicIds: new TopicIds(zookeeper, clusterId),
     authorizer: options.authorizer ?? allowAll,

@@ -1,0 +1,144 @@
+import type { X509Certificate } from "node:crypto";
+import { isIP, type Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+import { assert } from "../../lib/assert.ts";
+import { errorCode, toError } from "../../lib/error.ts";
+import type { Connection } from "../net.ts";
+import { beginsHandshake, type SecuredConnection, type Tls } from "../tls.ts";
+import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError } from "../tls/errors.ts";
+import { hostNameError, peerCertificate, subjectOf } from "../tls/peer-certificate.ts";
+import { SocketConnection } from "./net.ts";
+import { nodeTls, secureContext } from "./tls-context.ts";
+import { explainTlsError } from "./tls-errors.ts";
+
+export const realTls: Tls = {
+  check: (credentials) => void secureContext(credentials),
+
+  accept(connection, { credentials, clientAuth, timeoutMs, allowsPlaintext }) {
+    const peer = `${connection.remoteHost}:${connection.remotePort}`;
+    return handshake(connection, { peer, side: "server", timeoutMs }, ({ tcp, secure, fail, finish }) => {
+      const begin = (): void => {
+        const socket = new (nodeTls().TLSSocket)(tcp, {
+          isServer: true,
+          secureContext: secureContext(credentials),
+          requestCert: clientAuth !== "none",
+          // Makes OpenSSL refuse a client without a certificate. It leaves the verdict on a certificate to us.
+          rejectUnauthorized: clientAuth === "required",
+        });
+        secure(socket);
+        socket.once("secure", () => {
+          const certificate = socket.getPeerX509Certificate();
+          if (certificate === undefined && clientAuth === "required")
+            fail(tlsError("ERR_TLS_CERTIFICATE_REQUIRED", peer, "it sent no certificate"));
+          else finish(certificate, certificate === undefined ? undefined : trustError(socket, certificate, peer));
+        });
+      };
+      tcp.once("data", (first: Buffer) => {
+        tcp.pause();
+        tcp.unshift(first);
+        if (beginsHandshake(first)) begin();
+        else if (allowsPlaintext === true) finish(undefined, undefined);
+        else {
+          tcp.write(PLAINTEXT_ALERT);
+          fail(tlsError("ERR_TLS_PLAINTEXT", peer, "it sent plaintext to a TLS port"));
+        }
+      });
+      tcp.resume();
+    });
+  },
+
+  connect(connection, { credentials, serverName, verifiesHostName, timeoutMs }) {
+    const peer = `${serverName}:${connection.remotePort}`;
+    return handshake(connection, { peer, side: "client", timeoutMs }, ({ tcp, secure, fail, finish }) => {
+      const socket = nodeTls().connect({
+        socket: tcp,
+        secureContext: secureContext(credentials),
+        ...(isIP(serverName) === 0 && { servername: serverName }),
+        // Trust and the host name are checked below, where the certificate is at hand for the message.
+        rejectUnauthorized: false,
+        checkServerIdentity: () => undefined,
+      });
+      secure(socket);
+      socket.once("secureConnect", () => {
+        const certificate = socket.getPeerX509Certificate();
+        if (certificate === undefined) return fail(tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate"));
+        finish(
+          certificate,
+          trustError(socket, certificate, peer) ??
+            (verifiesHostName ? hostNameError(certificate, serverName, peer) : undefined),
+        );
+      });
+    });
+  },
+};
+
+interface Steps {
+  readonly tcp: Socket;
+  /** Continues the handshake on a TLS socket over `tcp`. */
+  readonly secure: (socket: TLSSocket) => void;
+  readonly fail: (error: Error) => void;
+  /** Succeeds unless there is an error. */
+  readonly finish: (certificate: X509Certificate | undefined, error: Error | undefined) => void;
+}
+
+function handshake(
+  connection: Connection,
+  { peer, side, timeoutMs }: { readonly peer: string; readonly side: "client" | "server"; readonly timeoutMs: number },
+  run: (steps: Steps) => void,
+): Promise<SecuredConnection> {
+  assert(connection instanceof SocketConnection, "TLS needs a connection of the real host");
+  const tcp = connection.socket;
+  return new Promise((resolve, reject) => {
+    let tls: TLSSocket | undefined;
+    let isSettled = false;
+    const timer = setTimeout(() => fail(handshakeTimeout(peer, timeoutMs)), timeoutMs);
+    const settle = (): boolean => {
+      clearTimeout(timer);
+      const isFirst = !isSettled;
+      isSettled = true;
+      return isFirst;
+    };
+    const fail = (error: Error): void => {
+      if (!settle()) return;
+      tls?.destroy();
+      tcp.destroy();
+      reject(error);
+    };
+    const closed = (): void => fail(handshakeClosed(peer, side));
+    const secure = (socket: TLSSocket): void => {
+      tls = socket;
+      // Until then, Node reports the errors of a server's socket only under this name.
+      for (const event of ["error", "_tlsError"])
+        socket.on(event, (error: Error) =>
+          errorCode(error)?.startsWith("ERR_") === true ? fail(explainTlsError(error, peer)) : closed(),
+        );
+      socket.on("end", closed).on("close", closed);
+    };
+    const finish: Steps["finish"] = (certificate, error) => {
+      if (error !== undefined) return fail(error);
+      if (!settle()) return;
+      connection.continueOn(tls, (failure) => explainTlsError(failure, peer));
+      resolve({ connection, isEncrypted: tls !== undefined, peer: certificate && peerCertificate(certificate) });
+    };
+    tcp.on("end", closed).on("close", closed);
+    try {
+      if (tcp.destroyed) closed();
+      else run({ tcp, secure, fail, finish });
+    } catch (error) {
+      fail(toError(error));
+    }
+  });
+}
+
+/** OpenSSL's verdict on the peer's chain. Node publishes it only for the sockets of its own servers. */
+function trustError(socket: TLSSocket, certificate: X509Certificate, peer: string): Error | undefined {
+  const error = (socket as unknown as { ssl: { verifyError(): Error | null | undefined } }).ssl.verifyError();
+  if (error === null || error === undefined) return undefined;
+  const what = `its certificate ${subjectOf(certificate)}`;
+  const dates = `(it is valid from ${certificate.validFrom} to ${certificate.validTo})`;
+  const code = errorCode(error);
+  if (code === "CERT_HAS_EXPIRED")
+    return tlsError("ERR_TLS_EXPIRED", peer, `${what} or an issuer has expired ${dates}`);
+  if (code === "CERT_NOT_YET_VALID") return tlsError("ERR_TLS_EXPIRED", peer, `${what} is not valid yet ${dates}`);
+  return tlsError("ERR_TLS_UNTRUSTED", peer, `${what} is not trusted (${error.message})`);
+}

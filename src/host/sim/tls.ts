@@ -1,0 +1,153 @@
+import { X509Certificate } from "node:crypto";
+import { OperationalError } from "../../lib/error.ts";
+import type { Clock, Timers } from "../clock.ts";
+import type { Connection } from "../net.ts";
+import {
+  beginsHandshake,
+  type ClientAuth,
+  type SecuredConnection,
+  type Tls,
+  type TlsAcceptOptions,
+  type TlsConnectOptions,
+  type TlsCredentials,
+} from "../tls.ts";
+import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError, type TlsErrorCode } from "../tls/errors.ts";
+import { hostNameError, peerCertificate, subjectOf } from "../tls/peer-certificate.ts";
+import { HeldConnection } from "./held-connection.ts";
+
+/** Begins like a real record, so that a plaintext peer reacts as it would to one. */
+const RECORD_START = Buffer.of(0x16, 0x03, 0x03, 0x00);
+/** Every message has this size, so that a run does not depend on the lengths of its certificates. */
+const MESSAGE_BYTES = 16 * 1024;
+
+interface Message {
+  readonly versions?: readonly string[];
+  readonly chain?: readonly string[] | undefined;
+  readonly clientAuth?: ClientAuth;
+  readonly refusal?: { readonly code: TlsErrorCode; readonly what: string };
+}
+
+/**
+ * A model of TLS: two round trips exchange real certificates, and each side checks versions, trust, validity dates and
+ * the host name. Nothing is encrypted, cipher suites are ignored, and no public authority is trusted.
+ */
+export class SimTls implements Tls {
+  readonly #clock: Clock;
+  readonly #timers: Timers;
+
+  constructor(clock: Clock, timers: Timers) {
+    this.#clock = clock;
+    this.#timers = timers;
+  }
+
+  check({ versions }: TlsCredentials): void {
+    if (versions.length === 0) throw new OperationalError("ERR_TLS_SETTINGS", "no TLS version is enabled");
+  }
+
+  accept(connection: Connection, options: TlsAcceptOptions): Promise<SecuredConnection> {
+    const { credentials, clientAuth } = options;
+    const peer = `${connection.remoteHost}:${connection.remotePort}`;
+    const held = new HeldConnection(connection, () => handshakeClosed(peer, "server"));
+    const refuse = (code: TlsErrorCode, what: string, told: string): Error => {
+      send(held, { refusal: { code, what: told } });
+      return tlsError(code, peer, what);
+    };
+    return this.#limit(held, peer, options.timeoutMs, async () => {
+      if (!beginsHandshake(await held.peek(1))) {
+        if (options.allowsPlaintext === true) return { connection: held, isEncrypted: false, peer: undefined };
+        held.write(PLAINTEXT_ALERT);
+        throw tlsError("ERR_TLS_PLAINTEXT", peer, "it sent plaintext to a TLS port");
+      }
+      const hello = await receive(held, peer);
+      if (!credentials.versions.some((version) => hello.versions?.includes(version) === true))
+        throw refuse("ERR_TLS_HANDSHAKE", "no common TLS version", "no common TLS version");
+      send(held, { chain: credentials.identity?.chain, clientAuth });
+      const chain = certificates((await receive(held, peer)).chain);
+      const [leaf] = chain;
+      if (leaf === undefined && clientAuth === "required")
+        throw refuse("ERR_TLS_CERTIFICATE_REQUIRED", "it sent no certificate", "it requires a client certificate");
+      const problem = leaf === undefined ? undefined : this.#verify(leaf, chain, credentials);
+      if (problem !== undefined) throw refuse(...problem, "it rejected this side's certificate");
+      send(held, {});
+      return { connection: held, isEncrypted: true, peer: leaf === undefined ? undefined : peerCertificate(leaf) };
+    });
+  }
+
+  connect(connection: Connection, options: TlsConnectOptions): Promise<SecuredConnection> {
+    const { credentials, serverName } = options;
+    const peer = `${serverName}:${connection.remotePort}`;
+    const held = new HeldConnection(connection, () => handshakeClosed(peer, "client"));
+    return this.#limit(held, peer, options.timeoutMs, async () => {
+      send(held, { versions: credentials.versions });
+      const hello = await receive(held, peer);
+      const chain = certificates(hello.chain);
+      const [leaf] = chain;
+      if (leaf === undefined) throw tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate");
+      const problem = this.#verify(leaf, chain, credentials);
+      if (problem !== undefined) throw tlsError(problem[0], peer, problem[1]);
+      const wrongName = options.verifiesHostName ? hostNameError(leaf, serverName, peer) : undefined;
+      if (wrongName !== undefined) throw wrongName;
+      send(held, { chain: hello.clientAuth === "none" ? undefined : credentials.identity?.chain });
+      await receive(held, peer);
+      return { connection: held, isEncrypted: true, peer: peerCertificate(leaf) };
+    });
+  }
+
+  async #limit(
+    held: HeldConnection,
+    peer: string,
+    timeoutMs: number,
+    handshake: () => Promise<SecuredConnection>,
+  ): Promise<SecuredConnection> {
+    const timer = this.#timers.after(timeoutMs, () => held.fail(handshakeTimeout(peer, timeoutMs)));
+    try {
+      return await handshake();
+    } catch (error) {
+      held.end();
+      throw error;
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #verify(
+    leaf: X509Certificate,
+    chain: readonly X509Certificate[],
+    credentials: TlsCredentials,
+  ): readonly [TlsErrorCode, string] | undefined {
+    const trusted = certificates(credentials.trusted);
+    const now = this.#clock.wallMs();
+    for (const [index, certificate] of chain.entries()) {
+      if (now > Date.parse(certificate.validTo))
+        return ["ERR_TLS_EXPIRED", `its certificate ${subjectOf(certificate)} has expired`];
+      if (now < Date.parse(certificate.validFrom))
+        return ["ERR_TLS_EXPIRED", `its certificate ${subjectOf(certificate)} is not valid yet`];
+      if (trusted.some((one) => one.raw.equals(certificate.raw) || isSignedBy(certificate, one))) return undefined;
+      const next = chain[index + 1];
+      if (next?.ca !== true || !isSignedBy(certificate, next)) break;
+    }
+    return ["ERR_TLS_UNTRUSTED", `its certificate ${subjectOf(leaf)} is not trusted`];
+  }
+}
+
+function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+}
+
+function certificates(pems: readonly string[] = []): X509Certificate[] {
+  return pems.map((pem) => new X509Certificate(pem));
+}
+
+function send(held: HeldConnection, message: Message): void {
+  const bytes = Buffer.alloc(MESSAGE_BYTES, " ");
+  bytes.write(JSON.stringify(message), RECORD_START.copy(bytes));
+  held.write(bytes);
+}
+
+async function receive(held: HeldConnection, peer: string): Promise<Message> {
+  if (!(await held.peek(RECORD_START.length)).equals(RECORD_START))
+    throw tlsError("ERR_TLS_PLAINTEXT", peer, "it answered in plaintext");
+  const message = JSON.parse((await held.take(MESSAGE_BYTES)).toString("utf8", RECORD_START.length)) as Message;
+  if (message.refusal !== undefined) throw tlsError(message.refusal.code, peer, message.refusal.what);
+  return message;
+}
