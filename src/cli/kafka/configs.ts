@@ -1,5 +1,5 @@
-import { throwIfFailed, type Admin } from "../../admin/admin.ts";
-import { alterConfigs, describeConfigs, parseConfigs } from "../../admin/configs.ts";
+import { throwIfFailed } from "../../admin/admin.ts";
+import { alterConfigs, describeConfigs, parseConfigs, type ConfigEdit } from "../../admin/configs.ts";
 import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
 import { errorText, toError } from "../../lib/error.ts";
@@ -17,30 +17,35 @@ import {
   type Script,
 } from "./admin-script.ts";
 import { fileOption, ScriptExit } from "./script.ts";
+import { alterUser, describeUsers } from "./user-configs.ts";
 
 /** kafka-configs.sh. Source of flags and outputs: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
 
-const TYPES: ReadonlyMap<string, ConfigResourceType> = new Map([
+type EntityType = ConfigResourceType | "user";
+
+const TYPES: ReadonlyMap<string, EntityType> = new Map([
   ["topics", "topic"],
   ["brokers", "broker"],
   ["broker-loggers", "broker-logger"],
+  ["users", "user"],
 ]);
 const NO_QUOTAS =
-  "users, quotas and client metrics are not supported yet: only topics, brokers and broker-loggers have configs";
+  "quotas and client metrics are not supported yet: only topics, brokers, broker-loggers and users have configs";
 
 /** One resource, or all of its type. */
 interface Entity {
-  readonly type: ConfigResourceType;
+  readonly type: EntityType;
   /** "" for the cluster-wide default; undefined if no name is given. */
   readonly name: string | undefined;
 }
 
 /** Shorthand flags that give both the entity type and its name. */
-const SHORT: readonly { readonly flag: string; readonly type: ConfigResourceType }[] = [
+const SHORT: readonly { readonly flag: string; readonly type: EntityType }[] = [
   { flag: "topic", type: "topic" },
   { flag: "broker", type: "broker" },
   { flag: "broker-logger", type: "broker-logger" },
   { flag: "broker-defaults", type: "broker" },
+  { flag: "user", type: "user" },
 ];
 const LONG = ["entity-type", "entity-name", "entity-default"];
 
@@ -48,13 +53,14 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
   ...CONNECTION_OR_ZOOKEEPER_SPECS,
   { name: "describe", arg: "none", help: "Show configs." },
   { name: "alter", arg: "none", help: "Change configs." },
-  { name: "entity-type", arg: "required", list: true, help: "topics, brokers or broker-loggers." },
-  { name: "entity-name", arg: "required", list: true, help: "Topic name or broker id." },
+  { name: "entity-type", arg: "required", list: true, help: "topics, brokers, broker-loggers or users." },
+  { name: "entity-name", arg: "required", list: true, help: "Topic name, broker id or user name." },
   { name: "entity-default", arg: "none", help: "Select the cluster-wide broker defaults." },
   { name: "topic", arg: "required", help: "Select the topic with this name." },
   { name: "broker", arg: "required", help: "Select the broker with this id." },
   { name: "broker-defaults", arg: "none", help: "Select the cluster-wide broker defaults." },
   { name: "broker-logger", arg: "required", help: "Select the loggers of the broker with this id." },
+  { name: "user", arg: "required", help: "Select the SCRAM credentials of the user with this name." },
   {
     name: "add-config",
     arg: "required",
@@ -71,7 +77,7 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
   },
   { name: "all", arg: "none", usedWith: ["describe"], help: "Also show static and default configs." },
   { name: "force", arg: "none", ignored: true, help: "No effect." },
-  ...["user", "client", "ip", "client-metrics"].map((name): OptionSpec => ({
+  ...["client", "ip", "client-metrics"].map((name): OptionSpec => ({
     name,
     arg: "required",
     refused: NO_QUOTAS,
@@ -108,7 +114,8 @@ function check(options: GivenOptions): string | undefined {
     if (!changes.some((change) => options.has(change))) return `--alter requires --${changes.join(" or --")}`;
   }
   if (type === "broker-logger" && (name === undefined || name === "")) return "broker-loggers requires a broker id";
-  if (type !== "topic" && name !== undefined && name !== "" && !/^\d+$/.test(name))
+  if (type === "user" && name === "") return `the default user: ${NO_QUOTAS}`;
+  if (type !== "topic" && type !== "user" && name !== undefined && name !== "" && !/^\d+$/.test(name))
     return `"${name}" is not a broker id`;
   return (
     exactlyOne(options, ["describe", "alter"]) ??
@@ -130,10 +137,9 @@ function entityOf(options: GivenOptions): Entity | string {
   }
   const [typeName, ...others] = options.all("entity-type");
   if (typeName === undefined)
-    return "--entity-type is required, or --topic, --broker, --broker-defaults or --broker-logger";
+    return "--entity-type is required, or --topic, --broker, --broker-defaults, --broker-logger or --user";
   const type = TYPES.get(typeName);
-  if (["users", "clients", "ips", "client-metrics"].includes(typeName))
-    return `--entity-type ${typeName}: ${NO_QUOTAS}`;
+  if (["clients", "ips", "client-metrics"].includes(typeName)) return `--entity-type ${typeName}: ${NO_QUOTAS}`;
   if (type === undefined) return `--entity-type ${typeName}: expected ${[...TYPES.keys()].join(", ")}`;
   if (others.length > 0) return "only one --entity-type is allowed";
   const names = options.inOrder
@@ -149,8 +155,7 @@ export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promis
   const options = adminOptions(SCRIPT, argv, io);
   if (typeof options === "number") return options;
   try {
-    const action = options.has("alter") ? await alteration(options, io) : description(options, io);
-    await withAdmin(io, await sessionOptions(options, io), action);
+    await (options.has("alter") ? alter : describe)(options, io);
     return 0;
   } catch (thrown) {
     const error = toError(thrown);
@@ -160,33 +165,34 @@ export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promis
   }
 }
 
-function description(options: GivenOptions, { out }: AdminIo): (admin: Admin) => Promise<void> {
+async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
   const { type, name } = checked(options);
+  if (type === "user") return describeUsers(name, options, io);
   const all = options.has("all");
-  return async ({ cluster }) => {
+  await withAdmin(io, await sessionOptions(options, io), async ({ cluster }) => {
     for (const result of await describeConfigs(cluster, { type, name })) {
       // Like Apache's tool, print the heading even if the resource returned an error.
-      printText(out, configsText(result.resource, result.entries, { all }));
+      printText(io.out, configsText(result.resource, result.entries, { all }));
       throwIfFailed(result);
     }
-  };
+  });
 }
 
-async function alteration(
-  options: GivenOptions,
-  { host, out, err }: AdminIo,
-): Promise<(admin: Admin) => Promise<void>> {
+async function alter(options: GivenOptions, io: AdminIo): Promise<void> {
   const { type, name = "" } = checked(options);
+  const edit = await editOf(options, io);
+  if (type === "user") return alterUser(name, edit, options, io);
+  await withAdmin(io, await sessionOptions(options, io), ({ cluster }) => alterConfigs(cluster, { type, name }, edit));
+  printText(io.out, updatedLine({ type, name }));
+}
+
+async function editOf(options: GivenOptions, { host, err }: AdminIo): Promise<ConfigEdit> {
   const properties = await readLiteralProperties({ disk: host.disk, file: fileOption(options, "add-config-file") });
   for (const notice of mistakeNotices(properties, [...properties.keys()])) err(notice);
   const fromFile = [...properties.values()].map(({ key, value }) => [key, value] as const);
   const added = options.one("add-config");
   const set = new Map([...fromFile, ...(added === undefined ? [] : parseConfigs(added, "--add-config"))]);
-  const unset = options.all("delete-config").map((key) => key.trim());
-  return async ({ cluster }) => {
-    await alterConfigs(cluster, { type, name }, { set, unset });
-    printText(out, updatedLine({ type, name }));
-  };
+  return { set, unset: options.all("delete-config").map((key) => key.trim()) };
 }
 
 function checked(options: GivenOptions): Entity {

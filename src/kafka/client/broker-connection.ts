@@ -3,7 +3,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
-import { OperationalError } from "../../lib/error.ts";
+import { OperationalError, toError } from "../../lib/error.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
 import type { Api } from "../protocol/api.ts";
 import { encodeFrame } from "../protocol/frame.ts";
@@ -12,6 +12,10 @@ import type { ClientSecurity } from "./security.ts";
 
 /** No broker sends a larger response, so a larger length means that the stream is out of sync. */
 const RESPONSE_BYTES_MAX = 0x7fff_ffff;
+/** The longest delay of a timer. */
+const TIMEOUT_MS_MAX = 0x7fff_ffff;
+/** The rest of a SASL session's lifetime is left for requests on their way. Source: SaslClientAuthenticator.java. */
+const SESSION_SHARE_USED = 0.85;
 
 export interface BrokerConnectionOptions {
   readonly host: string;
@@ -29,9 +33,16 @@ interface InFlightRequest {
   readonly api: Api;
   readonly version: number;
   readonly correlationId: number;
+  readonly timeoutMs: number;
   readonly timer: Timer;
   resolve(response: unknown): void;
   reject(error: Error): void;
+}
+
+interface HeldRequest {
+  readonly chunks: readonly Buffer[];
+  /** Undefined if the request has no response. */
+  readonly waiting: InFlightRequest | undefined;
 }
 
 /**
@@ -44,6 +55,9 @@ export class BrokerConnection {
   readonly #connection: Connection;
   readonly #decoder: FrameDecoder;
   readonly #inFlight: InFlightRequest[] = [];
+  /** Set during a re-authentication. */
+  #held: HeldRequest[] | undefined;
+  #renewMs = Infinity;
   #correlationId = 0;
   #failure: Error | undefined;
 
@@ -75,7 +89,7 @@ export class BrokerConnection {
     }
     const opened = new BrokerConnection(host, options, connection);
     try {
-      if (sasl !== undefined) await sasl.authenticate(opened, options);
+      if (sasl !== undefined) await opened.#authenticate(options.requestTimeoutMs);
       return opened;
     } catch (error) {
       opened.close();
@@ -98,6 +112,56 @@ export class BrokerConnection {
     timeoutMs = this.#options.requestTimeoutMs,
   ): Promise<Decoded<A["response"]>> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
+    this.#renewSession(timeoutMs);
+    return this.#request(api, version, request, timeoutMs, this.#held);
+  }
+
+  /** Sends a request that has no response (Produce with acks=0). Throws if the connection is closed. */
+  post<A extends Api>(api: A, version: number, request: Input<A["request"]>): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    this.#renewSession(this.#options.requestTimeoutMs);
+    const { chunks } = this.#encode(api, version, request);
+    if (this.#held === undefined) this.#write(chunks, undefined);
+    else this.#held.push({ chunks, waiting: undefined });
+  }
+
+  close(): void {
+    this.#end(new OperationalError("ECONNABORTED", "the connection was closed locally"));
+  }
+
+  /** Re-authenticates if the SASL session is near its end (KIP-368). Requests are held back meanwhile. */
+  #renewSession(timeoutMs: number): void {
+    if (this.#renewMs === Infinity || this.#held !== undefined || this.#host.clock.monotonicMs() < this.#renewMs)
+      return;
+    this.#held = [];
+    // The handshake is answered only after the requests in flight, whose own timeouts cover that wait.
+    const queuedMs = this.#inFlight.reduce((sum, waiting) => sum + waiting.timeoutMs, 0);
+    this.#authenticate(Math.min(queuedMs + timeoutMs, TIMEOUT_MS_MAX)).then(
+      () => {
+        const held = this.#held ?? [];
+        this.#held = undefined;
+        for (const { chunks, waiting } of held) this.#write(chunks, waiting);
+      },
+      (error: unknown) => this.#end(toError(error)),
+    );
+  }
+
+  async #authenticate(timeoutMs: number): Promise<void> {
+    const lifetimeMs = await this.#options.security?.sasl?.authenticate(
+      (api, version, request) => this.#request(api, version, request, timeoutMs, undefined),
+      this.#options,
+    );
+    this.#renewMs = this.#host.clock.monotonicMs() + (lifetimeMs ?? Infinity) * SESSION_SHARE_USED;
+  }
+
+  #request<A extends Api>(
+    api: A,
+    version: number,
+    request: Input<A["request"]>,
+    timeoutMs: number,
+    held: HeldRequest[] | undefined,
+  ): Promise<Decoded<A["response"]>> {
+    if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const { correlationId, chunks } = this.#encode(api, version, request);
     return new Promise((resolve, reject) => {
       const timer = this.#host.timers.after(timeoutMs, () => {
@@ -110,19 +174,15 @@ export class BrokerConnection {
           ),
         );
       });
-      this.#inFlight.push({ api, version, correlationId, timer, resolve, reject });
-      for (const chunk of chunks) this.#connection.write(chunk);
+      const waiting = { api, version, correlationId, timeoutMs, timer, resolve, reject };
+      if (held === undefined) this.#write(chunks, waiting);
+      else held.push({ chunks, waiting });
     });
   }
 
-  /** Sends a request that has no response (Produce with acks=0). Throws if the connection is closed. */
-  post<A extends Api>(api: A, version: number, request: Input<A["request"]>): void {
-    if (this.#failure !== undefined) throw this.#failure;
-    for (const chunk of this.#encode(api, version, request).chunks) this.#connection.write(chunk);
-  }
-
-  close(): void {
-    this.#end(new OperationalError("ECONNABORTED", "the connection was closed locally"));
+  #write(chunks: readonly Buffer[], waiting: InFlightRequest | undefined): void {
+    if (waiting !== undefined) this.#inFlight.push(waiting);
+    for (const chunk of chunks) this.#connection.write(chunk);
   }
 
   #encode<A extends Api>(
@@ -186,7 +246,8 @@ export class BrokerConnection {
     if (this.#failure !== undefined) return;
     this.#failure = error;
     this.#connection.destroy();
-    for (const waiting of this.#inFlight.splice(0)) {
+    const held = this.#held?.splice(0).flatMap(({ waiting }) => waiting ?? []) ?? [];
+    for (const waiting of [...this.#inFlight.splice(0), ...held]) {
       waiting.timer.cancel();
       waiting.reject(error);
     }

@@ -1,5 +1,6 @@
+import type { Decoded, Input } from "../../codec/schema.ts";
 import type { TlsCredentials } from "../../host/tls.ts";
-import type { BrokerConnection } from "./broker-connection.ts";
+import type { Api } from "../protocol/api.ts";
 
 /** How a client or a broker secures the connections that it opens. Empty for PLAINTEXT. */
 export interface ClientSecurity {
@@ -13,7 +14,16 @@ export interface ClientTls {
   readonly verifiesHostName: boolean;
 }
 
+export type Send = <A extends Api>(
+  api: A,
+  version: number,
+  request: Input<A["request"]>,
+) => Promise<Decoded<A["response"]>>;
+
 export interface ClientSasl {
-  /** Runs on each new connection, after the TLS handshake and before any other request. A rejection closes it. */
-  authenticate(connection: BrokerConnection, broker: { readonly host: string; readonly port: number }): Promise<void>;
+  /**
+   * Runs on each new connection before any other request, and again before its session expires. Resolves with the
+   * session's lifetime in ms, which may be Infinity. A rejection closes the connection.
+   */
+  authenticate(send: Send, broker: { readonly host: string; readonly port: number }): Promise<number>;
 }

@@ -17,7 +17,8 @@ import {
   type ListenerOverride,
 } from "./listener-keys.ts";
 import type { Endpoint, SecurityProtocol } from "./listeners.ts";
-import { parseEndpoints, parseProtocolMap, securityProtocols, servedProtocols, splitList } from "./listeners.ts";
+import { parseEndpoints, parseProtocolMap, securityProtocols, splitList } from "./listeners.ts";
+import { checkSasl } from "./sasl-checks.ts";
 import type { TopicConfig } from "./topic-config.ts";
 
 type Values = ConfigValues<typeof brokerKeys>;
@@ -106,6 +107,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const maxConnectionsPerIpOverrides = readPerIpOverrides(reading);
   const logDirs = splitList(values.logDirs ?? values.logDir);
   const listenerOverrides = readListenerOverrides(properties, reading);
+  checkSasl(reading, properties, endpoints, listenerOverrides);
   checkNumbers(reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(
@@ -197,13 +199,6 @@ function readListeners(reading: Reading): Listeners {
     listenersKeys,
     "at least one listener is required, such as PLAINTEXT://:9092",
   );
-  for (const { listenerName, securityProtocol } of listeners.value) {
-    reading.expect(
-      servedProtocols.includes(securityProtocol),
-      listenersKeys,
-      `${listenerName} uses ${securityProtocol}, but SASL listeners are not supported yet`,
-    );
-  }
 
   const old = values.advertisedHostName !== undefined || values.advertisedPort !== undefined;
   const oldText = `PLAINTEXT://${values.advertisedHostName ?? values.hostName}:${values.advertisedPort ?? values.port}`;

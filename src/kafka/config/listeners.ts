@@ -14,9 +14,6 @@ export interface Endpoint {
   readonly securityProtocol: SecurityProtocol;
 }
 
-/** The security protocols that listeners currently support. */
-export const servedProtocols: readonly SecurityProtocol[] = ["PLAINTEXT", "SSL"];
-
 /** A parsed value, with one message for each problem found. */
 export interface Parsed<T> {
   readonly value: T;

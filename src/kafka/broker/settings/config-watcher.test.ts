@@ -58,6 +58,7 @@ function setUp() {
   const reconfigured: (string | undefined)[] = [];
   const unclean: (string | undefined)[] = [];
   const changes = settingChanges({
+    entities: [],
     settings,
     topicConfigs,
     logs: { reconfigure: (topic?: string) => reconfigured.push(topic) },

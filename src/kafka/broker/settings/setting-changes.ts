@@ -3,11 +3,13 @@ import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { BrokerSettings } from "./broker-settings.ts";
 import type { ConfigWatcherOptions } from "./config-watcher.ts";
+import type { EntityConfigs } from "./entity-configs.ts";
 import type { TopicConfigs } from "./topic-configs.ts";
 
 export interface SettingChangesOptions {
   readonly settings: BrokerSettings;
   readonly topicConfigs: TopicConfigs;
+  readonly entities: readonly EntityConfigs[];
   readonly logs: Pick<LogManager, "reconfigure">;
   readonly zookeeper: ZooKeeperSession;
   /** Called when unclean leader election is enabled for one topic, or by default if `topic` is undefined. */
@@ -15,12 +17,11 @@ export interface SettingChangesOptions {
 }
 
 /**
- * Applies config changes to the components that cache configs; all others read them on each use. User and client
- * configs are quotas, which are not implemented.
+ * Applies config changes to the components that cache configs; all others read them on each use.
  * Source: kafka/server/ConfigHandler.scala, DynamicBrokerConfig.scala (DynamicLogConfig).
  */
 export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatcherOptions, "onChange" | "reload"> {
-  const { settings, topicConfigs, logs, zookeeper } = options;
+  const { settings, topicConfigs, entities, logs, zookeeper } = options;
   const afterBrokers = (uncleanBefore: boolean): void => {
     topicConfigs.refresh();
     logs.reconfigure();
@@ -37,6 +38,8 @@ export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatch
         const before = settings.config.uncleanLeaderElectionEnable;
         settings.apply(name, config);
         afterBrokers(before);
+      } else {
+        entities.find((configs) => configs.type === type)?.set(name, config);
       }
     },
     reload: async () => {
@@ -44,6 +47,7 @@ export function settingChanges(options: SettingChangesOptions): Pick<ConfigWatch
       await settings.load(zookeeper);
       await topicConfigs.loadAll(zookeeper);
       afterBrokers(before);
+      for (const configs of entities) await configs.load(zookeeper);
     },
   };
 }

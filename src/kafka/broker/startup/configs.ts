@@ -6,17 +6,18 @@ import type { LogManager } from "../../log/log-manager.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import { BrokerSettings } from "../settings/broker-settings.ts";
 import { ConfigWatcher } from "../settings/config-watcher.ts";
+import { EntityConfigs } from "../settings/entity-configs.ts";
 import { settingChanges } from "../settings/setting-changes.ts";
 import { TopicConfigs } from "../settings/topic-configs.ts";
 import type { StartupContext } from "./context.ts";
 
-/** Reads the dynamic broker configs and the topic configs from ZooKeeper. The logs need both before they load. */
+/** Reads the dynamic configs of brokers, topics and users from ZooKeeper. The logs need the first two to load. */
 export async function loadConfigs(
   brokerId: number,
   fromFile: { readonly config: BrokerConfig; readonly layers: BrokerLayers },
   zookeeper: ZooKeeperSession,
   log: Logger,
-): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs">> {
+): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs" | "users">> {
   const settings = new BrokerSettings(brokerId, fromFile, log);
   await settings.load(zookeeper);
   const { config } = settings;
@@ -27,8 +28,9 @@ export async function loadConfigs(
     },
     log,
   );
-  await topicConfigs.loadAll(zookeeper);
-  return { config, settings, topicConfigs };
+  const users = new EntityConfigs("users", log);
+  await Promise.all([topicConfigs.loadAll(zookeeper), users.load(zookeeper)]);
+  return { config, settings, topicConfigs, users };
 }
 
 /** Creates the watcher that applies later config changes. The caller starts it. */
@@ -42,6 +44,7 @@ export function createConfigWatcher(context: StartupContext, logs: LogManager, c
     ...settingChanges({
       settings,
       topicConfigs,
+      entities: [context.users],
       logs,
       zookeeper,
       uncleanElection: (topic) => controller.enqueue({ kind: "uncleanElection", topic }),

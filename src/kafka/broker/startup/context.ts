@@ -8,8 +8,10 @@ import type { Authorizer } from "../../network/authorizer.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
+import type { BrokerSasl } from "../security/listener-sasl.ts";
 import type { BrokerTls } from "../security/listener-tls.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
+import type { EntityConfigs } from "../settings/entity-configs.ts";
 import type { TopicConfigs } from "../settings/topic-configs.ts";
 
 /** What every startup phase after the identity phase can use. */
@@ -25,7 +27,9 @@ export interface StartupContext {
   readonly config: BrokerConfig;
   readonly settings: BrokerSettings;
   readonly topicConfigs: TopicConfigs;
+  readonly users: EntityConfigs;
   readonly tls: BrokerTls;
+  readonly sasl: BrokerSasl;
   /** For every connection to another broker. */
   readonly interBrokerSecurity: ClientSecurity;
   readonly metadata: MetadataCache;

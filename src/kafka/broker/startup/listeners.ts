@@ -51,15 +51,15 @@ export async function bindListeners(
 }
 
 function serverOptions(
-  { settings, authorizer, tls }: StartupContext,
+  { settings, authorizer, tls, sasl }: StartupContext,
   endpoint: Endpoint,
   shared: SharedLimits,
 ): ServerOptions {
   const { config } = settings;
   return {
     listenerName: endpoint.listenerName,
-    securityProtocol: endpoint.securityProtocol,
     tls: tls.server(endpoint.listenerName),
+    sasl: sasl.server(endpoint.listenerName),
     host: endpoint.host === "" ? undefined : endpoint.host,
     port: endpoint.port,
     requestBytesMax: config.socketRequestMaxBytes,

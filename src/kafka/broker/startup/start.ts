@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Family } from "../../../lib/metrics.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
@@ -32,6 +33,7 @@ export interface BrokerOptions {
   readonly host: Host;
   readonly config: BrokerConfig;
   readonly layers: BrokerLayers;
+  readonly jaasFile?: JaasFile | undefined;
   /** The memory limit, across all logs, for caching recently appended batches. */
   readonly tailBytesMax?: number | undefined;
   /** Without one, every request is allowed. */
@@ -78,7 +80,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     zookeeper,
     zookeeperTasks: connection.tasks,
     ...configs,
-    ...(await loadSecurity(host, configs.settings)),
+    ...(await loadSecurity(options, configs, shutdown)),
     metadata: new MetadataCache(),
     topicIds: new TopicIds(zookeeper, clusterId),
     authorizer: options.authorizer ?? allowAll,

@@ -1,113 +1,127 @@
-import { className, double, list, long, password, short, string } from "../../../lib/config/key.ts";
+import { className, double, int, list, long, password, string } from "../../../lib/config/key.ts";
+import {
+  builtInClass,
+  handlerClasses,
+  loginKeys,
+  NO_DELEGATION_TOKENS,
+  NO_KERBEROS,
+  providerUrl,
+} from "../../security/sasl/login-keys.ts";
 
-const noSasl = "SASL listeners are not supported yet";
-const noKerberos = "Kerberos requires a JVM";
-const onlyJvm = "Java classes can't be loaded";
-const noTokens = "delegation tokens are not supported yet";
-
-/** SASL and delegation tokens. */
+/** SASL and delegation tokens. Those that Kafka 2.7.1 lacks are 3.8's. None is refused unless a listener uses SASL. */
 export const saslKeys = {
   "connections.max.reauth.ms": long(0, {
     doc: "How long a SASL session lasts before the client must re-authenticate; 0 means forever",
-    noEffect: noSasl,
   }),
   "sasl.mechanism.inter.broker.protocol": string("GSSAPI", {
     update: "per-broker",
     doc: "SASL mechanism between brokers",
-    noEffect: noSasl,
   }),
   "sasl.jaas.config": password({
     update: "per-broker",
     doc: "Login configuration, in JAAS syntax",
-    noEffect: noSasl,
   }),
   "sasl.enabled.mechanisms": list(["GSSAPI"], {
     update: "per-broker",
     doc: "SASL mechanisms that clients may use",
-    noEffect: noSasl,
   }),
   "sasl.server.callback.handler.class": className(null, {
-    doc: "Java class that verifies SASL credentials",
-    noEffect: onlyJvm,
+    doc: "How OAUTHBEARER tokens are checked: one of Kafka's own classes",
+    check: builtInClass([...handlerClasses.signedValidator, ...handlerClasses.unsecuredValidator]),
   }),
-  "sasl.client.callback.handler.class": className(null, {
-    doc: "Java class that supplies credentials when connecting to other brokers",
-    noEffect: onlyJvm,
+  "sasl.server.max.receive.size": int(65_536, {
+    min: 1,
+    doc: "Largest request, in bytes, that a connection may send before it has authenticated",
   }),
-  "sasl.login.class": className(null, { doc: "Java class that performs and renews the login", noEffect: onlyJvm }),
-  "sasl.login.callback.handler.class": className(null, {
-    doc: "Java class that obtains tokens for the login",
-    noEffect: onlyJvm,
+  ...loginKeys,
+
+  "sasl.oauthbearer.jwks.endpoint.url": string(null, {
+    doc: "URL of the keys (JWKS) that OAUTHBEARER tokens must be signed with; if unset, tokens are unsigned",
+    check: providerUrl,
   }),
+  "sasl.oauthbearer.jwks.endpoint.refresh.ms": long(3_600_000, {
+    importance: "low",
+    min: 1,
+    max: 2 ** 31 - 1,
+    doc: "Interval between reloads of the keys",
+  }),
+  "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms": long(100, {
+    importance: "low",
+    min: 0,
+    doc: "Pause before the first retry of a request for the keys; each later one doubles",
+  }),
+  "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms": long(10_000, {
+    importance: "low",
+    min: 0,
+    doc: "How long a request for the keys is retried",
+  }),
+  "sasl.oauthbearer.expected.audience": list(null, {
+    doc: "Audiences, one of which a signed token must name; if unset, it must name none",
+  }),
+  "sasl.oauthbearer.expected.issuer": string(null, { doc: "Issuer that a signed token must name; any if unset" }),
+  "sasl.oauthbearer.clock.skew.seconds": int(30, {
+    importance: "low",
+    min: 0,
+    doc: "How far the clocks of the broker and the identity provider may differ",
+  }),
+  "sasl.oauthbearer.sub.claim.name": string("sub", {
+    importance: "low",
+    doc: "Claim that holds a signed token's user",
+  }),
+  "sasl.oauthbearer.scope.claim.name": string("scope", {
+    importance: "low",
+    doc: "Claim that holds a signed token's scopes",
+  }),
+
   "sasl.kerberos.service.name": string(null, {
     update: "per-broker",
     doc: "Kerberos service name of the brokers",
-    noEffect: noKerberos,
+    refused: NO_KERBEROS,
   }),
   "sasl.kerberos.kinit.cmd": string("/usr/bin/kinit", {
     update: "per-broker",
     doc: "Path of the kinit command",
-    noEffect: noKerberos,
+    refused: NO_KERBEROS,
   }),
   "sasl.kerberos.ticket.renew.window.factor": double(0.8, {
     update: "per-broker",
     doc: "Fraction of a Kerberos ticket's lifetime after which it is renewed",
-    noEffect: noKerberos,
+    refused: NO_KERBEROS,
   }),
   "sasl.kerberos.ticket.renew.jitter": double(0.05, {
     update: "per-broker",
     doc: "Random jitter applied to the ticket renewal time",
-    noEffect: noKerberos,
+    refused: NO_KERBEROS,
   }),
   "sasl.kerberos.min.time.before.relogin": long(60_000, {
     update: "per-broker",
     doc: "Minimum time between two ticket renewals",
-    noEffect: noKerberos,
+    refused: NO_KERBEROS,
   }),
   "sasl.kerberos.principal.to.local.rules": list(["DEFAULT"], {
     update: "per-broker",
     doc: "Rules that map a Kerberos principal to a user name",
-    noEffect: noKerberos,
-  }),
-  "sasl.login.refresh.window.factor": double(0.8, {
-    update: "per-broker",
-    doc: "Fraction of a login token's lifetime after which it is refreshed",
-    noEffect: noSasl,
-  }),
-  "sasl.login.refresh.window.jitter": double(0.05, {
-    update: "per-broker",
-    doc: "Random jitter applied to the token refresh time",
-    noEffect: noSasl,
-  }),
-  "sasl.login.refresh.min.period.seconds": short(60, {
-    update: "per-broker",
-    doc: "Minimum time between two token refreshes",
-    noEffect: noSasl,
-  }),
-  "sasl.login.refresh.buffer.seconds": short(300, {
-    update: "per-broker",
-    doc: "Minimum remaining lifetime at which a token is refreshed",
-    noEffect: noSasl,
+    refused: NO_KERBEROS,
   }),
 
   "delegation.token.master.key": password({
     doc: "Secret used to create delegation tokens; must be the same on every broker",
-    noEffect: noTokens,
+    refused: NO_DELEGATION_TOKENS,
   }),
   "delegation.token.max.lifetime.ms": long(604_800_000, {
     min: 1,
     doc: "Maximum lifetime of a delegation token, including renewals",
-    noEffect: noTokens,
+    refused: NO_DELEGATION_TOKENS,
   }),
   "delegation.token.expiry.time.ms": long(86_400_000, {
     min: 1,
     doc: "How long a delegation token is valid unless renewed",
-    noEffect: noTokens,
+    refused: NO_DELEGATION_TOKENS,
   }),
   "delegation.token.expiry.check.interval.ms": long(3_600_000, {
     importance: "low",
     min: 1,
     doc: "Interval between removals of expired delegation tokens",
-    noEffect: noTokens,
+    refused: NO_DELEGATION_TOKENS,
   }),
 };

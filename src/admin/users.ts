@@ -1,0 +1,54 @@
+import type { KafkaClient } from "../kafka/client/kafka-client.ts";
+import { alterScramUser, describeScramUsers, type ScramUser } from "../kafka/client/scram-users.ts";
+import { scramMechanisms, type ScramMechanism } from "../kafka/security/sasl/mechanism.ts";
+import { ITERATIONS_MIN } from "../kafka/security/sasl/scram-credential.ts";
+import { OperationalError } from "../lib/error.ts";
+
+/** The logic of the user commands. A user exists while it has a SCRAM credential. */
+
+export interface NewPassword {
+  readonly password: string;
+  /** Default: both for a new user, and those that it has for an existing one. */
+  readonly mechanisms?: readonly ScramMechanism[] | undefined;
+  /** Default: what the credential had, or else the minimum. */
+  readonly iterations?: number | undefined;
+}
+
+/** Throws ERR_USER_EXISTS if it does. */
+export async function createUser(client: KafkaClient, user: string, given: NewPassword): Promise<ScramUser> {
+  if ((await describeScramUsers(client, user)).length > 0)
+    throw new OperationalError("ERR_USER_EXISTS", `user ${user} already exists; set its password instead`);
+  return writePassword(client, { user, credentials: [] }, given);
+}
+
+/** Replaces all of the user's credentials, so that the old password works with no mechanism. Throws ERR_NO_USER. */
+export async function setPassword(client: KafkaClient, user: string, given: NewPassword): Promise<ScramUser> {
+  return writePassword(client, await existingUser(client, user), given);
+}
+
+/** Connections that the user has open stay so until they must re-authenticate. Throws ERR_NO_USER. */
+export async function deleteUser(client: KafkaClient, user: string): Promise<void> {
+  const { credentials, error } = await existingUser(client, user);
+  if (error !== undefined) throw new OperationalError("ERR_USER", `user ${user}: ${error}`);
+  await alterScramUser(client, user, { remove: credentials.map(({ mechanism }) => mechanism) });
+}
+
+async function existingUser(client: KafkaClient, user: string): Promise<ScramUser> {
+  const [found] = await describeScramUsers(client, user);
+  if (found === undefined) throw new OperationalError("ERR_NO_USER", `user ${user} does not exist`);
+  return found;
+}
+
+async function writePassword(client: KafkaClient, before: ScramUser, given: NewPassword): Promise<ScramUser> {
+  const had = new Map(before.credentials.map(({ mechanism, iterations }) => [mechanism, iterations]));
+  const mechanisms = new Set(given.mechanisms ?? (had.size > 0 ? had.keys() : scramMechanisms));
+  const credentials = [...mechanisms].map((mechanism) => ({
+    mechanism,
+    iterations: given.iterations ?? had.get(mechanism) ?? ITERATIONS_MIN,
+  }));
+  await alterScramUser(client, before.user, {
+    set: credentials.map((credential) => ({ ...credential, password: given.password })),
+    remove: [...had.keys()].filter((mechanism) => !mechanisms.has(mechanism)),
+  });
+  return { user: before.user, credentials };
+}

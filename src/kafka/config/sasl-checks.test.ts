@@ -1,0 +1,59 @@
+import { expect, test } from "vitest";
+import { parseProperties } from "../../lib/properties.ts";
+import { readBrokerConfig } from "./broker-config.ts";
+import { describeBroker } from "./describe.ts";
+import { validateDynamic } from "./dynamic.ts";
+import { listenerConfig } from "./listener-keys.ts";
+
+const SASL = ["listeners=PLAINTEXT://:1,SASL_PLAINTEXT://:2", "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER"];
+const OWN = "listener.name.sasl_plaintext";
+
+const properties = (...lines) => parseProperties(["zookeeper.connect=z", ...lines].join("\n"), "f");
+const read = (...lines) => readBrokerConfig(properties(...lines), "f");
+
+test.each([
+  ["sasl.enabled.mechanisms=PLAIN,GSSAPI", "Kerberos (GSSAPI) is not supported"],
+  [`${OWN}.sasl.enabled.mechanisms=DIGEST-MD5`, "expected one of PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER"],
+  ["sasl.kerberos.service.name=kafka", "Kerberos (GSSAPI) is not supported"],
+  ["delegation.token.master.key=hunter2", "delegation tokens are not supported"],
+  ["delegation.token.secret.key=hunter2", "delegation tokens are not supported"],
+  ["sasl.login.class=com.example.Login", "Java classes can't be loaded"],
+  ["sasl.client.callback.handler.class=com.example.Handler", "Java classes can't be loaded"],
+  [`${OWN}.plain.sasl.server.callback.handler.class=com.example.Ldap`, "Java classes can't be loaded"],
+  [`${OWN}.oauthbearer.sasl.login.callback.handler.class=com.example.Tokens`, "Java classes can't be loaded"],
+  [`${OWN}.oauthbearer.sasl.oauthbearer.jwks.url=hunter2`, "this SASL config is not supported"],
+  ["sasl.oauthbearer.jwks.endpoint.url=keys.json", "expected an https://"],
+])("%s stops a broker with a SASL listener, and no other", (line, problem) => {
+  expect(() => read(...SASL, line)).toThrow(problem);
+  expect(() => read(...SASL, line)).toThrow(line.split("=")[0]);
+  expect(() => read(...SASL, line)).not.toThrow("hunter2");
+  expect(read(line).warnings).toEqual([expect.stringMatching(/has no effect: no listener .*uses SASL|unknown key/)]);
+  expect(read(line).warnings.join()).not.toContain("hunter2");
+});
+
+test("Kafka's default mechanism, Kerberos, is refused for clients and between brokers", () => {
+  expect(() => read(SASL[0])).toThrow("sasl.enabled.mechanisms: listener SASL_PLAINTEXT: Kerberos");
+  expect(() => read(...SASL, "inter.broker.listener.name=SASL_PLAINTEXT")).toThrow(
+    "sasl.mechanism.inter.broker.protocol: expected a mechanism of the inter-broker listener SASL_PLAINTEXT: PLAIN or OAUTHBEARER",
+  );
+});
+
+test("the key set's URL applies with a listener's prefix, and with its mechanism's", () => {
+  for (const prefix of ["", `${OWN}.`, `${OWN}.oauthbearer.`]) {
+    const { config, warnings } = read(...SASL, `${prefix}sasl.oauthbearer.jwks.endpoint.url=https://idp/keys`);
+    expect(warnings).toEqual([]);
+    expect(listenerConfig(config, "SASL_PLAINTEXT", "OAUTHBEARER").saslOauthbearerJwksEndpointUrl).toBe(
+      "https://idp/keys",
+    );
+  }
+});
+
+test("DescribeConfigs hides JAAS, and a running listener's SASL configs can't be changed", () => {
+  const lines = [...SASL, `${OWN}.plain.sasl.jaas.config=M required password=hunter2;`, "sasl.jaas.config=hunter2"];
+  const layers = { static: properties(...lines), clusterDefault: new Map(), perBroker: new Map() };
+  const described = describeBroker(layers, { keys: null, synonyms: true, documentation: true });
+  expect(described.filter(({ name }) => name.endsWith("sasl.jaas.config"))).toHaveLength(2);
+  expect(JSON.stringify(described)).not.toContain("hunter2");
+  const change = new Map([[`${OWN}.sasl.enabled.mechanisms`, "PLAIN"]]);
+  expect(validateDynamic(change, "broker", layers, read(...lines).config)).toContain("can't be changed");
+});

@@ -1,0 +1,87 @@
+import type { ConfigReading } from "../../lib/config/read.ts";
+import type { Properties, Property } from "../../lib/properties.ts";
+import { hidden } from "../../lib/secrets.ts";
+import { usesSasl } from "../protocol/security-protocol.ts";
+import { NO_DELEGATION_TOKENS } from "../security/sasl/login-keys.ts";
+import { mechanismProblem } from "../security/sasl/login-modules.ts";
+import type { brokerKeys } from "./broker-keys.ts";
+import { saslKeys } from "./keys/sasl.ts";
+import { isBrokerKey, listenerConfig, parseListenerKey, type ListenerOverride } from "./listener-keys.ts";
+import type { Endpoint } from "./listeners.ts";
+
+type Reading = ConfigReading<typeof brokerKeys>;
+
+interface Listeners {
+  readonly listeners: readonly Endpoint[];
+  readonly interBrokerListenerName: string;
+}
+
+function isSaslKey(name: string): boolean {
+  return /^(?:listener\.name\..*\.)?(?:sasl\.|delegation\.token\.|connections\.max\.reauth\.ms$)/.test(name);
+}
+
+function saslListeners(listeners: readonly Endpoint[]): string[] {
+  return listeners.filter(({ securityProtocol }) => usesSasl(securityProtocol)).map(({ listenerName }) => listenerName);
+}
+
+/** With a SASL listener, a SASL config that can't be honoured is a problem. Without one, it only gets a warning. */
+export function checkSasl(
+  reading: Reading,
+  properties: Properties,
+  { listeners, interBrokerListenerName }: Listeners,
+  listenerOverrides: readonly ListenerOverride[],
+): void {
+  const names = saslListeners(listeners);
+  for (const property of properties.values()) if (isSaslKey(property.key)) checkProperty(reading, property, names);
+  for (const name of names) {
+    const config = listenerConfig({ ...reading.values, listenerOverrides }, name);
+    const refuse = (key: "sasl.enabled.mechanisms" | "sasl.mechanism.inter.broker.protocol", problem: string): void => {
+      const own = properties.get(`listener.name.${name.toLowerCase()}.${key}`);
+      if (own === undefined) reading.expect(false, [key], problem);
+      else reading.addProblem(own, problem);
+    };
+    const enabled = config.saslEnabledMechanisms;
+    const problem = (enabled.length === 0 ? [""] : enabled).map(mechanismProblem).find((found) => found !== undefined);
+    if (problem !== undefined) refuse("sasl.enabled.mechanisms", `listener ${name}: ${problem}`);
+    else if (name === interBrokerListenerName && !enabled.includes(config.saslMechanismInterBrokerProtocol))
+      refuse(
+        "sasl.mechanism.inter.broker.protocol",
+        `expected a mechanism of the inter-broker listener ${name}: ${enabled.join(" or ")}`,
+      );
+  }
+}
+
+function checkProperty(reading: Reading, property: Property, names: readonly string[]): void {
+  const { key } = property;
+  const listener = parseListenerKey(key);
+  const name = listener?.key ?? key;
+  if (!isBrokerKey(name)) {
+    // A misspelled key may be the one that makes the broker check signatures. Its value may be a secret.
+    const problem = key.startsWith("delegation.") ? NO_DELEGATION_TOKENS : "this SASL config is not supported";
+    if (names.length > 0) reading.addProblem({ ...property, written: hidden }, `${problem}; correct it or remove it`);
+  } else if (listener === undefined ? names.length === 0 : !names.includes(listener.listenerName)) {
+    const found = reading.problems.findIndex(({ keys }) => keys.length === 1 && keys[0] === key);
+    if (found !== -1) reading.problems.splice(found, 1);
+    const spec = Object.hasOwn(saslKeys, name) ? saslKeys[name as keyof typeof saslKeys] : undefined;
+    if (listener !== undefined || property.value.trim() !== spec?.default?.text)
+      reading.warn(
+        property,
+        `has no effect: no listener ${listener ? `named ${listener.listenerName} ` : ""}uses SASL`,
+      );
+  } else if (name === "sasl.jaas.config" && listener?.mechanism === undefined) {
+    reading.warn(property, "is ignored, as in Kafka: use listener.name.<listener>.<mechanism>.sasl.jaas.config");
+  }
+}
+
+/** As in Kafka, a SASL listener keeps the configs that it started with. Returns why a change is refused, if it is. */
+export function saslChangeProblem(
+  listeners: readonly Endpoint[],
+  now: Properties,
+  next: Properties,
+): string | undefined {
+  if (saslListeners(listeners).length === 0) return undefined;
+  const changed = [...now.keys(), ...next.keys()].find(
+    (key) => isSaslKey(key) && now.get(key)?.value !== next.get(key)?.value,
+  );
+  return changed && `${changed} can't be changed while the broker is running`;
+}

@@ -1,0 +1,285 @@
+import { Reader } from "../../codec/reader.ts";
+import type { Decoded, Input } from "../../codec/schema.ts";
+import type { Timer } from "../../host/clock.ts";
+import type { Host } from "../../host/host.ts";
+import type { LogFields, Logger } from "../../host/log.ts";
+import { toError } from "../../lib/error.ts";
+import type { Api } from "../protocol/api.ts";
+import { ErrorCode } from "../protocol/error-codes.ts";
+import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";
+import { apiVersions } from "../protocol/messages/api-versions.ts";
+import { saslAuthenticate } from "../protocol/messages/sasl-authenticate.ts";
+import { saslHandshake } from "../protocol/messages/sasl-handshake.ts";
+import { NO_TOKEN, type ServerExchange, type ServerStep } from "../security/sasl/mechanism.ts";
+import type { Principal } from "./authorizer.ts";
+import { encodeResponse } from "./encode-response.ts";
+import { errorReply } from "./error-response.ts";
+import type { Route } from "./request.ts";
+
+/** How long a connection may take to authenticate. librdkafka allows itself the same. */
+const AUTHENTICATION_MS_MAX = 30_000;
+/** A client asks again after UNSUPPORTED_VERSION. */
+const API_VERSIONS_REQUESTS_MAX = 4;
+
+export interface ServedMechanism {
+  start(): ServerExchange;
+  /** connections.max.reauth.ms; 0 or less if sessions last forever. */
+  readonly sessionMsMax: number;
+}
+
+export interface ListenerSasl {
+  readonly mechanisms: ReadonlyMap<string, ServedMechanism>;
+  /** The largest frame of a connection that is authenticating. */
+  readonly frameBytesMax: number;
+  /** connection.failed.authentication.delay.ms */
+  readonly failureDelayMs: number;
+}
+
+/** What a session needs from its connection. */
+export interface SessionOwner {
+  readonly host: Host;
+  readonly log: Logger;
+  /** Identify the connection in logs. */
+  readonly fields: LogFields;
+  readonly routes: ReadonlyMap<number, Route>;
+  write(chunks: readonly Buffer[]): void;
+  onAuthenticated(): void;
+  /** The session is no longer busy. */
+  onReady(): void;
+  /** Closes the connection after the responses that it owes. */
+  end(): void;
+}
+
+interface Exchanging {
+  readonly kind: "exchanging";
+  readonly mechanism: string;
+  readonly served: ServedMechanism;
+  readonly exchange: ServerExchange;
+  /** After SaslHandshake version 0, each frame is a bare SASL message. */
+  readonly isBare: boolean;
+  /** Whether a failure has been logged. */
+  isRefused: boolean;
+}
+
+type State = { readonly kind: "handshake" | "authenticated" | "failed" } | Exchanging;
+
+interface Request {
+  readonly api: Api;
+  readonly version: number;
+  readonly correlationId: number;
+  readonly body: Decoded<Api["request"]>;
+}
+
+/**
+ * One connection's SASL authentication, and its re-authentications (KIP-368). The connection passes it every frame that
+ * it does not admit, one at a time. Source: SaslServerAuthenticator.java, KafkaChannel.java.
+ */
+export class SaslSession {
+  /** Set by the first authentication, and never changed. */
+  principal: Principal | undefined;
+  /** While true, the connection must hold back its frames. */
+  isBusy = false;
+  readonly #sasl: ListenerSasl;
+  readonly #owner: SessionOwner;
+  #state: State = { kind: "handshake" };
+  #mechanism: string | undefined;
+  #expiresMs = Infinity;
+  #apiVersionsRequests = 0;
+  #timer: Timer | undefined;
+
+  constructor(sasl: ListenerSasl, owner: SessionOwner) {
+    this.#sasl = sasl;
+    this.#owner = owner;
+  }
+
+  /** Starts the time limit of an authentication. */
+  begin(): void {
+    if (this.#state.kind === "failed") return;
+    this.#after(AUTHENTICATION_MS_MAX, () => this.#fail(`not authenticated within ${AUTHENTICATION_MS_MAX} ms`));
+  }
+
+  /** For a closed connection. Requests of a valid session that it has already received are still admitted. */
+  close(): void {
+    this.#timer?.cancel();
+    if (this.#state.kind === "authenticated") return;
+    this.#state = { kind: "failed" };
+    this.isBusy = false;
+  }
+
+  /** Whether the frame is a request for the routes. If not, it goes to `receive`. */
+  admits(frame: Buffer, receivedMs: number): boolean {
+    const { kind } = this.#state;
+    const apiKey = frame.length < 2 ? -1 : frame.readInt16BE(0);
+    if (kind === "authenticated")
+      return this.#expiresMs === Infinity || (apiKey !== saslHandshake.key && receivedMs <= this.#expiresMs);
+    return (
+      kind === "handshake" && apiKey === apiVersions.key && this.#apiVersionsRequests++ < API_VERSIONS_REQUESTS_MAX
+    );
+  }
+
+  receive(frame: Buffer): void {
+    const state = this.#state;
+    if (state.kind === "failed") this.#owner.end();
+    else if (state.kind === "authenticated" && (frame.length < 2 || frame.readInt16BE(0) !== saslHandshake.key))
+      this.#expire();
+    else if (frame.length > this.#sasl.frameBytesMax) this.#fail("the request exceeds sasl.server.max.receive.size");
+    else if (state.kind !== "exchanging") this.#handshake(this.#decode(frame, saslHandshake.key));
+    else if (state.isBare) this.#evaluate(state, frame, undefined);
+    else this.#authenticate(state, this.#decode(frame));
+  }
+
+  /** Returns a description instead if the frame is malformed, or not of the API that `only` names. */
+  #decode(frame: Buffer, only?: number): Request | string {
+    const reader = new Reader(frame);
+    const route = this.#owner.routes.get(reader.int16());
+    const version = reader.int16();
+    if (route === undefined || version < route.versions.first || version > route.versions.last)
+      return "an unknown request";
+    const { api } = route;
+    if (only !== undefined && api.key !== only) return `a ${api.name} request`;
+    reader.position = 0;
+    const { correlationId } = requestHeader.read(reader, requestHeaderVersion(api, version));
+    const body = api.request.read(reader, version);
+    return reader.bad ? `a malformed ${api.name} request` : { api, version, correlationId, body };
+  }
+
+  #handshake(request: Request | string): void {
+    if (typeof request === "string") {
+      this.#fail(`${request} instead of SaslHandshake; check the client's security.protocol`);
+      return;
+    }
+    const { mechanism } = request.body as Decoded<typeof saslHandshake.request>;
+    const served = this.#sasl.mechanisms.get(mechanism);
+    const mechanisms = [...this.#sasl.mechanisms.keys()];
+    if (served === undefined) {
+      const name = /^[A-Z\d_-]{1,20}$/.test(mechanism) ? mechanism : "that the client chose";
+      const errorCode = ErrorCode.UNSUPPORTED_SASL_MECHANISM;
+      this.#fail(`the mechanism ${name} is not enabled`, encode(request, { errorCode, mechanisms }));
+      return;
+    }
+    this.#owner.write(encode(request, { errorCode: ErrorCode.NONE, mechanisms }));
+    if (this.principal !== undefined) this.begin();
+    const isBare = request.version === 0;
+    this.#state = { kind: "exchanging", mechanism, served, exchange: served.start(), isBare, isRefused: false };
+  }
+
+  #authenticate(state: Exchanging, request: Request | string): void {
+    if (typeof request === "string") this.#fail(`${request} instead of SaslAuthenticate`);
+    else if (request.api.key === saslAuthenticate.key)
+      this.#evaluate(state, (request.body as Decoded<typeof saslAuthenticate.request>).authBytes, request);
+    else this.#fail(`a ${request.api.name} request instead of SaslAuthenticate`, illegalStateResponse(request));
+  }
+
+  #evaluate(state: Exchanging, token: Buffer, request: Request | undefined): void {
+    const step = state.exchange(token);
+    if (!(step instanceof Promise)) {
+      this.#answer(state, step, request);
+      return;
+    }
+    this.isBusy = true;
+    step
+      .then((settled) => {
+        if (this.#state !== state) return;
+        this.isBusy = false;
+        this.#answer(state, settled, request);
+        this.#owner.onReady();
+      })
+      .catch((error: unknown) => this.#owner.host.fail(toError(error)));
+  }
+
+  #answer(state: Exchanging, given: ServerStep, request: Request | undefined): void {
+    const step = this.#unlessChanged(state, given);
+    if (step.kind === "failed") {
+      const during = this.principal === undefined ? "authentication" : "re-authentication";
+      const errorMessage =
+        step.message ??
+        `Authentication failed during ${during} due to invalid credentials with SASL mechanism ${state.mechanism}`;
+      const body = { errorCode: ErrorCode.SASL_AUTHENTICATION_FAILED, errorMessage, authBytes: NO_TOKEN };
+      this.#fail(step.reason, request && encode(request, body), step.user);
+      return;
+    }
+    // Some clients hang up on a refusal instead of acknowledging it.
+    if (step.kind === "challenge" && step.refusal !== undefined) this.#logFailure(step.refusal, undefined);
+    const sessionLifetimeMs = step.kind === "authenticated" ? this.#succeed(state, step) : 0;
+    const body = { errorCode: ErrorCode.NONE, errorMessage: "", authBytes: step.token, sessionLifetimeMs };
+    this.#owner.write(request === undefined ? [bareFrame(step.token)] : encode(request, body));
+  }
+
+  /** A re-authentication must keep the mechanism and the user. */
+  #unlessChanged({ mechanism }: Exchanging, step: ServerStep): ServerStep {
+    if (this.principal === undefined) return step;
+    const message =
+      mechanism !== this.#mechanism
+        ? `Cannot change the SASL mechanism during re-authentication from ${this.#mechanism} to ${mechanism}`
+        : step.kind === "authenticated" && step.user !== this.principal.name
+          ? "Cannot change principals during re-authentication"
+          : undefined;
+    return message === undefined ? step : { kind: "failed", reason: message, message, user: this.principal.name };
+  }
+
+  /** Returns the session's lifetime, or 0 if it has no end. */
+  #succeed({ mechanism, served }: Exchanging, step: Extract<ServerStep, { kind: "authenticated" }>): number {
+    const { clock } = this.#owner.host;
+    this.#timer?.cancel();
+    this.#state = { kind: "authenticated" };
+    this.#mechanism = mechanism;
+    this.principal ??= { type: "User", name: step.user };
+    this.#owner.onAuthenticated();
+    if (served.sessionMsMax <= 0) return 0;
+    const lifetimeMs = Math.max(1, Math.min(served.sessionMsMax, (step.expiresWallMs ?? Infinity) - clock.wallMs()));
+    this.#expiresMs = clock.monotonicMs() + lifetimeMs;
+    return lifetimeMs;
+  }
+
+  #expire(): void {
+    const { log, fields } = this.#owner;
+    log.info("Closing connection whose SASL session has expired", { ...fields, user: this.principal?.name });
+    this.#state = { kind: "failed" };
+    this.#owner.end();
+  }
+
+  /** The delay slows down a client that guesses passwords. */
+  #fail(reason: string, response: readonly Buffer[] = [], user?: string): void {
+    this.#logFailure(reason, user);
+    this.#state = { kind: "failed" };
+    this.isBusy = true;
+    this.#after(this.#sasl.failureDelayMs, () => {
+      this.#owner.write(response);
+      this.#owner.end();
+    });
+  }
+
+  #logFailure(reason: string, user: string | undefined): void {
+    const exchanging = this.#state.kind === "exchanging" ? this.#state : undefined;
+    if (exchanging?.isRefused === true) return;
+    if (exchanging !== undefined) exchanging.isRefused = true;
+    const { log, fields } = this.#owner;
+    log.info("Failed authentication", { ...fields, mechanism: exchanging?.mechanism, user, reason });
+  }
+
+  #after(delayMs: number, callback: () => void): void {
+    this.#timer?.cancel();
+    this.#timer = this.#owner.host.timers.after(delayMs, callback);
+  }
+}
+
+function encode({ api, version, correlationId }: Request, body: Input<Api["response"]>): readonly Buffer[] {
+  return encodeResponse(api, version, correlationId, body);
+}
+
+function illegalStateResponse(request: Request): readonly Buffer[] {
+  const reply = errorReply(request.api, request.body, request.version, ErrorCode.ILLEGAL_SASL_STATE);
+  try {
+    return typeof reply === "symbol" ? [] : encode(request, reply);
+  } catch {
+    // The response repeats the request's names, and one that was invalid UTF-8 may now be too long to encode.
+    return [];
+  }
+}
+
+function bareFrame(token: Buffer): Buffer {
+  const frame = Buffer.alloc(4 + token.length);
+  frame.writeInt32BE(token.length);
+  token.copy(frame, 4);
+  return frame;
+}

@@ -1,0 +1,472 @@
+import { Reader } from "../../codec/reader.ts";
+import type { Decoded } from "../../codec/schema.ts";
+import type { Host } from "../../host/host.ts";
+import type { Logger } from "../../host/log.ts";
+import type { Connection } from "../../host/net.ts";
+import type { Lane, RequestBudget, RequestKind } from "../../host/request-budget.ts";
+import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
+import { AssertionFailure, must } from "../../lib/assert.ts";
+import { errorCode, toError } from "../../lib/error.ts";
+import type { Api } from "../protocol/api.ts";
+import { ErrorCode } from "../protocol/error-codes.ts";
+import { requestHeader, requestHeaderVersion } from "../protocol/header.ts";
+import { AuthorizationError, requireAuthorized, type Authorizer, type Principal } from "./authorizer.ts";
+import { encodeResponse } from "./encode-response.ts";
+import { errorReply } from "./error-response.ts";
+import type { ApiMetrics, RequestMetrics } from "./request-metrics.ts";
+import type { RequestQueueLimit } from "./request-queue-limit.ts";
+import { closeConnection, noResponse, type Reply, type RequestContext, type Route } from "./request.ts";
+import { SaslSession, type ListenerSasl } from "./sasl-session.ts";
+
+/** The most requests of one connection that wait to be handled, and the most that are in flight. */
+const REQUESTS_MAX = 100;
+/** A connection handles no further request while those in flight hold this many bytes. */
+const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
+/** A connection handles no further request while more response bytes than this are unsent. */
+const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
+/** Expected failures of a handler, which another attempt or another broker may not have. */
+const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
+/** A request can name any number of resources, so its log line shows only the first denials. */
+const LOGGED_DENIALS_MAX = 10;
+
+interface ConnectionOptions {
+  readonly host: Host;
+  readonly log: Logger;
+  readonly connection: Connection;
+  readonly id: string;
+  readonly number: number;
+  readonly listenerName: string;
+  readonly requestBytesMax: number;
+  readonly budget: RequestBudget;
+  readonly queueLimit: RequestQueueLimit;
+  /** The transport's principal. SASL replaces it. */
+  readonly principal: Principal;
+  readonly sasl: ListenerSasl | undefined;
+  readonly authorizer: Authorizer;
+  readonly routes: ReadonlyMap<number, Route>;
+  readonly metrics: RequestMetrics;
+  readonly onClose: () => void;
+  /** Called when the connection is closed and none of its requests is left to handle. */
+  readonly onDone: () => void;
+}
+
+/** A request in flight. `chunks` is set once its response is ready. Times are in ms of the monotonic clock. */
+class Slot {
+  readonly route: Route;
+  readonly version: number;
+  readonly pipelined: boolean;
+  readonly metrics: ApiMetrics;
+  readonly requestBytes: number;
+  /** The request, if its memory counts until the handler has finished. */
+  held: ReceivedRequest | undefined;
+  chunks: readonly Buffer[] | typeof closeConnection | undefined = undefined;
+  /** The handler threw. Work that it started may still read the frame, so that must not be reused. */
+  hasFailed = false;
+  /** Called when the last chunk has been sent. */
+  onSent: (() => void) | undefined;
+  readonly receivedMs: number;
+  readonly begunMs: number;
+  /** When the handler returned a response or a promise of one. */
+  handledMs: number;
+  /** When the response was ready. */
+  completedMs = 0;
+
+  constructor(
+    route: Route,
+    version: number,
+    metrics: ApiMetrics,
+    requestBytes: number,
+    receivedMs: number,
+    begunMs: number,
+  ) {
+    this.route = route;
+    this.version = version;
+    this.pipelined = version >= route.pipelinedFrom;
+    this.metrics = metrics;
+    this.requestBytes = requestBytes;
+    this.receivedMs = receivedMs;
+    this.begunMs = begunMs;
+    this.handledMs = begunMs;
+  }
+}
+
+/**
+ * Decodes one connection's requests and encodes its responses. Requests are handled one at a time and in order, which
+ * Kafka achieves by muting the channel (SocketServer.scala, KafkaChannel.java). Consecutive pipelined requests are the
+ * exception: they are handled at once, and their responses are still sent in order.
+ */
+export class ServerConnection {
+  readonly #options: ConnectionOptions;
+  readonly #session: SaslSession | undefined;
+  readonly #reader: RequestReader;
+  /** Requests received but not yet handled, oldest first. */
+  readonly #pending: ReceivedRequest[] = [];
+  /** When each pending request arrived. */
+  readonly #pendingSince: number[] = [];
+  /** When data last arrived. */
+  #receivedMs = 0;
+  /** Requests in flight, oldest first. */
+  readonly #slots: Slot[] = [];
+  /** The total size of the frames that handlers hold. */
+  #inFlightBytes = 0;
+  #begun = false;
+  /** The release callbacks of responses that have not been sent yet. */
+  readonly #unreleased = new Set<(wasSent: boolean) => void>();
+  /** No further request is handled. The connection closes once those in flight have their responses. */
+  #ended = false;
+  /**
+   * The socket is closed, so responses are lost. Requests already received are still handled, up to the first one that
+   * is not pipelined: the client may have reconnected and resumed from there.
+   * Source: Selector.close (closingChannels).
+   */
+  #isClosed = false;
+  #paused = false;
+  #advancing = false;
+  /** When data last arrived, a response was last completed, or the socket last drained. */
+  idleSince: number;
+
+  constructor(options: ConnectionOptions) {
+    this.#options = options;
+    this.#session = options.sasl && this.#createSession(options.sasl);
+    this.#reader = new RequestReader(options.host, {
+      budget: options.budget,
+      frameBytesMax: options.sasl?.frameBytesMax ?? options.requestBytesMax,
+      kindOf: (prefix) => this.#kindOf(prefix),
+      onReady: () => this.#advance(),
+      onStalled: (reason, requestBytes) => this.#timeOut(reason, requestBytes),
+    });
+    this.idleSince = options.host.clock.monotonicMs();
+  }
+
+  start(): void {
+    this.#options.connection.start({
+      data: (chunk) => this.#receive(chunk),
+      chunksAreBorrowed: true,
+      drain: () => {
+        this.idleSince = this.#options.host.clock.monotonicMs();
+        this.#advance();
+      },
+      close: () => {
+        this.#isClosed = true;
+        this.#reader.close();
+        this.#session?.close();
+        if (this.#ended) this.#dropPending();
+        for (const release of this.#unreleased) release(false);
+        this.#options.onClose();
+        this.#advance();
+      },
+    });
+  }
+
+  begin(): void {
+    this.#begun = true;
+    this.#session?.begin();
+    this.#advance();
+  }
+
+  close(): void {
+    this.#end();
+  }
+
+  get #principal(): Principal {
+    return this.#session?.principal ?? this.#options.principal;
+  }
+
+  #createSession(sasl: ListenerSasl): SaslSession {
+    const { host, log, routes, connection, listenerName, requestBytesMax } = this.#options;
+    return new SaslSession(sasl, {
+      host,
+      log,
+      routes,
+      fields: { listener: listenerName, from: connection.remoteHost },
+      write: (chunks) => {
+        for (const chunk of chunks) connection.write(chunk);
+      },
+      onAuthenticated: () => this.#reader.setFrameBytesMax(requestBytesMax),
+      onReady: () => this.#advance(),
+      end: () => this.#endAfterResponses(),
+    });
+  }
+
+  #receive(chunk: Buffer): void {
+    if (this.#ended) return;
+    this.idleSince = this.#receivedMs = this.#options.host.clock.monotonicMs();
+    this.#reader.push(chunk);
+    this.#advance();
+    this.#reader.keepInput();
+  }
+
+  /** Reads and handles as many requests as the limits allow, and pauses the socket while input is left over. */
+  #advance(): void {
+    if (this.#advancing) return;
+    this.#advancing = true;
+    do this.#handlePending();
+    while (this.#readRequest());
+    this.#advancing = false;
+    if (this.#isClosed) {
+      this.#finish();
+      return;
+    }
+    const { isBlocked, refusedLength } = this.#reader;
+    if (refusedLength !== undefined && !this.#ended) {
+      const { sasl, requestBytesMax } = this.#options;
+      const limit =
+        sasl !== undefined && this.#session?.principal === undefined
+          ? `before authentication, sasl.server.max.receive.size is ${sasl.frameBytesMax}`
+          : `socket.request.max.bytes is ${requestBytesMax}`;
+      this.#reject(`invalid request size ${refusedLength}; ${limit}`);
+      return;
+    }
+    if (isBlocked === this.#paused) return;
+    this.#paused = isBlocked;
+    if (isBlocked) this.#options.connection.pause();
+    else this.#options.connection.resume();
+  }
+
+  #handlePending(): void {
+    for (let next = this.#pending[0]; next !== undefined && !this.#ended; next = this.#pending[0]) {
+      // A request gets memory from the budget only when it may begin, and must not keep it waiting afterwards.
+      if (next.lane === undefined && !this.#mayBegin(next.frame)) return;
+      this.#pending.shift();
+      this.#options.queueLimit.queued--;
+      const receivedMs = must(this.#pendingSince.shift(), "a request's arrival time");
+      let slot: Slot | undefined;
+      if (this.#session === undefined || this.#session.admits(next.frame, receivedMs))
+        slot = this.#handle(next.frame, next.lane, receivedMs);
+      else if (this.#isClosed) this.#dropPending();
+      else this.#session.receive(next.frame);
+      if (slot?.route.releasesFrame !== true) this.#reader.release(next.lane, next.frame.length);
+    }
+  }
+
+  #readRequest(): boolean {
+    const { queueLimit } = this.#options;
+    if (this.#pending.length >= REQUESTS_MAX || (this.#pending.length > 0 && queueLimit.isReached)) return false;
+    // Until the first authentication has succeeded, the limit of the next frame is not known.
+    if (
+      this.#session !== undefined &&
+      this.#session.principal === undefined &&
+      (this.#pending.length > 0 || this.#session.isBusy)
+    )
+      return false;
+    const request = this.#reader.next();
+    if (request === undefined) return false;
+    this.#pending.push(request);
+    this.#pendingSince.push(this.#receivedMs);
+    queueLimit.queued++;
+    return true;
+  }
+
+  #kindOf(prefix: Buffer): RequestKind | undefined {
+    if (this.#pending.length > 0 || !this.#mayBegin(prefix)) return undefined;
+    return this.#options.routes.get(prefix.readInt16BE(0))?.releasesFrame === true ? "write" : "control";
+  }
+
+  /** Looks only at the frame's API key and version. */
+  #mayBegin(frame: Buffer): boolean {
+    if (!this.#begun || this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) return false;
+    if (this.#slots.length === 0) return this.#session?.isBusy !== true;
+    if (frame.length < 4 || this.#slots.length >= REQUESTS_MAX || this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX)
+      return false;
+    const route = this.#options.routes.get(frame.readInt16BE(0));
+    return (
+      route !== undefined && frame.readInt16BE(2) >= route.pipelinedFrom && this.#slots.every((slot) => slot.pipelined)
+    );
+  }
+
+  /** Returns undefined if the request is invalid. */
+  #handle(frame: Buffer, lane: Lane | undefined, receivedMs: number): Slot | undefined {
+    const { clock } = this.#options.host;
+    const begunMs = clock.monotonicMs();
+    const reader = new Reader(frame);
+    const apiKey = reader.int16();
+    const version = reader.int16();
+    reader.position = 0;
+    const route = this.#options.routes.get(apiKey);
+    if (route === undefined) return this.#reject(`unsupported API key ${apiKey}`);
+    const { api, versions, requires } = route;
+    const supported = version >= versions.first && version <= versions.last;
+    if (!supported && api.key !== API_VERSIONS)
+      return this.#reject(
+        `unsupported ${api.name} version ${version}; supported: ${versions.first} to ${versions.last}`,
+      );
+    const header = requestHeader.read(reader, supported ? requestHeaderVersion(api, version) : 2);
+    if (reader.bad) return this.#reject(`malformed request header (${api.name} version ${version})`);
+    const body = supported ? api.request.read(reader, version) : undefined;
+    if (reader.bad) return this.#reject(`malformed request body (${api.name} version ${version})`);
+
+    const context: RequestContext = {
+      listenerName: this.#options.listenerName,
+      clientHost: this.#options.connection.remoteHost,
+      principal: this.#principal,
+      authorizer: this.#options.authorizer,
+      clientId: header.clientId,
+      apiVersion: version,
+      connectionId: this.#options.id,
+      connectionNumber: this.#options.number,
+    };
+    const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
+    const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
+    // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
+    if (route.releasesFrame) slot.held = { frame, lane };
+    const responseVersion = supported ? version : 0;
+    const encode = (reply: Reply<Api>): NonNullable<Slot["chunks"]> => {
+      if (typeof reply === "symbol") return reply === noResponse ? [] : reply;
+      return encodeResponse(api, responseVersion, header.correlationId, reply);
+    };
+    const failed = (error: unknown): void =>
+      this.#complete(slot, this.#fail(slot, body ?? {}, toError(error), encode), clock.monotonicMs());
+    const complete = (reply: Reply<Api>, completedMs: number): void => {
+      if (route.releaseResponse !== undefined && typeof reply !== "symbol")
+        slot.onSent = this.#trackRelease((wasSent) => route.releaseResponse?.(reply, responseVersion, wasSent));
+      this.#complete(slot, encode(reply), completedMs);
+    };
+    this.#slots.push(slot);
+    this.#inFlightBytes += frame.length;
+    if (this.#isClosed && !slot.pipelined) this.#dropPending();
+    try {
+      if (requires !== "none") requireAuthorized(context, () => requires(body ?? {}, version));
+      // An ApiVersions request of an unknown version gets a version 0 response; its body is not read (KIP-511).
+      const reply = route.handle(body ?? {}, context);
+      slot.handledMs = clock.monotonicMs();
+      if (reply instanceof Promise) {
+        reply.then((value) => complete(value, clock.monotonicMs())).catch(failed);
+      } else {
+        complete(reply, slot.handledMs);
+      }
+    } catch (error) {
+      failed(error);
+    }
+    return slot;
+  }
+
+  #complete(slot: Slot, chunks: NonNullable<Slot["chunks"]>, completedMs: number): void {
+    slot.chunks = chunks;
+    slot.completedMs = completedMs;
+    this.idleSince = completedMs;
+    this.#inFlightBytes -= slot.requestBytes;
+    const { held } = slot;
+    if (held !== undefined) {
+      slot.held = undefined;
+      this.#reader.release(held.lane, slot.requestBytes);
+      if (!slot.hasFailed) this.#options.host.buffers.release(held.frame);
+    }
+    const { host, connection } = this.#options;
+    // A response that waited behind another was encoded earlier, so its send time is only the write.
+    let sendingMs = completedMs;
+    for (let first = this.#slots[0]; first?.chunks !== undefined; first = this.#slots[0]) {
+      this.#slots.shift();
+      if (first.chunks === closeConnection) {
+        this.#end();
+        return;
+      }
+      for (const [index, chunk] of first.chunks.entries())
+        connection.write(chunk, index === first.chunks.length - 1 ? first.onSent : undefined);
+      const sentMs = host.clock.monotonicMs();
+      first.metrics.record(first, sendingMs, sentMs);
+      sendingMs = sentMs;
+    }
+    if (this.#ended && this.#slots.length === 0) this.#options.connection.end();
+    this.#advance();
+  }
+
+  /** Returns the callback for when the response has been sent. If the connection closes first, that calls `release`. */
+  #trackRelease(release: (wasSent: boolean) => void): () => void {
+    const once = (wasSent: boolean): void => {
+      if (this.#unreleased.delete(once)) release(wasSent);
+    };
+    this.#unreleased.add(once);
+    if (this.#isClosed) once(false);
+    return () => once(true);
+  }
+
+  #finish(): void {
+    if (this.#ended || (this.#pending.length === 0 && this.#slots.length === 0)) this.#options.onDone();
+  }
+
+  /** Returns what to send for a request whose handler threw, or whose response could not be encoded. */
+  #fail(
+    slot: Slot,
+    request: Decoded<Api["request"]>,
+    error: Error,
+    encode: (reply: Reply<Api>) => NonNullable<Slot["chunks"]>,
+  ): NonNullable<Slot["chunks"]> {
+    const { host, log, id } = this.#options;
+    const { api } = slot.route;
+    // With the response already there, the error came from this class, whose state can no longer be trusted.
+    if (error instanceof AssertionFailure || slot.chunks !== undefined) {
+      host.fail(error);
+      return closeConnection;
+    }
+    slot.hasFailed = true;
+    if (error instanceof AuthorizationError) {
+      this.#deny(api, error);
+      return closeConnection;
+    }
+    // Clients retry on another broker after a closed connection, but not after UNKNOWN_SERVER_ERROR.
+    if (TRANSIENT_FAILURES.has(errorCode(error) ?? "")) return closeConnection;
+    log.error("Request failed with an unexpected error", { api: api.name, connection: id, error });
+    try {
+      return encode(errorReply(api, request, slot.version, ErrorCode.UNKNOWN_SERVER_ERROR));
+    } catch {
+      // The response repeats the request's names, and one that was invalid UTF-8 may now be too long to encode.
+      return closeConnection;
+    }
+  }
+
+  /** Takes no further requests. The responses to earlier ones are still sent before the connection closes. */
+  #deny(api: Api, { denied }: AuthorizationError): void {
+    const { log, id } = this.#options;
+    const principal = this.#principal;
+    log.warn("Closing connection after an unauthorized request", {
+      api: api.name,
+      connection: id,
+      principal: `${principal.type}:${principal.name}`,
+      denied: denied
+        .slice(0, LOGGED_DENIALS_MAX)
+        .map(({ operation, resource }) => `${operation} ${resource.type}:${resource.name}`),
+    });
+    this.#ended = true;
+    this.#dropPending();
+  }
+
+  #reject(reason: string): undefined {
+    this.#options.log.warn("Closing connection after an invalid request", { connection: this.#options.id, reason });
+    this.#endAfterResponses();
+  }
+
+  #timeOut(reason: string, requestBytes: number | undefined): void {
+    const { log, id, budget } = this.#options;
+    log.warn("Closing connection after an incomplete request timed out", {
+      connection: id,
+      reason,
+      requestBytes,
+      queuedRequestBytes: budget.usedBytes,
+    });
+    this.#endAfterResponses();
+  }
+
+  #endAfterResponses(): void {
+    this.#ended = true;
+    this.#dropPending();
+    if (this.#slots.length === 0) this.#options.connection.end();
+  }
+
+  #end(): void {
+    this.#ended = true;
+    this.#dropPending();
+    this.#slots.length = 0;
+    this.#options.connection.end();
+    if (this.#isClosed) this.#finish();
+  }
+
+  #dropPending(): void {
+    this.#reader.close();
+    for (const { lane, frame } of this.#pending) this.#reader.release(lane, frame.length);
+    this.#options.queueLimit.queued -= this.#pending.length;
+    this.#pending.length = 0;
+    this.#pendingSince.length = 0;
+  }
+}
+
+const API_VERSIONS = 18;

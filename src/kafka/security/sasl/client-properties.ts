@@ -1,0 +1,63 @@
+import { USER_FILE_BYTES_MAX } from "../../../host/disk.ts";
+import type { Host } from "../../../host/host.ts";
+import { ConfigReading } from "../../../lib/config/read.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { loadJaasFile } from "../../../lib/jaas-file.ts";
+import { parseLoginModule } from "../../../lib/jaas.ts";
+import type { Environment } from "../../../lib/java-options.ts";
+import { hideSecrets } from "../../../lib/secrets.ts";
+import { loginKeys, NO_KERBEROS } from "./login-keys.ts";
+import { checkJaas, mechanismProblem, MODULE_CLASSES, type Jaas } from "./login-modules.ts";
+import { createLogin } from "./login.ts";
+import { isMechanism, type ClientLogin, type Mechanism } from "./mechanism.ts";
+
+export type ClientHost = Host & { readonly environment?: Environment };
+
+/** librdkafka's properties, and the JAAS option that each stands for. */
+const OPTION_KEYS: ReadonlyMap<string, string> = new Map([
+  ["sasl.username", "username"],
+  ["sasl.password", "password"],
+  ["sasl.oauthbearer.client.id", "clientId"],
+  ["sasl.oauthbearer.client.secret", "clientSecret"],
+  ["sasl.oauthbearer.scope", "scope"],
+]);
+const OTHER_KEYS = ["sasl.mechanism", "sasl.mechanisms", "sasl.jaas.config", "sasl.oauthbearer.method"];
+
+/** Builds a client's login from its properties, by Java's or librdkafka's names. Throws ERR_CONFIG or ERR_JAAS. */
+export async function clientLoginOf(
+  host: ClientHost,
+  properties: ReadonlyMap<string, string>,
+): Promise<{ readonly mechanism: Mechanism; readonly login: ClientLogin }> {
+  const mechanism = (properties.get("sasl.mechanism") ?? properties.get("sasl.mechanisms"))?.trim() ?? "GSSAPI";
+  if (!isMechanism(mechanism))
+    throw new OperationalError("ERR_CONFIG", `sasl.mechanism: ${mechanismProblem(mechanism)}`);
+  const origin = "the client's configuration";
+  const own = [...properties].filter(([key]) => key.startsWith("sasl."));
+  for (const [key] of own)
+    if (!Object.hasOwn(loginKeys, key) && !OPTION_KEYS.has(key) && !OTHER_KEYS.includes(key)) {
+      const problem = key.startsWith("sasl.kerberos.") ? NO_KERBEROS : "this config is not supported";
+      throw new OperationalError("ERR_CONFIG", `${hideSecrets(key)}: ${problem}; remove it from ${origin}`);
+    }
+  const given = new Map(own.map(([key, value]) => [key, { key, value, origin, line: undefined }]));
+  const reading = new ConfigReading(loginKeys, given, { origin, accepts: () => true });
+  reading.throwIfInvalid();
+  const jaas = checkJaas(await jaasOf(host, properties, mechanism));
+  return { mechanism, login: createLogin(host, mechanism, jaas, reading.values) };
+}
+
+async function jaasOf(host: ClientHost, properties: ReadonlyMap<string, string>, mechanism: Mechanism): Promise<Jaas> {
+  const origin = "sasl.jaas.config";
+  const text = properties.get(origin);
+  if (text !== undefined) return { origin, modules: [parseLoginModule(text, origin)] };
+  const options = new Map<string, string>();
+  for (const [key, option] of OPTION_KEYS) {
+    const value = properties.get(key);
+    if (value !== undefined) options.set(option, value);
+  }
+  if (options.size === 0) {
+    const file = await loadJaasFile(host.environment ?? {}, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
+    const modules = file?.sections.get("KafkaClient");
+    if (modules !== undefined) return { origin: `KafkaClient in ${file?.path}`, modules };
+  }
+  return { origin, modules: [{ className: MODULE_CLASSES[mechanism], options }] };
+}

@@ -1,0 +1,87 @@
+import { className, double, int, long, short, string, type ConfigValues } from "../../../lib/config/key.ts";
+import { isProviderUrl } from "./identity-provider.ts";
+
+const OAUTH = "org.apache.kafka.common.security.oauthbearer";
+
+/** Kafka's own callback handlers, whose behaviour is built in. Kafka 3.1 to 3.3 have theirs in `secured`. */
+export const handlerClasses = {
+  signedValidator: [
+    `${OAUTH}.OAuthBearerValidatorCallbackHandler`,
+    `${OAUTH}.secured.OAuthBearerValidatorCallbackHandler`,
+  ],
+  unsecuredValidator: [`${OAUTH}.internals.unsecured.OAuthBearerUnsecuredValidatorCallbackHandler`],
+  providerLogin: [`${OAUTH}.OAuthBearerLoginCallbackHandler`, `${OAUTH}.secured.OAuthBearerLoginCallbackHandler`],
+  unsecuredLogin: [`${OAUTH}.internals.unsecured.OAuthBearerUnsecuredLoginCallbackHandler`],
+};
+
+export const NO_JAVA = "Java classes can't be loaded";
+export const NO_KERBEROS = "Kerberos (GSSAPI) is not supported";
+export const NO_DELEGATION_TOKENS = "delegation tokens are not supported";
+
+export function builtInClass(classes: readonly string[]): { allowed: string; test(name: string): boolean } {
+  return { allowed: `${classes[0]}, since other ${NO_JAVA}`, test: (name) => classes.includes(name) };
+}
+
+export const providerUrl = { allowed: "an https://, http:// or file:/ URL without a user name", test: isProviderUrl };
+
+/** The configs of a SASL login, which clients and brokers share. Those for an identity provider are Kafka 3.8's. */
+export const loginKeys = {
+  "sasl.client.callback.handler.class": className(null, {
+    doc: "Java class that supplies credentials when connecting to other brokers",
+    refused: NO_JAVA,
+  }),
+  "sasl.login.class": className(null, { doc: "Java class that performs and renews the login", refused: NO_JAVA }),
+  "sasl.login.callback.handler.class": className(null, {
+    doc: "How an OAUTHBEARER login obtains tokens: one of Kafka's own classes",
+    check: builtInClass([...handlerClasses.providerLogin, ...handlerClasses.unsecuredLogin]),
+  }),
+  "sasl.login.refresh.window.factor": double(0.8, {
+    update: "per-broker",
+    doc: "Fraction of a login token's lifetime after which it is refreshed",
+  }),
+  "sasl.login.refresh.window.jitter": double(0.05, {
+    update: "per-broker",
+    doc: "Random jitter applied to the token refresh time",
+  }),
+  "sasl.login.refresh.min.period.seconds": short(60, {
+    update: "per-broker",
+    doc: "Minimum time between two token refreshes",
+  }),
+  "sasl.login.refresh.buffer.seconds": short(300, {
+    update: "per-broker",
+    doc: "Minimum remaining lifetime at which a token is refreshed",
+  }),
+  "sasl.oauthbearer.token.endpoint.url": string(null, {
+    doc: "Identity provider's URL that issues tokens for the login, or a file: URL of a token",
+    check: providerUrl,
+  }),
+  "sasl.login.connect.timeout.ms": int(null, {
+    importance: "low",
+    min: 1,
+    doc: "Time allowed for connecting to the identity provider; 10 seconds if unset",
+  }),
+  "sasl.login.read.timeout.ms": int(null, {
+    importance: "low",
+    min: 1,
+    doc: "Further time allowed for the identity provider's response; 10 seconds if unset",
+  }),
+  "sasl.login.retry.backoff.ms": long(100, {
+    importance: "low",
+    min: 0,
+    doc: "Pause before the first retry of a token request; each later one doubles",
+  }),
+  "sasl.login.retry.backoff.max.ms": long(10_000, {
+    importance: "low",
+    min: 0,
+    doc: "How long a token request is retried",
+  }),
+};
+
+export type LoginValues = ConfigValues<typeof loginKeys>;
+
+/** The longest delay of a timer. */
+const TIMEOUT_MS_MAX = 2 ** 31 - 1;
+
+export function providerTimeoutMs({ saslLoginConnectTimeoutMs, saslLoginReadTimeoutMs }: LoginValues): number {
+  return Math.min(TIMEOUT_MS_MAX, (saslLoginConnectTimeoutMs ?? 10_000) + (saslLoginReadTimeoutMs ?? 10_000));
+}

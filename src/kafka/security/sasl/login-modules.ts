@@ -1,0 +1,59 @@
+import { OperationalError } from "../../../lib/error.ts";
+import type { LoginModule } from "../../../lib/jaas.ts";
+import { NO_DELEGATION_TOKENS, NO_JAVA, NO_KERBEROS } from "./login-keys.ts";
+import { isMechanism, mechanisms, type Mechanism } from "./mechanism.ts";
+
+const SCRAM_MODULE = "org.apache.kafka.common.security.scram.ScramLoginModule";
+
+export const MODULE_CLASSES: Readonly<Record<Mechanism, string>> = {
+  PLAIN: "org.apache.kafka.common.security.plain.PlainLoginModule",
+  "SCRAM-SHA-256": SCRAM_MODULE,
+  "SCRAM-SHA-512": SCRAM_MODULE,
+  OAUTHBEARER: "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule",
+};
+
+/** The login modules that apply to one mechanism. */
+export interface Jaas {
+  /** Where they are written, or should be. For messages. */
+  readonly origin: string;
+  readonly modules: readonly LoginModule[];
+}
+
+export function jaasError({ origin }: Jaas, problem: string): OperationalError {
+  return new OperationalError("ERR_CONFIG", `${origin}: ${problem}`);
+}
+
+/** Why the name is not that of a mechanism here, or undefined if it is. */
+export function mechanismProblem(name: string): string | undefined {
+  if (isMechanism(name)) return undefined;
+  return `${name === "GSSAPI" ? `${NO_KERBEROS}; ` : ""}expected one of ${mechanisms.join(", ")}`;
+}
+
+/** Throws ERR_CONFIG for a module or an option that is not supported. */
+export function checkJaas(jaas: Jaas): Jaas {
+  for (const { className, options } of jaas.modules) {
+    if (className.endsWith(".Krb5LoginModule")) throw jaasError(jaas, `${className}: ${NO_KERBEROS}`);
+    if (!Object.values(MODULE_CLASSES).includes(className)) {
+      const known = [...new Set(Object.values(MODULE_CLASSES))].join(", ");
+      throw jaasError(jaas, `${className}: ${NO_JAVA}; expected one of ${known}`);
+    }
+    if (options.get("tokenauth")?.toLowerCase() === "true") throw jaasError(jaas, `tokenauth: ${NO_DELEGATION_TOKENS}`);
+    if ([...options.keys()].some((name) => name.startsWith("ssl.")))
+      throw jaasError(jaas, "ssl.* options are not supported; name the identity provider's CA in NODE_EXTRA_CA_CERTS");
+  }
+  return jaas;
+}
+
+/** The options of the mechanism's modules; the first module to set one wins. Throws ERR_CONFIG if it has no module. */
+export function optionsOf(jaas: Jaas, mechanism: Mechanism): ReadonlyMap<string, string> {
+  const own = jaas.modules.filter(({ className }) => className === MODULE_CLASSES[mechanism]);
+  if (own.length === 0) throw jaasError(jaas, `${mechanism} needs the login module ${MODULE_CLASSES[mechanism]}`);
+  return new Map(own.toReversed().flatMap(({ options }) => [...options]));
+}
+
+/** Throws ERR_CONFIG unless the option is absent or a whole number. */
+export function wholeOption(jaas: Jaas, options: ReadonlyMap<string, string>, name: string): number | undefined {
+  const text = options.get(name)?.trim() ?? "";
+  if (!/^\d{0,12}$/.test(text)) throw jaasError(jaas, `${name}: expected a whole number of at most 12 digits`);
+  return text === "" ? undefined : Number(text);
+}

@@ -1,0 +1,311 @@
+import { writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { Kafka, logLevel } from "kafkajs";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { realHost } from "../../src/host/real/host.ts";
+import { BrokerConnection } from "../../src/kafka/client/broker-connection.ts";
+import { clientSecurityOf } from "../../src/kafka/client/security-properties.ts";
+import { formatLoginModule } from "../../src/lib/jaas.ts";
+import { MODULE_CLASSES } from "../../src/kafka/security/sasl/login-modules.ts";
+import { unsecuredToken } from "../../src/kafka/security/sasl/unsecured-token.ts";
+import { apacheKafkaClassPath } from "../support/apache-kafka.ts";
+import { startIdentityProvider } from "../support/identity-provider.ts";
+import { jvm } from "../support/jvm.ts";
+import { eventually, freePort, run, ServerProcess, temporaryDirectory } from "../support/processes.ts";
+import { hasConfluentKafka } from "../support/producer-history.ts";
+import { startOurZooKeeper } from "../support/zookeeper-member.ts";
+
+/** One broker of ours and one of Apache's, which use SCRAM between them, and other people's clients. */
+
+const [serverClassPath, clientClassPath] = [await apacheKafkaClassPath("2.7.1"), await apacheKafkaClassPath("3.8.0")];
+const ROOT = resolve(import.meta.dirname, "../..");
+const INVALID = {
+  PLAIN: "Authentication failed: Invalid username or password",
+  "SCRAM-SHA-256":
+    "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-256",
+  "SCRAM-SHA-512":
+    "Authentication failed during authentication due to invalid credentials with SASL mechanism SCRAM-SHA-512",
+  OAUTHBEARER: '{"status":"invalid_token"}',
+};
+
+interface Login {
+  readonly port: number;
+  readonly mechanism: keyof typeof INVALID;
+  readonly password?: string;
+  readonly token?: string;
+  /** "ok", or the broker's error message. */
+  readonly outcome: string;
+}
+
+describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined && hasConfluentKafka)("SASL", () => {
+  const directory = temporaryDirectory();
+  const cleanUp: (() => unknown)[] = [() => directory.remove()];
+  const ports = { ours: 0, signed: 0, apache: 0 };
+  let ours: ServerProcess;
+  let startOurs: () => Promise<void>;
+  let providerUrl = "";
+  let logins: Login[] = [];
+
+  function file(name: string, text: string): string {
+    writeFileSync(join(directory.path, name), text);
+    return join(directory.path, name);
+  }
+  const lines = (properties, separator = "\n") =>
+    Object.entries(properties)
+      .map((pair) => pair.join("="))
+      .join(separator);
+  const jaas = (mechanism, options) =>
+    formatLoginModule({ className: MODULE_CLASSES[mechanism], options: new Map(Object.entries(options)) });
+  const passwordProperties = (mechanism, username, password) => ({
+    "security.protocol": "SASL_PLAINTEXT",
+    "sasl.mechanism": mechanism,
+    "sasl.jaas.config": jaas(mechanism, { username, password }),
+  });
+
+  async function odradek(args: string[], input = "") {
+    const config = file("admin.properties", lines(passwordProperties("SCRAM-SHA-512", "broker", "broker-hunter2")));
+    const connection = ["--bootstrap", `127.0.0.1:${ports.ours}`, "--command-config", config];
+    const finished = await run(join(ROOT, "bin/odradek"), [...args, ...connection], { input });
+    expect(finished).toMatchObject({ code: 0 });
+    return finished.stdout;
+  }
+
+  async function serving(server: ServerProcess, line: string) {
+    cleanUp.push(() => server.stop("SIGKILL"));
+    const serves = () => {
+      if (!server.running) throw new Error(server.output);
+      return server.output.includes(line);
+    };
+    await eventually(line, serves, 60_000);
+  }
+
+  beforeAll(async () => {
+    const [zookeeper, provider] = [await startOurZooKeeper(), await startIdentityProvider()];
+    cleanUp.push(
+      () => zookeeper.stop(),
+      () => provider.close(),
+    );
+    providerUrl = provider.url;
+    for (const name of Object.keys(ports)) ports[name] = await freePort();
+    const connect = `127.0.0.1:${zookeeper.port}/kafka`;
+    const add = ["--alter", "--user", "broker", "--add-config", "SCRAM-SHA-512=[password=broker-hunter2]"];
+    expect(await run(join(ROOT, "bin/kafka-configs.sh"), ["--zookeeper", connect, ...add])).toMatchObject({ code: 0 });
+
+    const modules = [
+      jaas("SCRAM-SHA-512", { username: "broker", password: "broker-hunter2" }),
+      jaas("PLAIN", { user_alice: "hunter2" }),
+    ];
+    const option = `-Djava.security.auth.login.config=${file("jaas.conf", `KafkaServer {\n${modules.join("\n")}\n};\n`)}`;
+    const config = (id, more) =>
+      file(
+        `${id}.properties`,
+        lines({
+          "broker.id": id,
+          "log.dirs": join(directory.path, `logs-${id}`),
+          "zookeeper.connect": connect,
+          "security.inter.broker.protocol": "SASL_PLAINTEXT",
+          "sasl.mechanism.inter.broker.protocol": "SCRAM-SHA-512",
+          "sasl.enabled.mechanisms": Object.keys(INVALID).join(","),
+          "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config": jaas("OAUTHBEARER", {
+            unsecuredLoginStringClaim_sub: "broker",
+          }),
+          "connections.max.reauth.ms": 2000,
+          "min.insync.replicas": 2,
+          ...more,
+        }),
+      );
+    const ownConfig = config(1, {
+      listeners: `SASL_PLAINTEXT://127.0.0.1:${ports.ours},SIGNED://127.0.0.1:${ports.signed}`,
+      "listener.security.protocol.map": "SASL_PLAINTEXT:SASL_PLAINTEXT,SIGNED:SASL_PLAINTEXT",
+      "listener.name.signed.sasl.enabled.mechanisms": "OAUTHBEARER",
+      "listener.name.signed.oauthbearer.sasl.server.callback.handler.class":
+        "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
+      "listener.name.signed.oauthbearer.sasl.oauthbearer.jwks.endpoint.url": `${provider.url}/keys`,
+      "listener.name.signed.sasl.oauthbearer.expected.audience": "kafka",
+    });
+    startOurs = () => {
+      ours = new ServerProcess(join(ROOT, "bin/kafka-server-start.sh"), [ownConfig], { env: { KAFKA_OPTS: option } });
+      return serving(ours, "Broker started");
+    };
+    // The first to start becomes the controller.
+    await startOurs();
+    const apacheConfig = config(2, { listeners: `SASL_PLAINTEXT://127.0.0.1:${ports.apache}` });
+    const apache = new ServerProcess("java", [
+      ...jvm(serverClassPath ?? "", "kafka.Kafka", ["-Xmx512m", option]),
+      apacheConfig,
+    ]);
+    await Promise.all([
+      serving(apache, "[KafkaServer id=2] started"),
+      odradek(["users", "create", "alice"], "hunter2\n"),
+    ]);
+    const admin = kafkajs({ port: ports.ours, mechanism: "PLAIN", password: "hunter2", outcome: "ok" }).admin();
+    await admin.createTopics({
+      topics: [{ topic: "logins", replicaAssignment: [{ partition: 0, replicas: [1, 2] }] }],
+    });
+    await admin.disconnect();
+
+    const unsigned = (agoMs) => unsecuredToken(Date.now() - agoMs, { claims: { sub: "alice" }, lifetimeSeconds: 600 });
+    const expired = await provider.sign({ sub: "alice", iat: 1_700_000_000, exp: 1_700_000_600 });
+    const bearer = (port, token, outcome = INVALID.OAUTHBEARER): Login => ({
+      port,
+      mechanism: "OAUTHBEARER",
+      token,
+      outcome,
+    });
+    logins = [
+      ...(["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"] as const).flatMap((mechanism) => [
+        { port: ports.ours, mechanism, password: "hunter2", outcome: "ok" },
+        ...[ports.ours, ports.apache].map((port) => ({
+          port,
+          mechanism,
+          password: "wrong-hunter2",
+          outcome: INVALID[mechanism],
+        })),
+      ]),
+      bearer(ports.ours, unsigned(0), "ok"),
+      bearer(ports.ours, unsigned(700_000)),
+      bearer(ports.apache, unsigned(700_000)),
+      bearer(ports.signed, await provider.sign({ sub: "alice" }), "ok"),
+      bearer(ports.signed, expired),
+      bearer(ports.signed, unsigned(0)),
+    ];
+  }, 120_000);
+
+  afterAll(async () => {
+    for (const step of cleanUp.toReversed()) await step();
+  });
+
+  function kafkajs({ port, mechanism, password = "", token = "" }: Login) {
+    const credentials = { username: "alice", password, oauthBearerProvider: async () => ({ value: token }) };
+    return new Kafka({
+      brokers: [`127.0.0.1:${port}`],
+      sasl: { mechanism: mechanism.toLowerCase() as "plain", ...credentials },
+      // Its default is longer than a session here.
+      reauthenticationThreshold: 300,
+      logLevel: logLevel.NOTHING,
+    });
+  }
+
+  function librdkafka({ port, mechanism, password }: Login) {
+    return {
+      "bootstrap.servers": `127.0.0.1:${port}`,
+      "security.protocol": "SASL_PLAINTEXT",
+      "sasl.mechanism": mechanism,
+      ...(password !== undefined && { "sasl.username": "alice", "sasl.password": password }),
+    };
+  }
+
+  const outcomesOf = (some: readonly Login[]) =>
+    some.map(({ outcome }) => (outcome === "ok" ? "ok" : expect.stringContaining(outcome)));
+
+  test("the Java client logs in by each mechanism, re-authenticates, and is refused as by Apache", async () => {
+    const base = { "security.protocol": "SASL_PLAINTEXT", retries: 0, records: 1 };
+    const bearer = (url, options = {}) => ({
+      "sasl.mechanism": "OAUTHBEARER",
+      "sasl.jaas.config": jaas("OAUTHBEARER", options),
+      "sasl.login.callback.handler.class":
+        "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
+      "sasl.oauthbearer.token.endpoint.url": url,
+    });
+    const producers = logins.map(({ port, mechanism, password, token }, index) => ({
+      ...base,
+      "bootstrap.servers": `127.0.0.1:${port}`,
+      // Java shares a login between clients whose JAAS is the same.
+      ...(token === undefined
+        ? passwordProperties(mechanism, "alice", password)
+        : bearer(`file:${file(`token-${index}`, token)}`, { scope: `s${index}` })),
+    }));
+    const renewing = {
+      ...base,
+      "bootstrap.servers": `127.0.0.1:${ports.signed}`,
+      ...bearer(`${providerUrl}/token`, { clientId: "alice", clientSecret: "secret" }),
+      records: 7,
+    };
+    const input = [...producers, renewing].map((properties) => lines(properties, "\t")).join("\n");
+    const { stdout, stderr } = await run(
+      "java",
+      jvm(clientClassPath ?? "", join(ROOT, "test/support/sasl/Logins.java")),
+      { input, timeoutMs: 60_000 },
+    );
+    expect(stdout.trim().split("\n"), stderr.slice(-3000)).toEqual([
+      ...logins.map(({ outcome }) => (outcome === "ok" ? "ok" : `SaslAuthenticationException: ${outcome}`)),
+      "ok",
+    ]);
+  });
+
+  test("so does confluent-kafka", async () => {
+    const input = logins.map((login) => JSON.stringify({ ...librdkafka(login), token: login.token })).join("\n");
+    const { stdout, stderr } = await run("/usr/bin/python3", [join(ROOT, "test/support/sasl/logins.py")], { input });
+    expect(stdout.trim().split("\n"), stderr).toEqual(outcomesOf(logins));
+  });
+
+  test("so does kcat, which makes its own unsigned tokens", async () => {
+    const kcat = async (config) => {
+      const options = Object.entries(config).flatMap((pair) => ["-X", pair.join("=")]);
+      const { code, stderr } = await run("kcat", [...options, "-P", "-t", "logins"], { input: "kcat\n" });
+      return code === 0 ? "ok" : stderr;
+    };
+    const passwords = logins.filter(({ password }) => password !== undefined);
+    expect(await Promise.all(passwords.map((login) => kcat(librdkafka(login))))).toEqual(outcomesOf(passwords));
+    const unsigned = { "enable.sasl.oauthbearer.unsecure.jwt": true, "sasl.oauthbearer.config": "principal=alice" };
+    const bearer = (port) => kcat({ ...librdkafka({ port, mechanism: "OAUTHBEARER", outcome: "" }), ...unsigned });
+    expect([await bearer(ports.ours), await bearer(ports.signed)]).toEqual([
+      "ok",
+      expect.stringContaining(INVALID.OAUTHBEARER),
+    ]);
+  });
+
+  test("so does kafkajs", async () => {
+    const outcomes = logins.map(async (login) => {
+      const producer = kafkajs(login).producer({ retry: { retries: 0 }, createPartitioner: () => () => 0 });
+      try {
+        await producer.connect();
+        await producer.send({ topic: "logins", messages: [{ value: "kafkajs" }] });
+        return "ok";
+      } catch (error) {
+        return String(error);
+      } finally {
+        await producer.disconnect();
+      }
+    });
+    // It takes the refusal of a token for a success, and fails at its next request.
+    const expected = logins.map((login) =>
+      login.outcome === INVALID.OAUTHBEARER ? { ...login, outcome: "SASL state" } : login,
+    );
+    expect(await Promise.all(outcomes)).toEqual(outcomesOf(expected));
+  });
+
+  test("a user made by either kind of controller holds on both brokers", async () => {
+    const host = realHost({ logLevel: "silent" });
+    const holdsEverywhere = async (user, password) => {
+      for (const mechanism of ["SCRAM-SHA-256", "SCRAM-SHA-512"]) {
+        const security = await clientSecurityOf(
+          host,
+          new Map(Object.entries(passwordProperties(mechanism, user, password))),
+        );
+        for (const port of [ports.ours, ports.apache]) {
+          const options = {
+            host: "127.0.0.1",
+            port,
+            clientId: "test",
+            connectTimeoutMs: 30_000,
+            requestTimeoutMs: 30_000,
+            security,
+          };
+          const connection = await eventually(`${user} logs in`, () =>
+            BrokerConnection.connect(host, options).catch(() => undefined),
+          );
+          connection.close();
+        }
+      }
+    };
+    await holdsEverywhere("alice", "hunter2");
+    expect(ours.output).toContain("Failed authentication");
+    expect(ours.output).not.toMatch(/hunter2|eyJ|KAFKA_OPTS is set/);
+    await ours.stop();
+    await startOurs();
+    expect(JSON.parse(await odradek(["status", "--json"]))).toMatchObject({ controller: 2 });
+    await odradek(["users", "create", "bob@example.com"], "pässword");
+    await holdsEverywhere("bob@example.com", "pässword");
+  });
+});
