@@ -1,6 +1,7 @@
 import { adminOf, type Admin } from "../admin/admin.ts";
 import type { Host } from "../host/host.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
+import type { ClientSecurity } from "../kafka/client/security.ts";
 import { multiline, printable, type Printable } from "../lib/printable.ts";
 import { waitForCluster } from "./bootstrap.ts";
 import type { CommandIo } from "./odradek/io.ts";
@@ -14,6 +15,7 @@ export interface AdminIo extends CommandIo {
 
 export interface SessionOptions {
   readonly bootstrap: readonly Endpoint[];
+  readonly security?: ClientSecurity | undefined;
   readonly clientId: string;
   /** Timeout of a single request. */
   readonly requestTimeoutMs: number;
@@ -24,12 +26,13 @@ export interface SessionOptions {
 /** Runs `work` once a broker has responded, then closes the connections. Rejects if `waitForCluster` or `work` does. */
 export async function withAdmin<T>(
   io: AdminIo,
-  { bootstrap, clientId, requestTimeoutMs, totalTimeoutMs }: SessionOptions,
+  { bootstrap, security, clientId, requestTimeoutMs, totalTimeoutMs }: SessionOptions,
   work: (admin: Admin) => Promise<T>,
 ): Promise<T> {
   const client = new KafkaClient({
     host: io.host,
     bootstrap,
+    security,
     clientId,
     requestTimeoutMs,
     retryTimeoutMs: totalTimeoutMs,

@@ -4,6 +4,7 @@ import type { Endpoint, KafkaClient } from "../kafka/client/kafka-client.ts";
 import { parseAddress } from "../lib/address.ts";
 import { OperationalError, toError } from "../lib/error.ts";
 import { hidden, hideSecrets } from "../lib/secrets.ts";
+import type { SecurityOptions } from "./client-security.ts";
 
 const DEFAULT_PORT = 9092;
 /** What Kafka's clients skip before a host, such as `PLAINTEXT://`. Source: Utils.java, getHost. */
@@ -36,7 +37,7 @@ export function parseBootstrap(
   });
 }
 
-export interface BootstrapOptions {
+export interface BootstrapOptions extends SecurityOptions {
   readonly bootstrap?: string | undefined;
   /** Same as `bootstrap`, under the name that Kafka's scripts use. */
   readonly bootstrapServer?: string | undefined;

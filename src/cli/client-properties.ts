@@ -1,5 +1,10 @@
 import process from "node:process";
 import { USER_FILE_BYTES_MAX, type Disk } from "../host/disk.ts";
+import type { Host } from "../host/host.ts";
+import { clientSecurityOf } from "../kafka/client/security-properties.ts";
+import type { ClientSecurity } from "../kafka/client/security.ts";
+import { securityProtocols, usesSasl, usesTls } from "../kafka/protocol/security-protocol.ts";
+import { clientTlsKeys } from "../kafka/security/tls/client-properties.ts";
 import { encodingWarning, likelyMistake } from "../lib/config/mistakes.ts";
 import { isProviderKey, resolveVariables, unusableProviders } from "../lib/config/providers.ts";
 import { OperationalError } from "../lib/error.ts";
@@ -77,8 +82,8 @@ export async function readTextProperties(
 const ALWAYS_KNOWN = ["bootstrap.servers", "security.protocol"];
 
 /**
- * Typed access to a client's properties. Throws ERR_USAGE, with the property's location, for an invalid value and for
- * any security.protocol but PLAINTEXT. `notices` lists the properties that have no effect or are probably mistaken.
+ * Typed access to a client's properties. Throws ERR_USAGE, with the property's location, for an invalid value.
+ * `notices` lists the properties that have no effect or are probably mistaken.
  */
 export class ClientConfig {
   readonly #properties: Properties;
@@ -87,15 +92,25 @@ export class ClientConfig {
   /** @param used The keys that the caller will read. */
   constructor(properties: Properties, used: readonly string[]) {
     this.#properties = properties;
-    const security = properties.get("security.protocol");
-    if (security !== undefined && security.value.trim().toUpperCase() !== "PLAINTEXT")
-      throw invalid(security, "only PLAINTEXT is supported");
-    const known = new Set([...used, ...ALWAYS_KNOWN]);
+    const name = this.text("security.protocol")?.toUpperCase() ?? "PLAINTEXT";
+    const protocol = securityProtocols.find((known) => known === name) ?? "PLAINTEXT";
+    this.parsed("security.protocol", () => (protocol === name ? name : undefined), securityProtocols.join(" or "));
+    const known = new Set([
+      ...used,
+      ...ALWAYS_KNOWN,
+      ...(usesTls(protocol) ? clientTlsKeys : []),
+      ...(usesSasl(protocol) ? [...properties.keys()].filter((key) => key.startsWith("sasl.")) : []),
+    ]);
     this.notices = [
       ...noEffectNotices(properties, known),
       ...mistakeNotices(properties, used),
       ...unusableProviders(properties).map(({ property, message }) => note(property, message)),
     ];
+  }
+
+  /** Loads the stores that the properties name. */
+  security(host: Host): Promise<ClientSecurity> {
+    return clientSecurityOf(host, new Map([...this.#properties].map(([key, { value }]) => [key, value])));
   }
 
   text(key: string): string | undefined {

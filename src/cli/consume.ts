@@ -1,11 +1,13 @@
 import { Consumer, type ConsumedRecord, type ConsumerOptions } from "../kafka/client/consumer.ts";
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
+import type { ClientSecurity } from "../kafka/client/security.ts";
 import { errorCode, toError } from "../lib/error.ts";
 import { endpointText, errorReporter } from "./bootstrap.ts";
 import { unlessAborted, type ToolIo } from "./tool-io.ts";
 
 export interface ConsumeRequest {
   readonly bootstrap: readonly Endpoint[];
+  readonly security?: ClientSecurity | undefined;
   readonly clientId: string;
   readonly requestTimeoutMs: number;
   readonly consumer: Omit<ConsumerOptions, "onRetriableError">;
@@ -36,9 +38,9 @@ const CLOSE_MS_MAX = 5000;
  * consumed, so a group commits only those. Errors are printed to `err`.
  */
 export async function consume(request: ConsumeRequest, io: ToolIo): Promise<ConsumeOutcome> {
-  const { bootstrap, clientId, requestTimeoutMs, recordsMax, idleMs } = request;
+  const { bootstrap, security, clientId, requestTimeoutMs, recordsMax, idleMs } = request;
   const { host, interrupt, err } = io;
-  const client = new KafkaClient({ host, bootstrap, clientId, requestTimeoutMs, random: host.random });
+  const client = new KafkaClient({ host, bootstrap, security, clientId, requestTimeoutMs, random: host.random });
   const report = errorReporter(host, err);
   const where = bootstrap.map(endpointText).join(", ");
   const onRetriableError = (error: Error): void => {

@@ -1,5 +1,6 @@
 import { KafkaClient, type Endpoint } from "../kafka/client/kafka-client.ts";
 import { Producer, type ProducerOptions, type RecordToSend } from "../kafka/client/producer.ts";
+import type { ClientSecurity } from "../kafka/client/security.ts";
 import { TransactionalProducer } from "../kafka/client/transactional-producer.ts";
 import { Codec } from "../kafka/records/batch.ts";
 import { errorCode, toError } from "../lib/error.ts";
@@ -12,6 +13,7 @@ import { unlessAborted, untilAborted, type ToolIo } from "./tool-io.ts";
 
 export interface ProduceRequest {
   readonly bootstrap: readonly Endpoint[];
+  readonly security?: ClientSecurity | undefined;
   readonly clientId: string;
   readonly topic: string;
   readonly rules: LineRules;
@@ -44,6 +46,7 @@ export async function produce(request: ProduceRequest, io: ToolIo): Promise<Prod
   const client = new KafkaClient({
     host,
     bootstrap,
+    security: request.security,
     clientId,
     requestTimeoutMs: options.requestTimeoutMs,
     random: host.random,

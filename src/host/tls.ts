@@ -13,7 +13,7 @@ export interface Tls {
   connect(connection: Connection, options: TlsConnectOptions): Promise<SecuredConnection>;
 }
 
-export const tlsVersions = ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"] as const;
+export const tlsVersions = ["TLSv1.2", "TLSv1.3"] as const;
 export type TlsVersion = (typeof tlsVersions)[number];
 
 /** One side's keys and preferences. Immutable: the host caches what it derives from each object. */

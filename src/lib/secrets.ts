@@ -6,7 +6,8 @@ export const hidden = "[hidden]";
  * The end of a secret's name, under any prefix and in any case. Names are matched rather than looked up, because input
  * may be misspelled or meant for a client or for the JVM.
  */
-const NAME = "(password|passwd|secret|superdigest|jaas[._]config|(?:keystore|master|secret)[._]key|user[._]info)";
+const NAME =
+  "(password|passwd|secret|superdigest|jaas[._]config|(?:keystore|master|secret)[._]key|key[._]pem|user[._]info)";
 const SECRET = new RegExp(String.raw`${NAME}(?![\w.-])(.*)`, "is");
 const ASSIGNED_SECRET = new RegExp(String.raw`${NAME}\s*=(?!\[hidden\]).*`, "is");
 

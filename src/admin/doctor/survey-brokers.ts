@@ -1,6 +1,7 @@
 import type { Host } from "../../host/host.ts";
 import { ClusterAdmin, type DescribedConfig } from "../../kafka/client/cluster-admin.ts";
 import { KafkaClient, type ClusterMetadata, type Endpoint } from "../../kafka/client/kafka-client.ts";
+import { isSecurityError, type ClientSecurity } from "../../kafka/client/security.ts";
 import { errorCode } from "../../lib/error.ts";
 import { REPLICATION_KEYS, type PortFacts, type ReplicationSettings, type TopicFacts } from "./facts.ts";
 import { addressText } from "./wording.ts";
@@ -25,12 +26,14 @@ export interface BrokerResponse extends PortFacts {
 
 /** Asks particular addresses, each once, where a KafkaClient would ask any broker. No method rejects. */
 export class BrokerProbes {
+  readonly security: ClientSecurity | undefined;
   readonly #host: Host;
   readonly #timeoutMs: number;
   readonly #responses = new Map<string, Promise<BrokerResponse>>();
   readonly #configs = new Map<number, Promise<readonly DescribedConfig[]>>();
 
-  constructor(host: Host, timeoutMs: number) {
+  constructor(host: Host, timeoutMs: number, security?: ClientSecurity) {
+    this.security = security;
     this.#host = host;
     this.#timeoutMs = timeoutMs;
   }
@@ -76,14 +79,21 @@ export class BrokerProbes {
   async #ask(at: Endpoint): Promise<BrokerResponse> {
     const port = await probePort(this.#host, at, this.#timeoutMs);
     if (port.error !== undefined) return { ...port, metadata: undefined };
-    const metadata = await this.#with(at, (client) => client.metadata([]));
-    return { ...port, metadata, error: metadata === undefined ? "ERR_NOT_A_BROKER" : undefined };
+    let error = "ERR_NOT_A_BROKER";
+    const metadata = await this.#with(at, (client) =>
+      client.metadata([]).catch((thrown: unknown) => {
+        if (isSecurityError(thrown)) error = errorCode(thrown) ?? error;
+        return undefined;
+      }),
+    );
+    return { ...port, metadata, error: metadata === undefined ? error : undefined };
   }
 
   async #with<T>(at: Endpoint, work: (client: KafkaClient) => Promise<T>): Promise<T | undefined> {
     const client = new KafkaClient({
       host: this.#host,
       bootstrap: [at],
+      security: this.security,
       clientId: "odradek",
       requestTimeoutMs: this.#timeoutMs,
       retryTimeoutMs: this.#timeoutMs,

@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import type { ClusterMetadata, Endpoint } from "../../kafka/client/kafka-client.ts";
+import { protocolOf, type ClientSecurity } from "../../kafka/client/security.ts";
 import type { BrokerRegistration } from "../../kafka/znodes/broker.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
@@ -24,6 +25,7 @@ import { addressText } from "./wording.ts";
 /** What is known of a cluster beforehand. One broker or one member is enough to find the rest. */
 export interface ClusterTarget {
   readonly bootstrap: readonly Endpoint[];
+  readonly security?: ClientSecurity;
   readonly zookeeper: ConnectString | undefined;
   /** The server lines of a node's file. */
   readonly servers?: readonly ServerLine[];
@@ -41,7 +43,7 @@ export interface SurveyOptions {
 /** Gathers the state of any Kafka cluster over its wire protocols. It changes nothing, and never rejects. */
 export async function surveyCluster(host: Host, target: ClusterTarget, options: SurveyOptions): Promise<ClusterFacts> {
   const { timeoutMs, thorough } = options;
-  const probes = new BrokerProbes(host, timeoutMs);
+  const probes = new BrokerProbes(host, timeoutMs, target.security);
   const states = new Map<string, Promise<MemberFacts["state"]>>();
   const askMembers = (addresses: readonly Endpoint[]): Promise<Omit<MemberFacts, "id">[]> =>
     Promise.all(
@@ -61,7 +63,8 @@ export async function surveyCluster(host: Host, target: ClusterTarget, options: 
 
   const [bootstrap, given] = await Promise.all([askBrokers(target.bootstrap), askZooKeeper(target.zookeeper)]);
   const source =
-    informed(bootstrap, given) ?? informed(await askBrokers(given?.brokers.flatMap(plaintextAddress) ?? []), given);
+    informed(bootstrap, given) ??
+    informed(await askBrokers(given?.brokers.flatMap((one) => usableAddress(one, probes)) ?? []), given);
   const metadata = source?.metadata;
   const [topics, ofBrokers] = await Promise.all([
     source && probes.topics(source.address, { withConfigs: thorough }),
@@ -123,8 +126,8 @@ function isOtherCluster(
   return clusterId !== null && clusterId !== (known?.clusterId ?? clusterId);
 }
 
-function plaintextAddress({ endpoints }: BrokerRegistration): Endpoint[] {
-  return endpoints.filter(({ securityProtocol }) => securityProtocol === "PLAINTEXT").slice(0, 1);
+function usableAddress({ endpoints }: BrokerRegistration, { security }: BrokerProbes): Endpoint[] {
+  return endpoints.filter(({ securityProtocol }) => securityProtocol === protocolOf(security)).slice(0, 1);
 }
 
 /** The longest zookeeper.connect among the brokers. A loopback address in it means that broker's machine. */
@@ -185,8 +188,8 @@ interface BrokerSources {
 async function surveyBroker(id: number, { probes, probe, metadata, znodes }: BrokerSources): Promise<BrokerFacts> {
   const registration = znodes?.brokers.find((broker) => broker.id === id);
   const listed = metadata?.brokers.find(({ nodeId }) => nodeId === id);
-  const plaintext = listed ?? (registration && plaintextAddress(registration)[0]);
-  const first = plaintext ?? registration?.endpoints[0];
+  const usable = listed ?? (registration && usableAddress(registration, probes)[0]);
+  const first = usable ?? registration?.endpoints[0];
   const others = registration?.endpoints.filter((at) => first === undefined || !sameAddress(at, first)) ?? [];
   const ask = async (at: Endpoint): Promise<PortFacts> => {
     const { address, error, metadata: own } = await probes.ask(at);
@@ -196,10 +199,10 @@ async function surveyBroker(id: number, { probes, probe, metadata, znodes }: Bro
     };
   };
   const [advertised, otherListeners] = await Promise.all([
-    plaintext === undefined ? first && probe(first) : ask(plaintext),
+    usable === undefined ? first && probe(first) : ask(usable),
     Promise.all(others.map(probe)),
   ]);
-  const configs = plaintext !== undefined && advertised?.error === undefined ? await probes.configs(plaintext, id) : [];
+  const configs = usable !== undefined && advertised?.error === undefined ? await probes.configs(usable, id) : [];
   return {
     id,
     registered: (znodes === undefined ? listed : registration) !== undefined,

@@ -13,6 +13,12 @@ const ERROR_TEXTS: Readonly<Record<string, string>> = {
   ENOTFOUND: "unknown host name",
   EAI_AGAIN: "the host name cannot be resolved",
   ERR_NOT_A_BROKER: "the port is open, but no broker responds",
+  ERR_TLS_PLAINTEXT: "only one side uses TLS: check security.protocol in --command-config",
+  ERR_TLS_UNTRUSTED: "a TLS certificate is not trusted",
+  ERR_TLS_EXPIRED: "a TLS certificate has expired or is not valid yet",
+  ERR_TLS_HOST_NAME: "its TLS certificate is for another host name",
+  ERR_TLS_CERTIFICATE_REQUIRED: "it requires a client certificate",
+  ERR_TLS_HANDSHAKE: "the TLS handshake failed",
   ERR_OTHER_CLUSTER: "a broker of another cluster responds",
 };
 

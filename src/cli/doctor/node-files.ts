@@ -16,6 +16,7 @@ import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
+import { ownListener } from "./node-client.ts";
 
 /** Absolute paths. */
 export interface NodeFiles {
@@ -128,12 +129,7 @@ export function targetOf(nodes: readonly LoadedNode[]): ClusterTarget | undefine
   if (zookeeper === undefined) return undefined;
   return {
     zookeeper,
-    bootstrap: brokers.flatMap(({ listeners, controlPlaneListenerName }) =>
-      listeners
-        .filter(({ listenerName, port }) => listenerName !== controlPlaneListenerName && port !== 0)
-        .slice(0, 1)
-        .map(localAddress),
-    ),
+    bootstrap: brokers.flatMap((config) => ownListener(config) ?? []).map(localAddress),
     servers: member === undefined ? [] : serverLinesOf(member),
     brokerIds: brokers.map(({ brokerId }) => brokerId).filter((id) => id >= 0),
   };

@@ -1,6 +1,6 @@
 import process from "node:process";
 import { realHost } from "../../host/real/host.ts";
-import type { Endpoint } from "../../kafka/client/kafka-client.ts";
+import { protocolOf } from "../../kafka/client/security.ts";
 import { errorText, OperationalError, toError } from "../../lib/error.ts";
 import { multiline } from "../../lib/printable.ts";
 import { hideAssignedSecrets } from "../../lib/secrets.ts";
@@ -90,19 +90,18 @@ export async function sessionOptions(options: GivenOptions, io: AdminIo, timeout
   );
   for (const notice of settings.notices) err(notice);
   const totalTimeoutMs = timeoutMs ?? settings.number("default.api.timeout.ms", 1) ?? 60_000;
+  const security = await settings.security(host);
+  const connect = options.one("zookeeper");
   return {
-    bootstrap: await bootstrapOf(options, totalTimeoutMs, io),
+    bootstrap:
+      connect === undefined
+        ? parseBootstrap(options.one("bootstrap-server") ?? "", "--bootstrap-server")
+        : await brokersInZooKeeper(connect, totalTimeoutMs, io, protocolOf(security)),
+    security,
     clientId: settings.text("client.id") ?? "odradek-admin",
     requestTimeoutMs: timeoutMs ?? settings.number("request.timeout.ms", 1) ?? 30_000,
     totalTimeoutMs,
   };
-}
-
-async function bootstrapOf(options: GivenOptions, forMs: number, io: AdminIo): Promise<Endpoint[]> {
-  const connect = options.one("zookeeper");
-  return connect === undefined
-    ? parseBootstrap(options.one("bootstrap-server") ?? "", "--bootstrap-server")
-    : brokersInZooKeeper(connect, forMs, io);
 }
 
 /** Returns an error message unless exactly one of the options is given. */

@@ -128,6 +128,7 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ConsumeRequ
   const timeoutMs = options.number("timeout-ms") ?? -1;
   return {
     bootstrap: parseBootstrap(options.one("bootstrap-server") ?? "", "--bootstrap-server"),
+    security: await settings.security(io.host),
     clientId: settings.text("client.id") ?? "console-consumer",
     requestTimeoutMs: settings.number("request.timeout.ms") ?? 30_000,
     consumer: {

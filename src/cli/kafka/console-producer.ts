@@ -168,6 +168,7 @@ async function requestOf(options: GivenOptions, io: ToolIo): Promise<ProduceRequ
   if (idempotent === true && acks !== -1) throw usage("enable.idempotence requires acks=all");
   return {
     bootstrap: parseBootstrap(server, via),
+    security: await settings.security(io.host),
     clientId: settings.text("client.id") ?? "console-producer",
     topic: options.one("topic") ?? "",
     rules: await rulesOf(options, io),

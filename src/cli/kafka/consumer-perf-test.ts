@@ -95,6 +95,7 @@ export async function consumerPerfTest(argv: readonly string[], io: ToolIo): Pro
   const client = new KafkaClient({
     host,
     bootstrap: parseBootstrap(options.one(via) ?? "", `--${via}`),
+    security: await config.security(host),
     clientId,
     requestTimeoutMs: config.number("request.timeout.ms", 1) ?? 30_000,
     random: host.random,

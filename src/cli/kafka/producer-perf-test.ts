@@ -94,7 +94,8 @@ export async function producerPerfTest(argv: readonly string[], io: ToolIo): Pro
   const blockMs = config.number("max.block.ms") ?? 60_000;
   const report = new Report(io);
   const { requestTimeoutMs } = settings;
-  const client = new KafkaClient({ host, bootstrap, clientId, requestTimeoutMs, random: host.random });
+  const security = await config.security(host);
+  const client = new KafkaClient({ host, bootstrap, security, clientId, requestTimeoutMs, random: host.random });
   let producer: LoadProducer | undefined;
 
   const measure = async (load: Load): Promise<number> => {

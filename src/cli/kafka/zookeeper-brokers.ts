@@ -13,18 +13,23 @@ import { usage } from "./script.ts";
 const SESSION_TIMEOUT_MS = 30_000;
 
 /**
- * Returns the PLAINTEXT endpoints of the brokers registered under `connect` (`host:port,…/chroot`). Throws ERR_USAGE
+ * Returns the `protocol` endpoints of the brokers registered under `connect` (`host:port,…/chroot`). Throws ERR_USAGE
  * for an invalid connect string, ERR_UNREACHABLE if no member responds within `forMs`, and ERR_NO_BROKERS. Source of
  * the path: ZkData.scala, BrokerIdsZNode.
  */
-export async function brokersInZooKeeper(connect: string, forMs: number, { host, err }: AdminIo): Promise<Endpoint[]> {
+export async function brokersInZooKeeper(
+  connect: string,
+  forMs: number,
+  { host, err }: AdminIo,
+  protocol = "PLAINTEXT",
+): Promise<Endpoint[]> {
   checkConnect(connect);
   const client = new ZooKeeperClient(host, { connect, sessionTimeoutMs: SESSION_TIMEOUT_MS });
   const limit = host.timers.after(forMs, () => void client.abandon());
   try {
     client.start();
     if (!(await client.whenConnected())) throw unreachable(connect, forMs);
-    const brokers = await registered(client, connect);
+    const brokers = await registered(client, connect, protocol);
     err(
       `--zookeeper is only used to find the brokers; continuing as with --bootstrap-server ${brokers.map(endpointText).join(",")}`,
     );
@@ -50,7 +55,7 @@ function unreachable(connect: string, forMs: number): OperationalError {
   );
 }
 
-async function registered(client: ZooKeeperClient, connect: string): Promise<Endpoint[]> {
+async function registered(client: ZooKeeperClient, connect: string, protocol: string): Promise<Endpoint[]> {
   const listed = await client.getChildren(paths.brokerIds);
   if (!listed.ok && listed.code !== ErrorCode.noNode)
     throw new OperationalError(
@@ -66,12 +71,12 @@ async function registered(client: ZooKeeperClient, connect: string): Promise<End
     ),
   );
   const brokers = found
-    .flatMap((endpoints) => endpoints.filter(({ securityProtocol }) => securityProtocol === "PLAINTEXT").slice(0, 1))
+    .flatMap((endpoints) => endpoints.filter(({ securityProtocol }) => securityProtocol === protocol).slice(0, 1))
     .map(({ host, port }) => ({ host, port }));
   if (brokers.length === 0)
     throw new OperationalError(
       "ERR_NO_BROKERS",
-      `no broker with a PLAINTEXT listener is registered in ${paths.brokerIds} at ${connect}: use ` +
+      `no broker with a ${protocol} listener is registered in ${paths.brokerIds} at ${connect}: use ` +
         "--bootstrap-server, or add the chroot path from the brokers' zookeeper.connect",
     );
   return brokers;

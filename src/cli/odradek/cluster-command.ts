@@ -1,6 +1,7 @@
 import { InvalidArgumentError, type Command } from "commander";
 import type { Admin } from "../../admin/admin.ts";
 import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
+import { securityOf } from "../client-security.ts";
 import { withAdmin, type AdminIo } from "../admin-session.ts";
 import { addBootstrapOptions } from "./bootstrap-options.ts";
 
@@ -31,6 +32,7 @@ export async function withCluster<T>(
     io,
     {
       bootstrap: await bootstrapOf(options),
+      security: await securityOf(options, io),
       clientId: "odradek",
       requestTimeoutMs: options.timeout,
       totalTimeoutMs: options.timeout,

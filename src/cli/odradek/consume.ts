@@ -2,6 +2,7 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import type { ConsumedRecord, ConsumerSource } from "../../kafka/client/consumer.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
+import { securityOf } from "../client-security.ts";
 import { consume } from "../consume.ts";
 import { DEFAULT_FORMAT, formatRecord, type RecordFormat } from "../print/records.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../tool-io.ts";
@@ -33,6 +34,7 @@ export async function consumeCommand(topics: readonly string[], options: Consume
   const { ended, count } = await consume(
     {
       bootstrap: await bootstrapOf(options),
+      security: await securityOf(options, io),
       clientId: "odradek-consume",
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       consumer: {

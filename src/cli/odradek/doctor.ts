@@ -1,15 +1,14 @@
 import { diagnose } from "../../admin/doctor/diagnose.ts";
-import type { Facts } from "../../admin/doctor/facts.ts";
+import type { ClusterFacts, Facts } from "../../admin/doctor/facts.ts";
 import { servicesOf } from "../../admin/doctor/finding.ts";
-import { surveyCluster } from "../../admin/doctor/survey.ts";
-import type { Host } from "../../host/host.ts";
+import { surveyCluster, type ClusterTarget } from "../../admin/doctor/survey.ts";
 import type { AdminIo } from "../admin-session.ts";
 import { nodeFacts } from "../doctor/node-facts.ts";
-import { loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
+import { loadNode, localNodeFiles, targetOf, type LoadedNode } from "../doctor/node-files.ts";
 import { reportLines } from "../doctor/report.ts";
 import { overridesOf, serverUnits, unitsOf } from "../doctor/systemd.ts";
 import { ExitCode } from "./io.ts";
-import { subjectOf, type Subject, type SubjectOptions } from "./subject.ts";
+import { securedTarget, subjectOf, type Subject, type SubjectOptions } from "./subject.ts";
 
 export interface DoctorOptions extends SubjectOptions {
   readonly json?: boolean;
@@ -18,7 +17,7 @@ export interface DoctorOptions extends SubjectOptions {
 
 /** Exits with 1 if there is a problem. Warnings alone do not count. */
 export async function doctor(options: DoctorOptions, io: AdminIo): Promise<number> {
-  const facts = await gather(await subjectOf(options, io.host), io.host, options.timeout);
+  const facts = await gather(await subjectOf(options, io.host), options, io);
   const checks = diagnose(facts);
   const findings = checks.flatMap((check) => check.findings.map((finding) => ({ check: check.name, ...finding })));
   const ok = findings.every(({ severity }) => severity !== "problem");
@@ -32,9 +31,12 @@ export async function doctor(options: DoctorOptions, io: AdminIo): Promise<numbe
   return ok ? ExitCode.ok : ExitCode.failed;
 }
 
-async function gather(subject: Subject, host: Host, timeoutMs: number): Promise<Facts> {
-  const options = { timeoutMs, thorough: true };
-  if (subject.kind === "remote") return { nodes: [], cluster: await surveyCluster(host, subject.target, options) };
+async function gather(subject: Subject, options: DoctorOptions, io: AdminIo): Promise<Facts> {
+  const { host } = io;
+  const timeoutMs = options.timeout;
+  const survey = async (target: ClusterTarget, nodes: readonly LoadedNode[]): Promise<ClusterFacts> =>
+    surveyCluster(host, await securedTarget(target, nodes, options, io), { timeoutMs, thorough: true });
+  if (subject.kind === "remote") return { nodes: [], cluster: await survey(subject.target, []) };
   const isLocal = subject.kind === "local";
   const units = isLocal ? undefined : await serverUnits();
   const loaded = await Promise.all(
@@ -46,7 +48,7 @@ async function gather(subject: Subject, host: Host, timeoutMs: number): Promise<
   const target = targetOf(loaded);
   const [nodes, cluster] = await Promise.all([
     Promise.all(loaded.map((node) => nodeFacts({ host, timeoutMs, units }, node, isLocal))),
-    target && surveyCluster(host, target, options),
+    target && survey(target, loaded),
   ]);
   return { nodes, cluster };
 }

@@ -1,6 +1,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 import { OperationalError } from "../../lib/error.ts";
 import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
+import { securityOf } from "../client-security.ts";
 import { CODECS, produce, type ProduceRequest } from "../produce.ts";
 import { DEFAULT_LINE_RULES, type LineRules } from "../record-line.ts";
 import { interruptExitCode, type ToolIo, type ToolRun } from "../tool-io.ts";
@@ -30,6 +31,7 @@ export async function produceCommand(topic: string, options: ProduceOptions, io:
   const { ended, failed } = await produce(
     {
       bootstrap: await bootstrapOf(options),
+      security: await securityOf(options, io),
       clientId: "odradek-produce",
       topic,
       rules,

@@ -15,7 +15,7 @@ import type { AdminIo } from "../admin-session.ts";
 import { loadNode } from "../doctor/node-files.ts";
 import { fittedTable, MISSING } from "../print/table.ts";
 import { ExitCode } from "./io.ts";
-import { requireTarget, subjectOf, type SubjectOptions } from "./subject.ts";
+import { requireTarget, securedTarget, subjectOf, type SubjectOptions } from "./subject.ts";
 
 export interface StatusOptions extends SubjectOptions {
   readonly json?: boolean;
@@ -26,11 +26,12 @@ export interface StatusOptions extends SubjectOptions {
 export async function status(options: StatusOptions, io: AdminIo): Promise<number> {
   const subject = await subjectOf(options, io.host);
   if (subject.kind === "local") return localStatus(subject.directory, options, io);
-  if (subject.kind === "remote") return surveyedStatus(subject.target, options, io);
+  if (subject.kind === "remote")
+    return surveyedStatus(await securedTarget(subject.target, [], options, io), options, io);
   const node = await loadNode(io.host, subject.files);
   const target = requireTarget(node);
   for (const error of [node.broker, node.member].flatMap((file) => file?.errors ?? [])) io.err(error);
-  return surveyedStatus(target, options, io);
+  return surveyedStatus(await securedTarget(target, [node], options, io), options, io);
 }
 
 async function surveyedStatus(target: ClusterTarget, options: StatusOptions, io: AdminIo): Promise<number> {

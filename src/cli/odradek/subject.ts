@@ -1,13 +1,17 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import type { Command } from "commander";
+import { Option, type Command } from "commander";
 import type { ClusterTarget } from "../../admin/doctor/survey.ts";
 import { holdsCluster } from "../../cluster/cluster-directory.ts";
 import type { Host } from "../../host/host.ts";
+import { realHost } from "../../host/real/host.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { joined } from "../../lib/printable.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { bootstrapOf, type BootstrapOptions } from "../bootstrap.ts";
+import type { AdminIo } from "../admin-session.ts";
+import { COMMAND_CONFIG_VARIABLE, readCommandConfig, securityOf } from "../client-security.ts";
+import { ownClientProperties } from "../doctor/node-client.ts";
 import { filesIn, loadNode, targetOf, withoutSamples, type LoadedNode, type NodeFiles } from "../doctor/node-files.ts";
 
 /** The options that say which cluster `status`, `doctor` and `zk` look at. */
@@ -31,7 +35,41 @@ export function addSubjectOptions(command: Command, directory: string): Command 
     .option("--bootstrap-server <host:port,...>", "same as --bootstrap")
     .option("--zookeeper <host:port,.../chroot>", "ZooKeeper members of any cluster")
     .option("--server-config <file>", "a node's server.properties")
-    .option("--zookeeper-config <file>", "a node's zookeeper.properties");
+    .option("--zookeeper-config <file>", "a node's zookeeper.properties")
+    .addOption(commandConfigOption())
+    .hook("preAction", useConfiguredBrokers);
+}
+
+export function commandConfigOption(): Option {
+  const help = "client properties for TLS and SASL, by Java's or librdkafka's names";
+  return new Option("--command-config <file>", help).env(COMMAND_CONFIG_VARIABLE);
+}
+
+/** If no option names a cluster, bootstrap.servers of --command-config does. */
+export async function useConfiguredBrokers(command: Command): Promise<void> {
+  const { commandConfig = "" } = command.opts<SubjectOptions>();
+  const naming = ["dir", "bootstrap", "bootstrapServer", "zookeeper", "serverConfig", "zookeeperConfig"];
+  if (commandConfig === "" || naming.some((name) => command.getOptionValueSource(name) === "cli")) return;
+  const config = await readCommandConfig(realHost({ logLevel: "silent" }), commandConfig);
+  command.setOptionValue("bootstrap", config.text("bootstrap.servers"));
+}
+
+/** Adds the security of --command-config, or else of the nodes' own files. Without the latter, a survey still helps. */
+export async function securedTarget(
+  target: ClusterTarget,
+  nodes: readonly LoadedNode[],
+  options: SubjectOptions,
+  io: AdminIo,
+): Promise<ClusterTarget> {
+  const [config] = nodes.flatMap(({ broker }) => broker?.config ?? []);
+  const nodeProperties = config && ownClientProperties(config);
+  try {
+    return { ...target, security: await securityOf({ ...options, nodeProperties }, io) };
+  } catch (error) {
+    if (options.commandConfig !== undefined || !(error instanceof OperationalError)) throw error;
+    io.err(error.message);
+    return target;
+  }
 }
 
 /** The command's options, with `installation` unless --dir was given. */

@@ -18,13 +18,16 @@ export function secureContext(credentials: TlsCredentials): NodeTls.SecureContex
 }
 
 const DISABLE: Readonly<Record<TlsVersion, number>> = {
-  TLSv1: constants.SSL_OP_NO_TLSv1,
-  "TLSv1.1": constants.SSL_OP_NO_TLSv1_1,
   "TLSv1.2": constants.SSL_OP_NO_TLSv1_2,
   "TLSv1.3": constants.SSL_OP_NO_TLSv1_3,
 };
 
+/** Suites that Java's lists may name, and that are left out without an error. */
+const OBSOLETE_SUITE = /^(TLS|SSL)_(ECDH_|.*_(3DES|DES|RC4|DSS|NULL|anon)_|.*_SCSV$)/;
+
 function createContext({ identity, trusted, versions, cipherSuites }: TlsCredentials): NodeTls.SecureContext {
+  const unknown = cipherSuites.find((suite) => openSslName(suite) === undefined && !OBSOLETE_SUITE.test(suite));
+  if (unknown !== undefined) throw settingsError(`the cipher suite ${unknown} is not supported`);
   const ciphers = cipherSuites.flatMap((suite) => openSslName(suite) ?? []);
   if (ciphers.length === 0 && cipherSuites.length > 0)
     throw settingsError(`none of the cipher suites ${cipherSuites.join(", ")} is supported`);
@@ -32,7 +35,7 @@ function createContext({ identity, trusted, versions, cipherSuites }: TlsCredent
   const hasSuite = (version: TlsVersion): boolean =>
     ciphers.length === 0 || ciphers.some((name) => name.startsWith("TLS_") === (version === "TLSv1.3"));
   const usable = tlsVersions.filter((version) => versions.includes(version) && hasSuite(version));
-  if (!usable.includes("TLSv1.2") && !usable.includes("TLSv1.3"))
+  if (usable.length === 0)
     throw settingsError("TLSv1.2 or TLSv1.3 must be enabled, with a cipher suite of that version");
   // A resumed session would skip the check of the certificate against the current trust store and date.
   let secureOptions = constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;

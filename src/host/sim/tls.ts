@@ -1,4 +1,4 @@
-import { X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { OperationalError } from "../../lib/error.ts";
 import type { Clock, Timers } from "../clock.ts";
 import type { Connection } from "../net.ts";
@@ -13,6 +13,7 @@ import {
 } from "../tls.ts";
 import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError, type TlsErrorCode } from "../tls/errors.ts";
 import { hostNameError, peerCertificate, subjectOf } from "../tls/peer-certificate.ts";
+import { dateProblem, isTrusted, parseCertificates } from "../tls/trust.ts";
 import { HeldConnection } from "./held-connection.ts";
 
 /** Begins like a real record, so that a plaintext peer reacts as it would to one. */
@@ -62,7 +63,7 @@ export class SimTls implements Tls {
       if (!credentials.versions.some((version) => hello.versions?.includes(version) === true))
         throw refuse("ERR_TLS_HANDSHAKE", "no common TLS version", "no common TLS version");
       send(held, { chain: credentials.identity?.chain, clientAuth });
-      const chain = certificates((await receive(held, peer)).chain);
+      const chain = parseCertificates((await receive(held, peer)).chain);
       const [leaf] = chain;
       if (leaf === undefined && clientAuth === "required")
         throw refuse("ERR_TLS_CERTIFICATE_REQUIRED", "it sent no certificate", "it requires a client certificate");
@@ -80,7 +81,7 @@ export class SimTls implements Tls {
     return this.#limit(held, peer, options.timeoutMs, async () => {
       send(held, { versions: credentials.versions });
       const hello = await receive(held, peer);
-      const chain = certificates(hello.chain);
+      const chain = parseCertificates(hello.chain);
       const [leaf] = chain;
       if (leaf === undefined) throw tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate");
       const problem = this.#verify(leaf, chain, credentials);
@@ -115,27 +116,11 @@ export class SimTls implements Tls {
     chain: readonly X509Certificate[],
     credentials: TlsCredentials,
   ): readonly [TlsErrorCode, string] | undefined {
-    const trusted = certificates(credentials.trusted);
-    const now = this.#clock.wallMs();
-    for (const [index, certificate] of chain.entries()) {
-      if (now > Date.parse(certificate.validTo))
-        return ["ERR_TLS_EXPIRED", `its certificate ${subjectOf(certificate)} has expired`];
-      if (now < Date.parse(certificate.validFrom))
-        return ["ERR_TLS_EXPIRED", `its certificate ${subjectOf(certificate)} is not valid yet`];
-      if (trusted.some((one) => one.raw.equals(certificate.raw) || isSignedBy(certificate, one))) return undefined;
-      const next = chain[index + 1];
-      if (next?.ca !== true || !isSignedBy(certificate, next)) break;
-    }
+    const outdated = dateProblem(leaf, this.#clock.wallMs());
+    if (outdated !== undefined) return ["ERR_TLS_EXPIRED", `its ${outdated}`];
+    if (isTrusted(chain, parseCertificates(credentials.trusted))) return undefined;
     return ["ERR_TLS_UNTRUSTED", `its certificate ${subjectOf(leaf)} is not trusted`];
   }
-}
-
-function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
-  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
-}
-
-function certificates(pems: readonly string[] = []): X509Certificate[] {
-  return pems.map((pem) => new X509Certificate(pem));
 }
 
 function send(held: HeldConnection, message: Message): void {

@@ -33,8 +33,7 @@ export function handshakeClosed(peer: string, side: "client" | "server"): Operat
 /** A fatal "unexpected message" alert. It lets a plaintext client recognise that the port uses TLS. */
 export const PLAINTEXT_ALERT = Buffer.of(0x15, 0x03, 0x03, 0x00, 0x02, 0x02, 0x0a);
 
-/** Whether the length of a frame is really the beginning of a TLS alert or handshake record. */
-export function isTlsRecord(frameLength: number): boolean {
-  const start = frameLength >>> 16;
-  return start === 0x1503 || start === 0x1603;
+/** Whether a server's first bytes are a TLS alert or handshake record. No first response is that large. */
+export function beginsTlsRecord(firstBytes: Buffer): boolean {
+  return firstBytes[0] === 0x15 || firstBytes[0] === 0x16;
 }

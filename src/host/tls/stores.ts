@@ -3,11 +3,13 @@ import { Secret } from "../../lib/config/key.ts";
 import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import type { Disk } from "../disk.ts";
 import type { TlsIdentity } from "../tls.ts";
+import { JKS_MAGIC, readJks } from "./jks.ts";
 import { readPem } from "./pem.ts";
 import { StoreError, type StoreContent, type StorePasswords } from "./store-content.ts";
+import { isSignedBy } from "./trust.ts";
 
 /** A bundle of every public authority has about 250 KB. */
-const STORE_BYTES_MAX = 4 * 1024 * 1024;
+export const STORE_BYTES_MAX = 4 * 1024 * 1024;
 
 /** A key store or trust store, or a part of one. The format (PEM, PKCS12 or JKS) is recognised from the content. */
 export type StoreSource = {
@@ -30,7 +32,7 @@ export async function loadIdentity(
   const keys: KeyObject[] = [];
   const certificates: X509Certificate[] = [];
   for (const source of sources) {
-    const store = source.password?.reveal();
+    const store = passwordOf(source);
     const content = await open(disk, source, { store, key: keyPassword?.reveal() ?? store, readsKeys: true });
     keys.push(...content.keys);
     certificates.push(...content.certificates);
@@ -47,7 +49,7 @@ export async function loadIdentity(
 
 /** The certificates that a trust store trusts, in PEM format. Throws ERR_TLS_STORE. */
 export async function loadTrusted(disk: Files, source: StoreSource): Promise<string[]> {
-  const { trusted } = await open(disk, source, { store: source.password?.reveal(), key: undefined, readsKeys: false });
+  const { trusted } = await open(disk, source, { store: passwordOf(source), key: undefined, readsKeys: false });
   if (trusted.length === 0) throw new OperationalError("ERR_TLS_STORE", `${nameOf(source)}: found no certificate`);
   return trusted.map(String);
 }
@@ -55,10 +57,14 @@ export async function loadTrusted(disk: Files, source: StoreSource): Promise<str
 function chainOf(own: X509Certificate, certificates: readonly X509Certificate[]): X509Certificate[] {
   const chain = [own];
   for (const last of chain) {
-    const issuer = certificates.find((other) => last.checkIssued(other) && last.verify(other.publicKey));
+    const issuer = certificates.find((other) => isSignedBy(last, other));
     if (issuer !== undefined && !chain.some((known) => known.raw.equals(issuer.raw))) chain.push(issuer);
   }
   return chain;
+}
+
+function passwordOf({ password }: StoreSource): string | undefined {
+  return password?.reveal() === "" ? undefined : password?.reveal();
 }
 
 function nameOf(source: StoreSource): string {
@@ -83,6 +89,12 @@ async function open(disk: Files, source: StoreSource, passwords: StorePasswords)
   }
 }
 
+const DER_SEQUENCE = 0x30;
+
 async function parse(bytes: Buffer, passwords: StorePasswords): Promise<StoreContent> {
+  if (bytes.length >= 4 && bytes.readUInt32BE(0) === JKS_MAGIC) return readJks(bytes, passwords);
+  if (bytes[0] === DER_SEQUENCE && !bytes.includes("-----BEGIN "))
+    return (await import("./pkcs12.ts")).readPkcs12(bytes, passwords);
+  if (!bytes.includes("-----BEGIN ")) throw new StoreError("the content is not PEM, PKCS12 or JKS");
   return readPem(bytes.toString("latin1"), passwords);
 }

@@ -3,6 +3,7 @@ import type { Decoded, Input } from "../../codec/schema.ts";
 import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Connection } from "../../host/net.ts";
+import { beginsTlsRecord, isTlsError } from "../../host/tls/errors.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
 import type { Api } from "../protocol/api.ts";
@@ -46,6 +47,7 @@ export class BrokerConnection {
   readonly #inFlight: InFlightRequest[] = [];
   #correlationId = 0;
   #failure: Error | undefined;
+  #hasReceived = false;
 
   private constructor(host: Host, options: BrokerConnectionOptions, connection: Connection) {
     this.#host = host;
@@ -58,8 +60,7 @@ export class BrokerConnection {
     connection.start({
       data: (chunk) => this.#receive(chunk),
       chunksAreBorrowed: options.poolResponses === true,
-      close: (error) =>
-        this.#end(error ?? new OperationalError("ECONNRESET", `${options.host}:${options.port} closed the connection`)),
+      close: (error) => this.#end(this.#closeError(error)),
     });
   }
 
@@ -143,7 +144,26 @@ export class BrokerConnection {
     return { correlationId, chunks };
   }
 
+  /** A broker that does not accept a client's certificate may close the connection without saying why. */
+  #closeError(error: Error | undefined): Error {
+    const { host, port, security } = this.#options;
+    const closed = `${host}:${port} closed the connection`;
+    if (this.#hasReceived || security?.tls?.credentials.identity === undefined || isTlsError(error))
+      return error ?? new OperationalError("ECONNRESET", closed);
+    return new OperationalError(
+      "ECONNRESET",
+      `${closed} after the TLS handshake; if this goes on, it does not accept this client's certificate, and its log says why`,
+    );
+  }
+
   #receive(chunk: Buffer): void {
+    if (!this.#hasReceived && beginsTlsRecord(chunk)) {
+      const { host, port } = this.#options;
+      const advice = "set security.protocol to SSL or SASL_SSL in the client's properties";
+      this.#end(new OperationalError("ERR_TLS_PLAINTEXT", `${host}:${port} expects TLS, not plaintext: ${advice}`));
+      return;
+    }
+    this.#hasReceived = true;
     const readable = this.#decoder.push(chunk, (frame) => this.#onFrame(frame));
     if (!readable)
       this.#end(

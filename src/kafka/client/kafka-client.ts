@@ -10,7 +10,7 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./api-negotiation.ts";
-import type { ClientSecurity } from "./security.ts";
+import { isSecurityError, type ClientSecurity } from "./security.ts";
 
 export interface Endpoint {
   readonly host: string;
@@ -260,7 +260,7 @@ export class KafkaClient {
 
   /** Whether a retry may succeed, as after a broken connection or a timeout. */
   isRetriable(error: unknown): boolean {
-    const code = errorCode(error);
+    const code = isSecurityError(error) ? undefined : errorCode(error);
     return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && code !== ERR_NATIVE_MODULE && !this.#closed;
   }
 

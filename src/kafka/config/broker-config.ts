@@ -18,6 +18,7 @@ import {
 } from "./listener-keys.ts";
 import type { Endpoint, SecurityProtocol } from "./listeners.ts";
 import { parseEndpoints, parseProtocolMap, securityProtocols, servedProtocols, splitList } from "./listeners.ts";
+import { checkSslConfigs } from "./ssl-config.ts";
 import type { TopicConfig } from "./topic-config.ts";
 
 type Values = ConfigValues<typeof brokerKeys>;
@@ -107,6 +108,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const logDirs = splitList(values.logDirs ?? values.logDir);
   const listenerOverrides = readListenerOverrides(properties, reading);
   checkNumbers(reading);
+  checkSslConfigs(properties, endpoints.listeners, reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(
     repeated(logDirs.map((directory) => normalize(`${directory}/`))).size === 0,

@@ -105,7 +105,6 @@ function dynamicProblem(name: string, value: string, scope: DynamicScope): strin
   const spec = isBrokerKey(key) ? brokerKeys[key] : isDynamicOnly(key) ? dynamicOnlyKeys[key] : undefined;
   if (spec !== undefined && spec.parse(value) === undefined)
     return `${name}=${spec.type === "password" ? "…" : value}: expected ${spec.allowed}`;
-  if (spec?.type === "password") return `${name}: ${spec.reason ?? "passwords can't be stored"}`;
   const oneBroker = listener === undefined ? spec?.update === "per-broker" : spec?.update !== "cluster-wide";
   if (scope === "cluster default" && oneBroker) return `${name} can only be set per broker, not cluster-wide`;
   return undefined;

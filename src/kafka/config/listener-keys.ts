@@ -37,7 +37,7 @@ export function isBrokerKey(name: string): name is BrokerKey {
   return Object.hasOwn(brokerKeys, name);
 }
 
-interface Notes {
+export interface Notes {
   /** Reports an invalid value. */
   addProblem(property: Property, message: string): void;
   warn(property: Property, message: string): void;

@@ -30,7 +30,7 @@ export async function acceptTls(
   try {
     return { connection, principal: { type: "User", name: tls.principalNameOf(peer.subject) } };
   } catch (error) {
-    connection.destroy();
+    connection.end();
     throw error;
   }
 }

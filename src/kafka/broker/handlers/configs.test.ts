@@ -42,6 +42,7 @@ async function setUp(file = "") {
     ME,
     { layers, config: readBrokerConfig(properties, "f").config },
     world.addNode("settings").host.log,
+    world.addNode("entropy").host.random,
   );
   const metadata = metadataOf([{ id: ME }], { t: [ME] });
   const admin = new ConfigAdmin({ brokerId: ME, metadata, settings, zookeeper });

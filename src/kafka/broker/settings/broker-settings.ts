@@ -1,4 +1,5 @@
 import type { Logger } from "../../../host/log.ts";
+import type { Random } from "../../../host/random.ts";
 import { toError } from "../../../lib/error.ts";
 import { readBrokerConfig, type BrokerConfig } from "../../config/broker-config.ts";
 import {
@@ -9,11 +10,22 @@ import {
   type DynamicScope,
   type ThrottleRates,
 } from "../../config/dynamic.ts";
+import { decodePasswords, encodePasswords } from "../../config/stored-passwords.ts";
 import { decodeConfig, type EntityConfig } from "../../znodes/config.ts";
 import { defaultEntity } from "../../znodes/names.ts";
+import { changeConfig } from "../../znodes/operations.ts";
 import { paths } from "../../znodes/paths.ts";
 import { sendAll, expectCode, getData, ZkCode, type Step } from "../../znodes/requests.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
+
+/** A component that has to load something when some configs change. */
+export interface SettingsObserver {
+  concerns(name: string): boolean;
+  /** Called before a change of such a config is stored. A rejection refuses the change. */
+  check(next: BrokerConfig): Promise<void>;
+  /** Called after any change has been applied. */
+  changed(): void;
+}
 
 /**
  * This broker's current config: server.properties, overridden by the cluster default and then the per-broker config in
@@ -22,6 +34,8 @@ import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 export class BrokerSettings {
   readonly #brokerId: number;
   readonly #log: Logger;
+  readonly #random: Random;
+  readonly #observers: SettingsObserver[] = [];
   #layers: BrokerLayers;
   #config: BrokerConfig;
   #rates: ThrottleRates;
@@ -30,7 +44,9 @@ export class BrokerSettings {
     brokerId: number,
     { layers, config }: { readonly layers: BrokerLayers; readonly config: BrokerConfig },
     log: Logger,
+    random: Random,
   ) {
+    this.#random = random;
     this.#brokerId = brokerId;
     this.#log = log;
     this.#layers = layers;
@@ -55,6 +71,45 @@ export class BrokerSettings {
     const names = [defaultEntity, String(this.#brokerId)];
     const found = await zookeeper.run(readEntities(names));
     for (const [index, name] of names.entries()) this.apply(name, found[index] ?? new Map());
+    if (decodePasswords(found[1] ?? new Map(), this.#config).outdated.size > 0) await this.#encodeAgain(zookeeper);
+  }
+
+  /** Replaces password.encoder.old.secret with the current secret in this broker's znode. */
+  async #encodeAgain(zookeeper: ZooKeeperSession): Promise<void> {
+    if (this.#config.passwordEncoderSecret === undefined) return;
+    await zookeeper.run(
+      changeConfig({ type: "brokers", name: String(this.#brokerId) }, (current) => {
+        const { outdated } = decodePasswords(current(), this.#config);
+        return new Map([...current(), ...this.encoded(outdated)]);
+      }),
+    );
+    this.#log.info("Encrypted the stored passwords with password.encoder.secret");
+  }
+
+  /** The content of a znode for these configs. Throws ERR_CONFIG if a password among them can't be encrypted. */
+  encoded(settings: EntityConfig): EntityConfig {
+    return encodePasswords(settings, this.#config, this.#random);
+  }
+
+  observe(observer: SettingsObserver): void {
+    this.#observers.push(observer);
+  }
+
+  /**
+   * The observers' check of a change to this broker's own configs, or undefined if it concerns none of them. Setting a
+   * config to the value that it has is Kafka's way to reload a store, so that counts as a change of all of them.
+   */
+  checkOf(before: EntityConfig, after: EntityConfig): (() => Promise<void>) | undefined {
+    const all = [...before.keys(), ...after.keys()];
+    const changed = all.filter((name) => before.get(name) !== after.get(name));
+    const names = changed.length > 0 ? changed : all;
+    const observers = this.#observers.filter((observer) => names.some((name) => observer.concerns(name)));
+    if (observers.length === 0) return undefined;
+    return async () => {
+      const properties = effectiveProperties({ ...this.#layers, perBroker: after });
+      const { config } = readBrokerConfig(properties, "the broker's configuration");
+      for (const observer of observers) await observer.check(config);
+    };
   }
 
   /** The scope of a znode under /config/brokers, or undefined if it belongs to another broker. */
@@ -67,11 +122,13 @@ export class BrokerSettings {
    * Applies the content of a znode under /config/brokers. Invalid keys are logged and skipped. If the keys conflict
    * with each other, none is applied.
    */
-  apply(name: string, settings: EntityConfig): void {
+  apply(name: string, stored: EntityConfig): void {
     const scope = this.scopeOf(name);
     if (scope === undefined) return;
+    const { settings, unreadable } = decodePasswords(stored, this.#config);
     const { accepted, ignored } = acceptDynamic(settings, scope);
-    for (const problem of ignored)
+    const undecoded = unreadable.map((key) => `${key} can't be decrypted: check password.encoder.secret`);
+    for (const problem of [...undecoded, ...ignored])
       this.#log.warn("Ignoring invalid dynamic broker config", { path: paths.config("brokers", name), problem });
     const before = scope === "broker" ? this.#layers.perBroker : this.#layers.clusterDefault;
     if (accepted.size === 0 && before.size === 0) return;
@@ -81,6 +138,7 @@ export class BrokerSettings {
       this.#config = readBrokerConfig(effectiveProperties(layers), "the broker's configuration").config;
       this.#layers = layers;
       this.#rates = throttleRates(layers);
+      for (const observer of this.#observers) observer.changed();
     } catch (error) {
       this.#log.error("Failed to apply dynamic broker config", {
         path: paths.config("brokers", name),

@@ -1,6 +1,8 @@
-import { errorCode, toError } from "../../../lib/error.ts";
+import { isDeepStrictEqual } from "node:util";
+import { errorCode, OperationalError, toError } from "../../../lib/error.ts";
 import type { AlterOutcome, BrokerTarget } from "../../config/alter.ts";
 import { acceptDynamic } from "../../config/dynamic.ts";
+import { decodePasswords } from "../../config/stored-passwords.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import type { ConfigEntity, EntityConfig } from "../../znodes/config.ts";
 import { defaultEntity } from "../../znodes/names.ts";
@@ -64,16 +66,41 @@ export class ConfigAdmin {
       return write({ type: "brokers", name: defaultEntity }, (current) =>
         rules.broker(this.#target("cluster default", current)),
       );
-    const problem = notThisBroker(resourceName, brokerId);
-    return (
-      problem ??
-      write({ type: "brokers", name: String(brokerId) }, (current) => rules.broker(this.#target("broker", current)))
-    );
+    return notThisBroker(resourceName, brokerId) ?? this.#changeOwn(rules, validateOnly);
+  }
+
+  /** A change that names key stores is first checked by loading them, which can't happen in the midst of a write. */
+  async #changeOwn(rules: ConfigRules, validateOnly: boolean): Promise<ResourceProblem> {
+    const { brokerId, settings } = this.#options;
+    let checked: EntityConfig | undefined;
+    try {
+      for (;;) {
+        const pending: (() => Promise<void>)[] = [];
+        const problem = await this.#write({ type: "brokers", name: String(brokerId) }, validateOnly, (current) => {
+          const target = this.#target("broker", rules.replaces ? new Map() : current());
+          const outcome = rules.broker(target);
+          if (outcome.kind === "refused") return outcome;
+          const stored = settings.encoded(outcome.settings);
+          const before = rules.replaces ? settings.layers.perBroker : target.layers.perBroker;
+          const check = settings.checkOf(before, outcome.settings);
+          if (check === undefined || isDeepStrictEqual(checked, outcome.settings))
+            return { kind: "settings", settings: stored };
+          checked = outcome.settings;
+          pending.push(check);
+          return undefined;
+        });
+        if (pending[0] === undefined) return problem;
+        await pending[0]();
+      }
+    } catch (error) {
+      if (!(error instanceof OperationalError) || !["ERR_CONFIG", "ERR_LISTENER"].includes(error.code)) throw error;
+      return { errorCode: ErrorCode.INVALID_REQUEST, errorMessage: error.message };
+    }
   }
 
   #target(scope: BrokerTarget["scope"], current: EntityConfig): BrokerTarget {
     const { layers, config } = this.#options.settings;
-    const { accepted } = acceptDynamic(current, scope);
+    const { accepted } = acceptDynamic(decodePasswords(current, config).settings, scope);
     return {
       scope,
       config,
@@ -84,13 +111,13 @@ export class ConfigAdmin {
   async #write(
     entity: ConfigEntity,
     validateOnly: boolean,
-    decide: (current: () => EntityConfig) => AlterOutcome,
+    decide: (current: () => EntityConfig) => AlterOutcome | undefined,
   ): Promise<ResourceProblem> {
     let problem = DONE;
     const change = changeConfig(entity, (current) => {
       const outcome = decide(current);
-      problem = outcome.kind === "refused" ? { errorCode: outcome.code, errorMessage: outcome.message } : DONE;
-      return outcome.kind === "refused" || validateOnly ? undefined : outcome.settings;
+      problem = outcome?.kind === "refused" ? { errorCode: outcome.code, errorMessage: outcome.message } : DONE;
+      return outcome?.kind !== "settings" || validateOnly ? undefined : outcome.settings;
     });
     try {
       await this.#options.zookeeper.run(change);

@@ -47,6 +47,7 @@ function setUp() {
       config: readBrokerConfig(properties, "f").config,
     },
     host.log,
+    host.random,
   );
   const topicConfigs = new TopicConfigs(
     {

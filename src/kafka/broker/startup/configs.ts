@@ -1,4 +1,5 @@
 import type { Logger } from "../../../host/log.ts";
+import type { Random } from "../../../host/random.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { Controller } from "../../controller/controller.ts";
@@ -16,8 +17,9 @@ export async function loadConfigs(
   fromFile: { readonly config: BrokerConfig; readonly layers: BrokerLayers },
   zookeeper: ZooKeeperSession,
   log: Logger,
+  random: Random,
 ): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs">> {
-  const settings = new BrokerSettings(brokerId, fromFile, log);
+  const settings = new BrokerSettings(brokerId, fromFile, log, random);
   await settings.load(zookeeper);
   const { config } = settings;
   const topicConfigs = new TopicConfigs(

@@ -69,7 +69,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
   const membership: Membership = { brokerEpoch: -1, controller: undefined };
-  const configs = await loadConfigs(brokerId, options, zookeeper, log);
+  const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const context: StartupContext = {
     host,
     log,
@@ -84,6 +84,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     authorizer: options.authorizer ?? allowAll,
     membership,
   };
+
+  shutdown.add(() => context.tls.close());
 
   const storage = await openStorage(context, {
     directories: options.config.logDirs,

@@ -1,16 +1,20 @@
 import { className, list, oneOf, password, string } from "../../../lib/config/key.ts";
 
-const onlyJvm = "Java classes can't be loaded";
-
 /** TLS. Defaults that a JVM computes are those of Java 11 and later. */
 export const sslKeys = {
-  "ssl.protocol": string("TLSv1.3", { update: "per-broker", doc: "TLS protocol version" }),
-  "ssl.provider": string(null, { update: "per-broker", doc: "Java security provider for TLS", noEffect: onlyJvm }),
+  "ssl.protocol": string("TLSv1.3", {
+    update: "per-broker",
+    doc: "TLS protocol version, used if ssl.enabled.protocols is empty",
+  }),
+  "ssl.provider": string(null, {
+    update: "per-broker",
+    doc: "Java security provider for TLS; with a TLS listener, only SunJSSE is accepted",
+  }),
   "ssl.enabled.protocols": list(["TLSv1.2", "TLSv1.3"], {
     update: "per-broker",
-    doc: "Allowed TLS protocol versions",
+    doc: "Allowed TLS protocol versions; those before TLSv1.2 are never used",
   }),
-  "ssl.keystore.type": string("JKS", { update: "per-broker", doc: "Format of the key store" }),
+  "ssl.keystore.type": string("JKS", { update: "per-broker", doc: "Format of the key store: JKS, PKCS12 or PEM" }),
   "ssl.keystore.location": string(null, {
     update: "per-broker",
     doc: "Key store file with the broker's private key and certificate",
@@ -25,7 +29,7 @@ export const sslKeys = {
     update: "per-broker",
     doc: "The broker's certificate chain, in PEM format",
   }),
-  "ssl.truststore.type": string("JKS", { update: "per-broker", doc: "Format of the trust store" }),
+  "ssl.truststore.type": string("JKS", { update: "per-broker", doc: "Format of the trust store: JKS, PKCS12 or PEM" }),
   "ssl.truststore.location": string(null, {
     update: "per-broker",
     doc: "Trust store file with the trusted certificates",
@@ -37,13 +41,11 @@ export const sslKeys = {
   }),
   "ssl.keymanager.algorithm": string("SunX509", {
     update: "per-broker",
-    doc: "Java key manager algorithm",
-    noEffect: onlyJvm,
+    doc: "Java key manager algorithm; with a TLS listener, only the standard ones are accepted",
   }),
   "ssl.trustmanager.algorithm": string("PKIX", {
     update: "per-broker",
-    doc: "Java trust manager algorithm",
-    noEffect: onlyJvm,
+    doc: "Java trust manager algorithm; with a TLS listener, only the standard ones are accepted",
   }),
   "ssl.endpoint.identification.algorithm": string("https", {
     importance: "low",
@@ -53,8 +55,7 @@ export const sslKeys = {
   "ssl.secure.random.implementation": string(null, {
     importance: "low",
     update: "per-broker",
-    doc: "Java random number generator for TLS",
-    noEffect: onlyJvm,
+    doc: "Java random number generator for TLS; with a TLS listener, only the standard ones are accepted",
   }),
   "ssl.client.auth": oneOf(["required", "requested", "none"], "none", {
     update: "per-broker",
@@ -62,7 +63,7 @@ export const sslKeys = {
   }),
   "ssl.cipher.suites": list([], {
     update: "per-broker",
-    doc: "Allowed TLS cipher suites; empty means all",
+    doc: "Allowed TLS cipher suites; empty means the defaults of Node.js",
   }),
   "ssl.principal.mapping.rules": string("DEFAULT", {
     importance: "low",
@@ -71,7 +72,6 @@ export const sslKeys = {
   "ssl.engine.factory.class": className(null, {
     importance: "low",
     update: "per-broker",
-    doc: "Java class that creates TLS engines",
-    noEffect: onlyJvm,
+    doc: "Java class that creates TLS engines; with a TLS listener, only Kafka's own is accepted",
   }),
 };

@@ -1,15 +1,55 @@
 import type { Host } from "../../../host/host.ts";
 import type { TlsCredentials } from "../../../host/tls.ts";
 import { Secret } from "../../../lib/config/key.ts";
-import { loadCredentials, verifiesHostName, type SslSettings } from "./ssl-settings.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { fileSource, loadCredentials, pemSource, verifiesHostName, type SslSettings } from "./ssl-settings.ts";
+import { checkedSslKeys, unsupportedSslValue } from "./supported-values.ts";
 
+/** librdkafka's names for a client's files and PEM texts. Its other names are the same as Java's. */
+const LIBRDKAFKA_KEY_FILES = ["ssl.key.location", "ssl.certificate.location"];
+const LIBRDKAFKA_KEY_TEXTS = ["ssl.key.pem", "ssl.certificate.pem"];
+
+/** Restrictions of librdkafka's that can't be applied, and so must not be ignored. */
+const REFUSED = ["ssl.crl.location", "ssl.curves.list", "ssl.sigalgs.list", "ssl.providers", "ssl.engine.location"];
+
+/** The properties that `clientTlsOf` reads. */
+export const clientTlsKeys: readonly string[] = [
+  ...checkedSslKeys,
+  "ssl.cipher.suites",
+  "ssl.keystore.location",
+  "ssl.keystore.password",
+  "ssl.key.password",
+  "ssl.keystore.key",
+  "ssl.keystore.certificate.chain",
+  "ssl.truststore.location",
+  "ssl.truststore.password",
+  "ssl.truststore.certificates",
+  "ssl.ca.location",
+  "ssl.ca.pem",
+  "enable.ssl.certificate.verification",
+  ...LIBRDKAFKA_KEY_FILES,
+  ...LIBRDKAFKA_KEY_TEXTS,
+  ...REFUSED,
+];
+
+/** Reads a client's TLS properties by Java's or librdkafka's names. Throws ERR_CONFIG, or as `loadCredentials` does. */
 export async function clientTlsOf(
   host: Pick<Host, "disk" | "tls">,
   properties: ReadonlyMap<string, string>,
 ): Promise<{ readonly credentials: TlsCredentials; readonly verifiesHostName: boolean }> {
-  const text = (key: string): string | undefined => properties.get(key)?.trim();
-  const list = (key: string): string[] => (text(key) ?? "").split(/\s*,\s*/).filter((item) => item !== "");
+  const text = (key: string): string | undefined => {
+    const value = properties.get(key)?.trim();
+    // librdkafka's words for no host name verification, and for the default authorities.
+    if (key === "ssl.endpoint.identification.algorithm" && value === "none") return "";
+    return key === "ssl.ca.location" && value === "probe" ? undefined : value;
+  };
+  const list = (key: string): string[] => (text(key) ?? "").split(/\s*[,:]\s*/).filter((item) => item !== "");
   const secret = (key: string): Secret | undefined => (properties.has(key) ? new Secret(text(key) ?? "") : undefined);
+  for (const key of clientTlsKeys) {
+    const value = text(key);
+    const problem = value === undefined ? undefined : problemOf(key, value);
+    if (problem !== undefined) throw new OperationalError("ERR_CONFIG", `${key}: ${problem}`);
+  }
   const ssl: SslSettings = {
     sslProtocol: text("ssl.protocol") ?? "TLSv1.3",
     sslEnabledProtocols: list("ssl.enabled.protocols"),
@@ -24,5 +64,21 @@ export async function clientTlsOf(
     sslTruststoreCertificates: secret("ssl.truststore.certificates"),
     sslEndpointIdentificationAlgorithm: text("ssl.endpoint.identification.algorithm") ?? "https",
   };
-  return { credentials: await loadCredentials(host, ssl), verifiesHostName: verifiesHostName(ssl) };
+  const credentials = await loadCredentials(host, ssl, {
+    keyStore: [
+      ...LIBRDKAFKA_KEY_FILES.flatMap((key) => fileSource(key, text(key))),
+      ...LIBRDKAFKA_KEY_TEXTS.flatMap((key) => pemSource(key, secret(key))),
+    ],
+    trustStore: [
+      ...fileSource("ssl.ca.location", text("ssl.ca.location")),
+      ...pemSource("ssl.ca.pem", secret("ssl.ca.pem")),
+    ],
+  });
+  return { credentials, verifiesHostName: verifiesHostName(ssl) };
+}
+
+function problemOf(key: string, value: string): string | undefined {
+  if (key === "enable.ssl.certificate.verification" && value.toLowerCase() !== "true")
+    return "certificates are always verified: name the broker's authority in ssl.ca.location instead";
+  return REFUSED.includes(key) && value !== "" ? "not supported: remove it" : unsupportedSslValue(key, value);
 }

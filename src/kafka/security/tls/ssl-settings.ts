@@ -1,7 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import { tlsVersions, type TlsCredentials, type TlsVersion } from "../../../host/tls.ts";
 import { loadIdentity, loadTrusted, type StoreSource } from "../../../host/tls/stores.ts";
-import type { Secret } from "../../../lib/config/key.ts";
+import { Secret } from "../../../lib/config/key.ts";
 import { OperationalError } from "../../../lib/error.ts";
 
 /** The ssl.* configs that brokers and clients share. */
@@ -20,22 +20,27 @@ export interface SslSettings {
   readonly sslEndpointIdentificationAlgorithm: string;
 }
 
-/** Throws ERR_TLS_STORE or ERR_TLS_SETTINGS. */
-export async function loadCredentials(host: Pick<Host, "disk" | "tls">, ssl: SslSettings): Promise<TlsCredentials> {
-  const keyStore = [
-    ...fileSource("ssl.keystore.location", ssl.sslKeystoreLocation, ssl.sslKeystorePassword),
+/** `more` has the stores that a client names in other ways. Throws ERR_TLS_STORE or ERR_TLS_SETTINGS. */
+export async function loadCredentials(
+  host: Pick<Host, "disk" | "tls">,
+  ssl: SslSettings,
+  more?: { readonly keyStore: readonly StoreSource[]; readonly trustStore: readonly StoreSource[] },
+): Promise<TlsCredentials> {
+  const keyTexts = [
     ...pemSource("ssl.keystore.key", ssl.sslKeystoreKey),
     ...pemSource("ssl.keystore.certificate.chain", ssl.sslKeystoreCertificateChain),
   ];
-  const [trustStore, second] = [
+  const keyFile = fileSource("ssl.keystore.location", ssl.sslKeystoreLocation, ssl.sslKeystorePassword);
+  const keyStore = [...keyFile, ...keyTexts, ...(more?.keyStore ?? [])];
+  const trustStores = [
     ...fileSource("ssl.truststore.location", ssl.sslTruststoreLocation, ssl.sslTruststorePassword),
     ...pemSource("ssl.truststore.certificates", ssl.sslTruststoreCertificates),
+    ...(more?.trustStore ?? []),
   ];
-  if (second !== undefined)
-    throw new OperationalError(
-      "ERR_TLS_SETTINGS",
-      "set only one of ssl.truststore.location and ssl.truststore.certificates",
-    );
+  const [trustStore] = trustStores;
+  const rivals = keyFile.length > 0 && keyStore.length > 1 ? keyStore.slice(0, 2) : trustStores;
+  if (rivals.length > 1)
+    throw new OperationalError("ERR_TLS_SETTINGS", `set only one of ${rivals.map((one) => one.setting).join(" and ")}`);
   const credentials: TlsCredentials = {
     identity: keyStore.length === 0 ? undefined : await loadIdentity(host.disk, keyStore, ssl.sslKeyPassword),
     trusted: trustStore === undefined ? undefined : await loadTrusted(host.disk, trustStore),
@@ -44,6 +49,15 @@ export async function loadCredentials(host: Pick<Host, "disk" | "tls">, ssl: Ssl
   };
   host.tls.check(credentials);
   return credentials;
+}
+
+/** What to watch for a reload: every ssl.* value of the config, and the files among them. */
+export function inputsOf(ssl: SslSettings): { readonly settings: string; readonly paths: readonly string[] } {
+  const values = Object.entries(ssl).filter(([name]) => name.startsWith("ssl"));
+  return {
+    settings: JSON.stringify(values.map(([, value]): unknown => (value instanceof Secret ? value.reveal() : value))),
+    paths: [ssl.sslKeystoreLocation ?? "", ssl.sslTruststoreLocation ?? ""].filter((path) => path !== ""),
+  };
 }
 
 export function verifiesHostName(ssl: SslSettings): boolean {
@@ -56,10 +70,10 @@ function versionsOf({ sslProtocol, sslEnabledProtocols }: SslSettings): TlsVersi
   return sslProtocol === "TLSv1.2" ? ["TLSv1.2"] : ["TLSv1.2", "TLSv1.3"];
 }
 
-function fileSource(setting: string, path: string | undefined, password: Secret | undefined): StoreSource[] {
+export function fileSource(setting: string, path: string | undefined, password?: Secret): StoreSource[] {
   return path === undefined || path === "" ? [] : [{ setting, path, password }];
 }
 
-function pemSource(setting: string, pem: Secret | undefined): StoreSource[] {
+export function pemSource(setting: string, pem: Secret | undefined): StoreSource[] {
   return pem === undefined || pem.reveal() === "" ? [] : [{ setting, pem }];
 }

@@ -1,0 +1,156 @@
+import { Command } from "commander";
+import { expect, test } from "vitest";
+import { PrintedIo } from "../../../../test/support/admin-io.ts";
+import { EXPIRED, TestAuthority } from "../../../../test/support/certificates.ts";
+import { SimulatedBrokers } from "../../../../test/support/simulated-brokers.ts";
+import { kafkaTopics } from "../../../cli/kafka/topics.ts";
+import { addTopics } from "../../../cli/odradek/topics.ts";
+import { replaceTextFile } from "../../../host/durable-file.ts";
+import type { SimNode } from "../../../host/sim/node.ts";
+import type { KeyAndCertificate } from "../../../host/tls/certificates.ts";
+import { ClusterAdmin } from "../../client/cluster-admin.ts";
+
+const ca = await TestAuthority.create();
+const otherCa = await TestAuthority.create("Other CA");
+const HOSTS = ["kafka1", "kafka2"];
+const broker = await ca.issue("CN=broker", HOSTS);
+const renewed = await ca.issue("CN=broker", [...HOSTS, "renewed"]);
+const renamed = await ca.issue("CN=other", HOSTS);
+const expired = await ca.issue("CN=broker", HOSTS, EXPIRED);
+const foreign = await otherCa.issue("CN=broker", HOSTS);
+const alice = await ca.issue("CN=alice");
+const unmapped = await ca.issue("O=nobody");
+
+const pem = ({ key, certificate }: KeyAndCertificate): string => key + certificate;
+const lines = (properties: Record<string, string>): string[] =>
+  Object.entries(properties).map((pair) => pair.join("="));
+const tls = (own?: KeyAndCertificate) => ({ tls: { credentials: ca.credentials(own), verifiesHostName: true } });
+
+async function setUp(count: number, more: readonly string[] = [], own = broker) {
+  const brokers = new SimulatedBrokers(count, {
+    logLinesMax: 1000,
+    settings: [
+      ...lines(ca.properties()),
+      "inter.broker.listener.name=SSL",
+      "listener.name.ssl.ssl.keystore.location=/tls/own.pem",
+      ...more,
+    ],
+  });
+  const { world } = brokers;
+  const write = async ({ host }: SimNode, name: string, text: string): Promise<void> => {
+    await world.settle(host.disk.makeDirectory("/tls"));
+    await world.settle(replaceTextFile(host.disk, "/tls", name, text));
+  };
+  for (const id of brokers.ids) await write(brokers.node(id), "own.pem", pem(own));
+  const start = (id: number, settings: readonly string[] = []) =>
+    brokers.startOn(brokers.node(id).host, id, [`listeners=SSL://kafka${id}:9092`, ...settings]);
+  const servesRenewed = async (): Promise<boolean | undefined> => {
+    const { net, tls: upgrade } = brokers.clientNode.host;
+    const plain = await world.settle(net.connect({ host: "kafka1", port: 9092, timeoutMs: 1000 }));
+    const secured = await world.settle(upgrade.connect(plain, { ...tls().tls, serverName: "kafka1", timeoutMs: 1000 }));
+    secured.connection.destroy();
+    return secured.peer?.isFor("renewed");
+  };
+  return { brokers, world, write, start, servesRenewed, log: () => brokers.node(1).log.lines().join("\n") };
+}
+
+test("brokers replicate over TLS, and commands connect by Java's or librdkafka's properties", async () => {
+  const { brokers, world, write, start, log } = await setUp(2, [
+    "ssl.client.auth=required",
+    "ssl.principal.mapping.rules=RULE:^CN=(.*)$/$1/",
+  ]);
+  for (const id of brokers.ids) await world.settle(start(id));
+  const { clientNode } = brokers;
+  await write(clientNode, "java", ["security.protocol=SSL", ...lines(ca.properties(alice))].join("\n"));
+  await write(clientNode, "ca.pem", ca.root.certificate);
+  await write(clientNode, "alice.pem", pem(alice));
+  const files = "ssl.ca.location=/tls/ca.pem\nssl.key.location=/tls/alice.pem\nssl.certificate.location=/tls/alice.pem";
+  await write(clientNode, "rdkafka", `security.protocol=ssl\n${files}`);
+
+  const io = new PrintedIo(clientNode.host);
+  const create = "--bootstrap-server kafka1:9092 --command-config /tls/java --create --topic t --replication-factor 2";
+  expect(await world.settle(kafkaTopics(create.split(" "), io))).toBe(0);
+  await world.run({ forMs: 50_000 });
+  const program = new Command();
+  addTopics(program, "/nowhere", async (command) => void (await command(io)));
+  const list = "topics list --bootstrap kafka2 --command-config /tls/rdkafka";
+  await world.settle(program.parseAsync(list.split(" "), { from: "user" }));
+  expect([io.stdout, io.stderr]).toEqual([expect.stringMatching(/^Created topic t\.\n(.*\n)?t\b/), ""]);
+  const [topic] = await world.settle(
+    new ClusterAdmin(brokers.client({ security: tls(alice) })).topics({ internal: false }),
+  );
+  expect(topic?.partitions.map(({ isr }) => isr.length)).toEqual([2, 2]);
+
+  await expect(world.settle(brokers.client().metadata([]))).rejects.toThrow("expects TLS, not plaintext");
+  const ask = (own?: KeyAndCertificate) => world.settle(brokers.client({ security: tls(own) }).metadata([]));
+  await expect(ask()).rejects.toThrow("it requires a client certificate");
+  await expect(ask(unmapped)).rejects.toThrow("it does not accept this client's certificate");
+  expect(log()).toContain("no rule of ssl.principal.mapping.rules applies to O=nobody");
+});
+
+test("TLS against a plaintext port says so", async () => {
+  const brokers = await SimulatedBrokers.start(1);
+  const asking = brokers.client({ security: tls() }).metadata([]);
+  await expect(brokers.world.settle(asking)).rejects.toThrow("check that this port uses TLS");
+});
+
+test.each([
+  ["it has no key", broker, ["listener.name.ssl.ssl.keystore.location="]],
+  ["ssl.keystore.location (/no): the file can't be read", broker, ["listener.name.ssl.ssl.keystore.location=/no"]],
+  ["its certificate CN=broker has expired", expired, []],
+  ["its trust store does not trust its own certificate", foreign, []],
+])("a broker does not start if %s", async (message, own, settings) => {
+  const { world, start } = await setUp(1, settings, own);
+  await expect(world.settle(start(1))).rejects.toThrow(`listener SSL can't use TLS: ${message}`);
+});
+
+test("a changed file is loaded, and an unusable one leaves the previous certificate in place", async () => {
+  const { brokers, world, write, start, servesRenewed, log } = await setUp(1);
+  await world.settle(start(1));
+  for (const [text, expected] of [
+    ["half a file", false],
+    [pem(renewed), true],
+    [pem(foreign), true],
+  ] as const) {
+    await write(brokers.node(1), "own.pem", text);
+    await world.run({ forMs: 15_000 });
+    expect(await servesRenewed()).toBe(expected);
+  }
+  expect(log()).toMatch(/can't be used.*not PEM[^]*Reloaded TLS certificates[^]*can't be used.*does not trust/);
+});
+
+test("a dynamic config replaces the certificate; its passwords are encrypted, and survive a change of the secret", async () => {
+  const { brokers, world, start, servesRenewed, log } = await setUp(1, ["password.encoder.iterations=1024"]);
+  const resource = { type: "broker", name: "1" } as const;
+  const admin = () => new ClusterAdmin(brokers.client({ security: tls() }));
+  const alter = async ({ key, certificate }: KeyAndCertificate): Promise<string> => {
+    const values = { location: "", key, "certificate.chain": certificate };
+    const changes = Object.entries(values).map(([name, value]) => ({
+      kind: "set" as const,
+      name: `listener.name.ssl.ssl.keystore.${name}`,
+      value,
+    }));
+    return JSON.stringify(await world.settle(admin().alterConfigs(resource, changes)));
+  };
+  let running = await world.settle(start(1));
+  const restart = async (...settings: string[]): Promise<void> => {
+    await world.settle(running.stop());
+    running = await world.settle(start(1, settings));
+  };
+  expect(await alter(renewed)).toContain("set password.encoder.secret");
+  await restart("password.encoder.secret=one");
+  expect(await alter(renamed)).toContain("the subject would change");
+  expect(await alter({ ...renewed, key: alice.key })).toContain("no certificate for the private key");
+  expect(await servesRenewed()).toBe(false);
+  expect(await alter(renewed)).toContain('"code":0');
+  await world.run({ forMs: 500 });
+  expect(await servesRenewed()).toBe(true);
+  const described = await world.settle(admin().describeConfigs([resource], { synonyms: true }));
+  expect(JSON.stringify(described) + log()).not.toMatch(/BEGIN|encryptedPassword/);
+
+  await restart("password.encoder.secret=two", "password.encoder.old.secret=one");
+  await restart("password.encoder.secret=two");
+  expect(await servesRenewed()).toBe(true);
+  await expect(restart("password.encoder.secret=one")).rejects.toThrow("it has no key");
+  expect(log()).toContain("ssl.keystore.key can't be decrypted");
+});
