@@ -19,6 +19,7 @@ import {
 import type { Endpoint, SecurityProtocol } from "./listeners.ts";
 import { parseEndpoints, parseProtocolMap, securityProtocols, splitList } from "./listeners.ts";
 import { checkSasl } from "./sasl-checks.ts";
+import { checkSslConfigs } from "./ssl-config.ts";
 import type { TopicConfig } from "./topic-config.ts";
 
 type Values = ConfigValues<typeof brokerKeys>;
@@ -109,6 +110,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const listenerOverrides = readListenerOverrides(properties, reading);
   checkSasl(reading, properties, endpoints, listenerOverrides);
   checkNumbers(reading);
+  checkSslConfigs(properties, endpoints.listeners, reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(
     repeated(logDirs.map((directory) => normalize(`${directory}/`))).size === 0,
