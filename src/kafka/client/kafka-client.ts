@@ -10,6 +10,7 @@ import { ErrorCode, errorName } from "../protocol/error-codes.ts";
 import { findCoordinator } from "../protocol/messages/find-coordinator.ts";
 import { metadata as metadataApi } from "../protocol/messages/metadata.ts";
 import { NegotiatedConnection, type VersionedResponse, type VersionBounds } from "./api-negotiation.ts";
+import { isSecurityError, type ClientSecurity } from "./security.ts";
 
 export interface Endpoint {
   readonly host: string;
@@ -25,6 +26,8 @@ export interface KafkaClientOptions {
   readonly requestTimeoutMs: number;
   /** The total time allowed for retries. Defaults to twice `requestTimeoutMs`. */
   readonly retryTimeoutMs?: number;
+  /** Plaintext without authentication if undefined. */
+  readonly security?: ClientSecurity | undefined;
   /** Used to pick a broker when any will do. */
   readonly random: { below(bound: number): number };
 }
@@ -257,7 +260,7 @@ export class KafkaClient {
 
   /** Whether a retry may succeed, as after a broken connection or a timeout. */
   isRetriable(error: unknown): boolean {
-    const code = errorCode(error);
+    const code = isSecurityError(error) ? undefined : errorCode(error);
     if (code?.endsWith("_AUTHORIZATION_FAILED") === true) return false;
     return code !== undefined && code !== "ERR_UNSUPPORTED_VERSION" && code !== ERR_NATIVE_MODULE && !this.#closed;
   }
@@ -401,11 +404,12 @@ export class KafkaClient {
       if (!connection.closed) return connection;
       if (this.#connections.get(name) === existing) this.#connections.delete(name);
     }
-    const { clientId, requestTimeoutMs } = this.#options;
+    const { clientId, requestTimeoutMs, security } = this.#options;
     const opening = NegotiatedConnection.connect(this.host, {
       host: endpoint.host,
       port: endpoint.port,
       clientId,
+      security,
       connectTimeoutMs: requestTimeoutMs,
       requestTimeoutMs,
     });

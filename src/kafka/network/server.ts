@@ -1,37 +1,25 @@
-import { Reader } from "../../codec/reader.ts";
-import type { Decoded, Input } from "../../codec/schema.ts";
+import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
+import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection, Listener } from "../../host/net.ts";
-import { listenWithRetry } from "../../host/listen-with-retry.ts";
-import type { Timer } from "../../host/clock.ts";
-import { RequestBudget, type Lane, type RequestKind } from "../../host/request-budget.ts";
-import { RequestReader, type ReceivedRequest } from "../../host/request-reader.ts";
-import { AssertionFailure, must } from "../../lib/assert.ts";
+import { RequestBudget } from "../../host/request-budget.ts";
 import { errorCode, toError } from "../../lib/error.ts";
-import { ErrorCode } from "../protocol/error-codes.ts";
-import { encodeFrame } from "../protocol/frame.ts";
-import { requestHeader, requestHeaderVersion, responseHeader, responseHeaderVersion } from "../protocol/header.ts";
-import { closeConnection, noResponse, type Reply, type RequestContext, type Route } from "./request.ts";
-import { handleAuthorized } from "./authorize-request.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
 import type { ConnectionQuotas } from "./connection-quotas.ts";
-import { errorReply } from "./error-response.ts";
+import { RequestMetrics } from "./request-metrics.ts";
 import { RequestQueueLimit } from "./request-queue-limit.ts";
-import { RequestMetrics, type ApiMetrics } from "./request-metrics.ts";
-import type { Api } from "../protocol/api.ts";
-
-/** The most requests of one connection that wait to be handled, and the most that are in flight. */
-const REQUESTS_MAX = 100;
-/** A connection handles no further request while those in flight hold this many bytes. */
-const IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
-/** A connection handles no further request while more response bytes than this are unsent. */
-const UNSENT_BYTES_MAX = 16 * 1024 * 1024;
-/** Expected failures of a handler, which another attempt or another broker may not have. */
-const TRANSIENT_FAILURES = new Set(["ERR_STOPPING", "ERR_ZOOKEEPER_SESSION", "ERR_ZOOKEEPER_STALLED"]);
+import type { Route } from "./request.ts";
+import type { ListenerSasl } from "./sasl-session.ts";
+import { acceptTls, type ListenerTls } from "./secure-accept.ts";
+import { ServerConnection } from "./server-connection.ts";
 
 export interface ServerOptions {
   readonly listenerName: string;
+  /** Set for SSL and SASL_SSL. */
+  readonly tls?: ListenerTls | undefined;
+  /** Set for SASL_PLAINTEXT and SASL_SSL. */
+  readonly sasl?: ListenerSasl | undefined;
   readonly host: string | undefined;
   readonly port: number;
   /** socket.request.max.bytes */
@@ -50,11 +38,7 @@ export interface ServerOptions {
   readonly authorizer?: Authorizer | undefined;
 }
 
-/**
- * One listener: decodes requests and encodes responses. A connection's requests are handled one at a time and in order,
- * which Kafka achieves by muting the channel (SocketServer.scala, KafkaChannel.java). Consecutive pipelined requests
- * are the exception: they are handled at once, and their responses are still sent in order.
- */
+/** One listener: accepts connections within its limits, secures them, and closes idle ones. */
 export class Server {
   readonly #host: Host;
   readonly #log: Logger;
@@ -64,6 +48,8 @@ export class Server {
   readonly #budget: RequestBudget;
   readonly #queueLimit: RequestQueueLimit;
   readonly #connections = new Set<ServerConnection>();
+  /** Connections in their TLS handshake. They count towards the connection limits. */
+  readonly #handshaking = new Set<Connection>();
   #listener: Listener | undefined;
   #idleTimer: Timer | undefined;
   #connectionCount = 0;
@@ -80,7 +66,7 @@ export class Server {
   }
 
   get connectionCount(): number {
-    return this.#connections.size;
+    return this.#connections.size + this.#handshaking.size;
   }
 
   get port(): number {
@@ -106,21 +92,45 @@ export class Server {
   async close(): Promise<void> {
     this.#idleTimer?.cancel();
     await this.#listener?.close();
+    for (const connection of this.#handshaking) connection.destroy();
     for (const connection of this.#connections) connection.close();
   }
 
   #accept(connection: Connection): void {
-    const { quotas, connectionsMax } = this.#options;
+    const { quotas, connectionsMax, tls } = this.#options;
     const { remoteHost } = connection;
-    if (this.#connections.size >= connectionsMax || quotas?.take(remoteHost) === false) {
+    if (this.connectionCount >= connectionsMax || quotas?.take(remoteHost) === false) {
       this.#log.info("Rejected connection: too many connections", {
         from: remoteHost,
-        open: this.#connections.size,
+        open: this.connectionCount,
         openFromThere: quotas?.countOf(remoteHost),
       });
       connection.destroy();
       return;
     }
+    if (tls === undefined) this.#serve(connection, ANONYMOUS);
+    else void this.#secure(connection, tls);
+  }
+
+  async #secure(accepted: Connection, tls: ListenerTls): Promise<void> {
+    this.#handshaking.add(accepted);
+    const secured = await acceptTls(this.#host, accepted, tls).catch((error: unknown) => {
+      this.#options.quotas?.release(accepted.remoteHost);
+      // Health checks connect and leave without a word.
+      this.#log[errorCode(error) === "ECONNRESET" ? "debug" : "info"]("Failed authentication", {
+        listener: this.#options.listenerName,
+        from: accepted.remoteHost,
+        reason: toError(error).message,
+      });
+    });
+    this.#handshaking.delete(accepted);
+    if (secured !== undefined) this.#serve(secured.connection, secured.principal);
+  }
+
+  /** `principal` is the transport's: that of the client's certificate, or ANONYMOUS. */
+  #serve(connection: Connection, principal: Principal): void {
+    const { quotas } = this.#options;
+    const { remoteHost } = connection;
     const number = this.#connectionCount++;
     const id = `${connection.localHost}:${connection.localPort}-${connection.remoteHost}:${connection.remotePort}-${number}`;
     const served = new ServerConnection({
@@ -133,7 +143,8 @@ export class Server {
       requestBytesMax: this.#options.requestBytesMax,
       budget: this.#budget,
       queueLimit: this.#queueLimit,
-      principal: ANONYMOUS,
+      principal,
+      sasl: this.#options.sasl,
       authorizer: this.#options.authorizer ?? allowAll,
       routes: this.#routes,
       metrics: this.#metrics,
@@ -154,391 +165,4 @@ export class Server {
       this.#scheduleIdleCheck();
     });
   }
-}
-
-interface ConnectionOptions {
-  readonly host: Host;
-  readonly log: Logger;
-  readonly connection: Connection;
-  readonly id: string;
-  readonly number: number;
-  readonly listenerName: string;
-  readonly requestBytesMax: number;
-  readonly budget: RequestBudget;
-  readonly queueLimit: RequestQueueLimit;
-  readonly principal: Principal;
-  readonly authorizer: Authorizer;
-  readonly routes: ReadonlyMap<number, Route>;
-  readonly metrics: RequestMetrics;
-  readonly onClose: () => void;
-  /** Called when the connection is closed and none of its requests is left to handle. */
-  readonly onDone: () => void;
-}
-
-/** A request in flight. `chunks` is set once its response is ready. Times are in ms of the monotonic clock. */
-class Slot {
-  readonly route: Route;
-  readonly version: number;
-  readonly pipelined: boolean;
-  readonly metrics: ApiMetrics;
-  readonly requestBytes: number;
-  /** The request, if its memory counts until the handler has finished. */
-  held: ReceivedRequest | undefined;
-  chunks: readonly Buffer[] | typeof closeConnection | undefined = undefined;
-  /** The handler threw. Work that it started may still read the frame, so that must not be reused. */
-  hasFailed = false;
-  /** Called when the last chunk has been sent. */
-  onSent: (() => void) | undefined;
-  readonly receivedMs: number;
-  readonly begunMs: number;
-  /** When the handler returned a response or a promise of one. */
-  handledMs: number;
-  /** When the response was ready. */
-  completedMs = 0;
-
-  constructor(
-    route: Route,
-    version: number,
-    metrics: ApiMetrics,
-    requestBytes: number,
-    receivedMs: number,
-    begunMs: number,
-  ) {
-    this.route = route;
-    this.version = version;
-    this.pipelined = version >= route.pipelinedFrom;
-    this.metrics = metrics;
-    this.requestBytes = requestBytes;
-    this.receivedMs = receivedMs;
-    this.begunMs = begunMs;
-    this.handledMs = begunMs;
-  }
-}
-
-class ServerConnection {
-  readonly #options: ConnectionOptions;
-  readonly #reader: RequestReader;
-  /** Requests received but not yet handled, oldest first. */
-  readonly #pending: ReceivedRequest[] = [];
-  /** When each pending request arrived. */
-  readonly #pendingSince: number[] = [];
-  /** When data last arrived. */
-  #receivedMs = 0;
-  /** Requests in flight, oldest first. */
-  readonly #slots: Slot[] = [];
-  /** The total size of the frames that handlers hold. */
-  #inFlightBytes = 0;
-  #begun = false;
-  /** The release callbacks of responses that have not been sent yet. */
-  readonly #unreleased = new Set<(wasSent: boolean) => void>();
-  /** No further request is handled. The connection closes once those in flight have their responses. */
-  #ended = false;
-  /**
-   * The socket is closed, so responses are lost. Requests already received are still handled, up to the first one that
-   * is not pipelined: the client may have reconnected and resumed from there.
-   * Source: Selector.close (closingChannels).
-   */
-  #isClosed = false;
-  #paused = false;
-  #advancing = false;
-  /** When data last arrived, a response was last completed, or the socket last drained. */
-  idleSince: number;
-
-  constructor(options: ConnectionOptions) {
-    this.#options = options;
-    this.#reader = new RequestReader(options.host, {
-      budget: options.budget,
-      frameBytesMax: options.requestBytesMax,
-      kindOf: (prefix) => this.#kindOf(prefix),
-      onReady: () => this.#advance(),
-      onStalled: (reason, requestBytes) => this.#timeOut(reason, requestBytes),
-    });
-    this.idleSince = options.host.clock.monotonicMs();
-  }
-
-  start(): void {
-    this.#options.connection.start({
-      data: (chunk) => this.#receive(chunk),
-      chunksAreBorrowed: true,
-      drain: () => {
-        this.idleSince = this.#options.host.clock.monotonicMs();
-        this.#advance();
-      },
-      close: () => {
-        this.#isClosed = true;
-        this.#reader.close();
-        if (this.#ended) this.#dropPending();
-        for (const release of this.#unreleased) release(false);
-        this.#options.onClose();
-        this.#advance();
-      },
-    });
-  }
-
-  begin(): void {
-    this.#begun = true;
-    this.#advance();
-  }
-
-  close(): void {
-    this.#end();
-  }
-
-  #receive(chunk: Buffer): void {
-    if (this.#ended) return;
-    this.idleSince = this.#receivedMs = this.#options.host.clock.monotonicMs();
-    this.#reader.push(chunk);
-    this.#advance();
-    this.#reader.keepInput();
-  }
-
-  /** Reads and handles as many requests as the limits allow, and pauses the socket while input is left over. */
-  #advance(): void {
-    if (this.#advancing) return;
-    this.#advancing = true;
-    do this.#handlePending();
-    while (this.#readRequest());
-    this.#advancing = false;
-    if (this.#isClosed) {
-      this.#finish();
-      return;
-    }
-    const { isBlocked, refusedLength } = this.#reader;
-    if (refusedLength !== undefined && !this.#ended) {
-      this.#reject(
-        `invalid request size ${refusedLength}; socket.request.max.bytes is ${this.#options.requestBytesMax}`,
-      );
-      return;
-    }
-    if (isBlocked === this.#paused) return;
-    this.#paused = isBlocked;
-    if (isBlocked) this.#options.connection.pause();
-    else this.#options.connection.resume();
-  }
-
-  #handlePending(): void {
-    for (let next = this.#pending[0]; next !== undefined && !this.#ended; next = this.#pending[0]) {
-      // A request gets memory from the budget only when it may begin, and must not keep it waiting afterwards.
-      if (next.lane === undefined && !this.#mayBegin(next.frame)) return;
-      this.#pending.shift();
-      this.#options.queueLimit.queued--;
-      const slot = this.#handle(next.frame, next.lane, must(this.#pendingSince.shift(), "a request's arrival time"));
-      if (slot?.route.releasesFrame !== true) this.#reader.release(next.lane, next.frame.length);
-    }
-  }
-
-  #readRequest(): boolean {
-    const { queueLimit } = this.#options;
-    if (this.#pending.length >= REQUESTS_MAX || (this.#pending.length > 0 && queueLimit.isReached)) return false;
-    const request = this.#reader.next();
-    if (request === undefined) return false;
-    this.#pending.push(request);
-    this.#pendingSince.push(this.#receivedMs);
-    queueLimit.queued++;
-    return true;
-  }
-
-  #kindOf(prefix: Buffer): RequestKind | undefined {
-    if (this.#pending.length > 0 || !this.#mayBegin(prefix)) return undefined;
-    return this.#options.routes.get(prefix.readInt16BE(0))?.releasesFrame === true ? "write" : "control";
-  }
-
-  /** Looks only at the frame's API key and version. */
-  #mayBegin(frame: Buffer): boolean {
-    if (!this.#begun || this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) return false;
-    if (this.#slots.length === 0) return true;
-    if (frame.length < 4 || this.#slots.length >= REQUESTS_MAX || this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX)
-      return false;
-    const route = this.#options.routes.get(frame.readInt16BE(0));
-    return (
-      route !== undefined && frame.readInt16BE(2) >= route.pipelinedFrom && this.#slots.every((slot) => slot.pipelined)
-    );
-  }
-
-  /** Returns undefined if the request is invalid. */
-  #handle(frame: Buffer, lane: Lane | undefined, receivedMs: number): Slot | undefined {
-    const { clock } = this.#options.host;
-    const begunMs = clock.monotonicMs();
-    const reader = new Reader(frame);
-    const apiKey = reader.int16();
-    const version = reader.int16();
-    reader.position = 0;
-    const route = this.#options.routes.get(apiKey);
-    if (route === undefined) return this.#reject(`unsupported API key ${apiKey}`);
-    const { api, versions } = route;
-    const supported = version >= versions.first && version <= versions.last;
-    if (!supported && api.key !== API_VERSIONS)
-      return this.#reject(
-        `unsupported ${api.name} version ${version}; supported: ${versions.first} to ${versions.last}`,
-      );
-    const header = requestHeader.read(reader, supported ? requestHeaderVersion(api, version) : 2);
-    if (reader.bad) return this.#reject(`malformed request header (${api.name} version ${version})`);
-    const body = supported ? api.request.read(reader, version) : undefined;
-    if (reader.bad) return this.#reject(`malformed request body (${api.name} version ${version})`);
-
-    const context: RequestContext = {
-      listenerName: this.#options.listenerName,
-      clientHost: this.#options.connection.remoteHost,
-      principal: this.#options.principal,
-      authorizer: this.#options.authorizer,
-      clientId: header.clientId,
-      apiVersion: version,
-      connectionId: this.#options.id,
-      connectionNumber: this.#options.number,
-    };
-    const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
-    const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
-    // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
-    if (route.releasesFrame) slot.held = { frame, lane };
-    const responseVersion = supported ? version : 0;
-    const encode = (reply: Reply<Api>): NonNullable<Slot["chunks"]> => {
-      if (typeof reply === "symbol") return reply === noResponse ? [] : reply;
-      return encodeResponse(api, responseVersion, header.correlationId, reply);
-    };
-    const failed = (error: unknown): void =>
-      this.#complete(slot, this.#fail(slot, body ?? {}, toError(error), encode), clock.monotonicMs());
-    const complete = (reply: Reply<Api>, completedMs: number): void => {
-      if (route.releaseResponse !== undefined && typeof reply !== "symbol")
-        slot.onSent = this.#trackRelease((wasSent) => route.releaseResponse?.(reply, responseVersion, wasSent));
-      this.#complete(slot, encode(reply), completedMs);
-    };
-    this.#slots.push(slot);
-    this.#inFlightBytes += frame.length;
-    if (this.#isClosed && !slot.pipelined) this.#dropPending();
-    try {
-      // An ApiVersions request of an unknown version gets a version 0 response; its body is not read (KIP-511).
-      const reply = handleAuthorized(route, body ?? {}, context);
-      slot.handledMs = clock.monotonicMs();
-      if (reply instanceof Promise) {
-        reply.then((value) => complete(value, clock.monotonicMs())).catch(failed);
-      } else {
-        complete(reply, slot.handledMs);
-      }
-    } catch (error) {
-      failed(error);
-    }
-    return slot;
-  }
-
-  #complete(slot: Slot, chunks: NonNullable<Slot["chunks"]>, completedMs: number): void {
-    slot.chunks = chunks;
-    slot.completedMs = completedMs;
-    this.idleSince = completedMs;
-    this.#inFlightBytes -= slot.requestBytes;
-    const { held } = slot;
-    if (held !== undefined) {
-      slot.held = undefined;
-      this.#reader.release(held.lane, slot.requestBytes);
-      if (!slot.hasFailed) this.#options.host.buffers.release(held.frame);
-    }
-    const { host, connection } = this.#options;
-    // A response that waited behind another was encoded earlier, so its send time is only the write.
-    let sendingMs = completedMs;
-    for (let first = this.#slots[0]; first?.chunks !== undefined; first = this.#slots[0]) {
-      this.#slots.shift();
-      if (first.chunks === closeConnection) {
-        this.#end();
-        return;
-      }
-      for (const [index, chunk] of first.chunks.entries())
-        connection.write(chunk, index === first.chunks.length - 1 ? first.onSent : undefined);
-      const sentMs = host.clock.monotonicMs();
-      first.metrics.record(first, sendingMs, sentMs);
-      sendingMs = sentMs;
-    }
-    if (this.#ended && this.#slots.length === 0) this.#options.connection.end();
-    this.#advance();
-  }
-
-  /** Returns the callback for when the response has been sent. If the connection closes first, that calls `release`. */
-  #trackRelease(release: (wasSent: boolean) => void): () => void {
-    const once = (wasSent: boolean): void => {
-      if (this.#unreleased.delete(once)) release(wasSent);
-    };
-    this.#unreleased.add(once);
-    if (this.#isClosed) once(false);
-    return () => once(true);
-  }
-
-  #finish(): void {
-    if (this.#ended || (this.#pending.length === 0 && this.#slots.length === 0)) this.#options.onDone();
-  }
-
-  /** Returns what to send for a request whose handler threw, or whose response could not be encoded. */
-  #fail(
-    slot: Slot,
-    request: Decoded<Api["request"]>,
-    error: Error,
-    encode: (reply: Reply<Api>) => NonNullable<Slot["chunks"]>,
-  ): NonNullable<Slot["chunks"]> {
-    const { host, log, id } = this.#options;
-    const { api } = slot.route;
-    // With the response already there, the error came from this class, whose state can no longer be trusted.
-    if (error instanceof AssertionFailure || slot.chunks !== undefined) {
-      host.fail(error);
-      return closeConnection;
-    }
-    slot.hasFailed = true;
-    // Clients retry on another broker after a closed connection, but not after UNKNOWN_SERVER_ERROR.
-    if (TRANSIENT_FAILURES.has(errorCode(error) ?? "")) return closeConnection;
-    log.error("Request failed with an unexpected error", { api: api.name, connection: id, error });
-    try {
-      return encode(errorReply(api, request, slot.version, ErrorCode.UNKNOWN_SERVER_ERROR));
-    } catch {
-      // The response repeats the request's names, and one that was invalid UTF-8 may now be too long to encode.
-      return closeConnection;
-    }
-  }
-
-  #reject(reason: string): undefined {
-    this.#options.log.warn("Closing connection after an invalid request", { connection: this.#options.id, reason });
-    this.#endAfterResponses();
-  }
-
-  #timeOut(reason: string, requestBytes: number | undefined): void {
-    const { log, id, budget } = this.#options;
-    log.warn("Closing connection after an incomplete request timed out", {
-      connection: id,
-      reason,
-      requestBytes,
-      queuedRequestBytes: budget.usedBytes,
-    });
-    this.#endAfterResponses();
-  }
-
-  #endAfterResponses(): void {
-    this.#ended = true;
-    this.#dropPending();
-    if (this.#slots.length === 0) this.#options.connection.end();
-  }
-
-  #end(): void {
-    this.#ended = true;
-    this.#dropPending();
-    this.#slots.length = 0;
-    this.#options.connection.end();
-    if (this.#isClosed) this.#finish();
-  }
-
-  #dropPending(): void {
-    this.#reader.close();
-    for (const { lane, frame } of this.#pending) this.#reader.release(lane, frame.length);
-    this.#options.queueLimit.queued -= this.#pending.length;
-    this.#pending.length = 0;
-    this.#pendingSince.length = 0;
-  }
-}
-
-const API_VERSIONS = 18;
-
-function encodeResponse(
-  api: Api,
-  version: number,
-  correlationId: number,
-  body: Input<Api["response"]>,
-): readonly Buffer[] {
-  return encodeFrame(
-    { schema: responseHeader, version: responseHeaderVersion(api, version), value: { correlationId } },
-    { schema: api.response, version, value: body },
-  );
 }

@@ -51,13 +51,15 @@ export async function bindListeners(
 }
 
 function serverOptions(
-  { settings, authorizer }: StartupContext,
+  { settings, authorizer, tls, sasl }: StartupContext,
   endpoint: Endpoint,
   shared: SharedLimits,
 ): ServerOptions {
   const { config } = settings;
   return {
     listenerName: endpoint.listenerName,
+    tls: tls.server(endpoint.listenerName),
+    sasl: sasl.server(endpoint.listenerName),
     host: endpoint.host === "" ? undefined : endpoint.host,
     port: endpoint.port,
     requestBytesMax: config.socketRequestMaxBytes,

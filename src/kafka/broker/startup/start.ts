@@ -1,4 +1,5 @@
 import type { Host } from "../../../host/host.ts";
+import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Family } from "../../../lib/metrics.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
@@ -23,6 +24,7 @@ import { register } from "./registration.ts";
 import { createReplication } from "./replication.ts";
 import { createRoutes } from "./routes.ts";
 import { RunState } from "./run-state.ts";
+import { loadSecurity } from "./security.ts";
 import type { ShutdownSteps } from "./shutdown-steps.ts";
 import { openStorage } from "./storage.ts";
 import { createTopicAdmin } from "./topics.ts";
@@ -32,6 +34,7 @@ export interface BrokerOptions {
   readonly host: Host;
   readonly config: BrokerConfig;
   readonly layers: BrokerLayers;
+  readonly jaasFile?: JaasFile | undefined;
   /** The memory limit, across all logs, for caching recently appended batches. */
   readonly tailBytesMax?: number | undefined;
   /** Applies if authorizer.class.name is not set. Without either, every request is allowed. */
@@ -69,6 +72,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
   const membership: Membership = { brokerEpoch: -1, controller: undefined };
+  const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const context: StartupContext = {
     host,
     log,
@@ -76,12 +80,15 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     clusterId,
     zookeeper,
     zookeeperTasks: connection.tasks,
-    ...(await loadConfigs(brokerId, options, zookeeper, log)),
+    ...configs,
+    ...(await loadSecurity(options, configs, shutdown)),
     metadata: new MetadataCache(),
     topicIds: new TopicIds(zookeeper, clusterId),
     ...(await startAuthorizer(options, { zookeeper, tasks: connection.tasks }, shutdown)),
     membership,
   };
+
+  shutdown.add(() => context.tls.close());
 
   const storage = await openStorage(context, {
     directories: options.config.logDirs,
