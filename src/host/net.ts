@@ -58,7 +58,7 @@ export interface Connection {
   /** Bytes accepted by `write` but not yet handed to the kernel. */
   readonly bufferedBytes: number;
   readonly closed: boolean;
-  /** Starts delivering data. Call once, in the event-loop turn that received the connection. */
+  /** Starts delivering data. Call once. Until then nothing is read, so the peer's close goes unnoticed. */
   start(handlers: ConnectionHandlers): void;
   /**
    * Queues bytes in order; the caller must not modify them afterwards. All writes of one event-loop turn go out in one

@@ -69,7 +69,6 @@ describe.runIf(classPath !== undefined)("quotas beside Apache Kafka 2.7.1", () =
   });
 
   test("Apache's broker logs no error for the quota of an address", () => {
-
     expect(cluster.broker(APACHE).output).not.toContain("error processing change notification");
   });
 

@@ -17,35 +17,31 @@ import {
   type Script,
 } from "./admin-script.ts";
 import { fileOption, ScriptExit } from "./script.ts";
-import { alterUser, describeUsers } from "./user-configs.ts";
+import { alterEntity, describeEntities } from "./quota-configs.ts";
+import { selectionOf, type Selection } from "./quota-entities.ts";
 
 /** kafka-configs.sh. Source of flags and outputs: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
 
-type EntityType = ConfigResourceType | "user";
-
-const TYPES: ReadonlyMap<string, EntityType> = new Map([
+const TYPES: ReadonlyMap<string, ConfigResourceType> = new Map([
   ["topics", "topic"],
   ["brokers", "broker"],
   ["broker-loggers", "broker-logger"],
-  ["users", "user"],
 ]);
-const NO_QUOTAS =
-  "quotas and client metrics are not supported yet: only topics, brokers, broker-loggers and users have configs";
+const NO_CLIENT_METRICS = "client metrics are not supported";
 
 /** One resource, or all of its type. */
 interface Entity {
-  readonly type: EntityType;
+  readonly type: ConfigResourceType;
   /** "" for the cluster-wide default; undefined if no name is given. */
   readonly name: string | undefined;
 }
 
 /** Shorthand flags that give both the entity type and its name. */
-const SHORT: readonly { readonly flag: string; readonly type: EntityType }[] = [
+const SHORT: readonly { readonly flag: string; readonly type: ConfigResourceType }[] = [
   { flag: "topic", type: "topic" },
   { flag: "broker", type: "broker" },
   { flag: "broker-logger", type: "broker-logger" },
   { flag: "broker-defaults", type: "broker" },
-  { flag: "user", type: "user" },
 ];
 const LONG = ["entity-type", "entity-name", "entity-default"];
 
@@ -53,14 +49,19 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
   ...CONNECTION_OR_ZOOKEEPER_SPECS,
   { name: "describe", arg: "none", help: "Show configs." },
   { name: "alter", arg: "none", help: "Change configs." },
-  { name: "entity-type", arg: "required", list: true, help: "topics, brokers, broker-loggers or users." },
-  { name: "entity-name", arg: "required", list: true, help: "Topic name, broker id or user name." },
-  { name: "entity-default", arg: "none", help: "Select the cluster-wide broker defaults." },
+  { name: "entity-type", arg: "required", list: true, help: "topics, brokers, broker-loggers, users, clients or ips." },
+  { name: "entity-name", arg: "required", list: true, help: "Topic name, broker id, user, client id or IP." },
+  { name: "entity-default", arg: "none", help: "Select the defaults of brokers, users, clients or addresses." },
   { name: "topic", arg: "required", help: "Select the topic with this name." },
   { name: "broker", arg: "required", help: "Select the broker with this id." },
   { name: "broker-defaults", arg: "none", help: "Select the cluster-wide broker defaults." },
   { name: "broker-logger", arg: "required", help: "Select the loggers of the broker with this id." },
-  { name: "user", arg: "required", help: "Select the SCRAM credentials of the user with this name." },
+  { name: "user", arg: "required", help: "Select the user with this name." },
+  { name: "user-defaults", arg: "none", help: "Select the default quotas of users." },
+  { name: "client", arg: "required", help: "Select the client with this id." },
+  { name: "client-defaults", arg: "none", help: "Select the default quotas of clients." },
+  { name: "ip", arg: "required", help: "Select this IP address." },
+  { name: "ip-defaults", arg: "none", help: "Select the default quota of addresses." },
   {
     name: "add-config",
     arg: "required",
@@ -77,18 +78,7 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
   },
   { name: "all", arg: "none", usedWith: ["describe"], help: "Also show static and default configs." },
   { name: "force", arg: "none", ignored: true, help: "No effect." },
-  ...["client", "ip", "client-metrics"].map((name): OptionSpec => ({
-    name,
-    arg: "required",
-    refused: NO_QUOTAS,
-    help: "Not supported.",
-  })),
-  ...["user-defaults", "client-defaults", "ip-defaults"].map((name): OptionSpec => ({
-    name,
-    arg: "none",
-    refused: NO_QUOTAS,
-    help: "Not supported.",
-  })),
+  { name: "client-metrics", arg: "required", refused: NO_CLIENT_METRICS, help: "Not supported." },
   {
     name: "zk-tls-config-file",
     arg: "required",
@@ -106,26 +96,29 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
 function check(options: GivenOptions): string | undefined {
   const entity = entityOf(options);
   if (typeof entity === "string") return entity;
-  const { type, name } = entity;
   const changes = ["add-config", "add-config-file", "delete-config"];
-  if (options.has("alter")) {
-    if (name === undefined || (name === "" && type !== "broker"))
-      return `--alter requires a ${type} name${type === "broker" ? " or --entity-default" : ""}`;
-    if (!changes.some((change) => options.has(change))) return `--alter requires --${changes.join(" or --")}`;
-  }
-  if (type === "broker-logger" && (name === undefined || name === "")) return "broker-loggers requires a broker id";
-  if (type === "user" && name === "") return `the default user: ${NO_QUOTAS}`;
-  if (type !== "topic" && type !== "user" && name !== undefined && name !== "" && !/^\d+$/.test(name))
-    return `"${name}" is not a broker id`;
+  const lacksChange = options.has("alter") && !changes.some((change) => options.has(change));
   return (
+    ("filter" in entity ? undefined : nameProblem(entity, options)) ??
+    (lacksChange ? `--alter requires --${changes.join(" or --")}` : undefined) ??
     exactlyOne(options, ["describe", "alter"]) ??
     conflict(options, "zookeeper", ["bootstrap-server"]) ??
     conflict(options, "add-config", ["add-config-file"])
   );
 }
 
+function nameProblem({ type, name }: Entity, options: GivenOptions): string | undefined {
+  if (options.has("alter") && (name === undefined || (name === "" && type !== "broker")))
+    return `--alter requires a ${type} name${type === "broker" ? " or --entity-default" : ""}`;
+  if (name === undefined || name === "")
+    return type === "broker-logger" ? "broker-loggers requires a broker id" : undefined;
+  return type === "topic" || /^\d+$/.test(name) ? undefined : `"${name}" is not a broker id`;
+}
+
 /** Returns the selected entity, or an error message. */
-function entityOf(options: GivenOptions): Entity | string {
+function entityOf(options: GivenOptions): Entity | Selection | string {
+  const selection = selectionOf(options);
+  if (selection !== undefined) return selection;
   const short = SHORT.filter(({ flag }) => options.has(flag));
   const [first] = short;
   if (first !== undefined) {
@@ -137,10 +130,11 @@ function entityOf(options: GivenOptions): Entity | string {
   }
   const [typeName, ...others] = options.all("entity-type");
   if (typeName === undefined)
-    return "--entity-type is required, or --topic, --broker, --broker-defaults, --broker-logger or --user";
+    return "--entity-type is required, or an option such as --topic, --broker, --user or --client";
   const type = TYPES.get(typeName);
-  if (["clients", "ips", "client-metrics"].includes(typeName)) return `--entity-type ${typeName}: ${NO_QUOTAS}`;
-  if (type === undefined) return `--entity-type ${typeName}: expected ${[...TYPES.keys()].join(", ")}`;
+  if (typeName === "client-metrics") return `--entity-type ${typeName}: ${NO_CLIENT_METRICS}`;
+  if (type === undefined)
+    return `--entity-type ${typeName}: expected ${[...TYPES.keys()].join(", ")}, users, clients or ips`;
   if (others.length > 0) return "only one --entity-type is allowed";
   const names = options.inOrder
     .filter(({ name }) => name === "entity-name" || name === "entity-default")
@@ -166,8 +160,9 @@ export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promis
 }
 
 async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
-  const { type, name } = checked(options);
-  if (type === "user") return describeUsers(name, options, io);
+  const entity = checked(options);
+  if ("filter" in entity) return describeEntities(entity, options, io);
+  const { type, name } = entity;
   const all = options.has("all");
   await withAdmin(io, await sessionOptions(options, io), async ({ cluster }) => {
     for (const result of await describeConfigs(cluster, { type, name })) {
@@ -179,9 +174,10 @@ async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
 }
 
 async function alter(options: GivenOptions, io: AdminIo): Promise<void> {
-  const { type, name = "" } = checked(options);
+  const entity = checked(options);
   const edit = await editOf(options, io);
-  if (type === "user") return alterUser(name, edit, options, io);
+  if ("filter" in entity) return alterEntity(entity, edit, options, io);
+  const { type, name = "" } = entity;
   await withAdmin(io, await sessionOptions(options, io), ({ cluster }) => alterConfigs(cluster, { type, name }, edit));
   printText(io.out, updatedLine({ type, name }));
 }
@@ -195,7 +191,7 @@ async function editOf(options: GivenOptions, { host, err }: AdminIo): Promise<Co
   return { set, unset: options.all("delete-config").map((key) => key.trim()) };
 }
 
-function checked(options: GivenOptions): Entity {
+function checked(options: GivenOptions): Entity | Selection {
   const entity = entityOf(options);
   return must(typeof entity === "string" ? undefined : entity, "validated entity");
 }

@@ -92,7 +92,10 @@ test("the APIs refuse invalid entries one by one, and validateOnly changes nothi
   const invalid = [entry(NaN, "user"), entry(1), entry(1, "group"), entry(1, "user", "user"), entry(1, "user", "ip")];
   const request = { entries: [...invalid, entry(1, "user")], validateOnly: true };
   const { entries } = await cluster.send(1, apis.alterClientQuotas, 0, request);
-  expect(entries.map(({ errorCode }) => errorName(errorCode))).toEqual([...invalid.map(() => "INVALID_REQUEST"), "NONE"]);
+  expect(entries.map(({ errorCode }) => errorName(errorCode))).toEqual([
+    ...invalid.map(() => "INVALID_REQUEST"),
+    "NONE",
+  ]);
   const described = async (entityType: string, matchType: number) => {
     const components = [{ entityType, matchType, match: "v" }];
     const response = await cluster.send(1, apis.describeClientQuotas, 0, { components, strict: false });

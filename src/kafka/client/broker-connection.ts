@@ -35,7 +35,7 @@ interface InFlightRequest {
   readonly version: number;
   readonly correlationId: number;
   readonly timeoutMs: number;
-  readonly timer: Timer;
+  timer: Timer;
   resolve(response: unknown): void;
   reject(error: Error): void;
 }
@@ -48,7 +48,8 @@ interface HeldRequest {
 
 /**
  * One connection to one broker. Requests are pipelined, and responses arrive in request order. A timeout or an
- * out-of-order response closes the connection and fails all requests in flight.
+ * out-of-order response closes the connection and fails all requests in flight. After a response with a throttle time,
+ * nothing is sent for that long (KIP-219), and timeouts count from its end.
  */
 export class BrokerConnection {
   readonly #host: Host;
@@ -59,6 +60,9 @@ export class BrokerConnection {
   /** Set during a re-authentication. */
   #held: HeldRequest[] | undefined;
   #renewMs = Infinity;
+  /** Set during a throttle time, with the bytes to send after it. */
+  #throttle: { readonly timer: Timer; readonly unsent: Buffer[] } | undefined;
+  #throttledUntilMs = -Infinity;
   #correlationId = 0;
   #failure: Error | undefined;
   #hasReceived = false;
@@ -165,7 +169,12 @@ export class BrokerConnection {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
     const { correlationId, chunks } = this.#encode(api, version, request);
     return new Promise((resolve, reject) => {
-      const timer = this.#host.timers.after(timeoutMs, () => {
+      const expire = (): void => {
+        const leftMs = Math.floor(this.#throttledUntilMs + timeoutMs - this.#host.clock.monotonicMs());
+        if (leftMs > 0) {
+          waiting.timer = this.#host.timers.after(Math.min(leftMs, TIMEOUT_MS_MAX), expire);
+          return;
+        }
         // Reset the connection so that a timed-out request, which may be retried, is not delivered late.
         this.#connection.reset();
         this.#end(
@@ -174,7 +183,8 @@ export class BrokerConnection {
             `${this.#options.host}:${this.#options.port} did not respond to ${api.name} within ${timeoutMs} ms`,
           ),
         );
-      });
+      };
+      const timer = this.#host.timers.after(timeoutMs, expire);
       const waiting = { api, version, correlationId, timeoutMs, timer, resolve, reject };
       if (held === undefined) this.#write(chunks, waiting);
       else held.push({ chunks, waiting });
@@ -183,7 +193,22 @@ export class BrokerConnection {
 
   #write(chunks: readonly Buffer[], waiting: InFlightRequest | undefined): void {
     if (waiting !== undefined) this.#inFlight.push(waiting);
-    for (const chunk of chunks) this.#connection.write(chunk);
+    for (const chunk of chunks)
+      if (this.#throttle === undefined) this.#connection.write(chunk);
+      else this.#throttle.unsent.push(chunk);
+  }
+
+  #beginThrottle(ms: number): void {
+    const untilMs = this.#host.clock.monotonicMs() + ms;
+    if (untilMs <= this.#throttledUntilMs) return;
+    this.#throttledUntilMs = untilMs;
+    this.#throttle?.timer.cancel();
+    const unsent = this.#throttle?.unsent ?? [];
+    const timer = this.#host.timers.after(ms, () => {
+      this.#throttle = undefined;
+      this.#write(unsent, undefined);
+    });
+    this.#throttle = { timer, unsent };
   }
 
   #encode<A extends Api>(
@@ -246,6 +271,8 @@ export class BrokerConnection {
     if (header.correlationId === waiting.correlationId) {
       const response = waiting.api.response.read(reader, waiting.version);
       if (!reader.bad) {
+        const { throttleTimeMs } = response;
+        if (typeof throttleTimeMs === "number" && throttleTimeMs > 0) this.#beginThrottle(throttleTimeMs);
         waiting.resolve(response);
         return;
       }
@@ -265,6 +292,7 @@ export class BrokerConnection {
   #end(error: Error): void {
     if (this.#failure !== undefined) return;
     this.#failure = error;
+    this.#throttle?.timer.cancel();
     this.#connection.destroy();
     const held = this.#held?.splice(0).flatMap(({ waiting }) => waiting ?? []) ?? [];
     for (const waiting of [...this.#inFlight.splice(0), ...held]) {

@@ -197,7 +197,6 @@ describe("listeners", () => {
     const { warnings } = readBrokerConfig(parseProperties(["zookeeper.connect=z", ...rest].join("\n"), "f"), "f");
     expect(warnings.toSorted()).toEqual([
       "f:2: unknown key listener.name.plaintext.nonsense: it is ignored",
-      "f:3: listener.name.plaintext.max.connection.creation.rate=9: has no effect: not implemented yet",
       "f:4: listener.name.plaintext.plain.sasl.jaas.config=[hidden]: has no effect: SASL listeners are not supported yet",
       "f:5: listener.name.plaintext.num.partitions=2: has no effect: this config is not supported per listener",
     ]);

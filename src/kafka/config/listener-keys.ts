@@ -64,7 +64,8 @@ export function readListenerOverrides(properties: Properties, notes: Notes): rea
   return overrides;
 }
 
-const PER_LISTENER = /^(ssl\.|sasl\.|(max\.connections|connections\.max\.reauth\.ms|principal\.builder\.class)$)/;
+const PER_LISTENER =
+  /^(ssl\.|sasl\.|(max\.connections|max\.connection\.creation\.rate|connections\.max\.reauth\.ms|principal\.builder\.class)$)/;
 
 /** The max.connections values by listener name. */
 export function listenerConnectionsMax(overrides: readonly ListenerOverride[]): ReadonlyMap<string, number> {

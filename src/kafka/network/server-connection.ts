@@ -1,5 +1,6 @@
 import { Reader } from "../../codec/reader.ts";
 import type { Decoded } from "../../codec/schema.ts";
+import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
@@ -14,6 +15,7 @@ import { handleAuthorized } from "./authorize-request.ts";
 import type { Authorizer, Principal } from "./authorizer.ts";
 import { encodeResponse } from "./encode-response.ts";
 import { errorReply } from "./error-response.ts";
+import type { RequestMeter, RequestMeters } from "./request-meter.ts";
 import type { ApiMetrics, RequestMetrics } from "./request-metrics.ts";
 import type { RequestQueueLimit } from "./request-queue-limit.ts";
 import { closeConnection, noResponse, type Reply, type RequestContext, type Route } from "./request.ts";
@@ -42,6 +44,7 @@ interface ConnectionOptions {
   readonly principal: Principal;
   readonly sasl: ListenerSasl | undefined;
   readonly authorizer: Authorizer;
+  readonly meters: RequestMeters | undefined;
   readonly routes: ReadonlyMap<number, Route>;
   readonly metrics: RequestMetrics;
   readonly onClose: () => void;
@@ -119,6 +122,9 @@ export class ServerConnection {
    * Source: Selector.close (closingChannels).
    */
   #isClosed = false;
+  /** Set while the client is throttled: no request begins until it fires (KIP-219). */
+  #muteTimer: Timer | undefined;
+  #mutedUntilMs = 0;
   #paused = false;
   #advancing = false;
   /** When data last arrived, a response was last completed, or the socket last drained. */
@@ -240,7 +246,8 @@ export class ServerConnection {
 
   #readRequest(): boolean {
     const { queueLimit } = this.#options;
-    if (this.#pending.length >= REQUESTS_MAX || (this.#pending.length > 0 && queueLimit.isReached)) return false;
+    if (this.#pending.length >= REQUESTS_MAX) return false;
+    if (this.#pending.length > 0 && (queueLimit.isReached || this.#muteTimer !== undefined)) return false;
     // Until the first authentication has succeeded, the limit of the next frame is not known.
     if (
       this.#session !== undefined &&
@@ -264,6 +271,7 @@ export class ServerConnection {
   /** Looks only at the frame's API key and version. */
   #mayBegin(frame: Buffer): boolean {
     if (!this.#begun || this.#options.connection.bufferedBytes > UNSENT_BYTES_MAX) return false;
+    if (this.#muteTimer !== undefined) return false;
     if (this.#slots.length === 0) return this.#session?.isBusy !== true;
     if (frame.length < 4 || this.#slots.length >= REQUESTS_MAX || this.#inFlightBytes >= IN_FLIGHT_BYTES_MAX)
       return false;
@@ -303,15 +311,20 @@ export class ServerConnection {
       apiVersion: version,
       connectionId: this.#options.id,
       connectionNumber: this.#options.number,
+      meter: undefined,
     };
+    const meter = (context.meter = this.#options.meters?.meterOf(api, body, context));
     const metrics = this.#options.metrics.of(api, body === undefined ? undefined : route.purposeOf?.(body));
     const slot = new Slot(route, version, metrics, frame.length, receivedMs, begunMs);
     // Other handlers may wait for as long as their client likes, so they must not keep memory from the budget.
     if (route.releasesFrame) slot.held = { frame, lane };
     const responseVersion = supported ? version : 0;
     const encode = (reply: Reply<Api>): NonNullable<Slot["chunks"]> => {
+      const throttleTimeMs = meter === undefined ? 0 : this.#mute(meter.completed());
       if (typeof reply === "symbol") return reply === noResponse ? [] : reply;
-      return encodeResponse(api, responseVersion, header.correlationId, reply);
+      if (meter === undefined) return encodeResponse(api, responseVersion, header.correlationId, reply);
+      const response = throttleTimeMs === 0 ? reply : { ...reply, throttleTimeMs };
+      return this.#metered(meter, () => encodeResponse(api, responseVersion, header.correlationId, response));
     };
     const failed = (error: unknown): void =>
       this.#complete(slot, this.#fail(slot, body ?? {}, toError(error), encode), clock.monotonicMs());
@@ -327,6 +340,7 @@ export class ServerConnection {
       // An ApiVersions request of an unknown version gets a version 0 response; its body is not read (KIP-511).
       const reply = handleAuthorized(route, body ?? {}, context);
       slot.handledMs = clock.monotonicMs();
+      if (meter !== undefined) this.#mute(meter.handled(frame.length, slot.handledMs - begunMs));
       if (reply instanceof Promise) {
         reply.then((value) => complete(value, clock.monotonicMs())).catch(failed);
       } else {
@@ -336,6 +350,32 @@ export class ServerConnection {
       failed(error);
     }
     return slot;
+  }
+
+  #metered(meter: RequestMeter, encode: () => readonly Buffer[]): readonly Buffer[] {
+    const { clock } = this.#options.host;
+    const startMs = clock.monotonicMs();
+    const chunks = encode();
+    meter.encoded(
+      chunks.reduce((sum, chunk) => sum + chunk.length, 0),
+      clock.monotonicMs() - startMs,
+    );
+    return chunks;
+  }
+
+  /** Returns `ms`. A longer mute that is in force is kept. */
+  #mute(ms: number): number {
+    if (ms === 0 || this.#ended) return ms;
+    const { clock, timers } = this.#options.host;
+    const untilMs = clock.monotonicMs() + ms;
+    if (this.#muteTimer !== undefined && untilMs <= this.#mutedUntilMs) return ms;
+    this.#mutedUntilMs = untilMs;
+    this.#muteTimer?.cancel();
+    this.#muteTimer = timers.after(ms, () => {
+      this.#muteTimer = undefined;
+      this.#advance();
+    });
+    return ms;
   }
 
   #complete(slot: Slot, chunks: NonNullable<Slot["chunks"]>, completedMs: number): void {
@@ -379,7 +419,9 @@ export class ServerConnection {
   }
 
   #finish(): void {
-    if (this.#ended || (this.#pending.length === 0 && this.#slots.length === 0)) this.#options.onDone();
+    if (!this.#ended && (this.#pending.length > 0 || this.#slots.length > 0)) return;
+    this.#muteTimer?.cancel();
+    this.#options.onDone();
   }
 
   /** Returns what to send for a request whose handler threw, or whose response could not be encoded. */
@@ -439,6 +481,8 @@ export class ServerConnection {
   }
 
   #dropPending(): void {
+    this.#muteTimer?.cancel();
+    this.#muteTimer = undefined;
     this.#reader.close();
     for (const { lane, frame } of this.#pending) this.#reader.release(lane, frame.length);
     this.#options.queueLimit.queued -= this.#pending.length;

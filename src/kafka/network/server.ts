@@ -6,7 +6,8 @@ import type { Connection, Listener } from "../../host/net.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
 import { errorCode, toError } from "../../lib/error.ts";
 import { allowAll, ANONYMOUS, type Authorizer, type Principal } from "./authorizer.ts";
-import type { ConnectionQuotas } from "./connection-quotas.ts";
+import { DELAYED_CONNECTIONS_MAX, type Admission, type ConnectionQuotas } from "./connection-quotas.ts";
+import type { RequestMeters } from "./request-meter.ts";
 import { RequestMetrics } from "./request-metrics.ts";
 import { RequestQueueLimit } from "./request-queue-limit.ts";
 import type { Route } from "./request.ts";
@@ -28,6 +29,10 @@ export interface ServerOptions {
   readonly idleMsMax: number;
   /** Per-address limits, shared by all listeners. Without them no address is limited. */
   readonly quotas?: ConnectionQuotas;
+  /** Without them no connection rate is limited. */
+  readonly rates?: { admit(listenerName: string, address: string, mayWait: boolean): Admission };
+  /** Without them no client is throttled. */
+  readonly meters?: RequestMeters;
   /** queued.max.request.bytes, shared by all listeners. Without it there is no limit. */
   readonly budget?: RequestBudget;
   /** queued.max.requests, shared by all listeners. Without it there is no limit. */
@@ -50,6 +55,8 @@ export class Server {
   readonly #connections = new Set<ServerConnection>();
   /** Connections in their TLS handshake. They count towards the connection limits. */
   readonly #handshaking = new Set<Connection>();
+  /** Connections that wait, unread, because of a connection rate. They count towards the limits too. */
+  readonly #delayed = new Map<Connection, Timer>();
   #listener: Listener | undefined;
   #idleTimer: Timer | undefined;
   #connectionCount = 0;
@@ -66,7 +73,7 @@ export class Server {
   }
 
   get connectionCount(): number {
-    return this.#connections.size + this.#handshaking.size;
+    return this.#connections.size + this.#handshaking.size + this.#delayed.size;
   }
 
   get port(): number {
@@ -92,12 +99,16 @@ export class Server {
   async close(): Promise<void> {
     this.#idleTimer?.cancel();
     await this.#listener?.close();
+    for (const [connection, timer] of this.#delayed) {
+      timer.cancel();
+      this.#discard(connection);
+    }
     for (const connection of this.#handshaking) connection.destroy();
     for (const connection of this.#connections) connection.close();
   }
 
   #accept(connection: Connection): void {
-    const { quotas, connectionsMax, tls } = this.#options;
+    const { quotas, connectionsMax, rates, listenerName } = this.#options;
     const { remoteHost } = connection;
     if (this.connectionCount >= connectionsMax || quotas?.take(remoteHost) === false) {
       this.#log.info("Rejected connection: too many connections", {
@@ -108,6 +119,25 @@ export class Server {
       connection.destroy();
       return;
     }
+    const mayWait = this.#delayed.size < DELAYED_CONNECTIONS_MAX;
+    const { isAdmitted = true, delayMs = 0 } = rates?.admit(listenerName, remoteHost, mayWait) ?? {};
+    const proceed = (): void => {
+      this.#delayed.delete(connection);
+      if (isAdmitted) this.#open(connection);
+      else this.#discard(connection);
+    };
+    if (delayMs === 0) proceed();
+    else this.#delayed.set(connection, this.#host.timers.after(delayMs, proceed));
+  }
+
+  #discard(connection: Connection): void {
+    this.#delayed.delete(connection);
+    this.#options.quotas?.release(connection.remoteHost);
+    connection.destroy();
+  }
+
+  #open(connection: Connection): void {
+    const { tls } = this.#options;
     if (tls === undefined) this.#serve(connection, ANONYMOUS);
     else void this.#secure(connection, tls);
   }
@@ -146,6 +176,7 @@ export class Server {
       principal,
       sasl: this.#options.sasl,
       authorizer: this.#options.authorizer ?? allowAll,
+      meters: this.#options.meters,
       routes: this.#routes,
       metrics: this.#metrics,
       onClose: () => quotas?.release(remoteHost),

@@ -120,7 +120,7 @@ export function matchesQuota(filter: QuotaFilter, entity: QuotaEntity): boolean 
     const [wanted, name] = [filter[part], entity[part]];
     if (wanted === undefined) return name === undefined || filter.strict !== true;
     if (wanted === ANY_NAME) return name !== undefined;
-    return name === (part === "ip" && wanted !== null ? canonicalIp(wanted) : wanted);
+    return name === (part === "ip" && typeof wanted === "string" ? canonicalIp(wanted) : wanted);
   });
 }
 

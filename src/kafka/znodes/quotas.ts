@@ -55,15 +55,24 @@ export function quotaValuesOf(entity: QuotaEntity, config: EntityConfig): QuotaV
   );
 }
 
-/** The matching entities with their whole configs, SCRAM credentials included. Empty and malformed ones are left out. */
-export function* findEntityConfigs(filter: QuotaFilter): Step<{ entity: QuotaEntity; config: EntityConfig }[]> {
-  const found = [];
-  for (const type of typesOf(filter))
-    for (const [name, config] of (yield* readAllConfigs(type)).configs) {
+export interface FoundConfigs {
+  /** Whole configs, SCRAM credentials included. Empty ones are left out. */
+  readonly found: { readonly entity: QuotaEntity; readonly config: EntityConfig }[];
+  /** One for each malformed znode. */
+  readonly errors: Error[];
+}
+
+export function* findEntityConfigs(filter: QuotaFilter): Step<FoundConfigs> {
+  const { found, errors }: FoundConfigs = { found: [], errors: [] };
+  for (const type of typesOf(filter)) {
+    const all = yield* readAllConfigs(type);
+    for (const error of all.errors) errors.push(error);
+    for (const [name, config] of all.configs) {
       const entity = quotaEntityOf({ type, name });
       if (config.size > 0 && entity !== undefined && matchesQuota(filter, entity)) found.push({ entity, config });
     }
-  return found;
+  }
+  return { found, errors };
 }
 
 function typesOf({ user, clientId, ip }: QuotaFilter): readonly ("users" | "clients" | "ips")[] {
@@ -73,7 +82,7 @@ function typesOf({ user, clientId, ip }: QuotaFilter): readonly ("users" | "clie
 }
 
 export function* findQuotas(filter: QuotaFilter): Step<Quota[]> {
-  return (yield* findEntityConfigs(filter))
+  return (yield* findEntityConfigs(filter)).found
     .map(({ entity, config }) => ({ entity, values: quotaValuesOf(entity, config) }))
     .filter(({ values }) => Object.keys(values).length > 0);
 }

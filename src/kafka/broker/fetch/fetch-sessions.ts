@@ -183,7 +183,10 @@ export class FetchSessions {
 
 function sessionless(partitions: readonly FetchPartition[]): FetchContext {
   return {
- partitions, throttledSessionId: NO_SESSION, finish: (results) => ({ sessionId: NO_SESSION, included: results.map(() => true) }) };
+    partitions,
+    throttledSessionId: NO_SESSION,
+    finish: (results) => ({ sessionId: NO_SESSION, included: results.map(() => true) }),
+  };
 }
 
 function keyOf(partition: Pick<FetchPartition, "topic" | "topicId" | "partition">): string {

@@ -37,7 +37,10 @@ export function createTopicsRoute(services: CreateTopicsServices): Route {
       return {
         topics: request.topics.map(({ name }) => ({ name, errorCode: ErrorCode.NOT_CONTROLLER, errorMessage: null })),
       };
-    const outcomes = await services.topics.create(request.topics, { validateOnly: request.validateOnly, meter: context.meter });
+    const outcomes = await services.topics.create(request.topics, {
+      validateOnly: request.validateOnly,
+      meter: context.meter,
+    });
 
     const describe = async (outcome: TopicOutcome): Promise<Result> => {
       if (outcome.kind === "failed")

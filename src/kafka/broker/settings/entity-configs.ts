@@ -4,16 +4,16 @@ import { readAllConfigs } from "../../znodes/entity-configs.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /**
- * This broker's copy of /config/users or /config/clients, which the config watcher keeps up to date. Names are
- * sanitised; a user's client is `<user>/clients/<client>`.
+ * This broker's copy of /config/users, /config/clients or /config/ips, which the config watcher keeps up to date. Names
+ * are sanitised; a user's client is `<user>/clients/<client>`.
  */
 export class EntityConfigs {
-  readonly type: "users" | "clients";
+  readonly type: "users" | "clients" | "ips";
   readonly #log: Logger;
   readonly #configs = new Map<string, EntityConfig>();
   readonly #listeners: ((name: string, config: EntityConfig) => void)[] = [];
 
-  constructor(type: "users" | "clients", log: Logger) {
+  constructor(type: "users" | "clients" | "ips", log: Logger) {
     this.type = type;
     this.#log = log;
   }

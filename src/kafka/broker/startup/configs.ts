@@ -12,14 +12,14 @@ import { settingChanges } from "../settings/setting-changes.ts";
 import { TopicConfigs } from "../settings/topic-configs.ts";
 import type { StartupContext } from "./context.ts";
 
-/** Reads the dynamic configs of brokers, topics and users from ZooKeeper. The logs need the first two to load. */
+/** Reads the dynamic configs of all entities from ZooKeeper. The logs need those of brokers and topics to load. */
 export async function loadConfigs(
   brokerId: number,
   fromFile: { readonly config: BrokerConfig; readonly layers: BrokerLayers },
   zookeeper: ZooKeeperSession,
   log: Logger,
   random: Random,
-): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs" | "users">> {
+): Promise<Pick<StartupContext, "config" | "settings" | "topicConfigs" | "users" | "entities">> {
   const settings = new BrokerSettings(brokerId, fromFile, log, random);
   await settings.load(zookeeper);
   const { config } = settings;
@@ -31,8 +31,9 @@ export async function loadConfigs(
     log,
   );
   const users = new EntityConfigs("users", log);
-  await Promise.all([topicConfigs.loadAll(zookeeper), users.load(zookeeper)]);
-  return { config, settings, topicConfigs, users };
+  const entities = [users, new EntityConfigs("clients", log), new EntityConfigs("ips", log)];
+  await Promise.all([topicConfigs.loadAll(zookeeper), ...entities.map((configs) => configs.load(zookeeper))]);
+  return { config, settings, topicConfigs, users, entities };
 }
 
 /** Creates the watcher that applies later config changes. The caller starts it. */
@@ -46,7 +47,7 @@ export function createConfigWatcher(context: StartupContext, logs: LogManager, c
     ...settingChanges({
       settings,
       topicConfigs,
-      entities: [context.users],
+      entities: context.entities,
       logs,
       zookeeper,
       uncleanElection: (topic) => controller.enqueue({ kind: "uncleanElection", topic }),

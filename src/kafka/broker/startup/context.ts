@@ -29,6 +29,8 @@ export interface StartupContext {
   readonly settings: BrokerSettings;
   readonly topicConfigs: TopicConfigs;
   readonly users: EntityConfigs;
+  /** The configs of users, clients and addresses. */
+  readonly entities: readonly EntityConfigs[];
   readonly tls: BrokerTls;
   readonly sasl: BrokerSasl;
   /** For every connection to another broker. */

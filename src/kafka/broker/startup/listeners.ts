@@ -7,6 +7,7 @@ import { RequestQueueLimit } from "../../network/request-queue-limit.ts";
 import type { Route } from "../../network/request.ts";
 import { Server, type ServerOptions } from "../../network/server.ts";
 import type { StartupContext } from "./context.ts";
+import type { Quotas } from "./quotas.ts";
 import type { ShutdownSteps } from "./shutdown-steps.ts";
 
 export interface BoundListener {
@@ -20,7 +21,7 @@ export interface Listeners {
 }
 
 /** The limits that hold for all listeners together. */
-type SharedLimits = Required<Pick<ServerOptions, "quotas" | "budget" | "queueLimit">>;
+type SharedLimits = Required<Pick<ServerOptions, "quotas" | "rates" | "meters" | "budget" | "queueLimit">>;
 
 /**
  * Binds every listener. Requests are not read until the caller calls `process` on the servers. Each server gets its
@@ -29,6 +30,7 @@ type SharedLimits = Required<Pick<ServerOptions, "quotas" | "budget" | "queueLim
 export async function bindListeners(
   context: StartupContext,
   routes: readonly Route[],
+  quotas: Quotas,
   shutdown: ShutdownSteps,
 ): Promise<Listeners> {
   const { host, config, settings } = context;
@@ -37,6 +39,8 @@ export async function bindListeners(
     quotas: new ConnectionQuotas(
       (address) => settings.config.maxConnectionsPerIpOverrides.get(address) ?? settings.config.maxConnectionsPerIp,
     ),
+    rates: quotas.connections,
+    meters: quotas.clients,
     budget: new RequestBudget(host, { bytesMax: config.queuedMaxRequestBytes, stallMsMax: config.requestTimeoutMs }),
     queueLimit: new RequestQueueLimit(config.queuedMaxRequests),
   };

@@ -20,6 +20,7 @@ import { createController } from "./controller.ts";
 import { createCoordinators } from "./coordinators.ts";
 import { resolveIdentity } from "./identity.ts";
 import { bindListeners, type BoundListener } from "./listeners.ts";
+import { createQuotas } from "./quotas.ts";
 import { register } from "./registration.ts";
 import { createReplication } from "./replication.ts";
 import { createRoutes } from "./routes.ts";
@@ -111,7 +112,8 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => storage.failureReports.settled());
   shutdown.add(() => replication.close());
 
-  const { listeners, requests } = await bindListeners(context, routes.all, shutdown);
+  const quotas = createQuotas(context);
+  const { listeners, requests } = await bindListeners(context, routes.all, quotas, shutdown);
   const registered = await register(context, { membership, logs, listeners, owners });
   signal?.throwIfAborted();
 
@@ -177,6 +179,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     state: () => state.code,
   }).concat(
     replication.families,
+    quotas.families,
     transactionFamilies({
       clock: host.clock,
       transactions,

@@ -1,7 +1,12 @@
 import type { Host } from "../../../host/host.ts";
 import { must } from "../../../lib/assert.ts";
 import { createTopicConfigs } from "../../config/alter.ts";
-import { addPartitions, OVER_QUOTA, type AddPartitionsResult, type PartitionsToAdd } from "../../controller/add-partitions.ts";
+import {
+  addPartitions,
+  OVER_QUOTA,
+  type AddPartitionsResult,
+  type PartitionsToAdd,
+} from "../../controller/add-partitions.ts";
 import type { Candidate } from "../../controller/assignment.ts";
 import { createTopic, planTopics, type CreatableTopic, type TopicPlan } from "../../controller/create-topics.ts";
 import type { RequestMeter } from "../../network/request-meter.ts";

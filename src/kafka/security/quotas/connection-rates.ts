@@ -43,7 +43,8 @@ export class ConnectionRates {
     else this.#ipRates.set(ip, rate);
   }
 
-  admit(listenerName: string, address: string): Admission {
+  /** Without `mayWait`, a connection that would be delayed is closed at once. */
+  admit(listenerName: string, address: string, mayWait: boolean): Admission {
     const { clock, burstSeconds, windowSeconds, protectedListener } = this.#options;
     const nowMs = clock.monotonicMs();
     const limits: (readonly [TokenBucket, Limit])[] = [];
@@ -52,7 +53,7 @@ export class ConnectionRates {
     if (ipRate !== undefined) {
       const [bucket, limit] = [this.#addresses.of(address), { rate: ipRate, burstSeconds }];
       const waitMs = bucket.waitMs(limit, nowMs, 1);
-      if (waitMs > 0) return this.#refuse(Math.min(waitMs, windowSeconds * 1000));
+      if (waitMs > 0) return this.#refuse(mayWait ? Math.min(waitMs, windowSeconds * 1000) : 0);
       limits.push([bucket, limit]);
     }
     // Kafka delays each connection by at most one window, so even a rate of 0 lets that many in.
@@ -63,7 +64,7 @@ export class ConnectionRates {
     if (listenerRate < UNLIMITED) limits.push([this.#listeners.of(listenerName), limitOf(listenerRate)]);
 
     const delayMs = Math.max(0, ...limits.map(([bucket, limit]) => bucket.waitMs(limit, nowMs, 1)));
-    if (delayMs > Math.max(WAIT_MS_MAX, windowSeconds * 1000)) return this.#refuse(0);
+    if (delayMs > (mayWait ? Math.max(WAIT_MS_MAX, windowSeconds * 1000) : 0)) return this.#refuse(0);
     for (const [bucket, limit] of limits) bucket.take(1, limit, nowMs);
     if (delayMs > 0) this.counts.delayed++;
     return { isAdmitted: true, delayMs };
