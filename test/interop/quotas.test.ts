@@ -39,7 +39,7 @@ describe.runIf(classPath !== undefined)("quotas beside Apache Kafka 2.7.1", () =
     const { code, stdout, stderr } = await run("java", [...jvm(classPath ?? "", mainClass), ...args.split(" ")], {
       timeoutMs: 60_000,
     });
-    expect(code, stderr).toBe(0);
+    if (code !== 0) throw new Error(`${mainClass} exited with ${code}: ${stderr}`);
     return stdout;
   }
 

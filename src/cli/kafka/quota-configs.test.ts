@@ -72,6 +72,7 @@ describe("kafka-configs.sh", () => {
     ["--client c --add-config SCRAM-SHA-256=[password=secret]", "one named user"],
     ["--client .. --add-config producer_byte_rate=1", "can't be . or .."],
     ["--ip example.org --add-config connection_creation_rate=1", "is not an IP address"],
+    ["--ip 1::2::3 --add-config connection_creation_rate=1", "is not an IP address"],
     ["--ip 10.0.0.1 --user u --add-config connection_creation_rate=1", "only users and clients"],
     ["--entity-type clients --add-config producer_byte_rate=1", "--alter requires --entity-name"],
   ])("refuses %s", async (args, message) => {

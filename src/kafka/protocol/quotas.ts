@@ -1,4 +1,3 @@
-import { isIP } from "node:net";
 import { OperationalError } from "../../lib/error.ts";
 import { aclHost } from "./acls.ts";
 
@@ -75,7 +74,13 @@ export function isEnforceable(key: QuotaKey, value: number): boolean {
 
 /** An address in Java's form, so that all its spellings are one entity. Any other text is returned as it is. */
 export function canonicalIp(text: string): string {
-  return isIP(text) === 0 ? text : aclHost(text);
+  return isIpAddress(text) ? aclHost(text) : text;
+}
+
+function isIpAddress(text: string): boolean {
+  if (text.includes(":")) return /^[\da-f:.]+$/i.test(text) && URL.canParse(`http://[${text}]`);
+  const octets = text.split(".");
+  return octets.length === 4 && octets.every((octet) => /^(?:0|[1-9]\d{0,2})$/.test(octet) && Number(octet) < 256);
 }
 
 export function checkQuotaChanges(entity: QuotaEntity, changes: QuotaChanges): void {
@@ -101,7 +106,7 @@ export function checkEntity(entity: QuotaEntity): void {
   if (ENTITY_PARTS.every((part) => entity[part] === undefined))
     throw invalidQuota("a quota needs a user, a client id or an IP address");
   checkCombination(entity);
-  if (typeof entity.ip === "string" && isIP(entity.ip) === 0)
+  if (typeof entity.ip === "string" && !isIpAddress(entity.ip))
     throw invalidQuota(`"${entity.ip.slice(0, 100)}" is not an IP address`);
   for (const part of ENTITY_PARTS) {
     const name = entity[part];

@@ -4,6 +4,7 @@ import type { Input } from "../../../codec/schema.ts";
 import type { BrokerConnection } from "../../client/broker-connection.ts";
 import { ClusterAdmin } from "../../client/cluster-admin.ts";
 import { Consumer } from "../../client/consumer.ts";
+import type { Api } from "../../protocol/api.ts";
 import { apis } from "../../protocol/apis.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { buildBatch } from "../../records/build.ts";
@@ -89,6 +90,16 @@ describe("producer_byte_rate", () => {
       await ping(connection);
     };
     expectAbout(await cluster.seconds(() => together(2, flood)), 10);
+  });
+
+  test("mutes a client that ignores the throttle time", async () => {
+    const cluster = await withTopic();
+    await cluster.setQuota({ clientId: null }, { producer_byte_rate: 1000, request_percentage: 100 });
+    const connection = await cluster.world.settle(cluster.open("a"));
+    const seconds = await cluster.seconds(() =>
+      Promise.all([connection.send(apis.produce, 0, { ...produceOf(), acks: 1 }), ping(connection)]),
+    );
+    expectAbout(seconds, 9);
   });
 
   test("is in force after a restart", async () => {
@@ -182,20 +193,20 @@ describe("controller_mutation_rate", () => {
   ])("%s in the versions that do so", async (_, older, code, throttleMs) => {
     const cluster = await QuotaCluster.started();
     await cluster.setQuota({ clientId: null }, { controller_mutation_rate: 2 });
-    const send = async (clientId: string, api: never, version: number, request: object) => {
+    const send = async (clientId: string, api: Api, version: number, request: object) => {
       const connection = await cluster.world.settle(cluster.open(clientId));
-      const sent = connection.send(api, version - older, { timeoutMs: 5000, validateOnly: false, ...request } as never);
-      const response: Record<string, any> = await cluster.world.settle(sent);
-      expect(response["throttleTimeMs"]).toBeGreaterThan(throttleMs - 500);
-      expect(response["throttleTimeMs"]).toBeLessThanOrEqual(throttleMs);
-      return (response["topics"] ?? response["results"] ?? response["responses"]).map((one: any) => one.errorCode);
+      const sent = connection.send(api, version - older, { timeoutMs: 5000, validateOnly: false, ...request });
+      const { throttleTimeMs, topics, results, responses } = await cluster.world.settle(sent);
+      expect(throttleTimeMs).toBeGreaterThan(throttleMs - 500);
+      expect(throttleTimeMs).toBeLessThanOrEqual(throttleMs);
+      return ((topics ?? results ?? responses) as { errorCode: number }[]).map(({ errorCode }) => errorCode);
     };
     const setUp = ["a", "b", "c", "d"].map(topicOf);
     await cluster.send(1, apis.createTopics, 5, { topics: setUp, timeoutMs: 5000, validateOnly: false });
     const grown = ["a", "b"].map((name) => ({ name, count: 12, assignments: null }));
-    expect(await send("1", apis.createTopics as never, 6, { topics: ["e", "f"].map(topicOf) })).toEqual([0, code]);
-    expect(await send("2", apis.createPartitions as never, 3, { topics: grown })).toEqual([0, code]);
-    expect(await send("3", apis.deleteTopics as never, 5, { topics: [], topicNames: ["c", "d"] })).toEqual([0, code]);
+    expect(await send("1", apis.createTopics, 6, { topics: ["e", "f"].map(topicOf) })).toEqual([0, code]);
+    expect(await send("2", apis.createPartitions, 3, { topics: grown })).toEqual([0, code]);
+    expect(await send("3", apis.deleteTopics, 5, { topics: [], topicNames: ["c", "d"] })).toEqual([0, code]);
   });
 
   test("holds our admin client to its rate without an error, and does not count validation", async () => {
