@@ -17,7 +17,7 @@ import {
   type Script,
 } from "./admin-script.ts";
 import { fileOption, ScriptExit } from "./script.ts";
-import { alterUser, describeUsers } from "./user-configs.ts";
+import { alterUser, describeUsers, parseUserConfigs } from "./user-configs.ts";
 
 /** kafka-configs.sh. Source of flags and outputs: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
 
@@ -180,18 +180,19 @@ async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
 
 async function alter(options: GivenOptions, io: AdminIo): Promise<void> {
   const { type, name = "" } = checked(options);
-  const edit = await editOf(options, io);
+  const edit = await editOf(type, options, io);
   if (type === "user") return alterUser(name, edit, options, io);
   await withAdmin(io, await sessionOptions(options, io), ({ cluster }) => alterConfigs(cluster, { type, name }, edit));
   printText(io.out, updatedLine({ type, name }));
 }
 
-async function editOf(options: GivenOptions, { host, err }: AdminIo): Promise<ConfigEdit> {
+async function editOf(type: EntityType, options: GivenOptions, { host, err }: AdminIo): Promise<ConfigEdit> {
   const properties = await readLiteralProperties({ disk: host.disk, file: fileOption(options, "add-config-file") });
   for (const notice of mistakeNotices(properties, [...properties.keys()])) err(notice);
   const fromFile = [...properties.values()].map(({ key, value }) => [key, value] as const);
+  const parse = type === "user" ? parseUserConfigs : parseConfigs;
   const added = options.one("add-config");
-  const set = new Map([...fromFile, ...(added === undefined ? [] : parseConfigs(added, "--add-config"))]);
+  const set = new Map([...fromFile, ...(added === undefined ? [] : parse(added, "--add-config"))]);
   return { set, unset: options.all("delete-config").map((key) => key.trim()) };
 }
 

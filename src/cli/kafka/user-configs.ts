@@ -1,4 +1,4 @@
-import type { ConfigEdit } from "../../admin/configs.ts";
+import { parseConfigs, type ConfigEdit } from "../../admin/configs.ts";
 import { alterScramUser, describeScramUsers, type ScramPassword } from "../../kafka/client/scram-users.ts";
 import { isScram, scramMechanisms, type ScramMechanism } from "../../kafka/security/sasl/mechanism.ts";
 import {
@@ -57,6 +57,15 @@ async function describeZnodes(zookeeper: ZooKeeperSession, user: string | undefi
     if (config.size > 0 && !name.includes("/"))
       print(name === defaultEntity ? "default user-principal" : `user-principal '${desanitizeName(name)}'`, config);
   for (const error of errors) io.err(error.message);
+}
+
+/** Like `parseConfigs`, but its error quotes nothing: any part of the text may be a password. */
+export function parseUserConfigs(text: string, option: string): Map<string, string> {
+  try {
+    return parseConfigs(text, option);
+  } catch {
+    throw usage(`${option}: expected name=value pairs, with a credential in brackets: SCRAM-SHA-512=[...]`);
+  }
 }
 
 export async function alterUser(user: string, edit: ConfigEdit, options: GivenOptions, io: AdminIo): Promise<void> {

@@ -1,14 +1,19 @@
+import * as fc from "fast-check";
 import { beforeAll, describe, expect, test } from "vitest";
 import { PrintedIo } from "../../../test/support/admin-io.ts";
+import { TestAuthority } from "../../../test/support/certificates.ts";
 import { produceBatch } from "../../../test/support/produce-batch.ts";
 import { SimulatedBrokers } from "../../../test/support/simulated-brokers.ts";
+import { ownClientProperties } from "../../cli/doctor/node-client.ts";
 import { kafkaConfigs } from "../../cli/kafka/configs.ts";
 import { withZooKeeper } from "../../cli/kafka/with-zookeeper.ts";
 import { deleteCommand, listCommand, passwordCommand } from "../../cli/odradek/users.ts";
 import { FrameDecoder } from "../../lib/frames.ts";
 import { parseJaasFile } from "../../lib/jaas.ts";
+import { parseProperties } from "../../lib/properties.ts";
 import { BrokerConnection } from "../client/broker-connection.ts";
 import { clientSecurityOf } from "../client/security-properties.ts";
+import { readBrokerConfig } from "../config/broker-config.ts";
 import { apis } from "../protocol/apis.ts";
 import { ErrorCode } from "../protocol/error-codes.ts";
 import { encodeFrame } from "../protocol/frame.ts";
@@ -232,6 +237,26 @@ describe("before authentication", () => {
     await world.run({ until: () => connection.closed, withinMs: 1000 });
   });
 
+  test("damaged frames never stop the broker", async () => {
+    const frames = [
+      request(apis.saslHandshake, 1, { mechanism: "SCRAM-SHA-256" }),
+      request(apis.saslAuthenticate, 1, { authBytes: Buffer.from("n,,n=broker,r=nonce") }),
+      request(apis.produce, 3, produceRequest()),
+    ].map((chunks) => Buffer.concat(chunks));
+    const damage = fc.array(fc.tuple(fc.nat(2), fc.nat(), fc.nat(255)), { maxLength: 3 });
+    principals.length = 0;
+    await fc.assert(
+      fc.asyncProperty(damage, async (changes) => {
+        const sent = frames.map((frame) => Buffer.from(frame));
+        for (const [which, at, byte] of changes) sent[which][4 + (at % (sent[which].length - 4))] = byte;
+        await answersTo(sent, length(0), length(0));
+      }),
+      { numRuns: 40 },
+    );
+    expect(principals.filter((name) => name !== "broker" && name !== "ANONYMOUS")).toEqual([]);
+    expect((await login(password("PLAIN", "pat"))).closed).toBe(false);
+  });
+
   test("a connection has 30 seconds", async () => {
     const connection = await settle(brokers.connect(1));
     await world.run({ forMs: 29_000 });
@@ -415,6 +440,38 @@ test.each([
 ])("%s stops the start", async (settings, problem) => {
   const node = world.addNode(`refused${problem.length}`);
   await expect(settle(brokers.startOn(node.host, 9, settings))).rejects.toThrow(problem);
+});
+
+test("a command on a node logs in as its broker does, from the JAAS file", async () => {
+  const { config } = readBrokerConfig(parseProperties(SETTINGS.join("\n"), "f"), "f");
+  const properties = ownClientProperties(config, { path: "jaas.conf", sections: parseJaasFile(JAAS, "jaas.conf") });
+  expect((await login(Object.fromEntries(properties))).closed).toBe(false);
+});
+
+test("SASL_SSL serves clients and brokers, and a broker with a wrong password says why it gets nowhere", async () => {
+  const authority = await TestAuthority.create();
+  const ssl = authority.properties(await authority.issue("CN=kafka", ["kafka1", "kafka2"]));
+  const jaas = (secret) =>
+    `listener.name.sasl_ssl.plain.sasl.jaas.config=${MODULE_CLASSES.PLAIN} required username=pat password=${secret} user_pat=pat-hunter2;`;
+  const settings = [
+    "listeners=SASL_SSL://:9092",
+    "security.inter.broker.protocol=SASL_SSL",
+    "sasl.enabled.mechanisms=PLAIN",
+    "sasl.mechanism.inter.broker.protocol=PLAIN",
+    jaas("pat-hunter2"),
+    ...Object.entries(ssl).map((pair) => pair.join("=")),
+  ];
+  const secured = new SimulatedBrokers(2, { settings });
+  await secured.start(1);
+  secured.launch(2, [jaas("wrong-hunter2")]);
+  await secured.whenAllRunning();
+  const properties = { "security.protocol": "SASL_SSL", ...password("PLAIN", "pat"), ...authority.properties() };
+  const security = await clientSecurityOf(secured.clientNode.host, new Map(Object.entries(properties)));
+  expect((await secured.world.settle(secured.client({ security }).metadata([]))).brokers).not.toEqual([]);
+  await secured.stop(1);
+  await secured.world.run({ forMs: 20_000 });
+  expect(secured.world.report()).toMatch(/warn kafka2.*the PLAIN login at kafka2:9092 failed/);
+  expect(secured.world.report()).not.toContain("hunter2");
 });
 
 function produceRequest() {

@@ -177,14 +177,13 @@ export class SaslSession {
       return;
     }
     this.isBusy = true;
-    step
-      .then((settled) => {
-        if (this.#state !== state) return;
-        this.isBusy = false;
-        this.#answer(state, settled, request);
-        this.#owner.onReady();
-      })
-      .catch((error: unknown) => this.#owner.host.fail(toError(error)));
+    const resume = (settled: ServerStep): void => {
+      if (this.#state !== state) return;
+      this.isBusy = false;
+      this.#answer(state, settled, request);
+      this.#owner.onReady();
+    };
+    step.then(resume).catch((error: unknown) => this.#owner.host.fail(toError(error)));
   }
 
   #answer(state: Exchanging, given: ServerStep, request: Request | undefined): void {

@@ -10,7 +10,7 @@ import { listenerConfig } from "../../config/listener-keys.ts";
 import type { ListenerSasl, ServedMechanism } from "../../network/sasl-session.ts";
 import { usesSasl } from "../../protocol/security-protocol.ts";
 import { handlerClasses, providerTimeoutMs } from "../../security/sasl/login-keys.ts";
-import { checkJaas, optionsOf, wholeOption, type Jaas } from "../../security/sasl/login-modules.ts";
+import { checkJaas, optionsOf, serverSection, wholeOption, type Jaas } from "../../security/sasl/login-modules.ts";
 import { createLogin } from "../../security/sasl/login.ts";
 import { isMechanism, isScram, type Mechanism, type ServerExchange } from "../../security/sasl/mechanism.ts";
 import { oauthBearerServer, scopesOf, type TokenValidator } from "../../security/sasl/oauthbearer.ts";
@@ -140,7 +140,7 @@ export class BrokerSasl {
     });
   }
 
-  /** The mechanism's setting, else the listener's section of the file, else KafkaServer. Source: JaasContext.java. */
+  /** The mechanism's own setting, or else the file's section. */
   #jaas(listenerName: string, mechanism: Mechanism): Jaas {
     const { config, jaasFile } = this.#options;
     const [listener, prefix] = [listenerName.toLowerCase(), mechanism.toLowerCase()];
@@ -150,10 +150,8 @@ export class BrokerSasl {
     )?.value;
     if (setting instanceof Secret)
       return checkJaas({ origin: key, modules: [parseLoginModule(setting.reveal(), key)] });
-    for (const section of [`${listener}.KafkaServer`, "KafkaServer"]) {
-      const modules = jaasFile?.sections.get(section);
-      if (modules !== undefined) return checkJaas({ origin: `${section} in ${jaasFile?.path}`, modules });
-    }
+    const section = serverSection(jaasFile, listenerName);
+    if (section !== undefined) return checkJaas(section);
     const file = jaasFile?.path ?? `the file that -D${JAAS_FILE_PROPERTY} names in KAFKA_OPTS`;
     return { origin: `set ${key}, or KafkaServer in ${file}`, modules: [] };
   }

@@ -1,4 +1,5 @@
 import { OperationalError } from "../../../lib/error.ts";
+import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { LoginModule } from "../../../lib/jaas.ts";
 import { NO_DELEGATION_TOKENS, NO_JAVA, NO_KERBEROS } from "./login-keys.ts";
 import { isMechanism, mechanisms, type Mechanism } from "./mechanism.ts";
@@ -21,6 +22,23 @@ export interface Jaas {
 
 export function jaasError({ origin }: Jaas, problem: string): OperationalError {
   return new OperationalError("ERR_CONFIG", `${origin}: ${problem}`);
+}
+
+/** The listener's section of the file, or else KafkaServer. Source: JaasContext.java. */
+export function serverSection(file: JaasFile | undefined, listenerName: string): Jaas | undefined {
+  for (const section of [`${listenerName.toLowerCase()}.KafkaServer`, "KafkaServer"]) {
+    const modules = file?.sections.get(section);
+    if (modules !== undefined) return { origin: `${section} in ${file?.path}`, modules };
+  }
+  return undefined;
+}
+
+/** The module that a login takes its credentials from. In Java either password module serves either mechanism. */
+export function loginModuleOf({ modules }: Jaas, mechanism: Mechanism): LoginModule | undefined {
+  const isOwn = ({ className }: LoginModule): boolean => className === MODULE_CLASSES[mechanism];
+  if (mechanism === "OAUTHBEARER") return modules.find(isOwn);
+  const named = modules.filter(({ options }) => options.has("username"));
+  return named.find(isOwn) ?? named[0];
 }
 
 /** Why the name is not that of a mechanism here, or undefined if it is. */

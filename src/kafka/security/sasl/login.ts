@@ -3,7 +3,7 @@ import { Secret } from "../../../lib/config/key.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { isFile } from "./identity-provider.ts";
 import { handlerClasses, providerTimeoutMs, type LoginValues } from "./login-keys.ts";
-import { jaasError, MODULE_CLASSES, optionsOf, wholeOption, type Jaas } from "./login-modules.ts";
+import { jaasError, loginModuleOf, MODULE_CLASSES, optionsOf, wholeOption, type Jaas } from "./login-modules.ts";
 import type { ClientLogin, Mechanism } from "./mechanism.ts";
 import { isExtension, oauthBearerLogin } from "./oauthbearer.ts";
 import { plainLogin } from "./plain.ts";
@@ -19,9 +19,7 @@ type Options = ReadonlyMap<string, string>;
 /** Builds the login of a client, or of a broker at other brokers. Throws ERR_CONFIG. */
 export function createLogin(host: Host, mechanism: Mechanism, jaas: Jaas, values: LoginValues): ClientLogin {
   if (mechanism === "OAUTHBEARER") return tokenLogin(host, jaas, values);
-  // In Java either password module serves either mechanism.
-  const named = jaas.modules.filter(({ options }) => options.has("username"));
-  const { options } = named.find(({ className }) => className === MODULE_CLASSES[mechanism]) ?? named[0] ?? {};
+  const options = loginModuleOf(jaas, mechanism)?.options;
   const [user = "", password = ""] = [options?.get("username"), options?.get("password")];
   if (user === "" || password === "")
     throw jaasError(

@@ -1,5 +1,5 @@
 import { pbkdf2Sync } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { errorCode } from "../../../lib/error.ts";
 import { oauthBearerLogin, oauthBearerServer } from "./oauthbearer.ts";
