@@ -109,8 +109,8 @@ test("rejects invalid or unsupported values with their location, and reports key
     good.number("batch.size"),
   ]).toEqual([5, "all", false, undefined]);
   expect(good.notices).toEqual(["c.properties:3: ssl.key.password has no effect"]);
-  expect(() => settings("security.protocol=SASL_SSL")).toThrow(
-    "c.properties:3: security.protocol=SASL_SSL: only PLAINTEXT",
+  expect(() => settings("security.protocol=TLS")).toThrow(
+    "c.properties:3: security.protocol=TLS: expected PLAINTEXT or SSL",
   );
   expect(() => settings("linger.ms=1.5").number("linger.ms")).toThrow(
     "c.properties:3: linger.ms=1.5: expected an integer",

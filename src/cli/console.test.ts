@@ -397,10 +397,10 @@ test.each<
     /Java classes/,
   ],
   [
-    "producer: TLS",
+    "producer: security protocol",
     consoleProducer,
-    ["--topic", "t", "--broker-list", "a:1", "--producer-property", "security.protocol=SSL"],
-    /only PLAINTEXT/,
+    ["--topic", "t", "--broker-list", "a:1", "--producer-property", "security.protocol=TLS"],
+    /expected PLAINTEXT or SSL/,
   ],
   [
     "producer: same separators",

@@ -27,8 +27,12 @@ export function derChildren(element: DerElement | undefined): DerElement[] {
   return derElements(element.content);
 }
 
-/** An object identifier in dotted form. */
+const OBJECT_ID_BYTES_MAX = 128;
+
+/** An object identifier in dotted form. Throws a RangeError if it is too long. */
 export function derObjectId(element: DerElement | undefined): string {
+  if ((element?.content.length ?? 0) > OBJECT_ID_BYTES_MAX)
+    throw new RangeError(`an object identifier has more than ${OBJECT_ID_BYTES_MAX} bytes`);
   const parts: bigint[] = [];
   let part = 0n;
   for (const byte of element?.content ?? []) {

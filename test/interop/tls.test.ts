@@ -94,6 +94,7 @@ describe.runIf(classPath !== "")("TLS, with one broker of ours and one of Apache
       "listener.name.ssl.ssl.client.auth": "required",
       "ssl.principal.mapping.rules": "RULE:^CN=([^,]*).*$/$1/",
       "password.encoder.secret": "encoder-hunter2",
+      "log.segment.bytes": 10_000_000,
       "zookeeper.session.timeout.ms": 18_000,
     };
     return new ClusterBroker(

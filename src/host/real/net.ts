@@ -12,6 +12,7 @@ import {
   type Network,
 } from "../net.ts";
 import { ConnectionLimit } from "./descriptors.ts";
+import { decryptInto } from "./tls-read.ts";
 
 const LISTEN_BACKLOG = 511;
 
@@ -305,10 +306,12 @@ export class SocketConnection implements Connection {
         if (!this.#ending) handlers.data(keeps ? Buffer.from(chunk) : chunk);
       });
     } else {
-      this.#socket.on("data", (chunk: Buffer) => {
+      const received = (chunk: Buffer): void => {
         this.#shared.enter();
         if (!this.#ending) handlers.data(chunk);
-      });
+      };
+      this.#socket.on("data", received);
+      if (!keeps && this.#socket !== this.#transport) decryptInto(this.#socket, memory, received);
     }
     const socket = this.#socket;
     this.#drain = handlers.drain?.bind(handlers);

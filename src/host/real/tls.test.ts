@@ -1,4 +1,5 @@
 import { createHash, randomBytes } from "node:crypto";
+import type { Socket } from "node:net";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { EXPIRED, TestAuthority } from "../../../test/support/certificates.ts";
 import type { Host } from "../host.ts";
@@ -183,22 +184,54 @@ test("a receiver of borrowed chunks that pauses often gets every byte, and a res
   sender.write(sent);
   const { connection } = await accepted;
   const hash = createHash("sha1");
-  let left = sent.length;
+  const memories = new Set<ArrayBufferLike>();
+  let [left, chunks, isPaused] = [sent.length, 0, false];
   const error = await new Promise((close) => {
     connection.start({
       chunksAreBorrowed: true,
       data: (chunk) => {
+        if (isPaused) close(new Error("data during a pause"));
         hash.update(chunk);
+        memories.add(chunk.buffer);
         left -= chunk.length;
         if (left === 0) sender.reset();
+        if (++chunks % 7 !== 0) return;
+        isPaused = true;
         connection.pause();
-        setImmediate(() => connection.resume());
+        setImmediate(() => {
+          isPaused = false;
+          connection.resume();
+        });
       },
       close,
     });
   });
   expect(hash.digest("hex")).toBe(createHash("sha1").update(sent).digest("hex"));
   expect(error).toMatchObject({ code: "ECONNRESET" });
+  // Only the records that arrive during a pause get memory of their own.
+  expect(memories.size).toBeLessThan(chunks * 0.9);
+});
+
+test("a damaged record closes the connection", async () => {
+  const { accepted, plain, connect } = await dial(real);
+  const tcp = (plain as unknown as { socket: Socket }).socket;
+  void drain((await connect()).connection);
+  const closed = drain((await accepted).connection);
+  tcp.write(Buffer.concat([Buffer.of(0x17, 3, 3, 0, 32), Buffer.alloc(32)]));
+  expect((await closed).error?.message).toContain("bad record mac");
+});
+
+test("a subject that can't be printed fails only its own handshake", async () => {
+  const { accepted, connect } = await dial(real, { clientAuth: "requested" });
+  void connect({ credentials: ca.credentials(await otherCa.issue(`1.2${".3".repeat(200)}=x`)) });
+  await expect(accepted).rejects.toThrow("an object identifier has more than 128 bytes");
+});
+
+test("subjects are printed as in Java", async () => {
+  const { connect } = await dial(real, {
+    credentials: ca.credentials(await ca.issue("CN=Zoë,E=z@x,DC=org", ["localhost"])),
+  });
+  expect((await connect()).peer?.subject).toBe("CN=Zoë,1.2.840.113549.1.9.1=#16037a4078,DC=org");
 });
 
 test("cipher suites go by Java's names, and restrict the versions too", async () => {

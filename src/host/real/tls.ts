@@ -16,7 +16,7 @@ export const realTls: Tls = {
 
   accept(connection, { credentials, clientAuth, timeoutMs, allowsPlaintext }) {
     const peer = `${connection.remoteHost}:${connection.remotePort}`;
-    return handshake(connection, { peer, side: "server", timeoutMs }, ({ tcp, secure, fail, finish }) => {
+    return handshake(connection, { peer, side: "server", timeoutMs }, ({ tcp, secure, fail, finish, guarded }) => {
       const begin = (): void => {
         const socket = new (nodeTls().TLSSocket)(tcp, {
           isServer: true,
@@ -26,17 +26,20 @@ export const realTls: Tls = {
           rejectUnauthorized: clientAuth === "required",
         });
         secure(socket);
-        socket.once("secure", () => {
-          const certificate = socket.getPeerX509Certificate();
-          if (certificate === undefined && clientAuth === "required")
-            fail(tlsError("ERR_TLS_CERTIFICATE_REQUIRED", peer, "it sent no certificate"));
-          else finish(certificate, certificate === undefined ? undefined : trustError(socket, certificate, peer));
-        });
+        socket.once(
+          "secure",
+          guarded(() => {
+            const certificate = socket.getPeerX509Certificate();
+            if (certificate === undefined && clientAuth === "required")
+              fail(tlsError("ERR_TLS_CERTIFICATE_REQUIRED", peer, "it sent no certificate"));
+            else finish(certificate, certificate === undefined ? undefined : trustError(socket, certificate, peer));
+          }),
+        );
       };
       tcp.once("data", (first: Buffer) => {
         tcp.pause();
         tcp.unshift(first);
-        if (beginsHandshake(first)) begin();
+        if (beginsHandshake(first)) guarded(begin)();
         else if (allowsPlaintext === true) finish(undefined, undefined);
         else {
           tcp.write(PLAINTEXT_ALERT);
@@ -49,7 +52,7 @@ export const realTls: Tls = {
 
   connect(connection, { credentials, serverName, verifiesHostName, timeoutMs }) {
     const peer = `${serverName}:${connection.remotePort}`;
-    return handshake(connection, { peer, side: "client", timeoutMs }, ({ tcp, secure, fail, finish }) => {
+    return handshake(connection, { peer, side: "client", timeoutMs }, ({ tcp, secure, fail, finish, guarded }) => {
       const socket = nodeTls().connect({
         socket: tcp,
         secureContext: secureContext(credentials),
@@ -59,15 +62,18 @@ export const realTls: Tls = {
         checkServerIdentity: () => undefined,
       });
       secure(socket);
-      socket.once("secureConnect", () => {
-        const certificate = socket.getPeerX509Certificate();
-        if (certificate === undefined) return fail(tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate"));
-        finish(
-          certificate,
-          trustError(socket, certificate, peer) ??
-            (verifiesHostName ? hostNameError(certificate, serverName, peer) : undefined),
-        );
-      });
+      socket.once(
+        "secureConnect",
+        guarded(() => {
+          const certificate = socket.getPeerX509Certificate();
+          if (certificate === undefined) return fail(tlsError("ERR_TLS_HANDSHAKE", peer, "it sent no certificate"));
+          finish(
+            certificate,
+            trustError(socket, certificate, peer) ??
+              (verifiesHostName ? hostNameError(certificate, serverName, peer) : undefined),
+          );
+        }),
+      );
     });
   },
 };
@@ -77,6 +83,8 @@ interface Steps {
   /** Continues the handshake on a TLS socket over `tcp`. */
   readonly secure: (socket: TLSSocket) => void;
   readonly fail: (error: Error) => void;
+  /** Wraps a step so that an exception, such as one from a malformed certificate, only fails this handshake. */
+  readonly guarded: (step: () => void) => () => void;
   /** Succeeds unless there is an error. */
   readonly finish: (certificate: X509Certificate | undefined, error: Error | undefined) => void;
 }
@@ -107,26 +115,30 @@ function handshake(
     const closed = (): void => fail(handshakeClosed(peer, side));
     const secure = (socket: TLSSocket): void => {
       tls = socket;
-      // Until then, Node reports the errors of a server's socket only under this name.
-      for (const event of ["error", "_tlsError"])
-        socket.on(event, (error: Error) =>
-          errorCode(error)?.startsWith("ERR_") === true ? fail(explainTlsError(error, peer)) : closed(),
-        );
+      // Outside its own servers, Node reports OpenSSL's errors only under this name, and leaves the socket open.
+      socket.on("_tlsError", (error: Error) => socket.destroy(error));
+      socket.on("error", (error: Error) =>
+        errorCode(error)?.startsWith("ERR_") === true ? fail(explainTlsError(error, peer)) : closed(),
+      );
       socket.on("end", closed).on("close", closed);
     };
     const finish: Steps["finish"] = (certificate, error) => {
       if (error !== undefined) return fail(error);
+      const verified = certificate && peerCertificate(certificate);
       if (!settle()) return;
       connection.continueOn(tls, (failure) => explainTlsError(failure, peer));
-      resolve({ connection, isEncrypted: tls !== undefined, peer: certificate && peerCertificate(certificate) });
+      resolve({ connection, isEncrypted: tls !== undefined, peer: verified });
     };
     tcp.on("end", closed).on("close", closed);
-    try {
-      if (tcp.destroyed) closed();
-      else run({ tcp, secure, fail, finish });
-    } catch (error) {
-      fail(toError(error));
-    }
+    const guarded: Steps["guarded"] = (step) => () => {
+      try {
+        step();
+      } catch (error) {
+        fail(tlsError("ERR_TLS_HANDSHAKE", peer, toError(error).message));
+      }
+    };
+    if (tcp.destroyed) closed();
+    else guarded(() => run({ tcp, secure, fail, finish, guarded }))();
   });
 }
 

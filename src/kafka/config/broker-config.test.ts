@@ -151,9 +151,9 @@ describe("listeners", () => {
     ]);
   });
 
-  test("that use TLS or SASL are rejected instead of being served in plaintext", () => {
-    expect(problems("listeners=SSL://:1,PLAINTEXT://:2")).toEqual([
-      "server.properties:2: listeners=SSL://:1,PLAINTEXT://:2: SSL uses SSL, but TLS and SASL listeners are not supported yet",
+  test("that use SASL are rejected instead of being served in plaintext", () => {
+    expect(problems("listeners=SASL_SSL://:1,PLAINTEXT://:2")).toEqual([
+      "server.properties:2: listeners=SASL_SSL://:1,PLAINTEXT://:2: SASL_SSL uses SASL_SSL, but SASL listeners are not supported yet",
     ]);
   });
 

@@ -364,11 +364,6 @@ describe("changing brokers", () => {
     ["broker.id", "9", "broker.id can't be changed while the broker is running"],
     ["num.io.threads", "17", "num.io.threads=17: expected 4 to 16, between half and double the current value"],
     ["log.retention.ms", "0", "log.retention.ms=0: expected at least 1, or -1 to keep records forever"],
-    [
-      "listener.name.plaintext.ssl.key.password",
-      "hunter2",
-      "listener.name.plaintext.ssl.key.password: TLS listeners are not supported yet",
-    ],
   ])("%s=%s is refused as INVALID_REQUEST", (name, value, message) => {
     const result = alterBrokerConfigs([{ name, value }], target);
     expect(result).toMatchObject({

@@ -25,7 +25,12 @@ export function checkSslConfigs(properties: Properties, listeners: readonly Endp
       ? concerned.some(({ securityProtocol }) => usesTls(securityProtocol))
       : concerned.some(({ securityProtocol }) => securityProtocol !== "PLAINTEXT") ||
         (properties.get("authorizer.class.name")?.value.trim() ?? "") !== "";
-    if (isUsed) check(key, property, notes);
+    if (isUsed && property.key === "ssl.client.auth" && !concerned.some((one) => one.securityProtocol === "SSL"))
+      notes.warn(
+        property,
+        "has no effect on SASL_SSL listeners, as in Kafka: set listener.name.<name>.ssl.client.auth",
+      );
+    else if (isUsed) check(key, property, notes);
     else if (!key.startsWith("ssl.")) notes.warn(property, "has no effect: Java classes can't be loaded");
     else notes.warn(property, `has no effect: no listener ${prefixed === undefined ? "" : "of this name "}uses TLS`);
   }
