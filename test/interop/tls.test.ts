@@ -30,7 +30,7 @@ describe.runIf(classPath !== "")("TLS, with one broker of ours and one of Apache
     );
   const succeeded = async (running: Promise<Finished>): Promise<string> => {
     const { code, stdout, stderr } = await running;
-    expect(code, stdout + stderr).toBe(0);
+    expect({ code, stdout, stderr }).toEqual({ code: 0, stdout, stderr });
     return stdout;
   };
   const tool = (command: string, line: string): Promise<string> =>

@@ -19,7 +19,7 @@ const indirect = await middle.issue("CN=indirect", ["localhost"]);
 
 interface Machine {
   readonly host: Host;
-  settle<T>(promise: Promise<T>): Promise<T>;
+  readonly settle: <T>(promise: Promise<T>) => Promise<T>;
 }
 
 const real: Machine = { host: realHost({ logLevel: "silent" }), settle: (promise) => promise };

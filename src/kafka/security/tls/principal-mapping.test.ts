@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { errorCode } from "../../../lib/error.ts";
 import { parseMappingRules } from "./principal-mapping.ts";
@@ -36,7 +36,16 @@ test("a subject that no rule matches has no principal", () => {
 });
 
 test("any text is either refused or gives a mapper that names a user or refuses the subject", () => {
-  const pieces = [..."/\\,$(){}[]|*?.^ \nLU019", "RULE:", "DEFAULT", "(.*)", "(?i)", "(?<n>.)", "${n}", "CN="];
+  const pieces = [
+    ..."/\\,$(){}[]|*?.^ \nLU019".split(""),
+    "RULE:",
+    "DEFAULT",
+    "(.*)",
+    "(?i)",
+    "(?<n>.)",
+    "${n}",
+    "CN=",
+  ];
   const noise = fc.array(fc.constantFrom(...pieces), { maxLength: 6 }).map((parts) => parts.join(""));
   const rule = fc.tuple(noise, noise, noise).map(([a, b, c]) => `RULE:${a}/${b}/${c}`);
   const outcomeOf = (rules: string): string | undefined => {
