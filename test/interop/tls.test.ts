@@ -30,7 +30,7 @@ describe.runIf(classPath !== "")("TLS, with one broker of ours and one of Apache
     );
   const succeeded = async (running: Promise<Finished>): Promise<string> => {
     const { code, stdout, stderr } = await running;
-    expect(code, stdout + stderr).toBe(0);
+    expect({ code, stdout, stderr }).toEqual({ code: 0, stdout, stderr });
     return stdout;
   };
   const tool = (command: string, line: string): Promise<string> =>
@@ -94,6 +94,7 @@ describe.runIf(classPath !== "")("TLS, with one broker of ours and one of Apache
       "listener.name.ssl.ssl.client.auth": "required",
       "ssl.principal.mapping.rules": "RULE:^CN=([^,]*).*$/$1/",
       "password.encoder.secret": "encoder-hunter2",
+      "log.segment.bytes": 10_000_000,
       "zookeeper.session.timeout.ms": 18_000,
     };
     return new ClusterBroker(
