@@ -69,7 +69,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
     const config = file("admin.properties", lines(passwordProperties("SCRAM-SHA-512", "broker", "broker-hunter2")));
     const connection = ["--bootstrap", `127.0.0.1:${ports.ours}`, "--command-config", config];
     const finished = await run(join(ROOT, "bin/odradek"), [...args, ...connection], { input });
-    if (mustSucceed) expect(finished.code, finished.stderr).toBe(0);
+    if (mustSucceed) expect(finished).toMatchObject({ code: 0, stderr: "" });
     return finished.stdout;
   }
 
@@ -225,7 +225,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
       jvm(clientClassPath ?? "", join(ROOT, "test/support/sasl/Logins.java"), [allowed]),
       { input, timeoutMs: 60_000 },
     );
-    expect(stdout.trim().split("\n"), stderr.slice(-3000)).toEqual([
+    expect(stdout.trim().split("\n"), `Java: ${stderr.slice(-3000)}`).toEqual([
       ...logins.map(({ outcome }) => (outcome === "ok" ? "ok" : `SaslAuthenticationException: ${outcome}`)),
       "ok",
     ]);
@@ -234,7 +234,7 @@ describe.runIf(serverClassPath !== undefined && clientClassPath !== undefined &&
   test("so does confluent-kafka", async () => {
     const input = logins.map((login) => JSON.stringify({ ...librdkafka(login), token: login.token })).join("\n");
     const { stdout, stderr } = await run("/usr/bin/python3", [join(ROOT, "test/support/sasl/logins.py")], { input });
-    expect(stdout.trim().split("\n"), stderr).toEqual(outcomesOf(logins));
+    expect(stdout.trim().split("\n"), `Python: ${stderr}`).toEqual(outcomesOf(logins));
   });
 
   test("so does kcat, which makes its own unsigned tokens", async () => {

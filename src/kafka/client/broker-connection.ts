@@ -138,13 +138,15 @@ export class BrokerConnection {
     // The handshake is answered only after the requests in flight, whose own timeouts cover that wait.
     const queuedMs = this.#inFlight.reduce((sum, waiting) => sum + waiting.timeoutMs, 0);
     this.#authenticate(Math.min(queuedMs + timeoutMs, TIMEOUT_MS_MAX)).then(
-      () => {
-        const held = this.#held ?? [];
-        this.#held = undefined;
-        for (const { chunks, waiting } of held) this.#write(chunks, waiting);
-      },
+      () => this.#releaseHeld(),
       (error: unknown) => this.#end(toError(error)),
     );
+  }
+
+  #releaseHeld(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const { chunks, waiting } of held) this.#write(chunks, waiting);
   }
 
   async #authenticate(timeoutMs: number): Promise<void> {
