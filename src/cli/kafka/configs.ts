@@ -19,6 +19,7 @@ import {
 import { fileOption, ScriptExit } from "./script.ts";
 import { alterEntity, describeEntities } from "./quota-configs.ts";
 import { selectionOf, type Selection } from "./quota-entities.ts";
+import { parseUserConfigs } from "./user-configs.ts";
 
 /** kafka-configs.sh. Source of flags and outputs: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
 
@@ -175,19 +176,19 @@ async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
 
 async function alter(options: GivenOptions, io: AdminIo): Promise<void> {
   const entity = checked(options);
-  const edit = await editOf(options, io);
+  const edit = await editOf("filter" in entity ? parseUserConfigs : parseConfigs, options, io);
   if ("filter" in entity) return alterEntity(entity, edit, options, io);
   const { type, name = "" } = entity;
   await withAdmin(io, await sessionOptions(options, io), ({ cluster }) => alterConfigs(cluster, { type, name }, edit));
   printText(io.out, updatedLine({ type, name }));
 }
 
-async function editOf(options: GivenOptions, { host, err }: AdminIo): Promise<ConfigEdit> {
+async function editOf(parse: typeof parseConfigs, options: GivenOptions, { host, err }: AdminIo): Promise<ConfigEdit> {
   const properties = await readLiteralProperties({ disk: host.disk, file: fileOption(options, "add-config-file") });
   for (const notice of mistakeNotices(properties, [...properties.keys()])) err(notice);
   const fromFile = [...properties.values()].map(({ key, value }) => [key, value] as const);
   const added = options.one("add-config");
-  const set = new Map([...fromFile, ...(added === undefined ? [] : parseConfigs(added, "--add-config"))]);
+  const set = new Map([...fromFile, ...(added === undefined ? [] : parse(added, "--add-config"))]);
   return { set, unset: options.all("delete-config").map((key) => key.trim()) };
 }
 

@@ -1,4 +1,4 @@
-import type { ConfigEdit } from "../../admin/configs.ts";
+import { parseConfigs, type ConfigEdit } from "../../admin/configs.ts";
 import type { Host } from "../../host/host.ts";
 import type { ScramPassword, ScramUser } from "../../kafka/client/scram-users.ts";
 import { isScram, type ScramMechanism } from "../../kafka/security/sasl/mechanism.ts";
@@ -18,6 +18,15 @@ export function credentialsLine({ user, credentials, error }: ScramUser): string
   return error === undefined
     ? `SCRAM credential configs for user-principal '${user}' are ${shown}`
     : `Error retrieving SCRAM credential configs for user-principal '${user}': ${error}`;
+}
+
+/** Like `parseConfigs`, but its error quotes nothing: any part of the text may be a password. */
+export function parseUserConfigs(text: string, option: string): Map<string, string> {
+  try {
+    return parseConfigs(text, option);
+  } catch {
+    throw usage(`${option}: expected name=value pairs, with a credential in brackets: SCRAM-SHA-512=[...]`);
+  }
 }
 
 /** The part of the edit that is about credentials. */
