@@ -257,6 +257,10 @@ describe("before authentication", () => {
     expect((await login(password("PLAIN", "pat"))).closed).toBe(false);
   });
 
+  test("a client without a login is told what it may lack", async () => {
+    await expect(settle(brokers.client().metadata([]))).rejects.toThrow("if it requires SASL, set security.protocol");
+  });
+
   test("a connection has 30 seconds", async () => {
     const connection = await settle(brokers.connect(1));
     await world.run({ forMs: 29_000 });
@@ -359,7 +363,8 @@ describe("users", () => {
     await login(password("SCRAM-SHA-256", "bo", "a,b"));
     expect(await configs(...AT_BROKER, "--describe", "--user", "bo")).toEqual([
       0,
-      "SCRAM credential configs for user-principal 'bo' are SCRAM-SHA-256=iterations=4096\n",
+      "Quota configs for user-principal 'bo' are producer_byte_rate=9.0\n" +
+        "SCRAM credential configs for user-principal 'bo' are SCRAM-SHA-256=iterations=4096\n",
     ]);
     expect(await alter("--delete-config", "SCRAM-SHA-512")).toEqual([1, expect.stringContaining("RESOURCE_NOT_FOUND")]);
     for (const mistake of [

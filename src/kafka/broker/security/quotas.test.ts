@@ -1,14 +1,17 @@
 import { describe, expect, test } from "vitest";
+import { AclCluster } from "../../../../test/support/acl-cluster.ts";
 import { QuotaCluster } from "../../../../test/support/quota-cluster.ts";
 import type { Input } from "../../../codec/schema.ts";
-import type { BrokerConnection } from "../../client/broker-connection.ts";
+import { BrokerConnection } from "../../client/broker-connection.ts";
 import { ClusterAdmin } from "../../client/cluster-admin.ts";
 import { Consumer } from "../../client/consumer.ts";
+import { clientSecurityOf } from "../../client/security-properties.ts";
 import type { Api } from "../../protocol/api.ts";
 import { apis } from "../../protocol/apis.ts";
 import { ErrorCode } from "../../protocol/error-codes.ts";
 import { buildBatch } from "../../records/build.ts";
 import { SOCKET_MS } from "../../security/quotas/client-quotas.ts";
+import { MODULE_CLASSES } from "../../security/sasl/login-modules.ts";
 
 /** A request of about 10,000 bytes. */
 function produceOf(acks = -1): Input<typeof apis.produce.request> {
@@ -102,6 +105,27 @@ describe("producer_byte_rate", () => {
     expectAbout(seconds, 9);
   });
 
+  test("a user's quota covers all its client ids, and no other user", async () => {
+    const cluster = await withTopic(1, [
+      "listeners=PLAINTEXT://kafka1:9092,SASL_PLAINTEXT://kafka1:9093",
+      "sasl.enabled.mechanisms=PLAIN",
+      `listener.name.sasl_plaintext.plain.sasl.jaas.config=${MODULE_CLASSES.PLAIN} required user_al=p user_bo=p;`,
+    ]);
+    await cluster.setQuota({ user: "al" }, { producer_byte_rate: 15_000 });
+    const { host } = cluster.clientNode;
+    const isThrottled = async (user: string, clientId: string) => {
+      const login = { "sasl.mechanism": "PLAIN", "sasl.username": user, "sasl.password": "p" };
+      const properties = new Map(Object.entries({ "security.protocol": "SASL_PLAINTEXT", ...login }));
+      const security = await clientSecurityOf(host, properties);
+      const options = { host: "kafka1", port: 9093, connectTimeoutMs: 1000, requestTimeoutMs: 5000 };
+      const connection = await BrokerConnection.connect(host, { ...options, clientId, security });
+      return (await connection.send(apis.produce, 8, produceOf())).throttleTimeMs > 0;
+    };
+    expect(await cluster.world.settle(isThrottled("al", "a"))).toBe(false);
+    expect(await cluster.world.settle(isThrottled("bo", "a"))).toBe(false);
+    expect(await cluster.world.settle(isThrottled("al", "b"))).toBe(true);
+  });
+
   test("is in force after a restart", async () => {
     const cluster = await withTopic();
     await cluster.setQuota({ user: "ANONYMOUS", clientId: "a b/c" }, { producer_byte_rate: 1000 });
@@ -137,6 +161,18 @@ describe("consumer_byte_rate", () => {
       for (let count = 0; count < 24;) count += (await consumer.poll(100)).length;
     });
     expectAbout(seconds, 10);
+  });
+
+  test("a replica id exempts only a client that has ClusterAction", async () => {
+    const cluster = await AclCluster.secured(1, ["quota.consumer.default=1"]);
+    const connection = await cluster.world.settle(cluster.connect(1));
+    const throttleMs = async () =>
+      (await cluster.world.settle(connection.send(apis.fetch, 11, fetchOf(0, { replicaId: -2 })))).throttleTimeMs;
+    await cluster.grantOnly("ClusterAction Cluster");
+    expect([await throttleMs(), await throttleMs()]).toEqual([0, 0]);
+    await cluster.grantOnly("Read Topic:t");
+    expect(await throttleMs()).toBe(0);
+    expect(await throttleMs()).toBeGreaterThan(0);
   });
 
   test("a throttled response is empty and keeps the session, and a batch above the quota still arrives", async () => {
