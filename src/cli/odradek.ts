@@ -6,6 +6,7 @@ import { multiline } from "../lib/printable.ts";
 import { hideSecrets } from "../lib/secrets.ts";
 import type { AdminIo } from "./admin-session.ts";
 import { installationDirectory } from "./doctor/node-files.ts";
+import { addAcls } from "./odradek/acls.ts";
 import { positive } from "./odradek/cluster-command.ts";
 import { addConsume } from "./odradek/consume.ts";
 import { addDeployCommands, addFileOptions, withDeployer, withLogsFile } from "./odradek/deploy-commands.ts";
@@ -16,12 +17,14 @@ import { addGroups } from "./odradek/groups.ts";
 import { ExitCode } from "./odradek/io.ts";
 import { logs, type LogsOptions } from "./odradek/logs.ts";
 import { addProduce } from "./odradek/produce.ts";
+import { addQuotas } from "./odradek/quotas.ts";
 import { addRebalance } from "./odradek/rebalance.ts";
 import { status } from "./odradek/status.ts";
 import { addSubjectOptions, subjectOptions } from "./odradek/subject.ts";
 import { addTopics } from "./odradek/topics.ts";
 import { addTransactions } from "./odradek/transactions.ts";
 import { up, upDetached, type UpOptions } from "./odradek/up.ts";
+import { addUsers } from "./odradek/users.ts";
 import { withSeparator, zkTarget } from "./odradek/zk.ts";
 import type { ToolRun } from "./tool-io.ts";
 import { processIo, withToolIo } from "./tool-process.ts";
@@ -139,6 +142,9 @@ addTopics(program, DEFAULT_DIRECTORY, administering);
 addRebalance(program, DEFAULT_DIRECTORY, administering);
 addGroups(program, DEFAULT_DIRECTORY, administering);
 addTransactions(program, DEFAULT_DIRECTORY, administering);
+addAcls(program, DEFAULT_DIRECTORY, administering);
+addQuotas(program, DEFAULT_DIRECTORY, administering);
+addUsers(program, DEFAULT_DIRECTORY, administering);
 
 program
   .command("zk [command...]")

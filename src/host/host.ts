@@ -2,10 +2,12 @@ import type { BufferPool } from "../lib/buffer-pool.ts";
 import type { Clock, Timers } from "./clock.ts";
 import type { Disk } from "./disk.ts";
 import type { FileIdentity } from "./file-identity.ts";
+import type { HttpClient } from "./http-client.ts";
 import type { Logger } from "./log.ts";
 import type { Network } from "./net.ts";
 import type { Random } from "./random.ts";
 import type { Threads } from "./threads.ts";
+import type { Tls } from "./tls.ts";
 
 /**
  * A component's only access to the outside: time, network, disk, randomness, threads and logging. `host/real`
@@ -16,7 +18,9 @@ export interface Host {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly net: Network;
+  readonly tls: Tls;
   readonly disk: Disk;
+  readonly http: HttpClient;
   readonly fileIdentity: FileIdentity;
   readonly random: Random;
   readonly threads: Threads;

@@ -12,10 +12,12 @@ import type { BrokerConfig } from "../../kafka/config/broker-config.ts";
 import { loadBrokerConfig } from "../../kafka/config/load.ts";
 import { ConfigError } from "../../lib/config/read.ts";
 import { OperationalError } from "../../lib/error.ts";
+import type { JaasFile } from "../../lib/jaas-file.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
 import { readJavaOptions } from "../../zookeeper/config/java-options.ts";
 import { loadMemberConfig } from "../../zookeeper/config/load.ts";
 import type { MemberConfig } from "../../zookeeper/config/member-config.ts";
+import { ownListener } from "./node-client.ts";
 
 /** Absolute paths. */
 export interface NodeFiles {
@@ -50,6 +52,7 @@ export interface LoadedFile<Config> {
   readonly file: string;
   /** Undefined if there are errors. */
   readonly config: Config | undefined;
+  readonly jaasFile?: JaasFile | undefined;
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
 }
@@ -77,12 +80,12 @@ export async function loadNode(
 
 async function loadFile<Config>(
   file: string | undefined,
-  load: (file: string) => Promise<{ config: Config; warnings: readonly string[] }>,
+  load: (file: string) => Promise<{ config: Config; warnings: readonly string[]; jaasFile?: JaasFile | undefined }>,
 ): Promise<LoadedFile<Config> | undefined> {
   if (file === undefined) return undefined;
   try {
-    const { config, warnings } = await load(file);
-    return { file, config, warnings, errors: [] };
+    const { config, warnings, jaasFile } = await load(file);
+    return { file, config, jaasFile, warnings, errors: [] };
   } catch (error) {
     if (!(error instanceof OperationalError)) throw error;
     const errors = error instanceof ConfigError ? error.problems.map(({ message }) => message) : [error.message];
@@ -128,12 +131,7 @@ export function targetOf(nodes: readonly LoadedNode[]): ClusterTarget | undefine
   if (zookeeper === undefined) return undefined;
   return {
     zookeeper,
-    bootstrap: brokers.flatMap(({ listeners, controlPlaneListenerName }) =>
-      listeners
-        .filter(({ listenerName, port }) => listenerName !== controlPlaneListenerName && port !== 0)
-        .slice(0, 1)
-        .map(localAddress),
-    ),
+    bootstrap: brokers.flatMap((config) => ownListener(config) ?? []).map(localAddress),
     servers: member === undefined ? [] : serverLinesOf(member),
     brokerIds: brokers.map(({ brokerId }) => brokerId).filter((id) => id >= 0),
   };

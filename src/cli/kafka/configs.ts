@@ -1,5 +1,5 @@
-import { throwIfFailed, type Admin } from "../../admin/admin.ts";
-import { alterConfigs, describeConfigs, parseConfigs } from "../../admin/configs.ts";
+import { throwIfFailed } from "../../admin/admin.ts";
+import { alterConfigs, describeConfigs, parseConfigs, type ConfigEdit } from "../../admin/configs.ts";
 import type { ConfigResourceType } from "../../kafka/client/cluster-admin.ts";
 import { must } from "../../lib/assert.ts";
 import { errorText, toError } from "../../lib/error.ts";
@@ -17,6 +17,9 @@ import {
   type Script,
 } from "./admin-script.ts";
 import { fileOption, ScriptExit } from "./script.ts";
+import { alterEntity, describeEntities } from "./quota-configs.ts";
+import { selectionOf, type Selection } from "./quota-entities.ts";
+import { parseUserConfigs } from "./user-configs.ts";
 
 /** kafka-configs.sh. Source of flags and outputs: core/…/admin/ConfigCommand.scala of Apache Kafka 2.7.1. */
 
@@ -25,8 +28,7 @@ const TYPES: ReadonlyMap<string, ConfigResourceType> = new Map([
   ["brokers", "broker"],
   ["broker-loggers", "broker-logger"],
 ]);
-const NO_QUOTAS =
-  "users, quotas and client metrics are not supported yet: only topics, brokers and broker-loggers have configs";
+const NO_CLIENT_METRICS = "client metrics are not supported";
 
 /** One resource, or all of its type. */
 interface Entity {
@@ -48,13 +50,19 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
   ...CONNECTION_OR_ZOOKEEPER_SPECS,
   { name: "describe", arg: "none", help: "Show configs." },
   { name: "alter", arg: "none", help: "Change configs." },
-  { name: "entity-type", arg: "required", list: true, help: "topics, brokers or broker-loggers." },
-  { name: "entity-name", arg: "required", list: true, help: "Topic name or broker id." },
-  { name: "entity-default", arg: "none", help: "Select the cluster-wide broker defaults." },
+  { name: "entity-type", arg: "required", list: true, help: "topics, brokers, broker-loggers, users, clients or ips." },
+  { name: "entity-name", arg: "required", list: true, help: "Topic name, broker id, user, client id or IP." },
+  { name: "entity-default", arg: "none", help: "Select the defaults of brokers, users, clients or addresses." },
   { name: "topic", arg: "required", help: "Select the topic with this name." },
   { name: "broker", arg: "required", help: "Select the broker with this id." },
   { name: "broker-defaults", arg: "none", help: "Select the cluster-wide broker defaults." },
   { name: "broker-logger", arg: "required", help: "Select the loggers of the broker with this id." },
+  { name: "user", arg: "required", help: "Select the user with this name." },
+  { name: "user-defaults", arg: "none", help: "Select the default quotas of users." },
+  { name: "client", arg: "required", help: "Select the client with this id." },
+  { name: "client-defaults", arg: "none", help: "Select the default quotas of clients." },
+  { name: "ip", arg: "required", help: "Select this IP address." },
+  { name: "ip-defaults", arg: "none", help: "Select the default quota of addresses." },
   {
     name: "add-config",
     arg: "required",
@@ -71,18 +79,7 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
   },
   { name: "all", arg: "none", usedWith: ["describe"], help: "Also show static and default configs." },
   { name: "force", arg: "none", ignored: true, help: "No effect." },
-  ...["user", "client", "ip", "client-metrics"].map((name): OptionSpec => ({
-    name,
-    arg: "required",
-    refused: NO_QUOTAS,
-    help: "Not supported.",
-  })),
-  ...["user-defaults", "client-defaults", "ip-defaults"].map((name): OptionSpec => ({
-    name,
-    arg: "none",
-    refused: NO_QUOTAS,
-    help: "Not supported.",
-  })),
+  { name: "client-metrics", arg: "required", refused: NO_CLIENT_METRICS, help: "Not supported." },
   {
     name: "zk-tls-config-file",
     arg: "required",
@@ -100,25 +97,29 @@ export const CONFIGS_SPECS: readonly OptionSpec[] = [
 function check(options: GivenOptions): string | undefined {
   const entity = entityOf(options);
   if (typeof entity === "string") return entity;
-  const { type, name } = entity;
   const changes = ["add-config", "add-config-file", "delete-config"];
-  if (options.has("alter")) {
-    if (name === undefined || (name === "" && type !== "broker"))
-      return `--alter requires a ${type} name${type === "broker" ? " or --entity-default" : ""}`;
-    if (!changes.some((change) => options.has(change))) return `--alter requires --${changes.join(" or --")}`;
-  }
-  if (type === "broker-logger" && (name === undefined || name === "")) return "broker-loggers requires a broker id";
-  if (type !== "topic" && name !== undefined && name !== "" && !/^\d+$/.test(name))
-    return `"${name}" is not a broker id`;
+  const lacksChange = options.has("alter") && !changes.some((change) => options.has(change));
   return (
+    ("filter" in entity ? undefined : nameProblem(entity, options)) ??
+    (lacksChange ? `--alter requires --${changes.join(" or --")}` : undefined) ??
     exactlyOne(options, ["describe", "alter"]) ??
     conflict(options, "zookeeper", ["bootstrap-server"]) ??
     conflict(options, "add-config", ["add-config-file"])
   );
 }
 
+function nameProblem({ type, name }: Entity, options: GivenOptions): string | undefined {
+  if (options.has("alter") && (name === undefined || (name === "" && type !== "broker")))
+    return `--alter requires a ${type} name${type === "broker" ? " or --entity-default" : ""}`;
+  if (name === undefined || name === "")
+    return type === "broker-logger" ? "broker-loggers requires a broker id" : undefined;
+  return type === "topic" || /^\d+$/.test(name) ? undefined : `"${name}" is not a broker id`;
+}
+
 /** Returns the selected entity, or an error message. */
-function entityOf(options: GivenOptions): Entity | string {
+function entityOf(options: GivenOptions): Entity | Selection | string {
+  const selection = selectionOf(options);
+  if (selection !== undefined) return selection;
   const short = SHORT.filter(({ flag }) => options.has(flag));
   const [first] = short;
   if (first !== undefined) {
@@ -130,11 +131,11 @@ function entityOf(options: GivenOptions): Entity | string {
   }
   const [typeName, ...others] = options.all("entity-type");
   if (typeName === undefined)
-    return "--entity-type is required, or --topic, --broker, --broker-defaults or --broker-logger";
+    return "--entity-type is required, or an option such as --topic, --broker, --user or --client";
   const type = TYPES.get(typeName);
-  if (["users", "clients", "ips", "client-metrics"].includes(typeName))
-    return `--entity-type ${typeName}: ${NO_QUOTAS}`;
-  if (type === undefined) return `--entity-type ${typeName}: expected ${[...TYPES.keys()].join(", ")}`;
+  if (typeName === "client-metrics") return `--entity-type ${typeName}: ${NO_CLIENT_METRICS}`;
+  if (type === undefined)
+    return `--entity-type ${typeName}: expected ${[...TYPES.keys()].join(", ")}, users, clients or ips`;
   if (others.length > 0) return "only one --entity-type is allowed";
   const names = options.inOrder
     .filter(({ name }) => name === "entity-name" || name === "entity-default")
@@ -149,8 +150,7 @@ export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promis
   const options = adminOptions(SCRIPT, argv, io);
   if (typeof options === "number") return options;
   try {
-    const action = options.has("alter") ? await alteration(options, io) : description(options, io);
-    await withAdmin(io, await sessionOptions(options, io), action);
+    await (options.has("alter") ? alter : describe)(options, io);
     return 0;
   } catch (thrown) {
     const error = toError(thrown);
@@ -160,36 +160,39 @@ export async function kafkaConfigs(argv: readonly string[], io: AdminIo): Promis
   }
 }
 
-function description(options: GivenOptions, { out }: AdminIo): (admin: Admin) => Promise<void> {
-  const { type, name } = checked(options);
+async function describe(options: GivenOptions, io: AdminIo): Promise<void> {
+  const entity = checked(options);
+  if ("filter" in entity) return describeEntities(entity, options, io);
+  const { type, name } = entity;
   const all = options.has("all");
-  return async ({ cluster }) => {
+  await withAdmin(io, await sessionOptions(options, io), async ({ cluster }) => {
     for (const result of await describeConfigs(cluster, { type, name })) {
       // Like Apache's tool, print the heading even if the resource returned an error.
-      printText(out, configsText(result.resource, result.entries, { all }));
+      printText(io.out, configsText(result.resource, result.entries, { all }));
       throwIfFailed(result);
     }
-  };
+  });
 }
 
-async function alteration(
-  options: GivenOptions,
-  { host, out, err }: AdminIo,
-): Promise<(admin: Admin) => Promise<void>> {
-  const { type, name = "" } = checked(options);
+async function alter(options: GivenOptions, io: AdminIo): Promise<void> {
+  const entity = checked(options);
+  const edit = await editOf("filter" in entity ? parseUserConfigs : parseConfigs, options, io);
+  if ("filter" in entity) return alterEntity(entity, edit, options, io);
+  const { type, name = "" } = entity;
+  await withAdmin(io, await sessionOptions(options, io), ({ cluster }) => alterConfigs(cluster, { type, name }, edit));
+  printText(io.out, updatedLine({ type, name }));
+}
+
+async function editOf(parse: typeof parseConfigs, options: GivenOptions, { host, err }: AdminIo): Promise<ConfigEdit> {
   const properties = await readLiteralProperties({ disk: host.disk, file: fileOption(options, "add-config-file") });
   for (const notice of mistakeNotices(properties, [...properties.keys()])) err(notice);
   const fromFile = [...properties.values()].map(({ key, value }) => [key, value] as const);
   const added = options.one("add-config");
-  const set = new Map([...fromFile, ...(added === undefined ? [] : parseConfigs(added, "--add-config"))]);
-  const unset = options.all("delete-config").map((key) => key.trim());
-  return async ({ cluster }) => {
-    await alterConfigs(cluster, { type, name }, { set, unset });
-    printText(out, updatedLine({ type, name }));
-  };
+  const set = new Map([...fromFile, ...(added === undefined ? [] : parse(added, "--add-config"))]);
+  return { set, unset: options.all("delete-config").map((key) => key.trim()) };
 }
 
-function checked(options: GivenOptions): Entity {
+function checked(options: GivenOptions): Entity | Selection {
   const entity = entityOf(options);
   return must(typeof entity === "string" ? undefined : entity, "validated entity");
 }

@@ -45,6 +45,11 @@ export class FaultyHost<Inner extends Host> {
           return new GatedConnection(await inner.net.connect(options), gate);
         },
       },
+      tls: {
+        check: (credentials) => inner.tls.check(credentials),
+        accept: (gated, options) => (gated as GatedConnection).secured((real) => inner.tls.accept(real, options)),
+        connect: (gated, options) => (gated as GatedConnection).secured((real) => inner.tls.connect(real, options)),
+      },
     } satisfies Host;
   }
 

@@ -1,4 +1,5 @@
 import type { Connection, ConnectionHandlers } from "../../host/net.ts";
+import type { SecuredConnection } from "../../host/tls.ts";
 
 export interface Gate {
   isShut(): boolean;
@@ -39,6 +40,12 @@ export class GatedConnection implements Connection {
 
   get closed(): boolean {
     return this.#inner.closed && this.#heldClose === undefined;
+  }
+
+  /** TLS takes over the real connection, so the gate moves to the connection that it returns. */
+  async secured(secure: (inner: Connection) => Promise<SecuredConnection>): Promise<SecuredConnection> {
+    const { connection, isEncrypted, peer } = await secure(this.#inner);
+    return { connection: new GatedConnection(connection, this.#gate), isEncrypted, peer };
   }
 
   start(handlers: ConnectionHandlers): void {

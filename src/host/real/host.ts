@@ -7,12 +7,14 @@ import { realClock, realTimers } from "./clock.ts";
 import { ConnectionLimit, fileCache } from "./descriptors.ts";
 import { createDisk } from "./disk.ts";
 import { realFileIdentity } from "./file-identity.ts";
+import { realHttpClient } from "./http-client.ts";
 import type { LogStyle } from "./log-settings.ts";
 import { folding, realLogger, type LogLevel } from "./log.ts";
 import { createNetwork } from "./net.ts";
 import { realRandom } from "./random.ts";
 import { threadedDataSync } from "./sync-thread.ts";
 import { realThreads } from "./threads.ts";
+import { realTls } from "./tls.ts";
 
 /** Matches Kafka's exit code when all log directories have failed, and ZooKeeper's ExitCode.UNEXPECTED_ERROR. */
 const EXIT_CODE_FAILED = 1;
@@ -47,6 +49,7 @@ export function realHost(options: RealHostOptions): RealHost {
     clock: realClock,
     timers,
     net: createNetwork(callbacks.enter, new ConnectionLimit(log.child("network"))),
+    tls: realTls,
     disk: fileCache.over(
       createDisk({
         enter: callbacks.enter,
@@ -54,6 +57,7 @@ export function realHost(options: RealHostOptions): RealHost {
       }),
     ),
     fileIdentity: realFileIdentity,
+    http: realHttpClient,
     random: realRandom,
     threads: realThreads(),
     log,

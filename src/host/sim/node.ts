@@ -3,6 +3,7 @@ import { BufferPool } from "../../lib/buffer-pool.ts";
 import type { Prng } from "../../lib/prng.ts";
 import type { Host } from "../host.ts";
 import { lifeClock, MachineClock, SimTimers } from "./clock.ts";
+import { simHttpClient } from "./http-client.ts";
 import { LifeDisk, SimDisk } from "./disk.ts";
 import type { Fabric, Machine } from "./fabric.ts";
 import { simFileIdentity } from "./file-identity.ts";
@@ -13,6 +14,7 @@ import type { DiskOptions, NodeFailure } from "./options.ts";
 import { simRandom } from "./random.ts";
 import { eventKinds, type Schedule } from "./schedule.ts";
 import { simThreads } from "./threads.ts";
+import { SimTls } from "./tls.ts";
 
 export interface NodeOptions {
   readonly schedule: Schedule;
@@ -121,12 +123,16 @@ export class SimNode {
     const log = simLogger({ tail: this.log, life, nowUs: () => schedule.nowUs });
     this.#life = life;
     this.#files = files;
+    const clock = lifeClock(this.clock, random.fork("clock"));
+    const timers = new SimTimers({ life, clock: this.clock, random: random.fork("timers"), lateMsMax: timerLateMsMax });
     this.#host = {
-      clock: lifeClock(this.clock, random.fork("clock")),
-      timers: new SimTimers({ life, clock: this.clock, random: random.fork("timers"), lateMsMax: timerLateMsMax }),
+      clock,
+      timers,
       net: new SimNetwork({ fabric, machine, life }),
+      tls: new SimTls(clock, timers),
       disk: files,
       fileIdentity: this.#fileIdentity,
+      http: simHttpClient,
       random: simRandom(random.fork("entropy")),
       threads: simThreads(life, random.fork("threads")),
       log,

@@ -151,12 +151,6 @@ describe("listeners", () => {
     ]);
   });
 
-  test("that use TLS or SASL are rejected instead of being served in plaintext", () => {
-    expect(problems("listeners=SSL://:1,PLAINTEXT://:2")).toEqual([
-      "server.properties:2: listeners=SSL://:1,PLAINTEXT://:2: SSL uses SSL, but TLS and SASL listeners are not supported yet",
-    ]);
-  });
-
   test("are advertised unchanged, unless advertised.listeners or the legacy keys are set", () => {
     const advertised = (text: string): string[] =>
       config(text).advertisedListeners.map((listener) => `${listener.host}:${listener.port}`);
@@ -197,8 +191,7 @@ describe("listeners", () => {
     const { warnings } = readBrokerConfig(parseProperties(["zookeeper.connect=z", ...rest].join("\n"), "f"), "f");
     expect(warnings.toSorted()).toEqual([
       "f:2: unknown key listener.name.plaintext.nonsense: it is ignored",
-      "f:3: listener.name.plaintext.max.connection.creation.rate=9: has no effect: not implemented yet",
-      "f:4: listener.name.plaintext.plain.sasl.jaas.config=[hidden]: has no effect: SASL listeners are not supported yet",
+      "f:4: listener.name.plaintext.plain.sasl.jaas.config=[hidden]: has no effect: no listener named PLAINTEXT uses SASL",
       "f:5: listener.name.plaintext.num.partitions=2: has no effect: this config is not supported per listener",
     ]);
   });
@@ -277,8 +270,6 @@ test("rejects unsupported security configs, and warns about configs that have no
   expect(problems("authorizer.class.name=kafka.security.authorizer.AclAuthorizer\nzookeeper.set.acl=true")).toEqual([
     "server.properties:3: zookeeper.set.acl=true: only false is supported: it requires ZooKeeper " +
       "authentication, which is not supported yet",
-    "server.properties:2: authorizer.class.name=kafka.security.authorizer.AclAuthorizer: can't be set: " +
-      "authorization is not supported yet, so every client would be allowed to do everything",
   ]);
   const { warnings } = readBrokerConfig(
     parseProperties("zookeeper.connect=z\nnum.io.threads=16\nnum.network.threads=3\nlog.dir.=x", "f"),

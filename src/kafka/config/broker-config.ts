@@ -7,12 +7,20 @@ import type { Properties } from "../../lib/properties.ts";
 import { repeated } from "../../lib/repeated.ts";
 import type { ApiVersion } from "./api-version.ts";
 import { compareApiVersions, latestApiVersion, parseApiVersion, recordVersion } from "./api-version.ts";
+import { isAuthorizerKey, readAuthorizerConfig, type AuthorizerConfig } from "./authorizer-config.ts";
 import { brokerKeys } from "./broker-keys.ts";
 import { LEADER_SELECTOR, RACK_AWARE_SELECTOR } from "./keys/log.ts";
 import { ownKeys } from "./keys/own.ts";
-import { listenerConnectionsMax, parseListenerKey } from "./listener-keys.ts";
+import {
+  listenerConnectionsMax,
+  parseListenerKey,
+  readListenerOverrides,
+  type ListenerOverride,
+} from "./listener-keys.ts";
 import type { Endpoint, SecurityProtocol } from "./listeners.ts";
-import { parseEndpoints, parseProtocolMap, securityProtocols, servedProtocols, splitList } from "./listeners.ts";
+import { parseEndpoints, parseProtocolMap, securityProtocols, splitList } from "./listeners.ts";
+import { checkSasl } from "./sasl-checks.ts";
+import { checkSslConfigs } from "./ssl-config.ts";
 import type { TopicConfig } from "./topic-config.ts";
 
 type Values = ConfigValues<typeof brokerKeys>;
@@ -24,6 +32,8 @@ interface Derived {
   readonly interBrokerListenerName: string;
   readonly interBrokerSecurityProtocol: SecurityProtocol;
   readonly controlPlaneListenerName: string | undefined;
+  /** Read them through `listenerConfig`. */
+  readonly listenerOverrides: readonly ListenerOverride[];
   /** Per-listener connection limits, by listener name. */
   readonly listenerConnectionsMax: ReadonlyMap<string, number>;
   readonly maxConnectionsPerIpOverrides: ReadonlyMap<string, number>;
@@ -32,6 +42,8 @@ interface Derived {
   readonly zookeeperConnectionTimeoutMs: number;
   readonly logDirs: readonly string[];
   readonly interBrokerProtocolVersion: ApiVersion;
+  /** Undefined if every client may do everything. */
+  readonly authorizer: AuthorizerConfig | undefined;
   /** The config of a topic without overrides. */
   readonly topicDefaults: TopicConfig;
   /** Where /metrics and /ready are served; undefined if disabled. */
@@ -77,7 +89,8 @@ export interface BrokerReading {
 export function readBrokerConfig(properties: Properties, origin: string): BrokerReading {
   const reading = new ConfigReading(brokerKeys, properties, {
     origin,
-    accepts: (key) => parseListenerKey(key) !== undefined || Object.hasOwn(ownKeys, key) || isProviderKey(key),
+    accepts: (key) =>
+      parseListenerKey(key) !== undefined || Object.hasOwn(ownKeys, key) || isProviderKey(key) || isAuthorizerKey(key),
     unknown: (key) => KRAFT_KEYS.get(key) ?? "it is ignored",
     paths: ["log.dirs", "log.dir"],
   });
@@ -98,8 +111,11 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const topicDefaults = readTopicDefaults(reading, interBrokerProtocolVersion);
   const maxConnectionsPerIpOverrides = readPerIpOverrides(reading);
   const logDirs = splitList(values.logDirs ?? values.logDir);
-  const connectionsMax = listenerConnectionsMax(properties, reading);
+  const authorizer = readAuthorizerConfig(reading, properties, origin);
+  const listenerOverrides = readListenerOverrides(properties, reading);
+  checkSasl(reading, properties, endpoints, listenerOverrides);
   checkNumbers(reading);
+  checkSslConfigs(properties, endpoints.listeners, reading);
   reading.expect(logDirs.length > 0, ["log.dirs", "log.dir"], "at least one log directory is required");
   reading.expect(
     repeated(logDirs.map((directory) => normalize(`${directory}/`))).size === 0,
@@ -117,7 +133,8 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
   const config: BrokerConfig = {
     ...values,
     ...endpoints,
-    listenerConnectionsMax: connectionsMax,
+    listenerOverrides,
+    listenerConnectionsMax: listenerConnectionsMax(listenerOverrides),
     maxConnectionsPerIpOverrides,
     queuedMaxRequestBytes:
       values.queuedMaxRequestBytes <= 0
@@ -126,6 +143,7 @@ export function readBrokerConfig(properties: Properties, origin: string): Broker
     zookeeperConnectionTimeoutMs: values.zookeeperConnectionTimeoutMs ?? values.zookeeperSessionTimeoutMs,
     logDirs,
     interBrokerProtocolVersion,
+    authorizer,
     topicDefaults,
     metricsAddress:
       own.values.odradekMetricsPort === undefined
@@ -189,13 +207,6 @@ function readListeners(reading: Reading): Listeners {
     listenersKeys,
     "at least one listener is required, such as PLAINTEXT://:9092",
   );
-  for (const { listenerName, securityProtocol } of listeners.value) {
-    reading.expect(
-      servedProtocols.includes(securityProtocol),
-      listenersKeys,
-      `${listenerName} uses ${securityProtocol}, but TLS and SASL listeners are not supported yet`,
-    );
-  }
 
   const old = values.advertisedHostName !== undefined || values.advertisedPort !== undefined;
   const oldText = `PLAINTEXT://${values.advertisedHostName ?? values.hostName}:${values.advertisedPort ?? values.port}`;

@@ -47,6 +47,7 @@ function setUp() {
       config: readBrokerConfig(properties, "f").config,
     },
     host.log,
+    host.random,
   );
   const topicConfigs = new TopicConfigs(
     {
@@ -58,6 +59,7 @@ function setUp() {
   const reconfigured: (string | undefined)[] = [];
   const unclean: (string | undefined)[] = [];
   const changes = settingChanges({
+    entities: [],
     settings,
     topicConfigs,
     logs: { reconfigure: (topic?: string) => reconfigured.push(topic) },

@@ -1,13 +1,18 @@
 import type { Host } from "../../../host/host.ts";
 import type { Logger } from "../../../host/log.ts";
 import type { TaskGroup } from "../../../lib/task-group.ts";
+import type { ClientSecurity } from "../../client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { Controller } from "../../controller/controller.ts";
 import type { Authorizer } from "../../network/authorizer.ts";
+import type { AclStore } from "../../security/acl/acl-store.ts";
 import type { ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 import type { MetadataCache } from "../metadata/metadata-cache.ts";
 import type { TopicIds } from "../metadata/topic-ids.ts";
+import type { BrokerSasl } from "../security/listener-sasl.ts";
+import type { BrokerTls } from "../security/listener-tls.ts";
 import type { BrokerSettings } from "../settings/broker-settings.ts";
+import type { EntityConfigs } from "../settings/entity-configs.ts";
 import type { TopicConfigs } from "../settings/topic-configs.ts";
 
 /** What every startup phase after the identity phase can use. */
@@ -23,9 +28,18 @@ export interface StartupContext {
   readonly config: BrokerConfig;
   readonly settings: BrokerSettings;
   readonly topicConfigs: TopicConfigs;
+  readonly users: EntityConfigs;
+  /** The configs of users, clients and addresses. */
+  readonly entities: readonly EntityConfigs[];
+  readonly tls: BrokerTls;
+  readonly sasl: BrokerSasl;
+  /** For every connection to another broker. */
+  readonly interBrokerSecurity: ClientSecurity;
   readonly metadata: MetadataCache;
   readonly topicIds: TopicIds;
   readonly authorizer: Authorizer;
+  /** Undefined without authorizer.class.name. */
+  readonly acls: AclStore | undefined;
   readonly membership: Readonly<Membership>;
 }
 

@@ -1,10 +1,11 @@
 import type { Host } from "../../../host/host.ts";
+import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Family } from "../../../lib/metrics.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
 import type { TransactionCoordinator } from "../../coordinators/transaction/transaction-coordinator.ts";
-import { allowAll, type Authorizer } from "../../network/authorizer.ts";
+import type { Authorizer } from "../../network/authorizer.ts";
 import type { Route } from "../../network/request.ts";
 import type { ReplicaManager } from "../../replication/replica-manager.ts";
 import { checkAdvertised } from "../lifecycle/advertised-check.ts";
@@ -13,16 +14,19 @@ import { MetadataCache } from "../metadata/metadata-cache.ts";
 import { TopicIds } from "../metadata/topic-ids.ts";
 import { brokerFamilies } from "../metrics.ts";
 import { transactionFamilies } from "../transaction-metrics.ts";
+import { startAuthorizer } from "./authorizer.ts";
 import { createConfigWatcher, loadConfigs } from "./configs.ts";
 import type { Membership, StartupContext } from "./context.ts";
 import { createController } from "./controller.ts";
 import { createCoordinators } from "./coordinators.ts";
 import { resolveIdentity } from "./identity.ts";
 import { bindListeners, type BoundListener } from "./listeners.ts";
+import { createQuotas } from "./quotas.ts";
 import { register } from "./registration.ts";
 import { createReplication } from "./replication.ts";
 import { createRoutes } from "./routes.ts";
 import { RunState } from "./run-state.ts";
+import { loadSecurity } from "./security.ts";
 import type { ShutdownSteps } from "./shutdown-steps.ts";
 import { openStorage } from "./storage.ts";
 import { createTopicAdmin } from "./topics.ts";
@@ -32,9 +36,10 @@ export interface BrokerOptions {
   readonly host: Host;
   readonly config: BrokerConfig;
   readonly layers: BrokerLayers;
+  readonly jaasFile?: JaasFile | undefined;
   /** The memory limit, across all logs, for caching recently appended batches. */
   readonly tailBytesMax?: number | undefined;
-  /** Without one, every request is allowed. */
+  /** Applies if authorizer.class.name is not set. Without either, every request is allowed. */
   readonly authorizer?: Authorizer | undefined;
   /** Aborting it rejects a startup that is waiting for ZooKeeper. */
   readonly signal?: AbortSignal | undefined;
@@ -73,6 +78,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
 
   const { brokerId, clusterId, owners, failedDirectories } = await resolveIdentity(host, options.config, zookeeper);
   const membership: Membership = { brokerEpoch: -1, controller: undefined };
+  const configs = await loadConfigs(brokerId, options, zookeeper, log, host.random);
   const context: StartupContext = {
     host,
     log,
@@ -80,12 +86,15 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     clusterId,
     zookeeper,
     zookeeperTasks: connection.tasks,
-    ...(await loadConfigs(brokerId, options, zookeeper, log)),
+    ...configs,
+    ...(await loadSecurity(options, configs, shutdown)),
     metadata: new MetadataCache(),
     topicIds: new TopicIds(zookeeper, clusterId),
-    authorizer: options.authorizer ?? allowAll,
+    ...(await startAuthorizer(options, { zookeeper, tasks: connection.tasks }, shutdown)),
     membership,
   };
+
+  shutdown.add(() => context.tls.close());
 
   const storage = await openStorage(context, {
     directories: options.config.logDirs,
@@ -108,8 +117,9 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   shutdown.add(() => storage.failureReports.settled());
   shutdown.add(() => replication.close());
 
+  const quotas = createQuotas(context);
   const served = options.wrapRoutes?.(routes.all, (id) => context.topicIds.nameOf(id)) ?? routes.all;
-  const { listeners, requests } = await bindListeners(context, served, shutdown);
+  const { listeners, requests } = await bindListeners(context, served, quotas, shutdown);
   const registered = await register(context, { membership, logs, listeners, owners });
   signal?.throwIfAborted();
 
@@ -175,6 +185,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
     state: () => state.code,
   }).concat(
     replication.families,
+    quotas.families,
     transactionFamilies({
       clock: host.clock,
       transactions,

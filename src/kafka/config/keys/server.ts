@@ -1,5 +1,6 @@
 import { parseAddress } from "../../../lib/address.ts";
 import { boolean, int, long, password, required, list, string } from "../../../lib/config/key.ts";
+import { ACL_AUTHORIZERS } from "./authorizer.ts";
 
 const notYet = "not implemented yet";
 const zookeeperTls = "TLS connections to ZooKeeper are not supported yet";
@@ -170,8 +171,11 @@ export const serverKeys = {
   }),
   "authorizer.class.name": string("", {
     importance: "low",
-    doc: "Java class that authorizes requests",
-    refused: "authorization is not supported yet, so every client would be allowed to do everything",
+    doc: "The authorizer that checks requests against ACLs; if empty, every client may do everything",
+    check: {
+      allowed: `${ACL_AUTHORIZERS.join(" or ")}, since other Java classes can't be loaded`,
+      test: (name) => name === "" || ACL_AUTHORIZERS.includes(name),
+    },
   }),
 
   port: int(9092, { importance: "high", doc: "Port to listen on; superseded by listeners" }),
@@ -241,8 +245,7 @@ export const serverKeys = {
   "max.connection.creation.rate": int(2_147_483_647, {
     update: "cluster-wide",
     min: 0,
-    doc: "Maximum number of new connections per second",
-    noEffect: notYet,
+    doc: "Maximum number of new connections per second to the broker, or to one listener with the prefix listener.name.NAME",
   }),
   "connections.max.idle.ms": long(600_000, { doc: "Time without a request after which a connection is closed" }),
   "connection.failed.authentication.delay.ms": int(100, {
