@@ -21,16 +21,25 @@ export async function loadJaasFile(
   const properties = systemProperties(environment);
   const setting = properties.findLast(({ name }) => name === JAAS_FILE_PROPERTY);
   if (setting === undefined) return undefined;
+  const values = new Map(properties.map(({ name, value }) => [name, value]));
+  return readJaasFile(setting.value, `-D${JAAS_FILE_PROPERTY} in ${setting.origin}`, readFile, values);
+}
+
+/** `location` is the value of the system property, and `setting` says where that is set. Throws ERR_JAAS. */
+export async function readJaasFile(
+  location: string,
+  setting: string,
+  readFile: (path: string) => Promise<Buffer>,
+  values: ReadonlyMap<string, string> = new Map(),
+): Promise<JaasFile> {
   // Java takes a URL too, and a second "=" to mean that no other file counts.
-  const path = setting.value.replace(/^=?(?:file:(?:\/\/(?=\/))?)?/, "");
+  const path = location.replace(/^=?(?:file:(?:\/\/(?=\/))?)?/, "");
   const bytes = await readFile(path).catch((thrown: unknown) => {
     throw new OperationalError(
       "ERR_JAAS",
-      `cannot read the JAAS file ${path}: ${plainMessage(toError(thrown))}; ` +
-        `correct -D${JAAS_FILE_PROPERTY} in ${setting.origin}`,
+      `cannot read the JAAS file ${path}: ${plainMessage(toError(thrown))}; correct ${setting}`,
       { cause: thrown },
     );
   });
-  const values = new Map(properties.map(({ name, value }) => [name, value]));
   return { path, sections: parseJaasFile(decodeText(bytes), path, values) };
 }

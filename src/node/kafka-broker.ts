@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import type { Host } from "../host/host.ts";
 import { Broker } from "../kafka/broker/broker.ts";
 import { loadBrokerConfig, type LoadedBroker } from "../kafka/config/load.ts";
+import { loadZooKeeperSecurity } from "../zookeeper/client/security.ts";
 
 /**
  * Starts a broker from its server.properties; `args` are `--override key=value`. Rejects with the errors of
@@ -17,9 +18,9 @@ export async function startKafkaBroker(
 }
 
 /** Starts a broker from an already loaded config. */
-export function startLoadedBroker(
+export async function startLoadedBroker(
   host: Host,
-  { config, warnings, static: properties }: LoadedBroker,
+  { config, warnings, static: properties, environment = {} }: LoadedBroker,
   signal?: AbortSignal,
 ): Promise<Broker> {
   for (const warning of warnings) host.log.warn(warning);
@@ -27,6 +28,7 @@ export function startLoadedBroker(
     host,
     config: { ...config, logDirs: config.logDirs.map((directory) => resolve(directory)) },
     layers: { static: properties, clusterDefault: new Map(), perBroker: new Map() },
+    zookeeperSecurity: await loadZooKeeperSecurity(host, properties, environment),
     signal,
   });
 }

@@ -13,6 +13,8 @@ export class ShellError extends OperationalError {
 export interface ShellArguments {
   readonly connect: string;
   readonly sessionTimeoutMs: number;
+  /** A properties file with Kafka's zookeeper.ssl.* keys. */
+  readonly tlsConfigFile?: string | undefined;
   /** The one command to run; empty to read commands from standard input. */
   readonly words: readonly string[];
 }
@@ -25,10 +27,8 @@ export function parseShellArguments(argv: readonly string[]): ShellArguments {
   const values = new Map<string, string>();
   for (let option = rest[0]; option?.startsWith("-") === true; option = rest[0]) {
     rest.shift();
-    if (option === "-zk-tls-config-file")
-      throw new OperationalError("ERR_USAGE", `${option}: TLS is not supported yet`);
     // Apache ignores unknown options.
-    if (option !== "-server" && option !== "-timeout") continue;
+    if (!["-server", "-timeout", "-zk-tls-config-file"].includes(option)) continue;
     const value = rest.shift();
     if (value === undefined) throw new OperationalError("ERR_USAGE", `Error: no argument found for option ${option}`);
     values.set(option, value);
@@ -39,7 +39,7 @@ export function parseShellArguments(argv: readonly string[]): ShellArguments {
   const timeout = values.get("-timeout") ?? String(SESSION_TIMEOUT_MS);
   if (!/^\+?0*[1-9]\d{0,8}$/.test(timeout))
     throw new OperationalError("ERR_USAGE", `-timeout ${timeout}: expected a positive number of milliseconds`);
-  return { connect, sessionTimeoutMs: Number(timeout), words: rest };
+  return { connect, sessionTimeoutMs: Number(timeout), tlsConfigFile: values.get("-zk-tls-config-file"), words: rest };
 }
 
 /** Splits a line at blanks. Quotes group words only from the start of a word, and there are no escapes. */

@@ -1,6 +1,6 @@
 import { memberText } from "../../admin/doctor/wording.ts";
 import type { Host } from "../../host/host.ts";
-import { ZooKeeperClient, type Outcome } from "../../zookeeper/client/client.ts";
+import { ZooKeeperClient, type Outcome, type ZooKeeperClientOptions } from "../../zookeeper/client/client.ts";
 import { parseConnectString, type ConnectString } from "../../zookeeper/client/connect-string.ts";
 import { memberState } from "../../zookeeper/client/four-letter-word.ts";
 import type { Watcher } from "../../zookeeper/client/watches.ts";
@@ -48,12 +48,19 @@ export class ShellSession {
   readonly events: SessionEvents;
   readonly watcher: Watcher = ({ type, path }) => this.events.event("SyncConnected", EVENT_NAMES[type], path);
   readonly #host: Host;
+  readonly #security: ZooKeeperClientOptions["security"];
 
-  constructor(host: Host, connect: string, sessionTimeoutMs: number, events: SessionEvents) {
+  constructor(
+    host: Host,
+    connect: string,
+    { sessionTimeoutMs, security }: Pick<ZooKeeperClientOptions, "sessionTimeoutMs" | "security">,
+    events: SessionEvents,
+  ) {
+    this.#security = security;
     this.#host = host;
     this.events = events;
     this.address = parseConnectString(connect);
-    this.client = new ZooKeeperClient(host, { connect, sessionTimeoutMs, resend: false });
+    this.client = new ZooKeeperClient(host, { connect, sessionTimeoutMs, security, resend: false });
     const states = {
       authFailed: "AuthFailed",
       closed: "Closed",
@@ -114,8 +121,15 @@ export class ShellSession {
 
   async #whenConnected(): Promise<boolean> {
     if (await this.connectedWithin()) return true;
+    if (this.client.state === "authFailed" || /\bTLS\b/.test(this.client.failures)) {
+      this.events.unreachable(`No session with ZooKeeper. ${this.client.failures}`);
+      return false;
+    }
     const members = await Promise.all(
-      this.address.servers.map(async (at) => ({ at, state: await memberState(this.#host, at, PROBE_TIMEOUT_MS) })),
+      this.address.servers.map(async (at) => ({
+        at,
+        state: await memberState(this.#host, at, PROBE_TIMEOUT_MS, this.#security),
+      })),
     );
     const hopeful = members.some(({ state }) => state.kind === "serving");
     if (await this.connectedWithin(hopeful ? this.client.sessionTimeoutMs : 0)) return true;

@@ -1,4 +1,5 @@
 import type { Host } from "../../host/host.ts";
+import type { ZooKeeperSecurity } from "../../zookeeper/client/security.ts";
 import { OperationalError } from "../../lib/error.ts";
 import { formatted } from "../../lib/printable.ts";
 import { parseConnectString } from "../../zookeeper/client/connect-string.ts";
@@ -12,6 +13,7 @@ import { ZNODE_COMMANDS } from "./znode-commands.ts";
 export interface ShellOptions extends Omit<ShellArguments, "words"> {
   /** Whether to print the session's start, as Apache's shell does. */
   readonly banner: boolean;
+  readonly security?: ZooKeeperSecurity | undefined;
 }
 
 /** Commands that need a session. */
@@ -113,7 +115,7 @@ export class Shell {
 
   #open(): ShellSession {
     const { out, err } = this.#output;
-    return new ShellSession(this.#host, this.#connect, this.#options.sessionTimeoutMs, {
+    return new ShellSession(this.#host, this.#connect, this.#options, {
       event: (state, type, path) => {
         const isRoutine = type === "None" && (state === "SyncConnected" || state === "Closed");
         if (this.#printsWatches && (this.#options.banner || !isRoutine))

@@ -4,6 +4,7 @@ import { createInterface, type Interface } from "node:readline/promises";
 import { isatty } from "node:tty";
 import { realHost } from "../../host/real/host.ts";
 import { multiline, printable } from "../../lib/printable.ts";
+import { zookeeperSecurityOf } from "./security.ts";
 import { processIo } from "../tool-process.ts";
 import type { ShellArguments } from "./arguments.ts";
 import { Shell, type ShellOptions } from "./shell.ts";
@@ -20,21 +21,27 @@ export async function runShellProcess(options: ShellArguments & ShellOptions): P
     terminal.setPrompt(printable(shell.prompt));
     terminal.prompt(true);
   };
-  const shell: Shell = new Shell(realHost({ logLevel: "silent" }), options, {
-    out: (line) => {
-      if (prompting === undefined) return io.out(line);
-      // An event is printed above the line that is being typed.
-      clearLine(process.stdout, 0);
-      cursorTo(process.stdout, 0);
-      io.out(line);
-      prompt(prompting);
+  const host = realHost({ logLevel: "silent" });
+  const security = options.security ?? (await zookeeperSecurityOf(host, "-zk-tls-config-file", options.tlsConfigFile));
+  const shell: Shell = new Shell(
+    host,
+    { ...options, security },
+    {
+      out: (line) => {
+        if (prompting === undefined) return io.out(line);
+        // An event is printed above the line that is being typed.
+        clearLine(process.stdout, 0);
+        cursorTo(process.stdout, 0);
+        io.out(line);
+        prompt(prompting);
+      },
+      err: io.err,
+      bytes: (data) => {
+        if (isatty(1)) io.out(multiline(data.toString()));
+        else process.stdout.write(Buffer.concat([data, Buffer.from("\n")]));
+      },
     },
-    err: io.err,
-    bytes: (data) => {
-      if (isatty(1)) io.out(multiline(data.toString()));
-      else process.stdout.write(Buffer.concat([data, Buffer.from("\n")]));
-    },
-  });
+  );
   try {
     if (options.words.length > 0) {
       await shell.run(options.words);

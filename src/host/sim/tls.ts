@@ -13,7 +13,7 @@ import {
 } from "../tls.ts";
 import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError, type TlsErrorCode } from "../tls/errors.ts";
 import { hostNameError, peerCertificate, subjectOf } from "../tls/peer-certificate.ts";
-import { HeldConnection } from "./held-connection.ts";
+import { HeldConnection } from "../held-connection.ts";
 
 /** Begins like a real record, so that a plaintext peer reacts as it would to one. */
 const RECORD_START = Buffer.of(0x16, 0x03, 0x03, 0x00);

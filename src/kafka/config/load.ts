@@ -10,6 +10,8 @@ import { keepStoredSettings } from "./stored-settings.ts";
 export interface LoadedBroker extends BrokerReading {
   /** The file merged with the overrides and with its variables resolved, for `BrokerLayers`. */
   readonly static: Properties;
+  /** Its JVM options can secure the connection to ZooKeeper. */
+  readonly environment?: ProviderSources["environment"];
 }
 
 /**
@@ -37,7 +39,7 @@ export async function loadBrokerConfig(
   const kept = await keepStoredSettings(disk, resolved, given);
   const properties = withReplicationDefaults(kept.properties);
   const { config, warnings } = readBrokerConfig(properties, path);
-  return { static: properties, config, warnings: [...kept.warnings, ...warnings] };
+  return { static: properties, environment, config, warnings: [...kept.warnings, ...warnings] };
 }
 
 /**

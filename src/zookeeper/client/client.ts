@@ -5,8 +5,8 @@ import type { Timer } from "../../host/clock.ts";
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
 import type { Connection } from "../../host/net.ts";
-import { toError } from "../../lib/error.ts";
-import { FrameDecoder } from "../../lib/frames.ts";
+import { must } from "../../lib/assert.ts";
+import { errorCode, toError } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { PASSWORD_BYTES } from "../protocol/connect.ts";
 import { ErrorCode } from "../protocol/errors.ts";
@@ -25,17 +25,20 @@ import {
   pathRecord,
   readRequest,
   replyHeader,
-  requestHeader,
+  saslToken,
   setACLRequest,
   setDataRequest,
-  setWatches,
   statResponse,
   watcherEvent,
   type AclEntry,
   type Stat,
 } from "../protocol/records.ts";
+import { authenticationError, CLIENT_SERVICE, DigestClient } from "../security/digest-md5.ts";
+import { Link, packet } from "./link.ts";
 import { OPEN_ACL } from "./operations.ts";
 import { parseConnectString, type ConnectString, type ServerAddress } from "./connect-string.ts";
+import { connectToMember, type ZooKeeperSecurity } from "./security.ts";
+import { setWatchesBodies } from "./set-watches.ts";
 import { WatchTable, type Watcher, type WatchKind } from "./watches.ts";
 
 export interface Session {
@@ -53,6 +56,9 @@ export interface ZooKeeperClientOptions {
   readonly requestsInFlightMax?: number;
   /** Digest credentials, sent on each new connection. */
   readonly digest?: { readonly user: string; readonly password: string } | undefined;
+  readonly security?: ZooKeeperSecurity | undefined;
+  /** The ACL of a new znode, by its path within the chroot. It replaces the default, which allows everyone everything. */
+  readonly aclFor?: ((path: string) => readonly AclEntry[]) | undefined;
   /** If false, requests fail with ConnectionLoss when their connection breaks, instead of being sent again. */
   readonly resend?: boolean;
 }
@@ -91,12 +97,11 @@ const RECONNECT_PAUSE_MS_FIRST = 30;
 const RECONNECT_PAUSE_MS_MAX = 1000;
 /** The largest request body that a server with the default jute.maxbuffer accepts, allowing for the header. */
 const REQUEST_BYTES_MAX = 0xf_ffff - 8;
-/** A larger reply length means that the stream is corrupt. */
-const REPLY_BYTES_MAX = 0x3fff_ffff;
-/** The limit on path bytes in one setWatches packet, which keeps it below jute.maxbuffer. */
-const SET_WATCHES_BYTES_MAX = 128 * 1024;
 
+const NEEDS_SASL = "requires SASL: name a JAAS file with a Client section in KAFKA_OPTS";
 const NO_SESSION_GRANTED = "accepts connections but grants no session, as when it has no quorum or has lost its data";
+
+type HandshakeStep = "continuing" | "done" | "failed";
 
 interface PendingRequest {
   readonly type: OpCode;
@@ -130,6 +135,9 @@ export class ZooKeeperClient {
   readonly #inFlight: PendingRequest[] = [];
   #state: SessionState = "connecting";
   #session: Session | undefined;
+  /** The latest connect response. Its session is adopted once the connection has authenticated. */
+  #granted: Decoded<typeof connectResponse> | undefined;
+  #hasConnected = false;
   #timeoutMs: number;
   #lastZxidSeen: Zxid = ZXID_ZERO;
   #xid = 0;
@@ -266,7 +274,7 @@ export class ZooKeeperClient {
     const body = createRequest.encode({
       path: this.#full(path),
       data,
-      acl: options?.acl ?? OPEN_ACL,
+      acl: options?.acl ?? this.#options.aclFor?.(path) ?? OPEN_ACL,
       flags: options?.flags ?? CreateFlag.persistent,
     });
     return this.#request(OpCode.create, body, (reader) => this.#relative(pathRecord.read(reader).path));
@@ -324,10 +332,10 @@ export class ZooKeeperClient {
     const writer = new Writer();
     writeMulti(
       writer,
-      operations.map(
-        (operation) =>
-          ({ ...operation, record: { ...operation.record, path: this.#full(operation.record.path) } }) as MultiOp,
-      ),
+      operations.map(({ type, record }) => {
+        const acl = "acl" in record ? this.#options.aclFor?.(record.path) : undefined;
+        return { type, record: { ...record, path: this.#full(record.path), ...(acl && { acl }) } } as MultiOp;
+      }),
     );
     return this.#request(OpCode.multi, writer.finishBuffer(), (reader) => {
       const results = readMultiResults(reader);
@@ -367,7 +375,8 @@ export class ZooKeeperClient {
     const names = this.#address.chroot.split("/").slice(1);
     for (let depth = 1; depth <= names.length; depth++) {
       const path = `/${names.slice(0, depth).join("/")}`;
-      const body = createRequest.encode({ path, data: null, acl: OPEN_ACL, flags: CreateFlag.persistent });
+      const acl = this.#options.aclFor?.("/") ?? OPEN_ACL;
+      const body = createRequest.encode({ path, data: null, acl, flags: CreateFlag.persistent });
       const created = await this.#request(OpCode.create, body, (reader) => pathRecord.read(reader).path);
       if (!created.ok && created.code !== ErrorCode.nodeExists) return created;
     }
@@ -475,6 +484,7 @@ export class ZooKeeperClient {
       return false;
     }
     let established = false;
+    let exchange: DigestClient | undefined;
     await new Promise<void>((resolve) => {
       const link = new Link(
         this.#host,
@@ -483,11 +493,22 @@ export class ZooKeeperClient {
         {
           frame: (frame) => {
             if (established) return this.#receive(frame);
-            established = this.#handshake(frame, link, server);
-            return established;
+            const step =
+              exchange === undefined ? this.#grantSession(frame) : this.#authenticate(frame, link, exchange, server);
+            if (step === "failed") return false;
+            const login = this.#options.security?.sasl;
+            if (exchange === undefined && login !== undefined) {
+              exchange = new DigestClient(CLIENT_SERVICE, login, this.#host.random);
+              link.send(saslPacket(Buffer.alloc(0)));
+            } else if (step === "done") {
+              established = true;
+              this.#begin(link, server);
+            }
+            return true;
           },
           ended: (reason) => {
-            this.#failures.set(server, established ? reason : `${NO_SESSION_GRANTED} (${reason})`);
+            if (this.#state !== "authFailed")
+              this.#failures.set(server, established ? reason : `${NO_SESSION_GRANTED} (${reason})`);
             if (this.#isActive())
               this.#log.debug("Connection to ZooKeeper closed", { server: `${server.host}:${server.port}`, reason });
             resolve();
@@ -513,9 +534,10 @@ export class ZooKeeperClient {
   #connect(server: ServerAddress, timeoutMs: number): Promise<Connection | undefined> {
     return new Promise((resolve, reject) => {
       this.#abandonConnect = () => resolve(undefined);
-      this.#host.net
-        .connect({ ...server, timeoutMs })
-        .then((connection) => (this.#isActive() ? resolve(connection) : connection.destroy()), reject);
+      connectToMember(this.#host, { ...server, timeoutMs }, this.#options.security).then(
+        (connection) => (this.#isActive() ? resolve(connection) : connection.destroy()),
+        reject,
+      );
     });
   }
 
@@ -532,16 +554,44 @@ export class ZooKeeperClient {
     return writer.finishBuffer();
   }
 
-  /** Handles the connect response. Returns false to close the connection. */
-  #handshake(frame: Buffer, link: Link, server: ServerAddress): boolean {
+  /** Handles the connect response. */
+  #grantSession(frame: Buffer): HandshakeStep {
     const response = connectResponse.decode(frame);
-    if (response === undefined) return false;
+    if (response === undefined) return "failed";
     if (response.timeOut <= 0) {
       this.#expire();
-      return false;
+      return "failed";
     }
+    this.#granted = response;
+    return "done";
+  }
+
+  /** Handles the response to a SASL token. A refusal is final, unless a session has worked with this login before. */
+  #authenticate(frame: Buffer, link: Link, exchange: DigestClient, server: ServerAddress): HandshakeStep {
+    const reader = new Reader(frame);
+    const { err } = replyHeader.read(reader);
+    try {
+      if (err !== ErrorCode.ok) throw authenticationError("wrong user name or password in the JAAS section Client");
+      const { token } = saslToken.read(reader);
+      if (token === null || reader.bad) throw authenticationError("the member refused the login, or has no SASL users");
+      const next = exchange.evaluate(token);
+      if (next !== undefined) link.send(saslPacket(next));
+      return next === undefined ? "done" : "continuing";
+    } catch (error) {
+      if (errorCode(error) !== "ERR_AUTHENTICATION") throw error;
+      const reason = `SASL authentication failed: ${toError(error).message}`;
+      this.#failures.set(server, reason);
+      if (this.#hasConnected) link.end(reason);
+      else this.#stop("authFailed");
+      return "failed";
+    }
+  }
+
+  #begin(link: Link, server: ServerAddress): void {
+    const response = must(this.#granted, "a granted session");
     link.keepAlive();
     this.#failures.clear();
+    this.#hasConnected = true;
     const resumed = this.#session?.id === response.sessionId;
     this.#session = { id: response.sessionId, password: Buffer.from(response.passwd) };
     this.#timeoutMs = response.timeOut;
@@ -554,38 +604,12 @@ export class ZooKeeperClient {
       resumed,
     });
     for (const auth of this.#authPackets) link.send(auth);
-    for (const body of this.#watchPackets()) link.send(packet(Xid.setWatches, OpCode.setWatches, body));
+    for (const body of setWatchesBodies(this.#watches, this.#lastZxidSeen))
+      link.send(packet(Xid.setWatches, OpCode.setWatches, body));
     this.#notify((listener) =>
       listener.connected?.(this.#session ?? { id: NO_SESSION, password: Buffer.alloc(0) }, resumed),
     );
     this.#sendQueued();
-    return true;
-  }
-
-  #watchPackets(): Buffer[] {
-    const packets: Buffer[] = [];
-    let [lists, size] = [{ data: [] as string[], exist: [] as string[], child: [] as string[] }, 0];
-    const flush = (): void => {
-      if (size > 0)
-        packets.push(
-          setWatches.encode({
-            relativeZxid: this.#lastZxidSeen,
-            dataWatches: lists.data,
-            existWatches: lists.exist,
-            childWatches: lists.child,
-          }),
-        );
-      [lists, size] = [{ data: [], exist: [], child: [] }, 0];
-    };
-    for (const kind of ["data", "exist", "child"] as const) {
-      for (const path of this.#watches.paths(kind)) {
-        lists[kind].push(path);
-        size += path.length + 4;
-        if (size >= SET_WATCHES_BYTES_MAX) flush();
-      }
-    }
-    flush();
-    return packets;
   }
 
   #expire(): void {
@@ -632,6 +656,11 @@ export class ZooKeeperClient {
     if (reader.bad) return false;
     if (header.xid === Xid.notification) return this.#dispatch(reader);
     if (header.zxid > 0) this.#lastZxidSeen = header.zxid;
+    if (header.err === ErrorCode.sessionClosedRequireSaslAuth) {
+      for (const server of this.#address.servers) this.#failures.set(server, NEEDS_SASL);
+      this.#stop("authFailed");
+      return false;
+    }
     if (header.xid === Xid.ping || header.xid === Xid.setWatches) return true;
     if (header.xid === Xid.auth) {
       if (header.err === ErrorCode.ok) return true;
@@ -704,11 +733,8 @@ export function firstFailure(
   return undefined;
 }
 
-function packet(xid: number, type: number, body: Buffer): Buffer {
-  const writer = new Writer(body.length + 8);
-  requestHeader.write(writer, { xid, type });
-  writer.bytes(body);
-  return writer.finishBuffer();
+function saslPacket(token: Buffer): Buffer {
+  return packet(0, OpCode.sasl, saslToken.encode({ token }));
 }
 
 function shuffle<T>(items: readonly T[], host: Host): T[] {
@@ -718,96 +744,4 @@ function shuffle<T>(items: readonly T[], host: Host): T[] {
     [shuffled[last], shuffled[other]] = [shuffled[other] as T, shuffled[last] as T];
   }
   return shuffled;
-}
-
-interface LinkHandlers {
-  /** Returns false to close the connection. */
-  frame(frame: Buffer): boolean;
-  ended(reason: string): void;
-}
-
-interface LinkTimeouts {
-  readonly sessionMs: () => number;
-  /** The timeout for the connect response, short enough to try the other servers before the session expires. */
-  readonly handshakeMs: number;
-}
-
-/**
- * One framed connection. It pings after sending nothing for a third of the session timeout, and closes after receiving
- * nothing for two thirds.
- */
-class Link {
-  readonly #host: Host;
-  readonly #connection: Connection;
-  readonly #timeouts: LinkTimeouts;
-  readonly #handlers: LinkHandlers;
-  readonly #decoder = new FrameDecoder({ frameBytesMax: REPLY_BYTES_MAX });
-  #timer: Timer | undefined;
-  #receivedAt: number;
-  #sentAt: number;
-  #pings = false;
-  #ended = false;
-
-  constructor(host: Host, connection: Connection, timeouts: LinkTimeouts, handlers: LinkHandlers) {
-    this.#host = host;
-    this.#connection = connection;
-    this.#timeouts = timeouts;
-    this.#handlers = handlers;
-    this.#receivedAt = host.clock.monotonicMs();
-    this.#sentAt = this.#receivedAt;
-  }
-
-  start(firstFrame: Buffer): void {
-    this.#connection.start({
-      data: (chunk) => this.#receive(chunk),
-      close: (error) => this.end(error?.message ?? "closed by the server"),
-    });
-    this.send(firstFrame);
-    this.#scheduleIdleCheck();
-  }
-
-  /** Starts pinging. Called once the session is established. */
-  keepAlive(): void {
-    this.#pings = true;
-    this.#timer?.cancel();
-    this.#scheduleIdleCheck();
-  }
-
-  send(frame: Buffer): void {
-    const head = Buffer.allocUnsafe(4);
-    head.writeInt32BE(frame.length);
-    this.#connection.write(head);
-    this.#connection.write(frame);
-    this.#sentAt = this.#host.clock.monotonicMs();
-  }
-
-  end(reason: string): void {
-    if (this.#ended) return;
-    this.#ended = true;
-    this.#timer?.cancel();
-    this.#connection.destroy();
-    this.#handlers.ended(reason);
-  }
-
-  #receive(chunk: Buffer): void {
-    this.#receivedAt = this.#host.clock.monotonicMs();
-    const readable = this.#decoder.push(chunk, (frame) => {
-      if (!this.#ended && !this.#handlers.frame(frame)) this.end("unexpected response, or the session was rejected");
-    });
-    if (!readable) this.end(`invalid frame length ${this.#decoder.refusedLength}`);
-  }
-
-  #scheduleIdleCheck(): void {
-    const timeoutMs = this.#timeouts.sessionMs();
-    const readTimeoutMs = this.#pings ? (timeoutMs * 2) / 3 : this.#timeouts.handshakeMs;
-    this.#timer = this.#host.timers.after(Math.min(timeoutMs / 6, readTimeoutMs), () => {
-      const now = this.#host.clock.monotonicMs();
-      if (now - this.#receivedAt >= readTimeoutMs) {
-        this.end(`no data from the server for ${Math.round(now - this.#receivedAt)} ms`);
-        return;
-      }
-      if (this.#pings && now - this.#sentAt >= timeoutMs / 3) this.send(packet(Xid.ping, OpCode.ping, Buffer.alloc(0)));
-      this.#scheduleIdleCheck();
-    });
-  }
 }

@@ -1,5 +1,6 @@
 import type { Host } from "../../host/host.ts";
 import { errorCode, OperationalError } from "../../lib/error.ts";
+import { connectToMember, type ZooKeeperSecurity } from "./security.ts";
 
 /** Far more than any response that is read here; another program on the port may send without end. */
 const RESPONSE_BYTES_MAX = 16 * 1024 * 1024;
@@ -10,8 +11,9 @@ export async function fourLetterWord(
   at: { readonly host: string; readonly port: number },
   word: string,
   timeoutMs: number,
+  security?: ZooKeeperSecurity,
 ): Promise<string> {
-  const connection = await host.net.connect({ ...at, timeoutMs });
+  const connection = await connectToMember(host, { ...at, timeoutMs }, security);
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
@@ -49,9 +51,10 @@ export async function memberState(
   host: Host,
   at: { readonly host: string; readonly port: number },
   timeoutMs: number,
+  security?: ZooKeeperSecurity,
 ): Promise<MemberState> {
   try {
-    const response = await fourLetterWord(host, at, "srvr", timeoutMs);
+    const response = await fourLetterWord(host, at, "srvr", timeoutMs, security);
     const mode = MODES.find((known) => known === /^Mode: (\S+)$/m.exec(response)?.[1]);
     if (mode !== undefined) return { kind: "serving", mode };
     return { kind: /not currently serving|^Mode: read-only$/m.test(response) ? "waiting" : "silent" };

@@ -2,11 +2,12 @@ import { nearest } from "../../lib/config/read.ts";
 import { systemProperties, type Environment } from "../../lib/java-options.ts";
 import type { Properties, Property } from "../../lib/properties.ts";
 import { hidden } from "../../lib/secrets.ts";
-import { commandLineKeys, memberKeys, propertyKeys, tlsKeys } from "./member-keys.ts";
+import { commandLineKeys, memberKeys, propertyKeys } from "./member-keys.ts";
+import { isAuthProviderKey, securityPropertyKeys } from "./security-keys.ts";
 
 /** The config key that each option sets. */
 const OPTIONS: ReadonlyMap<string, string> = new Map([
-  ...Object.keys({ ...propertyKeys, ...tlsKeys }).map((key) => [`-Dzookeeper.${key}`, key] as const),
+  ...Object.keys({ ...propertyKeys, ...securityPropertyKeys }).map((key) => [`-Dzookeeper.${key}`, key] as const),
   ...[...Object.keys(commandLineKeys), "fsync.warningthresholdms"].map((key) => [`-D${key}`, key] as const),
 ]);
 
@@ -19,7 +20,8 @@ export function readJavaOptions(environment: Environment): Properties {
   const found = new Map<string, Property>();
   for (const { name, value, origin } of systemProperties(environment)) {
     const option = `-D${name}`;
-    const key = OPTIONS.get(option);
+    const short = name.replace(/^zookeeper\./, "");
+    const key = short !== name && isAuthProviderKey(short) ? short : OPTIONS.get(option);
     if (key !== undefined) found.set(key, { key, value, origin, line: undefined });
     else if (name.startsWith("zookeeper.") || Object.hasOwn(memberKeys, name))
       found.set(option, { key: option, value, written: hidden, origin, line: undefined });

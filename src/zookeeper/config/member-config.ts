@@ -3,9 +3,11 @@ import { ConfigReading } from "../../lib/config/read.ts";
 import type { ConfigValues } from "../../lib/config/key.ts";
 import type { Properties } from "../../lib/properties.ts";
 import { textLines } from "../../lib/text-file.ts";
+import { checkSecurity, readAuthSchemes } from "./check-security.ts";
 import { isEnsembleKey, readEnsemble, voters, type Address, type Ensemble, type Member } from "./ensemble.ts";
 import { unusedOptionAdvice } from "./java-options.ts";
 import { memberKeys } from "./member-keys.ts";
+import { isAuthProviderKey } from "./security-keys.ts";
 
 type Values = ConfigValues<typeof memberKeys>;
 
@@ -20,6 +22,9 @@ interface Derived {
   readonly role: Member["role"];
   /** Undefined if the member has no client port. */
   readonly clientAddress: Address | undefined;
+  /** Undefined if the member has no port for TLS alone. */
+  readonly secureClientAddress: Address | undefined;
+  readonly authSchemes: ReadonlySet<"sasl" | "x509">;
   readonly dataLogDir: string;
   /** In ms. */
   readonly minSessionTimeout: number;
@@ -69,7 +74,7 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
   if (hiddenLogDir !== undefined) main.delete(hiddenLogDir.key);
   const reading: Reading = new ConfigReading(memberKeys, main, {
     origin,
-    accepts: (key) => isEnsembleKey(key) || key === "version" || key.startsWith("-D"),
+    accepts: (key) => isEnsembleKey(key) || isAuthProviderKey(key) || key === "version" || key.startsWith("-D"),
     unknown: describeUnknownKey,
     paths: ["dataDir", "dataLogDir"],
   });
@@ -114,6 +119,8 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
   const clientAddress = readClientAddress(reading, self ?? ensemble.members.find((member) => member.id === myId));
   if (values.autopurgeSnapRetainCount < 3)
     reading.warn(main.get("autopurge.snapRetainCount"), "raised to the minimum of 3");
+  checkSecurity(reading, mode === "quorum");
+  const authSchemes = readAuthSchemes(reading, main);
   reading.throwIfInvalid();
   const config: MemberConfig = {
     ...values,
@@ -123,6 +130,11 @@ export function readMemberConfig(files: MemberFiles): MemberReading {
     self,
     role,
     clientAddress,
+    secureClientAddress:
+      values.secureClientPort === 0
+        ? undefined
+        : { host: bindHost(values.secureClientPortAddress), port: values.secureClientPort },
+    authSchemes,
     dataLogDir: values.dataLogDir ?? values.dataDir,
     minSessionTimeout,
     maxSessionTimeout,
@@ -210,6 +222,10 @@ function checkEnsemble(reading: Reading, ensemble: Ensemble, mode: MemberConfig[
     reading.warn(undefined, `${voting} voting members tolerate no more failures than ${voting - 1}`);
 }
 
+function bindHost(address: string | undefined): string {
+  return address?.replace(/^\[(.*)\]$/, "$1") ?? "0.0.0.0";
+}
+
 function readClientAddress(reading: Reading, self: Member | undefined): Address | undefined {
   const { clientPort, clientPortAddress } = reading.values;
   reading.expect(
@@ -217,8 +233,7 @@ function readClientAddress(reading: Reading, self: Member | undefined): Address 
     ["clientPortAddress"],
     "requires clientPort to be set",
   );
-  const host = clientPortAddress?.replace(/^\[(.*)\]$/, "$1") ?? "0.0.0.0";
-  const own = clientPort === 0 ? undefined : { host, port: clientPort };
+  const own = clientPort === 0 ? undefined : { host: bindHost(clientPortAddress), port: clientPort };
   const named = self?.clientAddress;
   if (own === undefined || named === undefined) return named ?? own;
   const same = own.port === named.port && (isWildcardAddress(own.host) || own.host === named.host);

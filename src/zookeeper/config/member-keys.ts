@@ -1,20 +1,8 @@
-import {
-  configKey,
-  double,
-  int,
-  list,
-  long,
-  oneOf,
-  password,
-  required,
-  string,
-  type ConfigKey,
-  type KeyOptions,
-} from "../../lib/config/key.ts";
+import { configKey, double, int, list, long, oneOf, required, string } from "../../lib/config/key.ts";
+import { anyRadix, lenient, orDefault, strict } from "./key-types.ts";
+import { securityFileKeys, securityPropertyKeys } from "./security-keys.ts";
 
 const noAdmin = "the AdminServer is not implemented yet";
-const noTls = "TLS is not supported yet";
-const noSasl = "SASL is not supported yet";
 const onlyJvm = "it applies only to a JVM";
 export const PROMETHEUS_PROVIDER = "org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider";
 const BUILT_IN_PROVIDERS = [
@@ -23,64 +11,6 @@ const BUILT_IN_PROVIDERS = [
 ] as const;
 const oneLoop = "a single event loop replaces these threads";
 const noDelay = "TCP_NODELAY is always enabled";
-
-/**
- * A boolean parsed like Java's Boolean.parseBoolean: anything but `true` is false. For yes/no keys, an unknown value
- * means the default. Unknown values produce a warning.
- */
-function lenient(fallback: boolean, facts: KeyOptions, yes: "true" | "yes" = "true"): ConfigKey<boolean> {
-  const no = yes === "true" ? "false" : "no";
-  return configKey<boolean, boolean>(
-    "boolean",
-    fallback,
-    `${yes} or ${no}`,
-    (text) => {
-      const given = yes === "yes" ? text : text.toLowerCase();
-      const known = given === yes || given === no;
-      const value = given === yes || (!known && yes === "yes" && fallback);
-      const [meant, other] = value ? [yes, no] : [no, yes];
-      return {
-        value,
-        text: meant,
-        ...(known ? {} : { warning: `treated as ${meant}, like any value other than ${other}` }),
-      };
-    },
-    (value) => (value ? yes : no),
-    facts,
-  );
-}
-
-/** `true` or `false`, case-insensitive. Anything else is an error, as in Apache ZooKeeper. */
-function strict(fallback: boolean, facts: KeyOptions): ConfigKey<boolean> {
-  const spec = oneOf(["true", "false"], fallback ? "true" : "false", { ...facts, ignoreCase: true });
-  const parse = (text: string): { value: boolean; text: string } | undefined => {
-    const setting = spec.parse(text);
-    return setting === undefined ? undefined : { value: setting.value === "true", text: setting.text };
-  };
-  return configKey<boolean, boolean>("boolean", fallback, "true or false", parse, String, facts);
-}
-
-/** A number that Apache ZooKeeper replaces with the default if it is malformed. Here that produces a warning. */
-function orDefault<T>(spec: ConfigKey<T>): ConfigKey<T> {
-  const { value, text } = spec.default ?? { value: undefined as T, text: "" };
-  const warning = `not a decimal number, so the default${text === "" ? "" : ` ${text}`} is used`;
-  return { ...spec, parse: (given) => (/^\s*[+-]?\d+\s*$/.test(given) ? spec.parse(given) : { value, text, warning }) };
-}
-
-/** Like `orDefault`, for a number read by Java's Integer.getInteger: 0x10 and #10 are hexadecimal, and 010 is octal. */
-function anyRadix<T>(spec: ConfigKey<T>): ConfigKey<T> {
-  const decimal = orDefault(spec);
-  return {
-    ...spec,
-    parse: (given) => {
-      const [, sign = "", hex, octal] = /^([+-]?)(?:(?:0x|#)([\da-f]{1,16})|0([0-7]{1,22}))$/i.exec(given.trim()) ?? [];
-      if (hex !== undefined) return spec.parse(`${sign}${BigInt(`0x${hex}`)}`);
-      if (octal === undefined) return decimal.parse(given);
-      const setting = spec.parse(`${sign}${BigInt(`0o${octal}`)}`);
-      return setting && { ...setting, warning: `a leading 0 makes this an octal number, ${setting.text}` };
-    },
-  };
-}
 
 /**
  * Keys that Apache's config parser handles itself. Source: server/quorum/QuorumPeerConfig.java at release-3.5.9. See
@@ -103,8 +33,6 @@ const fileKeys = {
     doc: "Port for client connections; 0 means none, unless this member's server line sets one",
   }),
   clientPortAddress: string(null, { doc: "Address to listen on for clients; all addresses if unset" }),
-  secureClientPort: int(0, { min: 0, max: 65_535, doc: "Port for TLS client connections", refused: noTls }),
-  secureClientPortAddress: string(null, { doc: "Address to listen on for TLS clients", noEffect: noTls }),
   tickTime: int(3000, {
     importance: "high",
     min: 1,
@@ -162,48 +90,6 @@ const fileKeys = {
   reconfigEnabled: strict(false, {
     doc: "Whether the ensemble's membership can be changed at runtime",
     noEffect: "dynamic reconfiguration is not supported",
-  }),
-  sslQuorum: lenient(false, { doc: "Whether members connect to each other over TLS", refused: noTls }),
-  portUnification: lenient(false, {
-    doc: "Whether members accept both TLS and plaintext from each other",
-    noEffect: noTls,
-  }),
-  sslQuorumReloadCertFiles: lenient(false, {
-    importance: "low",
-    doc: "Whether certificate files are reloaded when they change",
-    noEffect: noTls,
-  }),
-  "quorum.auth.enableSasl": lenient(false, {
-    doc: "Whether members authenticate each other with SASL",
-    refused: noSasl,
-  }),
-  "quorum.auth.serverRequireSasl": lenient(false, {
-    doc: "Whether a member accepts only authenticated peers",
-    refused: noSasl,
-  }),
-  "quorum.auth.learnerRequireSasl": lenient(false, {
-    doc: "Whether a member must authenticate when it connects to a peer",
-    refused: noSasl,
-  }),
-  "quorum.auth.learner.saslLoginContext": string("QuorumLearner", {
-    importance: "low",
-    doc: "JAAS section for outgoing quorum connections",
-    noEffect: noSasl,
-  }),
-  "quorum.auth.server.saslLoginContext": string("QuorumServer", {
-    importance: "low",
-    doc: "JAAS section for incoming quorum connections",
-    noEffect: noSasl,
-  }),
-  "quorum.auth.kerberos.servicePrincipal": string("zkquorum/localhost", {
-    importance: "low",
-    doc: "Kerberos service principal of the members",
-    noEffect: noSasl,
-  }),
-  "quorum.cnxn.threads.size": int(20, {
-    importance: "low",
-    doc: "Threads for authenticating quorum connections",
-    noEffect: noSasl,
   }),
 };
 
@@ -265,45 +151,6 @@ export const propertyKeys = {
     noEffect: "observers always write to disk",
   }),
   skipACL: lenient(false, { doc: "Whether ACL checks are skipped" }, "yes"),
-  "DigestAuthenticationProvider.superDigest": string(null, { doc: "The superuser, as name:digest" }),
-  superUser: string(null, { importance: "low", doc: "SASL name of the superuser", noEffect: noSasl }),
-  letAnySaslUserDoX: string(null, {
-    importance: "low",
-    doc: "Whether SASL users may name other users in ACLs",
-    noEffect: noSasl,
-  }),
-  "X509AuthenticationProvider.superUser": string(null, {
-    importance: "low",
-    doc: "Certificate principal of the superuser",
-    noEffect: noTls,
-  }),
-  "SASLAuthenticationProvider.superPassword": password({
-    importance: "low",
-    doc: "SASL password of the user super",
-    noEffect: noSasl,
-  }),
-  allowSaslFailedClients: lenient(false, {
-    importance: "low",
-    doc: "Whether clients stay connected after failed SASL authentication",
-    noEffect: noSasl,
-  }),
-  sessionRequireClientSASLAuth: lenient(false, { doc: "Whether clients must authenticate with SASL", refused: noSasl }),
-  "sasl.serverconfig": string("Server", { importance: "low", doc: "JAAS section of the server", noEffect: noSasl }),
-  "kerberos.removeHostFromPrincipal": lenient(false, {
-    importance: "low",
-    doc: "Whether the host is removed from a Kerberos principal",
-    noEffect: noSasl,
-  }),
-  "kerberos.removeRealmFromPrincipal": lenient(false, {
-    importance: "low",
-    doc: "Whether the realm is removed from a Kerberos principal",
-    noEffect: noSasl,
-  }),
-  "security.auth_to_local": string("DEFAULT", {
-    importance: "low",
-    doc: "Rules that map Kerberos principals to user names",
-    noEffect: noSasl,
-  }),
   extendedTypesEnabled: lenient(false, { doc: "Whether TTL znodes are enabled" }),
   emulate353TTLNodes: lenient(false, {
     importance: "low",
@@ -371,10 +218,6 @@ export const propertyKeys = {
       noEffect: oneLoop,
     }),
   ),
-  "client.portUnification": lenient(false, {
-    doc: "Whether the client port accepts both TLS and plaintext",
-    noEffect: noTls,
-  }),
   "jute.maxbuffer.extrasize": anyRadix(
     int(null, {
       importance: "low",
@@ -415,6 +258,9 @@ const metricsKeys = {
  * can be set in the file.
  */
 export const commandLineKeys = {
+  "java.security.auth.login.config": string(null, {
+    doc: "JAAS file with the SASL passwords; Apache ZooKeeper reads it only from -Djava.security.auth.login.config",
+  }),
   "jute.maxbuffer": anyRadix(
     int(0xf_ffff, {
       importance: "high",
@@ -455,120 +301,14 @@ export const commandLineKeys = {
   }),
 };
 
-export const tlsKeys = {
-  "ssl.protocol": string("TLSv1.2", { importance: "low", doc: "TLS protocol for client connections", noEffect: noTls }),
-  "ssl.enabledProtocols": list(null, {
-    importance: "low",
-    doc: "TLS protocols enabled for client connections",
-    noEffect: noTls,
-  }),
-  "ssl.ciphersuites": list(null, {
-    importance: "low",
-    doc: "Cipher suites enabled for client connections",
-    noEffect: noTls,
-  }),
-  "ssl.keyStore.location": string(null, { doc: "Key store for client connections", noEffect: noTls }),
-  "ssl.keyStore.password": password({ doc: "Password of the client key store", noEffect: noTls }),
-  "ssl.keyStore.type": string(null, { importance: "low", doc: "Format of the client key store", noEffect: noTls }),
-  "ssl.trustStore.location": string(null, {
-    doc: "Trust store for client connections",
-    noEffect: noTls,
-  }),
-  "ssl.trustStore.password": password({ doc: "Password of the client trust store", noEffect: noTls }),
-  "ssl.trustStore.type": string(null, { importance: "low", doc: "Format of the client trust store", noEffect: noTls }),
-  "ssl.hostnameVerification": lenient(true, {
-    importance: "low",
-    doc: "Whether a client's certificate must match its host name",
-    noEffect: noTls,
-  }),
-  "ssl.crl": lenient(false, {
-    importance: "low",
-    doc: "Whether client certificates are checked against revocation lists",
-    noEffect: noTls,
-  }),
-  "ssl.ocsp": lenient(false, {
-    importance: "low",
-    doc: "Whether client certificates are checked with OCSP",
-    noEffect: noTls,
-  }),
-  "ssl.clientAuth": string("need", {
-    importance: "low",
-    doc: "Whether clients must present a certificate",
-    noEffect: noTls,
-  }),
-  "ssl.handshakeDetectionTimeoutMillis": int(5000, {
-    importance: "low",
-    doc: "Time in ms that a unified client port waits for the first byte",
-    noEffect: noTls,
-  }),
-  "ssl.authProvider": string("x509", {
-    importance: "low",
-    doc: "Authentication scheme for clients with certificates",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.protocol": string("TLSv1.2", {
-    importance: "low",
-    doc: "TLS protocol for quorum connections",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.enabledProtocols": list(null, {
-    importance: "low",
-    doc: "TLS protocols enabled for quorum connections",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.ciphersuites": list(null, {
-    importance: "low",
-    doc: "Cipher suites enabled for quorum connections",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.keyStore.location": string(null, {
-    doc: "Key store for quorum connections",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.keyStore.password": password({ doc: "Password of the quorum key store", noEffect: noTls }),
-  "ssl.quorum.keyStore.type": string(null, {
-    importance: "low",
-    doc: "Format of the quorum key store",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.trustStore.location": string(null, {
-    doc: "Trust store for quorum connections",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.trustStore.password": password({ doc: "Password of the quorum trust store", noEffect: noTls }),
-  "ssl.quorum.trustStore.type": string(null, {
-    importance: "low",
-    doc: "Format of the quorum trust store",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.hostnameVerification": lenient(true, {
-    importance: "low",
-    doc: "Whether a member's certificate must match its host name",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.crl": lenient(false, {
-    importance: "low",
-    doc: "Whether members' certificates are checked against revocation lists",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.ocsp": lenient(false, {
-    importance: "low",
-    doc: "Whether members' certificates are checked with OCSP",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.clientAuth": string("need", {
-    importance: "low",
-    doc: "Whether members must present a certificate",
-    noEffect: noTls,
-  }),
-  "ssl.quorum.handshakeDetectionTimeoutMillis": int(5000, {
-    importance: "low",
-    doc: "Time in ms that a unified quorum port waits for the first byte",
-    noEffect: noTls,
-  }),
-};
-
 /** Every key of a ZooKeeper 3.5.9 config file. docs/config.md is generated from this table. */
-export const memberKeys = { ...fileKeys, ...propertyKeys, ...metricsKeys, ...commandLineKeys, ...tlsKeys };
+export const memberKeys = {
+  ...fileKeys,
+  ...propertyKeys,
+  ...metricsKeys,
+  ...commandLineKeys,
+  ...securityFileKeys,
+  ...securityPropertyKeys,
+};
 
 export type MemberKey = keyof typeof memberKeys;

@@ -11,6 +11,8 @@ import { zxid, type Zxid } from "../protocol/ids.ts";
 import { Elector } from "../quorum/election/elector.ts";
 import type { Vote } from "../quorum/election/notification.ts";
 import type { History } from "../quorum/zab/history.ts";
+import { loadMemberSecurity } from "../security/member-security.ts";
+import { QuorumNetwork, type QuorumSecurity } from "../security/quorum-network.ts";
 import { EpochFiles } from "../store/epochs.ts";
 import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
 import { LeaderTerm } from "./leader-term.ts";
@@ -46,6 +48,8 @@ export interface MemberStatus {
  */
 export class QuorumMember {
   readonly #host: Host;
+  /** For leading and following: its network secures the quorum port. */
+  readonly #quorumHost: Host;
   readonly #config: MemberConfig;
   readonly #self: Member;
   readonly #data: MemberData;
@@ -63,9 +67,17 @@ export class QuorumMember {
   #endBackoff: (() => void) | undefined;
   #closed = false;
 
-  private constructor(host: Host, config: MemberConfig, data: MemberData, server: ClientServer, epochs: EpochFiles) {
+  private constructor(
+    host: Host,
+    config: MemberConfig,
+    data: MemberData,
+    server: ClientServer,
+    epochs: EpochFiles,
+    security: QuorumSecurity | undefined,
+  ) {
     const { ensemble } = config;
     this.#host = host;
+    this.#quorumHost = security === undefined ? host : { ...host, net: new QuorumNetwork(host, security) };
     this.#config = config;
     this.#self = must(config.self, "server.N entry for this member");
     this.#data = data;
@@ -79,6 +91,7 @@ export class QuorumMember {
       connectTimeoutMs: config.cnxTimeout,
       handshakeTimeoutMs: config.tickTime * config.syncLimit,
       bindTries: config.electionPortBindRetry,
+      secured: security && ((greeting) => new QuorumNetwork(host, security, greeting)),
     });
     this.#monitor = new QuorumMonitor(host, {
       self: this.#self,
@@ -97,7 +110,8 @@ export class QuorumMember {
    */
   static async start(host: Host, config: MemberConfig): Promise<QuorumMember> {
     assert(config.mode === "quorum", "QuorumMember requires a quorum config");
-    const server = new ClientServer(host, config);
+    const security = await loadMemberSecurity(host, config);
+    const server = new ClientServer(host, config, security);
     const data = await MemberData.open(host, config, server);
     let member: QuorumMember | undefined;
     try {
@@ -108,6 +122,7 @@ export class QuorumMember {
         data,
         server,
         await EpochFiles.load(host.disk, snapshotDirectory, tree.lastZxid),
+        security.quorum,
       );
       await member.#start();
       return member;
@@ -140,7 +155,7 @@ export class QuorumMember {
 
   /** Why the member is not ready for clients; undefined if it is serving as part of a quorum. */
   get unready(): string | undefined {
-    if (this.#config.clientAddress === undefined) return NO_CLIENT_PORT;
+    if ((this.#config.clientAddress ?? this.#config.secureClientAddress) === undefined) return NO_CLIENT_PORT;
     return this.#server.role === undefined ? "it has no quorum, or is still syncing with the leader" : undefined;
   }
 
@@ -158,9 +173,8 @@ export class QuorumMember {
   }
 
   async #start(): Promise<void> {
-    const { clientAddress } = this.#config;
     this.#writeConfig();
-    if (clientAddress !== undefined) await this.#server.listen(clientAddress);
+    await this.#server.listen();
     await this.#elector.listen();
     this.#data.startAutopurge();
     this.#host.log.info("Started ensemble member", {
@@ -203,7 +217,7 @@ export class QuorumMember {
   async #lead(): Promise<void> {
     const { ensemble, quorumListenOnAllIPs, snapshotSizeFactor, forceSnapshotSync, leaderMaxConcurrentSnapshots } =
       this.#config;
-    const term = new LeaderTerm(this.#host, {
+    const term = new LeaderTerm(this.#quorumHost, {
       server: this.#server,
       history: this.#history,
       leader: {
@@ -229,7 +243,7 @@ export class QuorumMember {
       this.#host.log.warn("Elected leader has no server.N entry in this member's config", { leader: leaderId });
       return;
     }
-    const term = new LearnerTerm(this.#host, {
+    const term = new LearnerTerm(this.#quorumHost, {
       server: this.#server,
       history: this.#history,
       learner: {

@@ -1,27 +1,29 @@
 import type { Host } from "../../host/host.ts";
 import type { Logger } from "../../host/log.ts";
-import type { Connection, Listener } from "../../host/net.ts";
+import type { Connection, Listener, ListenOptions } from "../../host/net.ts";
 import { listenWithRetry } from "../../host/listen-with-retry.ts";
 import { RequestBudget } from "../../host/request-budget.ts";
+import { must } from "../../lib/assert.ts";
 import { errorCode } from "../../lib/error.ts";
 import { TaskGroup } from "../../lib/task-group.ts";
 import { juteLimits } from "../jute/limits.ts";
 import { INVALID_SESSION, isPasswordOf, sessionPassword, type ConnectRequest } from "../protocol/connect.ts";
 import { ErrorCode } from "../protocol/errors.ts";
-import { NO_SESSION, NO_ZXID, toHex, ZXID_ZERO, type SessionId } from "../protocol/ids.ts";
+import { NO_SESSION, NO_ZXID, toHex, type SessionId } from "../protocol/ids.ts";
 import { OpCode, Perms } from "../protocol/op-codes.ts";
-import { authPacket, saslToken } from "../protocol/records.ts";
-import { BUILT_IN_PROVIDERS, permits, type AclPolicy } from "../tree/acl.ts";
+import { Handshakes } from "../security/handshakes.ts";
+import type { MemberSecurity } from "../security/member-security.ts";
+import { permits, type AclPolicy } from "../tree/acl.ts";
 import { clientOperation, createSessionOperation } from "../tree/operations.ts";
 import type { QuotaNumbers } from "../tree/quota.ts";
 import type { TreeListener } from "../tree/tree.ts";
 import type { WatchEvent, WatcherId } from "../tree/watches.ts";
-import { authenticate } from "./authentication.ts";
+import { Authenticator } from "./authentication.ts";
 import { ClientConnection, Hold, type ConnectionListener } from "./connection.ts";
 import { ExpiryQueue } from "./expiry-queue.ts";
 import { runCommand, type ServerView } from "./four-letter-words.ts";
 import { ClientRequest, RequestPipeline } from "./pipeline.ts";
-import { beginReply, connectReply, finishReply, notification, plainReply } from "./replies.ts";
+import { connectReply, notification, plainReply } from "./replies.ts";
 import type { Role } from "./role.ts";
 import type { ServerConfig } from "./server-config.ts";
 import { ServerStats } from "./stats.ts";
@@ -59,19 +61,25 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   readonly #connectionsByHost = new Map<string, number>();
   readonly #idle: ExpiryQueue<ClientConnection>;
   readonly #idleTicker: Ticker;
-  #listener: Listener | undefined;
+  readonly #clientTls: MemberSecurity["clientTls"];
+  readonly #authenticator: Authenticator;
+  readonly #handshakes: Handshakes;
+  readonly #listeners: Listener[] = [];
   #serving: Serving | undefined;
   #lastConnectionId = 0;
   /** The last watch event and its encoded frame, cached because one event goes to many watchers. */
   #lastEvent: WatchEvent | undefined;
   #lastNotification: Buffer[] = [];
 
-  constructor(host: Host, config: ServerConfig) {
+  constructor(host: Host, config: ServerConfig, security: MemberSecurity) {
     this.host = host;
     this.config = config;
     this.startedAt = host.clock.monotonicMs();
     this.#log = host.log.child("zookeeper-server");
-    this.policy = { skipAcl: config.skipACL, providers: BUILT_IN_PROVIDERS };
+    this.#clientTls = security.clientTls;
+    this.#authenticator = new Authenticator(host, config, security);
+    this.#handshakes = new Handshakes(host);
+    this.policy = this.#authenticator.policy;
     this.#tasks = new TaskGroup((error) => host.fail(error));
     this.#budget = new RequestBudget(host, { bytesMax: REQUEST_BYTES_MAX, stallMsMax: config.maxSessionTimeout });
     this.#idle = new ExpiryQueue(config.nioSessionlessCnxnTimeout);
@@ -80,9 +88,9 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     });
   }
 
-  /** The client port; undefined before `listen`. */
+  /** The client port, or else the secure one; undefined before `listen`. */
   get port(): number | undefined {
-    return this.#listener?.port;
+    return this.#listeners[0]?.port;
   }
 
   get role(): Role | undefined {
@@ -102,10 +110,18 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
     return this.#idle.buckets();
   }
 
-  /** Rejects with bind errors such as EADDRINUSE. */
-  async listen(address: { readonly host: string; readonly port: number }): Promise<void> {
-    this.#listener = await listenWithRetry(this.host, address, (socket) => this.#accept(socket));
-    this.#idleTicker.start();
+  /** Opens the configured client ports. Rejects with bind errors such as EADDRINUSE. */
+  async listen(): Promise<void> {
+    const { clientAddress, secureClientAddress, clientPortUnification } = this.config;
+    const open = async (address: ListenOptions, accept: (socket: Connection) => void): Promise<void> => {
+      this.#listeners.push(await listenWithRetry(this.host, address, accept));
+      if (this.#listeners.length === 1) this.#idleTicker.start();
+    };
+    if (clientAddress !== undefined)
+      await open(clientAddress, (socket) =>
+        clientPortUnification ? this.#acceptTls(socket, true) : this.#accept(socket),
+      );
+    if (secureClientAddress !== undefined) await open(secureClientAddress, (socket) => this.#acceptTls(socket, false));
   }
 
   /** Starts accepting sessions in the given role. */
@@ -134,13 +150,26 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
 
   async close(): Promise<void> {
     this.#idleTicker.stop();
-    await this.#listener?.close();
+    for (const listener of this.#listeners) await listener.close();
+    this.#handshakes.close();
     this.stopServing();
     for (const connection of Array.from(this.#connections.values())) connection.end();
     await this.#tasks.settled();
   }
 
-  #accept(socket: Connection): void {
+  #acceptTls(socket: Connection, allowsPlaintext: boolean): void {
+    const { credentials, clientAuth } = must(this.#clientTls, "TLS settings of a port that accepts TLS");
+    const timeoutMs = this.config.nioSessionlessCnxnTimeout;
+    this.#handshakes.run(
+      socket,
+      async () =>
+        this.host.tls.accept(socket, { credentials: await credentials(), clientAuth, allowsPlaintext, timeoutMs }),
+      ({ connection, peer }) => this.#accept(connection, peer?.subject),
+    );
+  }
+
+  /** `subject` is that of the client's certificate. */
+  #accept(socket: Connection, subject?: string): void {
     const { maxClientCnxns, juteMaxbuffer, nioSessionlessCnxnTimeout } = this.config;
     const fromHost = this.#connectionsByHost.get(socket.remoteHost) ?? 0;
     if (maxClientCnxns > 0 && fromHost >= maxClientCnxns) {
@@ -160,6 +189,7 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       timeoutMs: nioSessionlessCnxnTimeout,
       budget: this.#budget,
     });
+    if (subject !== undefined) this.#authenticator.certified(connection, subject);
     this.#connections.set(connection.id, connection);
     this.#connectionsByHost.set(socket.remoteHost, fromHost + 1);
     this.active(connection);
@@ -268,14 +298,9 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
       connection.destroy();
       return;
     }
-    if (type === OpCode.auth) {
-      this.#authenticate(connection, xid, body);
-      return;
-    }
-    if (type === OpCode.sasl) {
-      this.#handleSasl(connection, xid, body);
-      return;
-    }
+    if (type === OpCode.auth) return this.#authenticator.auth(connection, xid, body);
+    if (type === OpCode.sasl) return this.#authenticator.sasl(connection, xid, body);
+    if (!this.#authenticator.admits(connection, xid)) return;
     // Drop the request: the session is closing, and the client will find out shortly.
     if (!serving.role.touch(connection.session, connection.timeoutMs)) return;
     const operation = clientOperation(type);
@@ -328,37 +353,5 @@ export class ClientServer implements ConnectionListener, ServerView, TreeListene
   #rejectSession(connection: ClientConnection): void {
     connection.send(connectReply(INVALID_SESSION, connection.sentReadOnlyFlag ? false : undefined));
     connection.end();
-  }
-
-  #authenticate(connection: ClientConnection, xid: number, body: Buffer): void {
-    const packet = authPacket.decode(body);
-    if (packet === undefined) {
-      connection.refuse("malformed auth packet");
-      return;
-    }
-    const ids = authenticate({
-      scheme: packet.scheme,
-      auth: packet.auth,
-      remoteHost: connection.remoteHost,
-      superDigest: this.config.DigestAuthenticationProviderSuperDigest,
-    });
-    if (typeof ids === "number") {
-      connection.send(plainReply(xid, ZXID_ZERO, ids));
-      connection.end();
-      return;
-    }
-    for (const id of ids) connection.addId(id);
-    connection.send(plainReply(xid, ZXID_ZERO, ErrorCode.ok));
-  }
-
-  /** Like Apache's server without a SASL login, responds with no token, which the client treats as a refusal. */
-  #handleSasl(connection: ClientConnection, xid: number, body: Buffer): void {
-    if (saslToken.decode(body) === undefined) {
-      connection.refuse("malformed SASL token");
-      return;
-    }
-    const writer = beginReply(xid, ZXID_ZERO);
-    saslToken.write(writer, { token: null });
-    connection.send(finishReply(writer, ErrorCode.ok));
   }
 }

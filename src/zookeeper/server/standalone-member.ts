@@ -4,6 +4,7 @@ import { assert } from "../../lib/assert.ts";
 import type { Family } from "../../lib/metrics.ts";
 import type { MemberConfig } from "../config/member-config.ts";
 import { toHex } from "../protocol/ids.ts";
+import { loadMemberSecurity } from "../security/member-security.ts";
 import { announceServing, NO_CLIENT_PORT } from "./client-port.ts";
 import { LocalCommitter } from "./local-committer.ts";
 import { MemberData } from "./member-data.ts";
@@ -33,7 +34,7 @@ export class StandaloneMember {
    */
   static async start(host: Host, config: MemberConfig): Promise<StandaloneMember> {
     assert(config.mode === "standalone", "StandaloneMember requires a standalone config");
-    const server = new ClientServer(host, config);
+    const server = new ClientServer(host, config, await loadMemberSecurity(host, config));
     const data = await MemberData.open(host, config, server);
     const member = new StandaloneMember(host, data, server);
     try {
@@ -86,7 +87,7 @@ export class StandaloneMember {
         mntrValues: () => ({}),
       }),
     );
-    if (config.clientAddress !== undefined) await this.#server.listen(config.clientAddress);
+    await this.#server.listen();
     announceServing(host.log, this.#noPort, this.#server.port, { mode: "standalone" });
     this.#data.startAutopurge();
   }

@@ -1,5 +1,6 @@
 import type { Host } from "../../../host/host.ts";
 import type { Family } from "../../../lib/metrics.ts";
+import type { ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
@@ -36,6 +37,7 @@ export interface BrokerOptions {
   readonly tailBytesMax?: number | undefined;
   /** Without one, every request is allowed. */
   readonly authorizer?: Authorizer | undefined;
+  readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
   /** Aborting it rejects a startup that is waiting for ZooKeeper. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -60,7 +62,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const { host, signal } = options;
   const log = host.log.child("broker");
 
-  const connection = connectToZooKeeper(host, options.config);
+  const connection = connectToZooKeeper(host, options.config, options.zookeeperSecurity);
   shutdown.add(() => connection.close());
   const abort = (): void => void connection.client.close();
   signal?.addEventListener("abort", abort);

@@ -3,8 +3,10 @@ import type { Host } from "../../../host/host.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import { ZooKeeperClient } from "../../../zookeeper/client/client.ts";
+import { hasIdentity, type ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import { createPersistentPaths } from "../../znodes/operations.ts";
+import { secureAcl } from "../../znodes/security.ts";
 import { throwIfSessionLost, ZooKeeperSession } from "../../znodes/zookeeper-session.ts";
 
 /** Short enough to tell an operator soon why the broker is not serving, longer than a whole cluster takes to start. */
@@ -20,11 +22,23 @@ export interface ZooKeeperConnection {
 }
 
 /** Starts connecting to ZooKeeper, without waiting. */
-export function connectToZooKeeper(host: Host, config: BrokerConfig): ZooKeeperConnection {
+export function connectToZooKeeper(
+  host: Host,
+  config: BrokerConfig,
+  security: ZooKeeperSecurity = {},
+): ZooKeeperConnection {
+  if (config.zookeeperSetAcl && !hasIdentity(security))
+    throw new OperationalError(
+      "ERR_CONFIG",
+      "zookeeper.set.acl=true, but this broker does not authenticate to ZooKeeper: set zookeeper.ssl.client.enable " +
+        "and zookeeper.ssl.keystore.location, or name a JAAS file with a Client section in KAFKA_OPTS",
+    );
   const client = new ZooKeeperClient(host, {
     connect: config.zookeeperConnect,
     sessionTimeoutMs: config.zookeeperSessionTimeoutMs,
     requestsInFlightMax: config.zookeeperMaxInFlightRequests,
+    security,
+    aclFor: config.zookeeperSetAcl ? secureAcl : undefined,
   });
   const tasks = new TaskGroup((error) => host.fail(error));
   const outage = reportOutages(host, config, client);
@@ -47,6 +61,15 @@ export function connectToZooKeeper(host: Host, config: BrokerConfig): ZooKeeperC
 
 /** Waits for a session, then creates the chroot and Kafka's persistent paths if they are missing. */
 export async function openSession(config: BrokerConfig, client: ZooKeeperClient): Promise<ZooKeeperSession> {
+  try {
+    return await prepareSession(config, client);
+  } catch (cause) {
+    if (client.state !== "authFailed") throw cause;
+    throw new OperationalError("ERR_AUTHENTICATION", `ZooKeeper refused this broker: ${client.failures}`, { cause });
+  }
+}
+
+async function prepareSession(config: BrokerConfig, client: ZooKeeperClient): Promise<ZooKeeperSession> {
   // Apache Kafka would exit after zookeeper.connection.timeout.ms.
   if (!(await client.whenConnected()))
     throw new OperationalError(

@@ -1,8 +1,8 @@
 import { parseAddress } from "../../../lib/address.ts";
-import { boolean, int, long, password, required, list, string } from "../../../lib/config/key.ts";
+import { boolean, int, long, required, string } from "../../../lib/config/key.ts";
+import { zookeeperTlsKeys } from "../../../zookeeper/client/tls-keys.ts";
 
 const notYet = "not implemented yet";
-const zookeeperTls = "TLS connections to ZooKeeper are not supported yet";
 const oneLoop = "a single event loop does this work";
 const noSocketBuffers = "sockets use the operating system's default buffer sizes";
 
@@ -39,72 +39,13 @@ export const serverKeys = {
   "zookeeper.set.acl": boolean(false, {
     importance: "high",
     doc: "Whether znodes are created with ACLs that let only brokers change them",
-    refused: "it requires ZooKeeper authentication, which is not supported yet",
   }),
   "zookeeper.max.in.flight.requests": int(10, {
     importance: "high",
     min: 1,
     doc: "Maximum number of outstanding requests to ZooKeeper",
   }),
-  "zookeeper.ssl.client.enable": boolean(false, {
-    doc: "Whether connections to ZooKeeper use TLS",
-    refused: zookeeperTls,
-  }),
-  "zookeeper.clientCnxnSocket": string(null, {
-    doc: "Java class that implements the ZooKeeper client's socket",
-    noEffect: "Java classes can't be loaded",
-  }),
-  "zookeeper.ssl.keystore.location": string(null, {
-    doc: "Key store file with this broker's certificate for ZooKeeper",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.keystore.password": password({
-    doc: "Password of the key store for ZooKeeper",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.keystore.type": string(null, { doc: "Format of the key store for ZooKeeper", noEffect: zookeeperTls }),
-  "zookeeper.ssl.truststore.location": string(null, {
-    doc: "Trust store file for verifying ZooKeeper's certificates",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.truststore.password": password({
-    doc: "Password of the trust store for ZooKeeper",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.truststore.type": string(null, {
-    doc: "Format of the trust store for ZooKeeper",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.protocol": string("TLSv1.2", {
-    importance: "low",
-    doc: "TLS protocol version for ZooKeeper connections",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.enabled.protocols": list(null, {
-    importance: "low",
-    doc: "Allowed TLS protocol versions for ZooKeeper connections",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.cipher.suites": list(null, {
-    importance: "low",
-    doc: "Allowed TLS cipher suites for ZooKeeper connections",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.endpoint.identification.algorithm": string("HTTPS", {
-    importance: "low",
-    doc: "Host name verification of ZooKeeper's certificate: HTTPS enables it, an empty value disables it",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.crl.enable": boolean(false, {
-    importance: "low",
-    doc: "Whether ZooKeeper's certificates are checked against revocation lists",
-    noEffect: zookeeperTls,
-  }),
-  "zookeeper.ssl.ocsp.enable": boolean(false, {
-    importance: "low",
-    doc: "Whether ZooKeeper's certificates are checked for revocation with OCSP",
-    noEffect: zookeeperTls,
-  }),
+  ...zookeeperTlsKeys,
 
   "broker.id.generation.enable": boolean(true, {
     doc: "Whether a broker without a broker.id generates one through ZooKeeper",

@@ -1,12 +1,13 @@
 import type { Timer } from "../../../host/clock.ts";
 import { Condition } from "../../../host/condition.ts";
 import type { Host } from "../../../host/host.ts";
-import type { Connection, Listener } from "../../../host/net.ts";
+import type { Connection, Listener, Network } from "../../../host/net.ts";
 import { listenWithRetry } from "../../../host/listen-with-retry.ts";
 import { toError } from "../../../lib/error.ts";
 import { FrameDecoder } from "../../../lib/frames.ts";
 import { TaskGroup } from "../../../lib/task-group.ts";
 import type { Address } from "../../config/ensemble.ts";
+import type { Greeting } from "../../security/quorum-network.ts";
 import { decodeInitialMessage, encodeInitialMessage, FRAME_BYTES_MAX, type InitialMessage } from "./notification.ts";
 
 /**
@@ -32,6 +33,8 @@ export interface ConnectionsOptions {
   readonly handshakeTimeoutMs: number;
   /** The number of attempts to bind the port; 0 means unlimited. */
   readonly bindTries: number;
+  /** Returns the network to use instead of the host's, if members authenticate each other. */
+  readonly secured?: ((greeting: Greeting) => Network & { readonly sendsGreeting: boolean }) | undefined;
   /** Receives a message without its length prefix. The buffer is only valid during the call. */
   readonly onMessage: (from: number, message: Buffer) => void;
 }
@@ -70,7 +73,8 @@ interface Link {
 
 export class Connections {
   readonly #options: ConnectionsOptions;
-  readonly #initialMessage: Buffer;
+  /** Undefined if the network sends it. */
+  readonly #initialMessage: Buffer | undefined;
   readonly #peers = new Map<number, Peer>();
   readonly #unidentified = new Set<Link>();
   readonly #dials: TaskGroup;
@@ -80,8 +84,10 @@ export class Connections {
   #closed = false;
 
   constructor(options: ConnectionsOptions) {
-    this.#options = options;
-    this.#initialMessage = encodeInitialMessage(options.id, options.address);
+    const own = encodeInitialMessage(options.id, options.address);
+    const net = options.secured?.({ own, endsWithin: (bytes) => decodeInitialMessage(bytes).kind !== "incomplete" });
+    this.#options = net === undefined ? options : { ...options, host: { ...options.host, net } };
+    this.#initialMessage = net?.sendsGreeting === true ? undefined : own;
     this.#dials = new TaskGroup((error) => options.host.fail(error));
   }
 
@@ -209,11 +215,11 @@ export class Connections {
       connection.destroy();
     } else if (peer.id > this.#options.id) {
       connection.start({ data: () => undefined, close: () => undefined });
-      connection.write(this.#initialMessage);
+      if (this.#initialMessage !== undefined) connection.write(this.#initialMessage);
       connection.end();
     } else {
       const link = this.#link(connection);
-      connection.write(this.#initialMessage);
+      if (this.#initialMessage !== undefined) connection.write(this.#initialMessage);
       this.#adopt(peer, link);
     }
   }

@@ -3,7 +3,7 @@ import type { Host } from "../../../host/host.ts";
 import { assert, must } from "../../../lib/assert.ts";
 import { OperationalError } from "../../../lib/error.ts";
 import { formatEnsemble, type Address, type Ensemble } from "../../config/ensemble.ts";
-import { Connections } from "./connections.ts";
+import { Connections, type ConnectionsOptions } from "./connections.ts";
 import { Election, type Candidacy, type DecidedState } from "./election.ts";
 import { electorateOf } from "./electorate.ts";
 import { decodeNotification, encodeNotification, type PeerState, type Vote } from "./notification.ts";
@@ -21,6 +21,7 @@ export interface ElectorOptions {
   readonly handshakeTimeoutMs: number;
   /** The config key electionPortBindRetry. */
   readonly bindTries: number;
+  readonly secured?: ConnectionsOptions["secured"];
   /** Called during an election when a peer sends a config with a higher version, as text for `readEnsemble`. */
   readonly onNewerConfig?: (text: string) => void;
 }
@@ -78,6 +79,7 @@ export class Elector {
       connectTimeoutMs: options.connectTimeoutMs,
       handshakeTimeoutMs: options.handshakeTimeoutMs,
       bindTries: options.bindTries,
+      secured: options.secured,
       onMessage: (from, message) => this.#received(from, message),
     });
   }

@@ -1,4 +1,4 @@
-import type { Connection, ConnectionHandlers } from "../net.ts";
+import type { Connection, ConnectionHandlers } from "./net.ts";
 
 /** A connection whose first bytes are read by a handshake. `start` then delivers the rest. */
 export class HeldConnection implements Connection {
@@ -60,6 +60,11 @@ export class HeldConnection implements Connection {
     const bytes = await this.peek(length);
     this.#held = this.#held.subarray(length);
     return bytes;
+  }
+
+  /** Makes bytes that were taken the next to be read. */
+  putBack(bytes: Buffer): void {
+    this.#held = Buffer.concat([bytes, this.#held]);
   }
 
   /** Makes `peek` and `take` reject instead of waiting. */

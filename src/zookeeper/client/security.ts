@@ -1,0 +1,116 @@
+import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
+import type { Host } from "../../host/host.ts";
+import type { Connection, ConnectOptions } from "../../host/net.ts";
+import type { TlsCredentials } from "../../host/tls.ts";
+import type { ConfigValues } from "../../lib/config/key.ts";
+import { ConfigReading } from "../../lib/config/read.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { loadJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
+import { systemProperties, type Environment } from "../../lib/java-options.ts";
+import type { Properties } from "../../lib/properties.ts";
+import type { DigestLogin } from "../security/digest-md5.ts";
+import { loginIn } from "../security/logins.ts";
+import { loadCredentials } from "../security/stores.ts";
+import { zookeeperTlsKeys } from "./tls-keys.ts";
+
+/** How a client connects to members and proves who it is. */
+export interface ZooKeeperSecurity {
+  readonly tls?: { readonly credentials: TlsCredentials; readonly verifiesHostName: boolean } | undefined;
+  readonly sasl?: DigestLogin | undefined;
+}
+
+type Key = keyof typeof zookeeperTlsKeys;
+
+/** ZooKeeper's own system properties, which count where Kafka's key is not set. Source: KafkaConfig.scala. */
+const KEY_OF_PROPERTY: Readonly<Record<string, Key>> = {
+  "zookeeper.client.secure": "zookeeper.ssl.client.enable",
+  "zookeeper.ssl.keyStore.location": "zookeeper.ssl.keystore.location",
+  "zookeeper.ssl.keyStore.password": "zookeeper.ssl.keystore.password",
+  "zookeeper.ssl.trustStore.location": "zookeeper.ssl.truststore.location",
+  "zookeeper.ssl.trustStore.password": "zookeeper.ssl.truststore.password",
+  "zookeeper.ssl.protocol": "zookeeper.ssl.protocol",
+  "zookeeper.ssl.enabledProtocols": "zookeeper.ssl.enabled.protocols",
+  "zookeeper.ssl.ciphersuites": "zookeeper.ssl.cipher.suites",
+  "zookeeper.ssl.hostnameVerification": "zookeeper.ssl.endpoint.identification.algorithm",
+  "zookeeper.ssl.crl": "zookeeper.ssl.crl.enable",
+  "zookeeper.ssl.ocsp": "zookeeper.ssl.ocsp.enable",
+};
+
+/**
+ * Reads the TLS keys among `properties`, and from the JVM options in `environment` ZooKeeper's own TLS properties and
+ * the JAAS section Client. Throws a ConfigError, ERR_JAAS, ERR_TLS_STORE or ERR_TLS_SETTINGS.
+ */
+export async function loadZooKeeperSecurity(
+  host: Pick<Host, "disk" | "tls">,
+  properties: Properties,
+  environment: Environment,
+): Promise<ZooKeeperSecurity> {
+  const options = systemProperties(environment);
+  const merged = new Map(properties);
+  for (const { name, value: given, origin } of options) {
+    const key = Object.hasOwn(KEY_OF_PROPERTY, name) ? KEY_OF_PROPERTY[name] : undefined;
+    const value = name.endsWith(".hostnameVerification") && given.toLowerCase() === "false" ? "" : given;
+    if (key !== undefined && !properties.has(key)) merged.set(key, { key, value, origin, line: undefined });
+  }
+  const reading = new ConfigReading(zookeeperTlsKeys, merged, {
+    origin: "The TLS settings for ZooKeeper",
+    accepts: () => true,
+  });
+  reading.throwIfInvalid();
+  const option = (name: string): string | undefined => options.findLast((each) => each.name === name)?.value;
+  const jaas: JaasFile | undefined =
+    option("zookeeper.sasl.client")?.toLowerCase() === "false"
+      ? undefined
+      : await loadJaasFile(environment, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
+  return {
+    tls: await loadTls(host, reading.values),
+    sasl: loginIn(jaas, option("zookeeper.sasl.clientconfig") ?? "Client"),
+  };
+}
+
+async function loadTls(
+  host: Pick<Host, "disk" | "tls">,
+  values: ConfigValues<typeof zookeeperTlsKeys>,
+): Promise<ZooKeeperSecurity["tls"]> {
+  if (!values.zookeeperSslClientEnable) return undefined;
+  if (values.zookeeperSslCrlEnable || values.zookeeperSslOcspEnable)
+    throw new OperationalError(
+      "ERR_TLS_SETTINGS",
+      "certificates are not checked for revocation: remove zookeeper.ssl.crl.enable and zookeeper.ssl.ocsp.enable",
+    );
+  const credentials = await loadCredentials(host, {
+    keyStore: {
+      setting: "zookeeper.ssl.keystore.location",
+      path: values.zookeeperSslKeystoreLocation,
+      password: values.zookeeperSslKeystorePassword,
+    },
+    trustStore: {
+      setting: "zookeeper.ssl.truststore.location",
+      path: values.zookeeperSslTruststoreLocation,
+      password: values.zookeeperSslTruststorePassword,
+    },
+    protocol: values.zookeeperSslProtocol,
+    enabledProtocols: values.zookeeperSslEnabledProtocols,
+    cipherSuites: values.zookeeperSslCipherSuites,
+  });
+  return { credentials, verifiesHostName: values.zookeeperSslEndpointIdentificationAlgorithm !== "" };
+}
+
+/** Whether a member will know the client by a name that an ACL can hold. */
+export function hasIdentity({ tls, sasl }: ZooKeeperSecurity): boolean {
+  return sasl !== undefined || tls?.credentials.identity !== undefined;
+}
+
+/** Rejects like `Network.connect`, or with a TLS error. */
+export function connectToMember(
+  host: Pick<Host, "net" | "tls">,
+  options: ConnectOptions,
+  { tls }: ZooKeeperSecurity = {},
+): Promise<Connection> {
+  const connecting = host.net.connect(options);
+  if (tls === undefined) return connecting;
+  return connecting.then(async (plain) => {
+    const secured = await host.tls.connect(plain, { ...tls, serverName: options.host, timeoutMs: options.timeoutMs });
+    return secured.connection;
+  });
+}

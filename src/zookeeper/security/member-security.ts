@@ -1,0 +1,101 @@
+import { USER_FILE_BYTES_MAX } from "../../host/disk.ts";
+import type { Host } from "../../host/host.ts";
+import type { ClientAuth, TlsCredentials } from "../../host/tls.ts";
+import type { Secret } from "../../lib/config/key.ts";
+import { OperationalError } from "../../lib/error.ts";
+import { JAAS_FILE_PROPERTY, readJaasFile, type JaasFile } from "../../lib/jaas-file.ts";
+import type { MemberConfig } from "../config/member-config.ts";
+import { loginIn, passwordsIn } from "./logins.ts";
+import type { QuorumSecurity, QuorumTls } from "./quorum-network.ts";
+import { credentialSource, type TlsSettings } from "./stores.ts";
+
+/** What a member needs to authenticate clients and peers, read from the files that its config names. */
+export interface MemberSecurity {
+  readonly clientTls:
+    | { readonly credentials: () => Promise<TlsCredentials>; readonly clientAuth: ClientAuth }
+    | undefined;
+  /** Of the clients' SASL users; undefined if the JAAS file has no section for them. */
+  readonly passwords: ReadonlyMap<string, Secret> | undefined;
+  readonly quorum: QuorumSecurity | undefined;
+}
+
+export const NO_SECURITY: MemberSecurity = { clientTls: undefined, passwords: undefined, quorum: undefined };
+
+/** Throws ERR_JAAS, ERR_TLS_STORE or ERR_TLS_SETTINGS. */
+export async function loadMemberSecurity(host: Host, config: MemberConfig): Promise<MemberSecurity> {
+  const location = config.javaSecurityAuthLoginConfig;
+  const jaas =
+    location === undefined
+      ? undefined
+      : await readJaasFile(location, JAAS_FILE_PROPERTY, (path) => host.disk.readFile(path, USER_FILE_BYTES_MAX));
+  const passwords = passwordsIn(jaas, config.saslServerconfig);
+  if (config.sessionRequireClientSASLAuth && passwords === undefined)
+    throw missingSection(jaas, config.saslServerconfig, "sessionRequireClientSASLAuth");
+  const { SASLAuthenticationProviderSuperPassword: superPassword } = config;
+  if (superPassword !== undefined) passwords?.set("super", superPassword);
+  const clientTls =
+    config.secureClientPort === 0 && !config.clientPortUnification
+      ? undefined
+      : {
+          credentials: await credentialSource(host, tlsSettings(config, "ssl"), config.sslQuorumReloadCertFiles),
+          clientAuth: config.sslClientAuth,
+        };
+  return {
+    clientTls,
+    passwords,
+    quorum: config.mode === "quorum" ? await quorumSecurity(host, config, jaas) : undefined,
+  };
+}
+
+async function quorumSecurity(
+  host: Host,
+  config: MemberConfig,
+  jaas: JaasFile | undefined,
+): Promise<QuorumSecurity | undefined> {
+  const tls: QuorumTls | undefined =
+    config.sslQuorum || config.portUnification
+      ? {
+          credentials: await credentialSource(host, tlsSettings(config, "sslQuorum"), config.sslQuorumReloadCertFiles),
+          dials: config.sslQuorum,
+          allowsPlaintext: config.portUnification,
+          clientAuth: config.sslQuorumClientAuth,
+          verifiesHostName: config.sslQuorumHostnameVerification,
+          memberHosts: config.ensemble.members.map((member) => member.host),
+        }
+      : undefined;
+  const [accepting, dialling] = [config.quorumAuthServerSaslLoginContext, config.quorumAuthLearnerSaslLoginContext];
+  const passwords = config.quorumAuthEnableSasl ? passwordsIn(jaas, accepting) : undefined;
+  const login = config.quorumAuthLearnerRequireSasl ? loginIn(jaas, dialling) : undefined;
+  if (config.quorumAuthEnableSasl && passwords === undefined)
+    throw missingSection(jaas, accepting, "quorum.auth.enableSasl");
+  if (config.quorumAuthLearnerRequireSasl && login === undefined)
+    throw missingSection(jaas, dialling, "quorum.auth.learnerRequireSasl");
+  if (tls === undefined && passwords === undefined) return undefined;
+  const timeoutMs = config.tickTime * config.syncLimit;
+  return { tls, passwords, login, requiresSasl: config.quorumAuthServerRequireSasl, timeoutMs };
+}
+
+function tlsSettings(config: MemberConfig, prefix: "ssl" | "sslQuorum"): TlsSettings {
+  const name = prefix === "ssl" ? "ssl" : "ssl.quorum";
+  return {
+    keyStore: {
+      setting: `${name}.keyStore.location`,
+      path: config[`${prefix}KeyStoreLocation`],
+      password: config[`${prefix}KeyStorePassword`],
+    },
+    trustStore: {
+      setting: `${name}.trustStore.location`,
+      path: config[`${prefix}TrustStoreLocation`],
+      password: config[`${prefix}TrustStorePassword`],
+    },
+    protocol: config[`${prefix}Protocol`],
+    enabledProtocols: config[`${prefix}EnabledProtocols`],
+    cipherSuites: config[`${prefix}Ciphersuites`],
+  };
+}
+
+function missingSection(jaas: JaasFile | undefined, section: string, key: string): OperationalError {
+  const remedy =
+    jaas === undefined ? `name a JAAS file with -D${JAAS_FILE_PROPERTY} in KAFKA_OPTS` : `add it to ${jaas.path}`;
+  return new OperationalError("ERR_JAAS", `${key}=true needs the JAAS section ${section}: ${remedy}`);
+}

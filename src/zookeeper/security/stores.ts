@@ -1,0 +1,63 @@
+import type { Host } from "../../host/host.ts";
+import { tlsVersions, type TlsCredentials } from "../../host/tls.ts";
+import { loadIdentity, loadTrusted } from "../../host/tls/stores.ts";
+import type { Secret } from "../../lib/config/key.ts";
+
+export interface Store {
+  /** The config that names it, for messages. */
+  readonly setting: string;
+  readonly path: string | undefined;
+  readonly password: Secret | undefined;
+}
+
+/** What members and clients configure for TLS, each under its own key names. */
+export interface TlsSettings {
+  readonly keyStore: Store;
+  readonly trustStore: Store;
+  readonly protocol: string;
+  readonly enabledProtocols: readonly string[] | undefined;
+  readonly cipherSuites: readonly string[] | undefined;
+}
+
+export function isSet(store: Store): store is Store & { readonly path: string } {
+  return store.path !== undefined && store.path !== "";
+}
+
+/** Throws ERR_TLS_STORE or ERR_TLS_SETTINGS. */
+export async function loadCredentials(
+  host: Pick<Host, "disk" | "tls">,
+  settings: TlsSettings,
+): Promise<TlsCredentials> {
+  const { keyStore, trustStore, protocol } = settings;
+  const enabled = settings.enabledProtocols ?? (protocol === "TLS" ? ["TLSv1.2", "TLSv1.3"] : [protocol]);
+  const credentials: TlsCredentials = {
+    identity: isSet(keyStore) ? await loadIdentity(host.disk, [keyStore]) : undefined,
+    trusted: isSet(trustStore) ? await loadTrusted(host.disk, trustStore) : undefined,
+    versions: tlsVersions.filter((version) => enabled.includes(version)),
+    cipherSuites: settings.cipherSuites ?? [],
+  };
+  host.tls.check(credentials);
+  return credentials;
+}
+
+const REREAD_MS = 10_000;
+
+/** Returns the credentials for a new connection. With `rereads`, renewed files are picked up as connections are made. */
+export async function credentialSource(
+  host: Pick<Host, "disk" | "tls" | "clock" | "log">,
+  settings: TlsSettings,
+  rereads: boolean,
+): Promise<() => Promise<TlsCredentials>> {
+  let current = Promise.resolve(await loadCredentials(host, settings));
+  let readAt = host.clock.monotonicMs();
+  return () => {
+    if (!rereads || host.clock.monotonicMs() - readAt < REREAD_MS) return current;
+    readAt = host.clock.monotonicMs();
+    const previous = current;
+    current = loadCredentials(host, settings).catch((error: unknown) => {
+      host.log.warn("Failed to reload the TLS stores; the previous certificates stay in use", { error });
+      return previous;
+    });
+    return current;
+  };
+}
