@@ -105,7 +105,11 @@ describe.skipIf(classPath === undefined)("a mixed ensemble with TLS and SASL bet
     const apache = (options, ...words) =>
       run("java", [
         ...jvm(classPath, "org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka", [options]),
-        ...["-server", ensemble.connect(1), "-zk-tls-config-file", tlsFile, ...words],
+        "-server",
+        ensemble.connect(1),
+        "-zk-tls-config-file",
+        tlsFile,
+        ...words,
       ]);
     const ours = (options, ...words) =>
       run(

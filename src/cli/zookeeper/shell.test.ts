@@ -76,7 +76,10 @@ test("takes the address as Kafka's script and as zkCli.sh do", () => {
   for (const line of ["zk:2181 -timeout 5000 ls -R /", "-timeout 5000 -server zk:2181 ls -R /"])
     expect(parseShellArguments(line.split(" "))).toEqual(expected);
   expect(() => parseShellArguments(["zk", "-timeout"])).toThrow("no argument found for option -timeout");
-  expect(() => parseShellArguments(["zk", "-zk-tls-config-file", "f"])).toThrow("TLS is not supported");
+  expect(parseShellArguments(["zk", "-zk-tls-config-file", "f", "ls"])).toMatchObject({
+    tlsConfigFile: "f",
+    words: ["ls"],
+  });
 });
 
 test("prints times as Java does", () => {

@@ -316,11 +316,9 @@ describe("values", () => {
   });
 });
 
-test("rejects unsupported security settings, and warns by name about ignored and unknown keys", () => {
-  expect(problems("dataDir=/d\nsslQuorum=true\nsecureClientPort=2281\nelectionAlg=1")).toEqual([
-    "zoo.cfg:3: secureClientPort=2281: only 0 is supported: TLS is not supported yet",
-    "zoo.cfg:4: electionAlg=1: only 3 is supported: the older algorithms have been removed from ZooKeeper too",
-    "zoo.cfg:2: sslQuorum=true: only false is supported: TLS is not supported yet",
+test("rejects unsupported settings, and warns by name about ignored and unknown keys", () => {
+  expect(problems("dataDir=/d\nelectionAlg=1")).toEqual([
+    "zoo.cfg:2: electionAlg=1: only 3 is supported: the older algorithms have been removed from ZooKeeper too",
   ]);
   expect(
     read(

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Secret } from "../../lib/config/key.ts";
 import { CLIENT_SERVICE, DigestClient, DigestServer, prover, QUORUM_SERVICE } from "./digest-md5.ts";
@@ -26,7 +26,7 @@ test("computes the example of RFC 2831", () => {
 });
 
 test("any user name and password authenticate both sides", () => {
-  const text = fc.string({ unit: fc.constantFrom("é", "密", "😀", ...'a "\\,=:\n') });
+  const text = fc.string({ unit: fc.constantFrom("é", "密", "😀", ...'a "\\,=:\n'.split("")) });
   fc.assert(
     fc.property(text, text, (user, password) => {
       const [server, client] = [serverOf(user, password), clientOf(user, password)];

@@ -107,10 +107,10 @@ describe("clients", () => {
       root: site.client("m1:2181", login("root", "r")),
       certifiedRoot: site.client("m1:2281", tls(member)),
     };
-    for (const [owner, id] of [
-      ["ada", { scheme: "sasl", id: "ada" }],
-      ["certified", { scheme: "x509", id: "CN=ada" }],
-    ]) {
+    for (const [owner, id] of Object.entries({
+      ada: { scheme: "sasl", id: "ada" },
+      certified: { scheme: "x509", id: "CN=ada" },
+    })) {
       expect(await site.code(clients[owner].create(`/${owner}`, null, { acl: CREATOR_ACL }))).toBe(ErrorCode.ok);
       expect((await site.world.settle(clients[owner].getACL(`/${owner}`))).value.acl).toEqual([{ perms: 31, id }]);
       const allowed = [];
@@ -259,7 +259,7 @@ describe("brokers", () => {
       expect(paths).toEqual(
         expect.arrayContaining(["/brokers/ids/1", "/controller", "/controller_epoch", "/cluster/id"]),
       );
-      expect([found.writable, found.unreadable.toSorted()]).toEqual([
+      expect([found.writable, found.unreadable.toSorted((a, b) => a.localeCompare(b))]).toEqual([
         ["/consumers"],
         ["/config/brokers", "/config/users"],
       ]);
