@@ -14,7 +14,7 @@ import {
 import { handshakeClosed, handshakeTimeout, PLAINTEXT_ALERT, tlsError, type TlsErrorCode } from "../tls/errors.ts";
 import { hostNameError, peerCertificate, subjectOf } from "../tls/peer-certificate.ts";
 import { dateProblem, isTrusted, parseCertificates } from "../tls/trust.ts";
-import { HeldConnection } from "./held-connection.ts";
+import { HeldConnection } from "../held-connection.ts";
 
 /** Begins like a real record, so that a plaintext peer reacts as it would to one. */
 const RECORD_START = Buffer.of(0x16, 0x03, 0x03, 0x00);

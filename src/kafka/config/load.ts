@@ -14,6 +14,8 @@ export interface LoadedBroker extends BrokerReading {
   readonly static: Properties;
   /** Read only if a listener uses SASL. */
   readonly jaasFile?: JaasFile | undefined;
+  /** Its JVM options can secure the connection to ZooKeeper. */
+  readonly environment?: ProviderSources["environment"];
 }
 
 /**
@@ -44,7 +46,7 @@ export async function loadBrokerConfig(
   const jaasFile = config.listeners.some(({ securityProtocol }) => usesSasl(securityProtocol))
     ? await loadJaasFile(environment, (file) => disk.readFile(file, USER_FILE_BYTES_MAX))
     : undefined;
-  return { static: properties, config, jaasFile, warnings: [...kept.warnings, ...warnings] };
+  return { static: properties, environment, config, jaasFile, warnings: [...kept.warnings, ...warnings] };
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { Host } from "../../../host/host.ts";
 import type { JaasFile } from "../../../lib/jaas-file.ts";
 import type { Family } from "../../../lib/metrics.ts";
+import type { ZooKeeperSecurity } from "../../../zookeeper/client/security.ts";
 import type { BrokerConfig } from "../../config/broker-config.ts";
 import type { BrokerLayers } from "../../config/dynamic.ts";
 import type { GroupCoordinator } from "../../coordinators/group/group-coordinator.ts";
@@ -41,6 +42,7 @@ export interface BrokerOptions {
   readonly tailBytesMax?: number | undefined;
   /** Applies if authorizer.class.name is not set. Without either, every request is allowed. */
   readonly authorizer?: Authorizer | undefined;
+  readonly zookeeperSecurity?: ZooKeeperSecurity | undefined;
   /** Aborting it rejects a startup that is waiting for ZooKeeper. */
   readonly signal?: AbortSignal | undefined;
   /** Lets `startCluster()` inject faults. No configuration sets it. */
@@ -69,7 +71,7 @@ export async function startBroker(options: BrokerOptions, shutdown: ShutdownStep
   const { host, signal } = options;
   const log = host.log.child("broker");
 
-  const connection = connectToZooKeeper(host, options.config);
+  const connection = connectToZooKeeper(host, options.config, options.zookeeperSecurity);
   shutdown.add(() => connection.close());
   const abort = (): void => void connection.client.close();
   signal?.addEventListener("abort", abort);
