@@ -15,6 +15,7 @@ const ISOLATED = [
   "{src/{host,cli,cluster},bench}/**/*.test.ts",
   "src/kafka/{log/real-disk,log/work/record-work,network/server}.test.ts",
 ];
+const CONSOLE_SMOKE = "test/console/smoke.test.ts";
 const SEEDS = "sim/{nodes,cluster,groups,ensemble}.test.ts";
 
 /** docs/testing.md says what each project needs and which check runs it. */
@@ -31,6 +32,8 @@ const projects = [
   { ...parallel, name: "exhaustive", include: [EXHAUSTIVE] },
   { ...serial, name: "e2e", include: ["test/e2e/*.test.ts"] },
   { ...serial, name: "system", include: ["test/system/*.test.ts"] },
+  { ...serial, name: "console-smoke", include: [CONSOLE_SMOKE] },
+  { ...serial, name: "console", include: ["test/console/*.test.ts"], exclude: [CONSOLE_SMOKE] },
   { ...parallel, name: "install", include: ["test/install/*.test.ts"], testTimeout: 300_000, hookTimeout: 300_000 },
   // Two files at a time: half of their time is spent waiting for sessions to expire.
   { ...shared, name: "interop", include: ["test/interop/*.test.ts"], maxWorkers: 2 },

@@ -4,29 +4,10 @@ import { copyFileSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 import { build } from "esbuild";
+import { bundleConsole } from "./bundle-console.js";
+import { base, nodeOptions, outdir } from "./bundle-options.js";
 import { writeCodeCaches } from "./code-cache.js";
 import { licenseNotices } from "./license-notices.js";
-
-const base = join(import.meta.dirname, "..");
-const outdir = join(base, "dist/bundle");
-const { dependencies, version } = JSON.parse(readFileSync(join(base, "package.json"), "utf8"));
-
-const options = {
-  absWorkingDir: base,
-  outdir,
-  bundle: true,
-  platform: "node",
-  target: "node20",
-  // CommonJS loads in half the time of an ES module, can use a code cache, and works in jest without configuration.
-  format: "cjs",
-  // A script that is run from a code cache cannot use import().
-  supported: { "dynamic-import": false },
-  define: { "import.meta.url": "bundleUrl", BUNDLED_VERSION: JSON.stringify(version) },
-  banner: { js: '"use strict";\nconst bundleUrl = require("node:url").pathToFileURL(__filename).href;' },
-  external: Object.keys(dependencies),
-  metafile: true,
-  logLevel: "warning",
-};
 
 /** What bin/ runs, and what a node starts as a process or a thread. They find each other in this one directory. */
 async function bundlePrograms() {
@@ -40,7 +21,7 @@ async function bundlePrograms() {
     "kafka/log/work/record-jobs.ts",
   ];
   const { metafile } = await build({
-    ...options,
+    ...nodeOptions,
     entryPoints: sources.map((path) => `src/${path}`),
     // A code cache is named after its bundle, so the hash keeps it from being used with other code.
     entryNames: "[name]-[hash]",
@@ -54,7 +35,7 @@ async function bundlePrograms() {
 
 /** `require` and `import` share one copy of the library. */
 async function bundleLibrary() {
-  const { metafile } = await build({ ...options, entryPoints: ["src/index.ts"] });
+  const { metafile } = await build({ ...nodeOptions, entryPoints: ["src/index.ts"] });
   copyFileSync(join(base, "dist/src/cluster/local-cluster.d.ts"), join(outdir, "index.d.ts"));
   const names = Object.keys(createRequire(import.meta.url)(join(outdir, "index.js")));
   writeFileSync(join(outdir, "index.mjs"), `export { ${names.join(", ")} } from "./index.js";\n`);
@@ -65,7 +46,7 @@ async function bundleLibrary() {
 rmSync(outdir, { recursive: true, force: true });
 mkdirSync(outdir, { recursive: true });
 writeFileSync(join(outdir, "package.json"), '{ "type": "commonjs" }\n');
-const inputs = (await Promise.all([bundlePrograms(), bundleLibrary()])).flat();
+const inputs = (await Promise.all([bundlePrograms(), bundleLibrary(), bundleConsole()])).flat();
 writeFileSync(join(outdir, "THIRD-PARTY-LICENSES.txt"), licenseNotices(base, inputs));
 
 if (!(await writeCodeCaches(join(outdir, "odradek.js")))) {

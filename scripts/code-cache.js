@@ -26,7 +26,7 @@ function runCluster(program, dir) {
     String(first + 3 * at),
   ]);
   const { NODE_EXTRA_CA_CERTS: _certificates, ...env } = process.env;
-  const up = spawn(process.execPath, [program, "up", "--json", "--dir", dir, ...ports], {
+  const up = spawn(process.execPath, [program, "up", "--json", "--console-port", "0", "--dir", dir, ...ports], {
     env: { ...env, ODRADEK_KEEP_COMPILED: "yes" },
     stdio: ["ignore", "pipe", "ignore"],
   });

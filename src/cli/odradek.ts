@@ -7,6 +7,7 @@ import { hideSecrets } from "../lib/secrets.ts";
 import type { AdminIo } from "./admin-session.ts";
 import { installationDirectory } from "./doctor/node-files.ts";
 import { positive } from "./odradek/cluster-command.ts";
+import { addConsole, addConsoleOptions } from "./odradek/console.ts";
 import { addConsume } from "./odradek/consume.ts";
 import { doctor } from "./odradek/doctor.ts";
 import { down } from "./odradek/down.ts";
@@ -56,8 +57,8 @@ async function setExitCode(run: Promise<number>): Promise<void> {
   process.exitCode = await run;
 }
 
-program
-  .command("up")
+addConsoleOptions(program.command("up"), "console-")
+  .option("--no-console", "serve no web console")
   .description("create or restart a local cluster; Ctrl-C stops it")
   .option("--dir <directory>", "directory for the nodes' configuration and data", DEFAULT_DIRECTORY)
   .option("--nodes <n>", "number of nodes (default: 3)", count)
@@ -125,6 +126,7 @@ const streaming = async (run: ToolRun): Promise<void> => process.exit(await with
 addProduce(program, DEFAULT_DIRECTORY, streaming);
 addConsume(program, DEFAULT_DIRECTORY, streaming);
 
+addConsole(program, DEFAULT_DIRECTORY, administering);
 addTopics(program, DEFAULT_DIRECTORY, administering);
 addRebalance(program, DEFAULT_DIRECTORY, administering);
 addGroups(program, DEFAULT_DIRECTORY, administering);

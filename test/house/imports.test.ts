@@ -94,15 +94,26 @@ const TABLE: Readonly<Record<string, readonly string[]>> = {
   ],
 
   admin: ["lib", "host", "codec", "kafka/protocol", "kafka/client", "kafka/znodes", "zookeeper/client"],
+  console: [
+    "lib",
+    "host",
+    "kafka/protocol",
+    "kafka/records",
+    "kafka/client",
+    "kafka/znodes",
+    "zookeeper/protocol",
+    "zookeeper/client",
+    "admin",
+  ],
 
   node: ["lib", "host", "codec", "zookeeper", "kafka"],
   cluster: ["lib", "host", "codec", "zookeeper", "kafka", "node"],
   deploy: ["lib"],
-  cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster"],
+  cli: ["lib", "host", "codec", "zookeeper", "kafka", "admin", "node", "cluster", "console"],
 };
 
 /** Rooms that only some files may enter. */
-const REAL_HOST_FROM = ["node", "cluster", "cli", "host/real"];
+const REAL_HOST_FROM = ["node", "cluster", "cli", "console", "host/real"];
 
 const SRC = resolve(import.meta.dirname, "../../src");
 
@@ -118,7 +129,7 @@ function importsOf(file: string): string[] {
   );
 }
 
-const files = readdirSync(SRC, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
+const files = readdirSync(SRC, { recursive: true, encoding: "utf8" }).filter((file) => /\.tsx?$/.test(file));
 
 test("every file stands in a room of the table", () => {
   const homeless = files.filter((file) => file.includes("/") && roomOf(file) === "");
@@ -197,6 +208,8 @@ test("every file is reached: from the package's entry, a command or a test", () 
     "cli/kafka-tools.ts",
     "cluster/node-process.ts",
     "cluster/member-worker.ts",
+    "console/console-process.ts",
+    "console/web/main.tsx",
   ]);
   const dead = files.filter(
     (file) => !file.endsWith(".test.ts") && !file.endsWith(".d.ts") && !entries.has(file) && !imported.has(file),

@@ -12,6 +12,8 @@ export interface Ready {
   readonly readyMs: number;
   readonly kafka: readonly string[];
   readonly zookeeper: readonly string[];
+  readonly console: string | null;
+  readonly consoleTokenFile?: string;
   readonly pids: { readonly up: number; readonly nodes: Readonly<Record<string, number>> };
 }
 

@@ -13,9 +13,11 @@ import { Supervisor, type SupervisorEvent } from "../../cluster/supervisor.ts";
 import { checkSystem } from "../../cluster/system.ts";
 import { realHost, type RealHost } from "../../host/real/host.ts";
 import type { Endpoint } from "../../kafka/client/kafka-client.ts";
-import { OperationalError, plainMessage } from "../../lib/error.ts";
+import { OperationalError, plainMessage, toError } from "../../lib/error.ts";
 import { formatted, joined, multiline, type Printable } from "../../lib/printable.ts";
 import { endpointText } from "../bootstrap.ts";
+import { SupervisedNodes } from "./console-nodes.ts";
+import { consoleLine, serveConsole, type ConsoleServer } from "./console-server.ts";
 import { ExitCode, type CommandIo } from "./io.ts";
 
 /** The flags; undefined if not given. */
@@ -29,6 +31,11 @@ export interface UpOptions {
   readonly metricsPort?: number;
   readonly host?: string;
   readonly advertise?: string;
+  readonly console?: boolean;
+  readonly consolePort?: number;
+  readonly consoleHost?: string;
+  readonly consoleAllowHost?: readonly string[];
+  readonly consoleReadOnly?: boolean;
   readonly detach?: boolean;
   readonly json?: boolean;
 }
@@ -38,6 +45,9 @@ export interface ReadyReport {
   readonly readyMs: number;
   readonly kafka: readonly string[];
   readonly zookeeper: readonly string[];
+  /** The console's URL, or null if there is none. */
+  readonly console: string | null;
+  readonly consoleTokenFile?: string | undefined;
   readonly pids: { readonly up: number; readonly nodes: Readonly<Record<string, number>> };
 }
 
@@ -82,6 +92,8 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
       const line = describe(event);
       if (line !== undefined) (event.kind === "died" ? io.err : say)(line);
       lock.publish(supervisor.pids);
+      control.observe(event);
+      if (event.kind === "starting") givenUp.delete(event.node);
       if (event.kind === "died" && event.restartInMs === undefined) givenUp.add(event.node);
       // The others would wait for a quorum that never comes.
       if (givenUp.size * 2 >= nodes.length)
@@ -95,6 +107,8 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
         );
     },
   });
+  const control = new SupervisedNodes(nodes, supervisor, io.err);
+  let webConsole: ConsoleServer | undefined;
   const stopping = new AbortController();
   const asked = Promise.race([stopRequests(stopping, () => void supervisor.kill()), failed]);
   const brokers = nodes.map(({ kafka }) => kafka);
@@ -106,10 +120,14 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
       asked,
     ]);
     await Promise.race([whenInSync(host, brokers, stopping.signal), asked]);
-    if (controller !== undefined && !stopping.signal.aborted)
-      announceReady(report(cluster, supervisor, performance.now() - startedMs), options, io);
+    if (controller !== undefined && !stopping.signal.aborted) {
+      if (options.console !== false) webConsole = await openConsole(cluster, control, options, io);
+      announceReady(report(cluster, supervisor, webConsole, performance.now() - startedMs), options, io);
+    }
     await asked;
     say("stopping");
+    // First, so that it starts no node from here on.
+    await webConsole?.close();
     // The controller stops last, so that it can serve the others' controlled shutdowns.
     await supervisor.stop(async () => {
       const last = await whenReady(host, brokers, AbortSignal.timeout(CONTROLLER_LOOKUP_MS));
@@ -118,10 +136,38 @@ async function supervise(cluster: Cluster, { startedMs, host, lock, options, io 
     say("stopped");
     return ExitCode.ok;
   } catch (error) {
+    await webConsole?.close();
     await supervisor.kill();
     throw error;
   } finally {
     stopping.abort();
+  }
+}
+
+/** The cluster runs without a console rather than not at all. */
+async function openConsole(
+  { directory, nodes }: Cluster,
+  control: SupervisedNodes,
+  options: UpOptions,
+  io: CommandIo,
+): Promise<ConsoleServer | undefined> {
+  try {
+    return await serveConsole({
+      bootstrap: nodes.map(({ kafka }) => kafka),
+      zookeeper: nodes.map(({ zookeeper }) => endpointText(zookeeper)).join(","),
+      nodes: control,
+      host: options.consoleHost,
+      port: options.consolePort,
+      allowHost: options.consoleAllowHost,
+      readOnly: options.consoleReadOnly,
+      tokenFile: () => resolve(directory, "console.token"),
+      warn: io.err,
+    });
+  } catch (error) {
+    const line = `running without the console (${toError(error).message}): see the --console options in odradek up --help`;
+    io.err(line);
+    sendToParent(line);
+    return undefined;
   }
 }
 
@@ -161,17 +207,24 @@ const CONTROLLER_LOOKUP_MS = 1000;
 /** One Ctrl-C arrives twice: from the terminal, and forwarded by npm. */
 const SAME_SIGNAL_MS = 500;
 
-function report(cluster: Cluster, supervisor: Supervisor, readyMs: number): ReadyReport {
+function report(
+  cluster: Cluster,
+  supervisor: Supervisor,
+  webConsole: ConsoleServer | undefined,
+  readyMs: number,
+): ReadyReport {
   return {
     readyMs: Math.round(readyMs),
     kafka: cluster.nodes.map(({ kafka }) => endpointText(kafka)),
     zookeeper: cluster.nodes.map(({ zookeeper }) => endpointText(zookeeper)),
+    console: webConsole?.url ?? null,
+    consoleTokenFile: webConsole?.tokenFile,
     pids: { up: process.pid, nodes: Object.fromEntries(supervisor.pids) },
   };
 }
 
 function announceReady(ready: ReadyReport, options: UpOptions, io: CommandIo): void {
-  io.out(readyLine(ready, options.json === true));
+  printReady(ready, options, io);
   sendToParent(ready);
 }
 
@@ -187,9 +240,13 @@ function sendToParent(said: ReadyReport | string): void {
   if (process.connected) process.send?.(said, undefined, undefined, () => undefined);
 }
 
-export function readyLine(ready: ReadyReport, json: boolean): string {
-  if (json) return JSON.stringify(ready);
-  return `ready in ${(ready.readyMs / 1000).toFixed(1)} s  kafka ${ready.kafka.join(",")}  zookeeper ${ready.zookeeper.join(",")}`;
+/** The ready line comes last, as scripts that wait for it expect. */
+function printReady(ready: ReadyReport, { json }: UpOptions, io: CommandIo): void {
+  if (json === true) return io.out(JSON.stringify(ready));
+  if (ready.console !== null) io.out(consoleLine(ready.console, ready.consoleTokenFile));
+  io.out(
+    `ready in ${(ready.readyMs / 1000).toFixed(1)} s  kafka ${ready.kafka.join(",")}  zookeeper ${ready.zookeeper.join(",")}`,
+  );
 }
 
 function describe(event: SupervisorEvent): Printable | undefined {
@@ -244,6 +301,6 @@ export async function upDetached(options: UpOptions, args: readonly string[], io
   }
   child.disconnect();
   child.unref();
-  io.out(readyLine(outcome, options.json === true));
+  printReady(outcome, options, io);
   return ExitCode.ok;
 }

@@ -1,0 +1,82 @@
+import { randomUUID } from "node:crypto";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import process from "node:process";
+import { InvalidArgumentError, type Command } from "commander";
+import { errorCode, OperationalError, toError } from "../../lib/error.ts";
+import type { AdminIo } from "../admin-session.ts";
+import { endpointText } from "../bootstrap.ts";
+import { installationDirectory, loadNode, localNodeFiles, targetOf } from "../doctor/node-files.ts";
+import { collect, type RunAdmin } from "./cluster-command.ts";
+import { consoleLine, DEFAULT_CONSOLE_PORT, serveConsole } from "./console-server.ts";
+import { ExitCode } from "./io.ts";
+import { addSubjectOptions, requireTarget, subjectOf, subjectOptions, type SubjectOptions } from "./subject.ts";
+
+interface ConsoleOptions extends SubjectOptions {
+  readonly host?: string;
+  readonly port?: number;
+  readonly allowHost?: readonly string[];
+  readonly readOnly?: boolean;
+  readonly json?: boolean;
+}
+
+/** Declares the console's options. `odradek up` has them with the prefix `console-`. */
+export function addConsoleOptions(command: Command, prefix: "" | "console-"): Command {
+  return command
+    .option(
+      `--${prefix}port <port>`,
+      `the console's port (default: ${DEFAULT_CONSOLE_PORT} or the next free one)`,
+      port,
+    )
+    .option(`--${prefix}host <host>`, "the console's address; off loopback it needs a token (default: localhost)")
+    .option(`--${prefix}allow-host <name>`, "another host name by which the console is reached; repeatable", collect)
+    .option(`--${prefix}read-only`, "refuse every change from the console");
+}
+
+function port(text: string): number {
+  if (!/^\d{1,5}$/.test(text) || Number(text) > 65_535)
+    throw new InvalidArgumentError("expected a port up to 65535, or 0 for any free one.");
+  return Number(text);
+}
+
+export function addConsole(program: Command, directory: string, run: RunAdmin): void {
+  const command = program.command("console").description("serve the web console for any cluster; Ctrl-C stops it");
+  addConsoleOptions(addSubjectOptions(command, directory), "")
+    .option("--json", "print one JSON object when the console listens")
+    .action(() => run((io) => serveUntilStopped(subjectOptions(command, installationDirectory()), io)));
+}
+
+async function serveUntilStopped(options: ConsoleOptions, io: AdminIo): Promise<number> {
+  const subject = await subjectOf(options, io.host);
+  const files =
+    subject.kind === "local" ? await localNodeFiles(subject.directory) : subject.kind === "node" ? [subject.files] : [];
+  const nodes = await Promise.all(files.map((of) => loadNode(io.host, of)));
+  const target = subject.kind === "remote" ? subject.target : (targetOf(nodes) ?? nodes.map(requireTarget)[0]);
+  if (target === undefined || target.bootstrap.length === 0)
+    throw new OperationalError("ERR_USAGE", "name the brokers with --bootstrap");
+  const { bootstrap, zookeeper } = target;
+  const stopped = new Promise((done) => {
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, done);
+  });
+  const server = await serveConsole({
+    bootstrap,
+    zookeeper: zookeeper && zookeeper.servers.map(endpointText).join(",") + zookeeper.chroot,
+    host: options.host,
+    port: options.port,
+    allowHost: options.allowHost,
+    readOnly: options.readOnly,
+    tokenFile: () => join(tmpdir(), `odradek-console-${randomUUID()}.token`),
+    warn: io.err,
+  }).catch((error: unknown) => {
+    const code = errorCode(error);
+    if (code === undefined || code === "ERR_USAGE") throw error;
+    throw new OperationalError(code, `the console cannot start (${toError(error).message}): check --host and --port`);
+  });
+  const { url, tokenFile } = server;
+  io.out(
+    options.json === true ? JSON.stringify({ console: url, consoleTokenFile: tokenFile }) : consoleLine(url, tokenFile),
+  );
+  await stopped;
+  await server.close();
+  return ExitCode.ok;
+}

@@ -1,0 +1,3 @@
+import type { Routes } from "../../server/route.ts";
+
+export const dataRoutes = {} satisfies Routes;

@@ -1,0 +1,20 @@
+import { addressText } from "../../admin/doctor/wording.ts";
+import { NO_INPUT, route, type Routes } from "../server/route.ts";
+import { clusterRoutes } from "./cluster/index.ts";
+import { dataRoutes } from "./data/index.ts";
+
+export const routes = {
+  "GET /session": route({
+    summary: "The cluster's addresses, and what this console may do.",
+    changes: false,
+    input: NO_INPUT,
+    handle: (_input, { target, readOnly, nodes }) => ({
+      bootstrap: target.bootstrap.map(addressText),
+      readOnly,
+      hasZooKeeper: target.zookeeper !== undefined,
+      controlsNodes: nodes !== undefined,
+    }),
+  }),
+  ...clusterRoutes,
+  ...dataRoutes,
+} satisfies Routes;

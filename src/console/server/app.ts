@@ -1,0 +1,69 @@
+import { Hono } from "hono";
+import { bodyLimit } from "hono/body-limit";
+import { toError } from "../../lib/error.ts";
+import { assetResponse, type Assets } from "./assets.ts";
+import type { ConsoleContext } from "./context.ts";
+import { describeError, HttpError } from "./errors.ts";
+import { checkHost, checkOrigin, checkToken, securityHeaders } from "./guards.ts";
+import { inputReader } from "./input.ts";
+import { downloadResponse, eventResponse } from "./responses.ts";
+import { splitKey, type Download, type Routes } from "./route.ts";
+
+export interface AppOptions {
+  readonly routes: Routes;
+  readonly assets?: Assets;
+  /** Host names besides localhost by which the console may be reached. */
+  readonly allowedHosts?: readonly string[];
+  readonly token?: string | undefined;
+}
+
+/** Room for a record of Kafka's default maximum size, written in hex. */
+export const BODY_BYTES_MAX = 4 * 1024 * 1024;
+
+export function createApp(context: ConsoleContext, options: AppOptions): Hono {
+  const { routes, assets = new Map(), allowedHosts = [], token } = options;
+  const failure = (thrown: unknown, signal: AbortSignal): ReturnType<typeof describeError> => {
+    const described = describeError(thrown);
+    if (described.status === 500 && !signal.aborted)
+      context.host.log.error("Console request failed", { error: toError(thrown) });
+    return described;
+  };
+  const app = new Hono();
+  app.onError((error, c) => {
+    const { status, body } = failure(error, c.req.raw.signal);
+    return Response.json(body, { status });
+  });
+  app.use(securityHeaders, checkHost(allowedHosts));
+  app.use("/api/*", checkOrigin);
+  if (token !== undefined) app.use("/api/*", checkToken(token));
+  app.use("/api/*", bodyLimit({ maxSize: BODY_BYTES_MAX, onError: tooLarge }));
+
+  for (const [key, route] of Object.entries(routes)) {
+    const { method, path } = splitKey(key);
+    const read = inputReader(route.input);
+    app.on(method, path, async (c) => {
+      if (route.changes && context.readOnly)
+        throw new HttpError(403, "ERR_READ_ONLY", "this console is read-only: it changes nothing in the cluster");
+      const { signal } = c.req.raw;
+      const result = await route.handle((await read(c.req)) as never, context, signal);
+      if (route.kind === "json") return Response.json(result ?? null);
+      if (route.kind === "download") return downloadResponse(result as Download);
+      return eventResponse(result as AsyncIterable<unknown>, (error) => failure(error, signal).body);
+    });
+  }
+
+  app.all("/api/*", notFound);
+  app.get("/assets/:name", (c) => assetResponse(assets, c.req.param("name")) ?? notFound());
+  // The browser's router knows the pages.
+  app.get("*", () => assetResponse(assets, "index.html") ?? notFound());
+  app.all("*", notFound);
+  return app;
+}
+
+function notFound(): never {
+  throw new HttpError(404, "ERR_NO_ROUTE", "there is no such route: docs/console.md lists them");
+}
+
+function tooLarge(): never {
+  throw new HttpError(413, "ERR_INPUT", `the request's body is larger than ${BODY_BYTES_MAX / 2 ** 20} MiB`);
+}

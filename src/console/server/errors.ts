@@ -1,0 +1,33 @@
+import { errorCode, isOperational, OperationalError, plainMessage, toError } from "../../lib/error.ts";
+
+/** The body of every response that is not a success, and the data of a stream's `error` event. */
+export interface ErrorBody {
+  readonly error: { readonly code: string; readonly message: string };
+}
+
+/** An error with an HTTP status of its own. Other errors get theirs from their code. */
+export class HttpError extends OperationalError {
+  readonly status: number;
+
+  constructor(status: number, code: string, message: string) {
+    super(code, message);
+    this.status = status;
+  }
+}
+
+/** Kafka's error names and Odradek's codes. The first match counts. */
+const STATUSES: readonly (readonly [RegExp, number])[] = [
+  [/^UNKNOWN_TOPIC|NOT_FOUND$/, 404],
+  [/AUTHORIZATION_FAILED$|_DISABLED$/, 403],
+  [/ALREADY_EXISTS$|^NON_EMPTY_GROUP$|IN_PROGRESS$|^GROUP_SUBSCRIBED/, 409],
+  [/TOO_LARGE$/, 413],
+  [/^ERR_USAGE$|^EINVAL$|^INVALID_|^POLICY_VIOLATION$|OUT_OF_RANGE$/, 400],
+];
+
+export function describeError(thrown: unknown): { readonly status: number; readonly body: ErrorBody } {
+  const error = toError(thrown);
+  if (!isOperational(error)) return { status: 500, body: { error: { code: "ERR_INTERNAL", message: error.message } } };
+  const code = errorCode(error) ?? "ERR_INTERNAL";
+  const status = error instanceof HttpError ? error.status : STATUSES.find(([codes]) => codes.test(code))?.[1];
+  return { status: status ?? 502, body: { error: { code, message: plainMessage(error) } } };
+}

@@ -1,0 +1,3 @@
+import type { PageEntry } from "../../ui/index.ts";
+
+export const dataPages: readonly PageEntry[] = [];

@@ -1,0 +1,34 @@
+import { useMutation } from "@tanstack/react-query";
+import { useState, type ReactNode } from "react";
+import { signIn } from "../ui/client.ts";
+import { Button, Field, Input } from "../ui/index.ts";
+import { queryClient } from "../ui/queries.ts";
+import { Brand } from "./brand.tsx";
+import { useText } from "./text.ts";
+
+export function SignIn(): ReactNode {
+  const t = useText();
+  const [token, setToken] = useState("");
+  const attempt = useMutation({ mutationFn: signIn, onSuccess: () => queryClient.invalidateQueries() });
+  return (
+    <main className="alone">
+      <form
+        className="card sign-in"
+        onSubmit={(event) => {
+          event.preventDefault();
+          attempt.mutate(token);
+        }}
+      >
+        <h1>
+          <Brand />
+        </h1>
+        <Field label={t.token} hint={t.tokenHint} error={attempt.isError ? t.wrongToken : undefined}>
+          <Input type="password" autoFocus required value={token} onChange={(event) => setToken(event.target.value)} />
+        </Field>
+        <Button type="submit" variant="primary" busy={attempt.isPending}>
+          {t.signIn}
+        </Button>
+      </form>
+    </main>
+  );
+}

@@ -1,0 +1,124 @@
+import { X } from "lucide-react";
+import { useId, useLayoutEffect, useRef, useState, type ReactNode } from "react";
+import { Button, classes, Field, Input } from "./controls.tsx";
+import { useCommonText } from "./messages.ts";
+import { ErrorText, Notice } from "./states.tsx";
+
+interface DialogProps {
+  readonly title: string;
+  readonly onClose: () => void;
+  readonly wide?: boolean;
+  /** The dialog stays open while `run` works, shows its error, and closes when it succeeds. */
+  readonly submit?: {
+    readonly label: string;
+    readonly run: () => Promise<unknown>;
+    readonly danger?: boolean;
+    readonly disabled?: boolean;
+  };
+  readonly children?: ReactNode;
+}
+
+/** A modal form. It is open for as long as it is rendered. */
+export function Dialog({ title, onClose, wide, submit, children }: DialogProps): ReactNode {
+  const t = useCommonText();
+  const id = useId();
+  const ref = useRef<HTMLDialogElement>(null);
+  const [busy, setBusy] = useState(false);
+  const [error, setError] = useState<Error>();
+  useLayoutEffect(() => {
+    const dialog = ref.current;
+    dialog?.showModal();
+    dialog?.querySelector<HTMLElement>(".dialog-body :is(input, select, textarea), footer button")?.focus();
+    // Closing returns the focus to where it was.
+    return () => dialog?.close();
+  }, []);
+  const run = async (): Promise<void> => {
+    if (submit === undefined || submit.disabled === true || busy) return;
+    setBusy(true);
+    setError(undefined);
+    try {
+      await submit.run();
+      onClose();
+    } catch (thrown) {
+      setError(thrown as Error);
+    }
+    setBusy(false);
+  };
+  return (
+    <dialog
+      ref={ref}
+      className={classes("dialog", wide && "dialog-wide")}
+      aria-labelledby={id}
+      onCancel={(event) => {
+        event.stopPropagation();
+        onClose();
+      }}
+    >
+      <form
+        onSubmit={(event) => {
+          event.preventDefault();
+          event.stopPropagation();
+          void run();
+        }}
+      >
+        <header>
+          <h2 id={id}>{title}</h2>
+          <Button variant="ghost" small icon={X} label={t.close} onClick={onClose} />
+        </header>
+        <div className="dialog-body">
+          {children}
+          {error && (
+            <Notice tone="bad">
+              <ErrorText error={error} />
+            </Notice>
+          )}
+        </div>
+        {submit && (
+          <footer>
+            <Button onClick={onClose}>{t.cancel}</Button>
+            <Button
+              type="submit"
+              changes
+              variant={submit.danger === true ? "danger" : "primary"}
+              busy={busy}
+              disabled={submit.disabled}
+            >
+              {submit.label}
+            </Button>
+          </footer>
+        )}
+      </form>
+    </dialog>
+  );
+}
+
+interface ConfirmProps {
+  readonly title: string;
+  /** The button's label: a verb that says what happens. */
+  readonly action: string;
+  /** A name that the user must type first, for what cannot be undone. */
+  readonly typed?: string;
+  readonly run: () => Promise<unknown>;
+  readonly onClose: () => void;
+  readonly children: ReactNode;
+}
+
+/** Asks before a destructive action. */
+export function Confirm({ title, action, typed, run, onClose, children }: ConfirmProps): ReactNode {
+  const t = useCommonText();
+  const [text, setText] = useState("");
+  return (
+    <Dialog
+      title={title}
+      onClose={onClose}
+      submit={{ label: action, run, danger: true, disabled: typed !== undefined && text !== typed }}
+    >
+      <div>{children}</div>
+      {typed !== undefined && (
+        <Field label={t.typeToConfirm(typed)}>
+          <Input className="mono" value={text} onChange={(event) => setText(event.target.value)} />
+        </Field>
+      )}
+    </Dialog>
+  );
+}

@@ -1,0 +1,46 @@
+import { language } from "./preferences.ts";
+
+/** Returns a hook that gives the messages in the user's language. A message is a string, or a function for one. */
+export function messages<T>(all: { readonly en: T; readonly zh: NoInfer<T> }): () => T {
+  return () => all[language.use()];
+}
+
+/** For English messages: `plural(2, "topic")` is "2 topics". */
+export function plural(count: number, one: string, many = `${one}s`): string {
+  return `${count.toLocaleString("en")} ${count === 1 ? one : many}`;
+}
+
+export const useCommonText = messages({
+  en: {
+    cancel: "Cancel",
+    close: "Close",
+    copy: "Copy",
+    copied: "Copied",
+    retry: "Try again",
+    loading: "Loading…",
+    failed: "This could not be loaded",
+    stale: "These figures are out of date:",
+    nothing: "Nothing to show",
+    collecting: "Collecting samples…",
+    readOnly: "This console is read-only",
+    breadcrumbs: "Breadcrumbs",
+    typeToConfirm: (name: string) => `Type ${name} to confirm`,
+    offline: "The console's server does not respond. Check that it still runs.",
+  },
+  zh: {
+    cancel: "取消",
+    close: "关闭",
+    copy: "复制",
+    copied: "已复制",
+    retry: "重试",
+    loading: "正在加载…",
+    failed: "加载失败",
+    stale: "当前数据已过期：",
+    nothing: "暂无内容",
+    collecting: "正在采集数据…",
+    readOnly: "此控制台为只读模式",
+    breadcrumbs: "当前位置",
+    typeToConfirm: (name) => `输入 ${name} 以确认`,
+    offline: "控制台服务没有响应，请检查它是否仍在运行。",
+  },
+});

@@ -1,0 +1,62 @@
+import { useSyncExternalStore } from "react";
+
+export interface Preference<T> {
+  readonly use: () => T;
+  readonly set: (value: T) => void;
+}
+
+/** A choice that the browser remembers. `apply` shows it on the document. */
+function preference<T extends string>(
+  name: string,
+  values: readonly T[],
+  initial: T,
+  apply: (value: T) => void,
+): Preference<T> {
+  const key = `odradek.${name}`;
+  const listeners = new Set<() => void>();
+  const stored = withStorage((storage) => storage.getItem(key));
+  let current = values.find((value) => value === stored) ?? initial;
+  apply(current);
+  const subscribe = (listener: () => void): (() => void) => {
+    listeners.add(listener);
+    return () => listeners.delete(listener);
+  };
+  return {
+    use: () => useSyncExternalStore(subscribe, () => current),
+    set(value) {
+      current = value;
+      withStorage((storage) => storage.setItem(key, value));
+      apply(value);
+      for (const listener of listeners) listener();
+    },
+  };
+}
+
+/** A browser that blocks storage throws. */
+function withStorage<T>(work: (storage: Storage) => T): T | undefined {
+  try {
+    return work(localStorage);
+  } catch {
+    return undefined;
+  }
+}
+
+export type Language = "en" | "zh";
+
+export const language = preference<Language>(
+  "language",
+  ["en", "zh"],
+  navigator.language.startsWith("zh") ? "zh" : "en",
+  (value) => {
+    document.documentElement.lang = value === "zh" ? "zh-CN" : "en";
+  },
+);
+
+export const theme = preference(
+  "theme",
+  ["light", "dark"],
+  matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light",
+  (value) => {
+    document.documentElement.dataset["theme"] = value;
+  },
+);

@@ -1,0 +1,104 @@
+import type { UseQueryResult } from "@tanstack/react-query";
+import { CircleAlert, CircleCheck, Inbox, Info, RotateCw, TriangleAlert, type LucideIcon } from "lucide-react";
+import type { ReactNode } from "react";
+import { ApiError, OFFLINE } from "./client.ts";
+import { Button } from "./controls.tsx";
+import { useCommonText } from "./messages.ts";
+
+interface EmptyProps {
+  readonly icon?: LucideIcon;
+  readonly title: string;
+  readonly action?: ReactNode;
+  readonly children?: ReactNode;
+}
+
+export function Empty({ icon: Icon = Inbox, title, action, children }: EmptyProps): ReactNode {
+  return (
+    <div className="state">
+      <span className="state-icon">
+        <Icon />
+      </span>
+      <p className="state-title">{title}</p>
+      {children !== undefined && <div className="state-text">{children}</div>}
+      {action}
+    </div>
+  );
+}
+
+export function Loading({ rows = 4 }: { readonly rows?: number }): ReactNode {
+  return (
+    <div className="loading" role="status" aria-label={useCommonText().loading}>
+      {Array.from({ length: rows }, (_, at) => (
+        <span key={at} />
+      ))}
+    </div>
+  );
+}
+
+export function ErrorText({ error }: { readonly error: Error }): ReactNode {
+  const t = useCommonText();
+  return error instanceof ApiError && error.code === OFFLINE ? t.offline : error.message;
+}
+
+export function ErrorState({ error, retry }: { readonly error: Error; readonly retry?: () => void }): ReactNode {
+  const t = useCommonText();
+  return (
+    <div role="alert" className="state-error">
+      <Empty
+        icon={CircleAlert}
+        title={t.failed}
+        action={
+          retry && (
+            <Button icon={RotateCw} onClick={retry}>
+              {t.retry}
+            </Button>
+          )
+        }
+      >
+        <ErrorText error={error} />
+      </Empty>
+    </div>
+  );
+}
+
+const NOTICE_ICONS = { info: Info, good: CircleCheck, warn: TriangleAlert, bad: CircleAlert };
+
+export function Notice({
+  tone = "info",
+  children,
+}: {
+  readonly tone?: keyof typeof NOTICE_ICONS;
+  readonly children: ReactNode;
+}): ReactNode {
+  const Icon = NOTICE_ICONS[tone];
+  return (
+    <div className={`notice tone-${tone}`} role={tone === "bad" ? "alert" : undefined}>
+      <Icon />
+      <div>{children}</div>
+    </div>
+  );
+}
+
+/** Shows a query's loading state, its error or its data. Data stays in view when a refresh fails. */
+export function Loaded<T>({
+  query,
+  children,
+}: {
+  readonly query: UseQueryResult<T>;
+  readonly children: (data: T) => ReactNode;
+}): ReactNode {
+  const t = useCommonText();
+  const { data, error } = query;
+  if (data === undefined)
+    return error === null ? <Loading /> : <ErrorState error={error} retry={() => void query.refetch()} />;
+  return (
+    <>
+      {error !== null && (
+        <Notice tone="warn">
+          {t.stale} <ErrorText error={error} />
+        </Notice>
+      )}
+      {children(data)}
+    </>
+  );
+}

@@ -1,0 +1,159 @@
+import { useVirtualizer } from "@tanstack/react-virtual";
+import { ArrowDown, ArrowUp } from "lucide-react";
+import { useEffect, useMemo, useRef, useState, type KeyboardEvent, type MouseEvent, type ReactNode } from "react";
+import { classes } from "./controls.tsx";
+import { useCommonText } from "./messages.ts";
+import { useParam } from "./navigation.ts";
+import { Empty } from "./states.tsx";
+
+export interface Column<Row> {
+  readonly id: string;
+  readonly header: ReactNode;
+  readonly cell: (row: Row) => ReactNode;
+  /** Makes the column sortable by this value. */
+  readonly sort?: (row: Row) => string | number | null | undefined;
+  /** Pixels, or a grid track such as `minmax(200px, 2fr)`. */
+  readonly width?: number | string;
+  readonly align?: "right" | "center";
+}
+
+interface TableProps<Row> {
+  readonly label: string;
+  readonly rows: readonly Row[];
+  readonly columns: readonly Column<Row>[];
+  readonly rowKey: (row: Row) => string | number;
+  /** A column's id, with `-` before it for descending order. */
+  readonly defaultSort?: string;
+  /** Keeps the order in this parameter of the page's address. */
+  readonly sortParam?: string;
+  /** A click on a row, or Enter. */
+  readonly onOpen?: (row: Row) => void;
+  readonly selectedKey?: string | number | undefined;
+  /** Called when the last row comes into view. */
+  readonly onEnd?: () => void;
+  readonly rowHeight?: number;
+  readonly maxHeight?: number | string;
+  readonly empty?: ReactNode;
+}
+
+const HEADER_HEIGHT = 36;
+const collator = new Intl.Collator("en", { numeric: true });
+
+function sorted<Row>(rows: readonly Row[], by: Column<Row>["sort"], sign: number): readonly Row[] {
+  if (by === undefined) return rows;
+  return rows
+    .map((row) => ({ row, value: by(row) ?? -Infinity }))
+    .toSorted(
+      ({ value: a }, { value: b }) =>
+        sign * (typeof a === "number" && typeof b === "number" ? a - b || 0 : collator.compare(String(a), String(b))),
+    )
+    .map(({ row }) => row);
+}
+
+/** Renders only the rows in view. The arrow keys move through the rows of a table that has `onOpen`. */
+export function Table<Row>(props: TableProps<Row>): ReactNode {
+  const { label, columns, rowKey, defaultSort = "", sortParam, onOpen, onEnd, rowHeight = 40 } = props;
+  const t = useCommonText();
+  const [inAddress, inState] = [useParam(sortParam ?? "", defaultSort), useState(defaultSort)];
+  const [order, setOrder] = sortParam === undefined ? inState : inAddress;
+  const [sortId, descending] = [order.replace(/^-/, ""), order.startsWith("-")];
+  // Callers build their columns anew on each render, so only the rows and the order count.
+  const rows = useMemo(
+    () => sorted(props.rows, columns.find(({ id }) => id === sortId)?.sort, descending ? -1 : 1),
+    [props.rows, order],
+  );
+  const scroller = useRef<HTMLDivElement>(null);
+  const [cursor, setCursor] = useState(-1);
+  const virtual = useVirtualizer({
+    count: rows.length,
+    getScrollElement: () => scroller.current,
+    estimateSize: () => rowHeight,
+    scrollMargin: HEADER_HEIGHT,
+    scrollPaddingStart: HEADER_HEIGHT,
+    overscan: 10,
+  });
+  const items = virtual.getVirtualItems();
+  const atEnd = items.at(-1)?.index === rows.length - 1;
+  useEffect(() => {
+    if (atEnd) onEnd?.();
+  }, [atEnd, rows.length]);
+  if (rows.length === 0) return props.empty ?? <Empty title={t.nothing} />;
+
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (onOpen === undefined || event.target !== event.currentTarget) return;
+    if (event.key === "Enter" && rows[cursor] !== undefined) {
+      event.preventDefault();
+      return onOpen(rows[cursor]);
+    }
+    const wanted = { ArrowDown: cursor + 1, ArrowUp: cursor - 1, Home: 0, End: rows.length }[event.key];
+    if (wanted === undefined) return;
+    event.preventDefault();
+    const next = Math.min(rows.length - 1, Math.max(0, wanted));
+    setCursor(next);
+    virtual.scrollToIndex(next);
+  };
+  const onClick = (event: MouseEvent, row: Row): void => {
+    const isOwn = (event.target as Element).closest("a, button, input, select") === null;
+    if (isOwn && getSelection()?.isCollapsed !== false) onOpen?.(row);
+  };
+  const gridTemplateColumns = columns
+    .map(({ width = "minmax(110px, 1fr)" }) => (typeof width === "number" ? `${width}px` : width))
+    .join(" ");
+  return (
+    <div
+      ref={scroller}
+      role="table"
+      aria-label={label}
+      aria-rowcount={rows.length + 1}
+      tabIndex={0}
+      className={classes("table", onOpen && "table-opens")}
+      style={{ maxHeight: props.maxHeight ?? "max(320px, 100vh - 260px)" }}
+      onKeyDown={onKeyDown}
+    >
+      <div role="row" aria-rowindex={1} className="table-head" style={{ gridTemplateColumns, height: HEADER_HEIGHT }}>
+        {columns.map(({ id, header, sort, align }) => (
+          <div
+            key={id}
+            role="columnheader"
+            data-align={align}
+            aria-sort={id === sortId ? (descending ? "descending" : "ascending") : undefined}
+          >
+            {sort === undefined ? (
+              header
+            ) : (
+              <button
+                type="button"
+                onClick={() => setOrder((id === sortId ? !descending : align === "right") ? `-${id}` : id)}
+              >
+                {header}
+                {id === sortId && (descending ? <ArrowDown /> : <ArrowUp />)}
+              </button>
+            )}
+          </div>
+        ))}
+      </div>
+      <div role="rowgroup" style={{ height: rows.length * rowHeight, paddingTop: (items[0]?.index ?? 0) * rowHeight }}>
+        {items.map(({ index }) => {
+          const row = rows[index] as Row;
+          return (
+            <div
+              key={rowKey(row)}
+              role="row"
+              aria-rowindex={index + 2}
+              aria-current={rowKey(row) === props.selectedKey || undefined}
+              className={classes("table-row", index === cursor && "table-cursor")}
+              style={{ gridTemplateColumns, height: rowHeight }}
+              onClick={(event) => onClick(event, row)}
+            >
+              {columns.map(({ id, cell, align }) => (
+                <div key={id} role="cell" data-align={align}>
+                  {cell(row)}
+                </div>
+              ))}
+            </div>
+          );
+        })}
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,109 @@
+import { mkdirSync, readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import type { AxeResults } from "axe-core";
+import { chromium, type Browser, type Page } from "playwright-core";
+import { afterAll, beforeAll, expect, onTestFinished } from "vitest";
+import { adminOf, type Admin } from "../../src/admin/admin.ts";
+import { parseBootstrap } from "../../src/cli/bootstrap.ts";
+import { realHost } from "../../src/host/real/host.ts";
+import { KafkaClient } from "../../src/kafka/client/kafka-client.ts";
+import { freePlace, up, type Ready } from "../support/local-cluster.ts";
+
+const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+const SCREENSHOTS = process.env["SCREENSHOTS"];
+
+export function launchBrowser(): Promise<Browser> {
+  return chromium.launch({ executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium" });
+}
+
+/** Opens a page for the current test, which fails if a script throws or the content security policy is violated. */
+export async function openPage(browser: Browser, url: string, locale = "en-US"): Promise<Page> {
+  const context = await browser.newContext({
+    baseURL: url,
+    locale,
+    viewport: { width: 1440, height: 900 },
+    reducedMotion: "reduce",
+  });
+  context.setDefaultTimeout(20_000);
+  const page = await context.newPage();
+  const errors: string[] = [];
+  page.on("pageerror", (error) => errors.push(error.stack ?? error.message));
+  page.on("console", (message) => {
+    if (message.type() === "error" && !message.text().startsWith("Failed to load resource"))
+      errors.push(message.text());
+  });
+  onTestFinished(async () => {
+    await context.close();
+    expect(errors).toEqual([]);
+  });
+  await page.goto(url);
+  return page;
+}
+
+export interface ConsoleUnderTest {
+  readonly url: string;
+  readonly ready: Ready;
+  readonly browser: Browser;
+  /** For arranging and checking, beside the console. */
+  readonly admin: Admin;
+  open(path: string): Promise<Page>;
+}
+
+/** Runs `odradek up` and a browser for the tests of one file. The fields are set once the tests run. */
+export function useConsole(flags: readonly string[] = []): ConsoleUnderTest {
+  const subject = { open: (path) => openPage(subject.browser, subject.url + path) } as ConsoleUnderTest;
+  const cleanups: (() => unknown)[] = [];
+  beforeAll(async () => {
+    const place = await freePlace();
+    cleanups.push(() => place.remove());
+    const browser = await launchBrowser();
+    cleanups.push(() => browser.close());
+    const running = await up({ ...place, flags: [...place.flags, "--console-port", "0", ...flags] });
+    cleanups.push(async () => {
+      running.process.child.kill("SIGTERM");
+      await running.process.ended();
+    });
+    const { ready } = running;
+    const host = realHost({ logLevel: "silent" });
+    const bootstrap = parseBootstrap(ready.kafka.join(), "kafka");
+    const client = new KafkaClient({
+      host,
+      bootstrap,
+      clientId: "test",
+      requestTimeoutMs: 15_000,
+      random: host.random,
+    });
+    cleanups.push(() => client.close());
+    Object.assign(subject, { url: ready.console, ready, browser, admin: adminOf(client, 15_000) });
+  });
+  afterAll(async () => {
+    for (const cleanup of cleanups.toReversed()) await cleanup();
+  });
+  return subject;
+}
+
+/** Fails if axe-core finds a serious or critical problem in what the page shows now. */
+export async function expectAccessible(page: Page): Promise<void> {
+  await page.evaluate(AXE);
+  const { violations } = await page.evaluate<AxeResults>('axe.run({ resultTypes: ["violations"], preload: false })');
+  const serious = violations.filter(({ impact }) => impact === "serious" || impact === "critical");
+  expect(
+    serious.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => `${id}: ${html}: ${failureSummary}`)),
+  ).toEqual([]);
+}
+
+/** Uses the sidebar's switches, which also work behind a dialog this way. */
+export async function switchThemeAndLanguage(page: Page): Promise<void> {
+  for (const at of [0, -1]) await page.locator(".sidebar-tools > button").nth(at).dispatchEvent("click");
+}
+
+/** If SCREENSHOTS names a directory, saves the page there: light in English, and dark in Chinese. */
+export async function screenshot(page: Page, name: string): Promise<void> {
+  if (SCREENSHOTS === undefined) return;
+  mkdirSync(SCREENSHOTS, { recursive: true });
+  for (const variant of ["light-en", "dark-zh"]) {
+    await page.screenshot({ path: join(SCREENSHOTS, `${name}-${variant}.png`), fullPage: true });
+    await switchThemeAndLanguage(page);
+  }
+}
