@@ -240,13 +240,12 @@ function sendToParent(said: ReadyReport | string): void {
   if (process.connected) process.send?.(said, undefined, undefined, () => undefined);
 }
 
-/** The ready line comes last, as scripts that wait for it expect. */
 function printReady(ready: ReadyReport, { json }: UpOptions, io: CommandIo): void {
   if (json === true) return io.out(JSON.stringify(ready));
-  if (ready.console !== null) io.out(consoleLine(ready.console, ready.consoleTokenFile));
   io.out(
     `ready in ${(ready.readyMs / 1000).toFixed(1)} s  kafka ${ready.kafka.join(",")}  zookeeper ${ready.zookeeper.join(",")}`,
   );
+  if (ready.console !== null) io.out(consoleLine(ready.console, ready.consoleTokenFile));
 }
 
 function describe(event: SupervisorEvent): Printable | undefined {
