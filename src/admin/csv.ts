@@ -25,6 +25,13 @@ function quoted(text: string): string {
   return text.length > PLAIN_UNITS_MAX || /[^--\uffff]|\\/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
+const FORMULA = /^\s*[=+\-@]/;
+
+/** Puts an apostrophe before text that a spreadsheet would run as a formula. */
+export function spreadsheetText(text: string): string {
+  return FORMULA.test(text) && !/^-\d+(?:\.\d+)?$/.test(text) ? `'${text}` : text;
+}
+
 /**
  * Formats a plan for --from-file; with `single`, without the group column. Ids are kept exact, because both tools must
  * import them, so `warnings` names those that other readers will get wrong.
@@ -50,7 +57,7 @@ function groupWarning(group: string): string | undefined {
   if (needsEncoding(group))
     return `${name} is exported as a JSON string, which Apache's tool does not decode: for that tool, export it alone with --group`;
   if (printable(group) !== group) return `${name} contains control characters: view the file with cat -v`;
-  if (/^\s*[=+\-@]/.test(group)) return `${name} looks like a formula: in a spreadsheet, import the column as text`;
+  if (FORMULA.test(group)) return `${name} looks like a formula: in a spreadsheet, import the column as text`;
   return undefined;
 }
 

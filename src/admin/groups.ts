@@ -189,7 +189,7 @@ async function describe({ groups }: Admin, groupIds: readonly string[]): Promise
 }
 
 /** An assignment that can't be decoded counts as empty. */
-function partitionsOf({ memberAssignment }: DescribedGroup["members"][number]): TopicPartition[] {
+export function partitionsOf({ memberAssignment }: DescribedGroup["members"][number]): TopicPartition[] {
   const topics = decodeAssignment(memberAssignment)?.assignedPartitions ?? [];
   return topics.flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })));
 }

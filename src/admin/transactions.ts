@@ -254,7 +254,8 @@ function byOffset({ topic, partition, startOffset }: OpenTransaction): AbortTarg
   return { topic, partition, startOffset };
 }
 
-function planKey({ fence, marker }: AbortPlan): string {
+/** Equal for two plans that abort the same transaction. */
+export function planKey({ fence, marker }: AbortPlan): string {
   const fenced = [fence?.producerId, fence?.producerEpoch, marker === null ? fence?.startTimeMs : undefined];
   return [...fenced, marker?.producerId, marker?.producerEpoch].join();
 }

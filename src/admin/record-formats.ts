@@ -1,0 +1,117 @@
+import { isUtf8 } from "node:buffer";
+import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
+import type { Long } from "../lib/long.ts";
+import { printable } from "../lib/printable.ts";
+import { formatCsv, spreadsheetText } from "./csv.ts";
+
+/** Records as JSON values and as files. */
+
+export interface Payload {
+  /** The whole size, which `data` may fall short of. */
+  readonly bytes: number;
+  readonly encoding: "utf8" | "base64";
+  readonly data: string;
+  readonly truncated: boolean;
+}
+
+export interface RecordView {
+  readonly partition: number;
+  readonly offset: number;
+  readonly timestamp: number | string;
+  readonly timestampType: string;
+  readonly key: Payload | null;
+  readonly value: Payload | null;
+  readonly headers: { readonly name: string; readonly value: Payload | null }[];
+  readonly headerCount: number;
+}
+
+export interface ViewLimits {
+  readonly payloadBytesMax: number;
+  readonly headerBytesMax: number;
+  readonly headersMax: number;
+}
+
+export const PREVIEW: ViewLimits = { payloadBytesMax: 512, headerBytesMax: 64, headersMax: 8 };
+export const DETAIL: ViewLimits = { payloadBytesMax: 256 << 10, headerBytesMax: 4 << 10, headersMax: 200 };
+
+/** A string if a JSON number would lose digits. */
+export function exactLong(value: Long): number | string {
+  return typeof value === "bigint" ? String(value) : value;
+}
+
+export function recordView(record: ConsumedRecord, limits: ViewLimits): RecordView {
+  const { payloadBytesMax, headerBytesMax, headersMax } = limits;
+  return {
+    partition: record.partition,
+    offset: record.offset,
+    timestamp: exactLong(record.timestamp),
+    timestampType: record.timestampType,
+    key: payloadOf(record.key, payloadBytesMax),
+    value: payloadOf(record.value, payloadBytesMax),
+    headers: record.headers.slice(0, headersMax).map(({ key, value }) => ({
+      name: key.length > headerBytesMax ? `${key.slice(0, headerBytesMax)}…` : key,
+      value: payloadOf(value, headerBytesMax),
+    })),
+    headerCount: record.headers.length,
+  };
+}
+
+/** Control characters other than tabs and line breaks mark data as binary, even if it is valid UTF-8. */
+const CONTROL = /[^\P{Cc}\t\n\r]/u;
+
+function payloadOf(bytes: Buffer | null, bytesMax = Infinity): Payload | null {
+  if (bytes === null) return null;
+  const truncated = bytes.length > bytesMax;
+  let end = Math.min(bytes.length, bytesMax);
+  if (isUtf8(bytes)) {
+    while (((bytes[end] ?? 0) & 0xc0) === 0x80) end--;
+    const data = bytes.toString("utf8", 0, end);
+    if (!CONTROL.test(data)) return { bytes: bytes.length, encoding: "utf8", data, truncated };
+  }
+  return { bytes: bytes.length, encoding: "base64", data: bytes.toString("base64", 0, end), truncated };
+}
+
+/** Text is a string, and other data is `{ "base64": … }`, so that every byte can be restored. */
+function exactValue(bytes: Buffer | null): string | { readonly base64: string } | null {
+  const payload = payloadOf(bytes);
+  return payload === null ? null : payload.encoding === "utf8" ? payload.data : { base64: payload.data };
+}
+
+function exactHeaders({ headers }: ConsumedRecord): unknown[] {
+  return headers.map(({ key, value }) => ({ name: key, value: exactValue(value) }));
+}
+
+export function jsonLines(records: readonly ConsumedRecord[]): string {
+  return records
+    .map((record) => {
+      const line = JSON.stringify({
+        topic: record.topic,
+        partition: record.partition,
+        offset: record.offset,
+        timestamp: exactLong(record.timestamp),
+        key: exactValue(record.key),
+        value: exactValue(record.value),
+        headers: exactHeaders(record),
+      });
+      return `${printable(line)}\n`;
+    })
+    .join("");
+}
+
+export const CSV_HEADER = "partition,offset,timestamp,key,key_encoding,value,value_encoding,headers\n";
+
+/** An encoding is `utf8`, `base64` or `null`. */
+export function csvLines(records: readonly ConsumedRecord[]): string {
+  const cells = (payload: Payload | null): string[] =>
+    payload === null ? ["", "null"] : [spreadsheetText(payload.data), payload.encoding];
+  return formatCsv(
+    records.map((record) => [
+      record.partition,
+      record.offset,
+      record.timestamp,
+      ...cells(payloadOf(record.key)),
+      ...cells(payloadOf(record.value)),
+      printable(JSON.stringify(exactHeaders(record))),
+    ]),
+  );
+}

@@ -1,0 +1,183 @@
+import { fetchOnce, type FetchResult } from "../kafka/client/fetch-once.ts";
+import type { ConsumedRecord } from "../kafka/client/fetched-batches.ts";
+import type { KafkaClient } from "../kafka/client/kafka-client.ts";
+import { must } from "../lib/assert.ts";
+
+/** Reads ranges of a topic's partitions, forwards or backwards, and merges their records by timestamp. */
+
+/** The offsets from `from` up to, but not including, `to`. */
+export interface OffsetRange {
+  readonly partition: number;
+  readonly from: number;
+  readonly to: number;
+}
+
+export interface PartitionProblem {
+  readonly partition: number;
+  readonly problem: string;
+}
+
+export interface ScanOptions {
+  readonly topic: string;
+  readonly backward: boolean;
+  readonly readCommitted: boolean;
+  readonly matches: (record: ConsumedRecord) => boolean;
+  readonly recordsMax: number;
+  /** A scan stops after the round of fetches in which it passes one of these, once it has made progress. */
+  readonly bytesMax: number;
+  readonly durationMsMax: number;
+}
+
+export interface Scan {
+  /** Each partition's records are in offset order, reversed if the scan went backwards. */
+  readonly records: readonly ConsumedRecord[];
+  /** What is left of the ranges. Scanning it next loses no record and repeats none. */
+  readonly rest: readonly OffsetRange[];
+  readonly problems: readonly PartitionProblem[];
+}
+
+const RESPONSE_BYTES_MAX = 4 << 20;
+const PARTITION_BYTES_MAX = 1 << 20;
+const FIRST_BYTES_MAX = 128 << 10;
+const FIRST_BYTES_MIN = 2 << 10;
+const FIRST_WINDOW_MIN = 4;
+
+export function offsetCount(ranges: readonly OffsetRange[]): number {
+  return ranges.reduce((sum, { from, to }) => sum + to - from, 0);
+}
+
+/** The client must have the topic's metadata. */
+export async function scanRanges(
+  client: KafkaClient,
+  ranges: readonly OffsetRange[],
+  options: ScanOptions,
+): Promise<Scan> {
+  const { topic, readCommitted, recordsMax, bytesMax, durationMsMax } = options;
+  const { clock } = client.host;
+  const untilMs = clock.monotonicMs() + durationMsMax;
+  const wanted = ranges.filter(({ from, to }) => from < to);
+  const lanes = wanted.map((range) => new Lane(range, wanted.length, options));
+  const records: ConsumedRecord[] = [];
+  let bytes = 0;
+  for (;;) {
+    const spent = (bytes >= bytesMax || clock.monotonicMs() >= untilMs) && lanes.some((lane) => lane.advanced);
+    merge(lanes, records, recordsMax, spent);
+    const hungry = lanes.filter((lane) => lane.hungry);
+    if (spent || records.length >= recordsMax || hungry.length === 0) break;
+    const results = await fetchOnce(
+      client,
+      hungry.map((lane) => ({ topic, partition: lane.partition, offset: lane.fetchOffset, bytesMax: lane.bytesMax })),
+      { readCommitted, responseBytesMax: RESPONSE_BYTES_MAX },
+    );
+    for (const [index, result] of results.entries()) {
+      must(hungry[index], "lane").receive(result);
+      bytes += Math.max(result.bytes, decodedBytes(result.records));
+    }
+  }
+  return {
+    records,
+    rest: lanes.map((lane) => lane.rest()).filter(({ from, to }) => from < to),
+    problems: lanes.flatMap(({ partition, problem }) => (problem === undefined ? [] : [{ partition, problem }])),
+  };
+}
+
+function decodedBytes(records: readonly ConsumedRecord[]): number {
+  return records.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0);
+}
+
+/** Takes records in order until a partition that must be read further might hold the next one, unless `final`. */
+function merge(lanes: readonly Lane[], records: ConsumedRecord[], recordsMax: number, final: boolean): void {
+  while (records.length < recordsMax) {
+    let best: Lane | undefined;
+    for (const lane of lanes)
+      if ((lane.hasRecord || (lane.hungry && !final)) && (best === undefined || lane.rank < best.rank)) best = lane;
+    if (best?.hasRecord !== true) return;
+    records.push(best.take());
+  }
+}
+
+/** One partition's part of a scan. */
+class Lane {
+  readonly partition: number;
+  bytesMax: number;
+  problem: string | undefined;
+  advanced = false;
+  readonly #options: ScanOptions;
+  /** The range that has not been read. */
+  #from: number;
+  #to: number;
+  /** Matches that have not been taken; the next one is last. */
+  #matches: ConsumedRecord[] = [];
+  /** The rank of the last record read. */
+  #frontier = -Infinity;
+  /** Kafka only reads forwards, so a backward scan fetches windows of this many offsets. */
+  #window: number;
+
+  constructor({ partition, from, to }: OffsetRange, laneCount: number, options: ScanOptions) {
+    this.partition = partition;
+    this.#from = from;
+    this.#to = to;
+    this.#options = options;
+    this.#window = Math.max(FIRST_WINDOW_MIN, Math.ceil(options.recordsMax / laneCount));
+    this.bytesMax = Math.max(FIRST_BYTES_MIN, Math.min(FIRST_BYTES_MAX, Math.floor(RESPONSE_BYTES_MAX / laneCount)));
+  }
+
+  get hasRecord(): boolean {
+    return this.#matches.length > 0;
+  }
+
+  get hungry(): boolean {
+    return !this.hasRecord && this.#from < this.#to && this.problem === undefined;
+  }
+
+  /** The lane with the lowest rank comes next. */
+  get rank(): number {
+    const next = this.#matches.at(-1);
+    return next === undefined ? this.#frontier : this.#rankOf(next);
+  }
+
+  get fetchOffset(): number {
+    return this.#options.backward ? Math.max(this.#from, this.#to - this.#window) : this.#from;
+  }
+
+  take(): ConsumedRecord {
+    return must(this.#matches.pop(), "match");
+  }
+
+  rest(): OffsetRange {
+    const next = this.#matches.at(-1)?.offset;
+    const { partition } = this;
+    if (next === undefined) return { partition, from: this.#from, to: this.#to };
+    return this.#options.backward
+      ? { partition, from: this.#from, to: next + 1 }
+      : { partition, from: next, to: this.#to };
+  }
+
+  receive({ records, next, problem, exhausted }: FetchResult): void {
+    const { backward, matches } = this.#options;
+    const offset = this.fetchOffset;
+    const reached = exhausted ? this.#to : next;
+    this.bytesMax = Math.min(PARTITION_BYTES_MAX, 4 * this.bytesMax);
+    if (reached === offset) {
+      this.problem = problem;
+      return;
+    }
+    if (backward) {
+      const fits = Math.max(1, Math.floor(0.75 * (reached - offset)));
+      const covered = reached >= this.#to;
+      this.#window = covered ? Math.max(this.#window, fits) : fits;
+      if (!covered) return;
+    }
+    const read = records.filter((record) => record.offset < this.#to);
+    if (!backward) read.reverse();
+    if (read[0] !== undefined) this.#frontier = this.#rankOf(read[0]);
+    this.#matches = read.filter(matches);
+    if (backward) this.#to = offset;
+    else this.#from = Math.min(reached, this.#to);
+    this.advanced = true;
+  }
+
+  #rankOf({ timestamp }: ConsumedRecord): number {
+    return this.#options.backward ? -Number(timestamp) : Number(timestamp);
+  }
+}

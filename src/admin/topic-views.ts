@@ -1,0 +1,185 @@
+import type { ConfigSourceName } from "../kafka/client/cluster-admin.ts";
+import { brokerError, type ClusterMetadata, type TopicPartition } from "../kafka/client/kafka-client.ts";
+import { replicasOn, type StoredReplica } from "../kafka/client/log-dirs.ts";
+import { ErrorCode } from "../kafka/protocol/error-codes.ts";
+import { must } from "../lib/assert.ts";
+import { errorCode, OperationalError } from "../lib/error.ts";
+import { mentionsSecret } from "../lib/secrets.ts";
+import { throwIfFailed, type Admin } from "./admin.ts";
+import { deletePartitionRecords, partitionName } from "./partitions.ts";
+import { LEADER_WAIT_MS } from "./records.ts";
+import { partitionsIn } from "./transactions.ts";
+
+/** Topics as the console shows them. What a broker cannot report is null, so that the rest can still be shown. */
+
+export interface TopicSummary {
+  readonly name: string;
+  readonly internal: boolean;
+  readonly partitions: number;
+  readonly replicationFactor: number;
+  readonly underReplicated: number;
+  readonly offline: number;
+}
+
+export interface TopicUsage {
+  readonly name: string;
+  /** The offsets between start and end. Compaction and transaction markers make the true count lower. */
+  readonly records: number | null;
+  /** Of all replicas on the brokers that responded. */
+  readonly bytes: number | null;
+}
+
+export interface PartitionView {
+  readonly partition: number;
+  /** -1 if there is none. */
+  readonly leader: number;
+  readonly start: number | null;
+  readonly end: number | null;
+  /** The first is the preferred leader. */
+  readonly replicas: { readonly broker: number; readonly inSync: boolean; readonly bytes: number | null }[];
+}
+
+export interface TopicView extends TopicSummary {
+  /** The live brokers, and any other that has a replica. */
+  readonly brokers: { readonly id: number; readonly live: boolean }[];
+  readonly partitionViews: PartitionView[];
+}
+
+export interface TopicSetting {
+  readonly name: string;
+  /** Null if it is sensitive. */
+  readonly value: string | null;
+  readonly source: ConfigSourceName;
+  readonly sensitive: boolean;
+}
+
+type TopicMetadata = ClusterMetadata["topics"][number];
+
+/** Sorted by name. Takes one request. */
+export async function topicSummaries({ client }: Admin): Promise<{ brokers: number; topics: TopicSummary[] }> {
+  const { topics, brokers } = await client.metadata(null);
+  return { brokers: brokers.length, topics: topics.map(summaryOf).toSorted((a, b) => (a.name < b.name ? -1 : 1)) };
+}
+
+function summaryOf({ name, isInternal, partitions }: TopicMetadata): TopicSummary {
+  return {
+    name: name ?? "",
+    internal: isInternal,
+    partitions: partitions.length,
+    replicationFactor: partitions[0]?.replicaNodes.length ?? 0,
+    underReplicated: partitions.filter((one) => one.leaderId >= 0 && one.isrNodes.length < one.replicaNodes.length)
+      .length,
+    offline: partitions.filter(({ leaderId }) => leaderId < 0).length,
+  };
+}
+
+/** Takes three requests to each broker, however many topics there are. */
+export async function topicUsages(admin: Admin): Promise<TopicUsage[]> {
+  const partitions = await partitionsIn(admin, {});
+  const [ranges, stored] = await Promise.all([offsetRanges(admin, partitions), storedReplicas(admin)]);
+  const records = new Map<string, number | null>();
+  for (const [index, { topic }] of partitions.entries()) {
+    const { start, end } = must(ranges[index], "offsets");
+    const sum = records.get(topic);
+    records.set(topic, sum === null || start === null || end === null ? null : (sum ?? 0) + end - start);
+  }
+  const bytes = new Map<string, number>();
+  for (const replica of stored) bytes.set(replica.topic, (bytes.get(replica.topic) ?? 0) + replica.bytes);
+  return [...records].map(([name, count]) => ({ name, records: count, bytes: bytes.get(name) ?? null }));
+}
+
+/** Rejects with UNKNOWN_TOPIC_OR_PARTITION if the topic does not exist. */
+export async function topicView(admin: Admin, topic: string): Promise<TopicView> {
+  const { topics, brokers } = await admin.client.metadata([topic]);
+  const found = must(topics[0], `the metadata of topic ${topic}`);
+  if (found.errorCode === ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    throw new OperationalError("UNKNOWN_TOPIC_OR_PARTITION", `topic ${topic} does not exist`);
+  if (found.errorCode !== ErrorCode.NONE) throw brokerError(`failed to describe topic ${topic}`, found.errorCode);
+  const partitions = found.partitions.toSorted((a, b) => a.partitionIndex - b.partitionIndex);
+  const [ranges, stored] = await Promise.all([
+    offsetRanges(
+      admin,
+      partitions.map(({ partitionIndex: partition }) => ({ topic, partition })),
+    ),
+    storedReplicas(admin),
+  ]);
+  const sizes = new Map(
+    stored.filter((one) => one.topic === topic).map((one) => [`${one.partition} ${one.broker}`, one.bytes]),
+  );
+  const live = new Set(brokers.map(({ nodeId }) => nodeId));
+  const ids = new Set([...live, ...partitions.flatMap(({ replicaNodes }) => replicaNodes)]);
+  return {
+    ...summaryOf(found),
+    brokers: [...ids].toSorted((a, b) => a - b).map((id) => ({ id, live: live.has(id) })),
+    partitionViews: partitions.map(({ partitionIndex: partition, leaderId, replicaNodes, isrNodes }, index) => ({
+      partition,
+      leader: leaderId,
+      ...must(ranges[index], "offsets"),
+      replicas: replicaNodes.map((broker) => ({
+        broker,
+        inSync: live.has(broker) && isrNodes.includes(broker),
+        bytes: sizes.get(`${partition} ${broker}`) ?? null,
+      })),
+    })),
+  };
+}
+
+/** Sorted by name. */
+export async function topicSettings({ cluster }: Admin, name: string): Promise<TopicSetting[]> {
+  const result = must((await cluster.describeConfigs([{ type: "topic", name }], { synonyms: false }))[0], "configs");
+  throwIfFailed(result);
+  return result.entries
+    .map((entry): TopicSetting => {
+      const sensitive = entry.sensitive || mentionsSecret(entry.name);
+      return { name: entry.name, value: sensitive ? null : entry.value, source: entry.source, sensitive };
+    })
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+/** Deletes all records of a topic, or of one partition. Offsets continue where they were. */
+export async function purgeTopic(
+  admin: Admin,
+  scope: { readonly topic: string; readonly partition?: number | undefined },
+  timeoutMs: number,
+): Promise<void> {
+  const deletions = (await partitionsIn(admin, scope)).map((at) => ({ ...at, offset: -1 }));
+  const failures = (await deletePartitionRecords(admin.client, deletions, timeoutMs)).filter(({ code }) => code !== 0);
+  const [first] = failures;
+  if (first === undefined) return;
+  if (first.code === ErrorCode.POLICY_VIOLATION)
+    throw new OperationalError(
+      "POLICY_VIOLATION",
+      `topic ${scope.topic} cannot be purged, because it is only compacted: add delete to its cleanup.policy first`,
+    );
+  throw brokerError(
+    `failed to purge ${failures.length} of ${deletions.length} partitions, such as ${partitionName(first)}`,
+    first.code,
+  );
+}
+
+export async function offsetRanges(
+  { cluster }: Admin,
+  partitions: readonly TopicPartition[],
+): Promise<{ readonly start: number | null; readonly end: number | null }[]> {
+  const offsets = async (at: "earliest" | "latest"): Promise<(number | null)[]> =>
+    (await cluster.offsets(partitions, at, { retryTimeoutMs: LEADER_WAIT_MS })).map(({ code, offset }) =>
+      code === ErrorCode.NONE ? offset : null,
+    );
+  const [starts, ends] = await Promise.all([offsets("earliest"), offsets("latest")]);
+  return starts.map((start, index) => ({ start, end: ends[index] ?? null }));
+}
+
+async function storedReplicas({ client }: Admin): Promise<(StoredReplica & { readonly broker: number })[]> {
+  const perBroker = await Promise.all(
+    client.brokerIds.map(async (broker) => {
+      try {
+        const replicas = await replicasOn(client, broker, { retryTimeoutMs: 0 });
+        return replicas.filter(({ isFuture }) => !isFuture).map((replica) => ({ ...replica, broker }));
+      } catch (error) {
+        if (errorCode(error) === undefined) throw error;
+        return [];
+      }
+    }),
+  );
+  return perBroker.flat();
+}

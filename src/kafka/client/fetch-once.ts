@@ -1,0 +1,113 @@
+import { toError } from "../../lib/error.ts";
+import type { Long } from "../../lib/long.ts";
+import { ErrorCode, errorName } from "../protocol/error-codes.ts";
+import { fetch } from "../protocol/messages/fetch.ts";
+import { batchFirstTimestamp, batchIsTransactional, batchProducerId, wholeBatchSize } from "../records/batch.ts";
+import { readFetched, type FetchedRecords } from "./fetched-batches.ts";
+import { perTopic } from "./group-offsets.ts";
+import type { KafkaClient, TopicPartition } from "./kafka-client.ts";
+
+export interface FetchWanted extends TopicPartition {
+  readonly offset: number;
+  readonly bytesMax: number;
+}
+
+export interface FetchResult extends FetchedRecords {
+  readonly bytes: number;
+  /** Whether the leader has nothing at or after the offset. If false, an empty result means that it did not fit. */
+  readonly exhausted: boolean;
+  /** Set if the first batch belongs to a transaction. */
+  readonly transaction: { readonly producerId: number; readonly timestamp: Long } | undefined;
+}
+
+export interface FetchOnceOptions {
+  readonly readCommitted: boolean;
+  /** Per leader. The first batch of a response is returned whatever its size. */
+  readonly responseBytesMax: number;
+}
+
+/** Needs v2 record batches. Later versions use topic IDs. */
+const FETCH_VERSIONS = { first: 4, last: 12 } as const;
+/** Large responses must not delay metadata requests. */
+const CHANNEL = "fetch once";
+
+/**
+ * Sends one Fetch to each cached leader, without waiting for new records and without retries. Results are in the order
+ * of `wanted`; a partition that cannot be read has a `problem`.
+ */
+export async function fetchOnce(
+  client: KafkaClient,
+  wanted: readonly FetchWanted[],
+  options: FetchOnceOptions,
+): Promise<FetchResult[]> {
+  const perLeader = new Map<number, FetchWanted[]>();
+  for (const one of wanted) {
+    const leader = client.partition(one)?.leader ?? -1;
+    const led = perLeader.get(leader) ?? [];
+    perLeader.set(leader, led);
+    led.push(one);
+  }
+  const results = new Map<FetchWanted, FetchResult>();
+  await Promise.all(
+    [...perLeader].map(async ([leader, led]) => {
+      if (leader < 0) return;
+      try {
+        for (const [one, result] of await fetchFrom(client, leader, led, options)) results.set(one, result);
+      } catch (error) {
+        if (!client.isRetriable(error)) throw error;
+        for (const one of led) results.set(one, failed(one, toError(error).message));
+      }
+    }),
+  );
+  return wanted.map((one) => results.get(one) ?? failed(one, errorName(ErrorCode.LEADER_NOT_AVAILABLE)));
+}
+
+async function fetchFrom(
+  client: KafkaClient,
+  leader: number,
+  wanted: readonly FetchWanted[],
+  { readCommitted, responseBytesMax }: FetchOnceOptions,
+): Promise<(readonly [FetchWanted, FetchResult])[]> {
+  const topics = perTopic(wanted, ({ partition, offset, bytesMax }) => ({
+    partition,
+    currentLeaderEpoch: -1,
+    fetchOffset: offset,
+    lastFetchedEpoch: -1,
+    partitionMaxBytes: bytesMax,
+  })).map(({ name: topic, partitions }) => ({ topic, partitions }));
+  const request = {
+    maxWaitMs: 0,
+    minBytes: 0,
+    maxBytes: responseBytesMax,
+    isolationLevel: readCommitted ? 1 : 0,
+    topics,
+    forgottenTopicsData: [],
+  };
+  const { response } = await client.send(leader, fetch, () => request, { channel: CHANNEL, versions: FETCH_VERSIONS });
+  const reported = new Map(
+    response.responses.flatMap(({ topic, partitions }) =>
+      partitions.map((one) => [`${topic}-${one.partitionIndex}`, one] as const),
+    ),
+  );
+  const exhausted = [...reported.values()].every(({ records }) => (records ?? []).every(({ length }) => length === 0));
+  return wanted.map((one) => {
+    const { topic, partition, offset: from } = one;
+    const result = reported.get(`${topic}-${partition}`);
+    const code = response.errorCode || (result?.errorCode ?? ErrorCode.UNKNOWN_SERVER_ERROR);
+    if (result === undefined || code !== ErrorCode.NONE) return [one, failed(one, errorName(code))];
+    const bytes = Buffer.concat(result.records ?? []);
+    const aborted = readCommitted ? (result.abortedTransactions ?? []) : undefined;
+    const transaction =
+      wholeBatchSize(bytes, 0, bytes.length) > 0 && batchIsTransactional(bytes, 0)
+        ? { producerId: batchProducerId(bytes, 0), timestamp: batchFirstTimestamp(bytes, 0) }
+        : undefined;
+    return [
+      one,
+      { ...readFetched({ topic, partition, bytes, from, aborted }), bytes: bytes.length, exhausted, transaction },
+    ];
+  });
+}
+
+function failed({ offset: next }: FetchWanted, problem: string): FetchResult {
+  return { records: [], next, leaderEpoch: undefined, problem, bytes: 0, exhausted: false, transaction: undefined };
+}
