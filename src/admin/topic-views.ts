@@ -1,4 +1,3 @@
-import type { ConfigSourceName } from "../kafka/client/cluster-admin.ts";
 import { brokerError, type ClusterMetadata, type TopicPartition } from "../kafka/client/kafka-client.ts";
 import { replicasOn, type StoredReplica } from "../kafka/client/log-dirs.ts";
 import { ErrorCode } from "../kafka/protocol/error-codes.ts";
@@ -49,7 +48,7 @@ export interface TopicSetting {
   readonly name: string;
   /** Null if it is sensitive. */
   readonly value: string | null;
-  readonly source: ConfigSourceName;
+  readonly source: string;
   readonly sensitive: boolean;
 }
 

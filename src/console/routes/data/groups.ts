@@ -1,0 +1,80 @@
+import { z } from "zod";
+import {
+  applyReset,
+  deleteGroup,
+  groupDetail,
+  groupLags,
+  groupSummaries,
+  previewReset,
+} from "../../../admin/group-views.ts";
+import type { ResetScenario } from "../../../admin/reset-plan.ts";
+import { OperationalError } from "../../../lib/error.ts";
+import { NO_INPUT, route } from "../../server/route.ts";
+import { identifier, offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
+
+// A group's id is never part of a path, because it may be empty or "..".
+const named = z.object({ group: identifier });
+const reset = named.extend({
+  topic: topicName.optional(),
+  partition: partitionNumber.optional(),
+  to: z.enum(["earliest", "latest", "time", "offset", "shift"]),
+  value: z.int().optional(),
+});
+
+function scenarioOf({ to, value, topic, partition }: z.output<typeof reset>): ResetScenario {
+  if (partition !== undefined && topic === undefined)
+    throw new OperationalError("ERR_USAGE", "partition needs a topic");
+  if (to === "earliest" || to === "latest") return { kind: `to-${to}` };
+  if (value === undefined) throw new OperationalError("ERR_USAGE", `to=${to} needs a value`);
+  if (to === "shift") return { kind: "shift-by", by: value };
+  return to === "time" ? { kind: "to-time", time: Math.max(0, value) } : { kind: "to-offset", offset: value };
+}
+
+export const groupRoutes = {
+  "GET /groups": route({
+    changes: false,
+    summary: "Lists all groups with their state and number of members.",
+    input: NO_INPUT,
+    handle: async (_input, { admin }) => ({ groups: await groupSummaries(admin) }),
+  }),
+  "GET /group-lag": route({
+    changes: false,
+    summary: "Each group's lag, in total and by topic. Null if unknown.",
+    input: NO_INPUT,
+    handle: async (_input, { admin }) => ({ groups: await groupLags(admin) }),
+  }),
+  "GET /group": route({
+    changes: false,
+    summary: "A group's members, assignment, committed offsets and lag.",
+    input: named,
+    handle: ({ group }, { admin }) => groupDetail(admin, group),
+  }),
+  "GET /group/reset": route({
+    changes: false,
+    summary:
+      "Computes new offsets for a group, topic or partition. `value` is the time in ms, the offset or the shift.",
+    input: reset,
+    handle: async (input, { admin }) => ({ offsets: await previewReset(admin, input.group, input, scenarioOf(input)) }),
+  }),
+  "POST /group/reset": route({
+    changes: true,
+    summary: "Commits these offsets for a group that has no members.",
+    input: named.extend({
+      offsets: z
+        .array(z.object({ topic: topicName, partition: partitionNumber, offset }))
+        .min(1)
+        .max(PARTITIONS_MAX),
+    }),
+    handle: async ({ group, offsets }, { admin }) => {
+      await applyReset(admin, group, offsets);
+    },
+  }),
+  "POST /group/delete": route({
+    changes: true,
+    summary: "Deletes a group that has no members.",
+    input: named,
+    handle: async ({ group }, { admin }) => {
+      await deleteGroup(admin, group);
+    },
+  }),
+};

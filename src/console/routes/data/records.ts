@@ -1,0 +1,129 @@
+import { Readable } from "node:stream";
+import { z } from "zod";
+import { CSV_HEADER, csvLines, DETAIL, jsonLines, PREVIEW, recordView } from "../../../admin/record-formats.ts";
+import {
+  allRecords,
+  browseRecords,
+  PRODUCE_BYTES_MAX,
+  produceRecord,
+  readRecord,
+  tailRecords,
+  type RecordQuery,
+  type RecordSelection,
+} from "../../../admin/records.ts";
+import { download, route, stream } from "../../server/route.ts";
+import { offset, partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
+
+const selection = z.object({
+  topic: topicName,
+  partition: partitionNumber.optional(),
+  filter: z.string().max(1000).default(""),
+  field: z.enum(["any", "key", "value", "header"]).default("any"),
+  readCommitted: z.boolean().default(false),
+});
+const query = selection.extend({
+  from: z.enum(["newest", "oldest", "offset", "time"]).default("newest"),
+  at: offset.default(0),
+});
+const place = z.object({ topic: topicName, partition: partitionNumber, offset });
+const range = z.object({ partition: partitionNumber, from: offset, to: offset });
+const data = z
+  .union([z.string().max(PRODUCE_BYTES_MAX), z.object({ base64: z.base64().max(2 * PRODUCE_BYTES_MAX) })])
+  .nullable();
+
+function selectionOf({
+  topic,
+  partition,
+  filter: text,
+  field,
+  readCommitted,
+}: z.output<typeof selection>): RecordSelection {
+  return { topic, partition, filter: { text, field }, readCommitted };
+}
+
+function queryOf(input: z.output<typeof query> & { readonly limit: number }): RecordQuery {
+  const { from: kind, at, limit } = input;
+  const start = kind === "offset" ? { kind, offset: at } : kind === "time" ? { kind, time: at } : { kind };
+  return { ...selectionOf(input), start, limit };
+}
+
+function bytesOf(value: z.output<typeof data>): Buffer | null {
+  return value === null ? null : typeof value === "string" ? Buffer.from(value) : Buffer.from(value.base64, "base64");
+}
+
+export const recordRoutes = {
+  "POST /topics/:topic/records/search": route({
+    changes: false,
+    summary: "A page of records, cut to 512 bytes each. Scans for about 0.7 s or 64 MiB; send `rest` back to continue.",
+    input: query.extend({
+      limit: z.int().min(1).max(1000).default(100),
+      rest: z.array(range).max(PARTITIONS_MAX).readonly().optional(),
+    }),
+    handle: async (input, { admin }) => {
+      const page = await browseRecords(admin, { ...queryOf(input), rest: input.rest });
+      return { ...page, records: page.records.map((one) => recordView(one, PREVIEW)) };
+    },
+  }),
+  "GET /topics/:topic/records/tail": stream({
+    summary: "New records, newest first: up to 250 four times a second. `skipped` counts the offsets left out.",
+    input: selection,
+    async *handle(input, { admin }) {
+      for await (const step of tailRecords(admin, selectionOf(input)))
+        yield { ...step, records: step.records.map((one) => recordView(one, PREVIEW)) };
+    },
+  }),
+  "GET /topics/:topic/record": route({
+    changes: false,
+    summary: "One record, with its key and value cut to 256 KiB.",
+    input: place,
+    handle: async (input, { admin }) => recordView(await readRecord(admin, input), DETAIL),
+  }),
+  "GET /topics/:topic/record/bytes": download({
+    summary: "The bytes of one record's key or value.",
+    input: place.extend({ part: z.enum(["key", "value"]).default("value") }),
+    handle: async (input, { admin }) => ({
+      filename: `${input.topic}-${input.partition}-${input.offset}.${input.part}.bin`,
+      body: Readable.from([(await readRecord(admin, input))[input.part] ?? Buffer.alloc(0)]),
+    }),
+  }),
+  "GET /topics/:topic/records/download": download({
+    summary: "Up to `limit` whole records, as JSON lines or CSV.",
+    input: query.extend({
+      format: z.enum(["jsonl", "csv"]).default("jsonl"),
+      limit: z.int().min(1).max(1_000_000).default(10_000),
+    }),
+    handle: async (input, { admin }) => {
+      const pages = allRecords(admin, queryOf(input));
+      // Read before the response starts, so that a missing topic is an error rather than an empty file.
+      let page = await pages.next();
+      async function* chunks(): AsyncGenerator<Buffer> {
+        if (input.format === "csv") yield Buffer.from(CSV_HEADER);
+        for (; page.done !== true; page = await pages.next())
+          yield Buffer.from((input.format === "csv" ? csvLines : jsonLines)(page.value));
+      }
+      return { filename: `${input.topic}.${input.format}`, body: chunks() };
+    },
+  }),
+  "POST /topics/:topic/records": route({
+    changes: true,
+    summary: "Writes one record of up to 1 MiB. Data is text, `{ base64 }` or null.",
+    input: z.object({
+      topic: topicName,
+      partition: partitionNumber.optional(),
+      key: data.default(null),
+      value: data,
+      headers: z
+        .array(z.object({ name: z.string().max(32_767), value: data }))
+        .max(1000)
+        .default([]),
+    }),
+    handle: ({ topic, partition, key, value, headers }, { admin }) =>
+      produceRecord(admin, {
+        topic,
+        partition,
+        key: bytesOf(key),
+        value: bytesOf(value),
+        headers: headers.map((header) => ({ key: header.name, value: bytesOf(header.value) })),
+      }),
+  }),
+};

@@ -1,0 +1,87 @@
+import { z } from "zod";
+import { throwIfFailed } from "../../../admin/admin.ts";
+import { alterConfigs } from "../../../admin/configs.ts";
+import { purgeTopic, topicSettings, topicSummaries, topicUsages, topicView } from "../../../admin/topic-views.ts";
+import { createTopic } from "../../../admin/topics.ts";
+import { must } from "../../../lib/assert.ts";
+import { NO_INPUT, route } from "../../server/route.ts";
+import { partitionNumber, PARTITIONS_MAX, topicName } from "./schemas.ts";
+
+const PURGE_TIMEOUT_MS = 15_000;
+
+const named = z.object({ topic: topicName });
+const settingName = z.string().min(1).max(249);
+const settings = z.record(settingName, z.string().max(32_767));
+const partitionCount = z.int().min(1).max(PARTITIONS_MAX);
+
+export const topicRoutes = {
+  "GET /topics": route({
+    changes: false,
+    summary: "Lists all topics with their health, and counts the live brokers.",
+    input: NO_INPUT,
+    handle: (_input, { admin }) => topicSummaries(admin),
+  }),
+  "GET /topic-usage": route({
+    changes: false,
+    summary: "Each topic's number of records, and the size of all its replicas. Null if unknown.",
+    input: NO_INPUT,
+    handle: async (_input, { admin }) => ({ topics: await topicUsages(admin) }),
+  }),
+  "POST /topics": route({
+    changes: true,
+    summary: "Creates a topic. Omitted numbers default to the broker's settings.",
+    input: named.extend({
+      partitions: partitionCount.optional(),
+      replicationFactor: z.int().min(1).max(32_767).optional(),
+      settings: settings.default({}),
+    }),
+    handle: async ({ topic: name, partitions, replicationFactor, settings: configs }, { admin }) => {
+      const topic = { name, partitions, replicationFactor, configs: new Map(Object.entries(configs)) };
+      await createTopic(admin.cluster, topic, { ifNotExists: false });
+    },
+  }),
+  "GET /topics/:topic": route({
+    changes: false,
+    summary: "A topic's partitions, with leader, offsets and each replica's state and size.",
+    input: named,
+    handle: ({ topic }, { admin }) => topicView(admin, topic),
+  }),
+  "DELETE /topics/:topic": route({
+    changes: true,
+    summary: "Deletes a topic.",
+    input: named,
+    handle: async ({ topic }, { admin }) => {
+      throwIfFailed(must((await admin.cluster.deleteTopics([topic])).get(topic), `the result for topic ${topic}`));
+    },
+  }),
+  "GET /topics/:topic/settings": route({
+    changes: false,
+    summary: "A topic's settings and their sources. Sensitive values are null.",
+    input: named,
+    handle: async ({ topic }, { admin }) => ({ settings: await topicSettings(admin, topic) }),
+  }),
+  "POST /topics/:topic/settings": route({
+    changes: true,
+    summary: "Sets and unsets settings of a topic, all or none.",
+    input: named.extend({ set: settings.default({}), unset: z.array(settingName).max(100).default([]) }),
+    handle: async ({ topic: name, set, unset }, { admin }) => {
+      await alterConfigs(admin.cluster, { type: "topic", name }, { set: new Map(Object.entries(set)), unset });
+    },
+  }),
+  "POST /topics/:topic/partitions": route({
+    changes: true,
+    summary: "Raises a topic's number of partitions to `count`.",
+    input: named.extend({ count: partitionCount }),
+    handle: async (input, { admin }) => {
+      throwIfFailed(await admin.cluster.createPartitions(input));
+    },
+  }),
+  "POST /topics/:topic/purge": route({
+    changes: true,
+    summary: "Deletes all records of a topic, or of one partition.",
+    input: named.extend({ partition: partitionNumber.optional() }),
+    handle: async (input, { admin }) => {
+      await purgeTopic(admin, input, PURGE_TIMEOUT_MS);
+    },
+  }),
+};

@@ -1,0 +1,248 @@
+import { useEffect, useState, type ReactNode } from "react";
+import type { GroupDetail, GroupMemberView } from "../../../../admin/group-views.ts";
+import { GroupState, Lag } from "./groups-page.tsx";
+import { visible } from "./payload.ts";
+import { ResetOffsets, type ResetTarget } from "./reset-offsets.tsx";
+import {
+  Button,
+  Card,
+  Chart,
+  Empty,
+  Link,
+  Loaded,
+  Page,
+  Stat,
+  Stats,
+  Table,
+  links,
+  navigate,
+  useApi,
+  useFormat,
+} from "../../ui/index.ts";
+import { call, FormDialog } from "./forms.tsx";
+import { largest, recordsPath } from "./parts.tsx";
+import { useText } from "./text.ts";
+
+const SAMPLE_EVERY_MS = 2000;
+const SAMPLES_MAX = 900;
+
+export function GroupPage({ group }: { readonly group: string }): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const [resetting, setResetting] = useState<ResetTarget>();
+  const [deleting, setDeleting] = useState(false);
+  const query = useApi("GET /group", { group }, { refreshMs: SAMPLE_EVERY_MS });
+  const detail = query.data;
+  const lag = detail === undefined ? null : totalLag(detail);
+  const [samples, setSamples] = useState<readonly (readonly [number, number | null])[]>([]);
+  const sampledAt = query.dataUpdatedAt;
+  useEffect(() => {
+    if (sampledAt > 0) setSamples((before) => [...before.slice(1 - SAMPLES_MAX), [sampledAt, lag]]);
+  }, [sampledAt, lag]);
+  const active = detail !== undefined && detail.members.length > 0;
+  return (
+    <Page
+      title={visible(group)}
+      crumbs={[{ label: t("groups.title"), href: "/groups" }]}
+      status={detail && <GroupState state={detail.state} />}
+      description={active ? t("groups.active") : undefined}
+      actions={
+        detail && (
+          <>
+            <Button changes variant="danger" disabled={active} onClick={() => setDeleting(true)}>
+              {t("groups.delete")}
+            </Button>
+            <Button changes variant="primary" disabled={active} onClick={() => setResetting({})}>
+              {t("groups.reset")}
+            </Button>
+          </>
+        )
+      }
+    >
+      <Loaded query={query}>
+        {(loaded) => (
+          <>
+            <Stats>
+              <Stat label={t("groups.totalLag")} value={lag === null ? "–" : format.number(lag)} />
+              <Stat label={t("groups.members")} value={loaded.members.length} />
+              <Stat label={t("groups.assignor")} value={loaded.assignor || "–"} />
+              <Stat
+                label={t("common.coordinator")}
+                value={
+                  <Link href={`/brokers/${loaded.coordinator}`}>{t("common.broker", { id: loaded.coordinator })}</Link>
+                }
+              />
+            </Stats>
+            <Card title={t("groups.chart")}>
+              <Chart
+                label={t("common.lag")}
+                times={samples.map(([time]) => time)}
+                series={[
+                  { label: t("groups.totalLag"), values: samples.map(([, value]) => value), color: "var(--accent)" },
+                ]}
+                height={140}
+              />
+            </Card>
+            <Offsets detail={loaded} onReset={active ? undefined : setResetting} />
+            <Members members={loaded.members} />
+          </>
+        )}
+      </Loaded>
+      {resetting && detail && (
+        <ResetOffsets detail={detail} target={resetting} onClose={() => setResetting(undefined)} />
+      )}
+      {deleting && (
+        <FormDialog
+          danger
+          title={t("groups.deleteTitle", { name: visible(group) })}
+          action={t("groups.delete")}
+          onSubmit={() => call("POST /group/delete", { group }).then(() => navigate("/groups"))}
+          onClose={() => setDeleting(false)}
+        >
+          <p>{t("groups.deleteWarning")}</p>
+        </FormDialog>
+      )}
+    </Page>
+  );
+}
+
+function totalLag({ partitions }: GroupDetail): number | null {
+  const committed = partitions.filter((one) => one.committed !== null);
+  if (committed.length === 0 || committed.some(({ lag }) => lag === null)) return null;
+  return committed.reduce((sum, { lag }) => sum + (lag ?? 0), 0);
+}
+
+function Offsets({
+  detail,
+  onReset,
+}: {
+  readonly detail: GroupDetail;
+  readonly onReset: ((target: ResetTarget) => void) | undefined;
+}): ReactNode {
+  const t = useText();
+  const max = largest(detail.partitions.map(({ lag }) => lag));
+  const clients = new Map(detail.members.map(({ memberId, clientId }) => [memberId, clientId]));
+  return (
+    <Card flush title={t("topics.offsets")}>
+      <Table
+        label={t("topics.offsets")}
+        rows={detail.partitions}
+        rowKey={({ topic, partition }) => `${topic}-${partition}`}
+        empty={<Empty title={t("groups.noOffsets")}>{t("groups.noOffsetsHint")}</Empty>}
+        columns={[
+          {
+            id: "topic",
+            header: t("common.topic"),
+            width: "minmax(9rem, 2fr)",
+            sort: ({ topic }) => topic,
+            cell: ({ topic }) => <Link href={links.topic(topic)}>{topic}</Link>,
+          },
+          {
+            id: "partition",
+            header: t("common.partition"),
+            width: 120,
+            align: "right",
+            sort: ({ partition }) => partition,
+            cell: ({ partition }) => partition,
+          },
+          {
+            id: "committed",
+            header: t("groups.committed"),
+            width: 120,
+            align: "right",
+            cell: ({ topic, partition, committed }) =>
+              committed === null ? (
+                "–"
+              ) : (
+                <Link href={recordsPath(topic, { partition, offset: committed })}>{committed}</Link>
+              ),
+          },
+          { id: "end", header: t("groups.end"), width: 120, align: "right", cell: ({ end }) => end ?? "–" },
+          {
+            id: "lag",
+            header: t("common.lag"),
+            width: "13rem",
+            align: "right",
+            sort: ({ lag }) => lag ?? -1,
+            cell: ({ lag }) => <Lag lag={lag} max={max} />,
+          },
+          onReset === undefined
+            ? {
+                id: "member",
+                header: t("groups.member"),
+                width: "minmax(9rem, 2fr)",
+                cell: ({ memberId }) => (
+                  <span title={memberId ?? ""}>{visible(clients.get(memberId ?? "") ?? "–")}</span>
+                ),
+              }
+            : {
+                id: "actions",
+                header: t("common.actions"),
+                width: 120,
+                align: "right",
+                cell: ({ topic, partition }) => (
+                  <Button
+                    changes
+                    small
+                    variant="ghost"
+                    label={`${t("groups.resetOne")} ${topic}-${partition}`}
+                    onClick={() => onReset({ topic, partition })}
+                  >
+                    {t("groups.resetOne")}
+                  </Button>
+                ),
+              },
+        ]}
+      />
+    </Card>
+  );
+}
+
+function assignmentText({ partitions }: GroupMemberView): string {
+  const topics = new Map<string, number[]>();
+  for (const { topic, partition } of partitions) {
+    const numbers = topics.get(topic) ?? [];
+    topics.set(topic, numbers);
+    numbers.push(partition);
+  }
+  return visible([...topics].map(([topic, numbers]) => `${topic}: ${numbers.join(", ")}`).join(" · "));
+}
+
+function Members({ members }: { readonly members: readonly GroupMemberView[] }): ReactNode {
+  const t = useText();
+  return (
+    <Card flush title={t("groups.members")}>
+      <Table
+        label={t("groups.members")}
+        rows={members}
+        rowKey={({ memberId }) => memberId}
+        empty={<Empty title={t("groups.noMembers")}>{t("groups.noMembersHint")}</Empty>}
+        columns={[
+          {
+            id: "client",
+            header: t("groups.client"),
+            width: "minmax(8rem, 1fr)",
+            cell: ({ clientId }) => visible(clientId),
+          },
+          {
+            id: "member",
+            header: t("groups.member"),
+            width: "minmax(10rem, 2fr)",
+            cell: ({ memberId, instanceId }) => (
+              <span className="mono muted" title={memberId}>
+                {visible(instanceId ?? memberId)}
+              </span>
+            ),
+          },
+          { id: "host", header: t("groups.host"), width: "9rem", cell: ({ host }) => host.replace(/^\//, "") },
+          {
+            id: "assignment",
+            header: t("groups.assignment"),
+            width: "minmax(10rem, 2fr)",
+            cell: (member) => <span title={assignmentText(member)}>{assignmentText(member) || "–"}</span>,
+          },
+        ]}
+      />
+    </Card>
+  );
+}

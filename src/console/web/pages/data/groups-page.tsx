@@ -1,0 +1,167 @@
+import { useMemo, type ReactNode } from "react";
+import { visible } from "./payload.ts";
+import {
+  Badge,
+  Card,
+  Empty,
+  Link,
+  Loaded,
+  Page,
+  SearchInput,
+  Table,
+  links,
+  navigate,
+  useApi,
+  useFormat,
+  useParam,
+} from "../../ui/index.ts";
+import { includes, largest, Meter, Pending } from "./parts.tsx";
+import { useText } from "./text.ts";
+
+const LAG_EVERY_MS = 5000;
+
+export function GroupsPage(): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const [search, setSearch] = useParam("q");
+  const list = useApi("GET /groups", {}, { refreshMs: 3000 });
+  const lagQuery = useApi("GET /group-lag", {}, { refreshMs: LAG_EVERY_MS, enabled: list.data !== undefined });
+  const lags = useMemo(() => new Map(lagQuery.data?.groups.map((one) => [one.id, one])), [lagQuery.data]);
+  const lagMax = largest([...lags.values()].map(({ lag }) => lag));
+  const all = list.data?.groups ?? [];
+  const topicsOf = (id: string): string =>
+    lags
+      .get(id)
+      ?.topics.map(({ topic }) => topic)
+      .join(", ") ?? "";
+  const active = all.filter(({ members }) => (members ?? 0) > 0).length;
+  return (
+    <Page
+      title={t("groups.title")}
+      description={
+        list.data && t("groups.summary", { groups: format.number(all.length), active: format.number(active) })
+      }
+    >
+      <div className="data-bar">
+        <SearchInput label={t("groups.search")} value={search} onChange={setSearch} />
+      </div>
+      <Card flush>
+        <Loaded query={list}>
+          {() => (
+            <Table
+              label={t("groups.title")}
+              sortParam="sort"
+              defaultSort="group"
+              onOpen={({ id }) => navigate(links.group(id))}
+              rows={all.filter(({ id }) => includes(id, search) || includes(topicsOf(id), search))}
+              rowKey={({ id }) => id}
+              empty={
+                all.length === 0 ? (
+                  <Empty title={t("groups.none")}>{t("groups.noneHint")}</Empty>
+                ) : (
+                  <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
+                )
+              }
+              columns={[
+                {
+                  id: "group",
+                  header: t("groups.group"),
+                  width: "minmax(12rem, 2fr)",
+                  sort: ({ id }) => id,
+                  cell: ({ id }) => <GroupLink id={id} />,
+                },
+                {
+                  id: "state",
+                  header: t("common.state"),
+                  width: "11rem",
+                  sort: ({ state }) => state,
+                  cell: ({ state }) => <GroupState state={state} />,
+                },
+                {
+                  id: "topics",
+                  header: t("groups.topics"),
+                  width: "minmax(8rem, 2fr)",
+                  cell: ({ id }) => <span className="muted">{topicsOf(id)}</span>,
+                },
+                {
+                  id: "members",
+                  header: t("groups.members"),
+                  width: 120,
+                  align: "right",
+                  sort: ({ members }) => members ?? -1,
+                  cell: ({ members }) => members ?? "–",
+                },
+                {
+                  id: "lag",
+                  header: t("common.lag"),
+                  width: "13rem",
+                  align: "right",
+                  sort: ({ id }) => lags.get(id)?.lag ?? -1,
+                  cell: ({ id }) => <Lag lag={lags.get(id)?.lag} max={lagMax} />,
+                },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Card>
+    </Page>
+  );
+}
+
+export function GroupsOfTopic({ topic }: { readonly topic: string }): ReactNode {
+  const t = useText();
+  const query = useApi("GET /group-lag", {}, { refreshMs: LAG_EVERY_MS });
+  const rows =
+    query.data?.groups.flatMap(({ id, topics }) =>
+      topics.filter((one) => one.topic === topic).map(({ lag }) => ({ id, lag })),
+    ) ?? [];
+  const max = largest(rows.map(({ lag }) => lag));
+  return (
+    <Card flush title={t("common.groups")}>
+      <Loaded query={query}>
+        {() => (
+          <Table
+            label={t("common.groups")}
+            rows={rows}
+            rowKey={({ id }) => id}
+            empty={<Empty title={t("topics.noGroups")}>{t("topics.noGroupsHint")}</Empty>}
+            columns={[
+              {
+                id: "group",
+                header: t("groups.group"),
+                width: "1fr",
+                sort: ({ id }) => id,
+                cell: ({ id }) => <GroupLink id={id} />,
+              },
+              {
+                id: "lag",
+                header: t("common.lag"),
+                width: "13rem",
+                align: "right",
+                sort: ({ lag }) => lag ?? -1,
+                cell: ({ lag }) => <Lag lag={lag} max={max} />,
+              },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function GroupLink({ id }: { readonly id: string }): ReactNode {
+  return <Link href={links.group(id)}>{id === "" ? '""' : visible(id)}</Link>;
+}
+
+export function GroupState({ state }: { readonly state: string }): ReactNode {
+  return <Badge tone={state === "Stable" ? "good" : state.endsWith("Rebalance") ? "warn" : "neutral"}>{state}</Badge>;
+}
+
+export function Lag({ lag, max }: { readonly lag: number | null | undefined; readonly max: number }): ReactNode {
+  const format = useFormat();
+  return (
+    <Meter value={lag ?? 0} max={max}>
+      <Pending value={lag} format={format.number} />
+    </Meter>
+  );
+}

@@ -1,0 +1,46 @@
+import { GitCommitHorizontal, Layers, ScrollText, Users } from "lucide-react";
+import type { ReactNode } from "react";
+import { useSearch } from "wouter/use-browser-location";
+import { useParams, type PageEntry } from "../../ui/index.ts";
+import { GroupPage } from "./group-page.tsx";
+import { GroupsPage } from "./groups-page.tsx";
+import { RecordsPage } from "./records-page.tsx";
+import { TopicPage } from "./topic-page.tsx";
+import { TopicsPage } from "./topics-page.tsx";
+import { TransactionsPage } from "./transactions-page.tsx";
+import "./data.css";
+
+function Topic(): ReactNode {
+  return <TopicPage topic={useParams()["topic"] ?? ""} />;
+}
+
+function Groups(): ReactNode {
+  const inPath = useParams()["id"];
+  const group = new URLSearchParams(useSearch()).get("id") ?? inPath;
+  return group === undefined ? <GroupsPage /> : <GroupPage key={group} group={group} />;
+}
+
+export const dataPages: readonly PageEntry[] = [
+  {
+    path: "/topics",
+    component: TopicsPage,
+    nav: { label: { en: "Topics", zh: "主题" }, icon: Layers, order: 20, key: "t" },
+  },
+  { path: "/topics/:topic", component: Topic },
+  {
+    path: "/records",
+    component: RecordsPage,
+    nav: { label: { en: "Records", zh: "记录" }, icon: ScrollText, order: 30, key: "r" },
+  },
+  {
+    path: "/groups",
+    component: Groups,
+    nav: { label: { en: "Groups", zh: "消费者组" }, icon: Users, order: 40, key: "g" },
+  },
+  { path: "/groups/:id", component: Groups },
+  {
+    path: "/transactions",
+    component: TransactionsPage,
+    nav: { label: { en: "Transactions", zh: "事务" }, icon: GitCommitHorizontal, order: 60, key: "x" },
+  },
+];

@@ -1,0 +1,83 @@
+import type { ReactNode } from "react";
+import { Checkbox, links } from "../../ui/index.ts";
+import type { Text } from "./text.ts";
+
+export function recordsPath(
+  topic: string,
+  at?: { readonly partition: number; readonly offset?: number | string },
+): string {
+  const start = at?.offset === undefined ? {} : { from: "offset", at: at.offset };
+  return links.records(topic, { partition: at?.partition, ...start });
+}
+
+export function includes(text: string, search: string): boolean {
+  return text.toLowerCase().includes(search.trim().toLowerCase());
+}
+
+/** Parses lines of `name=value`. */
+export function pairsOf(text: string, t: Text): [string, string][] {
+  return text.split(/\r?\n/).flatMap((line, index): [string, string][] => {
+    if (line.trim() === "") return [];
+    const at = line.indexOf("=");
+    if (at < 1) throw new Error(t("records.badPair", { line: index + 1 }));
+    return [[line.slice(0, at).trim(), line.slice(at + 1)]];
+  });
+}
+
+/** The value of a datetime-local input. */
+export function localTime(ms: number): string {
+  const date = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
+  return Number.isNaN(date.getTime()) ? "" : date.toISOString().slice(0, 19);
+}
+
+/** Local time with milliseconds. A producer may choose any timestamp, so one that is no date is shown as it is. */
+export function timestampText(timestamp: number | string): string {
+  if (timestamp === -1) return "–";
+  if (typeof timestamp === "string" || timestamp < 0 || timestamp > 2e14) return String(timestamp);
+  return `${localTime(timestamp).replace("T", " ")}.${String(timestamp % 1000).padStart(3, "0")}`;
+}
+
+interface InputProps {
+  readonly label: string;
+  readonly value: string;
+  readonly onChange: (value: string) => void;
+}
+
+/** Its value is "1" or "", as in a link. */
+export function Check({ label, value, onChange }: InputProps): ReactNode {
+  return <Checkbox label={label} value={value !== ""} onChange={(on) => onChange(on ? "1" : "")} />;
+}
+
+/** A figure that loads after its row: undefined while it loads, and null if it cannot be known. */
+export function Pending({
+  value,
+  format,
+}: {
+  readonly value: number | null | undefined;
+  readonly format: (value: number) => string;
+}): ReactNode {
+  if (value === undefined || value === null) return <span className="muted">{value === null ? "–" : "…"}</span>;
+  return format(value);
+}
+
+/** A figure beside a bar that compares it with `max`. */
+export function Meter({
+  value,
+  max,
+  children,
+}: {
+  readonly value: number;
+  readonly max: number;
+  readonly children: ReactNode;
+}): ReactNode {
+  return (
+    <span className="data-meter">
+      <span>{children}</span>
+      <i aria-hidden="true">{value > 0 && <i style={{ width: `${(100 * value) / max}%` }} />}</i>
+    </span>
+  );
+}
+
+export function largest(values: readonly (number | null | undefined)[]): number {
+  return values.reduce<number>((max, value) => Math.max(max, value ?? 0), 1);
+}

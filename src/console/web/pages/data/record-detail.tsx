@@ -1,0 +1,133 @@
+import { useMemo, useState, type ReactNode } from "react";
+import type { Payload } from "../../../../admin/record-formats.ts";
+import { bytesOf, hexDump, jsonTokens, textOf, visible } from "./payload.ts";
+import { Inline } from "./record-lists.tsx";
+import { Button, Card, Loaded, Notice, Segmented, downloadUrl, useApi, useFormat } from "../../ui/index.ts";
+import { timestampText } from "./parts.tsx";
+import { useText } from "./text.ts";
+
+interface Place {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** Larger documents are indented but not coloured, which would take an element for each token. */
+const COLOURED_TOKENS_MAX = 5000;
+
+export function RecordDetail({ onClose, ...place }: Place & { readonly onClose: () => void }): ReactNode {
+  const t = useText();
+  const query = useApi("GET /topics/:topic/record", place);
+  const title = t("records.record", { partition: place.partition, offset: place.offset });
+  return (
+    <aside className="data-detail" aria-label={title} onKeyDown={(event) => event.key === "Escape" && onClose()}>
+      <Card
+        title={title}
+        actions={
+          <Button small autoFocus onClick={onClose}>
+            {t("common.close")}
+          </Button>
+        }
+      >
+        <Loaded query={query}>
+          {({ timestamp, timestampType, key, value, headers, headerCount }) => (
+            <>
+              <p className="mono muted">
+                {timestampText(timestamp)} · {timestampType}
+              </p>
+              <PayloadView place={place} part="key" payload={key} />
+              <PayloadView place={place} part="value" payload={value} />
+              {headers.length > 0 && (
+                <section>
+                  <h3>{t("records.headers")}</h3>
+                  <dl className="data-headers">
+                    {headers.map((header, index) => (
+                      <div key={index}>
+                        <dt className="mono muted">{visible(header.name)}</dt>
+                        <dd>
+                          <Inline payload={header.value} />
+                        </dd>
+                      </div>
+                    ))}
+                  </dl>
+                  {headerCount > headers.length && (
+                    <Notice tone="warn">{t("records.moreHeaders", { count: headerCount - headers.length })}</Notice>
+                  )}
+                </section>
+              )}
+            </>
+          )}
+        </Loaded>
+      </Card>
+    </aside>
+  );
+}
+
+function PayloadView({
+  place,
+  part,
+  payload,
+}: {
+  readonly place: Place;
+  readonly part: "key" | "value";
+  readonly payload: Payload | null;
+}): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const tokens = useMemo(
+    () => (payload?.encoding === "utf8" && !payload.truncated ? jsonTokens(payload.data) : undefined),
+    [payload],
+  );
+  const [view, setView] = useState(
+    payload?.encoding === "base64" ? "hex" : (tokens?.length ?? 0) > 1 ? "json" : "text",
+  );
+  const name = t(`records.${part}`);
+  if (payload === null || payload.bytes === 0)
+    return (
+      <section className="data-part-head">
+        <h3>{name}</h3>
+        <Inline payload={payload} />
+      </section>
+    );
+  const content = (): ReactNode => {
+    if (view === "hex") return hexDump(bytesOf(payload));
+    if (view === "text" || tokens === undefined) return textOf(payload);
+    if (tokens.length > COLOURED_TOKENS_MAX) return tokens.map(({ text }) => text).join("");
+    return tokens.map(({ kind, text }, index) => (
+      <span key={index} className={`data-json-${kind}`}>
+        {text}
+      </span>
+    ));
+  };
+  return (
+    <section>
+      <div className="data-part-head">
+        <h3>{name}</h3>
+        <span className="muted">{format.bytes(payload.bytes)}</span>
+        <a href={downloadUrl("GET /topics/:topic/record/bytes", { ...place, part })} download>
+          {t("records.raw")}
+        </a>
+        <Segmented
+          label={t("records.encoding", { field: name })}
+          value={view}
+          onChange={setView}
+          options={[
+            { value: "text", label: t("records.text") },
+            { value: "json", label: "JSON" },
+            { value: "hex", label: "Hex" },
+          ]}
+        />
+      </div>
+      <pre className={`data-payload data-payload-${view}`} tabIndex={0} role="region" aria-label={name}>
+        {content()}
+      </pre>
+      {payload.truncated ? (
+        <Notice tone="warn">
+          {t("records.truncated", { shown: format.bytes(bytesOf(payload).length), size: format.bytes(payload.bytes) })}
+        </Notice>
+      ) : (
+        view === "json" && tokens === undefined && <Notice tone="info">{t("records.notJson")}</Notice>
+      )}
+    </section>
+  );
+}

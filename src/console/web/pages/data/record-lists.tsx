@@ -1,0 +1,281 @@
+import { useInfiniteQuery } from "@tanstack/react-query";
+import { useEffect, useState, type ReactNode } from "react";
+import type { Payload, RecordView } from "../../../../admin/record-formats.ts";
+import type { OffsetRange, PartitionProblem } from "../../../../admin/record-scan.ts";
+import type { RecordFilter } from "../../../../admin/records.ts";
+import { bytesOf, hexOf, textOf, visible } from "./payload.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  ErrorText,
+  Notice,
+  Table,
+  useFormat,
+  useStream,
+  api,
+  Loading,
+  ErrorState,
+} from "../../ui/index.ts";
+import { timestampText } from "./parts.tsx";
+import { useText } from "./text.ts";
+
+export interface Selection {
+  readonly topic: string;
+  readonly partition?: number;
+  readonly filter: string;
+  readonly field: RecordFilter["field"];
+  readonly readCommitted: boolean;
+}
+
+export interface Start {
+  readonly from: "newest" | "oldest" | "offset" | "time";
+  readonly at: number;
+}
+
+interface ListProps {
+  readonly selection: Selection;
+  /** `partition-offset` of the record whose details are shown. */
+  readonly open: string;
+  readonly onOpen: (id: string) => void;
+}
+
+const PAGE_RECORDS = 100;
+const PAGES_KEPT = 100;
+const TAIL_RECORDS_KEPT = 1000;
+const TYPING_PAUSE_MS = 250;
+
+/** Follows a JSON value once it has stopped changing, so that not every keystroke starts a scan. */
+function useSettled<T>(value: T): T {
+  const text = JSON.stringify(value);
+  const [settled, setSettled] = useState(text);
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(text), TYPING_PAUSE_MS);
+    return () => clearTimeout(timer);
+  }, [text]);
+  return JSON.parse(settled) as T;
+}
+
+export function BrowsedRecords({
+  selection,
+  start,
+  generation,
+  onRefresh,
+  ...list
+}: ListProps & { readonly start: Start; readonly generation: number; readonly onRefresh: () => void }): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const input = useSettled({ ...selection, ...start, limit: PAGE_RECORDS });
+  const query = useInfiniteQuery({
+    queryKey: ["records", input, generation],
+    initialPageParam: { scanned: 0 } as { readonly scanned: number; readonly rest?: readonly OffsetRange[] },
+    queryFn: async ({ pageParam: { scanned, ...cursor }, signal }) => {
+      const page = await api("POST /topics/:topic/records/search", { ...input, ...cursor }, signal);
+      return { ...page, scanned: scanned + page.scanned };
+    },
+    getNextPageParam: ({ scanned, rest }) => (rest.length === 0 ? undefined : { scanned, rest }),
+    maxPages: PAGES_KEPT,
+    staleTime: "static",
+    gcTime: 0,
+  });
+  const records = query.data?.pages.flatMap((page) => page.records) ?? [];
+  const last = query.data?.pages.at(-1);
+  const status =
+    last &&
+    t("records.status", {
+      shown: format.number(records.length),
+      scanned: format.number(last.scanned),
+      total: format.number(last.scanned + last.remaining),
+    });
+  return (
+    <Card flush>
+      <div className="data-status">
+        <span role="status">{status}</span>
+        {query.hasNextPage && (
+          <Button small disabled={query.isFetching} onClick={() => void query.fetchNextPage()}>
+            {t(input.filter === "" ? "records.more" : "records.scanMore")}
+          </Button>
+        )}
+        <Button small onClick={onRefresh}>
+          {t("records.refresh")}
+        </Button>
+      </div>
+      <Problems problems={last?.problems ?? []} />
+      {last === undefined ? (
+        query.error === null ? (
+          <Loading />
+        ) : (
+          <ErrorState error={query.error} retry={onRefresh} />
+        )
+      ) : (
+        <RecordTable
+          {...list}
+          records={records}
+          empty={
+            query.hasNextPage ? (
+              <Empty title={t("records.noneYet")}>{t("records.noneYetHint")}</Empty>
+            ) : input.filter === "" ? (
+              <Empty title={t("records.none")}>{t("records.noneHint")}</Empty>
+            ) : (
+              <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
+            )
+          }
+        />
+      )}
+      {last !== undefined && query.error !== null && (
+        <Notice tone="bad">
+          <ErrorText error={query.error} />
+        </Notice>
+      )}
+    </Card>
+  );
+}
+
+export function TailedRecords({ selection, ...list }: ListProps): ReactNode {
+  const settled = useSettled(selection);
+  return <Tail key={JSON.stringify(settled)} selection={settled} {...list} />;
+}
+
+function Tail({ selection, ...list }: ListProps): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const [tail, setTail] = useState<{
+    records: RecordView[];
+    arrived: number;
+    skipped: number;
+    problems: readonly PartitionProblem[];
+  }>();
+  const { state, error } = useStream("GET /topics/:topic/records/tail", selection, (step) =>
+    setTail((before) => ({
+      records: [...step.records, ...(before?.records ?? [])].slice(0, TAIL_RECORDS_KEPT),
+      arrived: (before?.arrived ?? 0) + step.arrived,
+      skipped: (before?.skipped ?? 0) + step.skipped,
+      problems: step.problems,
+    })),
+  );
+  return (
+    <Card flush>
+      <div className="data-status">
+        {tail === undefined || state !== "open" ? (
+          <span>{t(error === undefined ? "records.connecting" : "records.stopped")}</span>
+        ) : (
+          <span className="data-live">
+            {t("records.tailStatus", {
+              arrived: format.number(tail.arrived),
+              shown: format.number(tail.records.length),
+            })}
+          </span>
+        )}
+        {tail !== undefined && tail.skipped > 0 && (
+          <Badge tone="warn">{t("records.skipped", { count: format.number(tail.skipped) })}</Badge>
+        )}
+      </div>
+      {error !== undefined && (
+        <Notice tone="bad">
+          <ErrorText error={error} />
+        </Notice>
+      )}
+      <Problems problems={tail?.problems ?? []} />
+      <RecordTable
+        {...list}
+        records={tail?.records ?? []}
+        empty={tail !== undefined && <Empty title={t("records.waiting")}>{t("records.waitingHint")}</Empty>}
+      />
+    </Card>
+  );
+}
+
+function Problems({ problems }: { readonly problems: readonly PartitionProblem[] }): ReactNode {
+  const t = useText();
+  return (
+    problems[0] && <Notice tone="warn">{t("records.unreadable", { count: problems.length, ...problems[0] })}</Notice>
+  );
+}
+
+const idOf = ({ partition, offset }: RecordView): string => `${partition}-${offset}`;
+
+function RecordTable({
+  records,
+  empty,
+  open,
+  onOpen,
+}: Omit<ListProps, "selection"> & { readonly records: readonly RecordView[]; readonly empty: ReactNode }): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const narrow = open !== "";
+  return (
+    <Table
+      label={t("records.title")}
+      rows={records}
+      rowKey={idOf}
+      rowHeight={34}
+      selectedKey={open}
+      onOpen={(record) => onOpen(idOf(record))}
+      maxHeight="max(320px, 100vh - 290px)"
+      empty={empty}
+      columns={[
+        ...(narrow
+          ? []
+          : [
+              {
+                id: "time",
+                header: t("records.time"),
+                width: "13.5rem",
+                cell: (one: RecordView) => <span className="mono muted">{timestampText(one.timestamp)}</span>,
+              },
+            ]),
+        {
+          id: "partition",
+          header: t("common.partition"),
+          width: "5.5rem",
+          align: "right",
+          cell: ({ partition }) => partition,
+        },
+        { id: "offset", header: t("records.offset"), width: "6rem", align: "right", cell: ({ offset }) => offset },
+        {
+          id: "key",
+          header: t("records.key"),
+          width: "minmax(7rem, 1fr)",
+          cell: ({ key }) => <Inline payload={key} />,
+        },
+        {
+          id: "value",
+          header: t("records.value"),
+          width: "minmax(10rem, 4fr)",
+          cell: ({ value }) => <Inline payload={value} />,
+        },
+        ...(narrow
+          ? []
+          : [
+              {
+                id: "size",
+                header: t("records.size"),
+                width: "6rem",
+                align: "right" as const,
+                cell: ({ value }: RecordView) => <span className="muted">{format.bytes(value?.bytes ?? 0)}</span>,
+              },
+            ]),
+      ]}
+    />
+  );
+}
+
+/** One line. Null, empty and binary data are marked, so that no text can be mistaken for them. */
+export function Inline({ payload }: { readonly payload: Payload | null }): ReactNode {
+  const t = useText();
+  if (payload === null) return <span className="data-tag">null</span>;
+  if (payload.bytes === 0) return <span className="data-tag">{t("records.empty")}</span>;
+  const binary = payload.encoding === "base64";
+  return (
+    <span className="mono">
+      {binary && <span className="data-tag">hex</span>}
+      {binary
+        ? hexOf(bytesOf(payload))
+        : textOf(payload).trim() === ""
+          ? visible(JSON.stringify(payload.data))
+          : textOf(payload)}
+      {payload.truncated && "…"}
+    </span>
+  );
+}

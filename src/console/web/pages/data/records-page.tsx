@@ -1,0 +1,218 @@
+import { useState, type ReactNode } from "react";
+import { RecordDetail } from "./record-detail.tsx";
+import { DownloadRecords, ProduceRecord } from "./record-dialogs.tsx";
+import { BrowsedRecords, TailedRecords, type Selection, type Start } from "./record-lists.tsx";
+import {
+  Button,
+  Card,
+  Empty,
+  Field,
+  Input,
+  Link,
+  Loaded,
+  Page,
+  SearchInput,
+  Select,
+  Table,
+  links,
+  setParams,
+  toast,
+  useApi,
+  useParam,
+} from "../../ui/index.ts";
+import { Check, includes, localTime, recordsPath } from "./parts.tsx";
+import { useText } from "./text.ts";
+
+const FIELDS = ["any", "key", "value", "header"] as const;
+const STARTS = ["newest", "oldest", "offset", "time"] as const;
+
+export function RecordsPage(): ReactNode {
+  const [topic] = useParam("topic");
+  return topic === "" ? <TopicPicker /> : <TopicRecords key={topic} topic={topic} />;
+}
+
+function TopicPicker(): ReactNode {
+  const t = useText();
+  const [search, setSearch] = useParam("q");
+  const query = useApi("GET /topics", {}, { refreshMs: 3000 });
+  return (
+    <Page title={t("records.title")} description={t("records.pick")}>
+      <div className="data-bar">
+        <SearchInput label={t("topics.search")} value={search} onChange={setSearch} />
+      </div>
+      <Card flush>
+        <Loaded query={query}>
+          {({ topics }) => (
+            <Table
+              label={t("topics.title")}
+              rows={topics
+                .filter(({ name }) => includes(name, search))
+                .toSorted((a, b) => Number(a.internal) - Number(b.internal))}
+              rowKey={({ name }) => name}
+              empty={
+                topics.length === 0 ? (
+                  <Empty title={t("topics.none")}>{t("topics.noneHint")}</Empty>
+                ) : (
+                  <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
+                )
+              }
+              columns={[
+                {
+                  id: "topic",
+                  header: t("common.topic"),
+                  width: "1fr",
+                  cell: ({ name }) => <Link href={recordsPath(name)}>{name}</Link>,
+                },
+                {
+                  id: "partitions",
+                  header: t("common.partitions"),
+                  width: 120,
+                  align: "right",
+                  cell: ({ partitions }) => partitions,
+                },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Card>
+    </Page>
+  );
+}
+
+function TopicRecords({ topic }: { readonly topic: string }): ReactNode {
+  const t = useText();
+  const [partition, setPartition] = useParam("partition");
+  const [fromParam] = useParam("from");
+  const [at, setAt] = useParam("at");
+  const [filter, setFilter] = useParam("filter");
+  const [fieldParam, setField] = useParam("in");
+  const [committed, setCommitted] = useParam("committed");
+  const [live, setLive] = useParam("live");
+  const [open, setOpen] = useParam("record");
+  const [dialog, setDialog] = useState<"produce" | "download">();
+  const [generation, setGeneration] = useState(0);
+  const from = STARTS.find((one) => one === fromParam) ?? "newest";
+  const field = FIELDS.find((one) => one === fieldParam) ?? "any";
+  const selection: Selection = {
+    topic,
+    filter,
+    field,
+    readCommitted: committed !== "",
+    ...(partition !== "" && { partition: Number(partition) }),
+  };
+  const start: Start = { from, at: Number(at) };
+  const [, openPartition, openOffset] = /^(\d+)-(\d+)$/.exec(open) ?? [];
+  const list = { selection, open, onOpen: setOpen };
+  const setFrom = (next: string): void =>
+    setParams({ from: next, at: next === "time" ? 1000 * Math.floor(Date.now() / 1000 - 3600) : undefined });
+  return (
+    <Page
+      title={topic}
+      crumbs={[{ label: t("records.title"), href: "/records" }]}
+      description={<Link href={links.topic(topic)}>{t("topics.map")}</Link>}
+      actions={
+        <>
+          <Button onClick={() => setDialog("download")}>{t("records.download")}</Button>
+          <Button onClick={() => setLive(live === "" ? "1" : "")}>
+            {t(live === "" ? "records.live" : "records.stop")}
+          </Button>
+          <Button changes variant="primary" onClick={() => setDialog("produce")}>
+            {t("records.produce")}
+          </Button>
+        </>
+      }
+    >
+      <div className="data-bar">
+        {live === "" && (
+          <Field label={t("records.from")}>
+            <Select value={from} onChange={(event) => setFrom(event.target.value)}>
+              {STARTS.map((one) => (
+                <option key={one} value={one}>
+                  {t(`records.${one}`)}
+                </option>
+              ))}
+            </Select>
+          </Field>
+        )}
+        {live === "" && from === "offset" && (
+          <Field label={t("records.offset")}>
+            <Input type="number" min={0} placeholder="0" value={at} onChange={(event) => setAt(event.target.value)} />
+          </Field>
+        )}
+        {live === "" && from === "time" && (
+          <Field label={t("records.time")}>
+            <Input
+              type="datetime-local"
+              step={1}
+              defaultValue={localTime(start.at)}
+              onChange={(event) => setAt(String(Math.max(0, new Date(event.target.value).getTime() || 0)))}
+            />
+          </Field>
+        )}
+        <Field label={t("common.partition")}>
+          <Input
+            type="number"
+            min={0}
+            placeholder={t("common.allPartitions")}
+            value={partition}
+            onChange={(event) => setPartition(event.target.value)}
+          />
+        </Field>
+        <Field label={t("records.filter")}>
+          <Input
+            type="search"
+            className="data-search"
+            maxLength={1000}
+            placeholder={t("records.filterHint")}
+            value={filter}
+            onChange={(event) => setFilter(event.target.value)}
+          />
+        </Field>
+        <Field label={t("records.field")}>
+          <Select value={field} onChange={(event) => setField(event.target.value)}>
+            {FIELDS.map((one) => (
+              <option key={one} value={one}>
+                {t(`records.${one}`)}
+              </option>
+            ))}
+          </Select>
+        </Field>
+        <Check label={t("records.committed")} value={committed} onChange={setCommitted} />
+      </div>
+      <div className="data-split">
+        {live === "" ? (
+          <BrowsedRecords
+            {...list}
+            start={start}
+            generation={generation}
+            onRefresh={() => setGeneration(generation + 1)}
+          />
+        ) : (
+          <TailedRecords {...list} />
+        )}
+        {openOffset !== undefined && (
+          <RecordDetail
+            key={open}
+            topic={topic}
+            partition={Number(openPartition)}
+            offset={Number(openOffset)}
+            onClose={() => setOpen("")}
+          />
+        )}
+      </div>
+      {dialog === "download" && (
+        <DownloadRecords selection={selection} start={start} onClose={() => setDialog(undefined)} />
+      )}
+      {dialog === "produce" && (
+        <ProduceRecord
+          selection={selection}
+          onWritten={(sent) => {
+            toast(t("records.produced", sent));
+            setGeneration(generation + 1);
+          }}
+          onClose={() => setDialog(undefined)}
+        />
+      )}
+    </Page>
+  );
+}

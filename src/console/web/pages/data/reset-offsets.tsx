@@ -1,0 +1,149 @@
+import { useState, type ReactNode } from "react";
+import type { GroupDetail } from "../../../../admin/group-views.ts";
+import { Empty, Field, Input, Loaded, Notice, Select, Table, useApi, useFormat } from "../../ui/index.ts";
+import { call, FormDialog } from "./forms.tsx";
+import { localTime } from "./parts.tsx";
+import { useText } from "./text.ts";
+
+export interface ResetTarget {
+  readonly topic?: string;
+  readonly partition?: number;
+}
+
+const SCENARIOS = ["earliest", "latest", "time", "offset", "shift"] as const;
+type Scenario = (typeof SCENARIOS)[number];
+
+/** The preview follows the form, and only offsets that are on the screen can be applied. */
+export function ResetOffsets({
+  detail,
+  target,
+  onClose,
+}: {
+  readonly detail: GroupDetail;
+  readonly target: ResetTarget;
+  readonly onClose: () => void;
+}): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const group = detail.id;
+  const [topic, setTopic] = useState(target.topic ?? "");
+  const [to, setTo] = useState<Scenario>("earliest");
+  const [partition, setPartition] = useState(String(target.partition ?? ""));
+  const [value, setValue] = useState("");
+  const needsValue = to !== "earliest" && to !== "latest";
+  const complete = !needsValue || value !== "";
+  const preview = useApi(
+    "GET /group/reset",
+    {
+      group,
+      to,
+      ...(needsValue && { value: to === "time" ? new Date(value).getTime() : Number(value) }),
+      ...(topic !== "" && { topic, ...(partition !== "" && { partition: Number(partition) }) }),
+    },
+    { enabled: complete },
+  );
+  const rows = preview.isFetching || preview.isError ? [] : (preview.data?.offsets ?? []);
+  const offsets = rows.map((row) => ({ topic: row.topic, partition: row.partition, offset: row.offset }));
+  const choose = (next: Scenario): void => {
+    setTo(next);
+    setValue(next === "time" ? localTime(Date.now() - 3_600_000) : "");
+  };
+  return (
+    <FormDialog
+      wide
+      danger
+      disabled={rows.length === 0}
+      title={t("groups.reset")}
+      action={t("groups.apply")}
+      onSubmit={() => call("POST /group/reset", { group, offsets })}
+      onClose={onClose}
+    >
+      <div className="data-fields">
+        <Field label={t("common.topic")}>
+          <Select value={topic} onChange={(event) => setTopic(event.target.value)}>
+            <option value="">{t("groups.allTopics")}</option>
+            {[...new Set(detail.partitions.map((one) => one.topic))].map((name) => (
+              <option key={name}>{name}</option>
+            ))}
+          </Select>
+        </Field>
+        <Field label={t("common.partition")}>
+          <Input
+            name="partition"
+            type="number"
+            min={0}
+            disabled={topic === ""}
+            value={partition}
+            onChange={(event) => setPartition(event.target.value)}
+            placeholder={t("common.allPartitions")}
+          />
+        </Field>
+        <Field label={t("groups.to")}>
+          <Select value={to} onChange={(event) => choose(event.target.value as Scenario)}>
+            {SCENARIOS.map((one) => (
+              <option key={one} value={one}>
+                {t(`groups.${one}`)}
+              </option>
+            ))}
+          </Select>
+        </Field>
+        {needsValue && (
+          <Field key={to} label={t(`groups.${to}`)}>
+            <Input
+              type={to === "time" ? "datetime-local" : "number"}
+              step={1}
+              required
+              value={value}
+              onChange={(event) => setValue(event.target.value)}
+            />
+          </Field>
+        )}
+      </div>
+      {complete && (
+        <div className="data-preview">
+          <Loaded query={preview}>
+            {(loaded) => (
+              <Table
+                label={t("groups.preview")}
+                rows={loaded.offsets}
+                maxHeight={300}
+                rowKey={(row) => `${row.topic}-${row.partition}`}
+                empty={<Empty title={t("groups.noOffsets")}>{t("groups.noOffsetsHint")}</Empty>}
+                columns={[
+                  {
+                    id: "partition",
+                    header: t("common.partition"),
+                    width: "1fr",
+                    cell: (row) => `${row.topic}-${row.partition}`,
+                  },
+                  {
+                    id: "committed",
+                    header: t("groups.committed"),
+                    width: 120,
+                    align: "right",
+                    cell: ({ committed }) => <span className="muted">{committed ?? "–"}</span>,
+                  },
+                  {
+                    id: "newOffset",
+                    header: t("groups.newOffset"),
+                    width: 120,
+                    align: "right",
+                    cell: ({ offset }) => <strong>{offset}</strong>,
+                  },
+                  {
+                    id: "newLag",
+                    header: t("groups.newLag"),
+                    width: 120,
+                    align: "right",
+                    cell: ({ lag }) => (lag === null ? "–" : format.number(lag)),
+                  },
+                ]}
+              />
+            )}
+          </Loaded>
+        </div>
+      )}
+      {rows.some(({ clamped }) => clamped) && <Notice tone="warn">{t("groups.clamped")}</Notice>}
+    </FormDialog>
+  );
+}

@@ -1,0 +1,236 @@
+import { useState, type CSSProperties, type ReactNode } from "react";
+import type { PartitionView, TopicView } from "../../../../admin/topic-views.ts";
+import { GroupsOfTopic } from "./groups-page.tsx";
+import { TopicSettings } from "./topic-settings.tsx";
+import { Health } from "./topics-page.tsx";
+import {
+  Button,
+  Card,
+  Confirm,
+  Field,
+  Input,
+  Link,
+  Loaded,
+  Page,
+  Stat,
+  Stats,
+  Table,
+  Tabs,
+  navigate,
+  threadColor,
+  useApi,
+  useFormat,
+  useParam,
+} from "../../ui/index.ts";
+import { call, FormDialog } from "./forms.tsx";
+import { largest, recordsPath } from "./parts.tsx";
+import { useText } from "./text.ts";
+
+export function TopicPage({ topic }: { readonly topic: string }): ReactNode {
+  const t = useText();
+  const [tab, setTab] = useParam("tab");
+  const [dialog, setDialog] = useState<"add" | "purge" | "delete">();
+  const query = useApi("GET /topics/:topic", { topic }, { refreshMs: 2000 });
+  const view = query.data;
+  const close = (): void => setDialog(undefined);
+  return (
+    <Page
+      title={topic}
+      crumbs={[{ label: t("topics.title"), href: "/topics" }]}
+      status={view && <Health topic={view} />}
+      actions={
+        view && (
+          <>
+            {!view.internal && (
+              <>
+                <Button changes onClick={() => setDialog("add")}>
+                  {t("topics.addPartitions")}
+                </Button>
+                <Button changes onClick={() => setDialog("purge")}>
+                  {t("topics.purge")}
+                </Button>
+                <Button changes variant="danger" onClick={() => setDialog("delete")}>
+                  {t("topics.delete")}
+                </Button>
+              </>
+            )}
+            <Button variant="primary" onClick={() => navigate(recordsPath(topic))}>
+              {t("topics.browse")}
+            </Button>
+          </>
+        )
+      }
+    >
+      <Loaded query={query}>
+        {(loaded) => (
+          <>
+            <Totals view={loaded} />
+            <Tabs
+              label={topic}
+              value={tab}
+              onChange={setTab}
+              options={[
+                { value: "", label: t("common.partitions") },
+                { value: "settings", label: t("topics.settings") },
+                { value: "groups", label: t("common.groups") },
+              ]}
+            />
+            {tab === "settings" ? (
+              <TopicSettings topic={topic} />
+            ) : tab === "groups" ? (
+              <GroupsOfTopic topic={topic} />
+            ) : (
+              <PartitionMap view={loaded} />
+            )}
+          </>
+        )}
+      </Loaded>
+      {dialog === "add" && view && (
+        <FormDialog
+          title={t("topics.addPartitions")}
+          action={t("topics.addPartitions")}
+          onSubmit={(field) => call("POST /topics/:topic/partitions", { topic, count: Number(field("count")) })}
+          onClose={close}
+        >
+          <p>{t("topics.addWarning")}</p>
+          <Field label={t("topics.newTotal")}>
+            <Input
+              name="count"
+              type="number"
+              required
+              min={view.partitions + 1}
+              max={100_000}
+              defaultValue={view.partitions + 1}
+            />
+          </Field>
+        </FormDialog>
+      )}
+      {dialog === "purge" && view && (
+        <FormDialog
+          danger
+          title={t("topics.purgeTitle", { name: topic })}
+          action={t("topics.purge")}
+          onSubmit={(field) =>
+            call("POST /topics/:topic/purge", {
+              topic,
+              ...(field("partition") !== "" && { partition: Number(field("partition")) }),
+            })
+          }
+          onClose={close}
+        >
+          <p>{t("topics.purgeWarning")}</p>
+          <Field label={t("common.partition")}>
+            <Input
+              name="partition"
+              type="number"
+              min={0}
+              max={view.partitions - 1}
+              placeholder={t("common.allPartitions")}
+            />
+          </Field>
+        </FormDialog>
+      )}
+      {dialog === "delete" && (
+        <Confirm
+          typed={topic}
+          title={t("topics.deleteTitle", { name: topic })}
+          action={t("topics.delete")}
+          run={() => call("DELETE /topics/:topic", { topic }).then(() => navigate("/topics"))}
+          onClose={close}
+        >
+          <p>{t("topics.deleteWarning")}</p>
+        </Confirm>
+      )}
+    </Page>
+  );
+}
+
+function recordCount({ start, end }: PartitionView): number | null {
+  return start === null || end === null ? null : end - start;
+}
+
+function Totals({ view }: { readonly view: TopicView }): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const counts = view.partitionViews.map(recordCount);
+  const records = counts.reduce<number>((sum, count) => sum + (count ?? 0), 0);
+  const bytes = view.partitionViews.flatMap(({ replicas }) => replicas).reduce((sum, one) => sum + (one.bytes ?? 0), 0);
+  return (
+    <Stats>
+      <Stat label={t("common.partitions")} value={format.number(view.partitions)} />
+      <Stat label={t("topics.replicationFactor")} value={view.replicationFactor} />
+      <Stat label={t("common.records")} value={`${counts.includes(null) ? "≥ " : ""}${format.number(records)}`} />
+      <Stat label={t("topics.size")} value={format.bytes(bytes)} />
+    </Stats>
+  );
+}
+
+const ROLES = { leader: "★", follower: "●", lagging: "▲" } as const;
+
+/** A row for each partition and a column for each broker. */
+function PartitionMap({ view }: { readonly view: TopicView }): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const bytesMax = largest(view.partitionViews.flatMap(({ replicas }) => replicas.map(({ bytes }) => bytes)));
+  const replicaOn = (broker: number, { leader, replicas }: PartitionView): ReactNode => {
+    const replica = replicas.find((one) => one.broker === broker);
+    if (replica === undefined) return null;
+    const role = broker === leader ? "leader" : replica.inSync ? "follower" : "lagging";
+    return (
+      <span className={`data-replica data-${role}`} style={{ "--thread": threadColor(broker) } as CSSProperties}>
+        <span>
+          <span aria-hidden="true">{ROLES[role]}</span> {t(`topics.${role}`)}
+        </span>
+        <span>{replica.bytes === null ? "–" : format.bytes(replica.bytes)}</span>
+        <i style={{ width: `${(100 * (replica.bytes ?? 0)) / bytesMax}%` }} />
+      </span>
+    );
+  };
+  return (
+    <Card flush title={t("topics.map")}>
+      <Table
+        label={t("topics.map")}
+        rows={view.partitionViews}
+        rowKey={({ partition }) => String(partition)}
+        columns={[
+          {
+            id: "partition",
+            header: t("common.partition"),
+            width: "6.5rem",
+            sort: ({ partition }) => partition,
+            cell: ({ partition }) => <Link href={recordsPath(view.name, { partition })}>{partition}</Link>,
+          },
+          ...view.brokers.map(({ id, live }) => ({
+            id: `broker-${id}`,
+            header: `${t("common.broker", { id })}${live ? "" : ` (${t("topics.down")})`}`,
+            width: "minmax(11rem, 1fr)",
+            sort: ({ replicas }: PartitionView) => replicas.find(({ broker }) => broker === id)?.bytes ?? -1,
+            cell: (partition: PartitionView) => replicaOn(id, partition),
+          })),
+          {
+            id: "offsets",
+            header: t("topics.offsets"),
+            width: "11rem",
+            align: "right",
+            cell: ({ leader, start, end }) =>
+              leader < 0 ? (
+                t("topics.noLeader")
+              ) : (
+                <span className="muted">
+                  {start ?? "?"} – {end ?? "?"}
+                </span>
+              ),
+          },
+          {
+            id: "records",
+            header: t("common.records"),
+            width: 120,
+            align: "right",
+            sort: (one) => recordCount(one) ?? -1,
+            cell: (one) => (recordCount(one) === null ? "–" : format.number(recordCount(one) ?? 0)),
+          },
+        ]}
+      />
+    </Card>
+  );
+}

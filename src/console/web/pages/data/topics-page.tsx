@@ -1,0 +1,178 @@
+import { useMemo, useState, type ReactNode } from "react";
+import type { TopicSummary } from "../../../../admin/topic-views.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  Field,
+  Input,
+  Link,
+  Loaded,
+  Page,
+  SearchInput,
+  Table,
+  TextArea,
+  links,
+  navigate,
+  useApi,
+  useFormat,
+  useParam,
+} from "../../ui/index.ts";
+import { call, FormDialog } from "./forms.tsx";
+import { Check, includes, pairsOf, Pending } from "./parts.tsx";
+import { useText } from "./text.ts";
+
+export function TopicsPage(): ReactNode {
+  const t = useText();
+  const format = useFormat();
+  const [search, setSearch] = useParam("q");
+  const [internal, setInternal] = useParam("internal");
+  const [creating, setCreating] = useState(false);
+  const list = useApi("GET /topics", {}, { refreshMs: 3000 });
+  const usages = useApi("GET /topic-usage", {}, { refreshMs: 5000, enabled: list.data !== undefined });
+  const usage = useMemo(() => new Map(usages.data?.topics.map((one) => [one.name, one])), [usages.data]);
+  const all = list.data?.topics.filter((topic) => internal !== "" || !topic.internal) ?? [];
+  const shown = all.filter(({ name }) => includes(name, search));
+  const partitions = all.reduce((sum, topic) => sum + topic.partitions, 0);
+  return (
+    <Page
+      title={t("topics.title")}
+      description={
+        list.data && t("topics.summary", { topics: format.number(all.length), partitions: format.number(partitions) })
+      }
+      actions={
+        <Button variant="primary" changes onClick={() => setCreating(true)}>
+          {t("topics.create")}
+        </Button>
+      }
+    >
+      <div className="data-bar">
+        <SearchInput label={t("topics.search")} value={search} onChange={setSearch} />
+        <Check label={t("topics.showInternal")} value={internal} onChange={setInternal} />
+      </div>
+      <Card flush>
+        <Loaded query={list}>
+          {() => (
+            <Table
+              label={t("topics.title")}
+              rows={shown}
+              sortParam="sort"
+              defaultSort="name"
+              onOpen={({ name }) => navigate(links.topic(name))}
+              rowKey={({ name }) => name}
+              empty={
+                all.length === 0 ? (
+                  <Empty title={t("topics.none")}>{t("topics.noneHint")}</Empty>
+                ) : (
+                  <Empty title={t("common.noMatch")}>{t("common.noMatchHint")}</Empty>
+                )
+              }
+              columns={[
+                {
+                  id: "name",
+                  header: t("topics.name"),
+                  width: "minmax(12rem, 3fr)",
+                  sort: ({ name }) => name,
+                  cell: (topic) => (
+                    <>
+                      <Link href={links.topic(topic.name)}>{topic.name}</Link>{" "}
+                      {topic.internal && <Badge>{t("topics.internal")}</Badge>}
+                    </>
+                  ),
+                },
+                {
+                  id: "health",
+                  header: t("topics.health"),
+                  width: "12rem",
+                  sort: (one) => one.offline + one.underReplicated,
+                  cell: (topic) => <Health topic={topic} />,
+                },
+                {
+                  id: "partitions",
+                  header: t("common.partitions"),
+                  width: 120,
+                  align: "right",
+                  sort: (one) => one.partitions,
+                  cell: (one) => format.number(one.partitions),
+                },
+                {
+                  id: "replicas",
+                  header: t("topics.replicas"),
+                  width: 120,
+                  align: "right",
+                  sort: (one) => one.replicationFactor,
+                  cell: (one) => one.replicationFactor,
+                },
+                {
+                  id: "records",
+                  header: t("common.records"),
+                  width: 120,
+                  align: "right",
+                  sort: ({ name }) => usage.get(name)?.records ?? -1,
+                  cell: ({ name }) => <Pending value={usage.get(name)?.records} format={format.number} />,
+                },
+                {
+                  id: "size",
+                  header: t("topics.size"),
+                  width: 120,
+                  align: "right",
+                  sort: ({ name }) => usage.get(name)?.bytes ?? -1,
+                  cell: ({ name }) => <Pending value={usage.get(name)?.bytes} format={format.bytes} />,
+                },
+              ]}
+            />
+          )}
+        </Loaded>
+      </Card>
+      {creating && <CreateTopic brokers={list.data?.brokers ?? 1} onClose={() => setCreating(false)} />}
+    </Page>
+  );
+}
+
+export function Health({ topic }: { readonly topic: TopicSummary }): ReactNode {
+  const t = useText();
+  if (topic.offline > 0) return <Badge tone="bad">{t("topics.offline", { count: topic.offline })}</Badge>;
+  if (topic.underReplicated > 0)
+    return <Badge tone="warn">{t("topics.underReplicated", { count: topic.underReplicated })}</Badge>;
+  return <Badge tone="good">{t("topics.healthy")}</Badge>;
+}
+
+function CreateTopic({ brokers, onClose }: { readonly brokers: number; readonly onClose: () => void }): ReactNode {
+  const t = useText();
+  const create = async (field: (name: string) => string): Promise<void> => {
+    const topic = field("topic").trim();
+    await call("POST /topics", {
+      topic,
+      partitions: Number(field("partitions")),
+      replicationFactor: Number(field("replicationFactor")),
+      settings: Object.fromEntries(pairsOf(field("settings"), t).map(([name, value]) => [name, value.trim()])),
+    });
+    navigate(links.topic(topic));
+  };
+  return (
+    <FormDialog title={t("topics.create")} action={t("topics.create")} onSubmit={create} onClose={onClose}>
+      <Field label={t("topics.name")} hint={t("topics.nameHint")}>
+        <Input name="topic" required maxLength={249} />
+      </Field>
+      <div className="data-fields">
+        <Field label={t("common.partitions")}>
+          <Input name="partitions" type="number" required min={1} max={100_000} defaultValue={3} />
+        </Field>
+        <Field label={t("topics.replicationFactor")}>
+          <Input
+            name="replicationFactor"
+            type="number"
+            required
+            min={1}
+            max={brokers}
+            defaultValue={Math.min(3, brokers)}
+          />
+        </Field>
+      </div>
+      <Field label={t("topics.settings")} hint={t("topics.settingsHint")}>
+        <TextArea name="settings" rows={3} placeholder="cleanup.policy=compact" />
+      </Field>
+    </FormDialog>
+  );
+}
