@@ -8,6 +8,8 @@ export function licenseNotices(base, files) {
     const read = (name) => readFileSync(resolve(base, directory, name), "utf8");
     const { name, version, license } = JSON.parse(read("package.json"));
     const file = readdirSync(resolve(base, directory)).find((each) => /^licen[cs]e/i.test(each));
+    // The Unlicense puts a work in the public domain, and asks for no notice.
+    if (file === undefined && license === "Unlicense") return `${name} ${version} (${license})\n`;
     if (file === undefined) throw new Error(`${name} is bundled, but has no licence file`);
     return `${name} ${version} (${license})\n\n${read(file).trim()}\n`;
   });
